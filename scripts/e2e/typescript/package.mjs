@@ -1,18 +1,21 @@
-// The packed package, installed in an empty project, runs the back end of its README.
+// The packed package, installed in an empty project, runs the manual's examples and works with common build tools.
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { version as ethersVersion } from "ethers";
-import { until } from "../devnet.mjs";
-import { balance, basePort, client, inRepository, newAddress, newDirectory, node, payment, wallets } from "./network.mjs";
+import { patience, startDevnet, until } from "../devnet.mjs";
+import { asset, balance, basePort, client, inRepository, newAddress, newDirectory, node, open, payment, wallets } from "./network.mjs";
 
 const project = newDirectory();
 const inProject = (name) => path.join(project, name);
-const run = (program, ...args) => promisify(execFile)(program, args, { cwd: project });
+const runIn = (cwd, program, ...args) => promisify(execFile)(program, args, { cwd });
+const run = (program, ...args) => runIn(project, program, ...args);
+const tool = (name) => inRepository(`client/typescript/node_modules/.bin/${name}`);
+const firstExample = (file) => /```js\n(.*?)```/s.exec(readFileSync(file, "utf8"))[1];
 const [hotWallet, port] = [wallets[8], basePort + 50];
 const books = () => (existsSync(inProject("books.json")) ? JSON.parse(readFileSync(inProject("books.json"), "utf8")) : undefined);
 const deposit = (amount) => client.pay(payment({ to: hotWallet.address, amount, reference: "alice" }));
@@ -46,12 +49,11 @@ test("the tarball is reproducible, installs in an empty project, and has complet
     // @ts-expect-error: an amount is not a number
     await client.build({ approve: { asset: "", spender: "", amount: 1 } }, { sender: "" });`);
   writeFileSync(inProject("tsconfig.json"), JSON.stringify({ compilerOptions: { module: "nodenext", strict: true, noEmit: true, skipDefaultLibCheck: true, types: [] } }));
-  await run(inRepository("client/typescript/node_modules/.bin/tsc"));
+  await run(tool("tsc"));
 });
 
 test("the README's back end credits deposits and pays withdrawals once, across a crash", async (t) => {
-  const [, program] = /```js\n(.*?)```/s.exec(readFileSync(inProject("node_modules/@tallystick/client/README.md"), "utf8"));
-  writeFileSync(inProject("server.mjs"), program);
+  writeFileSync(inProject("server.mjs"), firstExample(inProject("node_modules/@tallystick/client/README.md")));
   let server = startServer(t);
   await server.until("the first cursor", books);
   await deposit(2000n);
@@ -65,11 +67,71 @@ test("the README's back end credits deposits and pays withdrawals once, across a
   assert.match((await withdraw({ ...request, id: "2" })).message, /insufficient funds/);
 
   await server.kill();
-  await deposit(500n);
+  const createHold = { from: wallets[1].address, to: hotWallet.address, asset, amount: 500n, expiry: Math.floor(Date.now() / 1000) + 3600, reference: "alice" };
+  const { hold } = (await client.execute({ createHold }, { signer: wallets[1], timeoutMs: patience })).events.find((event) => event.hold);
+  await client.execute({ captureHold: { hold, amount: 500n } }, { signer: hotWallet, timeoutMs: patience });
   server = startServer(t);
-  await server.until("the credit that arrived during the crash", () => books().credits.length >= 2);
+  await server.until("the captured hold that arrived during the crash", () => books().credits.length >= 2);
   assert.deepEqual(await withdraw(request), first);
   assert.equal((await withdraw({ ...request, id: "2" })).outcome, "paid");
   assert.deepEqual(books().credits.map(({ amount }) => amount), ["2000", "500"]);
   assert.equal(await balance(request.to), 2468n);
+});
+
+test("a CommonJS program finds the types, and runs", async () => {
+  writeFileSync(inProject("common.ts"), `import { parseAmount } from "@tallystick/client";
+    import { DirectoryStore } from "@tallystick/client/node";
+    // @ts-expect-error: a directory is not a number
+    const unused = () => new DirectoryStore(1);
+    const amount: bigint = parseAmount("12.34", 2);
+    console.log(String(amount), DirectoryStore.name);`);
+  const compilerOptions = { module: "commonjs", target: "es2020", strict: true, skipDefaultLibCheck: true, types: [] };
+  writeFileSync(inProject("common.json"), JSON.stringify({ compilerOptions, files: ["common.ts"] }));
+  await run(tool("tsc"), "--project", "common.json");
+  assert.equal((await run("node", "common.js")).stdout, "1234 DirectoryStore\n");
+});
+
+test("an ES module bundle runs without node_modules: it pays after 1,030 drafts, gets the proof at once and sees the deposit", async () => {
+  writeFileSync(inProject("bundled.mjs"), `import { connect } from "@tallystick/client";
+    import { DirectoryStore } from "@tallystick/client/node";
+    import { Wallet } from "ethers";
+    const [node, privateKey, to, asset] = process.argv.slice(2);
+    const [signer, timeoutMs] = [new Wallet(privateKey), ${patience}];
+    const client = await connect({ nodes: [node], store: new DirectoryStore("payments") });
+    const transfer = { legs: [{ from: signer.address, to, asset, amount: 1n }] };
+    const build = () => client.build({ transfer }, { sender: signer.address, validForMs: 3_600_000 });
+    for (let i = 0; i < 103; i++) await Promise.all(Array.from({ length: 10 }, build));
+    const { hash, height } = await client.pay({ idempotencyKey: "bundled", signer, to, asset, amount: 7n, timeoutMs });
+    const proof = JSON.parse(await client.receiptProof(hash, { timeoutMs }));
+    for await (const { deposits: [deposit] } of client.deposits({ accounts: [to], fromHeight: height })) {
+      if (!deposit) continue;
+      console.log(String(deposit.amount), proof.receipt.hash === hash);
+      break;
+    }`);
+  const bundle = path.join(newDirectory(), "bundle.mjs");
+  await run(tool("esbuild"), "bundled.mjs", "--bundle", "--platform=node", "--format=esm", `--outfile=${bundle}`);
+  assert.equal((await runIn(path.dirname(bundle), "node", bundle, node, wallets[6].privateKey, newAddress(), asset)).stdout, "7 true\n");
+});
+
+test("the opening examples of WALLETS.md and PAYMENTS.md run as written, and the key pays once from any directory", async (t) => {
+  const port = basePort + 20;
+  const { stop } = await startDevnet(port, "--validators", "1", "--protocol", "latest");
+  t.after(stop);
+  const reader = await open({ nodes: [`http://127.0.0.1:${port}`], apiKey: undefined });
+  const usd = (await reader.asset("USD")).asset;
+  const payeeBalance = async () => (await reader.balance(wallets[1].address, usd)).available;
+  const before = await payeeBalance();
+  const runExample = async (page, name) => {
+    const directory = inProject(name);
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(path.join(directory, "pay.mjs"), firstExample(inRepository(`docs/${page}`)).replace(":8545", `:${port}`));
+    return (await runIn(directory, "node", "pay.mjs")).stdout;
+  };
+
+  assert.match(await runExample("WALLETS.md", "wallets"), /^0x[0-9a-f]{64}\n$/);
+  assert.equal(await payeeBalance(), before + 1234n);
+  const first = await runExample("PAYMENTS.md", "first");
+  assert.equal(await runExample("PAYMENTS.md", "first"), first);
+  assert.match(await runExample("PAYMENTS.md", "elsewhere"), /adopted: true/);
+  assert.equal(await payeeBalance(), before + 2468n);
 });
