@@ -13,8 +13,9 @@ import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type
 import { checkOperation, Payment, withOutcome } from "./pay.js";
 import { nextNonce, Preparer } from "./prepare.js";
 import { canonicalProof } from "./proof/verify.js";
+import type { SignedTransaction } from "./signed-transaction.js";
 import { submit } from "./submit.js";
-import { bodyHash, encodeTransaction, type SignedTransaction } from "./transaction.js";
+import { bodyHash, encodeTransaction } from "./transaction.js";
 import type { Method, Params, Result } from "./transport.js";
 import type { Network } from "./typed-data.js";
 import { Backoff, Semaphore, withTimeout } from "./waiting.js";

@@ -1,5 +1,5 @@
 import type { ErrorData, Receipt } from "./openrpc.js";
-import type { SignedTransaction } from "./transaction.js";
+import type { SignedTransaction } from "./signed-transaction.js";
 
 /** A stable identifier of an error: the node's name for it, or one of the package's own. */
 export type ErrorCode =

@@ -4,8 +4,9 @@ import { messageOf, PaymentError, TallystickError } from "./errors.js";
 import { isObject, parseJson, stringifyJson } from "./json.js";
 import { toMessage } from "./message.js";
 import type { Receipt, UnsignedTransaction } from "./openrpc.js";
+import type { SignedTransaction } from "./signed-transaction.js";
 import { spendsNonceOf } from "./submit.js";
-import { bodyHash, encodes, type SignedTransaction, type Timing } from "./transaction.js";
+import { bodyHash, encodes, type Timing } from "./transaction.js";
 import type { Network } from "./typed-data.js";
 
 /**

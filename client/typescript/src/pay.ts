@@ -11,9 +11,10 @@ import type { Nodes } from "./nodes.js";
 import type { Operation, Receipt, UnsignedTransaction } from "./openrpc.js";
 import { type ExecuteOptions, expiryOf, timeoutOf } from "./options.js";
 import { isLostNonce, NonceSkip, type Preparer } from "./prepare.js";
+import type { SignedTransaction } from "./signed-transaction.js";
 import { type AccountSigner, resolveSigner, signWith } from "./signer.js";
 import { submit } from "./submit.js";
-import { encodeTransaction, type SignedTransaction } from "./transaction.js";
+import { encodeTransaction } from "./transaction.js";
 import { typedData } from "./typed-data.js";
 import { withTimeout } from "./waiting.js";
 

@@ -5,7 +5,7 @@ import { fromHex, keccak, toHex } from "./bytes.js";
 import { type ErrorCode, type NodeError, PaymentError } from "./errors.js";
 import { asNodeError, clearest, isRejection, type Nodes, retryAfterMs } from "./nodes.js";
 import { type Outcome, type Receipt, resultCodes, resultShapes } from "./openrpc.js";
-import type { SignedTransaction } from "./transaction.js";
+import type { SignedTransaction } from "./signed-transaction.js";
 import type { Endpoint } from "./transport.js";
 import { Backoff } from "./waiting.js";
 

@@ -3,6 +3,7 @@ import { concat, fromHex, type Hex, keccak, toHex, uintBytes, utf8 } from "./byt
 import { type Message, toMessage, type Value, zeroHash } from "./message.js";
 import type { UnsignedTransaction } from "./openrpc.js";
 import { decodeRlpNumber, encodeRlp, type Rlp, splitRlpList } from "./rlp.js";
+import type { SignedTransaction } from "./signed-transaction.js";
 import { actionNames, fieldsOf, itemType, operationNames, structName } from "./structs.js";
 import type { Network } from "./typed-data.js";
 
@@ -13,17 +14,6 @@ export interface Signature {
   /** The 65 bytes r, s and v, where v is 0 or 1. */
   signature: string;
   signer: string;
-}
-
-/** A transaction that is ready to send. */
-export interface SignedTransaction {
-  tx: UnsignedTransaction;
-  /** Identifies the contents and the network, regardless of the signatures. */
-  bodyHash: string;
-  /** The bytes to send. */
-  raw: string;
-  /** The hash of `raw`. */
-  hash: string;
 }
 
 const nativePrefix = Uint8Array.of(0x54);
