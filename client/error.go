@@ -37,6 +37,8 @@ const (
 	NameIdempotencyKey      = "idempotencyKey"      // the key is invalid, or other options do not allow one
 	NameIdempotencyConflict = "idempotencyConflict" // the key belongs to another payment or network
 	NameIdempotencyStore    = "idempotencyStore"    // the store failed, or its record is corrupt
+
+	NameHistoryChanged = wire.NameHistoryChanged // the block of a stored receipt or a cursor now has another hash
 )
 
 // NameNotPermitted names the error with which a node denies a call because the API key is bound to other
@@ -95,7 +97,8 @@ type Error struct {
 	Submitted *crypto.Hash
 	// Outcome is set by the calls that pay or submit. wire.OutcomeFailed means that
 	// the payment was not made and never will be; only then is it safe to sign the
-	// payment under a new nonce. Otherwise Outcome is wire.OutcomeUnknown, or empty for NameIdempotencyConflict.
+	// payment under a new nonce. Otherwise Outcome is wire.OutcomeUnknown, or empty for NameIdempotencyConflict
+	// and NameHistoryChanged.
 	Outcome string
 	// Pending reports that the outcome is unknown and that a node may hold the transaction, or
 	// that a predecessor network may have applied it. If Pending is false, the

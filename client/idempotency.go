@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,7 @@ type keyRecord struct {
 	Raw      wire.Bytes    `json:"raw"`
 	Outcome  string        `json:"outcome"`
 	Receipt  *wire.Receipt `json:"receipt,omitempty"`
+	Adopted  bool          `json:"adopted,omitempty"` // the attempt was found on a node
 }
 
 func keyDigest(key string) crypto.Hash {
@@ -65,30 +67,56 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 	var refusal *wire.Receipt
 	var failure *Error // stands unless the store has a version after failedAt
 	var failedAt int
-	for {
+	for lookedUp := p.options.LookedUp; ; lookedUp = false {
 		r, version, e := p.load(ctx)
 		switch {
 		case e != nil:
 			return nil, e
 		case r.Outcome == wire.OutcomePaid:
+			if e := p.client.checkHistory(ctx, r.Receipt.Height, r.Receipt.BlockHash); e != nil {
+				return nil, e
+			}
 			return r.Receipt, nil
 		case version < failedAt: // a cache or a replica hides later attempts, one of which may be paid
-			return nil, p.storeError(fmt.Errorf("version %d exists, but the store does not return it", failedAt))
+			return nil, p.hiddenVersion(failedAt)
 		case failure != nil && version == failedAt:
 			return refusal, failure
-		case r.Outcome != wire.OutcomeUnknown:
-			refusal, failure, failedAt = nil, p.storeAttempt(ctx, version+1), version
-			continue
 		}
-		receipt, e := p.finishAttempt(ctx, r, version+1)
-		if e == nil || e.Outcome != wire.OutcomeFailed {
-			return plain(receipt, e)
+		refusal, failure, failedAt = nil, nil, version
+		if r.Outcome == wire.OutcomeUnknown {
+			receipt, e := p.finishAttempt(ctx, r, version+1)
+			if e == nil || e.Outcome != wire.OutcomeFailed {
+				return plain(receipt, e)
+			}
+			if failedAt++; e.lostNonce() {
+				p.widenSkip()
+				continue
+			}
+			refusal, failure, lookedUp = receipt, e, false
 		}
-		if refusal, failure, failedAt = receipt, e, version+1; e.lostNonce() {
-			failure = nil
-			p.widenSkip()
+		if version > 0 {
+			p.failed = append(p.failed, r.BodyHash)
+		}
+		// The store may be new, or restored from a backup that lacks the attempt that paid.
+		var found *keyRecord
+		if !lookedUp {
+			found, e = p.adopt(ctx, failedAt+1)
+		}
+		switch {
+		case found != nil && found.Outcome == wire.OutcomePaid:
+			return found.Receipt, nil
+		case found != nil:
+			failure, failedAt = nil, failedAt+1
+		case e != nil:
+			refusal, failure = nil, e
+		case failure == nil:
+			failure = p.storeAttempt(ctx, failedAt+1)
 		}
 	}
+}
+
+func (p *payCall) newRecord(tx *ledger.Tx) keyRecord {
+	return keyRecord{Format: keyRecordFormat, Key: p.options.IdempotencyKey, Tx: tx.Body, BodyHash: tx.BodyHash, Raw: tx.Raw, Outcome: wire.OutcomeUnknown}
 }
 
 // storeAttempt signs the payment and stores it as the given version. It sends nothing.
@@ -97,12 +125,16 @@ func (p *payCall) storeAttempt(ctx context.Context, version int) *Error {
 	if e != nil {
 		return e
 	}
-	r := keyRecord{keyRecordFormat, p.options.IdempotencyKey, tx.Body, tx.BodyHash, tx.Raw, wire.OutcomeUnknown, nil}
-	created, e := p.store(ctx, r, version)
+	created, e := p.store(ctx, p.newRecord(tx), version)
 	if created || e != nil {
 		return e
 	}
 	p.options.Nonces.Release(tx.Sender, tx.Nonce)
+	return p.hiddenVersion(version)
+}
+
+// hiddenVersion returns the error that stands if the store does not return a version that is known to exist.
+func (p *payCall) hiddenVersion(version int) *Error {
 	return p.storeError(fmt.Errorf("version %d exists, but the store does not return it", version))
 }
 
@@ -113,6 +145,7 @@ func (p *payCall) finishAttempt(ctx context.Context, r keyRecord, version int) (
 	receipt, e := paymentResult(s.wait(ctx))
 	switch {
 	case e == nil:
+		receipt.Adopted = r.Adopted
 		r.Outcome, r.Receipt = wire.OutcomePaid, receipt
 		_, _ = p.store(ctx, r, version) // if this fails, the next call gets the receipt from a node
 	case e.Outcome == wire.OutcomeFailed:
@@ -155,12 +188,42 @@ func (p *payCall) load(ctx context.Context) (r keyRecord, version int, e *Error)
 	switch {
 	case !rawMatches && !bodyMatches:
 		return r, 0, r.conflict("on another network", "find its outcome on that network before you use a new key")
-	case !rawMatches || !bodyMatches || r.Outcome == wire.OutcomePaid && r.Receipt.BodyHash != r.BodyHash && r.Receipt.Hash != tx.Hash:
+	case !rawMatches || !bodyMatches || r.Outcome == wire.OutcomePaid && !r.ownsReceipt():
 		return r, 0, p.storeError(errors.New("the record is corrupt: its fields describe different transactions"))
 	case network.BodyHash(withTimesOf(p.body, &r.Tx)) != r.BodyHash:
 		return r, 0, r.conflict("for a different payment", "repeat the original payment, or give a new payment a new key")
 	}
 	return r, version, nil
+}
+
+// StoredReceipt returns the receipt that a store has for a key, or nil unless the key has paid the same payment as body.
+// It is for programs that cannot connect to a node, so unlike Pay it checks neither the network nor its history.
+func StoredReceipt(ctx context.Context, store IdempotencyStore, key string, body ledger.Body) (_ *wire.Receipt, err error) {
+	if body.Memo, err = TagMemo(body.Memo, key); err != nil {
+		return nil, err
+	}
+	data, version, err := store.Load(ctx, key)
+	if err != nil || version == 0 {
+		return nil, err
+	}
+	r, err := parseKeyRecord(data, key)
+	if err != nil || r.Outcome != wire.OutcomePaid || !r.ownsReceipt() {
+		return nil, err
+	}
+	stored, err := json.Marshal(r.Tx)
+	if err != nil {
+		return nil, err
+	}
+	requested, err := json.Marshal(withTimesOf(body, &r.Tx))
+	if err != nil || !bytes.Equal(requested, stored) {
+		return nil, err
+	}
+	return r.Receipt, nil
+}
+
+// ownsReceipt reports whether a paid record's receipt is for its transaction. A partial receipt can lack the body hash.
+func (r keyRecord) ownsReceipt() bool {
+	return r.Receipt.BodyHash == r.BodyHash || r.Receipt.Hash == crypto.Keccak256(r.Raw)
 }
 
 func parseKeyRecord(data []byte, key string) (r keyRecord, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -34,6 +35,12 @@ type PayOptions struct {
 	// They cannot be combined with Record.
 	IdempotencyKey string
 	Store          IdempotencyStore
+	// SkipLookup makes Pay rely on Store alone, instead of asking a node whether the key has already paid. Set it only if
+	// programs with separate stores use one key for identical payments that must all be made.
+	SkipLookup bool
+	// LookedUp omits only the lookup before the first signature. Set it if the same call without signers has just
+	// failed with ledger.CodeUnauthorized, which shows that the lookup found nothing.
+	LookedUp bool
 }
 
 // Pay builds, simulates, signs and submits an operation, and waits for its receipt.
@@ -54,6 +61,10 @@ type PayOptions struct {
 // returns the first receipt. After an unknown outcome, call Pay again instead of ResumePayment. Using the key for a
 // different payment fails with NameIdempotencyConflict, which has no Outcome. A call without signers finishes a stored
 // payment, and fails with ledger.CodeUnauthorized if it would have to sign.
+//
+// If the store has no record of the key, or only a failure, Pay asks a node for the payment, and adopts it instead of
+// paying again: see Receipt.Adopted, and docs/PAYMENTS.md for the limits. If a recovery has replaced the block of a stored
+// receipt, the error is NameHistoryChanged, which has no Outcome.
 //
 // Without a key, Pay tells identical payments apart by their randomised signatures. With an external signer that is
 // deterministic, identical payments from two Clients may then result in a single payment.
@@ -144,8 +155,9 @@ type payCall struct {
 	client  *Client
 	options PayOptions
 	signers []Signer
-	body    ledger.Body  // only the nonce changes between attempts
-	maxSkip ledger.Nonce // the next attempt skips a random number of nonces up to this
+	body    ledger.Body   // only the nonce changes between attempts
+	maxSkip ledger.Nonce  // the next attempt skips a random number of nonces up to this
+	failed  []crypto.Hash // the body hashes of the key's attempts that are known to have failed
 }
 
 // widenSkip widens the range from which the next attempt picks a random nonce. If competing senders all retried
@@ -223,7 +235,12 @@ func (p *payCall) prepare(ctx context.Context) *Error {
 }
 
 func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
+	var next ledger.Nonce
+	var nonceErr error
+	var reading sync.WaitGroup
+	reading.Go(func() { next, nonceErr = node.NextNonce(ctx, p.body.Sender) })
 	status, err := node.Status(ctx)
+	reading.Wait()
 	if err == nil { // a successor may have replaced the network since Dial
 		err = node.sameNetwork(node.nodes[0].url, status)
 	}
@@ -234,10 +251,8 @@ func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
 		return &Error{Code: wire.CodeUnavailable, Name: nameHalted, Message: status.Halted}
 	case status.CatchingUp:
 		return &Error{Code: wire.CodeUnavailable, Name: "catchingUp", Message: "the node is catching up with the network"}
-	}
-	next, err := node.NextNonce(ctx, p.body.Sender)
-	if err != nil {
-		return err
+	case nonceErr != nil:
+		return nonceErr
 	}
 	p.body.Nonce = p.options.Nonces.Reserve(p.body.Sender, next, rand.N(p.maxSkip+1), p.body.ValidUntil)
 	if err = node.Check(ctx, p.body, p.signers...); err != nil {

@@ -22,6 +22,10 @@ type operationBuilder struct {
 	err       error
 	proven    []ledger.ConsensusKey // the keys whose possession the command has verified
 
+	built ledger.Operation // the operation, if building it succeeded
+	// rebuild, if set, returns the operation that the command would have built before it was applied, or nil.
+	rebuild func() ledger.Operation
+
 	// These fields are set by the connected method:
 	ctx  context.Context
 	node *client.Client

@@ -53,9 +53,11 @@ func (t confirmedTx) pay(ctx context.Context, node *client.Client, o client.PayO
 	return node.Pay(ctx, t.body.Sender, t.body.Op, o, signers...)
 }
 
-// payStored finishes the payment that is stored under an idempotency key. It has no signer, so it needs no confirmation.
-func payStored(ctx context.Context, node *client.Client, body ledger.Body, key string, store client.IdempotencyStore) (*wire.Receipt, error) {
-	return node.Pay(ctx, body.Sender, body.Op, client.PayOptions{Memo: body.Memo, IdempotencyKey: key, Store: store})
+// payStored finishes the payment that the store or a node has for an idempotency key. It has no signer, so it needs no
+// confirmation.
+func payStored(ctx context.Context, node *client.Client, body ledger.Body, o client.PayOptions) (*wire.Receipt, error) {
+	o.Memo = body.Memo
+	return node.Pay(ctx, body.Sender, body.Op, o)
 }
 
 // confirmedRun is a payment run whose summary the user has reviewed and accepted.

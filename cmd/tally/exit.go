@@ -30,6 +30,8 @@ const (
 
 	exitFindings   = 10 // doctor: the node has a problem
 	exitDuplicates = 11 // pay: some rows match earlier payments
+
+	exitHistoryChanged = 12 // a recovery has replaced the block that paid an idempotency key
 )
 
 // exitNames are the codes' names in JSON errors.
@@ -47,6 +49,8 @@ var exitNames = map[int]string{
 
 	exitFindings:   "findings",
 	exitDuplicates: "duplicates",
+
+	exitHistoryChanged: "historyChanged",
 }
 
 // failure is an error with an exit code and a suggested next step.

@@ -82,12 +82,13 @@ func newHoldCapture() *cobra.Command {
 	amount := c.Flags().String("amount", "", "decimal `AMOUNT` to capture; defaults to the remaining amount")
 	reference := c.Flags().String("reference", "", referenceUsage)
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
-		h := o.hold()
-		op := &ledger.CaptureHold{Hold: h.Hold, Amount: h.Amount, Reference: *reference}
-		if *amount != "" {
-			_, op.Amount = o.money(h.Asset.String(), *amount)
-		}
-		return op
+		return o.withHold(func(h *wire.OpenHold) ledger.Operation {
+			op := &ledger.CaptureHold{Hold: h.Hold, Amount: h.Amount, Reference: *reference}
+			if *amount != "" {
+				_, op.Amount = o.money(h.Asset.String(), *amount)
+			}
+			return op
+		})
 	})
 }
 
@@ -97,17 +98,50 @@ func newHoldRelease() *cobra.Command {
 		Short:   "Return a hold's remaining amount to the payer",
 		Long:    "End a hold and return the remaining amount to the payer. The sender must be the payee, the arbiter, or the issuer. The issuer can release a hold only if the asset has the clawback flag. The payer cannot release a hold.",
 		Example: "  tally hold release 0xF911a17e00061977a0C7De94656709B9990C1C2D",
-	}, func(o *operationBuilder) ledger.Operation { return &ledger.ReleaseHold{Hold: o.hold().Hold} })
+	}, func(o *operationBuilder) ledger.Operation {
+		return o.withHold(func(h *wire.OpenHold) ledger.Operation { return &ledger.ReleaseHold{Hold: h.Hold} })
+	})
 }
 
-// hold looks up the hold in the first argument. After an error, it returns a zero hold.
-func (o *operationBuilder) hold() *wire.OpenHold {
+// withHold builds an operation on the hold in the first argument. It returns nil if there is no such hold.
+func (o *operationBuilder) withHold(build func(*wire.OpenHold) ledger.Operation) ledger.Operation {
 	id := o.address(o.arguments[0])
-	var h *wire.OpenHold
-	if o.connected() {
-		h, o.err = findHold(o.ctx, o.node, id)
+	if !o.connected() {
+		return nil
 	}
-	return cmp.Or(h, &wire.OpenHold{})
+	h, notOpen := findHold(o.ctx, o.node, id)
+	if notOpen == nil {
+		return build(h)
+	}
+	o.err = notOpen
+	o.rebuild = func() ledger.Operation {
+		defer func() { o.err = notOpen }()
+		o.err = nil
+		if op := build(lastCaptured(o.ctx, o.node, id)); o.err == nil && ledger.CheckBody(o.node.Network(), &ledger.Body{Sender: o.from.Address, Op: op}) == ledger.Applied {
+			return op
+		}
+		return nil
+	}
+	return nil
+}
+
+// lastCaptured returns a hold with the asset and amount of its last capture. Both are zero if the node shows no capture.
+func lastCaptured(ctx context.Context, node *client.Client, id crypto.Address) *wire.OpenHold {
+	page, err := node.History(ctx, wire.Subject{Account: &id}, wire.Page{})
+	if err != nil {
+		return &wire.OpenHold{Hold: id}
+	}
+	for _, item := range page.Items {
+		if item.Receipt == nil {
+			continue
+		}
+		for _, e := range slices.Backward(item.Receipt.Events) {
+			if e.Type == ledger.EventHoldCaptured && e.Other == id {
+				return &wire.OpenHold{Hold: id, Asset: e.Asset, Amount: e.Amount}
+			}
+		}
+	}
+	return &wire.OpenHold{Hold: id}
 }
 
 // findHold returns an open hold. If the hold has ended, the error says when and how it ended.

@@ -2,20 +2,11 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/txfile"
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -31,57 +22,90 @@ func (f *sendFlags) payWithKey(o *operationBuilder, body ledger.Body) (err error
 	return f.pay(o, body, &txfile.RecordWriter{})
 }
 
-// resume finishes the key's stored payment, and reports its outcome. If the key has no payment that is or may be paid,
-// resume returns false.
+func (f *sendFlags) keyOptions() client.PayOptions {
+	return client.PayOptions{IdempotencyKey: f.key, Store: f.store, SkipLookup: f.skipLookup}
+}
+
+// resume finishes the payment that the store or a node has for the key, and reports its outcome. If the key has no
+// payment that is or may be paid, resume returns false.
 func (f *sendFlags) resume(o *operationBuilder, body ledger.Body) (found bool, err error) {
 	if f.key == "" {
 		return false, nil
 	}
 	ctx, cancel := f.node.newTimeout(o.c.Context())
 	defer cancel()
-	receipt, err := payStored(ctx, o.node, body, f.key, f.store)
+	receipt, err := payStored(ctx, o.node, body, f.keyOptions())
 	if e, is := errors.AsType[*client.Error](err); is && e.LedgerCode == ledger.CodeUnauthorized && e.Submitted == nil {
 		return false, nil
+	}
+	if err == nil {
+		_ = f.saveBuilt(body) // without the file, only a repeat that reaches no node fails
 	}
 	return true, reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string { return "" })
 }
 
-// builtFile names the file that holds the transaction that this command line built. Some commands cannot build their
-// transaction again once it is applied: for example, a captured hold no longer exists.
-func (f *sendFlags) builtFile() string {
-	line := crypto.Keccak256([]byte(strings.Join(os.Args[1:], "\x00")))
-	return filepath.Join(f.store.KeyDir(f.key), fmt.Sprintf("command-%x.json", line[:16]))
-}
-
-func (f *sendFlags) saveBuilt(body ledger.Body) error {
-	data, err := json.Marshal(body)
-	return cmp.Or(err, atomicfile.MkdirAll(f.store.KeyDir(f.key), 0o700), atomicfile.WriteFile(f.builtFile(), 0o600, data))
-}
-
-// resumeBuilt handles a failure to build the operation. If the same command line has stored a payment under the key,
+// resumeBuilt handles a failure to connect or to build the operation. If the command has already made its payment,
 // resumeBuilt reports that payment's outcome instead of the failure.
 func (f *sendFlags) resumeBuilt(o *operationBuilder) error {
-	if f.key == "" || o.node == nil {
+	switch {
+	case f.key == "":
 		return o.err
+	case o.node == nil:
+		return f.resumeOffline(o)
 	}
-	var body ledger.Body
-	readsFile := slices.ContainsFunc([]string{"file", "admit", "key-file"}, o.c.Flags().Changed) // its contents may have changed
-	if data, err := textfile.Read(f.builtFile(), txfile.MaxBytes); !readsFile && err == nil && json.Unmarshal(data, &body) == nil {
-		body.Sender = cmp.Or(o.from.Address, body.Sender) // the environment may have selected another payer
+	body, known := f.loadBuilt(o.from.Address)
+	_, version, err := f.store.Load(o.c.Context(), f.key)
+	used := version > 0 || err != nil
+	if !known && o.rebuild != nil {
+		body = ledger.Body{Sender: o.from.Address, Memo: f.memo, Op: o.rebuild()}
+		known = body.Op != nil
+	}
+	if known {
 		if found, err := f.resume(o, body); found {
 			return err
 		}
 	}
-	if _, version, err := f.store.Load(o.c.Context(), f.key); (version > 0 || err != nil) && asFailure(fromClient(o.err)).code == exitRefused {
-		return exitError(exitUsage, o.err, "an earlier command may have paid with this idempotency key; repeat that command unchanged")
+	const hint = "an earlier command may have paid with this idempotency key"
+	switch failure := asFailure(fromClient(o.err)); {
+	case failure.code == exitRefused && used:
+		return exitError(exitUsage, o.err, hint+"; repeat that command unchanged")
+	case failure.code == exitNotFound && o.built == nil && !known: // no lookup was possible, and the payment may have removed the item
+		failure.hint = joinClauses(failure.hint, hint)
+		return failure
 	}
 	return o.err
+}
+
+// resumeOffline prints the key's stored receipt if no node serves the command, and the receipt is for the same payment.
+func (f *sendFlags) resumeOffline(o *operationBuilder) error {
+	e, fromNode := errors.AsType[*client.Error](o.err)
+	if !fromNode || e.Node == "" || e.Name == client.NameNetwork {
+		return o.err
+	}
+	from, err := f.sender()
+	if err != nil {
+		return o.err
+	}
+	body, known := ledger.Body{Sender: from.Address, Memo: f.memo, Op: o.built}, true
+	if o.built == nil {
+		body, known = f.loadBuilt(from.Address)
+	}
+	if !known {
+		return o.err
+	}
+	receipt, err := client.StoredReceipt(o.c.Context(), f.store, f.key, body)
+	if err != nil || receipt == nil {
+		return o.err
+	}
+	warn(o.c, "the receipt comes from the store, and no node has confirmed it: %s", e.Message)
+	return reportOutcome(o.c, clearsign.Offline, receipt, nil, nil)
 }
 
 // keyFailure adds the idempotency key to a command's failure, and sets the exit codes of the key's own errors.
 func keyFailure(key string, err error) error {
 	if f, is := errors.AsType[*failure](err); is {
-		codes := map[string]int{client.NameIdempotencyKey: exitUsage, client.NameIdempotencyConflict: exitUsage, client.NameIdempotencyStore: exitConfig}
+		codes := map[string]int{client.NameIdempotencyKey: exitUsage, client.NameIdempotencyConflict: exitUsage,
+			client.NameIdempotencyStore: exitConfig, client.NameHistoryChanged: exitHistoryChanged}
 		f.payment.Key, f.code = key, cmp.Or(codes[f.name], f.code)
 	}
 	return err

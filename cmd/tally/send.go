@@ -35,6 +35,8 @@ type sendFlags struct {
 	record   string
 	key      string // --idempotency-key
 	store    client.DirectoryStore
+
+	skipLookup bool
 }
 
 func addSendFlags(c *cobra.Command) *sendFlags {
@@ -50,6 +52,7 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().StringVar(&f.key, "idempotency-key", "", "unique `TEXT` that identifies the transaction; repeating the command with it pays at most once, and prints the first receipt")
 	c.Flags().StringVar((*string)(&f.store), "idempotency-store", nodehome.UserPath("idempotency"), "`DIR` that holds the idempotency keys")
 	c.Flags().Lookup("idempotency-store").DefValue = "~/.tallystick/idempotency" // the full path may not fit on a line of help
+	c.Flags().BoolVar(&f.skipLookup, "skip-lookup", false, "do not ask the node whether the idempotency key has already paid; a lost store then pays again")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "build")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "nonce")
 	return f
@@ -58,8 +61,10 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 // send builds a transaction, asks the user to confirm it, signs and sends it, and waits
 // for the receipt. With --build, it only writes a draft.
 func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *operationBuilder) ledger.Operation) (err error) {
-	if f.key == "" && c.Flags().Changed("idempotency-store") {
-		return exitError(exitUsage, errors.New("--idempotency-store needs --idempotency-key"), "")
+	for _, name := range []string{"idempotency-store", "skip-lookup"} {
+		if f.key == "" && c.Flags().Changed(name) {
+			return exitError(exitUsage, fmt.Errorf("--%s needs --idempotency-key", name), "")
+		}
 	}
 	record := &txfile.RecordWriter{Path: f.record}
 	defer record.Close()
@@ -79,7 +84,7 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	}()
 	op := build(o)
 	if o.err == nil {
-		o.err = checkConsensusKeys(op)
+		o.built, o.err = op, checkConsensusKeys(op)
 	}
 	var body ledger.Body
 	if o.connected() {
@@ -129,7 +134,8 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 		if err := f.saveBuilt(body); err != nil {
 			return exitError(exitConfig, fmt.Errorf("--idempotency-store: %w", err), "")
 		}
-		options = client.PayOptions{Nonces: allocator, IdempotencyKey: f.key, Store: f.store}
+		options = f.keyOptions()
+		options.Nonces, options.LookedUp = allocator, true // by payWithKey
 	}
 	ctx, cancel := f.node.newTimeout(o.c.Context())
 	defer cancel()

@@ -1,0 +1,104 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// adopt stores the payment as the given version if a node has it. An error leaves the outcome unknown.
+func (p *payCall) adopt(ctx context.Context, version int) (found *keyRecord, e *Error) {
+	if p.options.SkipLookup {
+		return nil, nil
+	}
+	if found, e = p.lookUp(ctx); e != nil {
+		unknown := *e
+		unknown.Outcome, unknown.Hint = wire.OutcomeUnknown, cmp.Or(e.Hint, sameKeyHint)
+		unknown.Message = "cannot check whether the idempotency key has already paid: " + e.Message
+		return nil, &unknown
+	}
+	// A mempool can still hold an attempt that has failed.
+	if found == nil || found.Outcome == wire.OutcomeUnknown && slices.Contains(p.failed, found.BodyHash) {
+		return nil, nil
+	}
+	created, e := p.store(ctx, *found, version)
+	if e != nil {
+		return nil, e
+	}
+	if !created {
+		return nil, p.hiddenVersion(version)
+	}
+	return found, nil
+}
+
+// lookUp returns a record of the payment if a node has it. Like prepare, it waits for nodes that are temporarily
+// unavailable.
+func (p *payCall) lookUp(ctx context.Context) (*keyRecord, *Error) {
+	var pause backoff
+	for {
+		found, failure, retry := p.lookUpRound(ctx)
+		if expiry := p.body.ValidUntil; !retry || expiry != 0 && expiry < ledger.UnixTime(time.Now().Unix()) {
+			return found, failure
+		}
+		if !pause.wait(ctx) {
+			return nil, &Error{Name: NameTimeout, Message: "no node answered in time (last error: " + failure.Message + ")", cause: ctx.Err()}
+		}
+	}
+}
+
+// lookUpRound returns the first definite answer. If the only reachable nodes lack the method, it finds nothing. retry
+// reports whether another round can help.
+func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *Error, retry bool) {
+	var unreachable *Error
+	unsupported := false
+	for _, at := range p.client.order() {
+		found, err := p.lookUpOn(ctx, p.client.At(at))
+		if err == nil {
+			p.client.current.Store(int32(at))
+			return found, nil, false
+		}
+		e := asError(ctx, "", err)
+		switch {
+		case e.Code == codeMethodNotFound && e.Name == "methodNotFound": // a gateway's error has no name
+			unsupported = true
+		case e.Name == NameUnreachable:
+			unreachable = e
+		default:
+			failure = cmp.Or(failure, e)
+		}
+		retry = retry || e.Temporary() && e.Name != nameHalted
+	}
+	if failure == nil && unsupported {
+		return nil, nil, false
+	}
+	return nil, cmp.Or(failure, unreachable), retry
+}
+
+// lookUpOn asks one node, and verifies that the transaction in its answer is this payment.
+func (p *payCall) lookUpOn(ctx context.Context, node *Client) (*keyRecord, error) {
+	content := wire.ContentHash(node.network, &p.body)
+	found, err := answer[wire.FoundPayment](ctx, node, "ledger_findPayment", p.body.Sender, content)
+	if err != nil || found.Status == wire.PaymentNone {
+		return nil, err
+	}
+	tx, code := ledger.Decode(node.network, found.Raw)
+	if code != ledger.Applied || tx.Sender != p.body.Sender || wire.ContentHash(node.network, &tx.Body) != content {
+		return nil, badAnswer(node.nodes[0].url, errors.New("the transaction is not the requested payment"))
+	}
+	r := p.newRecord(tx)
+	r.Adopted = true
+	switch receipt := found.Receipt; {
+	case found.Status == wire.PaymentPending:
+	case found.Status == wire.PaymentApplied && receipt != nil && receipt.Hash == tx.Hash && receipt.Code == 0 && validReceipt(receipt):
+		receipt.Adopted = true
+		r.Outcome, r.Receipt = wire.OutcomePaid, receipt
+	default:
+		return nil, badAnswer(node.nodes[0].url, errWrongTransaction)
+	}
+	return &r, nil
+}
