@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -23,8 +24,8 @@ type BuildOptions struct {
 
 // Build creates an unsigned transaction for Sign, and runs the checks that need no state. Unless a nonce is
 // given, Build reserves a nonce until the transaction expires, so every call on one Client builds a separate
-// payment. If two Clients build identical bodies, only one payment is made; use Pay to avoid that. The error
-// is an *Error.
+// payment. If two Clients build identical bodies, only one payment is made; use Pay to avoid that. The body
+// has its own copy of op. The error is an *Error.
 func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Operation, o BuildOptions) (ledger.Body, error) {
 	body := ledger.Body{Sender: sender, Memo: o.Memo, Op: op, ValidUntil: validUntil(o.ValidFor)}
 	if o.Nonce != nil {
@@ -33,6 +34,7 @@ func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Ope
 	if e := c.checkBody(&body); e != nil {
 		return ledger.Body{}, e
 	}
+	body.Op = cloneOperation(body)
 	if o.Nonce == nil {
 		next, err := c.NextNonce(ctx, sender)
 		if err == nil {
@@ -43,6 +45,16 @@ func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Ope
 		}
 	}
 	return body, nil
+}
+
+// cloneOperation returns a deep copy of a valid body's operation.
+func cloneOperation(body ledger.Body) ledger.Operation {
+	var copied ledger.Body
+	data, err := json.Marshal(ledger.Body{Sender: body.Sender, Op: body.Op})
+	if err != nil || json.Unmarshal(data, &copied) != nil { // no node could read such an operation as JSON either
+		return body.Op
+	}
+	return copied.Op
 }
 
 // validUntil converts BuildOptions.ValidFor to an expiry.

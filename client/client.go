@@ -70,6 +70,9 @@ func (c *Client) identify(ctx context.Context) error {
 	var failure error
 	for i, n := range c.nodes {
 		status, err := &statuses[i], <-results[i]
+		if err == nil {
+			n.probe.Store(finished(*status))
+		}
 		switch {
 		case err != nil:
 			failure = cmp.Or(failure, err)
@@ -152,7 +155,7 @@ func (c *Client) attempt(ctx context.Context, at int, limit time.Duration, resul
 	n := c.nodes[at]
 	if c.network != nil && !n.identified.Load() {
 		var s wire.Status
-		if err := n.attempt(ctx, limit, &s, "ledger_status"); err != nil {
+		if err := n.pacedAttempt(ctx, limit, &s, "ledger_status"); err != nil {
 			if e, is := errors.AsType[*Error](err); is {
 				e.unsent = true
 			}
@@ -163,7 +166,7 @@ func (c *Client) attempt(ctx context.Context, at int, limit time.Duration, resul
 		}
 		n.identified.Store(true)
 	}
-	return n.attempt(ctx, limit, result, method, args...)
+	return n.pacedAttempt(ctx, limit, result, method, args...)
 }
 
 // sameNetwork returns an error if the client's network is known and the node
@@ -192,16 +195,29 @@ func (c *Client) read(ctx context.Context, result any, method string, args ...an
 	}
 }
 
-// readRound asks each node once.
+// readRound asks each node once. Nodes that say that they are behind are asked last.
 func (c *Client) readRound(ctx context.Context, result any, method string, args ...any) error {
 	var failure error
-	for _, next := range c.order() {
-		err := c.attempt(ctx, next, requestTimeout, result, method, args...)
-		if err == nil {
-			c.current.Store(int32(next))
-			return nil
+	queue := c.order()
+	for i := 0; i < len(queue); i++ {
+		next := queue[i]
+		var err error
+		if 1 < len(c.nodes) && i < len(c.nodes) {
+			var behind bool
+			if behind, err = c.checkHealth(ctx, next, len(queue) > len(c.nodes)); behind {
+				queue = append(queue, next)
+				continue
+			}
 		}
-		if e, ok := errors.AsType[*Error](err); !ok || e.final() {
+		if err == nil {
+			if err = c.attempt(ctx, next, requestTimeout, result, method, args...); err == nil {
+				c.current.Store(int32(next))
+				return nil
+			}
+			if e, ok := errors.AsType[*Error](err); !ok || e.final() {
+				return err
+			}
+		} else if ctx.Err() != nil {
 			return err
 		}
 		failure = cmp.Or(failure, err)

@@ -28,6 +28,9 @@ type node struct {
 	identified atomic.Bool // the node has confirmed that it belongs to the client's network
 	maySubmit  atomic.Bool // CheckSubmitScope has found no objection from the node
 
+	probe atomic.Pointer[statusProbe] // the latest; nil if there has been none
+	pacer pacer
+
 	mu   sync.Mutex // guards the fields below
 	conn *rpc.Client
 	http *http.Client // used by conn; nil for the default client

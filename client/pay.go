@@ -88,6 +88,7 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 		}
 		return nil, e
 	}
+	ctx = context.WithValue(ctx, paymentStartKey{}, time.Now())
 	if o.ValidUntil == 0 {
 		o.ValidUntil = validUntil(o.ValidFor)
 	}
@@ -239,7 +240,7 @@ func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
 	var nonceErr error
 	var reading sync.WaitGroup
 	reading.Go(func() { next, nonceErr = node.NextNonce(ctx, p.body.Sender) })
-	status, err := node.Status(ctx)
+	status, err := node.probe(ctx, 0).wait(ctx, node.nodes[0].url)
 	reading.Wait()
 	if err == nil { // a successor may have replaced the network since Dial
 		err = node.sameNetwork(node.nodes[0].url, status)

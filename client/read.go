@@ -247,6 +247,7 @@ func (c *Client) History(ctx context.Context, of wire.Subject, page wire.Page) (
 // WholeHistory iterates over a subject's entire history, newest first, fetching
 // pages on demand. An error ends the sequence.
 func (c *Client) WholeHistory(ctx context.Context, of wire.Subject) iter.Seq2[*wire.HistoryItem, error] {
+	of.Account = clone(of.Account)
 	return func(yield func(*wire.HistoryItem, error) bool) {
 		var page wire.Page
 		for {
@@ -388,19 +389,4 @@ func notFound(err error) bool {
 // proof's root is the appHash of the next block.
 func (c *Client) StateProof(ctx context.Context, key []byte) (*wire.StateProof, error) {
 	return answer[wire.StateProof](ctx, c, "ledger_getStateProof", wire.Bytes(key))
-}
-
-// ReceiptProof returns a transaction's outcome with a proof that package
-// client/proof can verify, or nil if no committed transaction has this hash.
-// Until the block that follows the transaction's block is committed, the error is Temporary
-// and has the name notYetProvable.
-func (c *Client) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
-	return findOnAny[wire.ReceiptProof](ctx, c, "ledger_getReceiptProof", hash)
-}
-
-// FullReceiptProof is like ReceiptProof, but also links the signing validators
-// to the genesis document, so that proof.VerifyFull needs only the genesis
-// hash. It returns the same errors as ReceiptProof.
-func (c *Client) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
-	return findOnAny[wire.FullReceiptProof](ctx, c, "ledger_getFullReceiptProof", hash)
 }

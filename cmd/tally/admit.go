@@ -63,7 +63,7 @@ func (f *admitFlags) checkUsage(c *cobra.Command, arguments []string) error {
 		return exitError(exitUsage, errors.New("--nonce and --record cannot be combined with --file"),
 			"they are not needed: running the command again finishes an interrupted run, and never admits an account twice")
 	}
-	return nil
+	return f.rejectKeyFlags()
 }
 
 func (f *admitFlags) admitFile(c *cobra.Command) error {

@@ -26,6 +26,7 @@ import (
 
 // nodeFlags select the nodes to connect to, and the timeout.
 type nodeFlags struct {
+	command *cobra.Command // receives warnings; may be nil
 	urls    []string
 	timeout time.Duration
 	access  accessFlags
@@ -33,7 +34,7 @@ type nodeFlags struct {
 
 // addNodeFlags adds the flags of a command that connects to a node.
 func addNodeFlags(c *cobra.Command) *nodeFlags {
-	f := &nodeFlags{}
+	f := &nodeFlags{command: c}
 	addressFlag(c, &f.urls, "JSON-RPC `URL` of a node (http or ws), or a comma-separated list to try in order; overrides $"+rpcVariable)
 	durationVar(c, &f.timeout, "timeout", 30*time.Second, "maximum time to wait for the node")
 	f.access.add(c)
@@ -70,7 +71,11 @@ func (f *nodeFlags) with(ctx context.Context, work nodeAction) error {
 		return err
 	}
 	defer done()
-	return work(ctx, c)
+	err = work(ctx, c)
+	if f.command != nil && c.Behind() && (err == nil || !asJSON(f.command)) { // a JSON error is alone on standard error
+		warn(f.command, "the node is behind the network, so the result may be out of date")
+	}
+	return err
 }
 
 // connect connects to a node and returns a context that ends after --timeout. The caller must call the returned

@@ -90,6 +90,9 @@ func newPay() *cobra.Command {
 		if err := exitError(exitUsage, f.checkUsage(c), ""); err != nil {
 			return err
 		}
+		if err := f.rejectKeyFlags(); err != nil {
+			return err
+		}
 		// The timeout applies to each wait for the node, and not to the whole run.
 		return f.node.with(c.Context(), func(_ context.Context, node *client.Client) error {
 			p := &payCommand{flags: f, c: c, node: node, name: arguments[0], progress: newProgress(c)}

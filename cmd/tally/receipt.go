@@ -53,10 +53,10 @@ func newReceiptProof() *cobra.Command {
 		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
 			var p any
 			if *full {
-				p, err = awaitProof(ctx, node, hash, node.FullReceiptProof)
+				p, err = awaitProof(ctx, node, hash, node.FullReceiptProofNow)
 				err = withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, which lists other accounts: omit --full, or ask the node's operator for the full proof")
 			} else {
-				p, err = awaitProof(ctx, node, hash, node.ReceiptProof)
+				p, err = awaitProof(ctx, node, hash, node.ReceiptProofNow)
 			}
 			if err != nil {
 				return err

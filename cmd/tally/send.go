@@ -280,12 +280,18 @@ func (f *sendFlags) signingKeys(ctx context.Context, node *client.Client, body l
 	return neededKeys(f.command, progress, keys), nil
 }
 
+// rejectKeyFlags is for commands that send a file of rows.
+func (f *sendFlags) rejectKeyFlags() error {
+	if f.key == "" && !f.skipLookup {
+		return nil
+	}
+	return exitError(exitUsage, errors.New("an idempotency key applies to a single transaction, not to a file of rows"),
+		"omit --idempotency-key and --skip-lookup: running the command again finishes an interrupted run")
+}
+
 // sufficientKeys is like signingKeys, but also fails if the keys cannot authorise the transaction. Commands that
 // sign many transactions call it with a sample.
 func (f *sendFlags) sufficientKeys(ctx context.Context, node *client.Client, body ledger.Body, from keyFile) ([]keyFile, error) {
-	if f.key != "" {
-		return nil, exitError(exitUsage, errors.New("--idempotency-key applies to a single transaction, not to a file of rows"), "omit it: running the command again finishes an interrupted run")
-	}
 	keys, err := f.signingKeys(ctx, node, body, from)
 	if err != nil {
 		return nil, err

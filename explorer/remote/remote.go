@@ -206,13 +206,13 @@ func (s *Source) Proof(ctx context.Context, key []byte) (*explorer.Proof, error)
 // ReceiptProof implements explorer.Source. It distinguishes ErrNoProof and ErrPruned from node
 // failures.
 func (s *Source) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
-	p, err := s.nodes.ReceiptProof(ctx, hash)
+	p, err := s.nodes.ReceiptProofNow(ctx, hash)
 	return p, proofError(err)
 }
 
 // FullReceiptProof implements explorer.Source, with the same errors as ReceiptProof.
 func (s *Source) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
-	p, err := s.nodes.FullReceiptProof(ctx, hash)
+	p, err := s.nodes.FullReceiptProofNow(ctx, hash)
 	return p, proofError(err)
 }
 
