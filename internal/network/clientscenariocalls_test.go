@@ -129,7 +129,7 @@ func (typeScriptClient) name() string { return "TypeScript" }
 func (typeScriptClient) pay(t *testing.T, call clientCall) clientAnswer {
 	arguments := []string{typeScriptSender, "--store", string(call.store), "--idempotency-key", call.key, "--to", call.leg.To.String(),
 		"--asset", call.leg.Asset.String(), "--amount", call.leg.Amount.String(), "--reference", call.leg.Reference,
-		"--timeout-ms", fmt.Sprint(call.timeout.Milliseconds())}
+		"--timeout-ms", fmt.Sprint(call.timeout.Milliseconds()), "--network", fmt.Sprint(call.network.ID, ":", call.network.ChainID)}
 	if call.skipLookup {
 		arguments = append(arguments, "--skip-lookup")
 	}

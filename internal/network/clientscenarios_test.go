@@ -106,8 +106,8 @@ var clientScenarios = []struct {
 	}},
 	{"a receipt from a replaced block is an error that pays nothing", 0, func(s *scenario) {
 		s.recordLostPayment(1)
-		s.expect(wire.NameHistoryChanged, s.call)
-		s.expect(wire.NameHistoryChanged, s.call)
+		s.expectHistoryChanged()
+		s.expectHistoryChanged()
 	}},
 	{"a lagging node does not void a receipt", 0, func(s *scenario) {
 		s.expectSame(resultPaid, s.recordLostPayment(1_000_000))

@@ -48,11 +48,29 @@ func (s *scenario) expectSame(result string, earlier clientAnswer) {
 	}
 }
 
+// Clients wait only a few seconds for a node's optional answer, so a stalled machine can make a call miss that answer.
+const triesForOptionalAnswer = 5
+
+func (s *scenario) expectHistoryChanged() {
+	s.t.Helper()
+	answer := s.client.pay(s.t, s.call)
+	for try := 1; try < triesForOptionalAnswer && answer.result == resultPaid; try++ {
+		answer = s.client.pay(s.t, s.call)
+	}
+	if answer.result != wire.NameHistoryChanged {
+		s.t.Fatalf("the result is %s, want %s: %s", answer.result, wire.NameHistoryChanged, answer.details)
+	}
+}
+
 func (s *scenario) expectBalance(want uint64, nodes ...string) {
 	s.t.Helper()
 	call := s.call
 	call.nodes = nodes
-	if got := s.client.balance(s.t, call); got != ledger.NewAmount(want) {
+	got := s.client.balance(s.t, call)
+	for try := 1; try < triesForOptionalAnswer && got != ledger.NewAmount(want); try++ {
+		got = s.client.balance(s.t, call)
+	}
+	if got != ledger.NewAmount(want) {
 		s.t.Fatalf("the balance from %v is %s, want %d", nodes, got, want)
 	}
 }

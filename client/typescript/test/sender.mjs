@@ -1,7 +1,7 @@
 // Makes one call of pay() or balance(), for the tests of all clients in internal/network. Its signer is deterministic.
 //
 //   TALLY_RPC=URL,… TALLY_PRIVATE_KEY=HEX node sender.mjs --store DIR --idempotency-key KEY --to ADDRESS \
-//     --asset ADDRESS --amount UNITS [--reference TEXT] [--valid-for-ms N] [--timeout-ms N] [--skip-lookup]
+//     --asset ADDRESS --amount UNITS [--reference TEXT] [--valid-for-ms N] [--timeout-ms N] [--skip-lookup] [--network ID:CHAIN_ID]
 //   TALLY_RPC=URL,… node sender.mjs --balance-of ADDRESS --asset ADDRESS
 //
 // It prints the receipt or the error as JSON. It exits with 0 if paid, 7 if failed, 8 if the outcome is unknown, and 2 if
@@ -11,7 +11,18 @@ import { connect, stringifyJson, TallystickError } from "@tallystick/client";
 import { DirectoryStore } from "@tallystick/client/node";
 import { keySigner } from "./signers.mjs";
 
-const flags = ["store", "idempotency-key", "to", "asset", "amount", "reference", "valid-for-ms", "timeout-ms", "balance-of"];
+const flags = [
+  "store",
+  "idempotency-key",
+  "to",
+  "asset",
+  "amount",
+  "reference",
+  "valid-for-ms",
+  "timeout-ms",
+  "balance-of",
+  "network",
+];
 const options = Object.fromEntries(flags.map((name) => [name, { type: "string" }]));
 const { values } = parseArgs({ options: { ...options, "skip-lookup": { type: "boolean" } } });
 const number = (name) => (values[name] === undefined ? undefined : Number(values[name]));
@@ -23,7 +34,9 @@ async function balance() {
 }
 
 async function pay() {
-  const client = await connect({ nodes, store: new DirectoryStore(values.store) });
+  const [networkId, chainId] = values.network?.split(":") ?? [];
+  const network = networkId && { networkId, chainId: Number(chainId) };
+  const client = await connect({ nodes, network, store: new DirectoryStore(values.store) });
   return client.pay({
     idempotencyKey: values["idempotency-key"],
     signer: keySigner(process.env.TALLY_PRIVATE_KEY),
