@@ -297,11 +297,11 @@ func TestWarnings(t *testing.T) {
 		}
 		return nil
 	}
-	knows.issuerBalance = func(a *wire.Asset) *ledger.Amount {
-		if a.Asset != own {
+	knows.available = func(_, asset crypto.Address) *ledger.Amount {
+		if asset != own {
 			return nil
 		}
-		return &a.Supply
+		return new(ledger.NewAmount(7))
 	}
 	pause := &ledger.Propose{Actions: []ledger.Action{&ledger.PauseAssetAction{Asset: gold}}}
 	for _, c := range []struct {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/crypto"
@@ -28,7 +29,9 @@ type Describer struct {
 	FindProposal  func(ledger.ProposalID) *wire.Proposal
 	findMember    func(admin crypto.Address) *wire.Member
 	findAllowance func(ledger.AllowanceID) *wire.Allowance
-	issuerBalance func(*wire.Asset) *ledger.Amount
+	available     func(account, asset crypto.Address) *ledger.Amount
+
+	book *addressbook.Book // optional
 }
 
 // Offline uses no node, so it shows amounts in their assets' smallest units.
@@ -38,7 +41,7 @@ var Offline = Describer{
 	FindProposal:  func(ledger.ProposalID) *wire.Proposal { return nil },
 	findMember:    func(crypto.Address) *wire.Member { return nil },
 	findAllowance: func(ledger.AllowanceID) *wire.Allowance { return nil },
-	issuerBalance: func(*wire.Asset) *ledger.Amount { return nil },
+	available:     func(_, _ crypto.Address) *ledger.Amount { return nil },
 }
 
 // WithAssets returns a copy of d that looks up assets with find, which returns nil for an unknown asset. It
@@ -72,8 +75,8 @@ func Online(ctx context.Context, node *client.Client) Describer {
 			allowance, err := node.Allowance(ctx, id)
 			return allowance, err == nil && allowance.Record().ID() == id
 		}),
-		issuerBalance: func(asset *wire.Asset) *ledger.Amount {
-			b, err := node.Balance(ctx, asset.Issuer, asset.Asset, nil)
+		available: func(account, asset crypto.Address) *ledger.Amount {
+			b, err := node.Balance(ctx, account, asset, nil)
 			if err != nil {
 				return nil
 			}
@@ -98,12 +101,15 @@ func cached[K comparable, V any](find func(K) (v *V, ok bool)) func(K) *V {
 }
 
 // names implements describe.Names. It returns no asset names, because the render method looks up assets itself.
-// It returns no account names, because a signer must compare full addresses.
+// Account names come only from the signer's own address book, and never replace an address.
 type names Describer
 
 func (names) Asset(crypto.Address) (name describe.AssetName, ok bool) { return name, false }
 
-func (names) Account(crypto.Address) string { return "" }
+func (n names) Account(address crypto.Address) string {
+	name, _ := n.book.Name(address)
+	return name
+}
 
 func (n names) Hold(id crypto.Address) (asset crypto.Address, ok bool) {
 	if h := n.findHold(id); h != nil {

@@ -174,7 +174,7 @@ func (d Describer) retireWarning(address crypto.Address) string {
 			return "outstanding nothing\n"
 		}
 		outstanding = d.Money(a.Supply, address) + ", including the issuer's balance"
-		if own := d.issuerBalance(a); own != nil && *own == a.Supply {
+		if own := d.available(a.Issuer, a.Asset); own != nil && *own == a.Supply {
 			return "outstanding " + d.Money(*own, address) + ", all of it with the issuer, who can still redeem it\n" + permanent
 		} else if own != nil {
 			if others, ok := a.Supply.Sub(*own); ok {

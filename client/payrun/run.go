@@ -31,6 +31,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/payfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -297,14 +298,4 @@ func (r *Run) Close() {
 }
 
 // legsOf returns the payments that a transaction makes directly.
-func legsOf(body *ledger.Body) []ledger.Leg {
-	switch op := body.Op.(type) {
-	case *ledger.Transfer:
-		return op.Legs
-	case *ledger.TransferFrom:
-		return op.Legs
-	case *ledger.Settle:
-		return op.Legs
-	}
-	return nil
-}
+func legsOf(body *ledger.Body) []ledger.Leg { return describe.Legs(body.Op) }

@@ -22,14 +22,19 @@ func newTxShow() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "show FILE",
 		Short:   "Show what a transaction file does and who has signed it",
-		Long:    "Show what the transaction in FILE does, who has signed it, and the hashes that a hardware wallet shows. With --rpc, also show the assets, the signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
-		Example: "  tally tx show swap.json\n  tally tx show swap.json --rpc http://127.0.0.1:8545",
+		Long:    "Show what the transaction in FILE does, who has signed it, and the hashes that a hardware wallet shows. Several payments are summarised first. With --rpc, also show the assets, the balances, the signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
+		Example: "  tally tx show swap.json\n  tally tx show payroll.json --rpc http://127.0.0.1:8545 --address-book book.csv",
 	}
 	f := addOptionalNodeFlags(c)
+	book := addBookFlag(c)
+	c.Flags().Lookup("address-book").Usage = "name the accounts in this CSV `FILE` (address, name), and point out other payees"
 	withData := c.Flags().Bool("typed-data", false, "also print the EIP-712 typed data that a wallet signs; --json always includes it")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		t, err := readFinal(c, arguments[0])
 		if err != nil {
+			return err
+		}
+		if err := book.load(); err != nil {
 			return err
 		}
 		bodyHash, digest := t.Network.BodyHash(&t.Body), t.Network.TypedDataDigest(&t.Body)
@@ -49,16 +54,24 @@ func newTxShow() *cobra.Command {
 			"bodyHash": bodyHash, "digest": digest, "needed": t.Body.Authorisers(),
 			"domainSeparator": domain, "structHash": message, "typedData": typedData,
 		}
+		statement := func(d clearsign.Describer) string {
+			d = d.WithBook(book.book)
+			overview := d.Overview(t.Body.Op)
+			if overview != "" {
+				v["summary"] = overview
+			}
+			return overview + d.Statement(t.Network, &t.Body, time.Now())
+		}
 		return f.withOptional(c.Context(), func(ctx context.Context, node *client.Client) error {
 			if node == nil {
-				return show(c, v, clearsign.Offline.Statement(t.Network, &t.Body, time.Now())+hashes+signersText(t))
+				return show(c, v, statement(clearsign.Offline)+hashes+signersText(t))
 			}
 			status, err := readTxStatus(ctx, node, t, arguments[0])
 			if err != nil {
 				return err
 			}
 			v["progress"], v["outcome"] = status.progress, status.outcome
-			return show(c, v, clearsign.Online(ctx, node).Statement(t.Network, &t.Body, time.Now())+hashes+status.text(arguments[0]))
+			return show(c, v, statement(clearsign.Online(ctx, node))+hashes+status.text(arguments[0]))
 		})
 	})
 }
