@@ -42,6 +42,10 @@ type search struct {
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
 	candidates []*candidate
+
+	// Only Compare sets these fields.
+	compared    *crypto.Hash         // the body hash of the rows, which may be paid during the search
+	knownBodies map[crypto.Hash]bool // that hash and those of the drafts, which the mempool must not add again
 }
 
 func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review *Review) *search {
@@ -254,7 +258,7 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 			if err != nil && !pruned(err) {
 				return err
 			}
-			if found != nil { // otherwise the node has dropped it since
+			if found != nil && !s.knownBodies[found.BodyHash] { // nil if the node has dropped it since
 				s.addFromNode(origin{hash: &item.Hash, validUntil: found.Tx.ValidUntil}, legsOf(&found.Tx))
 			}
 		}
@@ -306,7 +310,7 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 			if int64(item.BlockTime) < s.review.Since.Unix() {
 				return nil
 			}
-			if item.Receipt != nil {
+			if item.Receipt != nil && (s.compared == nil || *s.compared != item.Receipt.BodyHash) {
 				s.addFromNode(origin{hash: item.Hash, time: item.BlockTime}, slices.DeleteFunc(transfersOf(item.Receipt), skip))
 			}
 		}

@@ -37,8 +37,9 @@ type origin struct {
 	hash       *crypto.Hash // nil for a draft
 	time       uint64       // the block time; 0 if the payment is pending
 	validUntil ledger.UnixTime
-	network    string    // the ID of the earlier network on which the payment was signed; empty for the node's network
-	run        *otherRun // nil unless a journal records the payment
+	network    string       // the ID of the earlier network on which the payment was signed; empty for the node's network
+	run        *otherRun    // nil unless a journal records the payment
+	draft      *crypto.Hash // the ID of a Draft, if it is the source
 }
 
 func (o origin) pending() bool { return o.time == 0 }

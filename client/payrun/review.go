@@ -116,10 +116,7 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if err := checkCurrent(status); err != nil {
 		return nil, err
 	}
-	// The earlier of the two clocks is used, so that a wrong local clock cannot shorten the period.
-	since := min(r.Started.Unix(), int64(status.BlockTime)) - int64(o.Period/time.Second)
-	since = excludeOutage(status.Predecessor, since)
-	review := &Review{Since: time.Unix(max(since, 0), 0)}
+	review := &Review{Since: periodStart(status, r.Started, o.Period)}
 	if r.earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil {
 		return nil, err
 	}
@@ -149,6 +146,13 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 		}
 	}
 	return review, nil
+}
+
+// periodStart returns the start of the duplicate period. It uses the earlier of the two clocks, so that a wrong local
+// clock cannot shorten the period.
+func periodStart(status *wire.Status, now time.Time, period time.Duration) time.Time {
+	since := min(now.Unix(), int64(status.BlockTime)) - int64(period/time.Second)
+	return time.Unix(max(excludeOutage(status.Predecessor, since), 0), 0)
 }
 
 // checkCurrent rejects a node that may lack the network's latest blocks.

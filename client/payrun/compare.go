@@ -1,0 +1,159 @@
+package payrun
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/client/payfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// Draft is a transaction that the caller of Compare keeps. It can still be paid, unless Paid is set.
+type Draft struct {
+	ID   crypto.Hash // the body hash
+	Body *ledger.Body
+	Paid *crypto.Hash // the transaction that applied it
+	Time time.Time    // when it was paid
+}
+
+// Resemblance is a leg that may repeat another payment.
+type Resemblance struct {
+	Leg       int  // an index in the transaction's legs
+	Duplicate bool // otherwise the leg is a suspect
+	Reason    string
+	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
+}
+
+// CompareOptions configure Compare.
+type CompareOptions struct {
+	Period time.Duration // how far the check looks back
+	Drafts []Draft
+	// Checks reports whether to check the legs of a payer.
+	Checks func(payer crypto.Address) bool
+}
+
+// Compare applies a run's duplicate rule to a transaction that belongs to no run. It compares each leg with the
+// drafts, the node's pending transactions, the payer's history and the earlier legs, and returns at most one
+// resemblance for each leg, in order. After an error, the result covers the sources that could be read.
+func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions) (found []Resemblance, failure error) {
+	id := node.Network().BodyHash(body)
+	for _, p := range plansOf(body) {
+		if !o.Checks(p.Payer) {
+			continue
+		}
+		review := &Review{Since: time.Now().Add(-o.Period)}
+		s := newSearch(&Run{Plan: p.Plan, node: node}, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
+		s.compared, s.knownBodies = &id, map[crypto.Hash]bool{id: true}
+		for _, d := range o.Drafts {
+			s.knownBodies[d.ID] = true
+		}
+		if err := s.readRecent(ctx); failure == nil {
+			failure = err
+		}
+		s.addDrafts(o.Drafts) // last, because the node has the exact time of a payment
+		found = append(found, p.resemblances(s.candidates, o.Drafts)...)
+	}
+	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
+	return found, failure
+}
+
+// Overlap counts the legs of body that are duplicates of the legs of other, and those that are suspects.
+func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
+	var candidates []*candidate
+	for _, leg := range legsOf(other) {
+		candidates = append(candidates, &candidate{payment: payment{Leg: leg}})
+	}
+	for _, p := range plansOf(body) {
+		for _, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
+			if m.evidence == sameReference {
+				duplicates++
+			} else {
+				suspects++
+			}
+		}
+	}
+	return duplicates, suspects
+}
+
+// payerPlan is one payer's part of a transaction.
+type payerPlan struct {
+	Plan
+	op   ledger.Operation
+	legs []int // the index of each row among the transaction's legs
+}
+
+// plansOf splits a transaction by payer. It omits transfers to the payer itself, such as cancellations.
+func plansOf(body *ledger.Body) (plans []*payerPlan) {
+	byPayer := map[crypto.Address]*payerPlan{}
+	for i, leg := range legsOf(body) {
+		if leg.From == leg.To {
+			continue
+		}
+		p := byPayer[leg.From]
+		if p == nil {
+			p = &payerPlan{Plan: Plan{Payer: leg.From}, op: body.Op}
+			if body.Op.Kind() == ledger.KindTransferFrom {
+				p.Spender = body.Sender
+			}
+			byPayer[leg.From], plans = p, append(plans, p)
+		}
+		p.Rows = append(p.Rows, payfile.Row{To: leg.To, Asset: payfile.Asset{Address: leg.Asset}, Amount: leg.Amount, Reference: leg.Reference})
+		p.legs = append(p.legs, i)
+	}
+	return plans
+}
+
+func (p *payerPlan) resemblances(candidates []*candidate, drafts []Draft) (found []Resemblance) {
+	byRow := map[int]Resemblance{}
+	for row, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
+		r := Resemblance{p.legs[row], m.evidence == sameReference, m.describe(p.payment(row)), m.draft}
+		if i := slices.IndexFunc(drafts, func(d Draft) bool { return d.Paid != nil && m.hash != nil && *d.Paid == *m.hash }); i >= 0 {
+			r.Draft = &drafts[i].ID
+		}
+		byRow[row] = r
+	}
+	for _, repeated := range p.RepeatedRows() {
+		if !byRow[repeated.Row].Duplicate {
+			reason := fmt.Sprintf("row %d has the same payee, amount and reference", describe.RowOfLeg(p.op, p.legs[repeated.Earlier]))
+			byRow[repeated.Row] = Resemblance{Leg: p.legs[repeated.Row], Duplicate: true, Reason: reason}
+		}
+	}
+	for _, r := range byRow {
+		found = append(found, r)
+	}
+	return found
+}
+
+// readRecent adds the node's payments. It returns an error unless they cover the whole period.
+func (s *search) readRecent(ctx context.Context) (err error) {
+	if s.status, err = s.node.Status(ctx); err != nil {
+		return err
+	}
+	s.review.Since = periodStart(s.status, time.Now(), s.options.Period)
+	if err := s.readNode(ctx); err != nil {
+		return err
+	}
+	switch predecessor := s.status.Predecessor; {
+	case predecessor != nil && s.review.Since.Unix() <= int64(predecessor.BlockTime):
+		return fmt.Errorf("the node lacks the payments of the earlier network %s", predecessor.NetworkID)
+	case s.review.Pruned:
+		return fmt.Errorf("the node has pruned blocks after %s", describe.UTC(uint64(s.review.Since.Unix())))
+	case s.review.SpenderOnly:
+		return fmt.Errorf("the API key cannot read the payments of %s", s.Payer)
+	}
+	return checkCurrent(s.status)
+}
+
+func (s *search) addDrafts(drafts []Draft) {
+	for _, d := range drafts {
+		o := origin{validUntil: d.Body.ValidUntil, draft: &d.ID}
+		if d.Paid != nil {
+			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
+		}
+		s.addFromNode(o, legsOf(d.Body))
+	}
+}
