@@ -37,7 +37,7 @@ func newApprovalsServe() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "serve",
 		Short:   "Run the web service for clerks, approvers and directors",
-		Long:    "Serve the pages in which clerks create payments, and approvers sign them with browser wallets. The service holds no signing key, and sends each draft when it has enough signatures.",
+		Long:    "Serve the pages in which clerks create payments, and approvers sign them with browser wallets. The service holds no signing key, and sends each draft when its last signature arrives.",
 		Example: "  tally approvals serve --account 0xf39F… --address-book book.csv --explorer http://127.0.0.1:8845",
 	}
 	f, s := addNodeFlags(c), &approvals.Service{}
@@ -47,7 +47,8 @@ func newApprovalsServe() *cobra.Command {
 	c.Flags().StringVar(&s.AddressBook, "address-book", "", "CSV `FILE` (address, name) of the payees, which also names your accounts and keys")
 	c.Flags().StringVar(&s.KeysFile, "keys-file", "", "require one of the API keys in this `FILE`; clerks need the scopes read and submit, and approvers read")
 	c.Flags().StringVar(&s.Explorer, "explorer", "", "link to the explorer at this `URL`")
-	durationVar(c, &s.ValidFor, "valid-for", 24*time.Hour, "time until a new draft or a reserved nonce expires")
+	c.Flags().StringVar(&s.WalletRPC, "wallet-rpc", "", "offer to add the network to a wallet that lacks it, with this node `URL`, which every user can read")
+	durationVar(c, &s.ValidFor, "valid-for", 24*time.Hour, "time until a reserved nonce or, by default, a new draft expires")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		s.Log, s.Explorer = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)), strings.TrimRight(s.Explorer, "/")
 		if err := checkApprovalsFlags(s, *accounts); err != nil {
@@ -91,6 +92,8 @@ func checkApprovalsFlags(s *approvals.Service, accounts []string) (err error) {
 		return fmt.Errorf("--valid-for %s: must be at least 1s", s.ValidFor)
 	case s.Explorer != "" && !strings.HasPrefix(s.Explorer, "http://") && !strings.HasPrefix(s.Explorer, "https://"):
 		return errors.New("--explorer must start with http:// or https://")
+	case s.WalletRPC != "" && !approvals.WalletAccepts(s.WalletRPC):
+		return errors.New("--wallet-rpc must be an https:// URL, or an http:// URL of localhost or 127.0.0.1")
 	}
 	s.Accounts, err = tryMapItems(accounts, parseAddress)
 	if err == nil && s.AddressBook != "" {
@@ -125,12 +128,15 @@ func approvalsCommand(c *cobra.Command, prepare func(argument string) (path stri
 		var result approvals.Response
 		switch err := json.NewDecoder(io.LimitReader(response.Body, txfile.MaxBytes)).Decode(&result); {
 		case response.StatusCode == http.StatusUnauthorized:
-			return exitError(exitConfig, errors.New("the service requires a valid API key"), "give a clerk's key in --api-key-file or $"+apiKeyVariable)
+			return exitError(exitConfig, errors.New("the service requires a valid API key"), "give your key in --api-key-file or $"+apiKeyVariable)
 		case result.Detail != "":
 			return exitError(exitFailed, errors.New(result.Detail), "")
 		case err != nil || result.Nonce == nil:
 			return exitError(exitUnreachable, fmt.Errorf("%s gave no valid response (status %d)", site, response.StatusCode), "check --service")
 		case result.BodyHash != nil:
+			for _, warning := range result.Warnings {
+				warn(c, "%s", warning)
+			}
 			return show(c, result, fmt.Sprintf("%s/drafts/%s\n", site, result.BodyHash))
 		}
 		return show(c, result, fmt.Sprintln(*result.Nonce))
@@ -141,7 +147,7 @@ func newApprovalsSubmit() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "submit FILE",
 		Short:   "Submit a transaction file for approval",
-		Long:    "Submit the transaction in FILE, and print its page's URL. The service never changes it, and refuses it if its nonce is taken. If the service already has the transaction, it adds the file's signatures.",
+		Long:    "Submit the transaction in FILE, and print its page's URL. The service never changes it, and refuses it if a draft that is not withdrawn has its nonce. If the service already has the transaction, it adds the file's signatures, which needs only the read scope. Build FILE with a --valid-for that gives the approvers enough time, such as 7d.",
 		Example: "  tally approvals submit payroll.json",
 	}
 	return approvalsCommand(c, func(name string) (string, []byte, error) {

@@ -1,7 +1,6 @@
 package approvals
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -36,7 +35,7 @@ func (s *Service) reserve(ctx context.Context, account crypto.Address) (ledger.N
 		return 0, err
 	}
 	for { // each round reserves another nonce, until none is left
-		nonce, err := s.reservations(account).ReserveDraft(next, s.expiry())
+		nonce, err := s.reservations(account).ReserveDraft(next, expiryAfter(s.ValidFor))
 		if errors.Is(err, noncefile.ErrTooManyDrafts) {
 			return 0, reject(http.StatusTooManyRequests, "%v or reserved nonces: send some, or wait until they expire", err)
 		}
@@ -50,31 +49,38 @@ func (s *Service) reservations(account crypto.Address) noncefile.File {
 	return noncefile.In(filepath.Join(s.Dir, "nonces"), s.Node.Network(), account)
 }
 
-func (s *Service) expiry() ledger.UnixTime { return ledger.UnixTime(time.Now().Add(s.ValidFor).Unix()) }
+func expiryAfter(lifetime time.Duration) ledger.UnixTime {
+	return ledger.UnixTime(time.Now().Add(lifetime).Unix())
+}
 
 // add stores a new draft. If a draft has the same body or matches the function `earlier`, add returns that draft instead.
+// `earlier` is nil for a file or a cancellation. These can share the nonce of a withdrawn draft, and so replace it.
 func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (draft, error) {
 	body := &d.File.Body
-	if !keyOf(ctx).Operations.Allows(body.Op.Kind()) {
-		return d, reject(http.StatusForbidden, "your API key does not allow the operation %s", body.Op.Kind())
+	if err := checkOperation(ctx, body); err != nil {
+		return d, err
 	}
 	d.ID, d.Created, d.CreatedBy = d.File.Network.BodyHash(body), time.Now(), keyOf(ctx).Name
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
-	open, holder := 0, crypto.Hash{}
+	open, holder := 0, draft{}
 	for _, other := range s.store.drafts {
+		replaceable := earlier == nil && other.Outcome == "" && (other.Withdrawn || other.Cancels != nil)
 		if other.ID == d.ID || earlier != nil && earlier(other) {
 			return other, nil
-		} else if other.holds(body.Sender, body.Nonce) {
-			holder = other.ID
+		} else if other.holds(body.Sender, body.Nonce) && !replaceable {
+			holder = other
 		} else if other.Outcome == "" {
 			open++
 		}
 	}
+	const otherNonce = "unless that is the same payment or an earlier version of it, submit the form again, or build the file again with a nonce from `tally approvals nonce`"
 	switch {
 	case d.Cancels != nil: // it shares a nonce by design
-	case holder != crypto.Hash{}:
-		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; unless that is the same payment, submit the form again, or build the file again with a nonce from `tally approvals nonce`", body.Nonce, holder)
+	case holder.File != nil && holder.active() && earlier == nil:
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; to replace that draft, withdraw it and submit this file again; %s", body.Nonce, holder.ID, otherNonce)
+	case holder.File != nil:
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; %s", body.Nonce, holder.ID, otherNonce)
 	case open >= maxOpen:
 		return d, reject(http.StatusTooManyRequests, "the service already has %d open drafts: sign or cancel some, or wait until they expire", maxOpen)
 	}
@@ -83,11 +89,11 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 
 // build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.
 // It refuses an operation that the ledger would not apply now.
-func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Operation, form string, earlier func(draft) bool) (d draft, err error) {
+func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Operation, validFor time.Duration, form string, earlier func(draft) bool) (d draft, err error) {
 	if d, err := s.store.find(earlier); err == nil { // before the simulation, which can fail once that draft is paid
 		return d, nil
 	}
-	f := &txfile.File{Network: s.Node.Network(), Body: ledger.Body{Sender: sender, Op: op, ValidUntil: s.expiry()}}
+	f := &txfile.File{Network: s.Node.Network(), Body: ledger.Body{Sender: sender, Op: op, ValidUntil: expiryAfter(validFor)}}
 	if f.Body.Nonce, err = s.reserve(ctx, sender); err != nil {
 		return d, err
 	}
@@ -120,14 +126,24 @@ func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err 
 	case !slices.ContainsFunc(f.Body.Authorisers(), s.owns):
 		return d, reject(http.StatusForbidden, "none of this service's accounts has to sign this transaction")
 	}
+	if err := checkNetwork(f, s.Node.Network()); err != nil {
+		return d, err
+	}
 	o, err := s.Node.OutcomeOn(ctx, f.Network, f.Body)
-	if err = cmp.Or(checkNetwork(f, s.Node.Network()), err, s.checkSigners(ctx, f)); err != nil {
+	if err != nil {
+		return d, err
+	}
+	keys, err := s.checkSigners(ctx, f)
+	if err != nil {
 		return d, err
 	}
 	if o.Reason != wire.ReasonOpen {
-		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s", o.Outcome, o.Message)
+		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s%s", o.Outcome, o.Message, s.spenderAdvice(ctx, f, o))
 	}
-	if d, err = s.add(ctx, draft{File: f}, nil); err != nil || d.File == f {
+	if d = (draft{File: f}); keys.Sufficient(f.Signers()) {
+		d.request(s.now())
+	}
+	if d, err = s.add(ctx, d, nil); err != nil || d.File == f {
 		return d, err
 	}
 	return s.merge(ctx, d, f)

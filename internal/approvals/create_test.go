@@ -101,6 +101,8 @@ func TestFormOfADeletedDraftMakesNoSecondDraft(t *testing.T) {
 func TestInvalidFormsCreateNothing(t *testing.T) {
 	f := newFixture(t)
 	for _, c := range []struct{ field, value, want string }{
+		{"days", "400", "how long the draft is valid"},
+		{"days", "x", "how long the draft is valid"},
 		{"amount", "", "write digits"},
 		{"amount", "0", "greater than 0"},
 		{"amount", "-1", "neither a digit"},

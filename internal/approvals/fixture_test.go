@@ -1,5 +1,3 @@
-//go:build long
-
 package approvals
 
 import (
@@ -108,6 +106,8 @@ type fixture struct {
 	offline, holds  atomic.Bool            // the proxy fails every call, or every submission
 	pruned          atomic.Bool            // the node no longer has the blocks that could prove an outcome
 	heldTransaction atomic.Pointer[[]byte] // the latest submission that the proxy did not forward
+	submissions     atomic.Int64           // counts the attempts to send a transaction
+	manual          bool                   // the service starts without its sender, so that the test decides when each draft is advanced
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -119,12 +119,7 @@ func newSerialFixture(t *testing.T) *fixture {
 	own := newKey()
 	f := &fixture{T: t, account: own.Address(), payee: newKey().Address(), keys: []client.Signer{newKey(), newKey(), newKey()}}
 	f.fund("10000")
-	setKeys := &ledger.SetKeys{Threshold: 2}
-	for _, key := range f.keys {
-		setKeys.Keys = append(setKeys.Keys, ledger.Key{Address: key.Address(), Weight: 1})
-	}
-	slices.SortFunc(setKeys.Keys, func(a, b ledger.Key) int { return a.Address.Compare(b.Address) })
-	must(node.Pay(t.Context(), f.account, setKeys, client.PayOptions{}, own))
+	must(node.Pay(t.Context(), f.account, f.setKeys(2), client.PayOptions{}, own))
 
 	book := filepath.Join(t.TempDir(), "book.csv")
 	check(t, os.WriteFile(book, []byte("address,name\n"+f.payee.String()+",<b>Payee</b>\n"), 0o600))
@@ -138,6 +133,15 @@ func newSerialFixture(t *testing.T) *fixture {
 	return f
 }
 
+func (f *fixture) setKeys(threshold int) *ledger.SetKeys {
+	op := &ledger.SetKeys{Threshold: uint64(threshold)}
+	for _, key := range f.keys {
+		op.Keys = append(op.Keys, ledger.Key{Address: key.Address(), Weight: 1})
+	}
+	slices.SortFunc(op.Keys, func(a, b ledger.Key) int { return a.Address.Compare(b.Address) })
+	return op
+}
+
 func (f *fixture) fund(cents string) {
 	bank := client.NewLocalSigner(must(crypto.ParsePrivateKey(chain.Accounts[0].PrivateKey)))
 	must(node.Pay(f.Context(), bank.Address(), transfer(bank.Address(), f.account, cents), client.PayOptions{}, bank))
@@ -148,7 +152,11 @@ func (f *fixture) startProxy() string {
 	forward.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		held := f.holds.Load() && bytes.Contains(body, []byte("ledger_sendRawTransaction"))
+		submits := bytes.Contains(body, []byte("ledger_sendRawTransaction"))
+		if submits {
+			f.submissions.Add(1)
+		}
+		held := f.holds.Load() && submits
 		if held {
 			f.heldTransaction.Store(&body)
 		}
@@ -173,6 +181,9 @@ func (f *fixture) startProxy() string {
 
 // start runs a new service on the directory. If it cannot start, the previous one stays the fixture's service.
 func (f *fixture) start() error {
+	if f.manual {
+		return f.startWithoutSender()
+	}
 	s, listener := f.template, must(net.Listen("tcp", "127.0.0.1:0"))
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, done := make(chan struct{}), make(chan error, 1)
@@ -189,6 +200,29 @@ func (f *fixture) start() error {
 	return nil
 }
 
+func (f *fixture) startWithoutSender() error {
+	s := f.template
+	ctx, stop := context.WithCancelCause(f.Context())
+	s.store = &store{dir: s.Dir, stop: stop, drafts: map[crypto.Hash]draft{}}
+	if err := s.store.load(s.Node.Network()); err != nil {
+		return err
+	}
+	server := httptest.NewServer(s.handler(ctx))
+	f.service, f.site = &s, server.URL
+	f.stop = func() error { server.Close(); stop(nil); return nil }
+	return nil
+}
+
+// copyDir returns a copy of a directory, with its modification times, as `cp -a` makes it.
+func (f *fixture) copyDir(dir string) string {
+	copied := f.TempDir()
+	check(f.T, os.CopyFS(copied, os.DirFS(dir)))
+	for _, entry := range must(os.ReadDir(dir)) {
+		check(f.T, os.Chtimes(filepath.Join(copied, entry.Name()), time.Time{}, must(entry.Info()).ModTime()))
+	}
+	return copied
+}
+
 func (f *fixture) restart() {
 	f.Helper()
 	check(f.T, f.stop())
@@ -199,6 +233,7 @@ func (f *fixture) restart() {
 type reply struct {
 	status         int
 	raw, text, url string
+	cookie         string // that the response sets
 }
 
 // request makes a request without following redirects. headers alternates between names and values.
@@ -214,7 +249,8 @@ func (f *fixture) request(method, target, body string, headers ...string) reply 
 	response := must(http.DefaultTransport.RoundTrip(r))
 	defer response.Body.Close()
 	raw := string(must(io.ReadAll(response.Body)))
-	return reply{response.StatusCode, raw, html.UnescapeString(raw), response.Header.Get("Location")}
+	cookie, _, _ := strings.Cut(response.Header.Get("Set-Cookie"), ";")
+	return reply{response.StatusCode, raw, html.UnescapeString(raw), response.Header.Get("Location"), cookie}
 }
 
 func (f *fixture) expect(r reply, status int, text string) reply {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -29,21 +31,31 @@ const (
 type Response struct {
 	BodyHash *crypto.Hash  `json:"bodyHash,omitempty"` // of the submitted draft
 	Nonce    *ledger.Nonce `json:"nonce,omitempty"`
-	Detail   string        `json:"detail,omitempty"` // an error message
+	Warnings []string      `json:"warnings,omitempty"` // about the submitted draft
+	Detail   string        `json:"detail,omitempty"`   // an error message
 }
 
+// postFile imports a file. An approver's key can only add signatures to an existing draft.
 func (s *Service) postFile(w http.ResponseWriter, r *http.Request) error {
+	const clerksOnly = "only an API key that has the submit scope can create a draft"
+	isClerk := keyOf(r.Context()).Scopes.Has(apikey.Submit)
 	data, err := textfile.ReadFrom(r.Body, "the request", txfile.MaxBytes)
 	f, invalid := txfile.Parse(textfile.Plain(data))
-	if err = cmp.Or(err, invalid); err != nil {
+	if err = cmp.Or(err, invalid); err != nil && !isClerk {
+		return reject(http.StatusForbidden, "%s, and this is not a valid copy of one: %v", clerksOnly, err)
+	} else if err != nil {
 		return reject(http.StatusBadRequest, "the transaction file is invalid: %v", err)
+	}
+	_, missing := s.store.get(f.Network.BodyHash(&f.Body))
+	if missing != nil && !isClerk {
+		return reject(http.StatusForbidden, "%s, and the service does not have this transaction yet", clerksOnly)
 	}
 	d, err := s.importFile(r.Context(), f)
 	if err != nil {
 		return err
 	}
 	s.record(r, d)
-	return json.NewEncoder(w).Encode(Response{BodyHash: &d.ID, Nonce: &f.Body.Nonce})
+	return json.NewEncoder(w).Encode(Response{BodyHash: &d.ID, Nonce: &f.Body.Nonce, Warnings: s.newPage(r, "", "").fileWarnings(d, missing != nil)})
 }
 
 func (s *Service) postNonce(w http.ResponseWriter, r *http.Request) error {
@@ -118,7 +130,7 @@ func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
 		return d, reject(http.StatusBadRequest, "the member, the proposal or the choice is invalid")
 	}
 	op := &ledger.CastVote{Proposal: proposal, Choice: choice}
-	return s.build(r.Context(), member, op, "", func(d draft) bool {
+	return s.build(r.Context(), member, op, s.ValidFor, "", func(d draft) bool {
 		return d.active() && d.File.Body.Sender == member && reflect.DeepEqual(d.File.Body.Op, op)
 	})
 }
@@ -154,6 +166,27 @@ func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
 	return p.render(w, err)
 }
 
+const day = 24 * time.Hour
+
+// LongerDays returns the lifetimes that the payment form offers besides the default. Each covers a weekend.
+func (s *Service) LongerDays() (choices []int) {
+	for _, days := range []int{4, 7, 14} {
+		if time.Duration(days)*day > s.ValidFor {
+			choices = append(choices, days)
+		}
+	}
+	return choices
+}
+
+// lifetime returns the lifetime that the payment form's choice selects. No choice selects the default.
+func (s *Service) lifetime(choice string) (_ time.Duration, offered bool) {
+	if choice == "" {
+		return s.ValidFor, true
+	}
+	days, err := strconv.Atoi(choice)
+	return time.Duration(days) * day, err == nil && slices.Contains(s.LongerDays(), days)
+}
+
 // postPayment creates the draft of a payment form. However often the form is submitted, it creates one draft.
 func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
 	from, noPayer := crypto.ParseAddress(r.PostForm.Get("payer"))
@@ -167,16 +200,19 @@ func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
 	}
 	amount, err := client.ParseDecimal(strings.TrimSpace(r.PostForm.Get("amount")), asset.Decimals)
 	leg := ledger.Leg{From: from, To: to, Asset: asset.Asset, Amount: amount, Reference: strings.TrimSpace(r.PostForm.Get("reference"))}
+	lifetime, offered := p.lifetime(r.PostForm.Get("days"))
 	switch {
 	case err != nil:
 		return d, reject(http.StatusBadRequest, "%v", err)
+	case !offered:
+		return d, reject(http.StatusBadRequest, "choose how long the draft is valid from the list")
 	case amount.IsZero():
 		return d, reject(http.StatusBadRequest, "the amount must be greater than 0")
 	case len(leg.Reference) > ledger.MaxReferenceBytes:
 		return d, reject(http.StatusBadRequest, "the reference has %d bytes, and the limit is %d", len(leg.Reference), ledger.MaxReferenceBytes)
 	}
 	op, form := &ledger.Transfer{Legs: []ledger.Leg{leg}}, r.Form.Get("form")
-	d, err = p.build(r.Context(), from, op, form, func(d draft) bool { return d.Form == form })
+	d, err = p.build(r.Context(), from, op, lifetime, form, func(d draft) bool { return d.Form == form })
 	if err == nil && !reflect.DeepEqual(d.File.Body.Op, op) {
 		err = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
 	}

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"embed"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"html/template"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client/addressbook"
@@ -31,7 +28,7 @@ var (
 	embedded                    embed.FS
 	explorerPath, explorerFiles = web.StaticFiles()
 
-	templates = template.Must(template.New("").Funcs(template.FuncMap{"file": explorerPath, "visible": safetext.Escape, "utc": describe.UTC}).ParseFS(embedded, "templates/*.html"))
+	templates = template.Must(template.New("").Funcs(template.FuncMap{"file": explorerPath, "visible": safetext.Escape, "utc": describe.UTC, "short": shortID, "duration": clearsign.RoundDuration}).ParseFS(embedded, "templates/*.html"))
 )
 
 // handovers warns of the operations that give someone else lasting control.
@@ -53,6 +50,7 @@ type page struct {
 	Name, Title, User string
 	Clerk             bool   // the user may create and withdraw drafts
 	Problem           string // why the page is incomplete, or the request was not completed
+	LostForm          string // the key in lostForms of a form that was posted after the sign-in had lapsed
 	Book              *addressbook.Book
 	Assets            []wire.Asset           // the choices of the payment form; nil if the clerk must type the asset
 	loadError         error                  // from reading Book or any asset so far
@@ -72,6 +70,9 @@ func (s *Service) newPage(r *http.Request, name, title string) *page {
 	key := keyOf(r.Context())
 	p := &page{Service: s, Request: r, Name: name, Title: title, User: key.Name, Clerk: key.Scopes.Has(apikey.Submit), authorities: map[crypto.Address]*wire.Authority{}}
 	p.assets = map[string]*wire.Asset{}
+	if r.Method == http.MethodGet {
+		p.LostForm = r.URL.Query().Get("lost")
+	}
 	if s.AddressBook != "" {
 		p.Book, p.loadError = addressbook.LoadPayees(s.AddressBook, csvfile.Mapping{})
 	}
@@ -108,6 +109,15 @@ func (p *page) Hold(id crypto.Address) (asset crypto.Address, ok bool) {
 	return cmp.Or(hold, &wire.OpenHold{}).Asset, err == nil
 }
 
+// Lost says what was not done because the sign-in had lapsed, if anything.
+func (p *page) Lost() string { return lostForms[p.LostForm] }
+
+// ReturnPath returns the page on which the request's form was.
+func (p *page) ReturnPath() string {
+	page, _ := formPage(p.Request)
+	return page.String()
+}
+
 // Actions describes a proposal.
 func (p *page) Actions(actions ledger.ActionList) (sentences []describe.Sentence) {
 	for _, action := range actions {
@@ -132,14 +142,9 @@ type summary struct {
 	More                    int              // the number of omitted sentences
 	Progress                *txfile.Progress // nil if the draft is finished, or the node has failed
 
-	// Only the draft's own page has these fields.
-	Obstacle                     string // the error of the latest check or attempt, which decides nothing
-	Statement, Fields, TypedData string
-	Effects                      string // the result of Service.Warnings
-	DomainHash, MessageHash      crypto.Hash
-	CanSign, CanCancel           bool
-	Pending                      bool   // the page waits for the outcome
-	Exposure                     string // whether a withdrawn draft can still be paid
+	Held    bool // it has enough signatures, and waits for the Send button
+	Sending bool // someone has just asked to send it
+	details
 }
 
 // summarise describes a draft in at most limit sentences. If the node fails, it returns an incomplete summary and the error.
@@ -163,11 +168,22 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 		}
 	}
 	s.Progress, err = d.File.Progress(ctx, p.authority)
+	s.Sending = p.requested(d)
+	s.Held = err == nil && d.active() && s.Progress.Complete && !s.Sending
+	if s.Held && s.Status == statusAwaiting {
+		s.Status = "ready to send"
+	}
 	return s, err
 }
 
+const statusAwaiting = "awaiting signatures"
+
 func statusOf(d draft) string {
 	switch {
+	case d.Replaced == samePayment:
+		return "done by another transaction"
+	case d.Replaced != "":
+		return "replaced"
 	case d.Outcome == wire.OutcomePaid && (d.File.Body.Op.Kind() != ledger.KindTransfer || d.Cancels != nil):
 		return "applied"
 	case d.Outcome != "":
@@ -179,7 +195,7 @@ func statusOf(d draft) string {
 	case d.Sent:
 		return "sent, outcome unknown"
 	}
-	return "awaiting signatures"
+	return statusAwaiting
 }
 
 // showList shows the open drafts and then the finished ones, or only the drafts that await the key in the query.
@@ -205,66 +221,6 @@ func (s *Service) showList(w http.ResponseWriter, r *http.Request) error {
 		problem = p.loadError
 	}
 	return p.render(w, problem)
-}
-
-// showDraft shows a draft's current outcome. If anything about it cannot be read, the page offers no signing.
-func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
-	d, err := s.draftOf(r)
-	if err != nil {
-		return err
-	}
-	ctx, p, network, body := r.Context(), s.newPage(r, "draft", "Draft "+d.ID.String()[2:10]), d.File.Network, &d.File.Body
-	d, unknown := s.refresh(ctx, d)
-	d.failure = cmp.Or(unknown, d.failure)
-	view, err := p.summarise(d, describe.MaxSentences)
-	typed := network.TypedData(body)
-	data, invalid := json.Marshal(typed)
-	problem := cmp.Or(unknown, err, p.loadError, invalid)
-	view.TypedData, view.Fields = string(data), fieldsText(typed.Types, typed.PrimaryType, typed.Message, "")
-	view.Statement = clearsign.Online(ctx, s.Node).Statement(network, body, time.Now())
-	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
-	view.CanSign = problem == nil && d.active() && !view.Progress.Complete
-	view.Pending = d.active() && !view.CanSign
-	if view.CanSign {
-		d.failure, view.Effects = s.Node.Check(ctx, *body), s.Warnings(ctx, body)
-	} else if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
-		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
-	}
-	if d.failure != nil && unknown == nil && d.active() {
-		view.Obstacle = asRejection(d.failure).message
-	}
-	p.Draft = view
-	return p.render(w, problem)
-}
-
-// exposureOf says whether a withdrawn draft can still be paid.
-func exposureOf(d draft) string {
-	switch {
-	case d.Sent:
-		return "It can still be paid. It was sent before it was withdrawn, and any node that received it can include it."
-	case len(d.File.Signatures) > 0:
-		return "It can still be paid. Its signatures stay valid, so anyone who has a copy can add any missing ones and send it."
-	}
-	return "Nobody signed it here. It can be paid only if enough keys sign a copy elsewhere."
-}
-
-// fieldsText lists the fields of a typed-data struct in the order in which a wallet shows them.
-func fieldsText(types map[string][]ledger.TypedField, name string, values map[string]any, indent string) string {
-	var t strings.Builder
-	for _, field := range types[name] {
-		itemType, value := strings.TrimSuffix(field.Type, "[]"), values[field.Name]
-		if items, isList := value.([]any); isList && types[itemType] != nil {
-			for i, item := range items {
-				fmt.Fprintf(&t, "%s%s[%d]:\n%s", indent, field.Name, i, fieldsText(types, itemType, item.(map[string]any), indent+"  "))
-			}
-			continue
-		}
-		if field.Type == "string" {
-			value = safetext.Quote(fmt.Sprint(value))
-		}
-		fmt.Fprintf(&t, "%s%s: %v\n", indent, field.Name, value)
-	}
-	return t.String()
 }
 
 // showProposals shows the proposals that can be voted on or vetoed.

@@ -85,11 +85,17 @@ func isLoopback(hostPort string) bool {
 	return address.IsLoopback() || host == "localhost"
 }
 
+// WalletAccepts reports whether MetaMask lets a page add a network with this node URL.
+func WalletAccepts(nodeURL string) bool {
+	u, err := url.Parse(nodeURL)
+	return err == nil && (u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && (u.Hostname() == "localhost" || u.Hostname() == "127.0.0.1"))
+}
+
 // handler returns the routes behind the access checks. It follows the key file until ctx ends.
 func (s *Service) handler(ctx context.Context) http.Handler {
 	next, origins := s.routes(), http.NewCrossOriginProtection()
 	if s.KeysFile != "" {
-		next = server.RequireKeys(ctx, "approvals", s.KeysFile, s.Log, next)
+		next = reportLostForms(server.RequireKeys(ctx, "approvals", s.KeysFile, s.Log, next))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
@@ -116,13 +122,15 @@ func (s *Service) routes() http.Handler {
 	mux.Handle("GET /drafts/{id}", s.endpoint(apikey.Read, s.showDraft))
 	mux.Handle("GET /drafts/{id}/file", s.endpoint(apikey.Read, s.download))
 	mux.Handle("GET /proposals", s.endpoint(apikey.Read, s.showProposals))
-	// An approver's authority is the signature, so signing and starting a vote need no further scope.
+	// An approver's authority is the signature, so signing, declining, sending and starting a vote need no further scope.
 	mux.Handle("POST /drafts/{id}/sign", s.endpoint(apikey.Read, s.action(s.sign)))
 	mux.Handle("POST /votes", s.endpoint(apikey.Read, s.action(s.postVote)))
+	mux.Handle("POST /drafts/{id}/decline", s.endpoint(apikey.Read, s.action(permitted(s.decline))))
+	mux.Handle("POST /drafts/{id}/send", s.endpoint(apikey.Read, s.action(permitted(s.requestSend))))
+	mux.Handle("POST "+DraftsPath, s.endpoint(apikey.Read, s.postFile))
 	mux.Handle("/new", s.endpoint(apikey.Submit, s.paymentForm))
-	mux.Handle("POST /drafts/{id}/withdraw", s.endpoint(apikey.Submit, s.action(s.withdraw)))
+	mux.Handle("POST /drafts/{id}/withdraw", s.endpoint(apikey.Submit, s.action(permitted(s.withdraw))))
 	mux.Handle("POST /drafts/{id}/cancel", s.endpoint(apikey.Submit, s.action(s.cancel)))
-	mux.Handle("POST "+DraftsPath, s.endpoint(apikey.Submit, s.postFile))
 	mux.Handle("POST "+NoncesPath+"{account}", s.endpoint(apikey.Submit, s.postNonce))
 	mux.Handle("GET /static/{name}", explorerFiles)
 	mux.Handle("GET /assets/{name}", http.FileServerFS(embedded))

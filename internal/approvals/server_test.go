@@ -23,7 +23,7 @@ import (
 func TestOtherSitesCannotUseAKeylessService(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
-	posts := []string{draft + "/withdraw", draft + "/sign", draft + "/cancel", "/new?form=" + f.openForm(), "/votes", DraftsPath, NoncesPath + f.account.String()}
+	posts := []string{draft + "/withdraw", draft + "/sign", draft + "/cancel", draft + "/send", draft + "/decline", "/new?form=" + f.openForm(), "/votes", DraftsPath, NoncesPath + f.account.String()}
 	for _, headers := range [][]string{
 		{"Host", "rebound.test", "Origin", "http://rebound.test", "Sec-Fetch-Site", "same-origin"},
 		{"Host", "127.0.0.1.rebound.test:8090"},
@@ -85,7 +85,13 @@ func TestKeysAndScopes(t *testing.T) {
 	f.expect(f.request("GET", draft, ""), http.StatusForbidden, "not bound")
 	f.apiKey = secrets["issuer"]
 	f.expect(f.submit(f.draftFile(9, "1")), http.StatusForbidden, "does not allow the operation transfer")
+	for _, button := range []string{"/withdraw", "/decline", "/send"} {
+		f.expect(f.request("POST", draft+button, "reason=no"), http.StatusForbidden, "does not allow the operation transfer")
+	}
 	f.apiKey = secrets["approver"]
+	f.expect(f.submit(f.draftFile(9, "1")), http.StatusForbidden, "the submit scope")
+	f.expect(f.submit(signed(f.file(draft), f.keys[0])), http.StatusOK, "bodyHash")
+	f.expect(f.request("GET", draft, ""), http.StatusOK, "Weight 1 of 2")
 	f.sign(draft, f.keys[0])
 	for _, target := range []string{draft + "/withdraw", draft + "/cancel", "/new", DraftsPath, NoncesPath + f.account.String()} {
 		f.expect(f.request("POST", target, ""), http.StatusForbidden, "the submit scope")

@@ -4,6 +4,12 @@
 // A draft is one transaction body, identified by its body hash. The body never changes, and the service cannot sign
 // another, so resending a draft after any crash pays it at most once. Only a node decides that a draft is paid or has
 // failed. Until then the draft is open and keeps its nonce, even if it is withdrawn.
+//
+// Three rules protect the people who use it:
+//
+//  1. An approver sees what matters above the Sign button (review.go).
+//  2. Money moves only because someone has just asked for it (send.go).
+//  3. A page never invites a second payment (spender.go, lapsed.go).
 package approvals
 
 import (
@@ -16,7 +22,6 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -24,11 +29,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-const (
-	// A draft is checked at once after each change, and then at intervals that grow from firstPause to lastPause.
-	firstPause, lastPause = 200 * time.Millisecond, 30 * time.Second
-	nodeTimeout           = 20 * time.Second // for all the calls of one check or one request
-)
+const nodeTimeout = 20 * time.Second // for all the calls of one check or one request
 
 // Service is the approvals service of one directory. Set its fields, and call Run.
 type Service struct {
@@ -38,12 +39,17 @@ type Service struct {
 	AddressBook string           // the path of the payees and names; optional
 	KeysFile    string           // the path of the API key file; if empty, only loopback clients are served
 	Explorer    string           // the URL of an explorer, without a final slash; optional
-	ValidFor    time.Duration    // the lifetime of built drafts and of reserved nonces
+	WalletRPC   string           // the node URL with which wallets add the network; optional
+	ValidFor    time.Duration    // the default lifetime of built drafts, and that of reserved nonces
 	Log         *slog.Logger
 	Warnings    func(context.Context, *ledger.Body) string // a transaction's side effects, as text for its signers
 
-	store *store
+	store       *store
+	clockOffset time.Duration // lets tests age a request to send
 }
+
+// now returns the wall-clock time, which also advances while the machine is suspended.
+func (s *Service) now() time.Time { return time.Now().Add(s.clockOffset).Round(0) }
 
 func (s *Service) owns(account crypto.Address) bool { return slices.Contains(s.Accounts, account) }
 
@@ -66,8 +72,15 @@ func (s *Service) refresh(ctx context.Context, d draft) (draft, error) {
 		return d, fmt.Errorf("%w: %s", errUnknown, o.Message)
 	}
 	s.Log.Info("approvals: finished", "draft", d.ID, "outcome", o.Outcome, "reason", o.Reason)
+	var replaced replacement
+	if o.Reason == wire.ReasonNonceSpent {
+		if spender, err := s.readSpender(ctx, d, o.Receipt); err == nil { // otherwise the draft's page tries again
+			replaced = spender.replaced
+		}
+	}
 	return s.store.update(d, func(d *draft) error {
 		d.Outcome, d.Message, d.Finished = o.Outcome, o.Message, time.Now()
+		d.Request, d.Rejection, d.Replaced = sendRequest{}, "", cmp.Or(replaced, d.Replaced)
 		if o.Receipt != nil {
 			d.Transaction = &o.Receipt.Hash
 		}
@@ -76,34 +89,45 @@ func (s *Service) refresh(ctx context.Context, d draft) (draft, error) {
 }
 
 // checkSigners checks that each new signer of f is a key of an account that must authorise it. A signature of anything
-// other than f's own digest recovers to an unrelated address, and is therefore rejected too.
-func (s *Service) checkSigners(ctx context.Context, f *txfile.File) error {
-	id := f.Network.BodyHash(&f.Body)
-	if d, err := s.store.find(func(d draft) bool { return d.ID == id }); err == nil {
+// other than f's own digest recovers to an unrelated address, and is therefore rejected too. The result has the
+// accounts' current keys.
+func (s *Service) checkSigners(ctx context.Context, f *txfile.File) (*txfile.Progress, error) {
+	if d, err := s.store.get(f.Network.BodyHash(&f.Body)); err == nil {
 		f = f.Without(d.File.Signers()) // these were accepted, though their keys may since have been removed
 	}
-	progress, err := f.Progress(ctx, s.Node.Authority)
-	if err == nil && slices.ContainsFunc(f.Signers(), func(key crypto.Address) bool { return !progress.Lists(key) }) {
+	keys, err := f.Progress(ctx, s.Node.Authority)
+	if err == nil && slices.ContainsFunc(f.Signers(), func(key crypto.Address) bool { return !keys.Lists(key) }) {
 		err = reject(http.StatusForbidden, "the signature was not accepted: either its key cannot sign for this account, or it signs something other than this draft")
 	}
-	return err
+	return keys, err
 }
 
-// merge adds the signatures of a copy of a draft. It ignores keys that have already signed.
+// merge adds the signatures of a copy of a draft. It ignores keys that have already signed. Unless the draft was
+// declined, a new signature that leaves it complete is a request to send it. So is a complete copy of a draft that has
+// been sent before, which lets a program retry.
 func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File) (draft, error) {
 	d, err := s.refresh(ctx, d)
-	if err = cmp.Or(err, s.checkSigners(ctx, signed)); err != nil {
+	if err != nil {
+		return d, err
+	}
+	keys, err := s.checkSigners(ctx, signed)
+	if err != nil {
 		return d, err
 	}
 	return s.store.update(d, func(d *draft) error {
+		asks := d.Sent && keys.Sufficient(signed.Signers())
 		switch added := signed.Without(d.File.Signers()).Signers(); {
 		case d.Withdrawn:
 			return reject(http.StatusConflict, "this draft was withdrawn, so it accepts no signatures")
 		case len(added) > 0 && d.Outcome != "":
 			return reject(http.StatusConflict, "this draft needs no more signatures: %s", d.Message)
 		case len(added) > 0:
-			d.File, d.due, d.pause = d.File.Without(nil), time.Time{}, 0 // a copy, because readers share the stored file
+			d.File = d.File.Without(nil) // a copy, because readers share the stored file
 			d.File.Merge(signed)
+			asks = keys.Sufficient(d.File.Signers())
+		}
+		if asks && d.active() && len(d.Declines) == 0 {
+			d.request(s.now())
 		}
 		return nil
 	})
@@ -115,57 +139,24 @@ func (s *Service) withdraw(_ *http.Request, d draft) (draft, error) {
 		if d.Outcome != "" || d.Cancels != nil {
 			return reject(http.StatusConflict, "this draft cannot be withdrawn, because %s", cmp.Or(d.Message, "it is a cancellation"))
 		}
-		d.Withdrawn = true
+		d.Withdrawn, d.Request = true, sendRequest{}
 		return nil
 	})
 }
 
-// send advances the open drafts until ctx ends. After a restart, every open draft is due.
-func (s *Service) send(ctx context.Context) {
-	for awake.Sleep(ctx, firstPause) {
-		for _, d := range s.store.list() {
-			if d.Outcome != "" || time.Now().Before(d.due) {
-				continue
-			}
-			failure := s.advance(ctx, d)
-			if failure != nil && d.failure == nil && ctx.Err() == nil {
-				s.Log.Warn("approvals: cannot advance a draft; retrying", "draft", d.ID, "err", failure)
-			}
-			_, _ = s.store.update(d, func(current *draft) error { // writes nothing
-				if current.File == d.File { // otherwise a new signature has made the draft due again
-					current.pause = min(max(2*d.pause, firstPause), lastPause)
-					current.due, current.failure = time.Now().Add(current.pause), failure
-				}
-				return nil
-			})
+// permitted wraps a button that only a key for the draft's operation may press.
+func permitted(act func(*http.Request, draft) (draft, error)) func(*http.Request, draft) (draft, error) {
+	return func(r *http.Request, d draft) (draft, error) {
+		if err := checkOperation(r.Context(), &d.File.Body); err != nil {
+			return d, err
 		}
+		return act(r, d)
 	}
 }
 
-// advance follows the retry rule for one draft: it sends the same body until a node reports a final outcome. A
-// rejection is not final, because any node that has the bytes can still include them.
-func (s *Service) advance(ctx context.Context, d draft) error {
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
-	defer cancel()
-	d, err := s.refresh(ctx, d)
-	if err != nil || !d.active() {
-		return err
+func checkOperation(ctx context.Context, body *ledger.Body) error {
+	if !keyOf(ctx).Operations.Allows(body.Op.Kind()) {
+		return reject(http.StatusForbidden, "your API key does not allow the operation %s", body.Op.Kind())
 	}
-	progress, err := d.File.Progress(ctx, s.Node.Authority)
-	if err != nil || !progress.Complete {
-		return err
-	}
-	raw, err := d.File.Without(progress.Superfluous).Raw(s.Node.Network())
-	if err != nil {
-		return err
-	}
-	// This update orders the attempt against a withdrawal: either the withdrawal sees Sent, or nothing is sent.
-	d, err = s.store.update(d, func(d *draft) error {
-		d.Sent = d.Sent || !d.Withdrawn
-		return nil
-	})
-	if err == nil && !d.Withdrawn {
-		_, err = s.Node.Submit(ctx, raw)
-	}
-	return err
+	return nil
 }

@@ -1,6 +1,7 @@
 package approvals
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -23,8 +24,9 @@ import (
 )
 
 const (
-	// A draft has two files, named after its body hash: an ordinary transaction file, and its state in JSON.
-	fileSuffix, stateSuffix = ".json", ".state"
+	// A draft's files are named after its body hash: an ordinary transaction file, its state in JSON, and an empty
+	// marker while it is being sent.
+	fileSuffix, stateSuffix, markerSuffix = ".json", ".state", ".send"
 
 	maxFinished = 500 // drafts with a final outcome; older ones are deleted
 )
@@ -37,11 +39,15 @@ type state struct {
 	Cancels   *crypto.Hash `json:"cancels,omitempty"` // the withdrawn draft whose nonce this draft spends
 	Sent      bool         `json:"sent"`              // stored before the first attempt, so false proves that there was none
 	Withdrawn bool         `json:"withdrawn"`
+	Request   sendRequest  `json:"request,omitzero"`
+	Rejection string       `json:"rejection,omitempty"` // why a node has rejected the draft since the latest request
+	Declines  []decline    `json:"declines,omitempty"`  // shared, and never modified
 
 	Outcome     string       `json:"outcome"` // wire.OutcomePaid or wire.OutcomeFailed; empty while the draft is open
 	Message     string       `json:"message"`
 	Transaction *crypto.Hash `json:"transaction,omitempty"` // the transaction that spent the nonce
 	Finished    time.Time    `json:"finished,omitzero"`
+	Replaced    replacement  `json:"replaced,omitempty"` // of a failed draft
 }
 
 // draft is a snapshot of a draft.
@@ -79,6 +85,9 @@ func (s *store) load(network *ledger.Network) error {
 		}
 		if err := s.read(&d, network); err != nil {
 			return fmt.Errorf("draft %s: %w; restore it from a backup, or move it away and check whether it was paid", s.path(d, fileSuffix), err)
+		}
+		if !s.hasMarker(d) {
+			d.Request = sendRequest{}
 		}
 		s.drafts[d.ID] = d
 	}
@@ -133,6 +142,17 @@ func (s *store) find(matches func(draft) bool) (draft, error) {
 	return draft{}, errNoDraft
 }
 
+// get returns the draft with a body hash, or errNoDraft.
+func (s *store) get(id crypto.Hash) (draft, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	d, ok := s.drafts[id]
+	if !ok {
+		return d, errNoDraft
+	}
+	return d, nil
+}
+
 // update changes the current version of a draft atomically, and returns the result. After an error it returns seen.
 func (s *store) update(seen draft, change func(*draft) error) (draft, error) {
 	s.mu.Lock()
@@ -169,18 +189,17 @@ func (s *store) put(d draft) error {
 	return s.failure
 }
 
-// write stores the files that have changed. Only a new draft has two. Its commit point is the transaction file: a crash
-// before that leaves only a state file, which is ignored, and nobody has seen the draft.
+// write stores the files that have changed. The transaction file is last, and is the commit point of a new draft or
+// signature. A crash before it leaves the other files of a draft that nobody has seen, which are ignored, or a request
+// to send an incomplete draft, which the sender drops.
 func (s *store) write(old, d draft) error {
-	data, err := json.Marshal(d.state)
-	if err == nil && d.state != old.state {
-		err = atomicfile.WriteFile(s.path(d, stateSuffix), 0o600, data)
-	}
-	if err == nil && d.File != old.File {
-		err = d.File.Save(s.path(d, fileSuffix))
-	}
-	if err != nil {
+	if err := s.writeState(old, &d); err != nil {
 		return err
+	}
+	if d.File != old.File {
+		if err := d.File.Save(s.path(d, fileSuffix)); err != nil {
+			return err
+		}
 	}
 	if s.drafts[d.ID] = d; d.Outcome == old.Outcome {
 		return nil
@@ -196,4 +215,23 @@ func (s *store) write(old, d draft) error {
 		return err
 	}
 	return os.Remove(s.path(oldest, stateSuffix))
+}
+
+// writeState stores a changed state, after its marker.
+func (s *store) writeState(old draft, d *draft) error {
+	before, err := json.Marshal(old.state)
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(d.state)
+	if err != nil || bytes.Equal(data, before) {
+		return err
+	}
+	if err := s.writeMarker(d); err != nil {
+		return err
+	}
+	if data, err = json.Marshal(d.state); err != nil {
+		return err
+	}
+	return atomicfile.WriteFile(s.path(*d, stateSuffix), 0o600, data)
 }

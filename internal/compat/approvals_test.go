@@ -3,7 +3,10 @@ package compat
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net"
+	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -27,8 +30,18 @@ func TestApprovalsResume(t *testing.T) {
 		if _, err := n.serveApprovals(""); err == nil || !strings.Contains(err.Error(), "--keys-file") {
 			t.Fatalf("got %v, want a refusal to start without API keys", err)
 		}
+		recorded := n.draftFiles()
 		browser, err := n.serveApprovals(filepath.Join(n.home, "apikeys.toml"))
 		check(t, err)
+		for draft, status := range map[string]string{
+			drafts.Paid: "paid", drafts.Cancelled: "failed", drafts.Cancellation: "applied", drafts.Sent: "sent, outcome unknown",
+			drafts.Withdrawn: "withdrawn, not cancelled", drafts.HalfSigned: "awaiting signatures",
+		} {
+			waitStatus(t, browser, draft, status)
+		}
+		if now := n.draftFiles(); len(recorded) == 0 || !maps.Equal(now, recorded) {
+			t.Errorf("opening the drafts changed their files from %v to %v", recorded, now)
+		}
 
 		if nonce := n.number("nonce", "approvals", "nonce", ledgertest.Address(homes.Treasury).String(), "--service", browser.Site); nonce <= drafts.Reserved {
 			t.Errorf("got nonce %d, but those up to %d are taken", nonce, drafts.Reserved)
@@ -36,6 +49,9 @@ func TestApprovalsResume(t *testing.T) {
 		if location, _, err := browser.Visit("/new", drafts.PaidForm); err != nil || location.Path != drafts.Paid {
 			t.Errorf("a repeated form leads to %v, want %s: %v", location, drafts.Paid, err)
 		}
+		// The release did not record when it last sent the draft, or whether a node rejected it.
+		_, _, err = browser.Visit(drafts.Sent+"/send", url.Values{})
+		check(t, err)
 		waitStatus(t, browser, drafts.Sent, "paid")
 		waitStatus(t, browser, drafts.HalfSigned, "awaiting signatures")
 		check(t, browser.Sign(drafts.HalfSigned, "erin"))
@@ -48,6 +64,19 @@ func TestApprovalsResume(t *testing.T) {
 			t.Errorf("the service paid %s cents, want only the half-signed draft's 400 and the sent draft's 800", paid)
 		}
 	})
+}
+
+// draftFiles returns the contents of the drafts' files by name.
+func (n *opened) draftFiles() map[string]string {
+	names, err := filepath.Glob(filepath.Join(n.dir, homes.Approvals, "0x*"))
+	check(n.t, err)
+	files := map[string]string{}
+	for _, name := range names {
+		data, err := os.ReadFile(name)
+		check(n.t, err)
+		files[filepath.Base(name)] = string(data)
+	}
+	return files
 }
 
 // serveApprovals runs the current service on the recorded directory until the test ends.

@@ -21,13 +21,18 @@ export const admin = derive("Our membership", 100); // the admin account of the 
 export const otherAdmin = derive("Another member", 101);
 export const phone = { viewport: { width: 390, height: 844 }, hasTouch: true };
 
-// announceWallet runs in the page. Like MetaMask, the wallet signs only for its selected chain.
+// announceWallet runs in the page. Like MetaMask, the wallet signs only for its selected chain, and selects only a
+// chain that it knows. It learns the chain from the page.
 function announceWallet(address) {
   let chainId = "0x1";
   const methods = {
     eth_requestAccounts: () => [address.toLowerCase()],
     eth_chainId: () => chainId,
-    wallet_switchEthereumChain: (chain) => void (chainId = chain.chainId),
+    wallet_addEthereumChain: (chain) => localStorage.setItem(chain.chainId, JSON.stringify(chain)),
+    wallet_switchEthereumChain(chain) {
+      if (!localStorage.getItem(chain.chainId)) throw Object.assign(new Error("unrecognized chain ID"), { code: 4902 });
+      chainId = chain.chainId;
+    },
     eth_signTypedData_v4(_, json) {
       if (JSON.parse(json).domain.chainId !== Number(chainId)) throw new Error("the chain ID is not that of the selected chain");
       return window.walletSign(json);
@@ -89,7 +94,7 @@ export class Team {
   }
 
   async startService() {
-    const flags = ["--account", `${treasury.address},${admin.address}`, "--address-book", "book.csv", "--keys-file", "keys.toml", "--explorer", this.devnet.info.explorer];
+    const flags = ["--account", `${treasury.address},${admin.address}`, "--address-book", "book.csv", "--keys-file", "keys.toml", "--explorer", this.devnet.info.explorer, "--wallet-rpc", this.devnet.info.rpc[0]];
     this.service = spawn(binary, ["approvals", "serve", "--listen", this.address, "--timeout", `${patience}ms`, ...flags], this.#options);
     this.service.stderr.on("data", (text) => (this.log += text));
     this.exited = once(this.service, "exit");

@@ -3,7 +3,7 @@
 // CAMPAIGN_SEED chooses when the service is killed. A campaign makes 50 pairs of payments instead of one.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { after, before, test } from "node:test";
@@ -145,6 +145,73 @@ test("an approver finds what awaits their key, and the wallet, the page and the 
 
   await second.press(signButton);
   await reaches(second, "paid"); // the page reloads itself
+  const added = JSON.parse(await second.page.evaluate(() => Object.values(localStorage)[0]));
+  assert.deepEqual([added.rpcUrls, added.nativeCurrency], [[team.devnet.info.rpc[0]], { name: "TALLY", symbol: "TALLY", decimals: 18 }]);
+});
+
+test("on a phone, the total and the unlisted payee among 500 rows come before the Sign button", async () => {
+  const payees = Array.from({ length: 500 }, (_, i) => `0x${String(100001 + i).padStart(40, "0")}`);
+  const stranger = payees[346];
+  appendFileSync(path.join(team.dir, "book.csv"), payees.map((to, i) => (to === stranger ? "" : `${to},Employee ${i + 1}\n`)).join(""));
+  const rows = payees.map((to, i) => `${to},${to === stranger ? "9000.00" : "20.00"},PAY-${i + 1}\n`);
+  writeFileSync(path.join(team.dir, "payroll.csv"), `to,amount,reference\n${rows.join("")}`);
+  const nonce = (await team.tally("approvals", "nonce", treasury.address, "--service", team.site)).trim();
+  await team.tally("pay", "payroll.csv", "--asset", "USD", "--from", treasury.address, "--atomic", "--nonce", nonce, "--valid-for", "7d", "--build", "payroll.json");
+  const url = (await team.tally("approvals", "submit", "payroll.json", "--service", team.site)).trim();
+
+  const [user] = phones;
+  const { page } = user;
+  await user.open(url);
+  const button = await page.getByRole("button", { name: signButton }).boundingBox();
+  const payee = await page.locator("#unlisted").getByText(stranger).boundingBox();
+  assert.ok(payee.y + payee.height <= phone.viewport.height, "the unlisted payee is on the first screen");
+  assert.ok(button.y < 3 * phone.viewport.height, "the rows do not push the button away");
+  for (const [id, text] of [["#unlisted", /Row 347.*9,000.00 USD/s], ["#count", /500 payments to 500 payees/], ["#totals", /18,980.00 USD in total, and has [\d,.]+ USD available/], ["#largest", /^Row 347/]]) {
+    assert.match(await page.locator(id).innerText(), text);
+    const box = await page.locator(id).boundingBox();
+    assert.ok(box.y + box.height <= button.y, `${id} is above the button`);
+  }
+  assert.match(await page.locator("#rows li").last().innerText(), /Row 500.*Employee 500/s);
+  assert.match(await page.locator("#rows li").nth(346).innerText(), /Not in the address book/);
+  if (process.env.TALLY_SCREENSHOTS) {
+    const clip = { x: 0, y: 0, width: phone.viewport.width, height: button.y + 300 };
+    await page.screenshot({ path: path.join(process.env.TALLY_SCREENSHOTS, "approvals-payroll.png"), fullPage: true, clip });
+  }
+  await page.locator("#rows li").evaluateAll((items) => items.forEach((item, i) => i !== 346 && item.remove())); // axe-core is slow on 500 rows
+  await audit(user, "unlisted");
+
+  const shown = await team.tally("tx", "show", "payroll.json", "--rpc", team.devnet.info.rpc[0], "--address-book", "book.csv");
+  const summary = shown.slice(0, shown.indexOf("network "));
+  for (const text of [/500 payments to 500 payees/, /18980 USD in total, and has/, new RegExp(`UNLISTED +row 347: .* to ${stranger}`)]) assert.match(summary, text);
+  assert.match(shown, /"Employee 500"/);
+});
+
+test("a duplicate is declined, and a withdrawal that a lapsed sign-in dropped is reported", async () => {
+  await createPayment("12.50", "INV-17");
+  const url = await createPayment("12.50", "inv 17");
+  await shows(clerks[0], "Duplicate payment");
+  const [first, second] = phones;
+  await first.open(url);
+  await first.page.getByText("Decline this draft").click();
+  await first.page.getByLabel("Reason").fill("This invoice was entered twice");
+  await first.press("Decline");
+  for (const user of [first, second]) await sign(user, url);
+  await reaches(second, "ready to send");
+  await shows(second, "This invoice was entered twice");
+  await audit(second, "declined");
+
+  const [clerk] = clerks;
+  await clerk.open(url);
+  await clerk.page.getByText("Withdraw this draft").click();
+  await clerk.page.context().clearCookies();
+  await clerk.press("Withdraw");
+  await shows(clerk, "The draft was not withdrawn");
+  await audit(clerk, "lapsed");
+  await clerk.page.getByLabel("API key").fill(team.clerkKey);
+  await clerk.press("Sign in");
+  await shows(clerk, "The draft was not withdrawn");
+  await clerk.press("Withdraw");
+  await reaches(clerk, "withdrawn, not cancelled");
 });
 
 test("an altered page, an altered file and another account's key yield no signature", async () => {
