@@ -57,7 +57,9 @@ func (o origin) String() string {
 		return "was made on " + describe.UTC(o.time)
 	}
 	text := "is pending"
-	if o.hash == nil {
+	if o.draft != nil {
+		text = "is in a draft that can still be paid"
+	} else if o.hash == nil {
 		text = "is in a transaction file that may still be sent"
 	}
 	if o.validUntil != 0 {

@@ -9,14 +9,15 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// lostForms says what was not done, by the last element of a form's path.
+// lostForms says what was not done, by the last element of a form's path. An earlier submission may have succeeded, so
+// no text says that a payment was not made.
 var lostForms = map[string]string{
 	"sign":     "Your signature was not added",
-	"send":     "The draft was not sent",
+	"send":     "Your request to send the draft was not carried out",
 	"decline":  "The draft was not declined",
 	"withdraw": "The draft was not withdrawn",
 	"cancel":   "The cancellation was not prepared",
-	"new":      "The payment was not created",
+	"new":      "This submission of the form was not carried out",
 	"votes":    "The vote was not started",
 }
 

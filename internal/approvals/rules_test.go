@@ -56,6 +56,9 @@ func TestDeclineNeedsAReason(t *testing.T) {
 	}
 	f.expect(f.submit(signed(f.file(draft), f.keys[:2]...)), http.StatusOK, "declined by an approver")
 	f.expect(f.request("GET", draft, ""), http.StatusOK, inState("ready to send"))
+	f.expect(f.request("POST", draft+"/send", "declines=0"), http.StatusConflict, "since you opened its page")
+	f.expect(f.request("POST", draft+"/send", "declines=1"), http.StatusSeeOther, "")
+	f.waitFor(draft, inState("paid"))
 }
 
 func TestExpiredDraftShowsTheCopyThatPaidIt(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
@@ -39,7 +40,7 @@ func (s *Service) requested(d draft) bool {
 	return d.active() && !d.Request.At.IsZero() && s.now().Sub(d.Request.At).Abs() < requestLifetime
 }
 
-// requestSend is the Send button.
+// requestSend is the Send button. Its form has the number of declines that the page showed.
 func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 	d, err := s.refresh(r.Context(), d)
 	if err != nil {
@@ -58,6 +59,8 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 			return reject(http.StatusConflict, "this draft was withdrawn, so the service does not send it")
 		case !keys.Sufficient(d.File.Signers()):
 			return reject(http.StatusConflict, "this draft was not sent, because it needs more signatures")
+		case r.PostForm.Has("declines") && r.PostForm.Get("declines") != strconv.Itoa(len(d.Declines)):
+			return reject(http.StatusConflict, "your request to send the draft was not carried out, because someone has declined it since you opened its page")
 		default:
 			d.request(s.now())
 		}
