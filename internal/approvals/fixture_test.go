@@ -216,6 +216,11 @@ func (f *fixture) startWithoutSender() error {
 // copyDir returns a copy of a directory, with its modification times, as `cp -a` makes it.
 func (f *fixture) copyDir(dir string) string {
 	copied := f.TempDir()
+	began := must(changeTime(copied))
+	eventually(f.T, "the file system's clock ticks", func() bool { // as it does before any real restore
+		check(f.T, os.Chtimes(copied, time.Time{}, time.Now()))
+		return !must(changeTime(copied)).Equal(began)
+	})
 	check(f.T, os.CopyFS(copied, os.DirFS(dir)))
 	for _, entry := range must(os.ReadDir(dir)) {
 		check(f.T, os.Chtimes(filepath.Join(copied, entry.Name()), time.Time{}, must(entry.Info()).ModTime()))

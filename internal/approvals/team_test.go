@@ -389,8 +389,10 @@ func (g *team) checkReview(d *modelDraft) {
 }
 
 // checkSending checks rule 2: the sender submits a draft exactly if someone has just asked for it.
+// The sender also learns the outcome of a finished draft that a restore has reopened.
 func (g *team) checkSending() {
-	for _, d := range g.open() {
+	for i := range g.drafts {
+		d := &g.drafts[i]
 		id, before := d.file.Network.BodyHash(&d.file.Body), g.submissions.Load()
 		d.asked = d.asked && g.complete(d) && g.spent[d.file.Body.Nonce] == nil
 		err := g.service.advance(g.Context(), must(g.service.store.get(id)))
