@@ -6,7 +6,8 @@ import { isObject } from "./json.js";
 export function copyOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
   if (typeof value !== "object" || value === null) return value;
   if (copies.has(value)) return copies.get(value) as T;
-  const copy = Array.isArray(value) ? new Array(value.length) : {};
+  // Without its prototype, the copy would silently lack an optional field that is inherited, such as a getter.
+  const copy = Array.isArray(value) ? new Array(value.length) : Object.create(Object.getPrototypeOf(value));
   copies.set(value, copy);
   for (const [name, item] of Object.entries(value)) {
     // An assignment to __proto__ would hide the property from validation.

@@ -109,3 +109,18 @@ test("harmless properties and arguments are accepted, and a rejected repeat is n
   assert.deepEqual([error.code, error.outcome], ["invalidArgument", "unknown"]);
   assert.equal((await client.send(error.transaction, items[0])).hash, error.transaction.hash);
 });
+
+test("execute does not drop a field that a class provides", async (t) => {
+  class Leg {
+    get reference() {
+      return "invoice-17";
+    }
+    toJSON() {
+      return { ...this, reference: this.reference };
+    }
+  }
+  const node = healthyNode();
+  const client = await connect({ nodes: serve(t, { node }).nodes });
+  await client.execute({ transfer: { legs: [Object.assign(new Leg(), leg(), { from: sender })] } }, { signer });
+  assert.equal(node.applied[0].transfer.legs[0].reference, "invoice-17");
+});
