@@ -8,14 +8,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/contenthash"
 )
 
-// PendingPayment returns the raw bytes of the sender's earliest pending transaction that has an idempotency tag and
-// the content hash, or nil.
+// PendingPayment returns the raw bytes of the sender's latest pending transaction that has an idempotency tag and
+// the content hash, or nil. An earlier attempt may already have failed on a node that is further ahead.
 func (a *Application) PendingPayment(sender crypto.Address, content crypto.Hash) []byte {
 	p := a.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if attempts := p.payments[paymentID{sender, content}]; attempts != nil {
-		return attempts.Front().Value.(*ledger.Tx).Raw
+		return attempts.Back().Value.(*ledger.Tx).Raw
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/contenthash"
 )
 
-func TestPendingPaymentIsTheEarliestTaggedAttempt(t *testing.T) {
+func TestPendingPaymentIsTheLatestTaggedAttempt(t *testing.T) {
 	c, random := newChain(t, Options{}, nil), rand.New(rand.NewPCG(1, 0))
 	var payments []ledger.Body
 	for i := range 6 {
@@ -36,7 +36,7 @@ func TestPendingPaymentIsTheEarliestTaggedAttempt(t *testing.T) {
 		for i, body := range payments {
 			var want []byte
 			if body.Memo != "" && len(pending[i]) > 0 {
-				want = pending[i][0]
+				want = pending[i][len(pending[i])-1]
 			}
 			content := contenthash.Of(c.Network(), &body)
 			if got := c.PendingPayment(body.Sender, content); !bytes.Equal(got, want) || c.PendingPayment(address("carol"), content) != nil {

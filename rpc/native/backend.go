@@ -113,7 +113,7 @@ type Backend interface {
 	// ReceiptByNonce returns nil if the sender has not spent the nonce. It returns a *NotKeptError if the nonce may
 	// have been spent in a pruned block or on the predecessor.
 	ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error)
-	// FindPayment finds the sender's earliest applied, or else pending, transaction that has an idempotency tag and the
+	// FindPayment finds the sender's earliest applied, or else latest pending, transaction that has an idempotency tag and the
 	// content hash. If the node cannot rule one out, the error is ErrCatchingUp, ErrIndexing or a *HaltedError.
 	FindPayment(ctx context.Context, sender crypto.Address, content crypto.Hash) (*wire.FoundPayment, error)
 

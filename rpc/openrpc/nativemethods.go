@@ -83,7 +83,7 @@ var nativeDocs = map[string]methodDoc{
 	"ledger_findPayment": {
 		summary: "Find a sender's applied or pending payment by its contents.",
 		description: "Call this before signing under an idempotency key. It finds only transactions whose memo ends with a key's tag: `idem:` and 32 lowercase hex digits. " +
-			"It returns the earliest applied transaction that the node retains, or else the earliest in its mempool. Refused transactions do not count. " +
+			"It returns the earliest applied transaction that the node retains, or else the latest in its mempool. Refused transactions do not count. " +
 			"A node that knows that it is behind, or is still indexing, returns the error catchingUp or halted instead of `none`. " +
 			"The status `none` does not cover pruned blocks, other nodes' mempools or a predecessor network.",
 		params: []paramDoc{
