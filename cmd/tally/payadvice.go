@@ -110,6 +110,9 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			len(review.Conflicts), countOf(len(p.run.Rows), "row")), p.repeatsFirst(f.conflictHint(review)))
 	case review.Matches > 0 && !f.skip && !f.repeat:
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
+		if f.out != "" && !p.c.Flags().Changed("nonce") {
+			hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
+		}
 		if unfinished {
 			hint = "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
 				f.toSkip(review) + " to pay only the others"
