@@ -96,7 +96,7 @@ func (c *Client) checkHealth(ctx context.Context, at int, fallback bool) (behind
 	return false, err
 }
 
-// Behind reports whether the node that serves reads said that it was catching up when the client last asked it. Reads
+// Behind reports whether the node that serves reads said that it was catching up or halted when the client last asked it. Reads
 // use such a node only if no other answers, and their results may be out of date. Behind makes no call.
 func (c *Client) Behind() bool {
 	p := c.nodes[c.current.Load()].probe.Load()
@@ -105,7 +105,7 @@ func (c *Client) Behind() bool {
 	}
 	select {
 	case <-p.done:
-		return p.err == nil && p.status.CatchingUp
+		return p.err == nil && isBehind(&p.status)
 	default:
 		return false
 	}

@@ -67,7 +67,7 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 	var refusal *wire.Receipt
 	var failure *Error // stands unless the store has a version after failedAt
 	var failedAt int
-	for lookedUp := p.options.LookedUp; ; lookedUp = false {
+	for {
 		r, version, e := p.load(ctx)
 		switch {
 		case e != nil:
@@ -92,16 +92,13 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 				p.widenSkip()
 				continue
 			}
-			refusal, failure, lookedUp = receipt, e, false
+			refusal, failure = receipt, e
 		}
 		if version > 0 {
 			p.failed = append(p.failed, r.BodyHash)
 		}
 		// The store may be new, or restored from a backup that lacks the attempt that paid.
-		var found *keyRecord
-		if !lookedUp {
-			found, e = p.adopt(ctx, failedAt+1)
-		}
+		found, e := p.adopt(ctx, failedAt+1)
 		switch {
 		case found != nil && found.Outcome == wire.OutcomePaid:
 			return found.Receipt, nil

@@ -38,9 +38,6 @@ type PayOptions struct {
 	// SkipLookup makes Pay rely on Store alone, instead of asking a node whether the key has already paid. Set it only if
 	// programs with separate stores use one key for identical payments that must all be made.
 	SkipLookup bool
-	// LookedUp omits only the lookup before the first signature. Set it if the same call without signers has just
-	// failed with ledger.CodeUnauthorized, which shows that the lookup found nothing.
-	LookedUp bool
 }
 
 // Pay builds, simulates, signs and submits an operation, and waits for its receipt.

@@ -73,7 +73,7 @@ func (f *nodeFlags) with(ctx context.Context, work nodeAction) error {
 	defer done()
 	err = work(ctx, c)
 	if f.command != nil && c.Behind() && (err == nil || !asJSON(f.command)) { // a JSON error is alone on standard error
-		warn(f.command, "the node is behind the network, so the result may be out of date")
+		warn(f.command, "the node is catching up or halted, so the result may be out of date")
 	}
 	return err
 }

@@ -40,6 +40,7 @@ func (f *sendFlags) resume(o *operationBuilder, body ledger.Body) (found bool, e
 	}
 	if err == nil {
 		_ = f.saveBuilt(body) // without the file, only a repeat that reaches no node fails
+		f.markNodes()
 	}
 	return true, reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string { return "" })
 }
@@ -74,31 +75,6 @@ func (f *sendFlags) resumeBuilt(o *operationBuilder) error {
 		return failure
 	}
 	return o.err
-}
-
-// resumeOffline prints the key's stored receipt if no node serves the command, and the receipt is for the same payment.
-func (f *sendFlags) resumeOffline(o *operationBuilder) error {
-	e, fromNode := errors.AsType[*client.Error](o.err)
-	if !fromNode || e.Node == "" || e.Name == client.NameNetwork {
-		return o.err
-	}
-	from, err := f.sender()
-	if err != nil {
-		return o.err
-	}
-	body, known := ledger.Body{Sender: from.Address, Memo: f.memo, Op: o.built}, true
-	if o.built == nil {
-		body, known = f.loadBuilt(from.Address)
-	}
-	if !known {
-		return o.err
-	}
-	receipt, err := client.StoredReceipt(o.c.Context(), f.store, f.key, body)
-	if err != nil || receipt == nil {
-		return o.err
-	}
-	warn(o.c, "the receipt comes from the store, and no node has confirmed it: %s", e.Message)
-	return reportOutcome(o.c, clearsign.Offline, receipt, nil, nil)
 }
 
 // keyFailure adds the idempotency key to a command's failure, and sets the exit codes of the key's own errors.

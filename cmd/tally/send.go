@@ -135,11 +135,14 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 			return exitError(exitConfig, fmt.Errorf("--idempotency-store: %w", err), "")
 		}
 		options = f.keyOptions()
-		options.Nonces, options.LookedUp = allocator, true // by payWithKey
+		options.Nonces = allocator
 	}
 	ctx, cancel := f.node.newTimeout(o.c.Context())
 	defer cancel()
 	receipt, err := confirmed.pay(ctx, o.node, options, signers...)
+	if err == nil && f.key != "" {
+		f.markNodes()
+	}
 	if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed {
 		if err := record.Discard(); err != nil {
 			warn(o.c, "the payment failed, but its record could not be removed; the file must be deleted, not sent: %v", err)

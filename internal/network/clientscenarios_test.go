@@ -123,8 +123,9 @@ var clientScenarios = []struct {
 		s.expectSame(resultPaid, stored)
 	}},
 	{"an unreachable node does not void a receipt", 1, func(s *scenario) {
+		s.call.nodes = append(s.call.nodes, "http://"+devnettest.FreeAddress(s.t))
 		first := s.expect(resultPaid, s.call)
-		s.call.nodes = []string{"http://" + devnettest.FreeAddress(s.t)}
+		s.call.nodes = s.call.nodes[1:]
 		s.expectSame(resultPaid, first)
 	}},
 	{"reads leave a node that is behind", 1, func(s *scenario) {
