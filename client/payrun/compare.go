@@ -41,20 +41,23 @@ type CompareOptions struct {
 // resemblance for each leg, in order. After an error, the result covers the sources that could be read.
 func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions) (found []Resemblance, failure error) {
 	id := node.Network().BodyHash(body)
+	knownBodies, drafted := map[crypto.Hash]bool{id: true}, draftsByPayer(o.Drafts)
+	for _, d := range o.Drafts {
+		knownBodies[d.ID] = true
+	}
 	for _, p := range plansOf(body) {
 		if !o.Checks(p.Payer) {
 			continue
 		}
 		review := &Review{Since: time.Now().Add(-o.Period)}
 		s := newSearch(&Run{Plan: p.Plan, node: node}, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
-		s.compared, s.knownBodies = &id, map[crypto.Hash]bool{id: true}
-		for _, d := range o.Drafts {
-			s.knownBodies[d.ID] = true
-		}
+		s.compared, s.knownBodies = &id, knownBodies
 		if err := s.readRecent(ctx); failure == nil {
 			failure = err
 		}
-		s.addDrafts(o.Drafts) // last, because the node has the exact time of a payment
+		for _, part := range drafted[p.Payer] { // last, because the node has the exact time of a payment
+			s.addFromNode(part.origin, part.legs)
+		}
 		found = append(found, p.resemblances(s.candidates, o.Drafts)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
@@ -148,12 +151,28 @@ func (s *search) readRecent(ctx context.Context) (err error) {
 	return checkCurrent(s.status)
 }
 
-func (s *search) addDrafts(drafts []Draft) {
+// draftPart is one payer's part of a draft.
+type draftPart struct {
+	origin origin
+	legs   []ledger.Leg
+}
+
+// draftsByPayer splits the drafts, so that a collection from many payers does not read every draft for each of them.
+func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
+	parts := map[crypto.Address][]draftPart{}
 	for _, d := range drafts {
 		o := origin{validUntil: d.Body.ValidUntil, draft: &d.ID}
 		if d.Paid != nil {
 			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
 		}
-		s.addFromNode(o, legsOf(d.Body))
+		for _, leg := range legsOf(d.Body) {
+			list := parts[leg.From]
+			if len(list) == 0 || list[len(list)-1].origin.draft != o.draft {
+				list = append(list, draftPart{origin: o})
+			}
+			last := &list[len(list)-1]
+			last.legs, parts[leg.From] = append(last.legs, leg), list
+		}
 	}
+	return parts
 }

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func TestCompareUsesDraftsHistoryAndEarlierLegs(t *testing.T) {
@@ -38,5 +40,34 @@ func TestCompareUsesDraftsHistoryAndEarlierLegs(t *testing.T) {
 	}
 	if duplicates, suspects := Overlap(bodyOf("INV-1", "INV-2"), bodyOf("INV-1", "INV-9")); duplicates != 1 || suspects != 1 {
 		t.Errorf("got %d duplicates and %d suspects, want 1 of each", duplicates, suspects)
+	}
+}
+
+// unreachable is a node that fails at the first request.
+type unreachable struct{ Node }
+
+func (unreachable) Network() *ledger.Network { return &ledger.Network{ID: "test", ChainID: 1} }
+
+func (unreachable) Status(context.Context) (*wire.Status, error) {
+	return nil, context.DeadlineExceeded
+}
+
+func TestCompareReadsEachDraftOnceForAllPayers(t *testing.T) {
+	const payers, drafts = 100, 200
+	o, collection := unreachable{}, &ledger.TransferFrom{}
+	for i := range payers {
+		collection.Legs = append(collection.Legs, ledger.Leg{From: crypto.Address{1, byte(i)}, To: crypto.Address{2}, Amount: ledger.NewAmount(1)})
+	}
+	options := CompareOptions{Period: time.Hour, Checks: func(crypto.Address) bool { return true }}
+	var found []Resemblance
+	compare := func() {
+		found, _ = Compare(t.Context(), o, &ledger.Body{Sender: crypto.Address{2}, Op: collection}, options)
+	}
+	without := testing.AllocsPerRun(1, compare)
+	for i := range drafts {
+		options.Drafts = append(options.Drafts, Draft{ID: crypto.Hash{byte(i)}, Body: &ledger.Body{Op: &ledger.TransferFrom{Legs: collection.Legs[:1]}}})
+	}
+	if added := testing.AllocsPerRun(1, compare) - without; added >= payers*drafts/2 || len(found) != 1 {
+		t.Errorf("the drafts cost %.0f allocations, and %d legs resemble them, want 1", added, len(found))
 	}
 }
