@@ -27,17 +27,22 @@ func (s *Service) decline(r *http.Request, d draft) (draft, error) {
 	if added.Reason == "" || !utf8.ValidString(added.Reason) || utf8.RuneCountInString(added.Reason) > maxReasonCharacters {
 		return d, reject(http.StatusBadRequest, "the draft was not declined: give a reason of 1 to %d characters", maxReasonCharacters)
 	}
-	return s.store.update(d, func(d *draft) error {
+	var full bool
+	d, err := s.store.update(d, func(d *draft) error {
 		switch {
 		case d.Outcome != "":
 			return reject(http.StatusConflict, "this draft cannot be declined, because %s", d.Message)
 		case slices.ContainsFunc(d.Declines, func(e decline) bool { return e.By == added.By && e.Reason == added.Reason }):
 		case len(d.Declines) >= maxDeclines:
-			return reject(http.StatusConflict, "your reason was not added, because this draft has already been declined %d times", maxDeclines)
+			full = true
 		default:
 			d.Declines = append(slices.Clip(d.Declines), added)
 		}
 		d.Request = sendRequest{}
 		return nil
 	})
+	if err == nil && full {
+		err = reject(http.StatusConflict, "the draft is declined, but your reason was not added, because it already has %d", maxDeclines)
+	}
+	return d, err
 }

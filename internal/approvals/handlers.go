@@ -116,6 +116,9 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	if err = cmp.Or(notHex, invalid, err); err != nil {
 		return d, reject(http.StatusBadRequest, "the signature is malformed: %v", err)
 	}
+	if d.active() && d.File.SignedBy(signer) { // merge could take it for a complete copy, and send the draft again
+		return d, nil
+	}
 	signed := &txfile.File{Network: d.File.Network, Body: d.File.Body}
 	signed.Add(ledger.SchemeTypedData, signature, signer)
 	return s.merge(r.Context(), d, signed)

@@ -1,0 +1,45 @@
+package approvals
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+)
+
+// isRequested reports whether the service would send its only draft.
+func (f *fixture) isRequested() bool { return f.service.requested(f.service.store.list()[0]) }
+
+func TestRepeatedSignatureDoesNotSendAnOldDraft(t *testing.T) {
+	f := newFixture(t)
+	f.manual = true
+	f.restart()
+	f.holds.Store(true)
+	draft := f.create("1")
+	f.sign(draft, f.keys[:2]...)
+	if err := f.service.advance(t.Context(), f.service.store.list()[0]); err == nil || f.submissions.Load() == 0 {
+		t.Fatalf("got %v, want a lost submission", err)
+	}
+	f.template.clockOffset = day
+	f.restart()
+	change := f.draftFile(f.reserve(), "1")
+	change.Body.Op = f.setKeys(1)
+	must(node.SubmitAndWait(t.Context(), must(signed(change, f.keys[:2]...).Raw(node.Network()))))
+	if f.sign(draft, f.keys[0]); f.isRequested() {
+		t.Error("a signature that the draft already had has sent it again")
+	}
+}
+
+func TestDeclineStopsSendingEvenIfItsReasonDoesNotFit(t *testing.T) {
+	f := newFixture(t)
+	f.holds.Store(true)
+	draft := f.create("1")
+	for i := range maxDeclines {
+		f.expect(f.request("POST", draft+"/decline", fmt.Sprint("reason=", i)), http.StatusSeeOther, "")
+	}
+	f.sign(draft, f.keys[:2]...)
+	f.expect(f.request("POST", draft+"/send", ""), http.StatusSeeOther, "")
+	f.expect(f.request("POST", draft+"/decline", "reason=stop"), http.StatusConflict, "your reason was not added")
+	if f.isRequested() {
+		t.Error("the service still sends the draft")
+	}
+}
