@@ -27,7 +27,7 @@ func (d Describer) Overview(op ledger.Operation) string {
 		}
 	}
 	o := describe.Describer{Names: names(d)}.Overview(op, lookups)
-	if o == nil || d.book == nil && len(describe.Legs(op)) == 1 {
+	if o == nil || d.book == nil && len(describe.Outflows(op)) == 1 {
 		return ""
 	}
 	var t strings.Builder

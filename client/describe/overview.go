@@ -28,7 +28,27 @@ func Legs(op ledger.Operation) []ledger.Leg {
 	return nil
 }
 
-// RowOfLeg returns the position of a leg among the sentences of Whole, counted from 1.
+// holdsOf returns the holds that an operation creates.
+func holdsOf(op ledger.Operation) []ledger.Hold {
+	switch o := op.(type) {
+	case *ledger.CreateHold:
+		return []ledger.Hold{ledger.Hold(*o)}
+	case *ledger.Settle:
+		return o.Holds
+	}
+	return nil
+}
+
+// Outflows returns an operation's legs and then its new holds, which can be captured without the payer's signature.
+func Outflows(op ledger.Operation) []ledger.Leg {
+	legs := slices.Clip(Legs(op))
+	for _, h := range holdsOf(op) {
+		legs = append(legs, ledger.Leg{From: h.From, To: h.To, Asset: h.Asset, Amount: h.Amount, Reference: h.Reference})
+	}
+	return legs
+}
+
+// RowOfLeg returns the position of one of the Outflows among the sentences of Whole, counted from 1.
 func RowOfLeg(op ledger.Operation, leg int) int {
 	if settle, ok := op.(*ledger.Settle); ok {
 		leg += len(settle.Captures)
@@ -64,16 +84,23 @@ func (l Lookups) IsUnlisted(leg ledger.Leg) bool {
 	return l.Listed != nil && leg.To != leg.From && !l.Listed(leg.To)
 }
 
-// Overview summarises the legs of an operation. It returns nil if there are none.
+// Overview summarises the Outflows of an operation. It returns nil if there are none.
 func (d Describer) Overview(op ledger.Operation, l Lookups) *Overview {
-	legs := Legs(op)
+	legs, holds := Outflows(op), holdsOf(op)
 	if len(legs) == 0 {
 		return nil
+	}
+	direct := len(legs) - len(holds)
+	sentence := func(i int) Sentence {
+		if i >= direct {
+			return d.newHold(&holds[i-direct])
+		}
+		return d.leg(legs[i])
 	}
 	largest := func(indexes []int, limit int) (rows []Row) {
 		slices.SortStableFunc(indexes, func(a, b int) int { return legs[b].Amount.Cmp(legs[a].Amount) })
 		for _, i := range indexes[:min(limit, len(indexes))] {
-			rows = append(rows, Row{RowOfLeg(op, i), d.leg(legs[i])})
+			rows = append(rows, Row{RowOfLeg(op, i), sentence(i)})
 		}
 		return rows
 	}
@@ -84,10 +111,20 @@ func (d Describer) Overview(op ledger.Operation, l Lookups) *Overview {
 			unlisted = append(unlisted, i)
 		}
 	}
-	o := &Overview{Count: compose("% to %", counted(len(legs), "payment", "payments"), counted(len(payees), "payee", "payees"))}
+	o := &Overview{Count: compose("%", counted(direct, "payment", "payments"))}
+	if direct == 0 {
+		o.Count = compose("%", counted(len(holds), "hold", "holds"))
+	} else if len(holds) > 0 {
+		o.Count = o.Count.and(" and %", counted(len(holds), "hold", "holds"))
+	}
+	o.Count = o.Count.and(" to %", counted(len(payees), "payee", "payees"))
 	groups := byPayerAndAsset(legs)
 	for _, group := range groups[:min(maxTotals, len(groups))] {
-		total, short := d.total(legs, group, l)
+		verb := "pays"
+		if group[len(group)-1] >= direct {
+			verb = "pays or reserves"
+		}
+		total, short := d.total(verb, legs, group, l)
 		o.Totals, o.Short = append(o.Totals, total), o.Short || short
 		if len(legs) > FewRows {
 			o.Largest = append(o.Largest, largest(group, maxLargest)...)
@@ -122,16 +159,16 @@ func byPayerAndAsset(legs []ledger.Leg) (groups [][]int) {
 }
 
 // total describes the sum of legs that have one payer and asset, and reports whether it exceeds the payer's balance.
-func (d Describer) total(legs []ledger.Leg, group []int, l Lookups) (s Sentence, short bool) {
+func (d Describer) total(verb string, legs []ledger.Leg, group []int, l Lookups) (s Sentence, short bool) {
 	payer, asset := legs[group[0]].From, legs[group[0]].Asset
 	var sum ledger.Amount
 	for _, i := range group {
 		var ok bool
 		if sum, ok = sum.Add(legs[i].Amount); !ok {
-			return compose("% pays more than the maximum amount of %", d.account(payer), d.asset(asset)), true
+			return compose("% % more than the maximum amount of %", d.account(payer), plain(verb), d.asset(asset)), true
 		}
 	}
-	s = compose("% pays % in total", d.account(payer), d.money(sum, asset))
+	s = compose("% % % in total", d.account(payer), plain(verb), d.money(sum, asset))
 	if l.Available == nil {
 		return s, false
 	}

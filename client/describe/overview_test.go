@@ -45,3 +45,22 @@ func TestOverview(t *testing.T) {
 		t.Errorf("an overflowing total without an address book: %+v", o)
 	}
 }
+
+func TestOverviewIncludesHolds(t *testing.T) {
+	usd, bank, stranger := crypto.Address{19: 1}, crypto.Address{19: 2}, crypto.Address{0: 3}
+	held := ledger.Hold{From: bank, To: stranger, Asset: usd, Amount: ledger.NewAmount(900)}
+	op := &ledger.Settle{Holds: []ledger.Hold{held}}
+	for range FewRows {
+		op.Legs = append(op.Legs, ledger.Leg{From: bank, To: crypto.Address{0: 1}, Asset: usd, Amount: ledger.NewAmount(1)})
+	}
+	d, lookups := Describer{known{}}, Lookups{Listed: func(payee crypto.Address) bool { return payee != stranger }}
+	o, row := d.Overview(op, lookups), Row{6, d.Whole(bank, op)[5]}
+	got := fmt.Sprint(o.Count, o.Totals, o.Largest[:min(1, len(o.Largest))], o.Unlisted)
+	want := fmt.Sprintf("5 payments and 1 hold to 2 payees [First Bank pays or reserves 9.05 USD in total] [%v] [%v]", row, row)
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	if o := d.Overview((*ledger.CreateHold)(&held), lookups); o == nil || len(o.Unlisted) != 1 {
+		t.Errorf("a single hold for an unlisted payee: %+v", o)
+	}
+}

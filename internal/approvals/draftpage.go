@@ -74,9 +74,6 @@ func (s *summary) RequestEnd() string {
 	return describe.UTC(uint64(s.Request.At.Add(requestLifetime).Unix()))
 }
 
-// OtherRows returns the number of Rows that are not payments.
-func (s *summary) OtherRows() int { return len(s.Rows) - len(describe.Legs(s.File.Body.Op)) }
-
 // shortID returns the start of a draft's ID, by which the pages name it.
 func shortID(id crypto.Hash) string { return id.String()[2:10] }
 

@@ -23,8 +23,9 @@ const (
 
 // review is what an approver must see before signing or sending a draft.
 type review struct {
-	Overview *describe.Overview // nil if the draft makes no payment
-	Rows     []row              // every sentence of the draft, if there are too many to read above the Sign button
+	Overview *describe.Overview  // nil if the draft makes no payment
+	Rows     []row               // every sentence of the draft, if there are too many to read above the Sign button
+	Captures []describe.Sentence // the first Rows, which Overview does not cover
 
 	Duplicates, Suspects repeats
 	DuplicatesUnchecked  string // why the duplicate check is incomplete
@@ -63,14 +64,18 @@ func (p *page) review(d draft) (v review, err error) {
 		rows = append(rows, row{Row: describe.Row{Number: i + 1, Sentence: sentence}})
 	}
 	rowOf := func(leg int) *row { return &rows[describe.RowOfLeg(body.Op, leg)-1] }
-	for i, leg := range describe.Legs(body.Op) {
+	outflows := describe.Outflows(body.Op)
+	for i, leg := range outflows {
 		rowOf(i).Unlisted = lookups.IsUnlisted(leg)
 	}
 	if d.Cancels == nil {
 		v.Overview = describer.Overview(body.Op, lookups)
 	}
-	if v.Overview != nil && len(rows) > describe.FewRows {
+	if v.Overview != nil && len(outflows) > describe.FewRows {
 		v.Rows = rows
+		for _, r := range rows[:len(rows)-len(outflows)] {
+			v.Captures = append(v.Captures, r.Sentence)
+		}
 	}
 	if d.Outcome == wire.OutcomePaid {
 		return v, nil
