@@ -1,15 +1,18 @@
 // Guards for the arguments of public methods, which JavaScript programs can reuse, or pass in the wrong place.
 import { invalidArgument, TallystickError } from "./errors.js";
 import { isObject } from "./json.js";
+import { fieldNames } from "./structs.js";
 
 /** Returns a deep copy of data. Unlike structuredClone, it accepts any value, and leaves rejecting it to validation. */
 export function copyOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
   if (typeof value !== "object" || value === null) return value;
   if (copies.has(value)) return copies.get(value) as T;
-  // Without its prototype, the copy would silently lack an optional field that is inherited, such as a getter.
-  const copy = Array.isArray(value) ? new Array(value.length) : Object.create(Object.getPrototypeOf(value));
+  const copy = Array.isArray(value) ? new Array(value.length) : {};
   copies.set(value, copy);
-  for (const [name, item] of Object.entries(value)) {
+  // A class can provide a field through a getter. If the copy lacked an optional field, another payment would be made.
+  const fields = Array.isArray(value) ? [] : fieldNames.filter((name) => name in value);
+  for (const name of new Set([...Object.keys(value), ...fields])) {
+    const item: unknown = Reflect.get(value, name);
     // An assignment to __proto__ would hide the property from validation.
     Object.defineProperty(copy, name, { value: copyOf(item, copies), enumerable: true, writable: true, configurable: true });
   }

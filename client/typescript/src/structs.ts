@@ -100,6 +100,9 @@ function parseFields(definition: string): Field[] {
 
 const structs = new Map(Object.entries(definitions).map(([name, definition]) => [name, parseFields(definition)]));
 
+/** The names of all structs' fields. */
+export const fieldNames = [...new Set([...structs.values()].flat().map(({ name }) => name))];
+
 /** Returns a struct's fields, or undefined if the type is not a struct. */
 export const fieldsOf = (type: string) => structs.get(type);
 

@@ -112,8 +112,9 @@ test("harmless properties and arguments are accepted, and a rejected repeat is n
 
 test("execute does not drop a field that a class provides", async (t) => {
   class Leg {
+    #reference = "invoice-17";
     get reference() {
-      return "invoice-17";
+      return this.#reference;
     }
     toJSON() {
       return { ...this, reference: this.reference };
