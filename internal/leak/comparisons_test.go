@@ -176,6 +176,9 @@ func (s *survey) checkUnchanged(t *testing.T, before []*answer) {
 		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // docs/BOUND-KEYS.md lists this count as public
 			mayDiffer = append(slices.Clone(mayDiffer), "holds")
 		}
+		if a.entry == "ledger_simulate" && strings.Contains(a.text, `"approve":`) { // its expiry follows the block time
+			mayDiffer = append(slices.Clone(mayDiffer), "expiry")
+		}
 		if found := differences(before[i], a, mayDiffer); found != nil {
 			problems.add(a.call, "changed in %.600s", found)
 		}
