@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -32,6 +33,9 @@ func TestTypeScriptResumes(t *testing.T) {
 	})
 }
 
+// cursorHash matches the end of a cursor that has its block's hash. The cursors of release 0.4.0 have only the position.
+var cursorHash = regexp.MustCompile(`(:\d+:-?\d+):[0-9a-f]{16}"`)
+
 // resumeDeposits checks that the first recorded cursor is followed by the other batches, with the same deposit IDs.
 func (n *opened) resumeDeposits() {
 	var batches []struct {
@@ -41,6 +45,9 @@ func (n *opened) resumeDeposits() {
 	check(n.t, json.Unmarshal(n.was.Deposits, &batches))
 	last := batches[len(batches)-1].Deposits[0].Height
 	now := n.typeScript("deposits", ledgertest.Address("bob").String(), fmt.Sprint(last), batches[0].Cursor)
+	if !cursorHash.Match(n.was.Deposits) {
+		now = cursorHash.ReplaceAllString(now, `$1"`)
+	}
 	if difference := covers(decode(n.t, []byte(now)), decode(n.t, n.was.Deposits).([]any)[1:], "batches"); difference != "" {
 		n.t.Error(difference)
 	}
