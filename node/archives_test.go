@@ -62,7 +62,7 @@ func (n *testnet) provesLikeNode(a *archive.Archive, nonce ledger.Nonce) {
 func TestCopiesOfAnotherGenesis(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
-	text, err := os.ReadFile("../internal/compat/testdata/b3fdabc/homes/genesis.json")
+	text, err := os.ReadFile("../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,19 +11,19 @@ import (
 	cmtstate "github.com/cometbft/cometbft/proto/tendermint/state"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
 // recorded are the homes of a validator in whose chain every kind of transaction has happened.
 func recorded(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
-	if _, err := homes.Unpack("../internal/compat/testdata/b3fdabc/homes.tar.zst", dir); err != nil {
+	if _, err := homes.Unpack("../test/compat/testdata/b3fdabc/homes.tar.zst", dir); err != nil {
 		t.Fatal(err)
 	}
 	return dir

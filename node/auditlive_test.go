@@ -110,7 +110,7 @@ func TestAuditOfANode(t *testing.T) {
 	if archived, err := audit.OfArchives(t.Context(), []*archive.Archive{a}, o); err != nil || archived.Root != report.Root || archived.Hash != report.Hash {
 		t.Errorf("the archive: %+v, %v; want %+v", archived, err, report)
 	}
-	if o.Genesis, err = genesis.Read("../internal/compat/testdata/b3fdabc/homes/genesis.json"); err != nil {
+	if o.Genesis, err = genesis.Read("../test/compat/testdata/b3fdabc/homes/genesis.json"); err != nil {
 		t.Fatal(err)
 	}
 	for name, audit := range map[string]func() (*audit.Report, error){

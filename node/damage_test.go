@@ -14,8 +14,8 @@ import (
 
 	"github.com/cometbft/cometbft/privval"
 
-	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/blockreaders"
 )
 
 // The index reads the same block from the application's memory and from

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/internal/blockreaders"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )

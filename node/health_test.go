@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/internal/blockreaders"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/setup/layout"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/internal/blockreaders"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )

@@ -16,8 +16,8 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"

@@ -5,10 +5,10 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 
-	"github.com/tallystick/tallystick/internal/sweep"
+	"github.com/tallystick/tallystick/test/sweep"
 )
 
-// A new channel, message or field needs a row in internal/sweep/ranges.txt, and a subject that delivers it.
+// A new channel, message or field needs a row in test/sweep/ranges.txt, and a subject that delivers it.
 func TestEveryPeerFieldHasAStatedRange(t *testing.T) {
 	t.Parallel()
 	var channels []*p2p.ChannelDescriptor

@@ -15,11 +15,11 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	explorerstore "github.com/tallystick/tallystick/explorer/store"
-	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )

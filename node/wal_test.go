@@ -7,7 +7,7 @@ import (
 
 	"github.com/cometbft/cometbft/consensus"
 
-	"github.com/tallystick/tallystick/internal/blockreaders"
+	"github.com/tallystick/tallystick/node/blockreaders"
 )
 
 // TestLostMarkIsAdded: a log that lacks the end of the chain's last height, as

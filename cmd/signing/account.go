@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/client/signerprogram"
 	"github.com/tallystick/tallystick/cmd/internal/program"
-	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 

@@ -21,9 +21,9 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
-	"github.com/tallystick/tallystick/internal/network"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
+	"github.com/tallystick/tallystick/test/network"
 )
 
 // asProgram has this program be tally-signer, and no test.

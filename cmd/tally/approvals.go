@@ -21,8 +21,8 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/cmd/approvals"
 	"github.com/tallystick/tallystick/config/csvfile"
-	"github.com/tallystick/tallystick/internal/approvals"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )

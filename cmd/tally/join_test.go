@@ -25,7 +25,7 @@ func TestJoinPeersInEnvironment(t *testing.T) {
 // documentWithoutCards is the file of a genesis document that names no nodes.
 func documentWithoutCards(t *testing.T) (path string) {
 	t.Helper()
-	text, err := os.ReadFile("../../internal/compat/testdata/b3fdabc/homes/genesis.json")
+	text, err := os.ReadFile("../../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func documentWithoutCards(t *testing.T) (path string) {
 // What cannot join leaves no home behind, which the next try would take for a node.
 func TestJoinRefused(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../internal/compat/testdata/b3fdabc/homes/genesis.json")
+	text, err := os.ReadFile("../../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err != nil {
 		t.Fatal(err)
 	}

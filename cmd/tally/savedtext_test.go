@@ -38,7 +38,7 @@ func fileWith(t *testing.T, content string) string {
 // other members, too.
 func TestDocumentsAsTheyAreSaved(t *testing.T) {
 	released := func(name string) string {
-		return filepath.Join("../../internal/compat/testdata/b3fdabc/homes", name)
+		return filepath.Join("../../test/compat/testdata/b3fdabc/homes", name)
 	}
 	for name, command := range map[string][]string{
 		"genesis.json": {"genesis", "verify", "FILE", released("card.json"), "--json"},

@@ -11,8 +11,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
 // patience ends what hangs. It measures nothing: the machine may stand still for a while.
@@ -30,7 +30,7 @@ func runScripts(t *testing.T, pattern string) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no script matches %s: %v", pattern, err)
 	}
-	released, err := filepath.Abs("../../internal/compat/testdata/b3fdabc/homes")
+	released, err := filepath.Abs("../../test/compat/testdata/b3fdabc/homes")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/compat/surface"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/test/compat/surface"
 )
 
 // Command lines that were written for the released commit work.

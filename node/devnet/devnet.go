@@ -20,9 +20,9 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 

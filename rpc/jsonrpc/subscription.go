@@ -189,7 +189,7 @@ func (s *Subscriber) Send(result []byte, more bool) error {
 // A message costs the node about 12 µs, almost all of it in the system call, or twice that if the reader is on
 // the same machine. The pause is 50 times the cost of a message, multiplied by the number of active
 // subscriptions. Subscribers therefore slow consensus by less than 5%, however many there are
-// (BenchmarkFollowers in internal/network). The average delay is 3 ms with ten subscribers, and 0.3 s with a
+// (BenchmarkFollowers in test/network). The average delay is 3 ms with ten subscribers, and 0.3 s with a
 // thousand. With such delays, subscribers receive several blocks at once.
 func (s *Subscriber) Pause() time.Duration {
 	server := s.conn.server

@@ -11,7 +11,7 @@ const allowed = new Map([]);
 const lost = (before, now) => before.filter((fact) => !now.includes(fact) && !allowed.has(fact));
 
 test("the package keeps the exported types of every release", () => {
-  const testdata = path.join(import.meta.dirname, "../../../internal/compat/testdata");
+  const testdata = path.join(import.meta.dirname, "../../../test/compat/testdata");
   const files = readdirSync(testdata)
     .map((release) => path.join(testdata, release, "typescript.txt"))
     .filter(existsSync);

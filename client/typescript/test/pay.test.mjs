@@ -1,4 +1,4 @@
-// The tests that need a network are in scripts/e2e/typescript.
+// The tests that need a network are in test/e2e/typescript.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

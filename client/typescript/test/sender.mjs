@@ -1,4 +1,4 @@
-// Makes one call of pay() or balance(), for the tests of all clients in internal/network. Its signer is deterministic.
+// Makes one call of pay() or balance(), for the tests of all clients in test/network. Its signer is deterministic.
 //
 //   TALLY_RPC=URL,… TALLY_PRIVATE_KEY=HEX node sender.mjs --store DIR --idempotency-key KEY --to ADDRESS \
 //     --asset ADDRESS --amount UNITS [--reference TEXT] [--valid-for-ms N] [--timeout-ms N] [--skip-lookup] [--network ID:CHAIN_ID]

@@ -44,7 +44,7 @@ func TestMayStartArchive(t *testing.T) {
 
 func TestWriterChecksTheHome(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
-	text, err := os.ReadFile("../../../internal/compat/testdata/b3fdabc/homes/genesis.json")
+	text, err := os.ReadFile("../../../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err := errors.Join(err, os.WriteFile(home.GenesisFile(), text, 0o600), os.Mkdir(home.DataDir(), 0o700),
 		os.WriteFile(home.GenesisHashFile(), []byte("1234\n"), 0o600)); err != nil {
 		t.Fatal(err)

@@ -21,9 +21,9 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/setup/nodehome"

@@ -1,0 +1,153 @@
+package arch
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// notInANode lists what neither the core nor tally-node may link: the explorer, SQL, HTML, webhooks, wallets and
+// payment files. Each entry includes its subpackages, except those in sharedWithClients.
+var notInANode = []string{
+	"explorer", "node/api/explorerhost", "node/api/webhook", "node/blockreaders", "cmd/approvals",
+	"client", "crypto/keystore", "crypto/mnemonic", "client/signerprogram", "config/csvfile", "node/validator/pkcs11",
+	"modernc.org/sqlite", "github.com/jackc/pgx", "github.com/pressly/goose", "github.com/danielgtaylor/huma",
+}
+
+// sharedWithClients are packages under client/ that contain no wallet code: timeouts, and escaping for terminals.
+var sharedWithClients = []string{"client/awake", "client/safetext"}
+
+// onlyForDependencies are linked because stock CometBFT and other libraries import them, for features that a node
+// never enables, such as CometBFT's PostgreSQL indexer. Our own code in a node must not import them.
+var onlyForDependencies = []string{"database/sql", "github.com/lib/pq", "html/template"}
+
+// signerPackages are all our packages that tally-signer may link. It holds keys, so each addition needs a reason.
+var signerPackages = []string{
+	"client/awake", "client/safetext",
+	"cmd/helptext", "cmd/internal/homeowner", "cmd/internal/program", "cmd/signing", "cmd/strictflags", "cmd/tally-signer",
+	"config", "config/atomicfile", "config/jsonfile", "config/textfile", "config/tomlfile",
+	"crypto", "ledger",
+	"internal/dirlock", "client/signerprogram",
+	"node/comet/wal", "node/internal/reactor", "node/setup/card", "node/setup/nodehome",
+	"node/validator/pkcs11", "node/validator/remotesigner", "node/validator/signer",
+}
+
+// closure is a set of packages with everything that they import.
+type closure struct {
+	ours    map[string][]string // the imports of each of our packages, by directory
+	foreign []string
+}
+
+// closureOf returns the closure of our packages in the given directories.
+func closureOf(t *testing.T, dirs ...string) closure {
+	t.Helper()
+	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Imports")
+	for _, dir := range dirs {
+		list.Args = append(list.Args, module+"/"+dir)
+	}
+	list.Stderr = t.Output()
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	c := closure{ours: map[string][]string{}}
+	for packages := json.NewDecoder(bytes.NewReader(out)); packages.More(); {
+		var p struct {
+			ImportPath string
+			Imports    []string
+		}
+		if err := packages.Decode(&p); err != nil {
+			t.Fatal(err)
+		}
+		dir, ours := strings.CutPrefix(p.ImportPath, module+"/")
+		if !ours {
+			c.foreign = append(c.foreign, p.ImportPath)
+			continue
+		}
+		c.ours[dir] = p.Imports
+	}
+	return c
+}
+
+func readText(t *testing.T, file string) string {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+// expectExactly fails the test unless our packages in c are those in the list.
+func (c closure) expectExactly(t *testing.T, list []string) {
+	t.Helper()
+	for dir := range c.ours {
+		if !slices.Contains(list, dir) {
+			t.Errorf("%s is linked, but is not in the list", dir)
+		}
+	}
+	for _, dir := range list {
+		if _, linked := c.ours[dir]; !linked {
+			t.Errorf("%s is no longer linked: remove it from the list", dir)
+		}
+	}
+}
+
+// expectNone fails the test if c has one of the forbidden packages or their subpackages.
+func (c closure) expectNone(t *testing.T, forbidden ...string) {
+	t.Helper()
+	for _, path := range slices.AppendSeq(slices.Clone(c.foreign), maps.Keys(c.ours)) {
+		if !slices.Contains(sharedWithClients, path) && slices.ContainsFunc(forbidden, func(f string) bool { return within(path, f) }) {
+			t.Errorf("%s must not be linked", path)
+		}
+	}
+	for dir, imports := range c.ours {
+		for _, imported := range imports {
+			if slices.Contains(onlyForDependencies, imported) {
+				t.Errorf("%s must not import %s", dir, imported)
+			}
+		}
+	}
+}
+
+// corePackages returns the packages in the first column of the table of the core in docs/ARCHITECTURE.md.
+func corePackages(t *testing.T) (dirs []string) {
+	t.Helper()
+	_, section, _ := strings.Cut(readText(t, filepath.Join(root, "docs", "ARCHITECTURE.md")), "# The consensus-critical core\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]+`).FindAllString(section, -1) {
+		for _, name := range inlineCode.FindAllString(cell, -1) {
+			dirs = append(dirs, strings.Trim(name, "`"))
+		}
+	}
+	if !slices.Contains(dirs, "ledger") {
+		t.Fatalf("the table of the core in docs/ARCHITECTURE.md lists %v", dirs)
+	}
+	return dirs
+}
+
+// An auditor who reads the packages that the manual lists has read all of our code that they can call.
+func TestCoreImportsOnlyWhatTheManualLists(t *testing.T) {
+	listed := corePackages(t)
+	core := closureOf(t, listed...)
+	core.expectExactly(t, listed)
+	core.expectNone(t, append([]string{"rpc", "node/api", "cmd"}, notInANode...)...)
+}
+
+func TestTallyNodeLinksOnlyANode(t *testing.T) {
+	node := closureOf(t, "cmd/tally-node")
+	node.expectNone(t, append([]string{"node/tools", "node/devnet"}, notInANode...)...)
+}
+
+func TestTallySignerLinksNoNode(t *testing.T) {
+	signer := closureOf(t, "cmd/tally-signer")
+	signer.expectExactly(t, signerPackages)
+	signer.expectNone(t, "github.com/cockroachdb/pebble")
+}

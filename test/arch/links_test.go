@@ -1,0 +1,166 @@
+package arch
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// TestDocumentationLinks checks the links in Markdown files, and the pages named in all other
+// files, which covers help texts, hints, config.toml comments and alerts. It fetches no URLs.
+func TestDocumentationLinks(t *testing.T) {
+	links := newLinkChecker(os.DirFS(root))
+	walk(t, ".", func(name string) {
+		if strings.HasSuffix(name, "_test.go") {
+			return // Tests contain made-up file names.
+		}
+		for _, target := range links.broken(t, name) {
+			t.Errorf("%s refers to %s, which does not exist", name, target)
+		}
+	})
+}
+
+// Installed alert rules and the messages of running nodes link to these sections, so they must not move.
+func TestLinksOfReleasesStillWork(t *testing.T) {
+	for _, target := range newLinkChecker(os.DirFS(root)).broken(t, "test/arch/testdata/released-links.txt") {
+		t.Errorf("a release links to %s, which does not exist: keep its heading, or add an anchor", target)
+	}
+}
+
+// Readers find a page through the manual's index.
+func TestIndexListsEveryPage(t *testing.T) {
+	index := readText(t, path.Join(root, "docs/README.md"))
+	for _, name := range pagesIn(t, "docs") {
+		// OPERATIONS.md only forwards the links of released alerts.
+		if name != "README.md" && name != "OPERATIONS.md" && !strings.Contains(index, "("+name+")") {
+			t.Errorf("docs/README.md does not list %s", name)
+		}
+	}
+}
+
+// pagesIn returns the base names of the Markdown files in dir.
+func pagesIn(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	walk(t, dir, func(name string) {
+		if path.Dir(name) == dir && path.Ext(name) == ".md" {
+			names = append(names, path.Base(name))
+		}
+	})
+	if len(names) == 0 {
+		t.Fatalf("%s has no pages", dir)
+	}
+	return names
+}
+
+func TestBrokenLinksAreDetected(t *testing.T) {
+	const page = "# A member's `eth_call`\n## Twice\n## Twice\n<a id=\"old\"></a>\n```sh\n# comment\n```\n"
+	for _, c := range []struct{ name, text, broken string }{
+		{"README.md", "[a](docs/PAGE.md#a-members-eth_call) [b](docs/PAGE.md#twice-1) [c](docs/PAGE.md#old)", ""},
+		{"README.md", "# Top\n[a](#top) [b](docs/) [c](https://example.com/x) `f[0](x)`", ""},
+		{"README.md", "[two\nlines](PAGE.md) ![image](gone.png \"title\") [a](#gone)", "PAGE.md gone.png #gone"},
+		{"README.md", "[label]: docs/PAGE.md#twice-2", "docs/PAGE.md#twice-2"},
+		{"docs/OTHER.md", "[`code`](PAGE.md#comment)", "PAGE.md#comment"},
+		{"cmd/help.go", `"See docs/PAGE.md#twice, or PAGE.md."`, ""},
+		{"cmd/help.go", `"See\ndocs/GONE.md, or PAGE.md#gone."`, "docs/GONE.md PAGE.md#gone"},
+		{"alerts.yml", "url: " + repositoryURL + "docs/PAGE.md#gone", "docs/PAGE.md#gone"},
+		{"cmd/help.go", "// https://example.com/docs/SPEC.md", ""},
+	} {
+		files := fstest.MapFS{"docs/PAGE.md": {Data: []byte(page)}, c.name: {Data: []byte(c.text)}}
+		if got := strings.Join(newLinkChecker(files).broken(t, c.name), " "); got != c.broken {
+			t.Errorf("%s containing %q: broken links are %q, want %q", c.name, c.text, got, c.broken)
+		}
+	}
+}
+
+const repositoryURL = "https://github.com/tallystick/tallystick/blob/main/"
+
+var (
+	fencedCode      = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	inlineCode      = regexp.MustCompile("`[^`]*`")
+	markdownLink    = regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]\n]+\]: +)([^\s)]+)`)
+	markdownHeading = regexp.MustCompile(`(?m)^#+ +(.+)$`)
+	htmlAnchor      = regexp.MustCompile(`<a id="([^"]+)"`)
+	notInAnchor     = regexp.MustCompile(`[^\pL\pN_ -]`)
+	// pageMention also matches whole URLs, so that their paths are not mistaken for local pages.
+	pageMention = regexp.MustCompile(`(https?://\S+|(?:docs/[\w/-]+|[A-Z]+)\.md\b(?:#[\w-]+)?)`)
+)
+
+type linkChecker struct {
+	files   fs.FS
+	anchors map[string][]string // cached by page
+}
+
+func newLinkChecker(files fs.FS) linkChecker {
+	return linkChecker{files, map[string][]string{}}
+}
+
+// broken returns the references in a file whose target file or anchor does not exist.
+func (c linkChecker) broken(t *testing.T, name string) (broken []string) {
+	t.Helper()
+	data, err := fs.ReadFile(c.files, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, pattern, dirs := string(data), markdownLink, []string{path.Dir(name)}
+	switch {
+	case path.Ext(name) == ".md":
+		text = inlineCode.ReplaceAllString(fencedCode.ReplaceAllString(text, ""), "")
+	case strings.Contains(text, ".md") && !strings.Contains(text, "\x00"):
+		text, pattern = strings.ReplaceAll(text, repositoryURL, ""), pageMention
+		dirs = append(dirs, ".", "docs")
+	default:
+		return nil
+	}
+	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+		target := match[1]
+		if strings.Contains(target, ":") {
+			continue // An external URL.
+		}
+		file, anchor, _ := strings.Cut(target, "#")
+		if file == "" {
+			file = path.Base(name)
+		}
+		if !slices.ContainsFunc(dirs, func(dir string) bool { return c.exists(path.Join(dir, file), anchor) }) {
+			broken = append(broken, target)
+		}
+	}
+	return broken
+}
+
+func (c linkChecker) exists(name, anchor string) bool {
+	if anchor == "" {
+		_, err := fs.Stat(c.files, name)
+		return err == nil
+	}
+	if c.anchors[name] == nil {
+		page, err := fs.ReadFile(c.files, name)
+		if err != nil {
+			return false
+		}
+		c.anchors[name] = anchors(string(page))
+	}
+	return slices.Contains(c.anchors[name], anchor)
+}
+
+// anchors returns a page's explicit anchors and those that GitHub derives from its headings.
+func anchors(page string) (ids []string) {
+	page = fencedCode.ReplaceAllString(page, "")
+	for _, match := range markdownHeading.FindAllStringSubmatch(page, -1) {
+		base := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
+		id := base
+		for n := 1; slices.Contains(ids, id); n++ {
+			id = fmt.Sprintf("%s-%d", base, n)
+		}
+		ids = append(ids, id)
+	}
+	for _, match := range htmlAnchor.FindAllStringSubmatch(page, -1) {
+		ids = append(ids, match[1])
+	}
+	return ids
+}

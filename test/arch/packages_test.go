@@ -1,0 +1,177 @@
+package arch
+
+const module = "github.com/tallystick/tallystick"
+
+// A pkg is a directory and its subdirectories, except those that have their own entry.
+type pkg struct {
+	path string
+	// may lists the other packages that its code may import. Its tests may import anything.
+	may []string
+	// why is the reason for the restriction.
+	why string
+}
+
+// everyPackage allows all packages except cmd and test-only packages.
+const everyPackage = "*"
+
+// packages lists the allowed imports.
+var packages = []pkg{
+	{"crypto", []string{"config/atomicfile", "config/jsonfile", "config/textfile"},
+		"keys and signatures must be usable, and reviewable, without the rest"},
+	{"crypto/smt", nil,
+		"the tree is pure, and a proof verifier must be able to use it alone"},
+	{"ledger", []string{"config/jsonfile", "crypto"},
+		"the rules depend on values alone, so that any program can run and check them"},
+	{"ledger/store", []string{"config/atomicfile", "internal/dirlock", "ledger", "crypto/smt"},
+		"the store applies the ledger's changes and knows nothing of consensus or servers"},
+	{"ledger/ledgertest", []string{"ledger", "crypto"},
+		"the reference model must not share the store that it is compared with"},
+	{"app", []string{"ledger", "ledger/store", "crypto"},
+		"the ABCI adapter serves consensus; node supplies anything else through interfaces"},
+	{"rpc/wire", []string{"ledger", "crypto"},
+		"server and clients share one definition of the JSON, and a client must not link the server"},
+	{"rpc/internal/operations", []string{"ledger"},
+		"API keys, the visibility rules and the API reference share one descriptor of each operation"},
+	{"rpc/apikey", []string{"rpc/internal/operations", "config/atomicfile", "config/textfile", "config/tomlfile", "crypto", "ledger"},
+		"tools that create or read API keys must not link the server"},
+	{"rpc/visible", []string{"ledger", "crypto", "rpc/internal/operations", "rpc/wire", "rpc/apikey"},
+		"JSON-RPC and the explorer share one rule for what a customer can see, and neither may link the other"},
+	{"rpc/ratelimit", nil,
+		"JSON-RPC and the explorer share one rule for trusted proxies, and neither may link the other"},
+	{"rpc/jsonrpc", []string{"config/jsonfile", "crypto", "rpc/wire", "rpc/apikey", "rpc/ratelimit"},
+		"the protocol and its limits apply to every method, and do not depend on the ledger"},
+	{"rpc/feed", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible"},
+		"webhooks read the stream too, and need no server"},
+	{"rpc/native", []string{"ledger", "crypto", "rpc/internal/operations", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/feed", "rpc/jsonrpc"},
+		"the ledger's own methods must not depend on what Ethereum's tools expect"},
+	{"rpc/eth", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/feed", "rpc/jsonrpc", "rpc/native"},
+		"Ethereum's methods translate the native methods' results"},
+	{"rpc", []string{"ledger", "crypto", "rpc/internal/operations", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "rpc/feed", "rpc/jsonrpc", "rpc/native", "rpc/eth"},
+		"the server declares the interface that it needs, and node supplies it"},
+	{"explorer", []string{"ledger", "crypto", "crypto/smt", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "client", "config/textfile"},
+		"the explorer must also run standalone, as an ordinary client of a node"},
+	{"explorer/explorertest", []string{"explorer", "ledger", "ledger/ledgertest", "crypto", "crypto/smt", "rpc/wire"},
+		"its test chain is built with the ledger's rules alone, without a node"},
+	{"client", []string{"config/atomicfile", "config/csvfile", "config/jsonfile", "config/textfile", "ledger", "crypto", "rpc/wire"},
+		"a program that sends transactions must not link a node"},
+	{"config", []string{"config/atomicfile", "config/tomlfile", "config/textfile"},
+		"settings are plain values, readable without starting anything"},
+	{"config/tomlfile", []string{"config/textfile"},
+		"readers of other TOML files must not depend on the node's settings"},
+	{"config/jsonfile", []string{"config/textfile"},
+		"all JSON input shares one decoder, which must stay deterministic because the ledger uses it"},
+	{"config/csvfile", []string{"config/textfile"},
+		"all CSV input is read in the same way, whatever its columns mean"},
+	{"config/atomicfile", nil,
+		"every package that replaces a file uses the same durable write, including key storage"},
+	{"config/textfile", nil,
+		"all text input is decoded in the same way, also by packages that have no settings"},
+	{"node", []string{everyPackage},
+		"node wires everything together; only the commands import it; layers_test.go orders its parts"},
+	{"node/validator/pkcs11", []string{"node", "config/textfile", "crypto", "client/signerprogram"},
+		"it loads third-party libraries, which a node must never do"},
+	{"node/blockreaders", []string{"node", "ledger"},
+		"it connects the explorer and webhooks to a node; tally-node omits it, and so links neither"},
+	{"internal/dirlock", nil,
+		"the store and the remote signer take the same lock, and the signer must not link the store"},
+	{"client/signerprogram", []string{"client", "crypto", "ledger"},
+		"tally and tally-signer share one definition of the signer program protocol"},
+	{"cmd/tally-signer", []string{"cmd", "node/validator/pkcs11"},
+		"tally is statically linked, so HSM support needs a separate binary"},
+	{"cmd", []string{"config/atomicfile", "config/csvfile", "config/jsonfile", "node", "client", "config", "config/textfile", "crypto", "ledger", "rpc/wire", "rpc/apikey", "explorer", "cmd/approvals", "node/blockreaders", "client/signerprogram"},
+		"commands only parse and print"},
+	{"cmd/approvals", []string{"client", "config/atomicfile", "config/csvfile", "config/jsonfile", "config/textfile", "crypto", "explorer", "ledger", "rpc/apikey", "rpc/ratelimit", "rpc/wire"},
+		"the approvals service is an ordinary client of a node, and only its command imports it"},
+	{"internal", nil,
+		"it has only small libraries, so it lies below every other directory"},
+	{"test", []string{everyPackage},
+		"system tests may inspect everything"},
+	{"docs/examples", nil,
+		"readers copy an example into their own programs"},
+	{"scripts", nil,
+		"scripts drive the binaries, not the code"},
+}
+
+// A library that only some packages may import, in code and not in tests.
+type library struct {
+	path string
+	// packages may import the path and what is below it.
+	packages []string
+	why      string
+}
+
+var libraries = []library{
+	{"github.com/cometbft/cometbft/abci", []string{"app", "node", "test"},
+		"one adapter knows ABCI, so that the rules survive a change of the consensus engine"},
+	{"github.com/cometbft/cometbft", []string{"app", "node", "client", "cmd", "test"},
+		"the rules, their state and the servers survive a change of the consensus engine"},
+	{"github.com/cosmos/cosmos-db", []string{"ledger/store", "node", "test"},
+		"there is one committed state and one commit point, in ledger/store; node keeps derived indexes"},
+	{"github.com/cockroachdb/pebble", []string{"ledger/store", "node", "test"},
+		"there is one committed state and one commit point, in ledger/store; node keeps derived indexes"},
+	{"github.com/ethereum/go-ethereum/crypto/secp256k1", []string{"crypto", "test"},
+		"signers are recovered by one function, which checks v, r and s first"},
+	{"github.com/btcsuite/btcd/btcec/v2", []string{"crypto", "test"},
+		"signatures are made and checked in one package"},
+	{"modernc.org/sqlite", []string{"explorer", "test"},
+		"SQL is for readers; nothing that consensus waits for may depend on it"},
+	{"github.com/jackc/pgx/v5", []string{"explorer", "explorer/explorertest", "test"},
+		"SQL is for readers; nothing that consensus waits for may depend on it"},
+	{"github.com/pressly/goose/v3", []string{"explorer", "test"},
+		"schema migrations are confined to the explorer"},
+	{"github.com/danielgtaylor/huma/v2", []string{"explorer", "test"},
+		"the REST API is the explorer's; wallets use JSON-RPC"},
+	{"rsc.io/qr", []string{"explorer", "test"},
+		"only pages show QR codes"},
+	{"github.com/spf13/viper", []string{"config", "test"},
+		"settings are read in one place, strictly"},
+	{"github.com/pelletier/go-toml/v2", []string{"config/tomlfile", "test"},
+		"syntax errors are reported in one way"},
+	{"github.com/miekg/pkcs11", []string{"node/validator/pkcs11"},
+		"it needs cgo, and tally must build without it"},
+	{"github.com/spf13/cobra", []string{"cmd", "cmd/tally-signer", "test"},
+		"only commands have flags"},
+}
+
+// ledgerMay are the packages that the ledger's own code may import, each known
+// to give the same answer everywhere and at any time.
+var ledgerMay = map[string]string{
+	"bytes": "", "cmp": "", "errors": "", "fmt": "", "iter": "", "maps": "", "math": "", "math/big": "",
+	"math/bits": "", "regexp": "", "slices": "", "sort": "", "strconv": "", "strings": "",
+	"unicode": "", "unicode/utf8": "",
+	"crypto/sha256":                          "",
+	"encoding":                               "",
+	"encoding/base64":                        "",
+	"encoding/binary":                        "",
+	"encoding/hex":                           "",
+	"encoding/json":                          "",
+	"hash/maphash":                           "its seed differs between processes: where a record lies in a table, which no output shows",
+	"sync":                                   "a pool of buffers; nothing waits and nothing is decided by it",
+	"unicode/utf16":                          "",
+	"io":                                     "readers and writers over bytes; io.EOF",
+	"github.com/holiman/uint256":             "amounts",
+	"github.com/ethereum/go-ethereum/rlp":    "the envelope's encoding",
+	"github.com/ethereum/go-ethereum/common": "values of the types beside",
+	"github.com/ethereum/go-ethereum/core/types":     "Ethereum's envelopes",
+	"github.com/ethereum/go-ethereum/common/hexutil": "hexadecimal in JSON",
+	module + "/config/jsonfile":                      "strict decoding on top of encoding/json",
+	module + "/crypto":                               "addresses and signatures",
+}
+
+// ledgerMayNot names the reason for what is most tempting.
+var ledgerMayNot = map[string]string{
+	"time":         "block time is an argument; a clock differs between validators",
+	"os":           "the ledger does no I/O and reads no environment",
+	"net":          "the ledger does no I/O",
+	"log":          "the caller reports; a log is an effect",
+	"log/slog":     "the caller reports; a log is an effect",
+	"math/rand":    "randomness differs between validators",
+	"math/rand/v2": "randomness differs between validators",
+	"crypto/rand":  "randomness differs between validators",
+	"sync":         "the ledger has no goroutines",
+	"sync/atomic":  "the ledger has no goroutines",
+	"context":      "the ledger does not wait",
+	"runtime":      "the answer must not depend on the machine",
+	"unsafe":       "the answer must not depend on the machine",
+	"reflect":      "every encoding is written out",
+}

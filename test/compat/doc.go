@@ -1,0 +1,31 @@
+// Package compat tests that the current code works with every release in released.All.
+// docs/COMPATIBILITY.md lists the guarantees, and package surface checks the interfaces.
+//
+// # Stored data
+//
+// Each release has a directory in testdata, named after its commit and written by the
+// record command. homes.tar.zst contains the data that the released binary stored and the
+// responses it gave (see package homes); homes/ contains files that commands read. The
+// current code must open all of it, give the same responses, and continue the chain.
+//
+// The fixtures age, so tests must not depend on the date: holds, allowances, transactions
+// and the duplicate period of payment runs all expire.
+//
+// Never edit or regenerate this data. A changed format must still be readable, or be
+// migrated automatically without help from the operator or the network. Data derived from
+// blocks may be rebuilt, except for the explorer's index, which can be large.
+//
+// # Mixed networks
+//
+// TestMixed runs released and current validators in one network. It builds the releases
+// from Git history, so it has the long build tag:
+//
+//	go test -tags long ./test/compat -run TestMixed
+//
+// # Payment files
+//
+// TestPayDiffersOnlyByCorrections runs `tally pay` of the releases and of the current code
+// over generated files and sequences of commands, and compares exit codes and the transfers
+// on the ledger. payCorrections lists the accepted differences. TestPayContinuesReleasedRuns
+// kills the releases' runs, and finishes them with the current code. Both are long tests.
+package compat

@@ -1,0 +1,114 @@
+//go:build long
+
+package compat
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/tallystick/tallystick/test/network"
+)
+
+// The releases and this build run the same generated files and commands. After each command, the exit code and the
+// ledger must agree with one model, from which a release may deviate only as payCorrections says.
+func TestPayDiffersOnlyByCorrections(t *testing.T) {
+	g := &payGenerator{Rand: network.Random(t)}
+	var scenarios []payScenario
+	for range network.Rounds(t, 1, 1, 20) {
+		scenarios = slices.Concat(scenarios, g.columnScenarios(), g.editScenarios(), []payScenario{g.unitScenario(), g.flagScenario()})
+	}
+	for range network.Rounds(t, 0, 1, 600) {
+		scenarios = append(scenarios, g.randomScenario())
+	}
+	var trials []payTrial
+	for _, s := range scenarios {
+		trials = append(trials, s.trials()...)
+	}
+	wantEveryCorrection(t, trials)
+
+	n, commands := newPayNetwork(t, len(trials)), 0
+	for _, trial := range trials {
+		commands += len(trial.steps)
+		t.Run(trial.name, func(t *testing.T) {
+			t.Parallel()
+			c := n.newClerk(t)
+			for _, s := range trial.steps {
+				c.run(s.release, s.payStep, s.exit)
+				c.wantPaid(s.history)
+			}
+		})
+	}
+	t.Logf("%d calls compared in %d scenarios", commands, len(scenarios))
+}
+
+// A payTrial is a scenario with a release and a result for each step.
+type payTrial struct {
+	name  string
+	steps []predictedStep
+}
+
+type predictedStep struct {
+	payStep
+	release     string
+	exit        int
+	history     []payRow // all payments up to and including this step
+	corrections []*payCorrection
+}
+
+func (s payScenario) trials() []payTrial {
+	trials := []payTrial{s.trial(thisBuild, thisBuild, len(s.steps))}
+	for _, r := range sinceThird {
+		trials = append(trials, s.trial(r.Name, r.Name, len(s.steps)))
+		if s.upgradeAt != 0 {
+			trials = append(trials, s.trial(r.Name+" upgraded", r.Name, s.upgradeAt))
+		}
+	}
+	return trials
+}
+
+// trial predicts the results if a release runs the steps before upgradeAt, and this build runs the others.
+func (s payScenario) trial(name, release string, upgradeAt int) payTrial {
+	trial := payTrial{name: s.name + "/" + name}
+	var history []payRow
+	for i, step := range s.steps {
+		if i == upgradeAt {
+			history, release = journaled(release, history), thisBuild
+		}
+		rules := rulesOf(release)
+		exit, paid := rules.predict(step, history)
+		corrections := rules.needed(step, history)
+		history = slices.Concat(history, paid)
+		trial.steps = append(trial.steps, predictedStep{step, release, exit, history, corrections})
+	}
+	return trial
+}
+
+// journaled returns what a release's journals record of its payments.
+func journaled(release string, history []payRow) []payRow {
+	history = slices.Clone(history)
+	if release == "0.3.0" {
+		for i := range history {
+			history[i].text, history[i].message = "", ""
+		}
+	}
+	return history
+}
+
+// wantEveryCorrection checks that each correction decides the result of a command, in each of its releases.
+func wantEveryCorrection(t *testing.T, trials []payTrial) {
+	shownBy := map[*payCorrection][]string{}
+	for _, trial := range trials {
+		for _, s := range trial.steps {
+			for _, c := range s.corrections {
+				shownBy[c] = append(shownBy[c], s.release)
+			}
+		}
+	}
+	for _, c := range payCorrections {
+		for _, release := range c.releases {
+			if !slices.Contains(shownBy[c], release) {
+				t.Errorf("no scenario shows that %s %s", release, c.wrong)
+			}
+		}
+	}
+}

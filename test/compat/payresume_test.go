@@ -1,0 +1,184 @@
+//go:build long
+
+package compat
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/test/network"
+)
+
+// An interruption is a state in which a run is killed, and the way in which the user finishes it.
+type interruption struct {
+	name      string
+	traits    traits
+	flags     []string // of the run
+	confirmed int      // the transactions whose receipts the run has received
+	inFlight  int      // the transactions that it has sent since: 8, and one more for each receipt
+	committed int      // the transactions in flight that reach the ledger
+	finish    []string // additional flags; with --skip-duplicates, the file also gets a new row
+}
+
+// interruptedRows leaves some rows unsigned in every run that is not atomic.
+const interruptedRows = 16
+
+var interruptions = []interruption{
+	{name: "nothing paid", traits: hasReferences, inFlight: 8},
+	{name: "CSV", traits: hasReferences | hasTexts, confirmed: 2, inFlight: 10, committed: 4},
+	{name: "pain.001", traits: allTraits, confirmed: 2, inFlight: 10, committed: 4, finish: []string{resumeFlag}},
+	{name: "edited", traits: hasTexts, confirmed: 2, inFlight: 10, committed: 10, finish: []string{skipFlag}},
+	{name: "repeating", flags: []string{repeatFlag}, confirmed: 2, inFlight: 10, committed: 4},
+	{name: "atomic, lost", traits: hasTexts, flags: []string{atomicFlag}, inFlight: 1},
+	{name: "atomic, committed", traits: allTraits, flags: []string{atomicFlag}, inFlight: 1, committed: 1},
+}
+
+// This build finishes a release's killed run and pays each row once. It also finds duplicates in the journal of a
+// release's finished run.
+func TestPayContinuesReleasedRuns(t *testing.T) {
+	g, rounds := &payGenerator{Rand: network.Random(t)}, network.Rounds(t, 1, 1, 20)
+	n := newPayNetwork(t, rounds*len(sinceThird)*(len(interruptions)+1))
+	for _, r := range slices.Repeat(sinceThird, rounds) {
+		for _, at := range interruptions {
+			before := g.file(at.traits, interruptedRows-1)
+			before.rows = append(before.rows, before.rows[0]) // only one of the equal rows is signed before the kill
+			after := before
+			if slices.Contains(at.finish, skipFlag) {
+				after = g.edited(before, addRow)
+			}
+			t.Run(r.Name+"/"+at.name, func(t *testing.T) {
+				t.Parallel()
+				n.newClerk(t).testInterrupted(r.Name, at, before, after)
+			})
+		}
+		before := g.file(g.traits(), 3)
+		after := g.edited(before, addRow)
+		t.Run(r.Name+"/finished", func(t *testing.T) {
+			t.Parallel()
+			n.newClerk(t).testFinished(r.Name, before, after)
+		})
+	}
+}
+
+func (c *clerk) testInterrupted(release string, at interruption, before, after paymentFile) {
+	want := after.rows
+	if slices.Contains(at.flags, repeatFlag) {
+		c.run(release, before.with(), 0)
+		want = slices.Concat(before.rows, after.rows)
+	}
+	inFlight := c.interrupt(release, before, at)
+	c.deliver(inFlight[:at.committed])
+
+	flags, paid := slices.Concat(at.flags, at.finish), c.transfers()
+	c.run(thisBuild, after.with(append(flags, dryRunFlag)...), 0)
+	if !slices.Equal(c.transfers(), paid) {
+		c.t.Fatal("the dry run paid rows")
+	}
+	c.run(thisBuild, after.with(flags...), 0)
+	c.wantPaid(want)
+
+	c.deliver(inFlight) // a row that was signed again would now be paid twice
+	c.run(thisBuild, after.with(), exitDuplicates)
+	c.wantPaid(want)
+}
+
+// testFinished hides the payer's history, so that only the journal can reveal the duplicates.
+func (c *clerk) testFinished(release string, before, after paymentFile) {
+	c.run(release, before.with(), 0)
+	noHistory := c.gateway(func(w http.ResponseWriter, _ *http.Request, call gatewayCall) bool {
+		if call.Method != "ledger_listDebits" {
+			return false
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(map[string]any{"jsonrpc": "2.0", "id": call.ID, "result": json.RawMessage(`{"items":[],"next":null}`)})
+		return true
+	})
+	c.run(thisBuild, before.with(noHistory, dryRunFlag, "--journal-dir=empty"), 0)
+	c.run(thisBuild, before.with(noHistory), exitDuplicates)
+	c.run(thisBuild, after.with(noHistory, skipFlag), 0)
+	c.wantPaid(after.rows)
+}
+
+// interrupt runs a release through a gateway that stops forwarding transactions, and kills it when it can send no more.
+// It returns the transactions in flight, in hexadecimal.
+func (c *clerk) interrupt(release string, f paymentFile, at interruption) []string {
+	var mu sync.Mutex
+	withheld, stalled := map[string]bool{}, make(chan struct{})
+	withhold := func(raw string) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		if _, resent := withheld[raw]; !resent {
+			withheld[raw] = len(withheld) >= at.confirmed
+			if len(withheld) == at.confirmed+at.inFlight {
+				close(stalled)
+			}
+		}
+		return withheld[raw]
+	}
+	gateway := c.gateway(func(_ http.ResponseWriter, r *http.Request, call gatewayCall) bool {
+		if call.Method != "ledger_sendRawTransactionSync" || !withhold(call.Params[0].(string)) {
+			return false
+		}
+		<-r.Context().Done()
+		return true
+	})
+	cmd, ended := c.command(release, f.with(append([]string{gateway}, at.flags...)...)), make(chan error)
+	check(c.t, cmd.Start())
+	go func() { ended <- cmd.Wait() }()
+	select {
+	case err := <-ended:
+		c.t.Fatalf("the run ended before it had sent %d transactions: %v", at.confirmed+at.inFlight, err)
+	case <-stalled:
+		check(c.t, cmd.Process.Kill())
+		<-ended
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(withheld)), func(raw string) bool { return !withheld[raw] })
+}
+
+// deliver sends transactions to the node, and waits until they are paid.
+func (c *clerk) deliver(transactions []string) {
+	for _, text := range transactions {
+		var raw wire.Bytes
+		check(c.t, raw.UnmarshalText([]byte(text)))
+		_, err := c.node.ResumePayment(c.t.Context(), raw)
+		check(c.t, err)
+	}
+}
+
+type gatewayCall struct {
+	ID     json.RawMessage
+	Method string
+	Params []any
+}
+
+// gateway starts a proxy that forwards a call to the node unless intercept returns true. It returns the --rpc flag.
+func (c *clerk) gateway(intercept func(http.ResponseWriter, *http.Request, gatewayCall) bool) (flag string) {
+	node, err := url.Parse(c.url)
+	check(c.t, err)
+	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(node) }}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return
+		}
+		var call gatewayCall
+		if json.Unmarshal(body, &call) != nil || !intercept(w, r, call) {
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	c.t.Cleanup(server.Close)
+	return "--rpc=" + server.URL
+}

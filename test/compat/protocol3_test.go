@@ -1,0 +1,153 @@
+//go:build long
+
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/test/compat/released"
+	"github.com/tallystick/tallystick/test/network"
+)
+
+const (
+	debtor   = "debtor"
+	creditor = "creditor"
+)
+
+// testUpgradeFrom020 starts a network on 0.2.0, with an odd voting power. Under load, the operators install the
+// current release and the network activates protocol 3. Validator 0 is upgraded only after it has halted.
+func testUpgradeFrom020(t *testing.T, old string) {
+	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{
+		People: []string{payer, debtor, creditor},
+		Power:  func(i int) uint64 { return ledger.MinFoundingPower + uint64(i/3) },
+	})}
+	for _, i := range m.All() {
+		m.useRelease(i, old)
+	}
+	m.StartAll()
+	m.mustSend(0, payer, m.payment())
+	m.install(3)
+	for _, i := range []int{0, 3} {
+		m.WaitCaughtUp(i)
+		m.mustReject(i, debtor, m.mandate(), ledger.CodeMalformed)
+	}
+
+	height := m.vote(ledger.ProtocolAllowances, "with allowances")
+	m.prints(`(?s)release 0\.2\.0 \(inferred\): would halt at protocol version 3.*WARNING \(versions\): [^\n]*would halt the chain`, "doctor", "--home", string(m.Home(3)))
+	load := m.StartLoad(network.LoadOptions{})
+	load.WaitReceipts(20)
+	m.install(1)
+	m.WaitHeight(1, 1)
+	m.install(2)
+	m.WaitHeight(3, height+3)
+	m.Until("validator 0 has halted", func() error {
+		if !strings.Contains(m.Log(0), `with allowances`) || m.WaitHeight(0, height-1).Height != height-1 {
+			return errors.New("it has not reported the release that it needs, or has passed the upgrade height")
+		}
+		return nil
+	})
+	m.install(0)
+	m.WaitCaughtUp(0)
+	m.collectDirectDebit()
+	load.Stop()
+	load.Verify(m.All()...)
+	m.SameChain(m.All()...)
+	m.VotedOnce()
+
+	var validators wire.Validators
+	if m.Read(0, &validators, network.Ask("ledger_listValidators")); validators.Items[0].Power != ledger.MinFoundingPower+2 {
+		t.Errorf("the odd power was not rounded up: %+v", validators.Items)
+	}
+}
+
+// testNewestProtocol runs a release and the current code as the only two validators, so every block needs the votes
+// of both. The network starts with the release's newest protocol version. Both validators must propose blocks,
+// exchange pending transactions and apply a direct debit, and the current code must resume in the release's home.
+// Both then run a successor network.
+func testNewestProtocol(t *testing.T, r released.Release, binary string) {
+	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 2, network.Options{
+		People:  []string{payer, debtor, creditor},
+		Genesis: func(g *ledger.Genesis) { g.Protocol = r.Protocol },
+	})}
+	m.useRelease(0, binary)
+	m.StartAll()
+	if version := m.WaitHeight(0, 1).Version; version != r.Name {
+		t.Fatalf("validator 0 runs version %q, want %s", version, r.Name)
+	}
+	load := m.StartLoad(network.LoadOptions{})
+	load.WaitReceipts(50)
+	m.allPropose()
+	m.gossip(0, 1)
+	m.gossip(1, 0)
+	m.collectDirectDebit()
+	load.Stop()
+	m.showsReleases(r)
+
+	m.install(0)
+	m.mustSend(0, payer, m.payment())
+	load.Verify(m.All()...)
+	m.SameChain(m.All()...)
+	m.VotedOnce()
+
+	m.Stop(0)
+	m.Kill(1)
+	testSuccessorMedian(t, m.Home(0), binary, r.Protocol >= ledger.ProtocolGrowthLimit)
+}
+
+// install restarts a validator with the current release.
+func (m *mixed) install(i int) {
+	m.t.Helper()
+	m.Stop(i)
+	m.Replace(i, network.Build(m.t), "start")
+	m.Start(i)
+}
+
+// mandate lets the creditor collect 100 units a year from the debtor.
+func (m *mixed) mandate() ledger.Operation {
+	return &ledger.GrantAllowance{
+		Spender: ledgertest.Address(creditor), Purpose: ledger.PurposePay, Asset: m.Ledger.Settlement, Amount: ledger.NewAmount(100),
+		Period: ledger.MaxAllowancePeriod, Payees: []crypto.Address{ledgertest.Address(creditor)},
+		Expiry: ledger.UnixTime(time.Now().AddDate(2, 0, 0).Unix()),
+	}
+}
+
+// collectDirectDebit grants the mandate, collects a debit, and fails to collect more than the mandate permits.
+func (m *mixed) collectDirectDebit() {
+	m.t.Helper()
+	from, to, asset := ledgertest.Address(debtor), ledgertest.Address(creditor), m.Ledger.Settlement
+	debit := &ledger.TransferFrom{Legs: []ledger.Leg{{From: from, To: to, Asset: asset, Amount: ledger.NewAmount(60), Reference: "MANDATE-1"}}}
+	m.mustSend(0, debtor, m.mandate())
+	m.WaitHeight(1, m.mustSend(0, creditor, debit).Height)
+	m.mustReject(1, creditor, debit, ledger.CodeExceedsAllowance)
+
+	var paid, received wire.Balance // both accounts started with the same balance
+	m.Read(1, &paid, network.Ask("ledger_getBalance", from, asset))
+	m.Read(1, &received, network.Ask("ledger_getBalance", to, asset))
+	if difference, _ := received.Available.Sub(paid.Available); difference != ledger.NewAmount(2*60) {
+		m.t.Errorf("after a debit of 60, the debtor has %s and the creditor %s", paid.Available, received.Available)
+	}
+}
+
+// mustReject checks that a validator rejects an operation with the given code.
+func (m *mixed) mustReject(i int, sender string, op ledger.Operation, code ledger.Code) {
+	m.t.Helper()
+	m.Until(fmt.Sprintf("validator %d rejects %s with %s", i, op.Kind(), code), func() error {
+		_, err := m.send(i, sender, op)
+		if err == nil {
+			m.t.Fatalf("validator %d accepted %s", i, op.Kind())
+		}
+		want := fmt.Sprintf(`"name":"%s","code":%d`, code, uint32(code))
+		if e, ok := errors.AsType[*network.RPCError](err); ok && e.Code == wire.CodeRejected && strings.Contains(string(e.Data), want) {
+			return nil
+		}
+		return err
+	})
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/test/compat/homes"
+)
+
+// output returns a path in the directory that is packed at the end.
+func (m *maker) output(name string) string { return filepath.Join(m.dir, "output", name) }
+
+// saveHome copies the node's home to the output directory.
+func (m *maker) saveHome(name string) {
+	_ = os.Remove(control.SocketFile(nodehome.Dir(m.home()).DataDir())) // left by a killed node; os.CopyFS rejects it
+	must(os.CopyFS(m.output(name), os.DirFS(m.home())))
+	must(os.RemoveAll(filepath.Join(m.output(name), "archives.json"))) // it has only absolute paths on this machine
+}
+
+// backUp adds a generation to the backup. The chain must be idle.
+func (m *maker) backUp() {
+	var status homes.Status
+	m.call(&status, "ledger_status")
+	m.recording.Generations = append(m.recording.Generations, status)
+	m.tally("backup", "--home", m.home(), m.output(homes.Backup))
+}
+
+// exportSnapshot takes a snapshot and exports it. A snapshot is complete only once later blocks confirm its
+// state root, so exportSnapshot sends payments to produce those blocks.
+func (m *maker) exportSnapshot() {
+	create := m.command("snapshot", "create", "--home", m.home())
+	create.Stderr = os.Stderr
+	must(create.Start())
+	defer create.Process.Kill()
+	done := make(chan error, 1)
+	go func() { done <- create.Wait() }()
+	for {
+		select {
+		case err := <-done:
+			must(err)
+			m.tally("snapshot", "export", "--home", m.home(), m.output(homes.Snapshot))
+			return
+		case <-time.After(2 * time.Second):
+			m.pay("during the snapshot")
+		}
+	}
+}
+
+// useRemoteSigner moves the stopped node's consensus key to a remote signer, commits a payment using that
+// signer, and stops both processes.
+func (m *maker) useRemoteSigner() {
+	home := m.output(homes.Signer)
+	var ids struct{ Invitation, SignerID, ConsensusKey string }
+	must(json.Unmarshal([]byte(m.tally("signer", "invite", "--home", home, "--json")), &ids))
+	m.write("moved.json", m.tally("signer", "send", "--home", m.home(), "--to", ids.Invitation))
+	must(json.Unmarshal([]byte(m.tally("signer", "receive", "--home", home, "--json", "moved.json")), &ids))
+	m.configure(map[string]string{
+		"signer.listen": strconv.Quote(local(signerPort)), "signer.key": strconv.Quote(ids.ConsensusKey), "signer.id": strconv.Quote(ids.SignerID),
+	})
+
+	signer := m.command("signer", "start", "--home", home, "--network", m.networkID(), "--node", m.nodeID+"@"+local(signerPort))
+	signer.Stderr = os.Stderr
+	must(signer.Start())
+	defer signer.Process.Kill()
+	m.start()
+	m.pay("with a remote signer")
+	m.waitIdle()
+	m.stop(os.Interrupt)
+	must(signer.Process.Signal(os.Interrupt))
+	must(signer.Wait())
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/test/compat/homes"
+)
+
+// recordSuccessor exports the stopped home to a successor whose only member is Bank A, following
+// docs/SUCCESSOR.md. It runs the successor for one payment, and saves its responses and its home.
+func (m *maker) recordSuccessor() {
+	must(os.CopyFS(filepath.Join(m.dir, "predecessor"), os.DirFS(m.output(homes.Stopped))))
+	admin, err := filepath.Glob(filepath.Join(m.home(), "keys", "UTC--*"))
+	must(err)
+	id := m.networkID() + "-2"
+	m.homeName = homes.SuccessorNode
+	m.tally("init", "--home", m.homeName, "--name", banks[0], "--light", "--address", local(p2pPort))
+	m.write("successor-card.json", m.tally("member", "card", "--home", m.homeName, "--network-id", id, "--admin", admin[0]))
+	export := []string{"genesis", "export", "--network-id", id, "--time", time.Now().UTC().Format(time.RFC3339),
+		"--from", "predecessor", "--output", "successor", "successor-card.json"}
+	if strings.Contains(m.tally("genesis", "export", "--help"), "--abandon-member") { // 0.3.0 lacks the flag
+		export = append(export, "--abandon-member", m.address("Bank D"))
+	}
+	m.tally(export...)
+	// The export's report is not saved, because it contains the absolute path of its source.
+	must(os.Remove(filepath.Join(m.dir, "successor", "report.json")))
+	must(os.CopyFS(filepath.Dir(m.output(homes.SuccessorGenesis)), os.DirFS(filepath.Join(m.dir, "successor"))))
+	m.tally("genesis", "install", "--home", m.homeName, m.output(homes.SuccessorGenesis))
+	m.configureNode()
+
+	m.start()
+	var account struct{ NextNonce uint64 } // the predecessor continued after the exported block
+	m.call(&account, "ledger_getAccount", m.address("alice"))
+	m.nonces, m.sent, m.proposal = map[string]uint64{"alice": account.NextNonce}, nil, 0
+	m.pay("on the successor")
+	m.waitIdle()
+	m.recording.Successor = &homes.Recording{APIKey: m.apiKey, Passphrase: passphrase, Height: m.height()}
+	r := recorder{m, m.recording.Successor}
+	r.blocks()
+	r.state()
+	for _, path := range []string{"/movements?limit=1000", "/accounts?limit=1000", "/assets", "/holds?limit=1000", "/members", "/allowances", "/totals"} {
+		r.read(true, "%s", path)
+	}
+	m.stop(os.Interrupt)
+	m.saveHome(homes.SuccessorNode)
+}

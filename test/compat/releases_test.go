@@ -1,0 +1,43 @@
+//go:build long
+
+package compat
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/test/compat/released"
+	"github.com/tallystick/tallystick/test/network"
+)
+
+// showsReleases checks what the current commands say about the first validators, which run the given releases.
+func (m *mixed) showsReleases(old ...released.Release) {
+	m.t.Helper()
+	home := string(m.Home(m.last()))
+	for i, r := range old {
+		line := fmt.Sprintf(`validator%d, power \d+, release %s( \(inferred\))?`, i, r.Name)
+		m.prints(line, "peers", "--home", home)
+		m.prints(line, "peers", "--home", string(m.Home(i)))
+		m.prints(fmt.Sprintf(`"version":"%s","protocols":\[[\d,]*%d\]`, r.Name, r.Protocol), "peers", "--json", "--home", home)
+		m.prints(line+": would halt", "proposal", "create", "--home", home, "--from", ledgertest.Address("validator0").String(),
+			"--schedule-upgrade", fmt.Sprintf("%d@1000000:next", r.Protocol+1), "--upgrade-notice", "0", "--build", filepath.Join(m.t.TempDir(), "draft"))
+		if r == released.All[1] { // such a node does not know its peers' releases
+			m.prints(fmt.Sprintf(`validator%d, power \d+, release unknown\n`, m.last()), "peers", "--home", string(m.Home(i)))
+		}
+	}
+}
+
+// prints repeats a command of the current release until its output matches a pattern.
+func (m *mixed) prints(pattern string, arguments ...string) {
+	m.t.Helper()
+	m.Until(fmt.Sprintf("tally %v prints %s", arguments, pattern), func() error {
+		out, err := exec.Command(network.Build(m.t), arguments...).CombinedOutput()
+		if !regexp.MustCompile(pattern).Match(out) {
+			return fmt.Errorf("%v: %s", err, out)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,302 @@
+package compat
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/keystore"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/tools/successor"
+	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/test/compat/homes"
+	"github.com/tallystick/tallystick/test/compat/released"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newNode creates a home for a successor's node, and signs its card.
+func (n *opened) newNode(name string, admin *crypto.PrivateKey) (nodehome.Dir, *card.Card) {
+	home := nodehome.Dir(filepath.Join(n.t.TempDir(), "node"))
+	_, err := nodehome.Init(home, config.Default())
+	check(n.t, err)
+	return home, n.signCard(home, name, admin)
+}
+
+func (n *opened) signCard(home nodehome.Dir, name string, admin *crypto.PrivateKey) *card.Card {
+	c, err := nodehome.SignCard(home, card.Card{
+		Name: name, Address: "127.0.0.1:1", Roles: []string{"validator", "registrar"}, Power: card.DefaultPower, Time: ledger.UnixTime(time.Now().Unix()),
+	}, admin)
+	check(n.t, err)
+	return c
+}
+
+// adminKey returns the key of Bank A, which runs the fixture's validator.
+func (n *opened) adminKey() *crypto.PrivateKey {
+	files, _ := filepath.Glob(filepath.Join(n.home, "keys", "UTC--*"))
+	key, err := keystore.Load(files[0], n.was.Passphrase)
+	check(n.t, err)
+	return key
+}
+
+func (n *opened) sources(names ...string) (o successor.Options) {
+	for _, name := range names {
+		o.Sources = append(o.Sources, filepath.Join(n.dir, name))
+	}
+	o.Progress = func(_, _ ledger.Height) {}
+	return o
+}
+
+// abandoning is like sources, and consents to the removal of each member whose recovery is pending.
+func (n *opened) abandoning(names ...string) successor.Options {
+	o := n.sources(names...)
+	check(n.t, store.Inspect(nodehome.Dir(n.home).LedgerDir(), func(state ledger.Reader) error {
+		pending, err := monitor.ReadRecoveries(state)
+		for _, r := range pending {
+			o.AbandonMembers = append(o.AbandonMembers, r.Admin)
+		}
+		return err
+	}))
+	return o
+}
+
+// digests hashes the files in a directory that are not empty. An offline command may create an empty lock file.
+func digests(t *testing.T, dir string) map[string][32]byte {
+	all := map[string][32]byte{}
+	check(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		if data, _ := os.ReadFile(filepath.Join(dir, path)); len(data) > 0 {
+			all[path] = sha256.Sum256(data)
+		}
+		return err
+	}))
+	return all
+}
+
+// Each fixture uses its release's newest protocol version. Its killed home is ahead of its stopped home.
+func TestSuccessorOfARelease(t *testing.T) {
+	forEach(t, released.All, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		home, c := n.newNode("Bank A", n.adminKey())
+		terms, before := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, digests(t, n.dir)
+		output, again := filepath.Join(t.TempDir(), "out"), filepath.Join(t.TempDir(), "out")
+		report, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, homes.Killed), terms, output)
+		check(t, err)
+		if report.Predecessor.Height <= n.was.Height || report.Protocol != r.Protocol || report.Holds == 0 || len(report.DroppedProposals) == 0 || !report.Sources[1].Compared {
+			t.Errorf("unexpected report: %+v, %+v", report, report.Report)
+		}
+		if !maps.Equal(before, digests(t, n.dir)) {
+			t.Error("the export changed its sources")
+		}
+		for range 2 {
+			n.tally("archive", "create", "--final", "--home", homes.Killed, "final")
+		}
+		fromArchive, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, "final"), terms, again)
+		if check(t, err); fromArchive.Hash != report.Hash {
+			t.Error("an archive of the same chain gives a different genesis")
+		}
+
+		g, err := genesis.Read(filepath.Join(output, successor.GenesisName))
+		check(t, err)
+		_, err = successor.Verify(t.Context(), n.sources("final"), g)
+		check(t, err)
+		_, err = genesis.Install(home, filepath.Join(output, successor.GenesisName), false)
+		check(t, err)
+		n.home, n.settings, n.was.APIKey = string(home), config.Default(), ""
+		n.settings.P2P.Listen, n.settings.RPC.Listen, n.settings.Metrics.Listen = anyPort, anyPort, anyPort
+		n.start()
+		n.pay()
+	})
+}
+
+// The home of a successor that a release founded gives the recorded responses, and continues its chain.
+func TestRecordedSuccessorResumes(t *testing.T) {
+	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.SuccessorNode)
+		n.start()
+		n.explorerAt(n.was.Height)
+		n.ask(func(homes.Question) bool { return true })
+		n.explorerAt(n.pay())
+	})
+}
+
+// A release's successor genesis matches the old chain. A node that has only that genesis and its
+// predecessor.state starts with the accounts and balances that the predecessor reported.
+func TestRecordedSuccessorGenesisHasTheBalances(t *testing.T) {
+	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		file := filepath.Join(n.dir, homes.SuccessorGenesis)
+		g, err := genesis.Read(file)
+		check(t, err)
+		_, err = successor.Verify(t.Context(), n.sources(homes.Stopped), g)
+		check(t, err)
+
+		n.home = filepath.Join(n.dir, "joined")
+		n.tally("init", "--home", n.home)
+		n.tally("genesis", "install", "--home", n.home, "--join", file)
+		n.settings, n.was.APIKey = config.Default(), ""
+		n.settings.P2P.Listen, n.settings.RPC.Listen, n.settings.Metrics.Listen = anyPort, anyPort, anyPort
+		n.start()
+		compared := 0
+		for _, q := range n.was.Questions {
+			if q.Method != "ledger_getAccount" || !q.Newest {
+				continue
+			}
+			var was, now struct{ Balances []wire.AssetBalance }
+			check(t, errors.Join(json.Unmarshal(q.Answer, &was), json.Unmarshal(n.answer(q), &now)))
+			if compared += len(was.Balances); !slices.Equal(now.Balances, was.Balances) {
+				t.Errorf("%s: the balances are %v, want %v", q.Name(), now.Balances, was.Balances)
+			}
+		}
+		if compared < 10 {
+			t.Errorf("only %d balances were compared", compared)
+		}
+	})
+}
+
+func TestExportRejectsMistakes(t *testing.T) {
+	t.Parallel()
+	n := unpack(t, sinceSecond[0], homes.Stopped)
+	admin := n.adminKey()
+	_, good := n.newNode("Bank A", admin)
+	_, impostor := n.newNode("Bank A", ledgertest.Key("impostor"))
+	old, err := datadir.ReadGenesis(nodehome.Dir(n.home))
+	check(t, err)
+	parent := t.TempDir()
+	type request struct {
+		successor.Options
+		genesis.Succession
+		output string
+	}
+	export := func(change func(*request)) error {
+		r := request{n.sources(homes.Stopped), genesis.Succession{NetworkID: "second", Cards: []*card.Card{good}}, filepath.Join(parent, "out")}
+		change(&r)
+		_, err := successor.Export(t.Context(), r.Options, r.Succession, r.output)
+		return err
+	}
+	for want, mistake := range map[string]func(*request){
+		"belongs to an earlier network":  func(r *request) { r.NetworkID = old.Network.ID },
+		"belongs to the earlier network": func(r *request) { r.ChainID = old.Network.ChainID },
+		"belongs to Ethereum":            func(r *request) { r.ChainID = 1 },
+		"no cards":                       func(r *request) { r.Cards = nil },
+		"not signed by a key of":         func(r *request) { r.Cards = []*card.Card{impostor} },
+		"has been used before":           func(r *request) { r.Cards = []*card.Card{n.signCard(nodehome.Dir(n.home), "Bank A", admin)} },
+		"before the last block":          func(r *request) { r.Time = time.Unix(1_000_000_000, 0) },
+		"missing or empty":               func(r *request) { r.Sources = []string{""} },
+		"neither the home":               func(r *request) { r.Sources = append(r.Sources, parent) },
+		"but " + n.home + " belongs to":  func(r *request) { r.Sources = append(r.Sources, unpack(t, released.All[0], homes.Stopped).home) },
+		"already exists":                 func(r *request) { r.output = parent },
+		"must not change":                func(r *request) { r.output = filepath.Join(n.home, "data", "out") },
+		"truncated or corrupt": func(r *request) {
+			damaged := unpack(t, sinceSecond[0], homes.Stopped)
+			r.Sources, r.LastBlock = damaged.sources(homes.Archive).Sources, ledger.Height(n.was.Height-1)
+			files, _ := filepath.Glob(filepath.Join(r.Sources[0], "*.gz"))
+			data, err := os.ReadFile(files[0])
+			data[len(data)/2] ^= 1
+			check(t, errors.Join(err, os.WriteFile(files[0], data, 0o600)))
+		},
+	} {
+		if err := export(mistake); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want %q", err, want)
+		}
+		if left, _ := os.ReadDir(parent); len(left) > 0 {
+			t.Fatalf("the failure %q left %v behind", want, left)
+		}
+	}
+	unlock, err := datadir.Lock(nodehome.Dir(n.home))
+	check(t, err)
+	if err := export(func(*request) {}); err == nil || !strings.Contains(err.Error(), "stop it") {
+		t.Errorf("with a running node: %v", err)
+	}
+	check(t, unlock())
+
+	// Of several exports at once, after an interrupted one, exactly one succeeds.
+	check(t, os.MkdirAll(filepath.Join(parent, "out.partial", "output", "left over"), 0o700))
+	results := make([]error, 3)
+	var running sync.WaitGroup
+	for i := range results {
+		running.Go(func() {
+			results[i] = export(func(r *request) {
+				r.Sources, r.LastBlock = n.sources(homes.Archive).Sources, ledger.Height(n.was.Height-1)
+			})
+		})
+	}
+	running.Wait()
+	if failed := errors.Join(results...); failed == nil || len(failed.(interface{ Unwrap() []error }).Unwrap()) != len(results)-1 {
+		t.Fatalf("concurrent exports: %v", results)
+	}
+
+	// That export is behind the stopped home, and a document with another state root is not the result of any export.
+	text, err := os.ReadFile(filepath.Join(parent, "out", successor.GenesisName))
+	check(t, err)
+	behind, err := genesis.Parse(text)
+	check(t, err)
+	forged, err := genesis.Parse(bytes.Replace(text, []byte(behind.Ledger.Predecessor.StateRoot.String()), []byte(crypto.Hash{1}.String()), 1))
+	check(t, err)
+	for g, source := range map[*genesis.Document]string{behind: homes.Stopped, forged: homes.Archive} {
+		if _, err := successor.Verify(t.Context(), n.sources(source), g); !errors.Is(err, successor.ErrDiffers) {
+			t.Errorf("compared with %s: %v", source, err)
+		}
+	}
+}
+
+// Each of these sources lacks committed blocks, or cannot show that it has them all.
+func TestSuccessorNeverDropsBlocksSilently(t *testing.T) {
+	t.Parallel()
+	n := unpack(t, sinceSecond[0], homes.Stopped)
+	_, c := n.newNode("Bank A", n.adminKey())
+	terms, last := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, ledger.Height(n.was.Height)
+	needsConsent := func(source, want string, stated ledger.Height, consent func(*successor.Options)) {
+		t.Helper()
+		o, output := n.sources(source), filepath.Join(t.TempDir(), "out")
+		o.LastBlock = stated
+		agreed := o
+		consent(&agreed)
+		_, exportErr := successor.Export(t.Context(), o, terms, output)
+		_, err := successor.Export(t.Context(), agreed, terms, output)
+		check(t, err)
+		g, err := genesis.Read(filepath.Join(output, successor.GenesisName))
+		check(t, err)
+		if _, err := successor.Verify(t.Context(), o, g); !strings.Contains(fmt.Sprint(exportErr), want) || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: the export gives %v, and the verification %v; want %q", source, exportErr, err, want)
+		}
+		_, err = successor.Verify(t.Context(), agreed, g)
+		check(t, err)
+	}
+	endsAt := func(h ledger.Height) func(*successor.Options) { return func(o *successor.Options) { o.LastBlock = h } }
+	needsConsent(homes.Archive, "without --final", 0, endsAt(last-1))
+	needsConsent(homes.Stopped, "--last-block is", last+1, endsAt(last))
+
+	n.tally("restore", "--home", "restored", "--ignore-archive", homes.Backup)
+	n.tally("archive", "create", "--final", "--home", "restored", "of-restored")
+	needsConsent("restored", "was restored", 0, endsAt(last))
+	needsConsent("of-restored", "from a restored node", 0, endsAt(last))
+
+	signed := fmt.Appendf(nil, `{"height": "%d", "round": 0, "step": 1}`, last+2)
+	check(t, os.WriteFile(nodehome.Dir(n.home).ValidatorStateFile(), signed, 0o600))
+	needsConsent(homes.Stopped, fmt.Sprintf("block %d was committed", last+1), last, func(o *successor.Options) { o.AbandonBlocks = true })
+}

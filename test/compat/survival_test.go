@@ -1,0 +1,213 @@
+//go:build long
+
+package compat
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	cometrpc "github.com/cometbft/cometbft/rpc/client/http"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/test/byzantine"
+	"github.com/tallystick/tallystick/test/network"
+)
+
+// The nodes of an exposed network. Nodes 0 to 2 are honest and have the same power as faultyNode, and any three of those
+// four are a majority. The other nodes never decide a vote.
+const (
+	upgradedNode   = 3 // a validator that always runs the current code
+	faultyNode     = 4
+	accompliceNode = 5 // never runs; the faulty member has its consensus key
+	newNode        = 6 // a replica that starts last
+)
+
+var exposedShares = []uint64{100, 100, 100, 10, 100, 1, 0}
+
+// evidenceAge is the number of blocks after which evidence expires. The faulty member has several turns in that time.
+const evidenceAge = 20
+
+// testUpgradedNodesSurvive gives a network with validators of 0.4.0 the inputs that stop that release. No upgraded node
+// may exit, and installing the current release must be enough to recover a node that did.
+func testUpgradedNodesSurvive(t *testing.T, binary string) {
+	cases := []struct{ old, holders int }{{3, 2}}
+	if network.InCampaign() {
+		cases = []struct{ old, holders int }{{1, 1}, {2, 2}, {3, 2}, {3, 3}}
+	}
+	for _, c := range cases {
+		t.Run(fmt.Sprintf("%d old, %d with expired evidence", c.old, c.holders), func(t *testing.T) {
+			t.Parallel()
+			testExpiredEvidence(t, binary, c.old, c.holders)
+		})
+		if c.holders < 3 { // once for each number of old validators
+			t.Run(fmt.Sprintf("%d old, latest block time", c.old), func(t *testing.T) {
+				t.Parallel()
+				testLatestBlockTime(t, binary, c.old)
+			})
+		}
+	}
+}
+
+// testLatestBlockTime has the faulty member date its blocks at the latest time that can be encoded. Each old validator
+// exits with such a block in its WAL.
+func testLatestBlockTime(t *testing.T, binary string, old int) {
+	m := newExposed(t, time.Second)
+	var turns atomic.Int64
+	m.start(binary, old, func(b *cmtproto.Block) error {
+		b.Header.Time = time.Date(9999, 12, 31, 23, 59, 59, 999_999_999, time.UTC)
+		turns.Add(1)
+		return nil
+	})
+	m.upgradeUntil("every old validator has exited", "10000-01-01", func() bool { return len(m.old) == 0 })
+	before := turns.Load()
+	m.upgradeUntil("the faulty member proposes again", "", func() bool { return turns.Load() > before })
+	m.finish(nil)
+}
+
+// testExpiredEvidence lets evidence expire in the pools of the upgraded validators, and of the first `holders` old ones.
+// Two holders and the faulty member commit it, and an old validator that does not hold it then exits.
+func testExpiredEvidence(t *testing.T, binary string, old, holders int) {
+	m := newExposed(t, time.Minute) // the faulty member delivers evidence while the others wait for its proposal
+	plan := newExpiry(m, slices.Concat(m.rpc[:holders], m.rpc[old:]))
+	m.start(binary, old, plan.turn)
+	var committed []int64
+	if holders == 1 {
+		m.upgradeUntil("a proposal with expired evidence is decided", "", func() bool {
+			at := plan.proposed.Load()
+			return at > 0 && m.Height() >= uint64(at)
+		})
+		m.install(0) // the evidence is still pending
+	} else {
+		m.upgradeUntil("expired evidence is committed", "too old", func() bool {
+			committed = plan.committed()
+			return len(committed) > 0 && len(m.old) == holders
+		})
+	}
+	m.finish(committed)
+}
+
+// exposed is a network on protocol 4 with old validators and a faulty member.
+type exposed struct {
+	*mixed
+	old []int            // the nodes that have not been upgraded after an exit
+	rpc []*cometrpc.HTTP // of the honest validators
+}
+
+func newExposed(t *testing.T, timeoutPropose time.Duration) *exposed {
+	m := new(exposed)
+	m.mixed = &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, len(exposedShares), network.Options{
+		People:  []string{payer},
+		Genesis: func(g *ledger.Genesis) { g.Protocol = ledger.ProtocolGrowthLimit },
+		Power:   func(i int) uint64 { return exposedShares[i] * card.DefaultPower },
+		Config: func(i int, c *config.Config) {
+			c.Consensus.TimeoutPropose, c.Consensus.TimeoutPrevote = timeoutPropose, time.Second
+			if i < faultyNode {
+				address := "tcp://" + devnettest.FreeAddress(t)
+				rpc, err := cometrpc.New(address, "/websocket")
+				check(t, err)
+				m.rpc, c.Comet = append(m.rpc, rpc), map[string]any{"rpc": map[string]any{"laddr": address}}
+			}
+		},
+	})}
+	age := regexp.MustCompile(`("max_age_(num_blocks|duration)": )"\d+"`) // the duration is in nanoseconds
+	for _, i := range m.All() {
+		text, err := os.ReadFile(m.Home(i).GenesisFile())
+		check(t, err)
+		check(t, os.WriteFile(m.Home(i).GenesisFile(), age.ReplaceAll(text, fmt.Appendf(nil, `$1"%d"`, evidenceAge)), 0o600))
+	}
+	return m
+}
+
+// start runs the first `old` validators on a released binary. Once all validators take part, it passes each block that the
+// faulty member proposes to `turn`.
+func (m *exposed) start(binary string, old int, turn func(*cmtproto.Block) error) {
+	relay := m.Corrupt(faultyNode, 1, byzantine.Member{OnlyAlters: func(encoded []byte) []byte {
+		var block cmtproto.Block
+		err := block.Unmarshal(encoded)
+		if err == nil {
+			err = turn(&block)
+		}
+		if err == nil {
+			encoded, err = block.Marshal()
+		}
+		if err != nil {
+			m.t.Errorf("the faulty member's turn: %v", err)
+		}
+		return encoded
+	}}, 1)
+	for i := range old {
+		m.useRelease(i, binary)
+		m.old = append(m.old, i)
+	}
+	m.StartFaulty(faultyNode)
+	for i := range faultyNode {
+		m.Start(i)
+	}
+	m.WaitCaughtUp(0, 1, 2, upgradedNode, faultyNode)
+	relay.Start(0)
+}
+
+// upgradeUntil waits for a condition. If an old validator exits with the given symptom, it starts the current release on the
+// unchanged home. Any other exit fails the test.
+func (m *exposed) upgradeUntil(what, symptom string, condition func() bool) {
+	m.t.Helper()
+	m.Until(what, func() error {
+		for i := range faultyNode {
+			if m.Running(i) {
+				continue
+			}
+			if !slices.Contains(m.old, i) || symptom == "" || !strings.Contains(m.Log(i), symptom) {
+				m.t.Fatalf("validator %d has exited; the old validators are %v", i, m.old)
+			}
+			m.old = slices.DeleteFunc(m.old, func(other int) bool { return other == i })
+			m.Replace(i, network.Build(m.t), "start")
+			m.Start(i)
+		}
+		if m.t.Failed() {
+			m.t.FailNow()
+		}
+		if !condition() {
+			_, err := m.send(upgradedNode, payer, m.payment()) // an idle chain is slow
+			return errors.Join(errors.New("not yet"), err)
+		}
+		return nil
+	})
+}
+
+// finish checks that the chain continues without the faulty member, which needs the votes of nodes 0 to 2. A new node must
+// sync it, and the audit of that node's copy must report exactly the given blocks.
+func (m *exposed) finish(faultyBlocks []int64) {
+	m.t.Helper()
+	m.WaitCaughtUp(0, 1, 2, upgradedNode)
+	m.Kill(faultyNode)
+	m.mustSend(upgradedNode, payer, m.payment())
+	m.Start(newNode)
+	honest := []int{0, 1, 2, upgradedNode, newNode}
+	m.WaitCaughtUp(honest...)
+	m.SameChain(honest...)
+	m.Stop(newNode)
+	m.Kill(m.All()...)
+
+	audit := exec.Command(network.Build(m.t), "audit", "--json", "--home", string(m.Home(newNode)), "--work", m.t.TempDir())
+	audit.Stderr = m.t.Output()
+	out, err := audit.Output()
+	type block struct{ Height int64 }
+	var report struct{ FaultyBlocks []block }
+	err = errors.Join(err, json.Unmarshal(out, &report))
+	if err != nil || !slices.EqualFunc(report.FaultyBlocks, faultyBlocks, func(b block, height int64) bool { return b.Height == height }) {
+		m.t.Fatalf("want an audit that passes and reports the blocks %v: %v\n%s", faultyBlocks, err, out)
+	}
+}

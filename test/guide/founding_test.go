@@ -1,0 +1,154 @@
+//go:build long && unix
+
+package guide
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/test/network"
+)
+
+func TestMain(m *testing.M) { network.Main(m) }
+
+// TestFounding runs every command of docs/FOUNDING.md, in its order, in one shell,
+// with the real program. Only the ports are others: those of the guide may be taken.
+func TestFounding(t *testing.T) {
+	t.Parallel()
+	blocks := commands(t, "../../docs/FOUNDING.md")
+	var script strings.Builder
+	fmt.Fprintln(&script, "set -eu")
+	for i, block := range blocks {
+		fmt.Fprintf(&script, "echo '== %d'\n%s", i, block)
+	}
+	out := run(t, freshPorts(t, script.String()))
+	for _, want := range []struct {
+		text  string
+		times int
+	}{
+		{"is now a node of \"Bank ", 4},
+		{"network     eu-clearing-1 ", 4 + 3}, // create twice, verify, and status on all four
+		{", up to date", 4},
+		{fmt.Sprintf("protocol    %d", ledger.Protocol), 3},
+		{"applied  issue", 2}, // the second by two officers
+		{"applied  transfer", 1},
+		{"12.34", 1},
+		{"bank-e is now a node of eu-clearing-1", 1},
+		{"Bank E ", 1}, // in the list of members, which its own node gives
+		{"each with a card that has three valid signatures", 3},
+	} {
+		if got := strings.Count(out, want.text); got < want.times {
+			t.Errorf("%q is shown %d times, want %d", want.text, got, want.times)
+		}
+	}
+	if strings.Contains(out[strings.LastIndex(out, "withdraw"):], "unconfirmed") {
+		t.Error("the guide leaves the new member unconfirmed")
+	}
+	hashes := map[string]bool{}
+	for _, match := range regexp.MustCompile(`(?m)^ *hash +([0-9a-f]{64})$`).FindAllStringSubmatch(out, -1) {
+		hashes[match[1]] = true
+	}
+	if len(hashes) != 1 {
+		t.Errorf("the banks see the hashes %v", hashes)
+	}
+	if t.Failed() {
+		t.Log(out)
+	}
+}
+
+// commands returns the shell blocks of a guide.
+func commands(t *testing.T, path string) []string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var blocks []string
+	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		blocks = append(blocks, match[1])
+	}
+	if len(blocks) == 0 {
+		t.Fatalf("found %d blocks of commands in %s", len(blocks), path)
+	}
+	return blocks
+}
+
+// freshPorts replaces each loopback address in a script with an unused one.
+func freshPorts(t *testing.T, script string) string {
+	t.Helper()
+	given := map[string]string{}
+	return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(script, func(address string) string {
+		if given[address] == "" {
+			given[address] = devnettest.FreeAddress(t)
+		}
+		return given[address]
+	})
+}
+
+// run runs a script in an empty directory, and ends what it has started, whatever
+// becomes of it: all of it is in a process group of its own.
+func run(t *testing.T, script string) string {
+	t.Helper()
+	dir := t.TempDir()
+	ctx := t.Context()
+	if deadline, ok := t.Deadline(); ok { // what hangs ends in time to show what it said
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-20*time.Second))
+		defer cancel()
+	}
+	cmd := exec.CommandContext(ctx, "sh", "-c", script)
+	cmd.Dir = dir
+	cmd.Env = append(environment(), "HOME="+dir, "PATH="+filepath.Dir(network.Build(t))+":"+os.Getenv("PATH"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = 10 * time.Second
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	err := cmd.Wait()
+	// Nodes that a failed script has left. None is left by one that worked.
+	left := syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) == nil
+	if err != nil {
+		t.Fatalf("the guide's commands failed: %v\n%s\n%s", err, out.String(), logs(dir))
+	}
+	if left {
+		t.Error("the guide leaves processes behind")
+	}
+	return out.String()
+}
+
+// environment is this process's, without what tally would obey.
+func environment() []string {
+	var kept []string
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "TALLY_") {
+			kept = append(kept, variable)
+		}
+	}
+	return kept
+}
+
+// logs are the ends of the nodes' logs.
+func logs(dir string) string {
+	const shown = 2000
+	var b strings.Builder
+	files, _ := filepath.Glob(filepath.Join(dir, "*.log"))
+	for _, file := range files {
+		data, _ := os.ReadFile(file)
+		fmt.Fprintf(&b, "%s:\n%s\n", filepath.Base(file), data[max(0, len(data)-shown):])
+	}
+	return b.String()
+}

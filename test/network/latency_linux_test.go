@@ -1,0 +1,114 @@
+//go:build long
+
+package network
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// BenchmarkLatency measures four validators with their usual timing, next to each other and
+// far apart: the time from sending a payment until its receipt, for clients near each
+// validator, and under load the time from one block to the next and the rounds that a block
+// takes. An iteration takes two seconds. What takes long without any latency is for want of
+// processors.
+//
+//	go test -tags long ./test/network -run '^$' -bench Latency -benchtime 50x
+func BenchmarkLatency(b *testing.B) {
+	latencies := []Latency{{}}
+	for _, roundTrip := range []time.Duration{80 * time.Millisecond, 150 * time.Millisecond, 300 * time.Millisecond} {
+		latencies = append(latencies, Latency{RoundTrip: roundTrip, Loss: 0.001}, Latency{RoundTrip: roundTrip, Loss: 0.01})
+	}
+	for _, d := range latencies {
+		b.Run(fmt.Sprintf("%s/loss=%g%%", d.RoundTrip, 100*d.Loss), func(b *testing.B) {
+			n := New(b, 4, Options{Hosts: true, Latency: d, Config: usualTiming})
+			n.StartAll()
+			p := payments{n: n}
+			b.Run("idle", func(b *testing.B) { p.measure(b, 1) })
+			b.Run("200 a second", func(b *testing.B) { p.measure(b, 400) })
+		})
+	}
+}
+
+// usualTiming is an Options.Config: what a node has that nobody has set anything for.
+func usualTiming(_ int, c *config.Config) { c.Consensus = config.Default().Consensus }
+
+// payments come from all accounts and go to all validators in turn.
+type payments struct {
+	n    *Network
+	sent int
+}
+
+// measure sends so many payments in every two seconds.
+func (p *payments) measure(b *testing.B, count int) {
+	const iteration = 2 * time.Second
+	var took []time.Duration
+	var late int // had no receipt within 30 s
+	var why error
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	height, rounds, began := p.n.Height(), p.n.furtherRounds(), time.Now()
+	due := began
+	for b.Loop() {
+		for range count {
+			time.Sleep(time.Until(due))
+			due = due.Add(iteration / time.Duration(count))
+			i := p.sent
+			p.sent++
+			all.Go(func() {
+				raw := p.n.Transfer(loadAccounts+i%accounts, ledger.Nonce(i/accounts), 1, 0)
+				sent := time.Now()
+				_, err := p.n.RPC(i%len(p.n.validators)).Call(context.Background(), Ask("ledger_sendRawTransactionSync", wire.Bytes(raw), 30_000))
+				mu.Lock()
+				defer mu.Unlock()
+				took = append(took, time.Since(sent))
+				if err != nil {
+					late, why = late+1, err
+				}
+			})
+		}
+	}
+	all.Wait()
+	blocks := float64(p.n.Height() - height)
+	if count > 1 {
+		b.ReportMetric(time.Since(began).Seconds()/blocks, "s/block")
+	}
+	b.ReportMetric(1+(p.n.furtherRounds()-rounds)/blocks, "rounds/block")
+	if late > 0 {
+		b.ReportMetric(float64(late), "late")
+		b.Log(why)
+	}
+	slices.Sort(took)
+	b.ReportMetric(took[len(took)/2].Seconds(), "s-p50")
+	b.ReportMetric(took[len(took)*99/100].Seconds(), "s-p99")
+	b.ReportMetric(0, "ns/op")
+}
+
+// furtherRounds is how many rounds after the first of their height a validator has begun.
+func (n *Network) furtherRounds() (count float64) {
+	n.t.Helper()
+	metrics, err := n.Monitor(0, "/metrics")
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	for line := range strings.Lines(string(metrics)) {
+		if strings.HasPrefix(line, "cometbft_consensus_round_increment_total{") {
+			value, err := strconv.ParseFloat(strings.Fields(line)[1], 64)
+			if err != nil {
+				n.t.Fatal(err)
+			}
+			count += value
+		}
+	}
+	return count
+}

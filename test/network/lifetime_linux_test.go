@@ -1,0 +1,131 @@
+//go:build long
+
+package network
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+)
+
+// TestLifetime takes a network from one validator to five, under payments, through the manual's procedures. The
+// operators wait only for the checks that the manual names. The chain must never fork, halt only while a third of the
+// voting power is missing, lose no receipt, and pass the audit.
+//
+// To repeat lifetime 17 of a campaign and keep its nodes' logs:
+//
+//	CAMPAIGN_PERCENT=100 CAMPAIGN_SEED=42 go test -tags long ./test/network -v -artifacts -run 'TestLifetime/^17$'
+func TestLifetime(t *testing.T) {
+	t.Parallel()
+	seeds, total := Random(t), lifetimeTotals{procedures: map[procedure]int{}}
+	t.Cleanup(func() { t.Log(&total) })
+	for run := range Rounds(t, 1, 1, 50) {
+		random := rand.New(rand.NewPCG(seeds.Uint64(), 0))
+		t.Run(fmt.Sprint(run), func(t *testing.T) {
+			t.Parallel()
+			steps := shortLifetime
+			if InCampaign() {
+				steps = planLifetime(random)
+			}
+			l := newLifetime(t)
+			l.found(ledger.FirstProtocol + random.Uint64N(ledger.Protocol-ledger.FirstProtocol))
+			l.payments = l.startTrickle(random.Uint64())
+			for _, s := range steps {
+				l.carryOut(s)
+			}
+			l.verify()
+			if !t.Failed() {
+				total.add(l)
+			}
+		})
+	}
+}
+
+// lifetime is a network together with what its operators and clients know.
+type lifetime struct {
+	*Network
+	dir       string // for homes, cards, backups and the genesis document
+	members   []int  // the current validators, oldest first
+	backups   [organisations][]string
+	proposals int
+	upgradeAt uint64 // the height of the protocol upgrade
+	payments  *trickle
+	done      []procedure
+
+	hashes   map[uint64]crypto.Hash // every block hash that any node has reported
+	recorded uint64                 // hashes has no gaps up to this height
+}
+
+// newLifetime reserves the organisations' addresses. Their home directories do not exist yet.
+func newLifetime(t *testing.T) *lifetime {
+	l := &lifetime{Network: &Network{t: t, votes: map[ballot][]byte{}}, dir: t.TempDir(), hashes: map[uint64]crypto.Hash{}}
+	for i := range organisations {
+		v := &validator{index: i}
+		v.home, v.log = nodehome.Dir(filepath.Join(l.dir, v.name())), filepath.Join(t.ArtifactDir(), v.name()+".log")
+		v.shareHost(t)
+		v.program = defaultProgram(t, i, v.config())
+		l.validators = append(l.validators, v)
+	}
+	t.Cleanup(l.cleanUp)
+	return l
+}
+
+func (l *lifetime) carryOut(s step) {
+	l.recordChain()
+	l.t.Logf("%s, height %d, validators %v: %s", time.Now().Format(time.TimeOnly), l.recorded, l.members, s)
+	switch s.procedure {
+	case admitMember:
+		l.admit(s)
+	case removeMember:
+		l.remove(s.who)
+	case rotateConsensus:
+		l.rotate(s.who)
+	case installRelease:
+		l.replaceBinary(s.who)
+	case upgradeProtocol:
+		l.scheduleUpgrade(s.who)
+	case enablePruning:
+		l.prune(s.who)
+	case createBackup:
+		l.addBackup(s.who)
+	case restoreBackup, emptyVolume, syncFromPeers, joinFromPeers:
+		l.loseAndRecover(s)
+	}
+	l.done = append(l.done, s.procedure)
+}
+
+// lifetimeTotals counts what the lifetimes that passed have done.
+type lifetimeTotals struct {
+	mu                       sync.Mutex // guards the fields below while lifetimes run
+	passed, blocks, receipts int
+	procedures               map[procedure]int
+}
+
+func (c *lifetimeTotals) add(l *lifetime) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.passed++
+	c.blocks += len(l.hashes)
+	c.receipts += len(l.payments.receipts)
+	for _, p := range l.done {
+		c.procedures[p]++
+	}
+}
+
+func (c *lifetimeTotals) String() string {
+	var counts []string
+	for _, p := range slices.Sorted(maps.Keys(c.procedures)) {
+		counts = append(counts, fmt.Sprintf("%s %d", p, c.procedures[p]))
+	}
+	return fmt.Sprintf("%d lifetimes passed, %d blocks, %d receipts; %s", c.passed, c.blocks, c.receipts, strings.Join(counts, ", "))
+}
