@@ -1,10 +1,6 @@
 package ledger
 
-import (
-	"cmp"
-
-	"github.com/tallystick/tallystick/crypto"
-)
+import "github.com/tallystick/tallystick/crypto"
 
 // TransferFrom is a Transfer that its payers do not sign. Each leg uses the PurposePay allowance that its From
 // account granted to the sender.
@@ -89,14 +85,20 @@ func (o *TransferFrom) apply(s *state, b *Body) Code {
 func (o *IssueFor) apply(s *state, b *Body) Code {
 	return s.underAllowances(b, func(int) Code {
 		issue := Issue{Asset: o.Asset, To: o.To, Amount: o.Amount, Reference: o.Reference}
-		return cmp.Or(s.paying(o.Owner), issue.apply(s, &Body{Sender: o.Owner}))
+		if code := s.paying(o.Owner); code != Applied {
+			return code
+		}
+		return issue.apply(s, &Body{Sender: o.Owner})
 	})
 }
 
 func (o *AdmitFor) apply(s *state, b *Body) Code {
 	return s.underAllowances(b, func(int) Code {
 		if s.account(o.Account).present {
-			return cmp.Or(s.registrar(o.Owner), CodeAccountExists)
+			if code := s.registrar(o.Owner); code != Applied {
+				return code
+			}
+			return CodeAccountExists
 		}
 		return (&AdmitAccount{o.Account}).apply(s, &Body{Sender: o.Owner})
 	})

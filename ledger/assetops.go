@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"errors"
 	"strings"
 
@@ -150,7 +149,13 @@ func (o *Issue) apply(s *state, b *Body) Code {
 		return code
 	}
 	asset := c.value
-	if code := cmp.Or(asset.Status.moves(), s.receiving(o.To), s.mayHold(o.Asset, o.To)); code != Applied {
+	if code := asset.Status.moves(); code != Applied {
+		return code
+	}
+	if code := s.receiving(o.To); code != Applied {
+		return code
+	}
+	if code := s.mayHold(o.Asset, o.To); code != Applied {
 		return code
 	}
 	if left := asset.issuable(); left.Cmp(o.Amount) < 0 {
@@ -181,7 +186,13 @@ func (o *Redeem) apply(s *state, b *Body) Code {
 	if asset.Status.paused() {
 		return CodeAssetPaused
 	}
-	if code := cmp.Or(s.paying(o.From), s.maySpend(o.Asset, o.From, o.Amount), s.debit(o.From, o.Asset, o.Amount)); code != Applied {
+	if code := s.paying(o.From); code != Applied {
+		return code
+	}
+	if code := s.maySpend(o.Asset, o.From, o.Amount); code != Applied {
+		return code
+	}
+	if code := s.debit(o.From, o.Asset, o.Amount); code != Applied {
 		return code
 	}
 	left, ok := asset.Supply.Sub(o.Amount)

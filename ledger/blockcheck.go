@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -42,7 +41,10 @@ func NewBlockCheck(net *Network, time UnixTime, r Reader) (*BlockCheck, error) {
 // reports only the results of the stateless checks. A call costs a few state reads.
 func (c *BlockCheck) Precheck(tx *Tx) (Code, error) {
 	if tx.Envelope != EnvelopeNative && (!tx.recovered || tx.sigFault != Applied) {
-		return c.s.verdict(cmp.Or(c.s.supported(tx), first(tx.fault, tx.sigFault)))
+		if code := c.s.supported(tx); code != Applied {
+			return c.s.verdict(code)
+		}
+		return c.s.verdict(first(tx.fault, tx.sigFault))
 	}
 	if _, code := c.s.unsigned(tx); code != Applied || c.s.err != nil {
 		return c.s.verdict(code)

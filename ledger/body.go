@@ -52,8 +52,8 @@ type Operation interface {
 	// Kind returns the operation's kind.
 	Kind() Kind
 	fielded
-	// apply changes the state or returns a refusal code. Checks can be chained with cmp.Or. The later checks
-	// still run after one fails, but a refusal rolls back all changes.
+	// apply changes the state or returns a refusal code. After a refusal, the caller rolls back any changes
+	// that apply has already made.
 	apply(s *state, b *Body) Code
 }
 

@@ -1,10 +1,6 @@
 package ledger
 
-import (
-	"cmp"
-
-	"github.com/tallystick/tallystick/crypto"
-)
+import "github.com/tallystick/tallystick/crypto"
 
 // Clawback moves funds out of the `From` account's available balance and into the `To` account, regardless of
 // the source account's freezes and status. Only the issuer may send this operation, and the asset must have
@@ -47,7 +43,13 @@ func (o *Clawback) apply(s *state, b *Body) Code {
 	case c.value.Status.pausedByNetwork():
 		return CodeAssetPaused
 	}
-	if code := cmp.Or(s.receiving(o.To), s.mayHold(o.Asset, o.To), s.debit(o.From, o.Asset, o.Amount)); code != Applied {
+	if code := s.receiving(o.To); code != Applied {
+		return code
+	}
+	if code := s.mayHold(o.Asset, o.To); code != Applied {
+		return code
+	}
+	if code := s.debit(o.From, o.Asset, o.Amount); code != Applied {
 		return code
 	}
 	s.credit(o.To, o.Asset, o.Amount)

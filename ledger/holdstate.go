@@ -13,7 +13,16 @@ var errHeld = errors.New("state is corrupt: a held balance does not match the su
 // movable checks, in order, that the asset can be moved, the payer may act, the payee can receive funds, and
 // the payee may hold the asset. Transfer legs and holds share these checks.
 func (s *state) movable(asset, from, to crypto.Address) Code {
-	return cmp.Or(s.moving(asset), s.paying(from), s.receiving(to), s.mayHold(asset, to))
+	if code := s.moving(asset); code != Applied {
+		return code
+	}
+	if code := s.paying(from); code != Applied {
+		return code
+	}
+	if code := s.receiving(to); code != Applied {
+		return code
+	}
+	return s.mayHold(asset, to)
 }
 
 // createHold checks, in order, that the expiry is valid, the payment passes the checks in state.movable, the
@@ -32,7 +41,10 @@ func (s *state) createHold(id, sender crypto.Address, h *Hold) Code {
 	if c.present {
 		return CodeHoldTaken
 	}
-	if code := cmp.Or(s.maySpend(h.Asset, h.From, h.Amount), s.debit(h.From, h.Asset, h.Amount)); code != Applied {
+	if code := s.maySpend(h.Asset, h.From, h.Amount); code != Applied {
+		return code
+	}
+	if code := s.debit(h.From, h.Asset, h.Amount); code != Applied {
 		return code
 	}
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Add)
@@ -68,7 +80,10 @@ func (s *state) captureHold(id, by crypto.Address, amount Amount, reference stri
 	if code := s.paying(by); code != Applied {
 		return CodeCaptorInactive
 	}
-	if code := cmp.Or(s.movable(h.Asset, h.From, h.To), s.mayPayHeld(h.Asset, h.From)); code != Applied {
+	if code := s.movable(h.Asset, h.From, h.To); code != Applied {
+		return code
+	}
+	if code := s.mayPayHeld(h.Asset, h.From); code != Applied {
 		return code
 	}
 	left, ok := h.Amount.Sub(amount)

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -62,8 +61,11 @@ type claim struct {
 // unsigned performs the checks for block inclusion that need no signature recovery. The transaction must use
 // the native envelope, or its signers must already be recovered.
 func (s *state) unsigned(tx *Tx) (claim, Code) {
-	if code := cmp.Or(s.supported(tx), tx.fault); code != Applied {
+	if code := s.supported(tx); code != Applied {
 		return claim{}, code
+	}
+	if tx.fault != Applied {
+		return claim{}, tx.fault
 	}
 	if code := s.emptyCall(tx); code != Applied {
 		return claim{}, code

@@ -1,10 +1,6 @@
 package ledger
 
-import (
-	"cmp"
-
-	"github.com/tallystick/tallystick/crypto"
-)
+import "github.com/tallystick/tallystick/crypto"
 
 // Transfer atomically moves assets in one or more legs.
 type Transfer struct {
@@ -82,11 +78,13 @@ func (t *Transfer) apply(s *state, b *Body) Code {
 }
 
 func (l *Leg) apply(s *state) Code {
-	if code := cmp.Or(
-		s.movable(l.Asset, l.From, l.To),
-		s.maySpend(l.Asset, l.From, l.Amount),
-		s.debit(l.From, l.Asset, l.Amount),
-	); code != Applied {
+	if code := s.movable(l.Asset, l.From, l.To); code != Applied {
+		return code
+	}
+	if code := s.maySpend(l.Asset, l.From, l.Amount); code != Applied {
+		return code
+	}
+	if code := s.debit(l.From, l.Asset, l.Amount); code != Applied {
 		return code
 	}
 	s.credit(l.To, l.Asset, l.Amount)

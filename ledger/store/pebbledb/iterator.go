@@ -37,7 +37,10 @@ func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
 			break
 		}
 	}
-	return found, d.failure.checkRead(cmp.Or(err, it.Close()))
+	if closeErr := it.Close(); err == nil {
+		err = closeErr
+	}
+	return found, d.failure.checkRead(err)
 }
 
 func (d *DB) iterator(start, end []byte, first, next func(*pebble.Iterator) bool) (dbm.Iterator, error) {
