@@ -121,7 +121,7 @@ func (w *writer) assemble(entries []entry, depth int) handle {
 
 // assembleWide is like assemble, but uses up to the given number of goroutines.
 func (w *writer) assembleWide(entries []entry, depth, workers int) handle {
-	if workers < 2 || len(entries) < parallelItems {
+	if !inParallel(len(entries), depth, workers) {
 		return w.assemble(entries, depth)
 	}
 	k := w.splitEntries(entries, depth)

@@ -8,8 +8,21 @@ import (
 	"slices"
 )
 
-// parallelItems is the smallest batch size for which work is split over goroutines.
-const parallelItems = 2048
+const (
+	// parallelItems is the smallest batch that is split over two goroutines.
+	parallelItems = 2048
+	// parallelSubtreeItems is the smallest part of such a batch that is split again, if more workers exist.
+	parallelSubtreeItems = 512
+)
+
+// inParallel reports whether the two halves of a subtree get separate goroutines. The halves divide the workers
+// between them, so two workers split only the root.
+func inParallel(items, depth, workers int) bool {
+	if depth == 0 {
+		return workers > 1 && items >= parallelItems
+	}
+	return workers > 1 && items >= parallelSubtreeItems
+}
 
 // Change sets a key to a value, or deletes the key if Value is nil. Setting a key to
 // its current value or deleting an absent key has no effect.

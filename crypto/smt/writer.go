@@ -66,7 +66,7 @@ func (w *writer) applyFew(h handle, items []item, depth int) handle {
 
 // applyWide is like apply, but uses up to the given number of goroutines.
 func (w *writer) applyWide(h handle, items []item, depth, workers int) handle {
-	if workers < 2 || len(items) < parallelItems || h.isLeaf() {
+	if !inParallel(len(items), depth, workers) || h.isLeaf() {
 		return w.apply(h, items, depth)
 	}
 	left, right := w.children(h)
