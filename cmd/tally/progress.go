@@ -28,8 +28,12 @@ func (p *progress) notify(line string) {
 }
 
 // status prints at most one line every two seconds, and repeats an unchanged line every ten seconds.
-// A quick command therefore prints nothing.
+// A quick command therefore prints nothing. With --json, it prints only to a terminal, because a program parses
+// standard error as a JSON error however long the command took.
 func (p *progress) status(line string) {
+	if asJSON(p.c) && !isTerminal(p.c.ErrOrStderr()) {
+		return
+	}
 	if since := p.now().Sub(p.printed); since >= 10*time.Second || since >= 2*time.Second && line != p.last {
 		p.notify(line)
 	}

@@ -36,3 +36,15 @@ func TestProgressIsRateLimitedAndEstimatesTheRemainingTime(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowCommandWritesNoProgressBeforeAJSONError(t *testing.T) {
+	var out strings.Builder
+	c := new(cobra.Command)
+	c.SetErr(&out)
+	c.Flags().Bool("json", true, "")
+	p := newProgress(c)
+	p.printed = p.printed.Add(-time.Minute)
+	if counter[int](p, "Paid %d of %d rows")(1, 2); out.Len() > 0 {
+		t.Errorf("standard error has %q", &out)
+	}
+}
