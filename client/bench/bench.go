@@ -40,7 +40,6 @@ type Config struct {
 	Client   client.Options // API key and TLS options; may be zero
 	Rate     float64        // transactions per second; 0 uses Inflight instead
 	Inflight int            // transactions in flight, if Rate is 0
-	Count    int            // with Inflight, the number of transactions, which are all presigned; 0: no limit
 	Legs     int            // legs per transfer; 1 for SchemeEthereum
 	Accounts int            // MinAccounts..MaxAccounts
 	Duration time.Duration  // duration of the load, excluding funding and signing
@@ -56,8 +55,6 @@ type Config struct {
 	// Stage, if set, receives the progress of the stages before and after the load. The done and total arguments
 	// count the stage's steps; both are 0 if the stage does not count steps.
 	Stage func(name string, done, total int)
-	// Begin, if set, is called when funding and signing are finished and the load starts.
-	Begin func()
 	// Live, if set, receives statistics once per second during the load.
 	Live func(Live)
 }
@@ -73,10 +70,6 @@ func (c *Config) Check() error {
 		return fmt.Errorf("in flight %d: must be from 1 to %d", c.Inflight, MaxInflight)
 	case c.Rate > 0 && c.Inflight != 0:
 		return fmt.Errorf("--rate and --inflight: give only one of them")
-	case c.Count < 0 || c.Count > maxPresigned:
-		return fmt.Errorf("count %d: must be from 1 to %d", c.Count, maxPresigned)
-	case c.Count > 0 && c.Rate > 0:
-		return fmt.Errorf("a count needs a number in flight, not a rate")
 	case c.Legs < 1 || c.Legs > ledger.MaxLegs:
 		return fmt.Errorf("legs %d: must be from 1 to %d", c.Legs, ledger.MaxLegs)
 	case c.Scheme == SchemeEthereum && c.Legs != 1:
@@ -172,13 +165,14 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	return result, nil
 }
 
-// Send is like Run, but sends transactions that the caller has signed, with cfg.Inflight of them in flight. It uses
-// only the fields URLs, Client, Inflight, Grace and Begin. Transactions without a definite response count as lost.
+// Send is like Run, but sends transactions that the caller has signed. It uses only the fields URLs, Client, Rate,
+// Inflight and Grace. Transactions without a definite response count as lost.
 func Send(ctx context.Context, cfg Config, signed [][]byte) (*Result, error) {
-	if len(cfg.URLs) == 0 || cfg.Inflight < 1 || len(signed) == 0 {
-		return nil, fmt.Errorf("give at least one node URL, one transaction and a number in flight")
+	paced := cfg.Rate > 0 || cfg.Rate == 0 && cfg.Inflight > 0
+	if len(cfg.URLs) == 0 || len(signed) == 0 || !paced {
+		return nil, fmt.Errorf("give at least one node URL, one transaction, and a rate or a number in flight")
 	}
-	cfg.Rate, cfg.Duration = 0, MaxDuration
+	cfg.Duration = MaxDuration
 	// The plan's accounts only spread the transactions over the nodes.
 	e := newEngine(&cfg, &plan{accounts: make([]account, MinAccounts*len(cfg.URLs)), legs: 1, total: uint64(len(signed)), signed: signed})
 	e.drive(ctx)

@@ -60,9 +60,6 @@ func newEngine(cfg *Config, p *plan) *engine {
 // drive sends the plan's transactions when they are due. It returns when all have been answered, or when the
 // grace period for late responses ends.
 func (e *engine) drive(ctx context.Context) {
-	if e.cfg.Begin != nil {
-		e.cfg.Begin()
-	}
 	linked, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	for _, u := range e.cfg.URLs {

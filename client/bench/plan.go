@@ -58,7 +58,7 @@ func newPlan(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) 
 	if p.asset, err = c.Asset(ctx, name); err != nil {
 		return nil, err
 	}
-	if p.total = uint64(cfg.Count); cfg.Rate > 0 {
+	if cfg.Rate > 0 {
 		p.total = uint64(math.Ceil(cfg.Rate * cfg.Duration.Seconds()))
 	}
 	p.accounts = make([]account, cfg.Accounts)
@@ -127,7 +127,7 @@ func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	return p.sign(i), false
 }
 
-// A run without a fixed rate or count presigns enough transactions for presignRate per second, or for
+// A run without a fixed rate presigns enough transactions for presignRate per second, or for
 // presignSlotRate per second and transaction in flight if that is less.
 const (
 	presignRate     = 10_000

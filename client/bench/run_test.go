@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/holiman/uint256"
@@ -93,31 +92,6 @@ func TestRunInFlight(t *testing.T) {
 		}
 		if most.Load() != 4 {
 			t.Errorf("%d in flight, 4 were asked for", most.Load())
-		}
-	})
-}
-
-// A run with a count presigns exactly that many transactions, calls Begin once before it sends any, and ends
-// when all are answered.
-func TestRunWithCountAndBegin(t *testing.T) {
-	inTime(t, func(t *testing.T) {
-		cfg, l, _ := small(t)
-		cfg.Rate, cfg.Inflight, cfg.Count, cfg.Duration = 0, 10, 25, MaxDuration
-		signed, begun := 0, 0
-		cfg.Stage = func(name string, done, _ int) {
-			if name == "sign" {
-				signed = done
-			}
-		}
-		cfg.Begin = func() {
-			synctest.Wait()
-			if begun++; signed != cfg.Count || l.applied != 1 {
-				t.Errorf("Begin was called with %d signed and %d applied, want %d and only the funding", signed, l.applied, cfg.Count)
-			}
-		}
-		r := run(t, cfg)
-		if begun != 1 || r.Submitted != 25 || r.Committed != 25 || r.SignedLate != 0 || len(r.Differences) != 0 {
-			t.Errorf("Begin was called %d times; result %+v", begun, r)
 		}
 	})
 }
@@ -421,8 +395,13 @@ func TestSendCommitsEachSignedTransactionOnce(t *testing.T) {
 		if _, err := Send(t.Context(), cfg, nil); err == nil {
 			t.Error("an empty load was accepted")
 		}
-		r, err := Send(t.Context(), cfg, p.signed)
-		if err != nil || r.Committed != 60 || r.Lost != 0 || l.applied != 61 {
+		r, err := Send(t.Context(), cfg, p.signed[:30])
+		if err != nil || r.Committed != 30 || r.Lost != 0 || l.applied != 31 {
+			t.Errorf("result %+v, %v; the ledger applied %d", r, err, l.applied)
+		}
+		cfg.Inflight, cfg.Rate = 0, 10
+		r, err = Send(t.Context(), cfg, p.signed[30:])
+		if err != nil || r.Committed != 30 || r.Elapsed < 2900*time.Millisecond || l.applied != 61 {
 			t.Errorf("result %+v, %v; the ledger applied %d", r, err, l.applied)
 		}
 	})

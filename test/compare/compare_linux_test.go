@@ -1,9 +1,14 @@
+//go:build long
+
 package main
 
 import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // If the machine's speed changes between pairs, the ratio of the medians would be wrong.
@@ -25,8 +30,8 @@ func TestRatioIsTheMedianOfThePairs(t *testing.T) {
 
 func TestFlags(t *testing.T) {
 	for args, want := range map[string]string{
-		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 batches-4 new-payees-1 light-4 down-4 light-16",
-		"--new a --only ten|-16": "light-16 ten-million",
+		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 saturated-16 batches-4 new-payees-1 light-4 down-4 light-16",
+		"--new a --only ten|-16": "saturated-16 light-16 ten-million",
 		"--new a --only nothing": "matches no workload",
 		"--new a --only (":       "--only: error parsing regexp",
 		"--new a --scale NaN":    "must be above 0",
@@ -43,6 +48,42 @@ func TestFlags(t *testing.T) {
 		}
 		if err != nil && !strings.Contains(err.Error(), want) || err == nil && strings.Join(got, " ") != want {
 			t.Errorf("%s: workloads %v, error %v; want %s", args, got, err, want)
+		}
+	}
+}
+
+// Incoming payments are not credited here, because they may be committed after the outgoing ones.
+func TestTransfersStayAmongHoldersAndNeverOverdraw(t *testing.T) {
+	key, err := funder()
+	if err != nil {
+		t.Fatal(err)
+	}
+	second := crypto.Address{2}
+	for _, size := range []plan{{1, 1000, 1}, {101, 1000, 7}, {4000, 1000, 1}} {
+		p, err := newPopulation(size, &ledger.Network{Settlement: crypto.Address{1}}, second, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		type holding struct{ account, asset crypto.Address }
+		balances, references, inSecond := map[holding]ledger.Amount{}, map[string]bool{}, 0
+		for _, leg := range p.opening(0, p.accounts) {
+			balances[holding{leg.To, leg.Asset}] = leg.Amount
+		}
+		for range p.transfers {
+			_, transfer := p.nextTransfer()
+			if transfer.Legs[0].Asset == second {
+				inSecond++
+			}
+			for _, leg := range transfer.Legs {
+				rest, ok := balances[holding{leg.From, leg.Asset}].Sub(leg.Amount)
+				if !ok || leg.From == leg.To || balances[holding{leg.To, leg.Asset}].IsZero() || references[leg.Reference] {
+					t.Fatalf("%+v: invalid leg %+v", size, leg)
+				}
+				balances[holding{leg.From, leg.Asset}], references[leg.Reference] = rest, true
+			}
+		}
+		if len(balances) != p.accounts+(p.accounts+3)/4 || inSecond < 200 || inSecond > 300 {
+			t.Errorf("%+v: %d balances, and %d transfers in the second asset", size, len(balances), inSecond)
 		}
 	}
 }

@@ -3,7 +3,8 @@
 //
 // The speed of a shared machine drifts, so the builds alternate, and each ratio is the median of the ratios of
 // adjacent runs. This process generates the load for both builds. Every run starts a new devnet with its
-// explorer, on loopback. It needs Linux, because it reads the nodes' resource usage from /proc.
+// explorer, on loopback, unless the workload prepares one devnet per build for all its runs. The command needs Linux,
+// because it reads the nodes' resource usage from /proc.
 package main
 
 import (
@@ -15,6 +16,7 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
+	"sync"
 	"syscall"
 )
 
@@ -99,29 +101,54 @@ func compare(ctx context.Context, o options) (rows []row, err error) {
 		if !o.selects(w) {
 			continue
 		}
-		var old, new [][]figure
-		for pair := range o.pairs {
-			order := []bool{false, true}
-			if pair%2 == 1 {
-				slices.Reverse(order)
-			}
-			for _, isNew := range order {
-				r, results, label := run{options: o, workload: w, binary: o.new}, &new, "new"
-				if !isNew {
-					r.binary, r.profiles, results, label = o.old, "", &old, "old"
-				}
-				if r.binary == "" {
-					continue
-				}
-				figures, err := r.measure(ctx)
-				if err != nil {
-					return rows, fmt.Errorf("workload %s, %s build: %w", w.name, label, err)
-				}
-				fmt.Fprintln(os.Stderr, w.name, label, figures)
-				*results = append(*results, figures)
-			}
+		results, err := alternate(ctx, o, w)
+		if err != nil {
+			return rows, fmt.Errorf("workload %s: %w", w.name, err)
 		}
-		rows = append(rows, summarise(w.title+" ("+w.name+")", old, new)...)
+		rows = append(rows, summarise(w.title+" ("+w.name+")", results["old"], results["new"])...)
 	}
 	return rows, nil
+}
+
+// secondNetworkPorts is the distance between the base ports of two networks that run at the same time.
+const secondNetworkPorts = 20
+
+// alternate runs a workload with each build in turn, and returns the figures of all turns by build.
+func alternate(ctx context.Context, o options, w workload) (results map[string][][]figure, err error) {
+	var runs []*run
+	if o.old != "" {
+		runs = append(runs, &run{options: o, workload: w, build: "old", binary: o.old})
+		runs[0].profiles = ""
+	}
+	runs = append(runs, &run{options: o, workload: w, build: "new", binary: o.new})
+	if w.prepare != nil {
+		var opening sync.WaitGroup
+		failures := make([]error, len(runs))
+		for i, r := range runs {
+			r.port += i * secondNetworkPorts
+			defer func() { err = errors.Join(err, r.close()) }()
+			opening.Go(func() {
+				if failures[i] = r.open(ctx); failures[i] != nil {
+					r.log("failed:", failures[i]) // the other network may need minutes more
+				}
+			})
+		}
+		opening.Wait()
+		if err := errors.Join(failures...); err != nil {
+			return nil, err
+		}
+	}
+	results = map[string][][]figure{}
+	for range o.pairs {
+		for _, r := range runs {
+			figures, err := r.turn(ctx)
+			if err != nil {
+				return nil, fmt.Errorf("%s build: %w", r.build, err)
+			}
+			r.log(figures)
+			results[r.build] = append(results[r.build], figures)
+		}
+		slices.Reverse(runs)
+	}
+	return results, nil
 }

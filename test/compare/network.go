@@ -21,8 +21,17 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// patience limits every wait for the network.
-const patience = 10 * time.Minute
+const (
+	// A wait fails after a period of length patience in which the nodes wrote less than progressBytes.
+	patience      = 10 * time.Minute
+	progressBytes = 100 << 20
+	// The nodes are idle after idleSeconds consecutive quiet seconds. The explorer starts its deferred work about two
+	// seconds after the last transfer.
+	idleSeconds = 4
+	// In a quiet second, the nodes use at most this much for each validator and for the explorer.
+	quietCPU   = 40 * time.Millisecond
+	quietBytes = 512 << 10
+)
 
 // network is a devnet of one build. It uses only commands and endpoints that every release has.
 type network struct {
@@ -57,10 +66,10 @@ func (n *network) start(ctx context.Context, validators, port int, separate bool
 		return nil
 	}
 	defaults := config.Default() // a devnet's validators get less memory
-	n.env = []string{
+	n.env = append(n.env,
 		fmt.Sprint("TALLY_STATE_CACHE_BYTES=", defaults.State.CacheBytes),
 		fmt.Sprint("TALLY_STATE_BUFFER_BYTES=", defaults.State.BufferBytes),
-	}
+	)
 	return n.restart(ctx)
 }
 
@@ -79,7 +88,7 @@ func (n *network) restart(ctx context.Context) error {
 		}
 	}
 	for i := range n.Metrics {
-		if err := await(ctx, func() error { return get(ctx, n.monitor(i)+"/readyz", io.Discard) }); err != nil {
+		if err := n.await(ctx, func() error { return get(ctx, n.monitor(i)+"/readyz", io.Discard) }); err != nil {
 			return err
 		}
 	}
@@ -156,6 +165,7 @@ func (n *network) stop() (err error) {
 func (n *network) killLast() {
 	last := n.processes[len(n.processes)-1]
 	n.processes = n.processes[:len(n.processes)-1]
+	n.RPC = n.RPC[:len(n.processes)]
 	_, _ = last.Process.Kill(), last.Wait()
 }
 
@@ -176,9 +186,17 @@ func (n *network) height(ctx context.Context) (uint64, error) {
 	return height(ctx, n.monitor(0)+"/healthz")
 }
 
-// awaitExplorer waits until the explorer has indexed a height.
-func (n *network) awaitExplorer(ctx context.Context, want uint64) error {
-	return await(ctx, func() error {
+// awaitExplorer waits until the explorer has indexed the highest block that a running validator has now, and returns
+// its height.
+func (n *network) awaitExplorer(ctx context.Context) (want uint64, err error) {
+	for i := range n.RPC {
+		h, err := height(ctx, n.monitor(i)+"/healthz")
+		if err != nil {
+			return 0, err
+		}
+		want = max(want, h)
+	}
+	return want, n.await(ctx, func() error {
 		have, err := height(ctx, n.Explorer+"/api/v1/status")
 		if err == nil && have < want {
 			err = fmt.Errorf("the explorer is at block %d of %d", have, want)
@@ -187,17 +205,27 @@ func (n *network) awaitExplorer(ctx context.Context, want uint64) error {
 	})
 }
 
-// awaitIdle waits until the nodes use less than a fifth of a core, so that their compactions do not slow another network.
-func (n *network) awaitIdle(ctx context.Context) error {
-	return await(ctx, func() error {
-		before, beforeErr := n.usage()
+// awaitIdle waits until the nodes have finished their compactions and other deferred work, and returns their usage.
+func (n *network) awaitIdle(ctx context.Context) (u usage, err error) {
+	if u, err = n.usage(); err != nil {
+		return u, err
+	}
+	quiet, parts := 0, len(n.RPC)+1
+	var usageErr error
+	err = n.await(ctx, func() error {
+		before := u
 		awake.Sleep(ctx, time.Second)
-		after, err := n.usage()
-		if after.cpu-before.cpu > time.Second/5 {
+		u, usageErr = n.usage()
+		quiet++
+		if u.cpu-before.cpu > quietCPU*time.Duration(parts) || u.written-before.written > quietBytes*uint64(parts) {
+			quiet = 0
+		}
+		if quiet < idleSeconds && usageErr == nil { // a node that has exited ends the wait
 			return errors.New("the nodes are still busy without a load")
 		}
-		return errors.Join(beforeErr, err)
+		return nil
 	})
+	return u, errors.Join(err, usageErr)
 }
 
 // profile starts a CPU profile of the first process, and returns a function that waits for it.
@@ -213,8 +241,25 @@ func (n *network) profile(ctx context.Context, dir, name string) (wait func() er
 	return func() error { return <-done }
 }
 
-// await polls until the condition returns nil.
-func await(ctx context.Context, condition func() error) error {
+// await polls until the condition returns nil, for as long as the nodes make progress. Progress is measured in bytes
+// written, because the explorer's height does not change during a large commit or deferred work.
+func (n *network) await(ctx context.Context, condition func() error) error {
+	for {
+		before, err := n.usage()
+		if err != nil {
+			return err
+		}
+		if err = poll(ctx, condition); err == nil || ctx.Err() != nil {
+			return err
+		}
+		if after, usageErr := n.usage(); usageErr != nil || after.written-before.written < progressBytes {
+			return errors.Join(err, usageErr)
+		}
+	}
+}
+
+// poll calls the condition until it returns nil, for at most patience.
+func poll(ctx context.Context, condition func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {

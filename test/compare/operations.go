@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -48,6 +49,49 @@ func withOperations(l load) load {
 	}
 }
 
+// withDiskUse runs a load on one validator, and then reports the size of each database per transfer.
+func withDiskUse(l load) load {
+	return func(ctx context.Context, r *run) ([]figure, error) {
+		figures, err := l(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		// A restart moves the write-ahead logs into the databases.
+		if err := r.net.restart(ctx); err != nil {
+			return nil, err
+		}
+		if err := r.net.stop(); err != nil {
+			return nil, err
+		}
+		home := nodehome.Dir(r.net.home(0))
+		for _, database := range []struct{ name, path string }{
+			{"blocks", filepath.Join(home.DataDir(), "blockstore.db")},
+			{"state", home.LedgerDir()},
+			{"receipt index", home.IndexDir()},
+			{"CometBFT's results", filepath.Join(home.DataDir(), "state.db")},
+			{"explorer", home.ExplorerFile()},
+		} {
+			size, err := diskBytes(database.path)
+			if err != nil {
+				return nil, err
+			}
+			figures = append(figures, figure{"Kept per transfer, " + database.name + ", bytes", float64(size) / float64(r.population.transfers)})
+		}
+		return figures, nil
+	}
+}
+
+// diskBytes returns the size of a file, or of all files under a directory.
+func diskBytes(path string) (size int64, err error) {
+	err = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() {
+			size += info.Size()
+		}
+		return err
+	})
+	return size, err
+}
+
 // browse requests the explorer's pages whose cost could grow with the number of accounts.
 func (n *network) browse(ctx context.Context) error {
 	key, err := funder()
@@ -56,7 +100,7 @@ func (n *network) browse(ctx context.Context) error {
 	}
 	account := key.Address().String()
 	for _, page := range []string{
-		"/", "/accounts", "/accounts/" + account, "/search?q=" + account[:10], "/assets", "/assets/USD", "/assets/USD/holders",
+		"/", "/accounts", "/accounts/" + account, "/search?q=" + account[:10], "/assets", "/assets/TALLY", "/assets/TALLY/holders",
 		"/payments", "/transactions", "/blocks", "/blocks/4", "/members", "/network",
 	} {
 		began := time.Now()
@@ -84,7 +128,7 @@ func (r *run) join(ctx context.Context) error {
 	if _, err := n.spawn(ctx, "join", "--home", n.home(1), "--genesis", filepath.Join(n.home(0), "genesis.json"), "--peers", peer); err != nil {
 		return err
 	}
-	return await(ctx, func() error { return get(ctx, "http://"+monitor+"/readyz", io.Discard) })
+	return n.await(ctx, func() error { return get(ctx, "http://"+monitor+"/readyz", io.Discard) })
 }
 
 // listNodes sets the nodes of the first member.

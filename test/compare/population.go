@@ -1,49 +1,103 @@
 package main
 
 import (
-	"context"
 	"encoding/binary"
+	"fmt"
+	"math"
 	"math/rand/v2"
-	"slices"
+	"runtime"
 
-	"github.com/tallystick/tallystick/client"
+	"golang.org/x/sync/errgroup"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// fundingUnits is how much of its balance the funder divides between a population's accounts.
-const fundingUnits = 90_000_000
+const (
+	// Amounts are log-uniform, in an asset's smallest unit. An opening balance is a reserve plus all that the account
+	// will pay, so no transfer overdraws, in whatever order the transfers are committed.
+	minAmount, maxAmount   = 1e2, 1e6
+	minReserve, maxReserve = 1e2, 1e7
+	// Every account holds the first asset. One in secondAssetEvery accounts also holds the second, and the same
+	// share of the transfers is in it.
+	secondAssetEvery = 4
+)
+
+// plan is the size of a population and of its whole load.
+type plan struct {
+	accounts, transfers int
+	legs                int // per transfer; defaults to 1
+}
 
 // population is a set of numbered accounts that pay each other at random. Deriving millions of keys would take minutes,
-// so the payers are drawn in advance and only they get keys. The other addresses are hashes, like those of keys.
+// so the transfers are drawn in advance and only their payers get keys. The other addresses are hashes, like those of
+// keys, so the accounts are numbered and created in random order of address. The seeds are the same for every build.
 type population struct {
-	net    *ledger.Network
-	size   int
-	random *rand.Rand
-	payers []int // of the remaining transfers
-	keys   map[int]*payer
+	plan
+	net      *ledger.Network
+	assets   [2]crypto.Address
+	funder   *payer
+	payers   map[int]*payer
+	schedule *rand.Rand // repeats the transfers that newPopulation drew
+	random   *rand.Rand // draws reserves and references
 }
 
 type payer struct {
 	key     *crypto.PrivateKey
 	address crypto.Address
 	nonce   ledger.Nonce
+	spends  [2]uint64 // in the whole plan, by asset
 }
 
-// newPopulation returns `size` accounts that can make the given number of transfers.
-func newPopulation(net *ledger.Network, size, transfers int) (*population, error) {
-	p := &population{net: net, size: size, random: rand.New(rand.NewPCG(1, 1)), keys: map[int]*payer{}}
-	for range transfers {
-		i := p.random.IntN(size)
-		if p.payers = append(p.payers, i); p.keys[i] == nil {
-			key, err := crypto.PrivateKeyFromBytes(secret(i))
+type payment struct {
+	to    int
+	units uint64
+}
+
+// newPopulation returns the accounts of a plan. The funder must not have sent any transaction.
+func newPopulation(size plan, net *ledger.Network, second crypto.Address, funder *crypto.PrivateKey) (*population, error) {
+	size.accounts, size.legs = max(size.accounts, 2*secondAssetEvery), max(size.legs, 1)
+	p := &population{
+		plan: size, net: net, assets: [2]crypto.Address{net.Settlement, second},
+		funder: &payer{key: funder, address: funder.Address()}, payers: map[int]*payer{},
+		schedule: seeded(1), random: seeded(2),
+	}
+	preview := seeded(1)
+	for range p.transfers {
+		from, asset, payments := p.draw(preview)
+		if p.payers[from] == nil {
+			key, err := crypto.PrivateKeyFromBytes(secret(from))
 			if err != nil {
 				return nil, err
 			}
-			p.keys[i] = &payer{key: key, address: key.Address()}
+			p.payers[from] = &payer{key: key, address: key.Address()}
+		}
+		for _, pay := range payments {
+			p.payers[from].spends[asset] += pay.units
 		}
 	}
 	return p, nil
+}
+
+func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, seed)) }
+
+func logUniform(random *rand.Rand, low, high float64) uint64 {
+	return uint64(low * math.Pow(high/low, random.Float64()))
+}
+
+// draw returns a transfer from one holder of an asset to others.
+func (p *population) draw(random *rand.Rand) (from, asset int, payments []payment) {
+	stride := 1
+	if random.IntN(secondAssetEvery) == 0 {
+		asset, stride = 1, secondAssetEvery
+	}
+	holders := p.accounts / stride
+	from = random.IntN(holders)
+	for range p.legs {
+		to := (from + 1 + random.IntN(holders-1)) % holders
+		payments = append(payments, payment{to * stride, logUniform(random, minAmount, maxAmount)})
+	}
+	return from * stride, asset, payments
 }
 
 func secret(i int) []byte {
@@ -52,75 +106,81 @@ func secret(i int) []byte {
 }
 
 func (p *population) address(i int) crypto.Address {
-	if known := p.keys[i]; known != nil {
+	if known := p.payers[i]; known != nil {
 		return known.address
 	}
 	return crypto.Address(secret(i))
 }
 
-// sign returns a transfer that pays each of the payees.
-func (p *population) sign(from *payer, units uint64, payees ...crypto.Address) []byte {
-	var legs []ledger.Leg
-	for _, to := range payees {
-		legs = append(legs, ledger.Leg{From: from.address, To: to, Asset: p.net.Settlement, Amount: ledger.NewAmount(units)})
+func (p *population) leg(from *payer, asset int, pay payment) ledger.Leg {
+	return ledger.Leg{
+		From: from.address, To: p.address(pay.to), Asset: p.assets[asset], Amount: ledger.NewAmount(pay.units),
+		Reference: fmt.Sprintf("%016X", p.random.Uint64()),
 	}
-	body := ledger.Body{Sender: from.address, Nonce: from.nonce, Op: &ledger.Transfer{Legs: legs}}
-	from.nonce++
-	signature := from.key.Sign(p.net.Digest(&body, ledger.SchemeTypedData))
-	return ledger.EncodeNative(p.net, &body, []ledger.Signature{{Scheme: ledger.SchemeTypedData, Signature: signature}})
 }
 
-// order is the order of the addresses in which accounts are created.
-type order int
+// opening returns the payments that create the accounts from first up to, but excluding, end.
+func (p *population) opening(first, end int) (legs []ledger.Leg) {
+	for i := first; i < end; i++ {
+		for asset := range p.assets {
+			if asset == 1 && i%secondAssetEvery != 0 {
+				continue
+			}
+			units := logUniform(p.random, minReserve, maxReserve)
+			if known := p.payers[i]; known != nil {
+				units += known.spends[asset]
+			}
+			legs = append(legs, p.leg(p.funder, asset, payment{i, units}))
+		}
+	}
+	return legs
+}
 
-const (
-	shuffled  order = iota
-	ascending       // faster, so only for setups that are not measured
-)
+// nextTransfer returns the plan's next transfer.
+func (p *population) nextTransfer() (*payer, *ledger.Transfer) {
+	from, asset, payments := p.draw(p.schedule)
+	var t ledger.Transfer
+	for _, pay := range payments {
+		t.Legs = append(t.Legs, p.leg(p.payers[from], asset, pay))
+	}
+	return p.payers[from], &t
+}
 
-// funding returns the transfers that create the accounts. They must be the key's first transactions.
-func (p *population) funding(key *crypto.PrivateKey, order order) (signed [][]byte) {
-	from := &payer{key: key, address: key.Address()}
-	addresses := make([]crypto.Address, p.size)
-	for i := range addresses {
-		addresses[i] = p.address(i)
+// signIssue returns the transaction that gives the funder enough of the second asset. It has enough of the first.
+func (p *population) signIssue() [][]byte {
+	return p.sign(1, func(int) (*payer, ledger.Operation) {
+		return p.funder, &ledger.Issue{Asset: p.assets[1], To: p.funder.address, Amount: ledger.NewAmount(1e15)}
+	})
+}
+
+// signFunding returns the largest possible transfers that create the accounts.
+func (p *population) signFunding() [][]byte {
+	const each = ledger.MaxLegs / (secondAssetEvery + 1) * secondAssetEvery // accounts
+	return p.sign((p.accounts+each-1)/each, func(i int) (*payer, ledger.Operation) {
+		return p.funder, &ledger.Transfer{Legs: p.opening(i*each, min((i+1)*each, p.accounts))}
+	})
+}
+
+// signTransfers returns the plan's next n transfers.
+func (p *population) signTransfers(n int) [][]byte {
+	return p.sign(n, func(int) (*payer, ledger.Operation) { return p.nextTransfer() })
+}
+
+// sign calls next n times in order, and signs the operations on all cores.
+func (p *population) sign(n int, next func(i int) (*payer, ledger.Operation)) [][]byte {
+	signed := make([][]byte, n)
+	var signers errgroup.Group
+	signers.SetLimit(4 * runtime.GOMAXPROCS(0))
+	for i := range signed {
+		from, op := next(i)
+		body := ledger.Body{Sender: from.address, Nonce: from.nonce, Op: op}
+		from.nonce++
+		signers.Go(func() error {
+			signature := from.key.Sign(p.net.Digest(&body, ledger.SchemeTypedData))
+			signed[i] = ledger.EncodeNative(p.net, &body, []ledger.Signature{{Scheme: ledger.SchemeTypedData, Signature: signature}})
+			return nil
+		})
 	}
-	if order == ascending {
-		slices.SortFunc(addresses, crypto.Address.Compare)
-	}
-	for payees := range slices.Chunk(addresses, ledger.MaxLegs) {
-		signed = append(signed, p.sign(from, uint64(fundingUnits/p.size), payees...))
-	}
+	_ = signers.Wait() // signing cannot fail
 	return signed
-}
-
-// transfers returns the next n single transfers.
-func (p *population) transfers(n int) (signed [][]byte) {
-	for _, from := range p.payers[:n] {
-		to := (from + 1 + p.random.IntN(p.size-1)) % p.size
-		signed = append(signed, p.sign(p.keys[from], 1, p.address(to)))
-	}
-	p.payers = p.payers[n:]
-	return signed
-}
-
-// populate creates a population on the network, in the largest possible transfers.
-func (r *run) populate(ctx context.Context, size, transfers int, order order) (p *population, s sample, err error) {
-	const inflight = 6 // three blocks, at the default limit on new accounts
-	c, err := client.Dial(ctx, r.net.RPC...)
-	if err != nil {
-		return nil, s, err
-	}
-	defer c.Close()
-	key, err := funder()
-	if err != nil {
-		return nil, s, err
-	}
-	if p, err = newPopulation(c.Network(), max(size, 2), transfers); err != nil {
-		return nil, s, err
-	}
-	funding := *r
-	funding.name += "-funding" // the name of the profile
-	s, err = funding.sendSigned(ctx, inflight, p.funding(key, order))
-	return p, s, err
 }

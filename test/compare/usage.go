@@ -73,11 +73,8 @@ func (t *recoveryTimer) start() {
 	go func() { t.result <- meanRecovery(t.quit) }()
 }
 
-// stop returns the mean CPU time of a recovery since start, or 0 if the timer was not started.
+// stop returns the mean CPU time of a recovery since start.
 func (t *recoveryTimer) stop() time.Duration {
-	if t.quit == nil {
-		return 0
-	}
 	close(t.quit)
 	return <-t.result
 }
