@@ -15,7 +15,7 @@ func (d Describer) Operation(sender crypto.Address, op ledger.Operation) (list [
 	if op == nil {
 		return []Sentence{compose("the transaction cannot be decoded")}, 0
 	}
-	list = d.operation(sender, op, MaxSentences)
+	list = d.operation(sender, op, 0, MaxSentences)
 	if list == nil {
 		list = []Sentence{compose("%: %", d.account(sender), plain(op.Kind()))}
 	}
@@ -26,14 +26,32 @@ func (d Describer) Operation(sender crypto.Address, op ledger.Operation) (list [
 // Whole is like Operation, but has no limit. It returns nil for an operation
 // that it cannot describe.
 func (d Describer) Whole(sender crypto.Address, op ledger.Operation) []Sentence {
-	return d.operation(sender, op, ledger.MaxTxBytes)
+	return d.operation(sender, op, 0, ledger.MaxTxBytes)
 }
 
-// operation returns one element per sentence. Only the first limit elements are filled in; the rest are nil.
-func (d Describer) operation(sender crypto.Address, op ledger.Operation, limit int) (list []Sentence) {
+// Range returns the sentences of Whole from index start up to, but not including, end. It looks up no names for the
+// other legs. The range must not be reversed or negative, and can extend past the last sentence.
+func (d Describer) Range(sender crypto.Address, op ledger.Operation, start, end int) []Sentence {
+	list := d.operation(sender, op, start, end)
+	return list[min(start, len(list)):min(end, len(list))]
+}
+
+// SentenceCount returns the number of sentences of Whole.
+func SentenceCount(op ledger.Operation) int {
+	return len(Describer{noNames{}}.operation(crypto.Address{}, op, 0, 0))
+}
+
+type noNames struct{}
+
+func (noNames) Asset(crypto.Address) (AssetName, bool)     { return AssetName{}, false }
+func (noNames) Account(crypto.Address) string              { return "" }
+func (noNames) Hold(crypto.Address) (crypto.Address, bool) { return crypto.Address{}, false }
+
+// operation returns one element per sentence. Elements outside the range [start, end) can be nil.
+func (d Describer) operation(sender crypto.Address, op ledger.Operation, start, end int) (list []Sentence) {
 	each := func(parts int, sentence func(i int) Sentence) {
 		for i := range parts {
-			if len(list) < limit {
+			if start <= len(list) && len(list) < end {
 				list = append(list, sentence(i))
 			} else {
 				list = append(list, nil)

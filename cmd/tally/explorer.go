@@ -184,22 +184,11 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	if err := s.checkKeys(options, f.urls); err != nil {
 		return err
 	}
-	db, err := store.OpenWithLog(ctx, s.database, s.index.Logger)
-	switch {
-	case errors.Is(err, store.ErrNewer):
-		return exitError(exitUsage, err, "use the release that created the database, or pass another --db")
-	case errors.Is(err, store.ErrBusy):
-		return explorerError(err)
-	case errors.Is(err, store.ErrSharedSession):
-		return exitError(exitConfig, err, "")
-	case err != nil:
-		return exitError(exitFailed, err, "check the path or URL in --db")
+	db, nodes, err := s.open(ctx, f, options)
+	if err != nil {
+		return err
 	}
 	defer db.Close()
-	nodes, err := s.connect(ctx, db, f, options)
-	if err != nil {
-		return explorerError(err)
-	}
 	defer nodes.Close()
 	source := remote.New(nodes)
 	blocks := explorerhost.WithArchives(source, s.archives...)
@@ -250,6 +239,45 @@ func (s explorerService) checkKeys(source client.Options, urls []string) error {
 		explorerhost.WarnOfPlaintextKeys(s.listen, len(s.server.TrustedProxies()) > 0, "--trusted-proxies", log)
 	}
 	return nil
+}
+
+// open opens the database and connects to the nodes. A migration cannot be undone, so it starts only after connect
+// has compared the database's network with that of a reachable node.
+func (s explorerService) open(ctx context.Context, f *nodeFlags, o client.Options) (db *store.Store, nodes *client.Client, err error) {
+	var connectErr error
+	connect := func(db *store.Store) error {
+		nodes, connectErr = s.connect(ctx, db, f, o)
+		return connectErr
+	}
+	db, err = store.OpenWith(ctx, s.database, store.MigrationOptions{Logger: s.index.Logger, Check: connect})
+	switch {
+	case connectErr != nil:
+		return nil, nil, explorerError(connectErr)
+	case err != nil:
+		if nodes != nil {
+			nodes.Close()
+		}
+		return nil, nil, explorerDatabaseError(err)
+	case nodes == nil: // there was no migration
+		if err := connect(db); err != nil {
+			db.Close()
+			return nil, nil, explorerError(err)
+		}
+	}
+	return db, nodes, nil
+}
+
+// explorerDatabaseError adds a hint to an error in opening the database.
+func explorerDatabaseError(err error) error {
+	switch {
+	case errors.Is(err, store.ErrNewer):
+		return exitError(exitUsage, err, "use the release that created the database, or pass another --db")
+	case errors.Is(err, store.ErrBusy):
+		return explorerError(err)
+	case errors.Is(err, store.ErrSharedSession):
+		return exitError(exitConfig, err, "")
+	}
+	return exitError(exitFailed, err, "check the path or URL in --db")
 }
 
 // connect dials the nodes. If they are temporarily unreachable and the database already has blocks,

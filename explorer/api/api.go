@@ -24,6 +24,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -243,9 +244,25 @@ func invalidParam(name string, value any, reason string) error {
 	return huma.Error422UnprocessableEntity("validation failed", &huma.ErrorDetail{Location: name, Message: reason, Value: value})
 }
 
+// Handles reports whether a request is for the API, as opposed to the pages.
+func Handles(r *http.Request) bool {
+	return r.URL.Path == Prefix || strings.HasPrefix(r.URL.Path, Prefix+"/") || isEtherscan(r)
+}
+
+// isEtherscan reports whether a request is meant for Etherscan's API, whose path is that of the reference page.
+// A POST request can have its parameters in the body.
+func isEtherscan(r *http.Request) bool {
+	path := strings.TrimSuffix(r.URL.Path, "/")
+	return (path == "/api" || path == "/v2/api") && (r.Method == http.MethodPost || r.URL.Query().Has("module"))
+}
+
 // serveUnknown handles requests that match no operation.
 func serveUnknown(w http.ResponseWriter, r *http.Request, mux *http.ServeMux, basePath string) {
 	status, text := http.StatusNotFound, "unknown endpoint; see the API reference at "+basePath+"/api"
+	if isEtherscan(r) {
+		text = "this explorer does not implement the Etherscan API; use the REST API at " + basePath + Prefix +
+			", whose reference is at " + basePath + "/api"
+	}
 	get := r.Clone(r.Context())
 	get.Method = http.MethodGet
 	if _, pattern := mux.Handler(get); pattern != unknownPattern && r.Method != http.MethodGet && r.Method != http.MethodHead {

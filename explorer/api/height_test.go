@@ -36,7 +36,7 @@ func TestEveryAnswerStatesItsHeight(t *testing.T) {
 	top := index.Chain.Top()
 	// These bodies name their own block. The exports have their own tests.
 	headerOnly := []string{"getStatus", "getBlock", "getTransaction", "getReceipt", "getReceiptProof", "getFullReceiptProof", "exportStatement",
-		"exportCamt053", "exportHolders", "exportPayments"}
+		"exportCamt053", "exportHolders", "exportPayments", "exportLegs"}
 	for path, item := range h.document.Paths {
 		if item.Get.OperationID == "followEvents" {
 			continue // the ID of each event is its height

@@ -79,7 +79,7 @@ func (s *server) search(ctx context.Context, in *struct {
 func describeEvents(a huma.API, _ *server, op huma.Operation) {
 	op.Description = "A `block` event is sent for each block, with the height as its ID and {block, transactions, more} as its data. " +
 		"The event has up to ten transactions, or fewer if several blocks arrive together; the `more` field counts the omitted transactions. " +
-		"For an API key that is bound to accounts, the data is {block: {height, time}, payments}, with all of the key's payments in the block, " +
+		"With `account` or an API key that is bound to accounts, the data is {block: {height, time}, payments}, with all of their payments in the block, " +
 		"and a block without such payments can be skipped. " +
 		"A `status` event is sent when the index falls behind, catches up or finds a difference. " +
 		"A `reset` event means that more than 1,000 blocks were skipped, so reload your lists. " +
@@ -87,9 +87,12 @@ func describeEvents(a huma.API, _ *server, op huma.Operation) {
 	op.Parameters = []*huma.Param{
 		{Name: "Last-Event-ID", In: "header", Description: "The ID of the last event received", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
 		{Name: "after", In: "query", Description: "An alternative to Last-Event-ID, for clients that cannot send the header", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
+		{Name: "account", In: "query", Description: "Only payments from or to this account", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^0x[0-9a-fA-F]{40}$"}},
+		{Name: "notify", In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean},
+			Description: "With `account` or a bound key, send only {height, changed}. `changed` is true if funds may have moved since the previous event"},
 	}
 	op.Responses = fileResponse("The stream", "text/event-stream")
-	op.Responses["422"] = problemResponse("Last-Event-ID is not a height")
+	op.Responses["422"] = problemResponse("Last-Event-ID is not a height, or `account` or `notify` is invalid")
 	op.Responses["429"] = problemResponse("Too many streams are open")
 	a.OpenAPI().AddOperation(&op)
 }

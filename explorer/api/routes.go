@@ -64,6 +64,9 @@ func (s *server) routes() []routeGroup {
 				Description: "Returns the decoded and raw transaction, its signers and its first 100 events."}},
 			// Denied, because the receipt has the events that the key can see.
 			{"/transactions/{hash}/events", denied, read(s.transactionEvents), huma.Operation{OperationID: "listTransactionEvents", Summary: "List a transaction's events"}},
+			{"/transactions/{hash}/legs.csv", filtered, read(s.legsCSV), huma.Operation{OperationID: "exportLegs", Summary: "Export a transaction's legs as CSV",
+				Description: "Returns the movements of an applied transaction, or the legs that a refused transfer or settlement requested.",
+				Responses:   fileResponse("The legs", "text/csv")}},
 			{"/transactions/{hash}/receipt", filtered, read(s.receipt), huma.Operation{OperationID: "getReceipt", Summary: "Get a transaction's receipt",
 				Description: "Returns the same result as the JSON-RPC method ledger_getReceipt."}},
 			{"/transactions/{hash}/proof", filtered, forward(s.receiptProof), huma.Operation{OperationID: "getReceiptProof", Summary: "Get a receipt proof",

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -94,12 +93,7 @@ func optional(a crypto.Address) []byte {
 	return a[:]
 }
 
-// sides maps a balance change to the number stored in the side column of entries.
-var sides = [...]int64{
-	ledger.BalanceDebit: 0, ledger.BalanceCredit: 1, ledger.BalanceHold: 2, ledger.BalanceRelease: 3, ledger.BalanceDebitHeld: 4,
-}
-
-// move writes one movement row, and one entry row for each changed balance. It also updates the supply or hold.
+// move writes one movement row, and adds a posting for each changed balance. It also updates the supply or hold.
 func (h *blockIndexer) move(e *ledger.Event, m ledger.Movement) error {
 	if err := h.addMovement(e); err != nil {
 		return err
@@ -108,9 +102,8 @@ func (h *blockIndexer) move(e *ledger.Event, m ledger.Movement) error {
 		h.firstMovement = h.n
 	}
 	h.assetMovements[e.Asset]++
-	if err := cmp.Or(h.entry(e, e.From, m.From), h.entry(e, e.To, m.To)); err != nil {
-		return err
-	}
+	h.post(e, e.From, m.From)
+	h.post(e, e.To, m.To)
 	if m.Issues() || m.Redeems() {
 		return h.supply(e, m)
 	}
@@ -138,36 +131,6 @@ func (h *blockIndexer) addMovement(e *ledger.Event) error {
 		}
 	}
 	h.w.Add(table, row...)
-	return nil
-}
-
-// entry changes a balance and writes an entry with the new balance.
-func (h *blockIndexer) entry(e *ledger.Event, account crypto.Address, change ledger.BalanceChange) error {
-	if change == ledger.BalanceUnchanged {
-		return nil
-	}
-	b, err := h.balance(h.ctx, balanceID{account, e.Asset})
-	if err != nil {
-		return err
-	}
-	had := !b.IsZero()
-	after, ok := b.After(change, e.Amount)
-	if !ok {
-		return fmt.Errorf("%w: %s of %s cannot be applied to the balance of %s in asset %s", errInconsistent, e.Type.Name(), e.Amount, account, e.Asset)
-	}
-	b.Balance, b.position = after, h.position
-	if has := !b.IsZero(); had != has {
-		if has {
-			h.assetHolders[e.Asset]++
-		} else {
-			h.assetHolders[e.Asset]--
-		}
-	}
-	if !b.moved {
-		b.moved, h.moved = true, append(h.moved, b)
-	}
-	h.w.Add(store.Entries, b.account[:], b.asset[:], int64(h.position), h.n, sides[change],
-		store.AmountBytes(e.Amount), store.AmountBytes(b.Available), store.AmountBytes(b.Held))
 	return nil
 }
 

@@ -92,6 +92,7 @@ func (f *finished) Block(_ context.Context, h ledger.Height) (*explorer.Block, e
 //
 //	scripts/postgres go test ./explorer/index -run '^$' -bench Index -benchtime 300000x
 func BenchmarkIndex(b *testing.B) {
+	useDefaultRankLimits(b)
 	for _, kind := range []string{"sqlite", "postgres"} {
 		b.Run(kind, func(b *testing.B) {
 			d, ok := explorertest.SQLite(b), true

@@ -2,7 +2,6 @@ package index
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -33,7 +32,7 @@ func (s *state) block(ctx context.Context, b *explorer.Block) error {
 	}
 	refused := int64(0)
 	for i, tx := range b.Txs {
-		if err := cmp.Or(h.transaction(i, tx, &b.Results[i]), h.w.FlushIfLarge(ctx)); err != nil {
+		if err := h.transaction(i, tx, &b.Results[i]); err != nil {
 			return fmt.Errorf("transaction %d: %w", i, err)
 		}
 		if b.Results[i].Code != ledger.Applied {
@@ -43,7 +42,7 @@ func (s *state) block(ctx context.Context, b *explorer.Block) error {
 	if err := h.blockEvents(b, true); err != nil { // power changes may concern a member admitted in this block
 		return err
 	}
-	h.subjects(store.Subjects, crypto.Address{}, b.Events)
+	h.subjects(crypto.Address{}, b.Events)
 	if err := h.votes(b); err != nil {
 		return err
 	}
@@ -75,8 +74,11 @@ func (h *blockIndexer) blockEvents(b *explorer.Block, after bool) error {
 			continue
 		}
 		h.n = int64(i)
-		if err := cmp.Or(h.apply(&b.Events[i]), h.w.FlushIfLarge(h.ctx)); err != nil {
+		if err := h.apply(&b.Events[i]); err != nil {
 			return fmt.Errorf("block-level event %d: %w", i, err)
+		}
+		if err := h.w.FlushIfLarge(h.ctx); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -107,24 +109,39 @@ func (h *blockIndexer) transaction(i int, tx *ledger.Tx, result *ledger.TxResult
 	if words := store.MemoWords(memo); words != "" {
 		h.w.Add(store.Memos, int64(h.position), words)
 	}
-	h.subjects(store.Subjects, tx.Sender, result.Events)
-	return nil
+	h.subjects(tx.Sender, result.Events)
+	return h.w.FlushIfLarge(h.ctx)
 }
 
 // blockIndexer.subjects indexes a transaction under its sender, and under each other account, member or hold in
-// its events.
-func (h *blockIndexer) subjects(table *store.Table, sender crypto.Address, events []ledger.Event) {
-	list := []crypto.Address{sender}
+// its events. It leaves the accounts whose balances change to writeEntries.
+func (h *blockIndexer) subjects(sender crypto.Address, events []ledger.Event) {
+	list, posted := []crypto.Address{sender}, map[crypto.Address]bool{}
 	for i := range events {
-		parties := events[i].Parties()
+		e := &events[i]
+		parties, m := e.Parties(), e.Type.Movement()
 		list = append(list, parties[:]...)
-	}
-	slices.SortFunc(list, func(a, b crypto.Address) int { return bytes.Compare(a[:], b[:]) })
-	for _, a := range slices.Compact(list) {
-		if !a.IsZero() {
-			h.w.Add(table, a[:], int64(h.position))
+		if m.From != ledger.BalanceUnchanged {
+			posted[e.From] = true
+		}
+		if m.To != ledger.BalanceUnchanged {
+			posted[e.To] = true
 		}
 	}
+	slices.SortFunc(list, crypto.Address.Compare)
+	for _, a := range slices.Compact(list) {
+		if !a.IsZero() && !posted[a] {
+			h.addSubject(a, h.position)
+		}
+	}
+}
+
+func (s *state) addSubject(subject crypto.Address, position store.Position) {
+	table := store.Subjects
+	if position == store.OwnAt(0) {
+		table = store.OpeningSubjects
+	}
+	s.w.Add(table, subject[:], int64(position))
 }
 
 // header writes the block's row and adds it to the statistics.

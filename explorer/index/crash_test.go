@@ -81,7 +81,7 @@ func TestDamagedRow(t *testing.T) {
 		if err := w.Begin(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Exec(t.Context(), "UPDATE balances SET asset = ? WHERE position = (SELECT max(position) FROM balances)", []byte{1}); err != nil {
+		if err := w.Exec(t.Context(), "UPDATE entries SET asset = ? WHERE position = (SELECT max(position) FROM entries)", []byte{1}); err != nil {
 			t.Fatal(err)
 		}
 		if err := w.CommitAside(t.Context()); err != nil {

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/binary"
@@ -28,17 +27,29 @@ func (s *state) commit(ctx context.Context, height ledger.Height) error {
 	return nil
 }
 
+// commitRanks applies one part of the pending changes to the ranking of holders, in a separate transaction.
+func (s *state) commitRanks(ctx context.Context) error {
+	if err := s.w.Begin(ctx); err != nil {
+		return err
+	}
+	if _, err := s.ranker.Step(ctx); err != nil {
+		return err
+	}
+	return s.w.CommitAside(ctx)
+}
+
 // writePending adds the accumulated changes to the open transaction. The caller must then call resetPending.
 func (s *state) writePending(ctx context.Context) error {
 	for r := range s.touched {
-		if err := cmp.Or(putRecord(s.w, r.kind, []byte(r.key), r.value, r.fresh), s.w.FlushIfLarge(ctx)); err != nil {
+		if err := putRecord(s.w, r.kind, []byte(r.key), r.value, r.fresh); err != nil {
+			return err
+		}
+		if err := s.w.FlushIfLarge(ctx); err != nil {
 			return err
 		}
 	}
-	for _, b := range s.moved {
-		if err := cmp.Or(putBalance(s.w, b), s.w.FlushIfLarge(ctx)); err != nil {
-			return err
-		}
+	if err := s.writePostings(ctx); err != nil {
+		return err
 	}
 	for asset, movements := range s.assetMovements {
 		s.w.Add(store.AssetCounts, asset[:], s.assetHolders[asset], movements)
@@ -52,15 +63,6 @@ func (s *state) writePending(ctx context.Context) error {
 	for _, row := range s.periods.Rows() {
 		s.w.Add(store.ValidatorPeriods, row...)
 	}
-	return nil
-}
-
-func putBalance(w *store.Writer, b *balance) error {
-	total, ok := b.Available.Add(b.Held)
-	if !ok {
-		return fmt.Errorf("%w: balance of %s in asset %s overflows: %s available plus %s held", errInconsistent, b.account, b.asset, b.Available, b.Held)
-	}
-	w.Add(store.Balances, b.account[:], b.asset[:], store.AmountBytes(b.Available), store.AmountBytes(b.Held), store.AmountBytes(total), int64(b.position))
 	return nil
 }
 
@@ -116,6 +118,9 @@ func (s *state) load(ctx context.Context, height ledger.Height) error {
 		return fmt.Errorf("read the latest validator set: %w", err)
 	}
 	if s.txCount, err = store.CountTransactions(ctx, s.w); err != nil {
+		return err
+	}
+	if err := s.ranker.Load(ctx); err != nil {
 		return err
 	}
 	s.periods, err = store.ResumePeriods(ctx, s.w, height)

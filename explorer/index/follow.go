@@ -3,7 +3,7 @@
 // It reads blocks in order from a Source, and writes their events and the resulting state. One database
 // transaction covers the blocks that are available, and under heavy load those of up to a second. The cursor
 // (the last indexed height) is updated in the same transaction, so each block is indexed exactly once even
-// after a crash. Batching does not affect the rows.
+// after a crash. Batching does not affect the results of queries.
 //
 // An impossible or unknown event stops the index with an error. The index also periodically
 // compares balances, supplies and accounts with proofs of the node's state, and records any
@@ -33,7 +33,7 @@ import (
 // share each page that it rewrites.
 const (
 	batchBlocks = 1000
-	batchBytes  = 16 << 20
+	batchBytes  = 32 << 20
 )
 
 // logBytesPerEvent is the space that a transfer among millions of accounts can take in SQLite's write-ahead log.
@@ -61,9 +61,13 @@ const minCommitInterval = 200 * time.Millisecond
 // than the time for which a query waits for the index.
 const (
 	catchUpAge     = 5 * time.Second // an index that is further behind ignores maxCommitDelay
-	busyWork       = 200
+	busyWork       = 60
 	maxCommitDelay = time.Second
 )
+
+// rankWhenIdleFor is the time without transactions after which the index applies all pending changes to the ranking of
+// holders, so that readers need not.
+const rankWhenIdleFor = 2 * time.Second
 
 // Options configure the index. The zero value is valid.
 type Options struct {
@@ -84,7 +88,7 @@ type Options struct {
 	// genesis block. If it returns an error, for example because the disk is nearly full, nothing is written.
 	CheckSpace func() error
 	// SpareBytes, if not nil, returns the disk space that the next database transaction may use. The transaction
-	// ends after the group of blocks that could fill that space.
+	// ends after the block that could fill that space.
 	SpareBytes func() uint64
 	// Fatal makes Run return on any error, not only on permanent ones.
 	Fatal bool
@@ -198,13 +202,27 @@ func (x *Index) follow(ctx context.Context) (err error) {
 		defer comparing.Wait()
 		defer cancel()
 	}
-	last := time.Time{}
+	return x.work(ctx, state, prefetch, checks)
+}
+
+// Index.work writes blocks and the results of comparisons as they arrive, and updates the ranking while it is idle.
+func (x *Index) work(ctx context.Context, state *state, prefetch *prefetcher, checks <-chan *comparison) error {
+	var last time.Time // the start of the last batch
+	busy, idle := time.Now(), time.NewTimer(rankWhenIdleFor)
+	defer idle.Stop()
 	for {
 		select {
+		case <-idle.C:
+			if state.ranker.Pending() && x.checkSpace() == nil {
+				if err := state.commitRanks(ctx); err != nil {
+					return err
+				}
+				idle.Reset(0)
+			}
 		case <-ctx.Done():
 			return ctx.Err()
 		case c := <-checks:
-			if err := x.record(ctx, w, c); err != nil {
+			if err := x.record(ctx, state.w, c); err != nil {
 				return err
 			}
 		case f, ok := <-prefetch.blocks:
@@ -215,9 +233,14 @@ func (x *Index) follow(ctx context.Context) (err error) {
 				return ctx.Err()
 			}
 			last = time.Now()
+			txCount := state.txCount
 			if err := x.batch(ctx, state, prefetch, f); err != nil {
 				return err
 			}
+			if state.txCount > txCount {
+				busy = time.Now()
+			}
+			idle.Reset(rankWhenIdleFor - time.Since(busy))
 		}
 	}
 }
@@ -304,18 +327,12 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	blocks, txs, total, size, full := 0, 0, 0, uint64(0), false
 	var last *explorer.Block
 	for f != nil {
-		group, events := prefetch.group(f)
-		if err := s.prefetch(ctx, events); err != nil {
+		last = f.block
+		if err := x.write(ctx, s, last); err != nil {
 			return err
 		}
-		for _, f := range group {
-			b := f.block
-			if err := x.write(ctx, s, b); err != nil {
-				return err
-			}
-			prefetch.release(f)
-			blocks, txs, total, size, last = blocks+1, txs+len(b.Txs), total+work(b), size+b.SizeBytes, b
-		}
+		prefetch.release(f)
+		blocks, txs, total, size = blocks+1, txs+len(last.Txs), total+work(last), size+last.SizeBytes
 		if full = blocks >= batchBlocks || size >= batchBytes || total >= maxWork; full {
 			break
 		}

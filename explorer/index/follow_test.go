@@ -78,7 +78,6 @@ func (s slowSource) Block(ctx context.Context, h ledger.Height) (*explorer.Block
 func TestBacklogOfLargeTransfersIsCommittedTogether(t *testing.T) {
 	const backlog = 8
 	chain := newGrowing(t, backlog, busyWork/4)
-	chain.blocks = backlog
 	synctest.Test(t, func(t *testing.T) {
 		db := explorertest.SQLite(t).Open(t)
 		run(t, db, slowSource{chain}, 1, Options{})

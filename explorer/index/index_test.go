@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/store"
@@ -65,16 +66,22 @@ func (a *asked) Block(ctx context.Context, h ledger.Height) (*explorer.Block, er
 	return a.Source.Block(ctx, h)
 }
 
-// dump is every row that is made from blocks, as text, by table.
+// dump is every row that is made from blocks, as text, by table. It includes the subjects
+// that entries imply, and applies the pending changes to the ranks.
 func dump(t testing.TB, db *store.Store) map[string][]string {
 	t.Helper()
-	all := map[string][]string{}
+	all := map[string][]string{store.Ranks.Name(): dumpRanks(t, db)}
 	for table, order := range store.FromBlocks {
-		columns := strings.Join(table.Columns(), ", ")
-		if table == store.Memos {
+		columns, from := strings.Join(table.Columns(), ", "), table.Name()
+		switch table {
+		case store.Ranks, store.RankChanges:
+			continue
+		case store.Memos:
 			columns = "words"
+		case store.Subjects:
+			from += " UNION " + explorertest.ImpliedSubjects
 		}
-		rows, err := db.Query(t.Context(), "SELECT "+columns+" FROM "+table.Name()+" ORDER BY "+order)
+		rows, err := db.Query(t.Context(), "SELECT "+columns+" FROM "+from+" ORDER BY "+order)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,6 +105,27 @@ func dump(t testing.TB, db *store.Store) map[string][]string {
 		}
 	}
 	return all
+}
+
+func dumpRanks(t testing.TB, db *store.Store) (lines []string) {
+	t.Helper()
+	err := store.Each(t.Context(), db, func(scan store.Scanner) error {
+		var asset crypto.Address
+		if err := scan(store.Bytes(asset[:])); err != nil {
+			return err
+		}
+		return db.View(t.Context(), func(r store.Read) error {
+			ranks, err := store.TopRanks(t.Context(), r, asset, nil, 1<<20, nil)
+			for _, rank := range ranks {
+				lines = append(lines, fmt.Sprintf("%x %x", asset[:], rank))
+			}
+			return err
+		})
+	}, "SELECT substr(key, 1, 20) FROM ranks UNION SELECT asset FROM rank_changes ORDER BY 1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lines
 }
 
 func text(v any) string {

@@ -16,7 +16,7 @@ import (
 const logEvents = 200_000
 
 // opening writes the genesis block of a successor, which can have millions of events. It writes each part of the
-// events to the database and then empties the caches, so its memory use does not depend on their number. All parts
+// events to the database and then empties the cache, so its memory use does not depend on their number. All parts
 // are in the open transaction: after a crash, the index is empty and starts again at the first event.
 func (x *Index) opening(ctx context.Context, s *state, b *explorer.Block) error {
 	h := &blockIndexer{state: s, ctx: ctx, time: b.Time}
@@ -48,9 +48,6 @@ func (x *Index) opening(ctx context.Context, s *state, b *explorer.Block) error 
 
 // openingPart applies the events that start at index h.n, and advances h.n.
 func (h *blockIndexer) openingPart(events []ledger.Event) error {
-	if err := h.prefetch(h.ctx, [][]ledger.Event{events}); err != nil {
-		return err
-	}
 	if err := h.prefetchOpeningRecords(events); err != nil {
 		return err
 	}
@@ -60,7 +57,7 @@ func (h *blockIndexer) openingPart(events []ledger.Event) error {
 		}
 		h.n++
 	}
-	h.subjects(store.OpeningSubjects, crypto.Address{}, events)
+	h.subjects(crypto.Address{}, events)
 	if err := h.versions(store.OpeningVersions); err != nil {
 		return err
 	}
@@ -68,7 +65,6 @@ func (h *blockIndexer) openingPart(events []ledger.Event) error {
 		return err
 	}
 	h.resetPending()
-	clear(h.balances)
 	clear(h.records)
 	return h.w.Flush(h.ctx)
 }

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
@@ -63,11 +62,17 @@ func resume(t *testing.T, db *store.Store, w *store.Writer, chain *explorertest.
 	t.Helper()
 	ctx, x, s := t.Context(), New(db, chain.Source(), Options{}), newState(w)
 	height, _ := db.Height()
-	err := cmp.Or(s.load(ctx, height), w.Begin(ctx))
+	if err := s.load(ctx, height); err != nil {
+		t.Fatal(err)
+	}
+	err := w.Begin(ctx)
 	for height++; err == nil && height <= last; height++ {
 		err = x.write(ctx, s, chain.At(height))
 	}
-	if err := cmp.Or(err, s.commit(ctx, last)); err != nil {
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.commit(ctx, last); err != nil {
 		t.Fatal(err)
 	}
 }

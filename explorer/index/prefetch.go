@@ -17,8 +17,6 @@ const (
 	prefetchBlocks = 64
 	prefetchBytes  = 8 << 20 // total stored size of buffered blocks; a larger block is buffered alone
 	inFlightBytes  = 1 << 20 // estimated total size of concurrent requests
-	groupBlocks    = 32      // blocks whose balances are loaded together
-	groupWork      = 2_000   // a group ends once it has this much work
 )
 
 // prefetcher fetches blocks in order, before the index needs them.
@@ -137,23 +135,6 @@ func (f *prefetcher) await(timeout time.Duration) *fetched {
 	case <-time.After(timeout):
 		return nil
 	}
-}
-
-// group returns b and the fetched blocks that follow it, with all their events.
-func (f *prefetcher) group(b *fetched) (group []*fetched, events [][]ledger.Event) {
-	for total := 0; b != nil; {
-		total += work(b.block)
-		group = append(group, b)
-		events = append(events, b.block.Events)
-		for i := range b.block.Results {
-			events = append(events, b.block.Results[i].Events)
-		}
-		if len(group) == groupBlocks || total >= groupWork {
-			break
-		}
-		b = f.ready()
-	}
-	return group, events
 }
 
 func (f *prefetcher) release(b *fetched) { f.memory.Release(b.weight) }

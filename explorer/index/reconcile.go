@@ -229,8 +229,8 @@ func (x *Index) samples(ctx context.Context) (list [][]byte, err error) {
 			query string // selects an account and an asset; either may be NULL
 			args  []any
 		}{
-			{"SELECT account, asset FROM balances WHERE account >= ? ORDER BY account, asset LIMIT ?", []any{from, randomSample}},
-			{"SELECT account, asset FROM balances WHERE account < ? ORDER BY account DESC, asset LIMIT ?", []any{from, randomSample}},
+			{"SELECT account, asset FROM holdings WHERE account >= ? ORDER BY account LIMIT ?", []any{from, randomSample}},
+			{"SELECT account, asset FROM holdings WHERE account < ? ORDER BY account DESC LIMIT ?", []any{from, randomSample}},
 			{"SELECT coalesce(payer, payee), asset FROM movements ORDER BY position DESC, n DESC LIMIT ?", []any{recentSample}},
 			{"SELECT coalesce(payee, payer), asset FROM movements ORDER BY position DESC, n DESC LIMIT ?", []any{recentSample}},
 			{"SELECT CASE kind WHEN 1 THEN key END, CASE kind WHEN 2 THEN key END FROM versions WHERE height IN (SELECT height FROM versions ORDER BY height DESC LIMIT ?)" +

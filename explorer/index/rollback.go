@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -34,7 +36,7 @@ func rollBack(ctx context.Context, w *store.Writer, height ledger.Height) error 
 		return err
 	}
 	r := &rollback{w: w, ctx: ctx, height: int64(height), first: store.OwnAt(height + 1)}
-	for _, step := range []func(){r.findChanged, r.deleteRows, r.restoreRecords, r.restoreBalances, r.restoreCounts, r.restoreStatistics} {
+	for _, step := range []func(){r.findChanged, r.restoreBalances, r.deleteRows, r.restoreRecords, r.restoreCounts, r.restoreStatistics} {
 		if step(); r.err != nil {
 			return fmt.Errorf("roll back to block %d: %w", height, r.err)
 		}
@@ -89,7 +91,7 @@ func (r *rollback) findChanged() {
 		err := scan(store.Bytes(id.account[:]), store.Bytes(id.asset[:]))
 		r.moved = append(r.moved, id)
 		return err
-	}, "SELECT account, asset FROM balances WHERE position >= ?", int64(r.first))
+	}, "SELECT DISTINCT account, asset FROM entries WHERE position >= ?", int64(r.first))
 	r.each(func(scan store.Scanner) error {
 		var id recordID
 		var key []byte
@@ -155,20 +157,43 @@ func (r *rollback) deleteRecord(id recordID) {
 	}
 }
 
-// restoreBalances resets each changed balance to its last remaining entry.
+// restoreBalances returns holdings and the ranking to the last remaining entries. It must run before the later
+// entries are deleted.
 func (r *rollback) restoreBalances() {
-	for _, id := range r.moved {
-		b, ok, err := lastEntry(r.ctx, r.w, id, r.first)
-		if err == nil && ok {
-			err = putBalance(r.w, b)
-		} else if err == nil {
-			r.exec("DELETE FROM balances WHERE account = ? AND asset = ?", id.account[:], id.asset[:])
+	const balancesPerWrite = 100_000 // bounds the memory of the ranker
+	ranker := store.NewRanker(r.w, rankLimits)
+	if r.err = ranker.Load(r.ctx); r.err != nil {
+		return
+	}
+	for part := range slices.Chunk(r.moved, balancesPerWrite) {
+		for _, id := range part {
+			if r.err = r.restoreBalance(ranker, id); r.err != nil {
+				return
+			}
 		}
-		if r.err = cmp.Or(r.err, err); r.err != nil {
+		if r.err = ranker.Write(r.ctx); r.err != nil {
 			return
 		}
 	}
-	r.err = r.w.Flush(r.ctx)
+}
+
+func (r *rollback) restoreBalance(ranker *store.Ranker, id balanceID) error {
+	current, _, err := lastEntry(r.ctx, r.w, id, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	past, existed, err := lastEntry(r.ctx, r.w, id, r.first)
+	if err != nil {
+		return err
+	}
+	ranker.Move(id.asset, id.account, current.written, past.written)
+	switch {
+	case !existed:
+		return r.w.Exec(r.ctx, "DELETE FROM holdings WHERE asset = ? AND account = ?", id.asset[:], id.account[:])
+	case past.IsZero() != current.IsZero():
+		return r.w.Exec(r.ctx, "UPDATE holdings SET funded = ? WHERE asset = ? AND account = ?", flag(!past.IsZero()), id.asset[:], id.account[:])
+	}
+	return nil
 }
 
 func (r *rollback) restoreCounts() {
@@ -179,8 +204,8 @@ func (r *rollback) restoreCounts() {
 	for _, id := range r.moved {
 		if !counted[id.asset] {
 			counted[id.asset] = true
-			r.exec("UPDATE asset_counts SET holders = (SELECT count(*) FROM balances WHERE asset = ? AND total > ?), movements = (SELECT count(*) FROM movements WHERE asset = ?) WHERE asset = ?",
-				id.asset[:], store.AmountBytes(ledger.Amount{}), id.asset[:], id.asset[:])
+			r.exec("UPDATE asset_counts SET holders = (SELECT count(*) FROM holdings WHERE asset = ? AND funded = 1), movements = (SELECT count(*) FROM movements WHERE asset = ?) WHERE asset = ?",
+				id.asset[:], id.asset[:], id.asset[:])
 		}
 	}
 }

@@ -5,26 +5,25 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Cache sizes. Evicted rows are read from the database again.
-const (
-	cachedBalances = 100_000
-	cachedRecords  = 20_000
-)
+// cachedRecords is the size of the cache. Evicted records are read from the database again.
+const cachedRecords = 20_000
+
+// rankLimits is a variable so that tests can reach the limits with short chains.
+var rankLimits = store.DefaultRankLimits
 
 // state is a lazily loaded cache of the tables, including the open transaction's changes. It must
 // be discarded after an error.
 type state struct {
-	w *store.Writer
+	w      *store.Writer
+	ranker *store.Ranker
 
-	balances map[balanceID]*balance
-	records  map[recordID]*record
+	records map[recordID]*record
 
 	prevHash crypto.Hash // hash of the last block
 	prevTime int64       // time of the last block, in milliseconds
@@ -34,24 +33,14 @@ type state struct {
 	prevProposer ledger.ConsensusAddress // proposer of the last block
 	periods      *store.PeriodTracker
 
-	changed map[*record]bool // since the last block
-	touched map[*record]bool // in the open transaction
-	moved   []*balance       // in the open transaction
+	changed  map[*record]bool // since the last block
+	touched  map[*record]bool // in the open transaction
+	postings []posting        // in the open transaction
 
 	// The open transaction's additions to counters.
 	counts                       map[string]int64
 	assetHolders, assetMovements map[crypto.Address]int64 // every key of assetHolders is also in assetMovements
 	buckets                      map[bucketID]bucket
-}
-
-type balanceID struct{ account, asset crypto.Address }
-
-// balance is an account's balance of an asset.
-type balance struct {
-	balanceID
-	ledger.Balance
-	position store.Position // position of the last change
-	moved    bool           // listed in state.moved
 }
 
 type recordID struct {
@@ -68,7 +57,7 @@ type record struct {
 
 func newState(w *store.Writer) *state {
 	return &state{
-		w: w, periods: new(store.PeriodTracker), balances: map[balanceID]*balance{}, records: map[recordID]*record{},
+		w: w, ranker: store.NewRanker(w, rankLimits), periods: new(store.PeriodTracker), records: map[recordID]*record{},
 		changed: map[*record]bool{}, touched: map[*record]bool{},
 		counts: map[string]int64{}, assetHolders: map[crypto.Address]int64{}, assetMovements: map[crypto.Address]int64{}, buckets: map[bucketID]bucket{},
 	}
@@ -155,112 +144,16 @@ func change[T any](ctx context.Context, s *state, kind store.RecordKind, key []b
 	return nil
 }
 
-// balance returns a balance, which is zero if it has no row.
-func (s *state) balance(ctx context.Context, id balanceID) (*balance, error) {
-	if b := s.balances[id]; b != nil {
-		return b, nil
-	}
-	b := &balance{balanceID: id}
-	s.balances[id] = b
-	return b, s.fetchBalances(ctx, id.asset, []crypto.Address{id.account})
-}
-
-// fetchSize is the maximum number of balances read by one query.
-const fetchSize = 256
-
-// fetchBalances loads balances of one asset into the empty cache entries that the caller has added.
-func (s *state) fetchBalances(ctx context.Context, asset crypto.Address, accounts []crypto.Address) error {
-	for part := range slices.Chunk(accounts, fetchSize) {
-		size := 1 // only two query sizes, so that both stay prepared
-		if len(part) > 1 {
-			size = fetchSize
-		}
-		args := make([]any, 0, size+1)
-		for i := range size {
-			args = append(args, part[min(i, len(part)-1)][:])
-		}
-		// The IS NULL clause stops PostgreSQL, which may have no statistics for the table yet, from
-		// scanning all holders of the asset.
-		query := "SELECT account, available, held, position FROM balances WHERE account IN (" + store.Marks(size) + ") AND (asset = ? OR asset IS NULL)"
-		err := store.Each(ctx, s.w, func(scan store.Scanner) error {
-			b := balance{balanceID: balanceID{asset: asset}}
-			if err := scan(store.Bytes(b.account[:]), store.Amount(&b.Available), store.Amount(&b.Held), &b.position); err != nil {
-				return err
-			}
-			*s.balances[b.balanceID] = b
-			return nil
-		}, query, append(args, asset[:])...)
-		if err != nil {
-			return fmt.Errorf("read balances: %w", err)
-		}
-	}
-	return nil
-}
-
-// lastEntry returns the balance recorded by the last entry before a chain position. ok is false if there is no
-// such entry.
-func lastEntry(ctx context.Context, r store.Read, id balanceID, before store.Position) (b *balance, ok bool, err error) {
-	b = &balance{balanceID: id}
-	err = r.QueryRow(ctx, "SELECT available, held, position FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
-		id.account[:], id.asset[:], int64(before)).Scan(store.Amount(&b.Available), store.Amount(&b.Held), &b.position)
-	if errors.Is(err, sql.ErrNoRows) {
-		return b, false, nil
-	}
-	if err != nil {
-		return nil, false, fmt.Errorf("read the balance of %s in %s: %w", id.account, id.asset, err)
-	}
-	return b, true, nil
-}
-
-// prefetch loads the balances that the events will change, in batches. An account that the events create has no
-// balances to load.
-func (s *state) prefetch(ctx context.Context, events [][]ledger.Event) error {
-	wanted := map[crypto.Address][]crypto.Address{}
-	created := map[crypto.Address]bool{}
-	want := func(account, asset crypto.Address) {
-		id := balanceID{account, asset}
-		if !account.IsZero() && s.balances[id] == nil {
-			s.balances[id] = &balance{balanceID: id}
-			if !created[account] {
-				wanted[asset] = append(wanted[asset], account)
-			}
-		}
-	}
-	for _, list := range events {
-		for i := range list {
-			if e := &list[i]; e.Type == ledger.EventAccountCreated {
-				created[e.Account] = true
-			} else if !e.Type.Movement().IsZero() {
-				want(e.From, e.Asset)
-				want(e.To, e.Asset)
-			}
-		}
-	}
-	for asset, accounts := range wanted {
-		if err := s.fetchBalances(ctx, asset, accounts); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// resetPending clears the pending changes after they are written, and evicts any cache that is too large.
+// resetPending clears the pending changes after they are written, and empties the cache if it is too large.
 func (s *state) resetPending() {
 	for r := range s.touched {
 		r.fresh = false
 	}
 	clear(s.touched)
-	for _, b := range s.moved {
-		b.moved = false
-	}
-	s.moved = nil
 	clear(s.counts)
 	clear(s.assetHolders)
 	clear(s.assetMovements)
 	clear(s.buckets)
-	if len(s.balances) > cachedBalances {
-		clear(s.balances)
-	}
 	if len(s.records) > cachedRecords {
 		clear(s.records)
 	}

@@ -12,6 +12,8 @@ import (
 // Many rows go in another way than few: by COPY, through a table beside, and in parts
 // of one block. The rows are the same.
 func TestManyRows(t *testing.T) {
+	useDefaultRankLimits(t)
+	rankLimits.Changes = 10_000
 	chain := newFinished(t, 8_000, 6_000, 600)
 	top := ledger.Height(chain.blocks)
 	db := explorertest.SQLite(t).Open(t)

@@ -42,7 +42,7 @@ func TestBlocksTogether(t *testing.T) {
 	// One that has seen some of them gets the others, and one that has seen all nothing.
 	for seen, want := range map[uint64]int{20: 8, 24: 4, 27: 1, 28: 0} {
 		w := httptest.NewRecorder()
-		if !h.pass(t.Context(), stream{t.Context(), w, http.NewResponseController(w)}, before.next, seen) {
+		if !h.pass(t.Context(), stream{ctx: t.Context(), w: w, control: http.NewResponseController(w), reads: h.unboundReads}, before.next, seen) {
 			t.Fatalf("after block %d: the stream broke", seen)
 		}
 		got := parse(t, w.Body.String())

@@ -1,7 +1,9 @@
 package live
 
 import (
+	"cmp"
 	"context"
+	"net/http"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -14,7 +16,7 @@ import (
 // connected, the hub adds to each broadcast the set of accounts whose funds moved. A stream queries its payments
 // only if that set contains one of its accounts, so other customers' traffic costs it no database reads.
 
-// BoundEvent is the data of a `block` event for a key that is bound to accounts.
+// BoundEvent is the data of a `block` event for a key that is bound to accounts, or with the `account` parameter.
 type BoundEvent struct {
 	Block    query.AsOf       `json:"block"`
 	Payments []query.Movement `json:"payments"` // all of the key's payments in the block
@@ -25,6 +27,27 @@ type boundPart struct {
 	status  []byte                  // the encoded status event, for a status change
 	newest  []byte                  // the event of the last block, for a key without payments in the broadcast
 	parties map[crypto.Address]bool // the accounts whose funds moved; nil if the hub did not read them
+}
+
+// filterByAccount applies the `account` parameter: it returns the request with a key that is bound to only that
+// account. If the parameter is invalid or the client cannot see the account, it responds and returns false.
+func (h *Hub) filterByAccount(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
+	values := r.URL.Query()["account"]
+	if cmp.Or(values...) == "" {
+		return r, true
+	}
+	account, err := crypto.ParseAddress(values[0])
+	switch {
+	case len(values) > 1:
+		h.o.Refuse(w, http.StatusUnprocessableEntity, "the `account` parameter is repeated: open one stream for each account")
+	case err != nil:
+		h.o.Refuse(w, http.StatusUnprocessableEntity, "the `account` parameter is invalid: "+err.Error())
+	case !apikey.BindingOf(r.Context()).Allows(account):
+		h.o.Refuse(w, http.StatusForbidden, query.ErrForbidden.Error())
+	default:
+		return r.WithContext(apikey.NewContext(r.Context(), &apikey.Key{Binding: apikey.Bind(account)})), true
+	}
+	return nil, false
 }
 
 // summarize reads what bound streams need to know about the blocks above `after` up to and including `to`.
@@ -58,6 +81,8 @@ func (h *Hub) passBound(ctx context.Context, s stream, at *broadcast, seen uint6
 		return true
 	case at.bound.parties == nil || slices.ContainsFunc(apikey.BindingOf(ctx).Accounts(), involved):
 		return h.replay(ctx, s, seen, at.block)
+	case s.notifyOnly:
+		return s.notify(at.block, false)
 	}
 	return s.write(at.bound.newest)
 }
@@ -66,9 +91,16 @@ func (h *Hub) passBound(ctx context.Context, s stream, at *broadcast, seen uint6
 func (h *Hub) replayBound(ctx context.Context, s stream, after, to uint64) bool {
 	f := query.PaymentFilter{Blocks: &query.BlockRange{After: ledger.Height(after), Through: ledger.Height(to)}}
 	var e BoundEvent // sent once all payments of its block have been read
-	send := func() bool { return len(e.Payments) == 0 || s.write(encode("block", e.Block.Height, e)) }
+	send := func() bool {
+		if len(e.Payments) == 0 {
+			return true
+		}
+		// An event can have megabytes, so encoding it counts as a read.
+		text, err := limited(ctx, s, func() ([]byte, error) { return encode("block", e.Block.Height, e), nil })
+		return err == nil && s.write(text)
+	}
 	for page := (query.Page{Limit: query.MaxLimit, Ascending: true}); ; {
-		list, err := limited(ctx, h, func() (*query.PaymentList, error) { return h.o.Queries.Payments(ctx, f, page) })
+		list, err := limited(ctx, s, func() (*query.PaymentList, error) { return h.o.Queries.Payments(ctx, f, page) })
 		if err != nil {
 			return false // the client will reconnect
 		}
@@ -89,6 +121,6 @@ func (h *Hub) replayBound(ctx context.Context, s stream, after, to uint64) bool 
 	if ok := send(); !ok || e.Block.Height == to {
 		return ok
 	}
-	text, err := limited(ctx, h, func() ([]byte, error) { return h.withoutPayments(ctx, to) })
+	text, err := limited(ctx, s, func() ([]byte, error) { return h.withoutPayments(ctx, to) })
 	return err == nil && s.write(text)
 }

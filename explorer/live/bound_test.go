@@ -58,11 +58,12 @@ func (s *boundStream) Write(p []byte) (int, error) {
 	return s.ResponseRecorder.Write(p)
 }
 
-func openBound(t *testing.T, h *Hub, last string) *boundStream {
-	ctx, revoke := context.WithCancel(apikey.NewContext(t.Context(), &apikey.Key{Binding: apikey.Bind(customer)}))
+// openBound opens a stream that resumes after block 10.
+func openBound(t *testing.T, h *Hub, binding *apikey.Binding, query string) *boundStream {
+	ctx, revoke := context.WithCancel(apikey.NewContext(t.Context(), &apikey.Key{Binding: binding}))
 	s := &boundStream{ResponseRecorder: httptest.NewRecorder(), revoke: revoke, ended: make(chan struct{})}
-	r := httptest.NewRequestWithContext(ctx, http.MethodGet, events, nil)
-	r.Header.Set("Last-Event-ID", last)
+	r := httptest.NewRequestWithContext(ctx, http.MethodGet, events+query, nil)
+	r.Header.Set("Last-Event-ID", "10")
 	go func() { h.ServeHTTP(s, r); close(s.ended) }()
 	return s
 }
@@ -99,7 +100,7 @@ func TestBoundStream(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
-		s := openBound(t, h, "10")
+		s := openBound(t, h, apikey.Bind(customer), "")
 		s.want(t, "15:2 20:2 21:0")
 
 		reads := world.reads.Load()
@@ -116,5 +117,90 @@ func TestBoundStream(t *testing.T) {
 
 		s.revoke()
 		<-s.ended
+	})
+}
+
+func TestAccountParameterFiltersTheStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		world := &paying{growing: newLedger(21)}
+		h, _ := served(t, world, Options{})
+		synctest.Wait()
+		filter := "?account=" + customer.String()
+		unbound, wider := openBound(t, h, nil, filter), openBound(t, h, apikey.Bind(customer, stranger), filter)
+		empty := openBound(t, h, apikey.Bind(customer), "?account=")
+		for _, want := range []string{"15:2 20:2 21:0", "23:0", "25:2"} {
+			for _, s := range []*boundStream{unbound, wider, empty} {
+				s.want(t, want)
+			}
+			world.Grow(2)
+		}
+		for query, want := range map[string]int{
+			"?account=" + stranger.String():          http.StatusForbidden,
+			"?account=0x12":                          http.StatusUnprocessableEntity,
+			filter + "&account=" + stranger.String(): http.StatusUnprocessableEntity,
+		} {
+			s := openBound(t, h, apikey.Bind(customer), query)
+			if synctest.Wait(); s.Code != want {
+				t.Errorf("%s: status %d, want %d", query, s.Code, want)
+			}
+		}
+	})
+}
+
+// stalling is a ledger in which reading the stranger's payments never finishes.
+type stalling struct {
+	*paying
+	stalled atomic.Int64
+}
+
+func (s *stalling) Payments(ctx context.Context, f query.PaymentFilter, page query.Page) (*query.PaymentList, error) {
+	if !apikey.BindingOf(ctx).Allows(stranger) {
+		return s.paying.Payments(ctx, f, page)
+	}
+	s.stalled.Add(1)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestUnboundClientsShareOneReaderAndDoNotDelayCustomers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		world := &stalling{paying: &paying{growing: newLedger(21)}}
+		h, _ := served(t, world, Options{})
+		synctest.Wait()
+		for range maxBoundReads {
+			openBound(t, h, nil, "?account="+stranger.String())
+		}
+		synctest.Wait()
+		openBound(t, h, apikey.Bind(customer), "?account="+customer.String()).want(t, "15:2 20:2 21:0")
+		if n := world.stalled.Load(); n != 1 {
+			t.Errorf("%d concurrent reads, want 1", n)
+		}
+	})
+}
+
+func TestNotificationsReadNoPaymentsAndIgnoreStrangers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		world := &paying{growing: newLedger(21)}
+		h, _ := served(t, world, Options{})
+		synctest.Wait()
+		own := apikey.Bind(customer)
+		unbound, bound := openBound(t, h, nil, "?notify=true&account="+customer.String()), openBound(t, h, own, "?notify=true")
+		for _, want := range []string{`{"height":21,"changed":true}`, `{"height":23,"changed":false}`, `{"height":25,"changed":true}`} {
+			unbound.want(t, want)
+			bound.want(t, want)
+			world.Grow(2)
+		}
+		if n := world.reads.Load(); n != 0 {
+			t.Errorf("%d reads of payments, want none", n)
+		}
+		for s, want := range map[*boundStream]int{
+			openBound(t, h, own, "?notify=true&account="+stranger.String()): http.StatusForbidden,
+			openBound(t, h, own, "?notify=yes"):                             http.StatusUnprocessableEntity,
+			openBound(t, h, nil, "?notify=true"):                            http.StatusUnprocessableEntity,
+		} {
+			if synctest.Wait(); s.Code != want {
+				t.Errorf("status %d, want %d: %s", s.Code, want, s.Body)
+			}
+		}
 	})
 }

@@ -4,7 +4,8 @@
 // clients. It appends each message to a linked list that all clients follow at their own pace, so
 // an extra client needs no database reads and no buffer. A client that falls behind is
 // disconnected, and can resume with Last-Event-ID. A client whose API key is bound to accounts
-// receives only heights and its own payments (bound.go).
+// receives only heights and its own payments (bound.go). The `account` parameter selects the same
+// kind of stream for one account, and `notify` replaces its payments with a flag (notify.go).
 package live
 
 import (
@@ -46,9 +47,11 @@ const (
 	maxPause       = 2 * time.Second
 	// idlePause is the pause after each block while there are no clients.
 	idlePause = 200 * time.Millisecond
-	// maxReplayReads limits concurrent reads for resuming clients, so that database connections remain
-	// available for the pages and the API.
-	maxReplayReads = 2
+	// maxBoundReads limits concurrent reads for clients with bound keys, so that database connections remain
+	// available for the pages and the API. All other clients share maxUnboundReads, so customers never queue
+	// behind them.
+	maxBoundReads   = 2
+	maxUnboundReads = 1
 	// retryDelay is the pause after a failed query.
 	retryDelay = time.Second
 )
@@ -81,7 +84,8 @@ type Hub struct {
 	ended        chan struct{}       // closed when Run has ended
 	viewers      atomic.Int64        // number of connected clients
 	boundViewers atomic.Int64        // number of those clients whose key is bound to accounts
-	reads        *semaphore.Weighted // limits block reads for replays
+	boundReads   *semaphore.Weighted // see maxBoundReads
+	unboundReads *semaphore.Weighted // see maxUnboundReads
 
 	streams *limit.Limit
 	tail    atomic.Pointer[broadcast] // the newest broadcast, from which a new client continues; only Run changes it
@@ -102,7 +106,8 @@ type broadcast struct {
 // New returns a hub, which sends nothing until Run is called.
 func New(o Options) *Hub {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	h := &Hub{o: o, ended: make(chan struct{}), streams: limit.New(o.MaxStreams, o.MaxPerAddress), reads: semaphore.NewWeighted(maxReplayReads)}
+	h := &Hub{o: o, ended: make(chan struct{}), streams: limit.New(o.MaxStreams, o.MaxPerAddress),
+		boundReads: semaphore.NewWeighted(maxBoundReads), unboundReads: semaphore.NewWeighted(maxUnboundReads)}
 	h.tail.Store(&broadcast{ready: make(chan struct{})})
 	return h
 }

@@ -46,7 +46,7 @@ func TestReplaysTakeTurns(t *testing.T) {
 		for _, v := range viewers {
 			v.wantBlocks(2, 60)
 		}
-		if most := c.most.Load(); most != maxReplayReads {
+		if most := c.most.Load(); most != maxUnboundReads {
 			t.Errorf("%d blocks were read at once", most)
 		}
 	})

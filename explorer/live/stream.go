@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -24,9 +26,11 @@ const (
 
 // stream is one client's connection.
 type stream struct {
-	ctx     context.Context // the request's context, which ends when its key is revoked or expires
-	w       http.ResponseWriter
-	control *http.ResponseController
+	ctx        context.Context // the request's context, which ends when its key is revoked or expires
+	w          http.ResponseWriter
+	control    *http.ResponseController
+	reads      *semaphore.Weighted // limits the work that is done for this client alone
+	notifyOnly bool                // block events are Notifications
 }
 
 // ServeHTTP sends events until the client disconnects or the hub stops.
@@ -34,6 +38,16 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	after, resumes, ok := lastSeen(r)
 	if !ok {
 		h.o.Refuse(w, http.StatusUnprocessableEntity, "the Last-Event-ID header or the `after` parameter must be a height: send the ID of the last event, or omit it")
+		return
+	}
+	s := stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), reads: h.unboundReads}
+	if apikey.BindingOf(r.Context()) != nil { // the client's key, which filterByAccount replaces
+		s.reads = h.boundReads
+	}
+	if r, ok = h.filterByAccount(w, r); !ok {
+		return
+	}
+	if s.notifyOnly, ok = h.parseNotify(w, r); !ok {
 		return
 	}
 	leave, ok := h.streams.TryAcquire(h.o.Address(r))
@@ -58,7 +72,6 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead {
 		return
 	}
-	s := stream{r.Context(), w, http.NewResponseController(w)}
 	at := h.tail.Load()
 	if !resumes {
 		after = at.block
@@ -82,6 +95,9 @@ func lastSeen(r *http.Request) (height uint64, resumes, ok bool) {
 // replay sends the blocks with heights above `after` up to and including `to`, or a reset event if there are
 // too many. It gives up after maxBehind, because a replaying client keeps all later broadcasts in memory.
 func (h *Hub) replay(ctx context.Context, s stream, after, to uint64) bool {
+	if s.notifyOnly {
+		return after >= to || s.notify(to, true)
+	}
 	if to > after && to-after > maxReplay {
 		if !s.write(encode("reset", 0, Reset{after, to})) {
 			return false
@@ -94,7 +110,7 @@ func (h *Hub) replay(ctx context.Context, s stream, after, to uint64) bool {
 		return after >= to || h.replayBound(ctx, s, after, to)
 	}
 	for next := after + 1; next <= to; next++ {
-		text, err := limited(ctx, h, func() ([]byte, error) {
+		text, err := limited(ctx, s, func() ([]byte, error) {
 			text, _, err := h.message(ctx, next, maxTransactions)
 			return text, err
 		})
@@ -107,11 +123,11 @@ func (h *Hub) replay(ctx context.Context, s stream, after, to uint64) bool {
 
 // The `limited` function reads the database for one client. It limits concurrent reads, because all clients could
 // resume at once, and each client could request a thousand blocks.
-func limited[T any](ctx context.Context, h *Hub, read func() (T, error)) (result T, err error) {
-	if err := h.reads.Acquire(ctx, 1); err != nil {
+func limited[T any](ctx context.Context, s stream, read func() (T, error)) (result T, err error) {
+	if err := s.reads.Acquire(ctx, 1); err != nil {
 		return result, err
 	}
-	defer h.reads.Release(1)
+	defer s.reads.Release(1)
 	return read()
 }
 

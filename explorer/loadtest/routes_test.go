@@ -82,13 +82,14 @@ var operations = map[string]func(*asker) string{
 		return "/transactions?" + a.one(a.lists(), "account="+a.account(), "sender="+a.account(), "kind="+a.one("transfer", "createHold", "propose", "issue"), "status=refused", "status=applied",
 			"code=1", "account="+a.account()+"&kind=createHold", "kind=transfer&status=refused", "account="+a.account()+"&"+a.period(), fmt.Sprintf("height=%d", a.height()))
 	},
-	"/transactions/{hash}":         func(a *asker) string { return "/transactions/" + a.tx() },
-	"/transactions/{hash}/events":  func(a *asker) string { return "/transactions/" + a.tx() + "/events" },
-	"/transactions/{hash}/receipt": func(a *asker) string { return "/transactions/" + a.tx() + "/receipt" },
-	"/members":                     func(*asker) string { return "/members" },
-	"/members/{member}":            func(a *asker) string { return "/members/" + a.member() },
-	"/members/{member}/history":    func(a *asker) string { return "/members/" + a.member() + "/history" },
-	"/validators":                  func(*asker) string { return "/validators" },
+	"/transactions/{hash}":          func(a *asker) string { return "/transactions/" + a.tx() },
+	"/transactions/{hash}/events":   func(a *asker) string { return "/transactions/" + a.tx() + "/events" },
+	"/transactions/{hash}/legs.csv": func(a *asker) string { return "/transactions/" + a.tx() + "/legs.csv" },
+	"/transactions/{hash}/receipt":  func(a *asker) string { return "/transactions/" + a.tx() + "/receipt" },
+	"/members":                      func(*asker) string { return "/members" },
+	"/members/{member}":             func(a *asker) string { return "/members/" + a.member() },
+	"/members/{member}/history":     func(a *asker) string { return "/members/" + a.member() + "/history" },
+	"/validators":                   func(*asker) string { return "/validators" },
 	"/validators/{validator}/votes": func(a *asker) string {
 		return "/validators/" + a.validator() + "/votes?" + a.one("blocks=1000", "blocks=100", "")
 	},

@@ -74,10 +74,9 @@ func status[S fmt.Stringer](q *reading, name string, all []S) (found S) {
 	return all[i]
 }
 
-// accountColumns selects from the accounts table (alias d) and adds current counts, each capped at 1,000. Pass
-// zeroAmount for its one placeholder.
+// accountColumns selects from the accounts table (alias d) and adds current counts, each capped at 1,000.
 const accountColumns = "d.account, d.record, b.time_ms, coalesce((SELECT name FROM members WHERE member = d.member), '')," +
-	" (SELECT count(*) FROM (SELECT 1 FROM balances x WHERE x.account = d.account AND x.total > ? LIMIT 1000) y)," +
+	" (SELECT count(*) FROM (SELECT 1 FROM holdings x WHERE x.account = d.account AND x.funded = 1 LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payer = d.account AND x.status = 1 LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payee = d.account AND x.status = 1 LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM assets x WHERE x.issuer = d.account LIMIT 1000) y)," +
@@ -111,7 +110,7 @@ func (a *Account) set(r *store.AccountRecord) {
 func (r *Reader) Accounts(ctx context.Context, f AccountFilter, p Page) (*List[Account], error) {
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Account] {
-		l := &list{letter: 'A', what: "accounts", from: "accounts", where: "1 = 1", texts: []string{"account"}, columns: accountColumns, before: []any{zeroAmount}, joins: accountJoins}
+		l := &list{letter: 'A', what: "accounts", from: "accounts", where: "1 = 1", texts: []string{"account"}, columns: accountColumns, joins: accountJoins}
 		if f.Member != nil {
 			l.where, l.args = "member = ?", []any{f.Member[:]}
 		}
@@ -133,7 +132,7 @@ func (r *Reader) Account(ctx context.Context, account crypto.Address, at Moment)
 		q.requireOwn(account)
 		end := q.before(at)
 		past, _ := versionBefore[store.AccountRecord](q, store.KindAccount, account[:], end)
-		a := one(q, "account", scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", zeroAmount, account[:])
+		a := one(q, "account", scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", account[:])
 		a.set(past)
 		a.Stamp, a.MemberName = q.stamp(end), ""
 		if a.Member != nil {
@@ -203,36 +202,39 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 			q.fail(&NotIndexedError{tip})
 		}
 		end := min(q.before(at), q.end())
-		l := &list{letter: 'B', what: "balances", from: "balances", where: "account = ?", args: []any{account[:]}, texts: []string{"asset"},
-			columns: "d.asset, d.available, d.held, d.total, d.position"}
+		l := &list{letter: 'B', what: "balances", from: "holdings", where: "account = ? AND extra = 0", or: "account = ? AND extra = 1", args: []any{account[:]},
+			texts: []string{"asset"}, columns: "d.asset, " + balanceColumns + ", coalesce((SELECT e.position" + lastEntry + "), 0)", before: append(balanceArgs(end), end)}
 		if end == math.MaxInt64 {
-			l.only("d.total > ?", zeroAmount)
+			l.only("d.funded = 1")
 		}
 		out := page(q, l, p, func(scan store.Scanner) (b Balance, err error) {
 			var position store.Position
-			err = scan(store.Bytes(b.Asset[:]), store.Amount(&b.Available), store.Amount(&b.Held), store.Amount(&b.Total), &position)
+			err = scan(store.Bytes(b.Asset[:]), store.Amount(&b.Available), store.Amount(&b.Held), &position)
+			b.Total, _ = b.Available.Add(b.Held)
 			b.Since = uint64(position.Height())
 			return b, err
 		})
-		if end != math.MaxInt64 { // replace current balances with past ones, and drop those that were zero
-			now := out.Items
-			out.Items = now[:0]
-			for _, b := range now {
-				if past, position := q.entryBefore(account, b.Asset, end); !past.Total.IsZero() {
-					out.Items = append(out.Items, Balance{b.AssetRef, past.Available, past.Held, past.Total, uint64(position.Height())})
-				}
-			}
-		}
+		out.Items = slices.DeleteFunc(out.Items, func(b Balance) bool { return b.Total.IsZero() })
 		out.Stamp = q.stamp(end)
 		nameAssets(q, out.Items, func(b *Balance) *AssetRef { return &b.AssetRef })
 		return out
 	})
 }
 
+// balanceColumns selects the available and held amounts of a row d of holdings. balanceArgs gives its arguments.
+const (
+	balanceColumns = "coalesce((SELECT e.available" + lastEntry + "), ?), coalesce((SELECT e.held" + lastEntry + "), ?)"
+	lastEntry      = " FROM entries e WHERE e.account = d.account AND e.asset = d.asset AND e.position < ?" +
+		" ORDER BY e.position DESC, e.n DESC, e.side DESC LIMIT 1"
+)
+
+// balanceArgs makes balanceColumns select the balance before a position.
+func balanceArgs(end int64) []any { return []any{end, zeroAmount, end, zeroAmount} }
+
 // entryBefore returns an account's balance of an asset before a position.
-func (q *reading) entryBefore(account, asset crypto.Address, end int64) (b BalancePoint, position store.Position) {
-	q.find("balance", "SELECT available, held, position FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
-		[]any{account[:], asset[:], end}, store.Amount(&b.Available), store.Amount(&b.Held), &position)
+func (q *reading) entryBefore(account, asset crypto.Address, end int64) (b BalancePoint) {
+	q.find("balance", "SELECT available, held FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
+		[]any{account[:], asset[:], end}, store.Amount(&b.Available), store.Amount(&b.Held))
 	b.Total, _ = b.Available.Add(b.Held)
-	return b, position
+	return b
 }

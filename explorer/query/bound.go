@@ -79,7 +79,7 @@ func (q *reading) ownEntries(f PaymentFilter) (index paymentIndex) {
 			add(account, *f.Asset)
 		}
 	} else {
-		query := where.inside("SELECT account, asset FROM balances WHERE ", " ORDER BY account, asset LIMIT ?", maxMergedBalances+1)
+		query := where.inside("SELECT account, asset FROM holdings WHERE ", " ORDER BY account, extra, asset LIMIT ?", maxMergedBalances+1)
 		var account, asset crypto.Address
 		for range q.rows("a key's balances", query.text, query.args, store.Bytes(account[:]), store.Bytes(asset[:])) {
 			add(account, asset)

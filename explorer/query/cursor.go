@@ -104,6 +104,7 @@ func (q *reading) limit(p Page) int {
 		return DefaultLimit
 	case p.Limit < 0 || p.Limit > MaxLimit:
 		q.fail(&InvalidError{"limit", "must be from 1 to 1000"})
+		return DefaultLimit // callers continue after an error
 	}
 	return p.Limit
 }

@@ -33,73 +33,77 @@ func (r *Reader) Holders(ctx context.Context, asset crypto.Address, p Page) (*Li
 	p.Ascending = false
 	return view(ctx, r, func(q *reading) *List[Holder] {
 		p := q.pin(p)
-		changed := q.changedHolders(asset)
-		l := &list{letter: 'H', what: "holders", from: "balances", where: "asset = ? AND total > ? AND position < ?", args: []any{asset[:], zeroAmount, q.end()}, texts: []string{"total", "account"},
-			columns: "d.account, d.available, d.held, d.total, a.member, h.record",
-			joins:   "LEFT JOIN accounts a ON a.account = d.account LEFT JOIN holders h ON h.asset = d.asset AND h.account = d.account"}
-		out := page(q, l, p, scanHolder)
-		if q.outdated() && q.err == nil {
-			q.mergeHolders(out, changed, l, p)
-			q.rewindHolderRecords(asset, out.Items, q.pinned.Height)
+		l := &list{letter: 'H', texts: []string{"total", "account"}}
+		limit := q.limit(p)
+		var below []byte
+		if after := q.after(l, p); after != nil {
+			below = bytes.Join([][]byte{after[0].([]byte), after[1].([]byte)}, nil)
 		}
+		out := &List[Holder]{Stamp: q.stamp(q.end()), Items: q.largestHolders(asset, below, limit+1)}
+		if len(out.Items) > limit {
+			last := out.Items[limit-1]
+			out.Items, out.Next = out.Items[:limit], q.next(l, []any{store.AmountBytes(last.Total), last.Account[:]})
+		}
+		q.rewindHolderRecords(asset, out.Items, out.AsOf.Height)
 		return out
 	})
 }
 
-func scanHolder(scan store.Scanner) (h Holder, err error) {
-	var record store.HolderRecord
-	err = scan(store.Bytes(h.Account[:]), store.Amount(&h.Available), store.Amount(&h.Held), store.Amount(&h.Total), store.OrNil(&h.Member), store.Record(&record))
-	h.set(record)
-	return h, err
+// largestHolders returns the balances, at the pinned block, of the n largest holders whose rank sorts before `below`.
+// The ranking is current, so it serves only for the accounts that have not changed since that block.
+func (q *reading) largestHolders(asset crypto.Address, below []byte, n int) []Holder {
+	holders, changed := []Holder{}, map[crypto.Address]bool{}
+	for _, h := range q.changedHolders(asset) {
+		changed[h.Account] = true
+		if rank := store.NewRank(h.Total, h.Account); !h.Total.IsZero() && (below == nil || bytes.Compare(rank[:], below) < 0) {
+			holders = append(holders, h)
+		}
+	}
+	if q.err != nil {
+		return nil
+	}
+	ranks, err := store.TopRanks(q.ctx, q.v, asset, below, n, changed)
+	q.fail(err)
+	for part := range slices.Chunk(ranks, batchSize) {
+		holdings := sqlOf(q.db.SelectForEach("v.column1 AS account, CAST(? AS {bytes}) AS asset", len(part)), asset[:])
+		for _, rank := range part {
+			account := rank.Account()
+			holdings.args = append(holdings.args, account[:])
+		}
+		holders = append(holders, q.balancesOf(holdings, q.end())...)
+	}
+	slices.SortFunc(holders, func(a, b Holder) int { return cmp.Or(b.Total.Cmp(a.Total), b.Account.Compare(a.Account)) })
+	return holders[:min(n, len(holders))]
 }
 
-// changedHolders finds the balances that changed after the pinned block, and returns their values at that
-// block. It scans either the asset's later movements or all of the asset's balances, whichever are fewer.
+// changedHolders returns balances at the pinned block, including all that changed after it. It scans either the
+// asset's later movements or all of the asset's holdings, whichever are fewer.
 func (q *reading) changedHolders(asset crypto.Address) []Holder {
 	if !q.outdated() {
 		return nil
 	}
 	const later = "movements WHERE asset = ? AND position >= ?"
 	end := q.end()
-	from, args := "balances b WHERE", []any{end, zeroAmount, end, zeroAmount}
-	if movements := q.countUpTo(q.rewindLimit, later, asset[:], end); q.countUpTo(movements, "balances WHERE asset = ?", asset[:]) == movements {
-		if movements == q.rewindLimit {
-			q.fail(&InvalidError{"cursor", "has expired because too many balances changed after the first page; request the first page again"})
-		}
-		// CROSS JOIN fixes the join order in SQLite.
-		from = "(SELECT payer AS account FROM " + later + " UNION SELECT payee FROM " + later + ") m CROSS JOIN balances b WHERE b.account = m.account AND"
-		args = append(args, asset[:], end, asset[:], end)
+	movements := q.countUpTo(q.rewindLimit, later, asset[:], end)
+	if q.countUpTo(movements, "holdings WHERE asset = ?", asset[:]) < movements {
+		return q.balancesOf(sqlOf("SELECT account, asset FROM holdings h WHERE asset = ? AND"+
+			" (SELECT position FROM entries e WHERE e.account = h.account AND e.asset = h.asset ORDER BY position DESC LIMIT 1) >= ?", asset[:], end), end)
 	}
-	return all(q, "past balances", scanPastBalance, "SELECT "+pastBalance+" FROM "+from+" b.asset = ? AND b.position >= ?", append(args, asset[:], end)...)
+	if movements == q.rewindLimit {
+		q.fail(&InvalidError{"cursor", "has expired because too many balances changed after the first page; request the first page again"})
+	}
+	return q.balancesOf(sqlOf("SELECT payer AS account, asset FROM "+later+" AND payer IS NOT NULL UNION SELECT payee, asset FROM "+later+" AND payee IS NOT NULL",
+		asset[:], end, asset[:], end), end)
 }
 
-// pastBalance selects the account of a row b of balances, and its balance before a position. Its arguments are
-// the position and zeroAmount, twice.
-const (
-	pastBalance = "b.account, coalesce((SELECT e.available" + lastEntry + "), ?), coalesce((SELECT e.held" + lastEntry + "), ?)"
-	lastEntry   = " FROM entries e WHERE e.account = b.account AND e.asset = b.asset AND e.position < ?" +
-		" ORDER BY e.position DESC, e.n DESC, e.side DESC LIMIT 1"
-)
-
-func scanPastBalance(scan store.Scanner) (h Holder, err error) {
-	err = scan(store.Bytes(h.Account[:]), store.Amount(&h.Available), store.Amount(&h.Held))
-	h.Total, _ = h.Available.Add(h.Held)
-	return h, err
-}
-
-// mergeHolders merges changed balances into a page of unchanged balances.
-func (q *reading) mergeHolders(out *List[Holder], changed []Holder, l *list, p Page) {
-	after, limit := q.after(l, p), q.limit(p)
-	for _, h := range changed {
-		if !h.Total.IsZero() && cmp.Or(bytes.Compare(store.AmountBytes(h.Total), after[0].([]byte)), bytes.Compare(h.Account[:], after[1].([]byte))) < 0 {
-			out.Items = append(out.Items, h)
-		}
-	}
-	slices.SortFunc(out.Items, func(a, b Holder) int { return cmp.Or(b.Total.Cmp(a.Total), bytes.Compare(b.Account[:], a.Account[:])) })
-	if len(out.Items) > limit {
-		last := out.Items[limit-1]
-		out.Items, out.Next = out.Items[:limit], q.next(l, []any{store.AmountBytes(last.Total), last.Account[:]})
-	}
+// balancesOf returns balances before a position, sorted by account. The query `holdings` selects the columns account
+// and asset.
+func (q *reading) balancesOf(holdings fragment, end int64) []Holder {
+	return all(q, "holders' balances", func(scan store.Scanner) (h Holder, err error) {
+		err = scan(store.Bytes(h.Account[:]), store.Amount(&h.Available), store.Amount(&h.Held))
+		h.Total, _ = h.Available.Add(h.Held)
+		return h, err
+	}, "SELECT d.account, "+balanceColumns+" FROM ("+holdings.text+") d ORDER BY d.account", append(balanceArgs(end), holdings.args...)...)
 }
 
 // rewindHolderRecords sets each holder's member, approval and freeze as of the block at a height.

@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"math"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -24,7 +23,7 @@ func (r *Reader) HoldersAt(ctx context.Context, asset crypto.Address, at Moment,
 		end := min(q.before(at), q.end())
 		out := &HolderList{AssetRef: q.known(asset), Supply: q.suppliesBefore(asset, []int64{end})[end]}
 		if at != (Moment{}) {
-			out.List = q.pastHolders(asset, end, unpinned, holderWindow)
+			out.List = q.pastHolders(asset, end, unpinned)
 		} else if current, err := r.Holders(context.WithValue(ctx, snapshotKey{}, q.snapshot), asset, p); err != nil {
 			q.fail(err)
 		} else {
@@ -34,21 +33,16 @@ func (r *Reader) HoldersAt(ctx context.Context, asset crypto.Address, at Moment,
 	})
 }
 
-// holderWindow limits the rows of balances that one page of past holders reads.
-const holderWindow = 20_000
-
 // pastHolders returns a page of the accounts whose balance was not zero before a position. Every account that ever
-// held the asset has a row in balances, so the page checks the next `scanned` of those accounts.
-func (q *reading) pastHolders(asset crypto.Address, end int64, p Page, window int) List[Holder] {
+// held the asset has a row in holdings, so the page checks the next `scanned` of those accounts.
+func (q *reading) pastHolders(asset crypto.Address, end int64, p Page) List[Holder] {
 	l := &list{letter: 'R', texts: []string{"account"}}
 	limit, after := q.limit(p), []byte{}
 	if keys := q.after(l, p); keys != nil {
 		after = keys[0].([]byte)
 	}
-	rows, args, last := q.balancesAfter(asset, after, window)
-	checked := all(q, "past holders", scanPastBalance,
-		"SELECT "+pastBalance+" FROM (SELECT * FROM ("+rows+") w WHERE asset = ? AND account > ? ORDER BY account LIMIT ?) b ORDER BY b.account",
-		append(append([]any{end, zeroAmount, end, zeroAmount}, args...), asset[:], after, scanned)...)
+	checked := q.balancesOf(sqlOf("SELECT account, asset FROM holdings WHERE asset = ? AND account > ? ORDER BY account LIMIT ?", asset[:], after, scanned), end)
+	var last []byte
 	if len(checked) == scanned {
 		last = checked[scanned-1].Account[:]
 	}
@@ -68,21 +62,4 @@ func (q *reading) pastHolders(asset crypto.Address, end int64, p Page, window in
 	}
 	q.rewindHolderRecords(asset, out.Items, out.AsOf.Height)
 	return out
-}
-
-// balancesAfter returns a query for about `window` rows of balances. They include the asset's rows from the
-// address `after` through the address `last`, which is nil if no rows follow.
-//
-// No index orders an asset's balances by account, because it would slow down indexing. If the asset has few balances,
-// the query selects all of them. Otherwise the query scans the balances of all assets in primary key order, because the
-// asset's rows are then frequent enough. Each LIMIT stops the planner from merging the query into its caller's.
-func (q *reading) balancesAfter(asset crypto.Address, after []byte, window int) (query string, args []any, last []byte) {
-	const columns = "SELECT account, asset FROM balances WHERE "
-	if q.countUpTo(window, "balances WHERE asset = ?", asset[:]) < window {
-		return columns + "asset = ? ORDER BY total, account LIMIT ?", []any{asset[:], window}, nil
-	}
-	if !q.find("balances", "SELECT account FROM balances WHERE account > ? ORDER BY account LIMIT 1 OFFSET ?", []any{after, window}, &last) {
-		return columns + "account > ? ORDER BY account LIMIT ?", []any{after, window}, nil
-	}
-	return columns + "account > ? AND account <= ? ORDER BY account LIMIT ?", []any{after, last, math.MaxInt32}, last
 }

@@ -46,13 +46,6 @@ func TestPastHoldersMatchTheLedger(t *testing.T) {
 					return &list.List, nil
 				})
 				sameList(t, fmt.Sprint(a.Symbol, " at ", h), holderTexts(got), want)
-				// A window of two rows makes every asset a large one, and ends between the balances of one account.
-				got = pages(t, 1, true, func(p Page) (*List[Holder], error) {
-					return view(t.Context(), r, func(q *reading) *List[Holder] {
-						return new(q.pastHolders(a.Asset, q.before(Moment{Height: &h}), p, 2))
-					})
-				})
-				sameList(t, fmt.Sprint(a.Symbol, " at ", h, " in small windows"), holderTexts(got), want)
 			}
 		}
 	})

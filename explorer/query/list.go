@@ -27,7 +27,6 @@ type list struct {
 
 	// If accounts is set, the list is the union of the rows that have one of the accounts as their only argument.
 	accounts []crypto.Address
-	selects  string // the scanned columns, by which the union removes duplicates; empty for all columns
 
 	columns string // the selected columns, from the scanned table (alias d) and the joins
 	before  []any  // arguments for the placeholders in columns
@@ -120,13 +119,11 @@ func (l *list) beyond(after []any, p Page) fragment {
 	}
 	beyond, args := "", []any{}
 	if len(l.numbers) > 0 { // bound the first key, so that the database can seek in the index
-		if after != nil && p.Ascending {
-			span.low = max(span.low, after[0].(int64))
-		} else if after != nil {
-			span.high = min(span.high, after[0].(int64))
+		if after != nil {
+			span = span.from(after[0].(int64), p.Ascending)
 		}
 		beyond, args = " AND "+keys[0]+" >= ? AND "+keys[0]+" <= ?", append(args, span.low, span.high)
-	} else if after != nil { // seek to both keys, because millions of holders can have the same balance
+	} else if after != nil {
 		return sqlOf(" AND ("+strings.Join(keys, ", ")+") "+op+" ("+store.Marks(len(keys))+")", after...)
 	}
 	if after != nil {
@@ -142,7 +139,7 @@ func (l *list) ranges() (parts []fragment) {
 		if r.from == "" || r.where == "" {
 			continue
 		}
-		text := "SELECT " + cmp.Or(l.selects, "*") + " FROM " + r.from + " WHERE " + r.where
+		text := "SELECT * FROM " + r.from + " WHERE " + r.where
 		if l.accounts == nil {
 			parts = append(parts, sqlOf(text, l.args...))
 		}

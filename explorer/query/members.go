@@ -41,7 +41,10 @@ type MemberChange struct {
 	RecoveryEffect uint64     `json:"recoveryEffect,omitempty" doc:"The time at which the pending recovery of the admin keys takes effect; omitted if there is none"`
 }
 
-const memberQuery = "SELECT d.member, d.record, (SELECT count(*) FROM (SELECT 1 FROM accounts a WHERE a.member = d.member LIMIT 1000) x) FROM members d"
+// memberQuery asks for an order that only the index accounts_member has. With a plain equality, PostgreSQL expects
+// early matches if one member sponsors most accounts, and scans the whole table for each of the other members.
+const memberQuery = "SELECT d.member, d.record, (SELECT count(*) FROM (SELECT 1 FROM accounts a" +
+	" WHERE a.member BETWEEN d.member AND d.member ORDER BY a.member, a.account LIMIT 1000) x) FROM members d"
 
 // members reads members and their admission times.
 func (q *reading) members(where string, args ...any) []Member {

@@ -141,7 +141,7 @@ func (q *reading) movementsAt(account crypto.Address, positions []any) fragment 
 	if q.binding() == nil && !slices.Contains(positions, any(int64(0))) {
 		return sqlOf("movements m "+movementJoins+" WHERE m."+at+" AND "+ofAccount, slices.Concat(positions, twice)...)
 	}
-	return sqlOf("(SELECT DISTINCT position, n FROM entries WHERE account = ? AND asset IN (SELECT asset FROM balances WHERE account = ?) AND "+
+	return sqlOf("(SELECT DISTINCT position, n FROM entries WHERE account = ? AND asset IN (SELECT asset FROM holdings WHERE account = ?) AND "+
 		at+") d "+q.db.JoinMovement()+" "+movementJoins+" WHERE 1 = 1", slices.Concat(twice, positions)...)
 }
 
@@ -156,14 +156,12 @@ func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *Lis
 	}
 	if after != nil {
 		beyond = " AND (m.position <> ? OR m.n " + op + " ?)"
-		if at := after[0].(int64); p.Ascending {
-			l.span.low = max(l.span.low, at)
-		} else {
-			l.span.high = min(l.span.high, at)
-		}
+		l.span = l.span.from(after[0].(int64), p.Ascending)
 	}
-	places := all(q, "an account's positions", scanNumber, "SELECT position FROM subjects WHERE subject = ? AND position >= ? AND position <= ? ORDER BY position"+p.order()+" LIMIT ?",
-		account[:], l.span.low, l.span.high, placesPerPage)
+	var places []any
+	for _, position := range q.positionsOf([]crypto.Address{account}, l.span, p, placesPerPage) {
+		places = append(places, position)
+	}
 	out := &List[Movement]{Stamp: q.stamp(q.end()), Items: []Movement{}}
 	for part := range slices.Chunk(places, placesPerQuery) {
 		from := q.movementsAt(account, part)

@@ -77,7 +77,7 @@ func (s *paymentScan) ofAccount(account crypto.Address, asset *crypto.Address, s
 		assets = append(assets, *asset)
 	} else {
 		assets = all(s.reading, "an account's assets", scanAddress,
-			"SELECT asset FROM balances WHERE account = ? ORDER BY asset LIMIT ?", account[:], maxMergedAssets+1)
+			"SELECT asset FROM holdings WHERE account = ? ORDER BY extra, asset LIMIT ?", account[:], maxMergedAssets+1)
 	}
 	var index paymentIndex
 	for _, a := range assets {

@@ -1,3 +1,5 @@
+//go:build long
+
 package query
 
 import (
@@ -166,7 +168,7 @@ func (b *paymentModel) check(t *testing.T, r *Reader, f PaymentFilter, p Page) (
 }
 
 // Random filters give the model's payments, counts and sums, however early a scan must stop.
-func TestPayments(t *testing.T) {
+func TestPaymentSearches(t *testing.T) {
 	eachBook(t, 51, func(t *testing.T, r *Reader, b *book) {
 		model, random := newPaymentModel(t, r, b), rand.New(rand.NewPCG(1, 2))
 		exact, inexact := 0, 0

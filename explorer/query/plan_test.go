@@ -213,7 +213,7 @@ var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
 // growing are the tables that grow with the chain.
-const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
+const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|holdings|ranks|rank_changes|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
 
 var (
 	// A table of SQLite read from end to end that has first to be sorted, or is not
@@ -277,7 +277,7 @@ func TestPlans(t *testing.T) {
 				t.Errorf("a bound key's query reads other customers' rows:\n%s\n%s", query, plan)
 			}
 		}
-		for _, bad := range []string{"SELECT hash FROM transactions ORDER BY memo LIMIT 1", "SELECT count(*) FROM entries WHERE amount = held", "SELECT account FROM balances WHERE held = available"} {
+		for _, bad := range []string{"SELECT hash FROM transactions ORDER BY memo LIMIT 1", "SELECT count(*) FROM entries WHERE amount = held", "SELECT account FROM holdings WHERE funded = extra"} {
 			if plan, whole := readsWhole(t, db, bad); !whole {
 				t.Errorf("a query that reads a table whole is not found out:\n%s\n%s", bad, plan)
 			}
@@ -300,7 +300,7 @@ func TestHoldersSeekPastEqualBalances(t *testing.T) {
 		plan, _ := readsWhole(t, db, query, args...)
 		plans += plan
 	}
-	if !strings.Contains(plans, "(total,account)<(?,?)") {
+	if !strings.Contains(plans, "(key>? AND key<?)") {
 		t.Errorf("no query seeks to the cursor's balance and account:\n%s", plans)
 	}
 }

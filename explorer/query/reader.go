@@ -49,6 +49,8 @@ type database interface {
 	JoinMovement() string
 	Merge(queries []string, orderBy string, limit int) string
 	Memos() string
+	Positions(positions []int64) (table string, arg any)
+	SelectForEach(columns string, n int) string
 	Words(words []string) string
 }
 

@@ -135,8 +135,8 @@ func (s *Statement) period(q *reading, f StatementFilter) span {
 	}
 	q.requireBefore(f.From)
 	q.requireBefore(f.To)
-	s.Opening, _ = q.entryBefore(f.Account, f.Asset, start)
-	s.Closing, _ = q.entryBefore(f.Account, f.Asset, end)
+	s.Opening = q.entryBefore(f.Account, f.Asset, start)
+	s.Closing = q.entryBefore(f.Account, f.Asset, end)
 	s.Opening.Time, s.Closing.Time = s.From, s.To
 	s.Newest = q.newest().Time
 	return span{start, end - 1}

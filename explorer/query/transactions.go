@@ -120,7 +120,12 @@ func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) (*List[Transaction], error) {
 	return view(ctx, r, func(q *reading) *List[Transaction] {
 		p := q.pin(p)
-		out := page(q, q.transactionList(f), p, scanTransaction)
+		var out *List[Transaction]
+		if l, accounts := q.transactionList(f); accounts != nil {
+			out = pageOfAccounts(q, l, accounts, p, scanTransaction)
+		} else {
+			out = page(q, l, p, scanTransaction)
+		}
 		q.restrictTransactions(out.Items)
 		nameAssets(q, out.Items, (*Transaction).asset)
 		return out
@@ -135,9 +140,9 @@ func (t *Transaction) asset() *AssetRef {
 	return &t.First.AssetRef
 }
 
-// transactionList chooses the index for a filter.
-func (q *reading) transactionList(f TransactionFilter) *list {
-	l := &list{letter: 't', what: "transactions", from: "transactions", where: "1 = 1", numbers: []string{"position"}, span: q.during(f.From, f.To), columns: transactionColumns,
+// transactionList chooses the index for a filter. If accounts is not nil, their positions replace the index.
+func (q *reading) transactionList(f TransactionFilter) (l *list, accounts []crypto.Address) {
+	l = &list{letter: 't', what: "transactions", from: "transactions", where: "1 = 1", numbers: []string{"position"}, span: q.during(f.From, f.To), columns: transactionColumns,
 		joins: "JOIN transactions t ON t.position = d.position " + transactionJoins}
 	if f.Height != nil {
 		if uint64(*f.Height) > ledger.MaxJSONInteger>>20 {
@@ -157,16 +162,14 @@ func (q *reading) transactionList(f TransactionFilter) *list {
 		}
 		l.where, l.args, hasIndex = indexed, args, true
 	}
-	l.accounts = q.scope(f.Account)
+	accounts = q.scope(f.Account)
 	if f.Sender != nil {
 		if f.Account == nil && q.binding().Allows(*f.Sender) {
-			l.accounts = []crypto.Address{*f.Sender}
+			accounts = []crypto.Address{*f.Sender}
 		}
 		l.only("t.sender = ?", f.Sender[:])
 	}
-	if l.accounts != nil {
-		l.from, l.selects, l.where, l.sparse, hasIndex = "subjects", "position", "subject = ?", true, true
-	}
+	hasIndex = hasIndex || accounts != nil
 	if f.Kind != "" {
 		choose("kind = ?", "t.kind + 0 = ?", q.kind(f.Kind))
 	}
@@ -178,7 +181,7 @@ func (q *reading) transactionList(f TransactionFilter) *list {
 	if f.Refused != nil && !*f.Refused || f.Code != nil && *f.Code == ledger.Applied {
 		l.only("t.code = 0")
 	}
-	return l
+	return l, accounts
 }
 
 // reading.kind returns the number of the transaction kind with the given name.

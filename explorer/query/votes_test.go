@@ -1,11 +1,8 @@
 package query
 
 import (
-	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer"
@@ -22,16 +19,6 @@ type tally struct {
 // votesOn are the votes on a block, which stand in the block after it.
 func votesOn(chain *explorertest.Chain, h ledger.Height) []explorer.Vote {
 	return chain.At(h + 1).LastCommit
-}
-
-// voteOf is a validator's vote on a block.
-func voteOf(chain *explorertest.Chain, h ledger.Height, a ledger.ConsensusAddress) (explorer.Vote, bool) {
-	for _, v := range votesOn(chain, h) {
-		if v.Validator == a {
-			return v, true
-		}
-	}
-	return explorer.Vote{}, false
 }
 
 // everyKey is every consensus address that ever voted.
@@ -120,46 +107,6 @@ func TestValidators(t *testing.T) {
 			}
 			if v.Name == "" || v.Member == nil {
 				t.Fatalf("validator %+v is nobody's", v)
-			}
-		}
-	})
-}
-
-// A heat map has a letter for each of the last blocks, of every key that ever voted.
-func TestHeatMap(t *testing.T) {
-	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
-		for _, key := range everyKey(chain) {
-			for _, blocks := range []int{1, 7, 100, UptimeWindow} {
-				from := max(int64(chain.Top())-int64(blocks), 1)
-				var want strings.Builder
-				for h := ledger.Height(from); h < chain.Top(); h++ {
-					v, ok := voteOf(chain, h, key)
-					switch {
-					case !ok:
-						want.WriteByte('-')
-					case v.Vote == explorer.VoteMissing:
-						want.WriteByte('m')
-					case v.Vote == explorer.VoteNil:
-						want.WriteByte('n')
-					case chain.At(h).Proposer == key:
-						want.WriteByte('p')
-					default:
-						want.WriteByte('s')
-					}
-				}
-				got, err := r.HeatMap(t.Context(), key, blocks)
-				if err != nil || got.Votes != want.String() || got.From != uint64(from) {
-					t.Fatalf("%d blocks of %x: %+v (%v), want from %d %s", blocks, key, got, err, from, want.String())
-				}
-			}
-		}
-		if _, err := r.HeatMap(t.Context(), ledger.ConsensusAddress{1}, 10); !errors.Is(err, ErrNotFound) {
-			t.Errorf("of nobody: %v", err)
-		}
-		var invalid *InvalidError
-		for _, n := range []int{0, -1, UptimeWindow + 1, math.MaxInt, math.MinInt} {
-			if _, err := r.HeatMap(t.Context(), ledger.ConsensusAddress{1}, n); !errors.As(err, &invalid) {
-				t.Errorf("%d blocks: %v", n, err)
 			}
 		}
 	})

@@ -104,7 +104,7 @@ func (s *Server) serveWithinQuotas(w http.ResponseWriter, r *http.Request, isAPI
 	limits := map[*apikey.Quota]int{s.connectionQuota: key.MaxConnections}
 	if path := r.URL.Path; path == eventsPath {
 		limits[s.streamQuota] = key.MaxSubscriptions
-	} else if isAPI && isDownload(path) || web.IsStreamed(path) {
+	} else if isAPI && isDownload(path) || web.IsExport(r) {
 		limits[s.exportQuota] = min(key.MaxConnections, s.o.Limits.AddressExports)
 	}
 	for quota, limit := range limits {
@@ -158,7 +158,7 @@ func bearerOf(r *http.Request) string {
 
 // isBackground reports whether an open page requests the path automatically, which does not count as activity.
 func isBackground(path string) bool {
-	return path == "/overview" || path == eventsPath || path == api.Prefix+"/status"
+	return strings.HasSuffix(path, "/overview") || path == eventsPath || path == api.Prefix+"/status"
 }
 
 // caller.context returns the context for a request. It carries the key, and ends when the caller loses access,

@@ -196,7 +196,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	head.Set("X-Content-Type-Options", "nosniff")
 	head.Set("Referrer-Policy", "no-referrer")
 	head.Set("Cross-Origin-Opener-Policy", "same-origin")
-	isAPI := r.URL.Path == api.Prefix || strings.HasPrefix(r.URL.Path, api.Prefix+"/")
+	isAPI := api.Handles(r)
 	if isAPI && s.crossOrigin(w, r) {
 		return
 	}
@@ -215,7 +215,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request, isAPI bool) {
 		s.api.ServeHTTP(w, r)
 	case isAPI && isDownload(r.URL.Path):
 		s.export(w, r, s.api)
-	case web.IsStreamed(r.URL.Path):
+	case web.IsExport(r):
 		s.export(w, r, compress(s.pages))
 	default:
 		s.serveBuffered(w, r, isAPI)
@@ -259,7 +259,7 @@ func (s *Server) guarded(next http.Handler) http.Handler {
 	})
 }
 
-// export streams a download or a printable statement, without an overall timeout.
+// export streams a download or a printable document, without an overall timeout.
 func (s *Server) export(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	release, ok := s.exports.TryAcquire(s.addressOf(r))
 	if !ok {

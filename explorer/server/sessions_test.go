@@ -142,7 +142,7 @@ func TestSessionLifetime(t *testing.T) {
 		active, idle, start := p.signInAs("staff"), p.signInAs("staff"), time.Now()
 		time.Sleep(sessionIdle - time.Second)
 		p.expect(http.StatusOK, "/overview", idle...) // background requests are not activity
-		if !isBackground(statusPath) || !isBackground(eventsPath) {
+		if !isBackground(statusPath) || !isBackground(eventsPath) || !isBackground("/accounts/"+alice+"/overview") {
 			t.Error("live updates count as activity")
 		}
 		for time.Since(start) < sessionLifetime {

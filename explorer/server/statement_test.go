@@ -16,7 +16,7 @@ func TestStatementsAreNotBuffered(t *testing.T) {
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	for path, buffered := range map[string]bool{
 		account + "?": true, account + "/statement?": false, "/api/v1" + account + "/statement?": true,
-		"/api/v1" + account + "/statement.xml?currency=XAU&": false,
+		"/api/v1" + account + "/statement.xml?currency=XAU&": false, account + "/statement?complete=1&": false,
 	} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"asset=GOLD", nil))

@@ -7,7 +7,7 @@ import (
 
 // sortColumn lists the tables whose rows arrive in random key order, with the index of the column that scatters them.
 var sortColumn = map[*Table]int{
-	Subjects: 0, Entries: 0, Balances: 0, Versions: 1, Supplies: 0, Hashes: 1, NewAccounts: 0, Accounts: 0, Holders: 1,
+	Subjects: 0, Holdings: 0, Versions: 1, Supplies: 0, Hashes: 1, NewAccounts: 0, Accounts: 0, Holders: 1,
 	NewHolds: 0, Holds: 0, Allowances: 0, OpeningSubjects: 0, OpeningVersions: 1,
 }
 

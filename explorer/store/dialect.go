@@ -31,6 +31,7 @@ var sqlite = dialect{
 	schema: strings.NewReplacer(
 		"{clustered}", "WITHOUT ROWID",
 		"{bytes}", "BLOB",
+		"{zero}", "zeroblob(16)",
 		"{whole}", "INTEGER", // makes the primary key an alias of the rowid
 		"{memos}", "CREATE VIRTUAL TABLE memos USING fts5 (words, tokenize = \"unicode61 remove_diacritics 0 categories 'L* N* M* Co'\")",
 	),
@@ -62,6 +63,7 @@ var postgres = dialect{
 	schema: strings.NewReplacer(
 		"{clustered}", "",
 		"{bytes}", "BYTEA",
+		"{zero}", "decode(repeat('00', 16), 'hex')",
 		"{whole}", "BIGINT",
 		"{memos}", `CREATE TABLE memos (
   position BIGINT NOT NULL PRIMARY KEY,

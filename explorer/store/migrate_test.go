@@ -36,7 +36,7 @@ func TestOnlyAMigrationIsLogged(t *testing.T) {
 	d := explorertest.SQLite(t)
 	open := func() string {
 		var log strings.Builder
-		s, err := store.OpenWithLog(t.Context(), d.Where, slog.New(slog.NewTextHandler(&log, nil)))
+		s, err := store.OpenWith(t.Context(), d.Where, store.MigrationOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}

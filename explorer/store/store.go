@@ -7,23 +7,16 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
-	"embed"
 	"errors"
 	"fmt"
-	"io"
-	"log"
-	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/pressly/goose/v3"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -57,11 +50,11 @@ type Store struct {
 // (postgres://…). Errors: ErrBusy if a migration is needed while another process writes, ErrNewer,
 // ErrSharedSession.
 func Open(ctx context.Context, where string) (*Store, error) {
-	return OpenWithLog(ctx, where, nil)
+	return OpenWith(ctx, where, MigrationOptions{})
 }
 
-// OpenWithLog is like Open, and logs the start and end of a migration, which can take minutes. The logger may be nil.
-func OpenWithLog(ctx context.Context, where string, logger *slog.Logger) (*Store, error) {
+// OpenWith is like Open, with options for a migration.
+func OpenWith(ctx context.Context, where string, o MigrationOptions) (*Store, error) {
 	s := &Store{advanced: make(chan struct{})}
 	var err error
 	if strings.HasPrefix(where, "postgres://") || strings.HasPrefix(where, "postgresql://") {
@@ -70,7 +63,7 @@ func OpenWithLog(ctx context.Context, where string, logger *slog.Logger) (*Store
 		err = s.openSQLite(where)
 	}
 	if err == nil {
-		err = s.migrate(ctx, cmp.Or(logger, slog.New(slog.DiscardHandler)))
+		err = s.migrate(ctx, o)
 	}
 	if err == nil {
 		s.height, s.indexed, err = Cursor(ctx, s)
@@ -131,80 +124,3 @@ func (s *Store) Name() string { return s.name }
 
 // Kind returns "sqlite" or "postgres".
 func (s *Store) Kind() string { return s.d.name }
-
-//go:embed schema
-var schemaFiles embed.FS
-
-// migrations returns the schema migrations, numbered from 1: the SQL files, whose names start with their
-// number, and the Go migration refold (number 2). Number 5 also runs fillPeriods.
-func (d *dialect) migrations() ([]*goose.Migration, error) {
-	entries, err := schemaFiles.ReadDir("schema")
-	if err != nil {
-		return nil, err
-	}
-	steps := []*goose.Migration{goose.NewGoMigration(2, &goose.GoFunc{RunTx: d.refold}, nil)}
-	for _, e := range entries {
-		version, err := strconv.ParseInt(e.Name()[:4], 10, 64)
-		if err != nil {
-			return nil, fmt.Errorf("schema file %s has no version number: %w", e.Name(), err)
-		}
-		text, err := schemaFiles.ReadFile("schema/" + e.Name())
-		if err != nil {
-			return nil, err
-		}
-		up := func(ctx context.Context, tx *sql.Tx) error {
-			_, err := tx.ExecContext(ctx, d.schema.Replace(string(text)))
-			if err == nil && version == 5 {
-				err = d.fillPeriods(ctx, tx)
-			}
-			return err
-		}
-		steps = append(steps, goose.NewGoMigration(version, &goose.GoFunc{RunTx: up}, nil))
-	}
-	return steps, nil
-}
-
-// migrate upgrades the schema. It returns ErrBusy if another process is writing.
-func (s *Store) migrate(ctx context.Context, logger *slog.Logger) (err error) {
-	s.steps.SetMaxOpenConns(1)
-	defer func() { err = errors.Join(err, s.steps.Close()) }()
-	steps, err := s.d.migrations()
-	if err != nil {
-		return err
-	}
-	kind := goose.DialectSQLite3
-	if s.d == &postgres {
-		kind = goose.DialectPostgres
-	}
-	provider, err := goose.NewProvider(kind, s.steps, nil, goose.WithGoMigrations(steps...),
-		goose.WithDisableGlobalRegistry(true), goose.WithLogger(log.New(io.Discard, "", 0)))
-	if err != nil {
-		return fmt.Errorf("migrations: %w", err)
-	}
-	version, err := provider.GetDBVersion(ctx)
-	if err != nil {
-		return err
-	}
-	if version > int64(len(steps)) {
-		return fmt.Errorf("%w: its schema version is %d, but this release supports up to %d; use the newer release or another database", ErrNewer, version, len(steps))
-	}
-	if version == int64(len(steps)) {
-		return nil
-	}
-	if version > 0 {
-		// Take the write lock, so that an older release cannot add rows that the migration would miss.
-		w, busy := s.Writer(ctx)
-		if busy != nil {
-			return busy
-		}
-		defer func() { err = errors.Join(err, w.Close()) }()
-		logger.Info("migrating the explorer's database; the explorer does not respond until this finishes", "from", version, "to", len(steps))
-	}
-	if _, err := provider.Up(ctx); err != nil {
-		return fmt.Errorf("migrate the schema from version %d to %d: %w", version, len(steps), err)
-	}
-	if version > 0 {
-		logger.Info("migrated the explorer's database")
-	}
-	return nil
-}

@@ -14,7 +14,9 @@ var (
 	Events           = &Table{"events", []string{"position", "n", "type", "asset", "body"}, nil}
 	Movements        = &Table{"movements", []string{"position", "n", "type", "asset", "payer", "payee", "amount", "hold", "reference", "reference_key"}, nil}
 	Entries          = &Table{"entries", []string{"account", "asset", "position", "n", "side", "amount", "available", "held"}, nil}
-	Balances         = &Table{"balances", []string{"account", "asset", "available", "held", "total", "position"}, []string{"account", "asset"}}
+	Holdings         = &Table{"holdings", []string{"account", "extra", "asset", "funded"}, []string{"account", "extra", "asset"}}
+	Ranks            = &Table{"ranks", []string{"key"}, nil}
+	RankChanges      = &Table{"rank_changes", []string{"batch", "asset", "piece", "size", "high", "low", "changes"}, nil}
 	Supplies         = &Table{"supplies", []string{"asset", "position", "n", "supply"}, nil}
 	Versions         = &Table{"versions", []string{"kind", "key", "height", "record"}, nil}
 	AssetCounts      = &Table{"asset_counts", []string{"asset", "holders", "movements"}, []string{"asset"}}
@@ -49,17 +51,24 @@ var (
 	Differences    = &Table{"differences", []string{"id", "time", "height", "subject", "key", "indexed", "proven", "resolved"}, nil}
 )
 
+// MainAssets is the number of an account's assets, in the order of their first entries, whose entries also serve as
+// the account's rows in subjects. That saves a random write, and bounds the ranges that a reader merges, however many
+// assets others give to the account. It is part of the database format.
+const MainAssets = 4
+
 // counters are the tables in which an upsert adds the new values to those of the existing row. Columns that
 // start with max_ keep the greater value instead.
 var counters = map[*Table]bool{AssetCounts: true, Counts: true, Statistics: true}
 
 // FromBlocks maps each table that is derived only from blocks to its sort columns. Two explorer databases for
-// the same chain have identical rows in these tables.
+// the same chain have identical rows in these tables, with two exceptions: subjects can have rows that entries
+// imply, and ranks and rank_changes are equal only in their sum.
 var FromBlocks = map[*Table]string{
 	Progress: "id", Blocks: "height", ValidatorSets: "height", Transactions: "position", Subjects: "subject, position",
-	Events: "position, n", Movements: "position, n", Entries: "account, asset, position, n, side", Balances: "account, asset",
+	Events: "position, n", Movements: "position, n", Entries: "account, asset, position, n, side", Holdings: "account, asset",
 	Supplies: "asset, position, n", Versions: "kind, key, height", AssetCounts: "asset", ValidatorKeys: "address",
 	Counts: "name", Statistics: "seconds, start", TrigramRows: "trigram, kind, key", Memos: "1", ProposalWordRows: "word, proposal",
 	Accounts: "account", Assets: "asset", Holders: "asset, account", Holds: "hold", Members: "member", Proposals: "proposal",
 	ValidatorPeriods: "kind, validator, start_height", Allowances: "allowance", Hashes: "position",
+	Ranks: "key", RankChanges: "batch, asset, piece",
 }

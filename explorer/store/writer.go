@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -30,6 +29,8 @@ type Writer struct {
 	longLog, nextLog int64 // WAL sizes that trigger truncation: the normal size, and the size for the next attempt
 
 	incoming map[*Table]bool // PostgreSQL only: merge's temporary tables; true if used in this transaction
+
+	uncheckedRows int // rows written since analyzeGrown last checked the tables
 }
 
 // A PostgreSQL advisory lock keeps other indexers out of a schema. The lock's key consists of lockKey ("tall"
@@ -190,6 +191,7 @@ func (w *Writer) write(ctx context.Context, b *rowBuffer) (err error) {
 	if err != nil {
 		return fmt.Errorf("write %d rows of %s: %w", len(b.keys), b.table.name, err)
 	}
+	w.uncheckedRows += len(b.keys)
 	b.data, b.keys, b.full = b.data[:0], b.keys[:0], false
 	return nil
 }
@@ -216,6 +218,9 @@ func (w *Writer) CommitAside(ctx context.Context) error {
 	if err := w.Flush(ctx); err != nil {
 		return err
 	}
+	if err := w.analyzeGrown(ctx); err != nil {
+		return err
+	}
 	if _, err := w.conn.ExecContext(ctx, "COMMIT"); err != nil {
 		return fmt.Errorf("commit: %w", err)
 	}
@@ -229,12 +234,19 @@ func (w *Writer) CommitAside(ctx context.Context) error {
 // The `chunks` array lists how many rows an INSERT statement may have, largest first.
 var chunks = [...]int{64, 8, 1}
 
-func (w *Writer) insert(ctx context.Context, b *rowBuffer) error {
-	t, rows, execCtx := b.table, b.keys, ctx
-	if w.s.d == &sqlite {
-		// These statements are short, and the driver would start a goroutine for each to watch the context.
-		execCtx = context.WithoutCancel(ctx)
+// execShort is like Exec, for a statement that changes few rows and runs many times.
+func (w *Writer) execShort(ctx context.Context, query string, args []any) error {
+	if err := ctx.Err(); err != nil {
+		return err
 	}
+	if w.s.d == &sqlite {
+		ctx = context.WithoutCancel(ctx) // the driver would start a goroutine for each statement to watch the context
+	}
+	return w.Exec(ctx, query, args...)
+}
+
+func (w *Writer) insert(ctx context.Context, b *rowBuffer) error {
+	t, rows := b.table, b.keys
 	args := make([]any, 0, chunks[0]*len(t.columns))
 	for _, size := range chunks {
 		if len(rows) < size {
@@ -246,7 +258,7 @@ func (w *Writer) insert(ctx context.Context, b *rowBuffer) error {
 			for _, key := range rows[:size] {
 				args = b.appendRow(args, key)
 			}
-			if err := cmp.Or(w.Exec(execCtx, query, args...), ctx.Err()); err != nil {
+			if err := w.execShort(ctx, query, args); err != nil {
 				return err
 			}
 		}

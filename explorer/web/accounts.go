@@ -38,7 +38,6 @@ type accountData struct {
 	Holds     *query.List[query.Hold]
 	Period    zonedPeriod
 	Asset     string // the asset parameter as given
-	API       string
 	History   *query.List[query.AccountChange]
 	At        string // the requested date or time of the balances
 	AtText    string // describes At in words; empty for current balances
@@ -52,6 +51,7 @@ type accountData struct {
 const (
 	statementRows   = 20
 	accountPayments = 5
+	accountBalances = 100
 	accountRows     = 10 // of holds, allowances and history
 	leadingBalances = 2
 )
@@ -77,26 +77,64 @@ func (s *site) account(r *http.Request) (*view, error) {
 	moment := query.Moment{Time: at}
 	account, notYet, err := s.accountAt(ctx, address, moment)
 	if err != nil {
-		return nil, err
+		return s.accountFailure(r, address, err)
 	}
-	balances, err := s.q.Balances(ctx, address, moment, query.Page{Limit: 100})
+	balances, err := s.q.Balances(ctx, address, moment, firstRows(ctx, accountBalances))
 	if err != nil {
 		return nil, err
 	}
 	d := &accountData{Account: account, Balances: balances, Period: period,
-		At: p.text("at", 40), NotYet: notYet, Asset: assetName, QR: qrCode(address.String(), "QR code of the address", qr.M), API: "/api/v1/accounts/" + address.String()}
+		At: p.text("at", 40), NotYet: notYet, Asset: assetName, QR: qrCode(address.String(), "QR code of the address", qr.M)}
 	if at != nil {
 		d.AtText = describeMoment(d.At, *at, balances.AsOf.Provisional)
 	}
-	if err := cmp.Or(s.accountMoney(r, d, page), s.accountLists(ctx, d)); err != nil {
+	if err := s.accountMoney(r, d, page); err != nil {
 		return nil, err
 	}
-	return &view{name: "account", Title: "Account " + address.String()[:10] + "…", Nav: "accounts", Data: d}, nil
+	if err := s.accountLists(ctx, d); err != nil {
+		return nil, err
+	}
+	return &view{name: "account", Title: "Account " + address.String()[:10] + "…", Nav: "accounts", Live: at == nil, Data: d}, nil
+}
+
+// accountUpdate renders an account's balances and latest payments for the script that keeps its page current. It
+// omits the statement and the chart, which are expensive.
+func (s *site) accountUpdate(r *http.Request) (*view, error) {
+	address, err := addressIn(r, "account")
+	if err != nil {
+		return nil, err
+	}
+	ctx, d := r.Context(), &accountData{}
+	if d.Account, err = s.q.Account(ctx, address, query.Moment{}); err != nil {
+		return s.accountFailure(r, address, err)
+	}
+	if d.Balances, err = s.q.Balances(ctx, address, query.Moment{}, firstRows(ctx, accountBalances)); err != nil {
+		return nil, err
+	}
+	if d.Payments, err = s.latestPayments(ctx, &address, accountPayments); err != nil {
+		return nil, err
+	}
+	return &view{name: "accountupdate", Title: "Account overview", Nav: "accounts", Live: true, Data: d}, nil
+}
+
+// accountFailure handles an error in looking up an account. If the account does not exist yet, it returns a 404
+// page that follows the account, because someone may be waiting for its first payment.
+func (s *site) accountFailure(r *http.Request, address crypto.Address, err error) (*view, error) {
+	if !errors.Is(err, query.ErrNotFound) {
+		return nil, err
+	}
+	status, err := s.q.Status(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	code, v := s.failure(r, &notFoundError{status})
+	v.code, v.Live, v.Awaited = code, true, &address
+	return v, nil
 }
 
 // accountLists fills in the lists that do not depend on the page's parameters.
 func (s *site) accountLists(ctx context.Context, d *accountData) (err error) {
-	page := query.Page{Limit: accountRows}
+	page := firstRows(ctx, accountRows)
 	var paymentsErr, holdsErr, grantedErr, receivedErr error
 	d.Payments, paymentsErr = s.latestPayments(ctx, &d.Address, accountPayments)
 	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page)
@@ -157,7 +195,7 @@ func (s *site) accountMoney(r *http.Request, d *accountData, page query.Page) (e
 	default:
 		return nil
 	}
-	page.Limit = statementRows
+	page.Limit = fitted(r.Context(), statementRows)
 	if d.Statement, err = s.readStatement(r, d.Address, d.Selected.Asset, d.Period, page, cardSummedLines); err != nil {
 		return err
 	}

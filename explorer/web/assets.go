@@ -55,11 +55,11 @@ func (s *site) asset(r *http.Request) (*view, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	page.Limit = 15
+	page.Limit = fitted(r.Context(), 15)
 	points, pointsErr := s.q.SupplySeries(ctx, a.Asset, query.Span{From: ledger.UnixTime(a.Created.Time), Points: 120})
-	holders, holdersErr := s.q.Holders(ctx, a.Asset, query.Page{Limit: 10})
+	holders, holdersErr := s.q.Holders(ctx, a.Asset, firstRows(ctx, 10))
 	movements, movementsErr := s.q.Movements(ctx, query.MovementFilter{Asset: &a.Asset}, page)
-	events, err := s.q.AssetEvents(ctx, a.Asset, query.Page{Limit: 10})
+	events, err := s.q.AssetEvents(ctx, a.Asset, firstRows(ctx, 10))
 	if err := cmp.Or(pointsErr, holdersErr, movementsErr, err); err != nil {
 		return nil, err
 	}

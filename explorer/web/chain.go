@@ -3,9 +3,11 @@ package web
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/client/describe"
@@ -45,7 +47,7 @@ func (s *site) block(r *http.Request) (*view, error) {
 	page.Ascending = true
 	height := ledger.Height(b.Height)
 	list, listErr := s.q.Transactions(r.Context(), query.TransactionFilter{Height: &height}, page)
-	events, err := s.q.BlockEvents(r.Context(), height, query.Page{Limit: describe.MaxSentences})
+	events, err := s.q.BlockEvents(r.Context(), height, firstRows(r.Context(), effectRows))
 	if err := cmp.Or(listErr, err); err != nil {
 		return nil, err
 	}
@@ -134,6 +136,9 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 	return v, nil
 }
 
+// effectRows is the number of events or requested actions per page.
+const effectRows = 100
+
 type transactionData struct {
 	*query.TransactionDetail
 	Effects      []query.Event   // all events; EventList has only the first query.MaxEvents
@@ -141,21 +146,42 @@ type transactionData struct {
 	NonceUnspent bool            // the transaction did not spend its nonce
 	Provable     bool            // the next block, whose header commits to the result, is indexed
 	own          *apikey.Binding // the customer's accounts; nil for staff
+	Window       window          // of Effects or, if the transaction was refused, of the requested actions
+	Legs         []ledger.Leg    // the payments made or requested; nil if there are other movements too
+	Asset        query.AssetRef  // of a batch's first leg; its symbol is empty if the asset is unknown
+	decodedBytes int             // limits the result of Pretty
+}
+
+// legsOf returns the value of transactionData.Legs.
+func legsOf(t *query.TransactionDetail, effects []query.Event) (legs []ledger.Leg) {
+	if t.Code != 0 && t.Body != nil {
+		if _, settles := t.Body.Op.(*ledger.Settle); settles {
+			return nil
+		}
+		return describe.Legs(t.Body.Op)
+	}
+	movements := ledger.MovementTypes()
+	for _, effect := range effects {
+		switch e := effect.Event; {
+		case e.Type == ledger.EventTransfer:
+			legs = append(legs, ledger.Leg{From: e.From, To: e.To, Asset: e.Asset, Amount: e.Amount})
+		case slices.Contains(movements, e.Type):
+			return nil
+		}
+	}
+	return legs
 }
 
 // Total returns the sum of a transfer's legs. It returns nil for other transactions, and if the legs have different
 // assets, their sum overflows, or they go in opposite directions.
 func (d *transactionData) Total() *ledger.Amount {
-	if d.First == nil || d.bothWays() {
+	if d.Asset.Symbol == "" || d.bothWays() {
 		return nil
 	}
 	var total ledger.Amount
-	for _, e := range d.Effects {
-		if e.Event.Type == ledger.EventAllowanceUsed || e.Event.Type == ledger.EventAllowanceEnded {
-			continue // these events accompany the legs of a transferFrom
-		}
+	for _, l := range d.Legs {
 		var ok bool
-		if total, ok = total.Add(e.Event.Amount); !ok || e.Event.Type != ledger.EventTransfer || e.Event.Asset != d.First.Asset {
+		if total, ok = total.Add(l.Amount); !ok || l.Asset != d.Asset.Asset {
 			return nil
 		}
 	}
@@ -171,8 +197,8 @@ func (d *transactionData) bothWays() bool {
 		return account
 	}
 	pays, paid := map[crypto.Address]bool{}, map[crypto.Address]bool{}
-	for _, e := range d.Effects {
-		if from, to := party(e.Event.From), party(e.Event.To); e.Event.Type == ledger.EventTransfer && from != to {
+	for _, l := range d.Legs {
+		if from, to := party(l.From), party(l.To); from != to {
 			if pays[from], paid[to] = true, true; paid[from] || pays[to] {
 				return true
 			}
@@ -196,19 +222,38 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 	}
 	d := &transactionData{own: apikey.BindingOf(r.Context()), TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
 	d.Effects, d.Provable = effects, status.Height > t.Height
+	if d.Legs = legsOf(t, effects); len(d.Legs) > 1 {
+		if d.Asset, err = s.q.AssetRef(r.Context(), d.Legs[0].Asset); err != nil && !errors.Is(err, query.ErrNotFound) {
+			return nil, err
+		}
+	}
+	sentences := len(effects)
+	if t.Code != 0 && t.Body != nil {
+		sentences = describe.SentenceCount(t.Body.Op)
+	}
+	d.Window, d.decodedBytes = windowOf(r, sentences, effectRows), fitted(r.Context(), maxDecoded)
 	d.Encoding = map[string]string{
 		"native": "Native envelope, type 0x54", "legacy": "Ethereum transaction with EIP-155 protection", "dynamicFee": "Ethereum transaction, type 0x02",
 	}[t.Envelope]
 	return &view{name: "transaction", Title: "Transaction " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d}, nil
 }
 
-// requested describes every leg or action that a transaction asked for.
-func requested(d describe.Describer, body *ledger.Body) []describe.Sentence {
-	sentences, omitted := d.Operation(body.Sender, body.Op)
-	if omitted > 0 {
-		return d.Whole(body.Sender, body.Op)
+// requested describes a page of the legs or actions that a transaction asked for.
+func requested(d describe.Describer, body *ledger.Body, w window) []describe.Sentence {
+	sentences := d.Range(body.Sender, body.Op, w.Start, w.End)
+	for i, s := range sentences {
+		sentences[i] = truncatedSentence(s)
 	}
 	return sentences
+}
+
+// IsBatch reports whether the transaction made or requested several movements.
+func (d *transactionData) IsBatch() bool {
+	if d.Code == 0 || d.Body == nil {
+		return d.Movements > 1
+	}
+	_, settles := d.Body.Op.(*ledger.Settle)
+	return d.Window.Count > 1 && (settles || describe.Legs(d.Body.Op) != nil)
 }
 
 // RawText returns up to maxRaw of the raw bytes in hex.
@@ -222,16 +267,16 @@ func (d *transactionData) RawCut() bool { return len(d.Raw) > maxRaw }
 // maxDecoded limits the bytes of JSON on a page.
 const maxDecoded = 16 << 10
 
-// pretty formats v as indented JSON.
-func pretty(v any) string {
+// Pretty formats v as indented JSON for display.
+func (d *transactionData) Pretty(v any) string {
 	b, err := json.MarshalIndent(v, "", "  ")
 	switch {
 	case err != nil:
 		return "" // the page still links to the API response
-	case len(b) > maxDecoded:
-		return strings.ToValidUTF8(string(b[:maxDecoded]), "") + "\n… (truncated; the API response has the rest)"
+	case len(b) > d.decodedBytes:
+		return withCodePoints(strings.ToValidUTF8(string(b[:d.decodedBytes]), "")) + "\n… (truncated; the API response has the rest)"
 	}
-	return string(b)
+	return withCodePoints(string(b))
 }
 
 // withQuery appends name-value pairs to `path` as a query string.

@@ -206,14 +206,17 @@ func qrCode(text, label string, level qr.Level) template.HTML {
 	}
 	const quiet = 4 // the quiet zone that the standard requires, in modules
 	var path strings.Builder
-	for y := range code.Size {
+	for y := range code.Size { // each run of dark modules is a line, and relative moves keep the path short
+		fmt.Fprintf(&path, "M%d %d.5", quiet, y+quiet)
+		pen := 0
 		for x := 0; x < code.Size; x++ {
 			from := x
 			for x < code.Size && code.Black(x, y) {
 				x++
 			}
 			if x > from {
-				fmt.Fprintf(&path, "M%d %dh%dv1h-%dz", from+quiet, y+quiet, x-from, x-from)
+				fmt.Fprintf(&path, "m%d 0h%d", from-pen, x-from)
+				pen = x
 			}
 		}
 	}

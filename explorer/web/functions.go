@@ -15,8 +15,10 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 //go:embed all:templates
@@ -65,7 +67,6 @@ func (s *site) functions() template.FuncMap {
 		"past":     func(at uint64) bool { return int64(at) < time.Now().Unix() },
 		"list":     func(items ...any) []any { return items },
 		"kinds":    ledger.KindNames,
-		"pretty":   pretty,
 
 		// See customerPage for the meaning of these functions in a customer's request.
 		"customer":    func() bool { return false },
@@ -82,12 +83,14 @@ func (s *site) functions() template.FuncMap {
 			whole, _ := a.Add(b)
 			return whole
 		},
-		"join":          func(items []string) string { return strings.Join(items, ", ") },
-		"share":         share,
-		"add":           func(a, b any) uint64 { return uint64(whole(a) + whole(b)) },
-		"wide":          func(n any) uint64 { return uint64(whole(n)) },
-		"utcOf":         func(text string) string { return describe.UTC(uint64(whole(text))) },
-		"referencePath": func(reference string) string { return withQuery("/transactions", "reference", reference) },
+		"join":            func(items []string) string { return strings.Join(items, ", ") },
+		"directionFor":    func(account crypto.Address, m query.Movement) string { return directionFor(apikey.Bind(account), m) },
+		"firstRecoveries": firstRecoveries,
+		"share":           share,
+		"add":             func(a, b any) uint64 { return uint64(whole(a) + whole(b)) },
+		"wide":            func(n any) uint64 { return uint64(whole(n)) },
+		"utcOf":           func(text string) string { return describe.UTC(uint64(whole(text))) },
+		"referencePath":   func(reference string) string { return withQuery("/transactions", "reference", reference) },
 	}
 	maps.Copy(functions, namingFunctions(s.names))
 	return functions
@@ -100,7 +103,7 @@ func namingFunctions(names describe.Names) template.FuncMap {
 		"name":      names.Account,
 		"event":     func(e query.Event) describe.Sentence { return d.Event(&e.Event.Event) },
 		"action":    d.Action,
-		"requested": func(body *ledger.Body) []describe.Sentence { return requested(d, body) },
+		"requested": func(body *ledger.Body, w window) []describe.Sentence { return requested(d, body, w) },
 	}
 }
 
@@ -114,8 +117,10 @@ func short(text string) string {
 }
 
 // The `visible` function replaces invisible characters, terminal escapes and bidirectional controls in
-// user-supplied text with their code points. It keeps line breaks.
-func visible(text string) string {
+// user-supplied text with their code points. It keeps line breaks, and truncates the text at maxTextBytes.
+func visible(text string) string { return withCodePoints(truncated(text, maxTextBytes)) }
+
+func withCodePoints(text string) string {
 	var out strings.Builder
 	for _, r := range strings.ToValidUTF8(text, "\uFFFD") {
 		switch {
@@ -128,14 +133,14 @@ func visible(text string) string {
 	return out.String()
 }
 
-// The `typed` function removes unprintable characters from the value of a form field.
+// The `typed` function removes unprintable characters from the value of a form field, and limits its length.
 func typed(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
 		return -1
-	}, strings.ToValidUTF8(text, ""))
+	}, strings.ToValidUTF8(text[:min(len(text), maxTextBytes)], ""))
 }
 
 // The `count` function formats an integer of any type with thousands separators.

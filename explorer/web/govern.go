@@ -28,6 +28,12 @@ func (d membersData) Recoveries() (list []query.PendingRecovery) {
 	return list
 }
 
+// firstRecoveries returns the pending recoveries that a page describes individually.
+func firstRecoveries(list []query.PendingRecovery) []query.PendingRecovery {
+	const limit = 10
+	return list[:min(limit, len(list))]
+}
+
 func (s *site) members(r *http.Request) (*view, error) {
 	list, err := s.q.Members(r.Context())
 	return &view{name: "members", Title: "Members", Nav: "members", Data: membersData(list)}, err
@@ -50,9 +56,9 @@ func (s *site) member(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	history, historyErr := s.q.MemberHistory(ctx, m.Member, query.Page{Limit: rows})
-	accounts, accountsErr := s.q.Accounts(ctx, query.AccountFilter{Member: &m.Member}, query.Page{Limit: 10})
-	proposals, proposalsErr := s.q.Proposals(ctx, query.ProposalFilter{Proposer: &m.Member}, query.Page{Limit: 10})
+	history, historyErr := s.q.MemberHistory(ctx, m.Member, firstRows(ctx, rows))
+	accounts, accountsErr := s.q.Accounts(ctx, query.AccountFilter{Member: &m.Member}, firstRows(ctx, 10))
+	proposals, proposalsErr := s.q.Proposals(ctx, query.ProposalFilter{Proposer: &m.Member}, firstRows(ctx, 10))
 	validators, err := s.q.Validators(ctx)
 	if err := cmp.Or(historyErr, accountsErr, proposalsErr, err); err != nil {
 		return nil, err
@@ -135,7 +141,7 @@ func (s *site) validator(r *http.Request) (*view, error) {
 	heatMap, heatMapErr := s.q.HeatMap(ctx, address, query.UptimeWindow)
 	uptime, uptimeErr := s.q.Uptime(ctx, address)
 	outages, outagesErr := s.outages(r, &address)
-	power, powerErr := s.q.PowerHistory(ctx, address, query.Page{Limit: rows})
+	power, powerErr := s.q.PowerHistory(ctx, address, firstRows(ctx, rows))
 	all, err := s.q.Validators(ctx)
 	if err := cmp.Or(heatMapErr, uptimeErr, outagesErr, powerErr, err); err != nil {
 		return nil, err
@@ -169,12 +175,16 @@ func (s *site) proposals(r *http.Request) (*view, error) {
 	return list(r, p, view{name: "proposals", Title: "Proposals", Nav: "proposals"}, s.q.Proposals, f)
 }
 
+// voteRows is the number of votes per page of a proposal.
+const voteRows = 100
+
 type proposalData struct {
 	*query.Proposal
 	StatusText string         // describes the status in a sentence
 	Cast       map[string]int // number of votes for each choice
 	Waiting    []query.Member // active members that have not voted
 	Meter      template.HTML
+	Window     window // of Votes
 }
 
 // Recovers returns the member whose admin keys the proposal would replace, or nil.
@@ -192,7 +202,7 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &proposalData{Proposal: p, Cast: map[string]int{}}
+	d := &proposalData{Proposal: p, Cast: map[string]int{}, Window: windowOf(r, len(p.Votes), voteRows)}
 	voted := map[crypto.Address]bool{}
 	for _, v := range p.Votes {
 		voted[v.Member] = true

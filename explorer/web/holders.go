@@ -32,7 +32,7 @@ func (s *site) holders(r *http.Request) (*view, error) {
 	d := &holdersData{Zone: p.zone(), Height: p.text("height", 20)}
 	d.At = cmp.Or(p.text("at", 40), p.text("day", 40), p.text("time", 40)) // day and time are the API's parameters
 	page := p.page()
-	page.Limit = holderRows
+	page.Limit = fitted(r.Context(), holderRows)
 	var at query.Moment
 	if _, at.Time = p.seconds(d.Zone, "at", d.At); d.At != "" && d.Height != "" {
 		p.fail("height", "enter either a record date or a block, not both")

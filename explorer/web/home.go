@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	homePayments = 8  // rows of the table of payments
-	homeRows     = 5  // rows of the tables of transactions and blocks
-	homeMinutes  = 60 // the span of the throughput chart
+	homePayments   = 8  // rows of the table of payments
+	homeRows       = 5  // rows of the tables of transactions and blocks
+	homeValidators = 25 // rows of the table of validators
+	homeMinutes    = 60 // the span of the throughput chart
 
 	// If the chain's age and block count are both below these limits, the throughput chart is computed from
 	// individual blocks instead of the stored statistics.
@@ -38,6 +39,11 @@ type homeData struct {
 	Intervals    *Chart
 	Health       health
 	Recoveries   []query.PendingRecovery
+}
+
+// FirstValidators returns the validators that the page lists.
+func (d *homeData) FirstValidators() *query.Validators {
+	return &query.Validators{Items: d.Validators.Items[:min(homeValidators, len(d.Validators.Items))]}
 }
 
 // health summarizes the network's state in one sentence.

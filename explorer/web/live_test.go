@@ -1,6 +1,9 @@
+//go:build long
+
 package web
 
 import (
+	"net/http"
 	"regexp"
 	"strings"
 	"sync"
@@ -11,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 var (
@@ -78,4 +82,48 @@ func TestOpenHomePagesShareOneRendering(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAccountPageAndItsUpdateShowDirections(t *testing.T) {
+	chain := explorertest.New(t, 73)
+	pay := func(from, to string) *ledger.Tx {
+		return chain.Sign(from, &ledger.Transfer{Legs: []ledger.Leg{coinLeg(chain, from, to, 1)}}, "")
+	}
+	chain.Apply(pay("alice", "alice"), pay("alice", "bob"), pay("bob", "alice"))
+	staff, account := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain)), "/accounts/"+addressOf("alice")
+	for viewer, pages := range map[string]http.Handler{"staff": staff, "the owner of both accounts": asCustomer(staff, "alice", "bob")} {
+		page, update := get(pages, account).Body.String(), get(pages, account+"/overview").Body.String()
+		if !followed.MatchString(page) || strings.Count(page, "data-refresh") != strings.Count(update, "data-refresh") {
+			t.Errorf("%s: the page is not live, or its update has different parts", viewer)
+		}
+		for _, text := range []string{page, update, get(pages, "/payments?account="+addressOf("alice")).Body.String()} {
+			for i, want := range []string{"+0.", "−0.", "0."} {
+				if got := lines(t, text)[i]["Amount"]; !strings.HasPrefix(got, want) {
+					t.Errorf("%s: amount %d is %q, want the prefix %q", viewer, i, got, want)
+				}
+			}
+		}
+	}
+	if w := get(staff, account+"?at=2100-01-01"); w.Code != http.StatusOK || followed.MatchString(w.Body.String()) {
+		t.Errorf("status %d, or the balances at a date are live", w.Code)
+	}
+}
+
+func TestOnlyAMissingAccountHasALive404Page(t *testing.T) {
+	chain := explorertest.New(t, 75)
+	chain.Grow(1)
+	staff, missing := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain)), "/accounts/"+addressOf("newcomer")
+	for _, pages := range []http.Handler{staff, asCustomer(staff, "alice", "newcomer")} {
+		// If the account exists, a live 404 page would reload indefinitely.
+		for path, want := range map[string]bool{missing: true, missing + "/overview": true, "/accounts/" + addressOf("alice") + "?asset=NONE": false} {
+			w := get(pages, path)
+			live := followed.MatchString(w.Body.String()) && strings.Contains(w.Body.String(), `data-account="0x`)
+			if live != want || live && w.Code != http.StatusNotFound {
+				t.Errorf("%s: status %d, live %t, want %t", path, w.Code, live, want)
+			}
+		}
+	}
+	if w := get(asCustomer(staff, "alice"), missing); w.Code != http.StatusForbidden {
+		t.Errorf("a stranger's missing account has status %d, want 403", w.Code)
+	}
 }

@@ -75,9 +75,9 @@ func (s *site) myAccounts(r *http.Request) (*view, error) {
 // myLists fills in the latest payments, open holds, allowances and pending recoveries of all of the key's accounts.
 func (s *site) myLists(ctx context.Context, d *myAccountsData) (err error) {
 	var paymentsErr, holdsErr, allowancesErr error
-	d.Payments, paymentsErr = s.q.Payments(ctx, query.PaymentFilter{}, query.Page{Limit: myPayments})
-	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, query.Page{Limit: myHolds})
-	d.Allowances, allowancesErr = s.q.Allowances(ctx, query.AllowanceFilter{}, query.Page{Limit: myAllowances})
+	d.Payments, paymentsErr = s.q.Payments(ctx, query.PaymentFilter{}, firstRows(ctx, myPayments))
+	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, firstRows(ctx, myHolds))
+	d.Allowances, allowancesErr = s.q.Allowances(ctx, query.AllowanceFilter{}, firstRows(ctx, myAllowances))
 	d.Recoveries, err = s.q.Recoveries(ctx)
 	return cmp.Or(paymentsErr, holdsErr, allowancesErr, err)
 }
@@ -90,7 +90,7 @@ func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount
 	} else if err != nil {
 		return a, err
 	}
-	balances, err := s.q.Balances(ctx, address, query.Moment{}, query.Page{Limit: myBalances})
+	balances, err := s.q.Balances(ctx, address, query.Moment{}, firstRows(ctx, myBalances))
 	if err != nil {
 		return a, err
 	}

@@ -33,7 +33,7 @@ func (s *site) network(r *http.Request) (*view, error) {
 	status, statusErr := s.q.Status(ctx)
 	totals, totalsErr := s.q.Totals(ctx)
 	parameters, parametersErr := s.q.Parameters(ctx, query.Moment{})
-	differences, differencesErr := s.q.Differences(ctx, query.Page{Limit: rows})
+	differences, differencesErr := s.q.Differences(ctx, firstRows(ctx, rows))
 	statistics, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: period, Newest: limit})
 	if err := cmp.Or(statusErr, totalsErr, parametersErr, differencesErr, err); err != nil {
 		return nil, err

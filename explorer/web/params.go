@@ -27,6 +27,7 @@ func invalidParam(part, reason string) error {
 
 // The parameters type parses a page's query string. It uses the first value of each parameter.
 type parameters struct {
+	ctx    context.Context
 	values url.Values
 	err    error // the first error
 }
@@ -36,7 +37,7 @@ func parametersOf(r *http.Request) *parameters {
 	if err != nil {
 		err = &clientError{http.StatusBadRequest, "This link is malformed: the part after the question mark cannot be read."}
 	}
-	return &parameters{values, err}
+	return &parameters{r.Context(), values, err}
 }
 
 func (p *parameters) fail(part, reason string) {
@@ -118,7 +119,7 @@ func (p *parameters) address(name string) *crypto.Address {
 
 // page returns the requested page of a list.
 func (p *parameters) page() query.Page {
-	return query.Page{Limit: rows, Cursor: p.text("cursor", 1024)}
+	return query.Page{Limit: fitted(p.ctx, rows), Cursor: p.text("cursor", 1024)}
 }
 
 func parseNumber[T ~uint64](text string) (T, error) {

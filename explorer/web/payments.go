@@ -67,6 +67,15 @@ func (s *site) party(r *http.Request, p *parameters, name string) *crypto.Addres
 	return optional(p, name, maxAccountBytes, func(text string) (crypto.Address, error) { return s.accountNamed(r, text) })
 }
 
+// maxSums limits the assets whose totals are shown.
+const maxSums = 100
+
+// Sums returns the totals of the first assets. The totals must be exact.
+func (d *paymentsData) Sums() []query.PaymentSum {
+	sums := *d.Totals.Sums
+	return sums[:min(len(sums), maxSums)]
+}
+
 // Typed returns a field of the form as the user typed it.
 func (d *paymentsData) Typed(name string) string { return typed(d.params.values.Get(name)) }
 

@@ -17,8 +17,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// maxProofCodes limits the QR codes on a page. A longer proof is offered only as a download.
-const maxProofCodes = 60
+const (
+	// maxProofCodes limits the QR codes of a complete receipt. A longer proof is offered only as a download.
+	maxProofCodes = 60
+	// pageProofCodes limits the QR codes on a page. Each takes about 25 KB.
+	pageProofCodes = 10
+)
 
 type proofData struct {
 	*transactionData
@@ -27,8 +31,11 @@ type proofData struct {
 	Genesis   string // the genesis hash
 	SizeBytes uint64
 	Count     int             // number of QR codes
-	Codes     []template.HTML // empty if Count exceeds maxProofCodes
+	Codes     []template.HTML // empty if there are too many
 }
+
+// OmitsCodes reports whether only the complete receipt has the QR codes.
+func (d *proofData) OmitsCodes() bool { return d.Codes == nil && d.Count <= maxProofCodes }
 
 // proof renders a printable receipt with its proof and instructions for verifying it.
 func (s *site) proof(r *http.Request) (*view, error) {
@@ -58,10 +65,14 @@ func (s *site) proof(r *http.Request) (*view, error) {
 		transactionData: t, Generated: uint64(time.Now().Unix()), File: api.Prefix + "/transactions/" + t.Hash.String() + "/full-proof",
 		Genesis: fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis))), SizeBytes: uint64(len(file)), Count: len(codes),
 	}
-	if len(codes) <= maxProofCodes {
+	limit := fitted(r.Context(), pageProofCodes)
+	if isComplete(r) {
+		limit, t.Window = maxProofCodes, window{End: t.Window.Count, Count: t.Window.Count}
+	}
+	if len(codes) <= limit {
 		for i, code := range codes {
 			d.Codes = append(d.Codes, qrCode(code, fmt.Sprintf("QR code %d of %d", i+1, len(codes)), qr.L))
 		}
 	}
-	return &view{name: "proof", Title: "Receipt for " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d, status: v.status}, nil
+	return &view{name: "proof", Title: "Receipt for " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d, status: v.status, streamed: isComplete(r)}, nil
 }

@@ -1,19 +1,23 @@
+//go:build long
+
 package web
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -80,6 +84,10 @@ func TestProofPage(t *testing.T) {
 		hash := crypto.Keccak256([]byte{byte(i), byte(i >> 8)})
 		long.WriteString(hash.String())
 	}
+	proofs.genesis = long.String()[:30_000]
+	check(http.StatusOK, "QR codes of the complete receipt", target+"?complete=1")
+	target += "?complete=1"
+	check(http.StatusOK, "QR code 11 of")
 	proofs.genesis = long.String()
 	check(http.StatusOK, "too many to print")
 	proofs.err = explorer.ErrNoProof
@@ -90,21 +98,39 @@ func TestProofPage(t *testing.T) {
 	check(http.StatusGone, "has pruned the block")
 }
 
-func TestPageAndReceiptShowEveryLeg(t *testing.T) {
-	const legs = query.MaxLimit + 1
+func TestPagesReceiptAndCSVHaveEveryLegOnce(t *testing.T) {
+	var want []string
+	for i := range query.MaxLimit + 1 {
+		want = append(want, fmt.Sprint("salary-", i))
+	}
 	chain := explorertest.New(t, 71)
 	transfer := func(amount uint64) *ledger.Tx {
-		leg := ledger.Leg{From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(amount), Reference: "salary"}
-		return chain.Sign("alice", &ledger.Transfer{Legs: slices.Repeat([]ledger.Leg{leg}, legs)}, "")
+		batch, leg := &ledger.Transfer{}, coinLeg(chain, "alice", "bob", amount)
+		for _, leg.Reference = range want {
+			batch.Legs = append(batch.Legs, leg)
+		}
+		return chain.Sign("alice", batch, "")
 	}
 	applied, refused := transfer(1), transfer(1000)
 	chain.Block(applied, refused)
-	pages := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: &prover{genesis: "{}"}})
+	reader := indextest.Indexed(t, explorertest.SQLite(t), chain)
+	pages, rest := New(Options{Queries: reader, Proofs: &prover{genesis: "{}"}}), api.New(api.Options{Queries: reader})
+	reference := regexp.MustCompile(`(salary-\d+)[<,]`) // does not match in JSON
 	for verdict, tx := range map[string]*ledger.Tx{"Applied": applied, "Refused": refused} {
-		for _, suffix := range []string{"", "/proof"} {
-			page := get(pages, "/transactions/"+tx.Hash.String()+suffix).Body.String()
-			if n := strings.Count(page, "<bdi>salary</bdi>"); n != legs || !strings.Contains(page, "<strong>"+verdict) {
-				t.Errorf("%s%s: %d legs, want %d", verdict, suffix, n, legs)
+		path := "/transactions/" + tx.Hash.String()
+		paged, file := strings.Join(allPages(t, pages, path), ""), api.Prefix+path+"/legs.csv"
+		if !strings.Contains(paged, "<strong>"+verdict) || !strings.Contains(paged, file) {
+			t.Errorf("%s: the verdict or the link to the CSV file is missing", verdict)
+		}
+		for name, text := range map[string]string{
+			"pages": paged, "receipt": get(pages, path+"/proof?complete=1").Body.String(), "CSV": get(rest, file).Body.String(),
+		} {
+			var got []string
+			for _, match := range reference.FindAllStringSubmatch(text, -1) {
+				got = append(got, match[1])
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s, %s: %d legs, want %d in order", verdict, name, len(got), len(want))
 			}
 		}
 	}

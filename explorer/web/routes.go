@@ -34,6 +34,7 @@ func (s *site) routes() []route {
 
 		{"GET /accounts", denied, indexed(s.accounts)},
 		{"GET /accounts/{account}", checked, indexed(s.account)},
+		{"GET /accounts/{account}/overview", checked, indexed(s.accountUpdate)},
 		{"GET /accounts/{account}/statement", checked, indexed(s.statement)},
 
 		{"GET /assets", filtered, indexed(s.assets)},

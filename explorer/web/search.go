@@ -96,6 +96,9 @@ func (s *site) search(r *http.Request) (*view, error) {
 	if path, ok := redirectTarget(d.Hits); ok {
 		return &view{location: path}, nil
 	}
+	if n := fitted(r.Context(), len(d.Hits)); n < len(d.Hits) {
+		d.Hits, d.More = d.Hits[:n], true
+	}
 	v.Title = "Search: " + text
 	return v, nil
 }

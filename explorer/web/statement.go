@@ -99,14 +99,24 @@ func (d *statementSheet) Lines() iter.Seq[*query.StatementLine] {
 	}
 }
 
-// statement renders a complete bank-style statement for printing.
+// Paged reports whether the statement has other pages.
+func (v *statementView) Paged() bool { return v.Pager.First != "" || v.Pager.Next != "" }
+
+// sheetRows is the number of lines per page of a full statement.
+const sheetRows = 200
+
+// statement renders a bank-style statement for printing: one page of it, or all of it as an export.
 func (s *site) statement(r *http.Request) (*view, error) {
 	address, err := addressIn(r, "account")
 	if err != nil {
 		return nil, err
 	}
 	p := parametersOf(r)
-	period, name := p.zonedPeriod(), p.text("asset", 42)
+	period, name, page := p.zonedPeriod(), p.text("asset", 42), p.page()
+	page.Limit, page.Ascending = fitted(r.Context(), sheetRows), true
+	if isComplete(r) {
+		page.Limit, page.Cursor = query.MaxLimit, ""
+	}
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -117,13 +127,17 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	if _, err := s.q.Account(r.Context(), address, query.Moment{}); err != nil {
 		return nil, err
 	}
-	v, err := s.readStatement(r, address, asset.Asset, period, query.Page{Limit: query.MaxLimit, Ascending: true}, query.MaxSummedLines)
+	v, err := s.readStatement(r, address, asset.Asset, period, page, query.MaxSummedLines)
 	if err != nil {
 		return nil, err
 	}
+	if !isComplete(r) {
+		v.Pager = pagerOf(period.fixed(r), v.Next, v.AsOf)
+		v.Next = nil // StatementLines stops after this page
+	}
 	d := &statementSheet{statementView: v, Name: asset.Name, Generated: uint64(time.Now().Unix()), log: s.log,
 		Operator: s.operator, Holder: api.NameOf(r.Context(), &address), lines: s.q.StatementLines(r.Context(), v.filter, v.Statement)}
-	return &view{name: "statement", Title: asset.Symbol + " statement", Nav: "accounts", Data: d, streamed: true}, nil
+	return &view{name: "statement", Title: asset.Symbol + " statement", Nav: "accounts", Data: d, streamed: isComplete(r)}, nil
 }
 
 // MaxLines returns the number of lines above which a statement cannot be printed.

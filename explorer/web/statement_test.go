@@ -1,3 +1,5 @@
+//go:build long
+
 package web
 
 import (
@@ -131,7 +133,11 @@ func TestPrintableStatementIsComplete(t *testing.T) {
 	chain.Block(chain.Sign("alice", &ledger.Transfer{Legs: slices.Repeat([]ledger.Leg{leg}, query.MaxLimit+1)}, ""))
 	indextest.Update(t, db, chain)
 	pages, path := newPages(query.New(db, nil)), "/accounts/"+alice.String()+"/statement?asset=COIN"
-	sheet := get(pages, path).Body.String()
+	sheet := get(pages, path+"&complete=1").Body.String()
+	paged := strings.Join(allPages(t, pages, path), "")
+	if fmt.Sprint(lines(t, paged)) != fmt.Sprint(lines(t, sheet)) || strings.Count(paged, "End of statement") != 1 {
+		t.Error("the pages differ from the complete statement")
+	}
 	for _, want := range []string{
 		"End of statement: 1,002 movements", `href="/payments/P1-1-1000"`, "<dt>Total out (1,001)</dt><dd>−0.000000000000001001<",
 	} {

@@ -1,3 +1,5 @@
+//go:build long
+
 package web
 
 import (
@@ -47,4 +49,41 @@ func TestNoTotalAddsOppositeDirections(t *testing.T) {
 			t.Errorf("want %q and not %q in:\n%s", c.want, c.not, c.text)
 		}
 	}
+}
+
+func TestBatchWithANewPayeeHasATotal(t *testing.T) {
+	chain, batch := explorertest.New(t, 72), &ledger.Transfer{}
+	for _, payee := range []string{"bob", "newcomer"} {
+		batch.Legs = append(batch.Legs, coinLeg(chain, "alice", payee, 4))
+	}
+	tx := chain.Sign("alice", batch, "")
+	chain.Apply(tx)
+	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
+	text := visibleText(get(pages, "/transactions/"+tx.Hash.String()).Body.String())
+	if !strings.Contains(text, "08 COIN in 2 payments") || !strings.Contains(text, "was opened") {
+		t.Errorf("the total or the new account is missing:\n%s", text)
+	}
+}
+
+func TestRefusedBatchHasACountAndATotal(t *testing.T) {
+	chain := explorertest.New(t, 74)
+	leg := coinLeg(chain, "bob", "alice", 4) // Bob does not sign
+	unknown := leg
+	unknown.Asset = ledgertest.Address("no asset")
+	paths := map[string]string{}
+	for want, legs := range map[string][]ledger.Leg{"08 COIN in 2 payments": {leg, leg}, "Refused: 3 payments": {unknown, unknown, unknown}} {
+		tx := chain.Sign("alice", &ledger.Transfer{Legs: legs}, "")
+		chain.Block(tx)
+		paths[want] = "/transactions/" + tx.Hash.String()
+	}
+	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
+	for want, path := range paths {
+		if text := visibleText(get(pages, path).Body.String()); !strings.Contains(text, want) || !strings.Contains(text, "Refused: ") {
+			t.Errorf("want a refusal with %q in:\n%s", want, text)
+		}
+	}
+}
+
+func coinLeg(chain *explorertest.Chain, from, to string, amount uint64) ledger.Leg {
+	return ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(amount)}
 }

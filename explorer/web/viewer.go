@@ -80,8 +80,11 @@ func (c *customer) owns(account string) bool {
 }
 
 // direction returns "in" or "out" if a movement pays the customer or takes from it, and otherwise "".
-func (c *customer) direction(m query.Movement) string {
-	pays, receives := m.From != nil && c.accounts.Allows(*m.From), m.To != nil && c.accounts.Allows(*m.To)
+func (c *customer) direction(m query.Movement) string { return directionFor(c.accounts, m) }
+
+// directionFor is like customer.direction, for any set of accounts.
+func directionFor(accounts *apikey.Binding, m query.Movement) string {
+	pays, receives := m.From != nil && accounts.Allows(*m.From), m.To != nil && accounts.Allows(*m.To)
 	switch {
 	case !isPayment(m) || pays == receives:
 		return ""

@@ -6,14 +6,13 @@
 //
 // User-supplied text (memos, references and names) is escaped by html/template and isolated in bdi
 // elements. Invisible characters and bidirectional controls are shown as code points. An invalid
-// URL returns a 4xx page that explains the error.
+// URL returns a 4xx page that explains the error. size.go limits the size of every page.
 //
 // A customer is a user whose API key is bound to accounts. routes.go declares which pages customers can open,
 // package query restricts the data to their accounts, and viewer.go adapts names and links.
 package web
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -27,6 +26,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
@@ -148,12 +148,13 @@ func (s *site) address(r *http.Request) (*view, error) {
 type view struct {
 	name     string // the template's name
 	Title    string
-	Nav      string // the navigation entry to highlight
-	Live     bool   // the page shows new blocks as they arrive
+	Nav      string          // the navigation entry to highlight
+	Live     bool            // the page shows new blocks as they arrive
+	Awaited  *crypto.Address // the missing account that a 404 page follows
 	Data     any
 	code     int    // the HTTP status, if it is not 200
 	location string // if set, redirect to this path instead of rendering
-	streamed bool   // the page can be too long to buffer; see IsStreamed
+	streamed bool   // the page can be too long to buffer; see IsExport
 
 	status *query.Status // read from the same snapshot as the content
 }
@@ -177,23 +178,28 @@ type frame struct {
 	Key    *apikey.Key   // the signed-in user's key; nil if the explorer requires none
 }
 
-// page adapts a handler to HTTP, and renders an error page if it fails.
+// page adapts a handler to HTTP. It can call the handler several times; see size.go.
 func (s *site) page(f handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		status := http.StatusOK
-		v, err := f(r)
-		if err != nil {
-			status, v = s.failure(r, err)
-			if status == http.StatusServiceUnavailable {
-				w.Header().Set("Retry-After", api.RetryNotIndexed)
-			}
-		} else if v.location != "" {
-			w.Header().Set("Cache-Control", "private, no-store") // the target can depend on the address book
-			http.Redirect(w, r, s.root+v.location, http.StatusFound)
-			return
-		}
-		s.write(w, r, cmp.Or(v.code, status), v)
+		fit(r, func(r *http.Request) bool { return s.respond(w, r, f) })
 	})
+}
+
+// respond sends the handler's page, or an error page if the handler fails. Its result is that of site.write.
+func (s *site) respond(w http.ResponseWriter, r *http.Request, f handler) (sent bool) {
+	status := http.StatusOK
+	v, err := f(r)
+	if err != nil {
+		status, v = s.failure(r, err)
+		if status == http.StatusServiceUnavailable {
+			w.Header().Set("Retry-After", api.RetryNotIndexed)
+		}
+	} else if v.location != "" {
+		w.Header().Set("Cache-Control", "private, no-store") // the target can depend on the address book
+		http.Redirect(w, r, s.root+v.location, http.StatusFound)
+		return true
+	}
+	return s.write(w, r, cmp.Or(v.code, status), v)
 }
 
 // site.failure returns the HTTP status and the error page for an error.
@@ -253,8 +259,8 @@ func (e *notFoundError) reason(r *http.Request) string {
 	return "The requested item is not in the index: " + coverage + ". It may be in a later block, or may not exist on this network."
 }
 
-// write renders a page and sends it.
-func (s *site) write(w http.ResponseWriter, r *http.Request, code int, v *view) {
+// write renders a page and sends it. It sends nothing if the page is too large and can be built with fewer rows.
+func (s *site) write(w http.ResponseWriter, r *http.Request, code int, v *view) (sent bool) {
 	f := frame{view: v, Path: r.URL.RequestURI(), Theme: themeOf(r), Query: r.URL.Query().Get("q"), Labels: s.showsLabels(r)}
 	f.Key = apikey.FromContext(r.Context())
 	if f.Status = v.status; f.Status == nil {
@@ -262,22 +268,26 @@ func (s *site) write(w http.ResponseWriter, r *http.Request, code int, v *view) 
 	}
 	if v.streamed {
 		s.stream(r.Context(), w, f)
-		return
+		return true
 	}
 	page, err := s.render(r.Context(), f)
+	if errors.Is(err, errTooLarge) {
+		return false
+	}
 	if err != nil {
 		s.log.Error("explorer: failed to render a page", "page", v.name, "err", err)
 		http.Error(w, "This page could not be displayed. The error has been logged.", http.StatusInternalServerError)
-		return
+		return true
 	}
 	send(w, code, page, f.Labels)
+	return true
 }
 
 // render renders a page into a buffer, so that a failing template sends no partial output.
 func (s *site) render(ctx context.Context, f frame) ([]byte, error) {
-	var out bytes.Buffer
+	out := pageBuffer{limited: canShrink(ctx)}
 	err := s.execute(ctx, &out, f)
-	return out.Bytes(), err
+	return out.page.Bytes(), err
 }
 
 func (s *site) execute(ctx context.Context, w io.Writer, f frame) error {
@@ -295,16 +305,25 @@ func (s *site) execute(ctx context.Context, w io.Writer, f frame) error {
 	return pages[f.name].ExecuteTemplate(w, "layout", f)
 }
 
-// IsStreamed reports whether the page at a path can be too long to buffer.
-func IsStreamed(path string) bool {
-	return strings.HasPrefix(path, "/accounts/") && strings.HasSuffix(path, "/statement")
+// IsExport reports whether a request is for a statement or a complete receipt. These can be too long to buffer.
+func IsExport(r *http.Request) bool {
+	path := r.URL.Path
+	return strings.HasPrefix(path, "/accounts/") && strings.HasSuffix(path, "/statement") ||
+		strings.HasPrefix(path, "/transactions/") && strings.HasSuffix(path, "/proof") && isComplete(r)
 }
+
+// isComplete reports whether a request asks for all pages of a statement or receipt as one document for printing.
+func isComplete(r *http.Request) bool { return r.URL.Query().Get("complete") == "1" }
 
 // stream sends a page while it is rendered. If that fails, it aborts the connection.
 func (s *site) stream(ctx context.Context, w http.ResponseWriter, f frame) {
 	send(w, http.StatusOK, nil, f.Labels)
 	out := api.Stream(w)
-	if err := cmp.Or(s.execute(ctx, out, f), out.Flush()); err != nil {
+	err := s.execute(ctx, out, f)
+	if err == nil {
+		err = out.Flush()
+	}
+	if err != nil {
 		s.log.Warn("explorer: failed to send a page", "page", f.name, "err", err)
 		panic(http.ErrAbortHandler)
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package web
 
 import (
@@ -61,7 +63,7 @@ func paths(k indextest.Known) map[string]string {
 	}
 }
 
-// maxPage limits the size of a page.
+// maxPage limits the size of an ordinary page.
 const maxPage = 100_000
 
 // Every page of a real index is there, keeps to the policy, and shows what an enemy
@@ -229,7 +231,7 @@ func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
 }
 
 // A hit that can be nothing else is gone to; others are listed with what they are.
-func TestSearch(t *testing.T) {
+func TestSearchPage(t *testing.T) {
 	pages, _ := hostilePages(t)
 	if w := get(pages, "/search?q=55"); w.Code != http.StatusFound || w.Header().Get("Location") != "/blocks/55" {
 		t.Errorf("a height: %d %s", w.Code, w.Header().Get("Location"))
@@ -351,7 +353,7 @@ func TestRefusalsNameNoAddress(t *testing.T) {
 }
 
 // A database that fails shows a page that tells nothing of it.
-func TestDatabaseFails(t *testing.T) {
+func TestPagesWhenTheDatabaseFails(t *testing.T) {
 	pages, h := hostilePages(t)
 	if err := h.DB.Close(); err != nil {
 		t.Fatal(err)

@@ -79,7 +79,7 @@ async function watched(options) {
   const context = await newContext(options);
   const page = await context.newPage();
   const faults = [];
-  page.on("console", (m) => m.type() === "error" && !(m.text().includes("404 (Not Found)") && m.location().url === page.url()) && faults.push(`${page.url()}: ${m.text()}`));
+  page.on("console", (m) => m.type() === "error" && !(m.text().includes("404 (Not Found)") && [page.url(), `${page.url()}/overview`].includes(m.location().url)) && faults.push(`${page.url()}: ${m.text()}`));
   page.on("pageerror", (e) => faults.push(`${page.url()}: ${e.message}`));
   page.on("request", (r) => new URL(r.url()).origin !== site && faults.push(`${page.url()} asks for ${r.url()}`));
   return { context, page, faults };
@@ -193,6 +193,28 @@ test("new blocks and transactions come by themselves, and can be paused", async 
   const banner = await newer.boundingBox();
   assert.equal((await table()).y, before.y, "the banner moves what is read");
   assert.ok(banner.y + banner.height <= before.y, "the banner covers what is read");
+  assert.deepEqual(faults, []);
+  await context.close();
+});
+
+test("an account's page shows new payments with their direction, and keeps what was typed", async () => {
+  const { context, page, faults } = await watched({});
+  const account = paths.account.split("/").at(-1);
+  const stream = () => page.waitForRequest((r) => r.url().includes("/events?") && r.url().endsWith(`&notify=true&account=${account}`));
+  await Promise.all([stream(), page.goto(site + paths.account)]);
+  await page.getByLabel("Time zone").fill("Asia/Tokyo");
+  await page.waitForFunction(() => { // pauses before another update can unmark the row
+    const arrived = document.querySelector("#payments tr.new .paid");
+    if (arrived) document.getElementById("pause").click();
+    return arrived;
+  });
+  const amount = page.locator("#payments tr.new .paid").first();
+  const payment = await api(await amount.getAttribute("href"));
+  assert.equal((await amount.textContent())[0], payment.to === account ? "+" : "−");
+  const height = Number((await page.locator("#balances .asof a").textContent()).replace(/\D/g, ""));
+  assert.ok(height >= payment.height, "the balances are older than the payment");
+  assert.equal(await page.getByLabel("Time zone").inputValue(), "Asia/Tokyo");
+  await keep(page, "account-live", false);
   assert.deepEqual(faults, []);
   await context.close();
 });
@@ -461,7 +483,7 @@ test("the QR code of an account is its address", async () => {
     drawing.setAttribute("xmlns", "http://www.w3.org/2000/svg");
     drawing.setAttribute("width", size);
     drawing.setAttribute("height", size);
-    for (const [part, fill] of [[".qr-paper", getComputedStyle(document.querySelector(".qr-paper")).fill], [".qr-ink", getComputedStyle(document.querySelector(".qr-ink")).fill]]) drawing.querySelector(part).setAttribute("fill", fill);
+    for (const [part, paint] of [[".qr-paper", "fill"], [".qr-ink", "stroke"]]) drawing.querySelector(part).setAttribute(paint, getComputedStyle(document.querySelector(part))[paint]);
     const image = new Image();
     image.src = `data:image/svg+xml,${encodeURIComponent(drawing.outerHTML)}`;
     await image.decode();

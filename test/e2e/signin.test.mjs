@@ -120,6 +120,19 @@ test("a new payment appears without a reload", async () => {
   await shows(alice.page, "121.25 USD");
 });
 
+test("a missing account's page reloads after a first payment that arrived while the tab was hidden", async () => {
+  const page = await newPage(), address = "0x0000000000000000000000000000000000003333";
+  await page.clock.setFixedTime(Date.now()); // disables the idle refresh, so only the stream can cause an update
+  await page.addInitScript(() => Object.defineProperty(document, "hidden", { value: true, writable: true }));
+  await page.goto(`${site}/accounts/${address}`);
+  await signIn(page, staffKey);
+  await shows(page, "Not found in the index");
+  await pay({ address, amount: "3", reference: "FIRST" });
+  await page.evaluate(() => (document.hidden = false));
+  await shows(page, "FIRST");
+  await page.context().close();
+});
+
 test("sign-out ends the session on the server, and sign-in returns to the requested page", async () => {
   const cookies = await bob.page.context().cookies();
   await bob.page.getByRole("button", { name: "Sign out" }).click();

@@ -234,6 +234,8 @@ test("a statement of 500 lines is compact on a phone, and both of its ends are o
   t.after(() => page.setViewportSize(size));
   await page.setViewportSize({ width: 390, height: 844 });
   await page.goto(`${chain.url}/accounts/${chain.accounts.carol}/statement?asset=EUR&from=2025-12-01&to=2025-12-01`);
+  assert.equal(await page.locator("tbody tr").count(), 200);
+  await follow(page.getByRole("link", { name: "Export the complete statement" }));
   assert.equal(await page.locator("tbody tr").count(), 500);
   assert.ok((await page.locator("tbody").boundingBox()).height < 500 * 100, "a line is at most 100 pixels high");
   assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);

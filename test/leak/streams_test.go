@@ -74,6 +74,11 @@ func (tb *tables) openStreams(c *client, subjects []subject) []stream {
 			}
 		}
 	}
+	for _, s := range subjects {
+		first = append(first, tb.follow(c, "?after=0&account="+s.account().String()))
+	}
+	first = append(first, tb.follow(c, "?after=0&account="+address(customer).String()))
+	first = append(first, tb.follow(c, "?after=0&notify=true&account="+address(customer).String()))
 	return slices.Concat(first, []stream{tb.follow(c, ""), tb.follow(c, "?after=0")}, last)
 }
 

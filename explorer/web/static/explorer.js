@@ -123,10 +123,14 @@ async function refreshBanners() {
 // follow calls onBlock with the height and event of each new block, and onConnection when the stream opens or
 // breaks. Browsers reconnect and resume automatically, but give up if the server is down or the response is
 // not a stream. In that case, follow opens a new stream from the newest block, unless the session has ended.
-function follow(onBlock, onConnection = () => {}) {
-  let source, newest = Number(document.body.dataset.height);
+// `filter` is appended to the stream's query string. follow returns a function that suspends or resumes the stream.
+function follow(onBlock, onConnection = () => {}, filter = "") {
+  let source, suspended = false, newest = 0;
   const connect = () => {
-    source = new EventSource(`${ROOT}/api/v1/events?after=${newest}`);
+    source?.close();
+    if (suspended) return;
+    newest = Math.max(newest, Number(document.body.dataset.height));
+    source = new EventSource(`${ROOT}/api/v1/events?after=${newest}${filter}`);
     source.addEventListener("open", () => onConnection(true));
     source.addEventListener("block", (event) => onBlock((newest = Math.max(newest, Number(event.lastEventId))), event));
     source.addEventListener("status", () => setTimeout(refreshBanners, 3000));
@@ -140,6 +144,11 @@ function follow(onBlock, onConnection = () => {}) {
   connect();
   addEventListener("pagehide", () => source.close());
   addEventListener("pageshow", (event) => event.persisted && location.reload());
+  return (suspend) => {
+    if (suspend === suspended) return;
+    suspended = suspend;
+    connect();
+  };
 }
 
 // offerNewer shows a link above a list when new blocks arrive. The list itself does not change.
@@ -164,9 +173,9 @@ function inUse() {
 // replaceParts replaces every data-refresh element with its counterpart in a newer copy of the page.
 function replaceParts(page) {
   const [parts, newer] = [document, page].map((root) => root.querySelectorAll("[data-refresh]"));
-  if (parts.length !== newer.length) return location.reload(); // the explorer has been upgraded
+  if (parts.length !== newer.length) return location.reload(); // after an upgrade, or once a missing account exists
   const key = (row) => [...row.querySelectorAll("a")].map((link) => link.getAttribute("href")).join();
-  const rows = (root) => [...root.querySelectorAll("section[id][data-refresh] tbody tr")];
+  const rows = (root) => [...root.querySelectorAll("[id][data-refresh] tbody tr")];
   const known = new Set(rows(document).map(key));
   for (const row of rows(page)) row.classList.toggle("new", !known.has(key(row)));
   parts.forEach((part, i) => part.replaceWith(newer[i]));
@@ -175,38 +184,45 @@ function replaceParts(page) {
   addCopyButtons(document);
 }
 
-// The home page is fetched at most every REFRESH_MS, and at least every IDLE_REFRESH_MS so that it reports a
+// A live page is fetched at most every REFRESH_MS, and at least every IDLE_REFRESH_MS so that it reports a
 // halt. It also waits BACKOFF times as long as the last response took, which relieves a busy server.
 const REFRESH_MS = 2000, IDLE_REFRESH_MS = 15_000, BACKOFF = 20;
 
-// keepCurrent updates the home page. It takes every figure from one rendering by the server, instead of adding
-// new blocks to the old figures, so that all figures reflect the same block.
+// keepCurrent updates the home page or an account's page. It takes every figure from one rendering by the server,
+// instead of adding new blocks to the old figures, so that all figures reflect the same block.
 function keepCurrent(bar) {
-  const status = document.getElementById("livestatus");
+  const status = document.getElementById("livestatus"), account = bar.dataset.account;
+  const shared = !CUSTOMER && !account; // the staff's home page, which changes with every block
   let newest = 0, connected = true, paused = false, due = 0, fetched = Date.now(), spoken = Date.now();
-  const concernsPage = (event) => !CUSTOMER || JSON.parse(event.data).payments?.length > 0;
-  follow((height, event) => concernsPage(event) && (newest = height), (open) => {
+  // Notifications are not replayed: after a gap, the first one reports a change, and the page is fetched again.
+  const filter = shared ? "" : `&notify=true${account ? `&account=${account}` : ""}`;
+  const concernsPage = (event) => shared || JSON.parse(event.data).changed;
+  const suspend = follow((height, event) => concernsPage(event) && (newest = height), (open) => {
     connected = open;
     bar.hidden &&= !open;
-  });
+  }, filter);
   const refresh = async () => {
     fetched = Date.now();
-    const response = await request(`/overview${CUSTOMER ? location.search : ""}`);
+    const response = await request(account ? `/accounts/${account}/overview` : `/overview${CUSTOMER ? location.search : ""}`);
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    const usable = response.ok || "live" in page.body.dataset; // a missing account has a live 404 page
     // Another user may have signed in from another tab. The staff's shared rendering names no user.
-    if (response.ok && page.body.dataset.user !== (CUSTOMER ? USER : undefined)) return location.reload();
+    if (usable && page.body.dataset.user !== (shared ? undefined : USER)) return location.reload();
     // The server shares its rendering between browsers, so the copy can be older than this page.
     const current = Number(page.body.dataset.height) >= Number(document.body.dataset.height);
-    if (!response.ok || !current || paused || inUse()) return;
+    if (!usable || !current || paused || inUse()) return;
     replaceParts(page);
+    if (account && !document.querySelector("tr.new")) return;
     if (Date.now() - spoken > 10_000) { // more frequent announcements would drown out a screen reader
       spoken = Date.now();
-      announce(CUSTOMER ? "Updated" : `Updated to block ${page.body.dataset.height}`);
+      announce(shared ? `Updated to block ${page.body.dataset.height}` : "Updated");
     }
   };
   setInterval(async () => {
     const height = Number(document.body.dataset.height), held = paused || inUse();
-    const live = CUSTOMER ? "Live" : `Live, block ${whole.format(height)}`;
+    // Over HTTP/1.1, the streams of six tabs would use all of the browser's connections.
+    if (account) suspend(document.hidden);
+    const live = shared ? `Live, block ${whole.format(height)}` : "Live";
     const text = held ? "Paused" : connected ? live : "Reconnecting…";
     if (status.textContent !== text) status.textContent = text;
     bar.classList.toggle("paused", held || !connected);

@@ -94,7 +94,7 @@ func (h *Host) Address() string { return h.listener.Addr().String() }
 func (h *Host) Run(ctx context.Context) {
 	defer h.listener.Close()
 	defer h.logPanic()
-	db, err := explorerstore.OpenWithLog(ctx, h.database, h.o.Log)
+	db, err := h.open(ctx)
 	if err != nil {
 		if db = h.awaitDatabase(ctx, err); db == nil {
 			return
@@ -117,6 +117,11 @@ func (h *Host) Run(ctx context.Context) {
 		h.o.Log.Error("the explorer's server has stopped; the node continues", "err", err)
 	}
 	indexing.Wait()
+}
+
+// open opens the database. Like the index, a migration must leave the node enough disk space.
+func (h *Host) open(ctx context.Context) (*explorerstore.Store, error) {
+	return explorerstore.OpenWith(ctx, h.database, explorerstore.MigrationOptions{Logger: h.o.Log, SpareBytes: h.indexOptions().SpareBytes})
 }
 
 // serverOptions converts the node's settings, which have been validated.
@@ -210,7 +215,7 @@ func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.
 		if !awake.Sleep(ctx, wait) {
 			return nil
 		}
-		if db, err = explorerstore.OpenWithLog(ctx, h.database, h.o.Log); errors.Is(err, context.Canceled) {
+		if db, err = h.open(ctx); errors.Is(err, context.Canceled) {
 			return nil
 		}
 	}

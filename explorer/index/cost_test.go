@@ -1,0 +1,201 @@
+package index
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// market is a generated chain. Its first blocks create accounts in random order, and every fourth account also gets a
+// second asset. Later blocks have transfers between random holders, with varied amounts and random references.
+type market struct {
+	*finished
+	second   crypto.Address
+	size     int // the number of accounts
+	perBlock int // transfers in a block
+
+	// The blocks from `first` through `top` appear one per interval, starting at `began`.
+	first, top ledger.Height
+	began      time.Time
+	interval   time.Duration
+}
+
+const accountsPerBlock = 2000
+
+func newMarket(t testing.TB, size int) *market {
+	m := &market{finished: newFinished(t, 1, 0, 1), size: size}
+	m.blocks, m.each = 1<<20, 0
+	for _, e := range m.genesis.Events {
+		if e.Type == ledger.EventAssetCreated && e.Asset != m.asset {
+			m.second = e.Asset
+		}
+	}
+	for _, asset := range []crypto.Address{m.asset, m.second} {
+		m.genesis.Events = append(m.genesis.Events, ledger.Event{Type: ledger.EventIssue, Asset: asset, To: m.accounts[0], Amount: ledger.NewAmount(1 << 60)})
+	}
+	return m
+}
+
+// funded returns the last block that creates accounts.
+func (m *market) funded() ledger.Height { return ledger.Height(m.size / accountsPerBlock) }
+
+func (m *market) timeOf(h ledger.Height) time.Time {
+	return m.began.Add((time.Duration(h) - time.Duration(m.first)) * m.interval)
+}
+
+func (m *market) Height(context.Context) (ledger.Height, error) {
+	if m.interval == 0 {
+		return m.top, nil
+	}
+	return min(m.top, m.first+ledger.Height(time.Since(m.began)/m.interval)), nil
+}
+
+func (m *market) WaitHeight(ctx context.Context, h ledger.Height) error {
+	if h > m.top {
+		<-ctx.Done()
+	}
+	awake.Sleep(ctx, time.Until(m.timeOf(h)))
+	return ctx.Err()
+}
+
+func (m *market) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
+	if head, _ := m.Height(ctx); h > head {
+		return nil, nil
+	}
+	b, err := m.finished.Block(ctx, h)
+	if h == 0 {
+		return b, err
+	}
+	if m.interval > 0 {
+		b.Time = ledger.UnixTime(m.timeOf(h).Unix())
+	}
+	random := rand.New(rand.NewPCG(uint64(h), 0))
+	if h <= m.funded() {
+		m.fund(b, random)
+		return b, err
+	}
+	for range m.perBlock {
+		asset, step := m.asset, 1
+		if random.IntN(4) == 0 {
+			asset, step = m.second, 4
+		}
+		from, to := numberedAccount(step*random.IntN(m.size/step)), numberedAccount(step*random.IntN(m.size/step))
+		addTransfer(b, from, 250, ledger.Event{Type: ledger.EventTransfer, From: from, To: to, Asset: asset,
+			Amount: variedAmount(random, 1, 6), Reference: fmt.Sprintf("%016x", random.Uint64())})
+	}
+	return b, err
+}
+
+func (m *market) fund(b *explorer.Block, random *rand.Rand) {
+	var events []ledger.Event
+	for i := range accountsPerBlock {
+		to := numberedAccount(int(b.Height-1)*accountsPerBlock + i)
+		pay := func(asset crypto.Address) ledger.Event {
+			return ledger.Event{Type: ledger.EventTransfer, From: m.accounts[0], To: to, Asset: asset, Amount: variedAmount(random, 8, 10)}
+		}
+		events = append(events, ledger.Event{Type: ledger.EventAccountCreated, Account: to}, pay(m.asset))
+		if i%4 == 0 {
+			events = append(events, pay(m.second))
+		}
+	}
+	addTransfer(b, m.accounts[0], 40*len(events), events...)
+}
+
+// variedAmount returns an amount whose decimal logarithm is uniform in a range.
+func variedAmount(random *rand.Rand, low, high float64) ledger.Amount {
+	return ledger.NewAmount(uint64(math.Pow(10, low+(high-low)*random.Float64())))
+}
+
+// BenchmarkCost measures the index's CPU time and written bytes per transfer among a million accounts, including the
+// work that it defers. Under scripts/postgres, it uses PostgreSQL, and does not count the server's resources.
+// TALLY_EXPLORER_ACCOUNTS_KEEP names a database in which to keep the accounts for later runs.
+//
+//	go test ./explorer/index -run '^$' -bench Cost -benchtime 1x -timeout 1h
+func BenchmarkCost(b *testing.B) {
+	useDefaultRankLimits(b)
+	d, ok := explorertest.Postgres(b)
+	if !ok {
+		d = explorertest.SQLite(b)
+	}
+	if kept := os.Getenv("TALLY_EXPLORER_ACCOUNTS_KEEP"); kept != "" {
+		d.Where = kept
+	}
+	scale := 500
+	if testing.Short() {
+		scale = 1
+	}
+	db, m := d.Open(b), newMarket(b, scale*accountsPerBlock)
+	if height, _ := db.Height(); height < m.funded() {
+		m.index(b, db, int(m.funded()-height))
+	}
+	for _, load := range []struct {
+		name             string
+		blocks, perBlock int
+		interval         time.Duration
+	}{
+		{"backlog", scale/4 + 1, 1000, 0},
+		{"2000-per-second", scale/5 + 1, 500, 250 * time.Millisecond},
+		{"500-per-second", 8 * scale, 25, 50 * time.Millisecond}, // as many transfers as the ranking defers
+	} {
+		b.Run(load.name, func(b *testing.B) {
+			m.perBlock, m.interval = load.perBlock, load.interval
+			transfers, cpu, written := float64(b.N*load.blocks*load.perBlock), cpuTime(b), writtenBytes()
+			elapsed := m.index(b, db, b.N*load.blocks)
+			b.ReportMetric(transfers/elapsed.Seconds(), "transfers/s")
+			b.ReportMetric(float64((cpuTime(b)-cpu).Microseconds())/transfers, "CPU-µs/transfer")
+			b.ReportMetric(float64(writtenBytes()-written)/1000/transfers, "KB/transfer")
+		})
+	}
+}
+
+// index extends the chain, and returns the time until the last block was indexed. It then keeps the index running
+// until it has stopped writing.
+func (m *market) index(b *testing.B, db *store.Store, blocks int) time.Duration {
+	height, _ := db.Height()
+	m.first, m.top, m.began = height+1, height+ledger.Height(blocks), time.Now()
+	ctx, cancel := context.WithCancel(b.Context())
+	ended := make(chan error, 1)
+	go func() {
+		ended <- New(db, m, Options{Fatal: true, Reconcile: -1}).Run(ctx)
+		cancel()
+	}()
+	_ = db.Wait(ctx, m.top) // fails only if Run has failed
+	elapsed := time.Since(m.began)
+	for before := int64(math.MinInt32); !testing.Short() && writtenBytes() > before+10_000; {
+		before = writtenBytes()
+		awake.Sleep(ctx, 3*time.Second)
+	}
+	cancel()
+	if err := <-ended; err != nil {
+		b.Fatal(err)
+	}
+	return elapsed
+}
+
+func cpuTime(b *testing.B) time.Duration {
+	var r syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
+}
+
+// writtenBytes returns the bytes that this process has written to files and sockets. Only Linux reports them.
+func writtenBytes() (written int64) {
+	if text, err := os.ReadFile("/proc/self/io"); err == nil {
+		fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", new(int64), &written)
+	}
+	return written
+}

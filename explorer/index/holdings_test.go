@@ -1,0 +1,174 @@
+package index
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// With these limits, the tests' kills, restarts and rollbacks meet a ranking that is partly applied.
+func TestMain(m *testing.M) {
+	rankLimits = store.RankLimits{Changes: 100, Batches: 3, Part: 8}
+	os.Exit(m.Run())
+}
+
+func useDefaultRankLimits(t testing.TB) {
+	small := rankLimits
+	rankLimits = store.DefaultRankLimits
+	t.Cleanup(func() { rankLimits = small })
+}
+
+func countRows(t *testing.T, db *store.Store, rows string) (n int) {
+	t.Helper()
+	if err := db.QueryRow(t.Context(), "SELECT count(*) FROM "+rows).Scan(&n); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// A transfer between holders changes no table that is sorted by account or balance, except entries.
+func TestTransfersOnlyAddEntries(t *testing.T) {
+	useDefaultRankLimits(t)
+	synctest.Test(t, func(t *testing.T) {
+		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
+		run(t, db, until{chain, 0}, 0, Options{})
+		w, err := db.Writer(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, table := range []string{"subjects", "holdings", "ranks"} {
+			for _, verb := range []string{"INSERT", "UPDATE", "DELETE"} {
+				if err := w.Exec(t.Context(), "CREATE TRIGGER "+table+verb+" BEFORE "+verb+" ON "+table+" BEGIN SELECT raise(FAIL, 'changed'); END"); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		w.Close()
+		run(t, db, chain, ledger.Height(chain.blocks), Options{})
+	})
+}
+
+func TestIdleIndexAppliesTheRanking(t *testing.T) {
+	useDefaultRankLimits(t)
+	rankLimits.Part = 8
+	synctest.Test(t, func(t *testing.T) {
+		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
+		run(t, db, chain, ledger.Height(chain.blocks), Options{})
+		want := dump(t, db)
+		if n := countRows(t, db, "ranks"); n != 0 {
+			t.Fatalf("a busy index applied %d ranks", n)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), rankWhenIdleFor+time.Second)
+		defer cancel()
+		if err := New(db, chain, Options{Fatal: true, Reconcile: -1}).Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if n := countRows(t, db, "rank_changes"); n != 0 {
+			t.Errorf("%d rows of changes remain", n)
+		}
+		same(t, dump(t, db), want)
+
+		chain.blocks++
+		ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := New(db, lateBlock{chain}, Options{Fatal: true, Reconcile: -1}).Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if height, _ := db.Height(); int(height) != chain.blocks || countRows(t, db, "rank_changes") != 0 {
+			t.Errorf("the ranking was not applied after a later block; the index is at %d", height)
+		}
+	})
+}
+
+// lateBlock delays a chain's last block until the index has been idle.
+type lateBlock struct{ *finished }
+
+func (l lateBlock) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
+	if int(h) == l.blocks {
+		awake.Sleep(ctx, 2*rankWhenIdleFor)
+	}
+	return l.finished.Block(ctx, h)
+}
+
+// An account's main assets depend only on the chain: not on batching, a rollback or the migration.
+func TestHoldingsOfManyAssets(t *testing.T) {
+	chain := explorertest.ManyAssets(t, 1, 24)
+	want := single(t, chain)
+	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
+		db := d.Open(t)
+		run(t, db, chain.Source(), chain.Top(), Options{})
+		if countRows(t, db, "holdings WHERE extra = 1") == 0 || countRows(t, db, "holdings WHERE funded = 0") == 0 {
+			t.Fatal("the chain has no extra assets or no emptied balances")
+		}
+		for _, height := range []ledger.Height{chain.Top() - 2, 9, 4} {
+			if err := RollBack(t.Context(), db, height); err != nil {
+				t.Fatal(err)
+			}
+			before := dump(t, db)
+			w, err := db.Writer(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			explorertest.Downgrade(t, w, 7)
+			w.Close()
+			db = d.Open(t)
+			same(t, dump(t, db), before)
+			run(t, db, chain.Source(), chain.Top(), Options{})
+			same(t, dump(t, db), want)
+		}
+	})
+}
+
+// interrupter is a log that cancels a migration after a number of steps.
+type interrupter struct {
+	steps  int
+	cancel context.CancelFunc
+}
+
+func (i *interrupter) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("step=")) {
+		if i.steps--; i.steps == 0 {
+			i.cancel()
+		}
+	}
+	return len(line), nil
+}
+
+func TestRefusedOrInterruptedMigrationChangesNothing(t *testing.T) {
+	chain := explorertest.ManyAssets(t, 4, 12)
+	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
+		db := d.Open(t)
+		run(t, db, chain.Source(), chain.Top(), Options{})
+		want := dump(t, db)
+		w, err := db.Writer(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		explorertest.Downgrade(t, w, 7)
+		w.Close()
+		_, err = store.OpenWith(t.Context(), d.Where, store.MigrationOptions{SpareBytes: func() uint64 { return 1000 }})
+		if err == nil || !strings.Contains(err.Error(), "free some space") {
+			t.Fatalf("a migration without disk space: %v", err)
+		}
+		const steps = 8
+		for step := 1; step <= steps; step++ {
+			ctx, cancel := context.WithCancel(t.Context())
+			_, err := store.OpenWith(ctx, d.Where, store.MigrationOptions{Logger: slog.New(slog.NewTextHandler(&interrupter{step, cancel}, nil))})
+			if err == nil || ctx.Err() == nil || countRows(t, db, "balances") != len(want["holdings"]) {
+				t.Fatalf("step %d was not interrupted, or left changes: %v", step, err)
+			}
+		}
+		same(t, dump(t, d.Open(t)), want)
+	})
+}
