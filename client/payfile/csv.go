@@ -122,7 +122,9 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 	var units ledger.Amount
 	if assetErr == nil && amountErr == nil {
 		units, amountErr = number.in(asset)
-		amountErr = cmp.Or(r.assets.checkUnit(amount.unit, asset), amountErr)
+		if err := r.assets.checkUnit(amount.unit, asset); err != nil {
+			amountErr = err
+		}
 	}
 	_, payerErr := r.checkPayer(cells[columnFrom])
 	var dateErr error

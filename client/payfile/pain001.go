@@ -44,7 +44,10 @@ var errTooManyPayments = fmt.Errorf("the file has more than %d payments: split i
 func (r *reader) readPain001(input *bufio.Reader) error {
 	m := &message{reader: r, document: newDocument(input), header: newFields(), byName: map[crypto.Address]string{}}
 	root, _, err := m.child()
-	if err = cmp.Or(err, checkRoot(root.Name)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := checkRoot(root.Name); err != nil {
 		return err
 	}
 	err = m.children(newFields(), "CstmrCdtTrfInitn", func() error { return m.children(m.header, "PmtInf", m.readBatch) })

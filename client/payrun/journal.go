@@ -3,7 +3,6 @@ package payrun
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -152,7 +151,9 @@ func syncAncestors(path string) error {
 }
 
 func (j *journal) add(e *entry) {
-	j.err = cmp.Or(j.err, json.NewEncoder(&j.queued).Encode(e))
+	if j.err == nil {
+		j.err = json.NewEncoder(&j.queued).Encode(e)
+	}
 }
 
 // sync makes the queued entries durable.

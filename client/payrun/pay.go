@@ -72,7 +72,11 @@ func (r *Run) Pay(ctx context.Context, o PayOptions) error {
 			s.stopped = s.fill(ctx)
 		}
 		if len(s.inFlight) == 0 {
-			return cmp.Or(s.stopped, s.sync())
+			err := s.sync() // a stopped run must also record its outcomes
+			if s.stopped != nil {
+				return s.stopped
+			}
+			return err
 		}
 	}
 }

@@ -53,7 +53,10 @@ func (s *Service) Run(parent context.Context, listener net.Listener, ready func(
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)
 	s.store = &store{dir: s.Dir, stop: stop, drafts: map[crypto.Hash]draft{}}
-	if err := cmp.Or(s.rememberKeys(), s.store.load(s.Node.Network())); err != nil {
+	if err := s.rememberKeys(); err != nil {
+		return err
+	}
+	if err := s.store.load(s.Node.Network()); err != nil {
 		return err
 	}
 	pages := &http.Server{Handler: s.handler(ctx), ReadTimeout: clientTimeout, WriteTimeout: clientTimeout, ConnContext: ratelimit.ConnContext}

@@ -2,7 +2,6 @@ package approvals
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -78,6 +77,9 @@ type store struct {
 // load reads the directory. It fails if any draft is unreadable, because its nonce could otherwise be allocated again.
 func (s *store) load(network *ledger.Network) error {
 	entries, err := os.ReadDir(s.dir)
+	if err != nil {
+		return err
+	}
 	for _, entry := range entries {
 		var d draft
 		if name, ok := strings.CutSuffix(entry.Name(), fileSuffix); !ok || d.ID.UnmarshalText([]byte(name)) != nil {
@@ -91,7 +93,7 @@ func (s *store) load(network *ledger.Network) error {
 		}
 		s.drafts[d.ID] = d
 	}
-	return cmp.Or(err, atomicfile.RemoveTemporary(s.dir))
+	return atomicfile.RemoveTemporary(s.dir)
 }
 
 func (s *store) read(d *draft, network *ledger.Network) error {
@@ -99,7 +101,10 @@ func (s *store) read(d *draft, network *ledger.Network) error {
 	if err == nil {
 		d.File, err = txfile.Parse(textfile.Plain(data))
 	}
-	if err = cmp.Or(err, checkNetwork(d.File, network)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := checkNetwork(d.File, network); err != nil {
 		return err
 	}
 	if network.BodyHash(&d.File.Body) != d.ID {

@@ -1,7 +1,6 @@
 package eth
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,10 +54,17 @@ func ParseFilter(raw []byte) (*Filter, error) {
 		}
 		f.Block = id.Hash
 	}
-	var fromErr, toErr error
-	f.From, fromErr = parseRangeEnd("fromBlock", given.From)
-	f.To, toErr = parseRangeEnd("toBlock", given.To)
-	if err := cmp.Or(fromErr, toErr, f.parseAddresses(given.Address), f.parseTopics(given.Topics)); err != nil {
+	var err error
+	if f.From, err = parseRangeEnd("fromBlock", given.From); err != nil {
+		return nil, err
+	}
+	if f.To, err = parseRangeEnd("toBlock", given.To); err != nil {
+		return nil, err
+	}
+	if err := f.parseAddresses(given.Address); err != nil {
+		return nil, err
+	}
+	if err := f.parseTopics(given.Topics); err != nil {
 		return nil, err
 	}
 	f.sort()
