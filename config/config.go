@@ -21,7 +21,7 @@
 //
 // # Adding a setting
 //
-// Add a field to Config and a row to settings in keys.go, then run go test ./config -update.
+// docs/ARCHITECTURE.md lists the steps.
 //
 // The package accesses only the configuration file, and imports no other Tallystick package except
 // its subpackages.

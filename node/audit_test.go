@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -13,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/tools/audit"
 	"github.com/tallystick/tallystick/test/compat/homes"
@@ -87,10 +89,10 @@ func contents(t testing.TB, dir string) string {
 }
 
 // stopped opens the databases of the node that was stopped.
-func stopped(t testing.TB) (nodehome.Dir, *comet.Databases, comet.Chain) {
+func stopped(t testing.TB) (nodehome.Dir, *chaindb.Databases, chaindb.Chain) {
 	t.Helper()
 	home := nodehome.Dir(filepath.Join(recorded(t), homes.Stopped))
-	dbs := &comet.Databases{Dir: home.DataDir()}
+	dbs := &chaindb.Databases{Dir: home.DataDir()}
 	chain, err := dbs.Chain()
 	if err != nil {
 		t.Fatal(err)

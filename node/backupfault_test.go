@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/backup"
@@ -86,7 +86,7 @@ func flipBit(home nodehome.Dir, database string) error {
 
 func deleteBlockRecord(key string) func(nodehome.Dir) error {
 	return func(home nodehome.Dir) error {
-		db, err := (&comet.Databases{Dir: home.DataDir()}).Open(comet.BlockDB)
+		db, err := (&chaindb.Databases{Dir: home.DataDir()}).Open(chaindb.BlockDB)
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (prunedChain) Base() int64 { return 3 }
 
 // Pruned blocks leave the backup only if the archive has intact copies.
 func (f *backupFixture) prunedIntoArchive(t *testing.T) {
-	dbs := &comet.Databases{Dir: f.home.DataDir(), ReadOnly: true}
+	dbs := &chaindb.Databases{Dir: f.home.DataDir(), ReadOnly: true}
 	chain, err := dbs.Chain()
 	noErrors(t, err)
 	source := backupcheck.Source{Chain: prunedChain{chain}, Keep: config.Keep{Blocks: 1}, Archive: copyOfDir(t, f.archive)}

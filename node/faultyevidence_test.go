@@ -17,8 +17,8 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/tools/audit"
 )
@@ -149,7 +149,7 @@ func TestRecoveredNodeDoesNotProposeCommittedEvidence(t *testing.T) {
 			n.commitBlock()
 			n.joinSecondNode(1)
 			n.stop(0)
-			n.must(os.RemoveAll(comet.DBPath(n.files.Home(0).DataDir(), comet.EvidenceDB)))
+			n.must(os.RemoveAll(chaindb.DBPath(n.files.Home(0).DataDir(), chaindb.EvidenceDB)))
 			n.resume(0)
 
 			uncommitted := n.doubleVote(n.played[1], 7) // older than the snapshot

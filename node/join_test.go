@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/blockreaders"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -214,10 +214,10 @@ func TestJoinFromOther(t *testing.T) {
 // its snapshot to have them.
 func (n *testnet) forgetHeaders(i int, below ledger.Height) {
 	n.t.Helper()
-	dbs := &comet.Databases{Dir: nodehome.Dir(n.files.Home(i)).DataDir(), BufferBytes: config.Default().State.BufferBytes}
+	dbs := &chaindb.Databases{Dir: nodehome.Dir(n.files.Home(i)).DataDir(), BufferBytes: config.Default().State.BufferBytes}
 	chain, err := dbs.Chain()
 	if err == nil {
-		err = comet.RemoveHeaders(chain.BlockDB, chain.StateDB, 1, int64(below))
+		err = chaindb.RemoveHeaders(chain.BlockDB, chain.StateDB, 1, int64(below))
 	}
 	if err := errors.Join(err, dbs.Close()); err != nil {
 		n.t.Fatal(err)

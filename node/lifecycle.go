@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 )
@@ -41,7 +41,7 @@ func newLifecycle(home nodehome.Dir, log *slog.Logger) *lifecycle {
 func (l *lifecycle) spawn(tasks ...func(context.Context)) {
 	for _, task := range tasks {
 		l.tasks.Go(func() {
-			defer comet.OnDatabaseFailure(l.fail)
+			defer chaindb.OnDatabaseFailure(l.fail)
 			task(l.tasksCtx)
 		})
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/blockreaders"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/monitor"
 )
@@ -115,7 +115,7 @@ func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 	net.stop(3)
 	net.reach(0, net.nodes[0].Height()+5)
 	home := net.files.Home(3)
-	corruptUnreadTable(t, filepath.Join(home.DataDir(), comet.BlockDB), 1)
+	corruptUnreadTable(t, filepath.Join(home.DataDir(), chaindb.BlockDB), 1)
 	n, err := New(net.o.Configuration(3, net.files.Identities), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 	if err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -46,27 +48,6 @@ func (n *testnet) proofOfReceipt(i int, hash crypto.Hash) *wire.ReceiptProof {
 	}
 }
 
-// settle submits transactions together and waits for their receipts.
-func (n *testnet) settle(txs ...*ledger.Tx) (receipts []*wire.Receipt) {
-	n.t.Helper()
-	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
-	defer cancel()
-	b := n.nodes[0].Backend()
-	for _, tx := range txs {
-		if v, err := b.Submit(ctx, tx.Raw); err != nil || v.Code != ledger.Applied {
-			n.t.Fatalf("submit %s: %v, %v", tx.Hash, v.Code, err)
-		}
-	}
-	for _, tx := range txs {
-		r, err := b.WaitReceipt(ctx, tx.Hash)
-		if err != nil {
-			n.t.Fatal(err)
-		}
-		receipts = append(receipts, r)
-	}
-	return receipts
-}
-
 // overspend submits two transfers of which each is possible alone and not both: the
 // second is refused in its block, and spends its nonce. Where a block comes between
 // them, the second is refused at the door; then it is tried again with what is left.
@@ -111,7 +92,7 @@ func (n *testnet) overspend(network *ledger.Network) []*ledger.Tx {
 // Four validators prove what became of transactions, applied and refused, to who has the
 // genesis document alone. Each of them gives a proof that holds, in the next block and
 // later, and an explorer's source the same one.
-func TestReceiptProof(t *testing.T) {
+func TestReceiptProofOnANode(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
 	net.startAll()
@@ -285,7 +266,7 @@ func checkOtherChain(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trus
 
 // The receipt of the newest block cannot be proved, and the error says until when. An idle
 // network makes that block by itself.
-func TestReceiptProofWaitsForTheNextBlock(t *testing.T) {
+func TestReceiptProofOnANodeWaitsForTheNextBlock(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/blockreaders"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
@@ -119,8 +119,8 @@ func (n *testnet) falsify(i int) {
 		n.t.Fatal(err)
 	}
 	root := s.Root()
-	dbs := &comet.Databases{Dir: node.home.DataDir()}
-	db, err := dbs.Open(comet.StateDB)
+	dbs := &chaindb.Databases{Dir: node.home.DataDir()}
+	db, err := dbs.Open(chaindb.StateDB)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -142,10 +142,10 @@ func TestRollBackExplainsACorruptDatabase(t *testing.T) {
 	net.commit(0, 0)
 	net.stop()
 	home := net.files.Home(0)
-	db, err := pebbledb.OpenAtRest(comet.BlockDB, home.DataDir()) // moves the log into a table
+	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, home.DataDir()) // moves the log into a table
 	noErrors(t, err)
 	noErrors(t, db.Close())
-	tables, err := filepath.Glob(filepath.Join(comet.DBPath(home.DataDir(), comet.BlockDB), "*.sst"))
+	tables, err := filepath.Glob(filepath.Join(chaindb.DBPath(home.DataDir(), chaindb.BlockDB), "*.sst"))
 	if err != nil || len(tables) == 0 {
 		t.Fatal("the block store has no tables", err)
 	}

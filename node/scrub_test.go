@@ -16,7 +16,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/scrub"
 	"github.com/tallystick/tallystick/node/tools/doctor"
 )
@@ -51,7 +51,7 @@ func TestColdDamageIsReportedUntilItIsRepaired(t *testing.T) {
 	}
 
 	net.stop()
-	for _, dir := range []string{snapshot, home.LedgerDir(), home.IndexDir(), comet.DBPath(home.DataDir(), comet.EvidenceDB)} {
+	for _, dir := range []string{snapshot, home.LedgerDir(), home.IndexDir(), chaindb.DBPath(home.DataDir(), chaindb.EvidenceDB)} {
 		noErrors(t, os.RemoveAll(dir))
 	}
 	net.startAll()
@@ -79,7 +79,7 @@ func TestCorruptBlockThatAPeerNeedsDoesNotPanic(t *testing.T) {
 // corruptBlockTwo makes only the content of block 2 unreadable, and returns the damaged table. The record gets two
 // intact neighbours, at which the searches for other keys end.
 func corruptBlockTwo(t *testing.T, dir string) (table string) {
-	db, err := pebbledb.OpenAtRest(comet.BlockDB, dir)
+	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, dir)
 	noErrors(t, err)
 	value := make([]byte, 8<<10)
 	rand.Read(value)

@@ -24,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // Validators wait more than they compute: more tests than usual run at a time, unless
@@ -329,3 +330,24 @@ func (n *testnet) forget(i int) {
 }
 
 func quietly(string) {}
+
+// settle submits transactions together and waits for their receipts.
+func (n *testnet) settle(txs ...*ledger.Tx) (receipts []*wire.Receipt) {
+	n.t.Helper()
+	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
+	defer cancel()
+	b := n.nodes[0].Backend()
+	for _, tx := range txs {
+		if v, err := b.Submit(ctx, tx.Raw); err != nil || v.Code != ledger.Applied {
+			n.t.Fatalf("submit %s: %v, %v", tx.Hash, v.Code, err)
+		}
+	}
+	for _, tx := range txs {
+		r, err := b.WaitReceipt(ctx, tx.Hash)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		receipts = append(receipts, r)
+	}
+	return receipts
+}

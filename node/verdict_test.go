@@ -16,7 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/tools/audit"
 	"github.com/tallystick/tallystick/node/tools/recovery"
@@ -127,7 +127,7 @@ func (v *verdictRun) recoverNodes(step int) {
 	v.snapshotNow()
 	v.stop(restartedNode)
 	if v.random.IntN(2) == 0 {
-		v.must(os.RemoveAll(comet.DBPath(v.files.Home(restartedNode).DataDir(), comet.EvidenceDB)))
+		v.must(os.RemoveAll(chaindb.DBPath(v.files.Home(restartedNode).DataDir(), chaindb.EvidenceDB)))
 	}
 
 	v.forget(restoredNode)

@@ -10,8 +10,7 @@
 //	apikey     API keys and their file
 //	ratelimit  client addresses and rate limits
 //
-// To add a method, add its table entry and handler in native or eth. Then
-// regenerate the documents with go test ./rpc -update.
+// docs/ARCHITECTURE.md lists the steps for adding a method.
 //
 // The package never reads the chain or the state itself: the node supplies a
 // Backend.

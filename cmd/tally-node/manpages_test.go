@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -12,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 )
 
-// TestManPages writes the manual pages to $TALLY_MAN_PAGES, from where scripts/release takes them.
-func TestManPages(t *testing.T) {
+// TestManPagesOfTheNode writes the manual pages to $TALLY_MAN_PAGES, from where scripts/release takes them.
+func TestManPagesOfTheNode(t *testing.T) {
 	dir := cmp.Or(os.Getenv("TALLY_MAN_PAGES"), t.TempDir())
 	t.Setenv("HOME", "~") // the default of --home must not name a real directory
 	t.Setenv(nodecmd.HomeVariable, "")

@@ -54,8 +54,10 @@ func newAudit() *cobra.Command {
 			return resumable(c, err)
 		}
 		if d, is := errors.AsType[*audit.Difference](err); is {
-			invalid := exitError(exitDiffers, fmt.Errorf("the chain is invalid: %w", d), "compare with another member's copy")
-			return cmp.Or(show(c, report, reportText(report)), invalid)
+			if err := show(c, report, reportText(report)); err != nil {
+				return err
+			}
+			return exitError(exitDiffers, fmt.Errorf("the chain is invalid: %w", d), "compare with another member's copy")
 		}
 		if client.IsNotPermitted(err) {
 			return &failure{code: exitFailed, name: client.NameNotPermitted, hint: "use an API key that was created without --account",

@@ -86,12 +86,18 @@ func newBench() *cobra.Command {
 			return err
 		}
 		cfg.Stage, cfg.Live = screen.stage, screen.row
-		result, err := bench.Run(c.Context(), cfg)
+		result, runErr := bench.Run(c.Context(), cfg)
 		screen.clear()
 		if result == nil {
-			return withRegistrarHint(err)
+			return withRegistrarHint(runErr)
 		}
-		return cmp.Or(show(c, result, benchText(result)), err, benchFailure(result))
+		if err := show(c, result, benchText(result)); err != nil {
+			return err
+		}
+		if runErr != nil {
+			return runErr
+		}
+		return benchFailure(result)
 	})
 }
 

@@ -173,7 +173,10 @@ func (p *payCommand) execute(ctx context.Context) error {
 		return runFailure(err)
 	}
 	if review.Earlier != nil {
-		return cmp.Or(p.printResults(review), p.earlierRunFailure(review.Earlier))
+		if err := p.printResults(review); err != nil {
+			return err
+		}
+		return p.earlierRunFailure(review.Earlier)
 	}
 	if p.flags.resume && !p.run.Resumed && !p.flags.dryRun {
 		return errNothingToResume
@@ -181,7 +184,10 @@ func (p *payCommand) execute(ctx context.Context) error {
 	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted
 	p.printSummary(review)
 	if obstacle := p.obstacle(review); obstacle != nil || p.flags.dryRun {
-		return cmp.Or(p.printResults(review), obstacle)
+		if err := p.printResults(review); err != nil {
+			return err
+		}
+		return obstacle
 	}
 	if p.flags.out != "" && !p.run.Complete() {
 		return p.build(ctx)

@@ -246,6 +246,8 @@ func (p *payCommand) rejectFile(ctx context.Context, plan payrun.Plan) error {
 			fmt.Fprintln(p.c.ErrOrStderr(), safetext.Escape(problem.String()))
 		}
 	}
-	return cmp.Or(show(p.c, map[string]any{"problems": list}, ""),
-		exitError(exitConfig, fmt.Errorf("%s has %s, so this command sent nothing", p.name, countOf(len(problems), "problem")), ""))
+	if err := show(p.c, map[string]any{"problems": list}, ""); err != nil {
+		return err
+	}
+	return exitError(exitConfig, fmt.Errorf("%s has %s, so this command sent nothing", p.name, countOf(len(problems), "problem")), "")
 }

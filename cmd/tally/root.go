@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/cmd/signing"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // execute runs one command line and returns its exit code.
@@ -49,7 +49,7 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 
 // executeRoot runs the selected command, and reports a damaged database as an ordinary error.
 func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
-	defer comet.OnDatabaseFailure(func(cause error) { err = nodecmd.DatabaseFailure(cause) })
+	defer chaindb.OnDatabaseFailure(func(cause error) { err = nodecmd.DatabaseFailure(cause) })
 	return root.ExecuteContext(awake.Pausable(ctx))
 }
 

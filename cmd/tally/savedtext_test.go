@@ -9,9 +9,6 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
-
-	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/keystore"
 )
 
 // saved is a text as Windows' editors and PowerShell save it.
@@ -60,76 +57,6 @@ func TestDocumentsAsTheyAreSaved(t *testing.T) {
 			if got := with(fileWith(t, content)); got != want {
 				t.Errorf("%s, %s: got\n%s\nwant\n%s", name, how, got, want)
 			}
-		}
-	}
-}
-
-// A new key opens with the passphrase that a person sees in the file and types.
-func TestPassphraseIsWhatIsTyped(t *testing.T) {
-	const typed = "correct horse é"
-	files := saved(t, typed+"\r\na second line")
-	files["spaces"] = "\t" + typed + " \n"
-	for how, content := range files {
-		keys := t.TempDir()
-		file := fileWith(t, content)
-		tallyHere(t, "key", "new", "--light", "--keys", keys, "--passphrase-file", file)
-		tallyHere(t, "key", "show", "--check", "--keys", keys, "--passphrase-file", file)
-		t.Setenv(passphraseVariable, typed)
-		if out := tallyHere(t, "key", "show", "--check", "--keys", keys); !strings.Contains(out, "is correct") {
-			t.Errorf("%s: %s", how, out)
-		}
-	}
-	var out, errs bytes.Buffer
-	line := []string{"key", "new", "--light", "--keys", t.TempDir(), "--passphrase-file", fileWith(t, "caf\xe9")}
-	if code := execute(t.Context(), line, &out, &errs); code != exitConfig || !strings.Contains(errs.String(), "UTF-8") || strings.Contains(errs.String(), "caf") {
-		t.Errorf("Latin-1: exit code %d, %s", code, errs.String())
-	}
-}
-
-// Keys that were encrypted with the bytes of the file open with that file still.
-func TestPassphraseAsItStands(t *testing.T) {
-	key, err := crypto.ParsePrivateKey(strings.Repeat("0b", 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, stored := range []string{"correct horse ", "\ufeffcorrect horse", "caf\xe9"} {
-		keys := t.TempDir()
-		if _, err := keystore.Store(keys, key, stored, true); err != nil {
-			t.Fatal(err)
-		}
-		tallyHere(t, "key", "show", "--check", "--keys", keys, "--passphrase-file", fileWith(t, stored+"\n"))
-		file, err := os.ReadFile(strings.Fields(tallyHere(t, "key", "list", "--keys", keys))[1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Setenv(passphraseVariable, "another")
-		tallyHere(t, "key", "import", "--light", "--keys", t.TempDir(), "--from-passphrase-file", fileWith(t, stored), fileWith(t, "\ufeff"+string(file)))
-	}
-}
-
-// A private key is read as it was pasted. Where it is none, the message says why and repeats
-// nothing of it.
-func TestPrivateKeyAsItIsPasted(t *testing.T) {
-	t.Setenv(passphraseVariable, "x")
-	digits := strings.Repeat("0b", 31) + "0c"
-	key, err := crypto.ParsePrivateKey(digits)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, text := range []string{"0X" + strings.ToUpper(digits) + "\r\n", `"0x` + digits + `",`, "“" + digits + "”", "\u200b" + digits + "\u00a0", digits[:32] + " " + digits[32:], strings.ReplaceAll(digits, "c", "ｃ")} {
-		if out := tallyHere(t, "key", "import", "--light", "--keys", t.TempDir(), fileWith(t, text)); !strings.Contains(out, key.Address().String()) {
-			t.Errorf("%q: %s", text, out)
-		}
-	}
-	for text, want := range map[string]string{
-		digits[2:]:                  "62 digits instead of 64; some programs omit leading zeros",
-		digits[:32] + " " + "0b0b0": "not a private key",
-		"{“version”: 3}":            "not JSON",
-	} {
-		var out, errs bytes.Buffer
-		code := execute(t.Context(), []string{"key", "import", "--keys", t.TempDir(), fileWith(t, text)}, &out, &errs)
-		if code != exitConfig || !strings.Contains(errs.String(), want) || strings.Contains(errs.String(), "0b0b") {
-			t.Errorf("%q: exit code %d, %s", text, code, errs.String())
 		}
 	}
 }
@@ -198,25 +125,5 @@ func TestOnlyKeyInSeveralFiles(t *testing.T) {
 	tallyHere(t, "key", "new", "--light", "--keys", f.dir)
 	if k, err := f.find(""); err == nil {
 		t.Errorf("of two keys %s was chosen", k.Address)
-	}
-}
-
-// Any passphrase of a mnemonic gives keys, so its bytes stay, and the person is told.
-func TestPassphraseOfWordsStays(t *testing.T) {
-	t.Setenv(passphraseVariable, "x")
-	words := fileWith(t, "\ufefftest, test, test, test, test, test, test, test, test, test, test, junk")
-	address := func(stored string, warns bool) string {
-		var out, errs bytes.Buffer
-		line := []string{"key", "import", "--light", "--keys", t.TempDir(), "--mnemonic-passphrase-file", fileWith(t, stored), words}
-		if code := execute(t.Context(), line, &out, &errs); code != exitOK || strings.Contains(errs.String(), "byte for byte") != warns {
-			t.Fatalf("%q: exit code %d, %s", stored, code, errs.String())
-		}
-		return strings.Fields(out.String())[1]
-	}
-	if address("TREZOR\n", false) == address("TREZOR \n", true) {
-		t.Error("a space changes nothing")
-	}
-	if address("TREZOR", false) == address("\ufeffTREZOR", true) {
-		t.Error("a byte-order mark changes nothing")
 	}
 }

@@ -73,7 +73,9 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	}
 	defer func() {
 		if err != nil { // a concurrent command with the same record may have made the payment
-			err = cmp.Or(checkRecordUnused(record), err)
+			if recordErr := checkRecordUnused(record); recordErr != nil {
+				err = recordErr
+			}
 		}
 	}()
 	o := &operationBuilder{flags: f, c: c, arguments: arguments}

@@ -1,5 +1,5 @@
 // Package comet embeds CometBFT v0.40 and holds every workaround for it: configuration, storage
-// on pebble, logging, metrics, the write-ahead log (WAL), the mempool signal, and the checks of peers' messages.
+// (chaindb), logging, metrics, the write-ahead log (WAL), the mempool signal, and the checks of peers' messages.
 //
 // Code that depends on CometBFT's internal database keys, WAL format, concrete types or error strings belongs
 // here. Each such dependency has a test that fails if an upgrade changes it. reliances_test.go lists them
@@ -7,7 +7,6 @@
 package comet
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -29,6 +28,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/presence"
 	"github.com/tallystick/tallystick/node/comet/relay"
 	"github.com/tallystick/tallystick/node/comet/screen"
@@ -39,7 +39,7 @@ import (
 type Options struct {
 	Config    *cometconfig.Config
 	Genesis   *types.GenesisDoc
-	Databases *Databases
+	Databases *chaindb.Databases
 	App       *app.Application
 	Log       Logger
 
@@ -54,7 +54,7 @@ type Options struct {
 // Engine is a CometBFT node. Its exported fields do not change after New.
 type Engine struct {
 	Config    *cometconfig.Config
-	Chain     Chain
+	Chain     chaindb.Chain
 	Consensus *consensus.State
 	Reactor   *relay.Reactor     // the caller must install it, or a wrapper of it, as ConsensusReactor
 	PubKey    cometcrypto.PubKey // this node's consensus key
@@ -91,7 +91,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.screen = newScreen(o)
 	provide := func(c *cometconfig.DBContext) (cometdb.DB, error) {
 		db, err := o.Databases.Open(c.ID)
-		if err == nil && c.ID == EvidenceDB {
+		if err == nil && c.ID == chaindb.EvidenceDB {
 			return e.screen.EvidenceDB(db)
 		}
 		return db, err
@@ -107,7 +107,10 @@ func New(o Options) (_ *Engine, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e.Chain = Chain{env.BlockStore, env.StateStore, o.Databases.open[BlockDB], o.Databases.open[StateDB]}
+	e.Chain = chaindb.Chain{
+		BlockStore: env.BlockStore, States: env.StateStore,
+		BlockDB: o.Databases.Opened(chaindb.BlockDB), StateDB: o.Databases.Opened(chaindb.StateDB),
+	}
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
@@ -148,7 +151,12 @@ func (e *Engine) Start() error {
 		return fmt.Errorf("read the consensus WAL: %w", err)
 	}
 	if e.guardReplay(func() { err = e.node.Start() }) {
-		return cmp.Or(e.app.Outdated(), e.Wait())
+		outdated := e.app.Outdated()
+		cause := e.Wait() // consensus must end before Start returns, even if this release is outdated
+		if outdated != nil {
+			return outdated
+		}
+		return cause
 	}
 	e.started.Store(true)
 	listen := strings.TrimPrefix(e.Config.P2P.ListenAddress, "tcp://")

@@ -1,12 +1,9 @@
 package comet
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
 // Fragments of CometBFT's messages, which it does not export as error values.
@@ -48,18 +45,4 @@ func asError(recovered any) error {
 		return err
 	}
 	return fmt.Errorf("%v", recovered)
-}
-
-// OnDatabaseFailure must be deferred. It recovers from the panic that CometBFT's stores raise if a database
-// is corrupt or cannot be written, and passes the error to the `report` function. Any other panic continues.
-func OnDatabaseFailure(report func(error)) {
-	r := recover()
-	if r == nil {
-		return
-	}
-	err, _ := r.(error)
-	if _, failed := errors.AsType[*pebbledb.FailedError](err); !failed {
-		panic(r)
-	}
-	report(err)
 }

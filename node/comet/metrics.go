@@ -33,7 +33,7 @@ func (e *Engine) metricsIn(r *prometheus.Registry) cometnode.MetricsProvider {
 		defer func() { prometheus.DefaultRegisterer, prometheus.DefaultGatherer = registerer, gatherer }()
 		cs, peers, pool, st, app, blocks, snapshots := provide(chainID)
 		e.counters, e.metrics = newByteCounters(peers), sharedMetrics{cs, st, blocks}
-		e.screen.WatchParts(cs)
+		cs.BlockGossipPartsReceived = e.screen.WatchParts(cs.BlockGossipPartsReceived)
 		return cs, peers, pool, st, app, blocks, snapshots
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/wal"
-	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 )
 
 // This file handles a panic in consensus. testdata/panics.txt explains for each known panic why a peer cannot cause it.
@@ -123,7 +123,7 @@ func (e *Engine) discardUnneeded() string {
 
 // lastVote returns the last-sign state if it is a vote for the next block.
 func (e *Engine) lastVote() (last wal.LastVote, err error) {
-	state, _, err := nodehome.ReadLastSignState(e.Config.PrivValidatorStateFile())
+	state, _, err := lastsign.Read(e.Config.PrivValidatorStateFile())
 	var vote cmtproto.CanonicalVote
 	if state.Height != e.Chain.Height()+1 || protoio.UnmarshalDelimited(state.SignBytes, &vote) != nil || vote.Type == cmtproto.ProposalType {
 		return last, err

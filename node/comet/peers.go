@@ -44,12 +44,6 @@ func (e *Engine) Peers() []p2p.Peer { return e.node.Switch().Peers().Copy() }
 // ValidatorOf returns the consensus address with which a peer claims to vote, or nil.
 func (e *Engine) ValidatorOf(id p2p.ID) []byte { return e.presence.ValidatorOf(id) }
 
-// HasChannel reports whether a peer announced a channel when it connected.
-func HasChannel(p p2p.Peer, channel byte) bool {
-	info, _ := p.NodeInfo().(p2p.DefaultNodeInfo)
-	return info.HasChannel(channel)
-}
-
 // Relay sends this validator's votes and proposals to its peers, and controls gossip, until ctx ends.
 func (e *Engine) Relay(ctx context.Context) {
 	e.Reactor.Run(ctx, e.node.EventBus())

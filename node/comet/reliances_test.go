@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
@@ -18,21 +19,21 @@ import (
 // If a row fails after an upgrade, read the new source and check the dependent code before updating the row.
 var reliances = []struct{ dependent, file, snippet string }{
 	// Database records.
-	{"comet.BlockDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(BlockDB)},
-	{"comet.StateDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(StateDB)},
-	{"comet.EvidenceDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(EvidenceDB)},
-	{"comet.headerKey", "store/store.go", `"H:%v"`},
-	{"comet.commitKey", "store/store.go", `"C:%v"`},
-	{"comet.seenCommitKey", "store/store.go", `"SC:%v"`},
-	{"comet.validatorsKey", "state/store.go", `"validatorsKey:%v"`},
-	{"comet.paramsKey", "state/store.go", `"consensusParamsKey:%v"`},
-	{"comet.resultsKey", "state/store.go", `"abciResponsesKey:%v"`},
-	{"comet.lastResultsKey", "state/store.go", strconv.Quote(string(lastResultsKey()))},
-	{"comet.validatorCheckpointInterval", "state/store.go", `valSetCheckpointInterval = ` + strconv.Itoa(validatorCheckpointInterval) + ` )`},
-	{"comet.LoadValidatorsFast", "state/store.go", `func (store dbStore) LoadValidatorsFast(height int64) (*types.ValidatorSet, error)`},
-	{"comet.FirstHeader", "store/store.go", `func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
-	{"comet.OnDatabaseFailure", "store/store.go", `bs.db.Get(calcBlockMetaKey(height)) if err != nil { panic(err) }`},
-	{"comet.gossipCreator", "consensus/reactor.go", `func (conR *Reactor) AddPeer( … go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(`},
+	{"chaindb.BlockDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(chaindb.BlockDB)},
+	{"chaindb.StateDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(chaindb.StateDB)},
+	{"chaindb.EvidenceDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(chaindb.EvidenceDB)},
+	{"chaindb.headerKey", "store/store.go", `"H:%v"`},
+	{"chaindb.commitKey", "store/store.go", `"C:%v"`},
+	{"chaindb.seenCommitKey", "store/store.go", `"SC:%v"`},
+	{"chaindb.validatorsKey", "state/store.go", `"validatorsKey:%v"`},
+	{"chaindb.paramsKey", "state/store.go", `"consensusParamsKey:%v"`},
+	{"chaindb.resultsKey", "state/store.go", `"abciResponsesKey:%v"`},
+	{"chaindb.lastResultsKey", "state/store.go", `"lastABCIResponseKey"`},
+	{"chaindb.validatorCheckpointInterval", "state/store.go", `valSetCheckpointInterval = 100000 )`},
+	{"chaindb.LoadValidatorsFast", "state/store.go", `func (store dbStore) LoadValidatorsFast(height int64) (*types.ValidatorSet, error)`},
+	{"chaindb.FirstHeader", "store/store.go", `func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
+	{"chaindb.OnDatabaseFailure", "store/store.go", `bs.db.Get(calcBlockMetaKey(height)) if err != nil { panic(err) }`},
+	{"chaindb.gossipCreator", "consensus/reactor.go", `func (conR *Reactor) AddPeer( … go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(`},
 	{"comet.Engine.StoredGenesis", "node/setup.go", `genDoc, err := loadGenesisDoc(stateDB) if err != nil { genDoc, err = genesisDocProvider()`},
 	{"chainproof.Proof.Bootstrap", "store/store.go", `if bs.base == 0 { bs.base = block.Height }`},
 	{"chainproof.Proof.Bootstrap", "state/store.go", `func (store dbStore) Bootstrap( … saveValidatorsInfo(height+1, height+1, state.NextValidators`},
@@ -95,7 +96,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… msg := &cmtcons.HasVote{ … conR.Switch.TryBroadcast(`},
 	{"comet.timeouts.adjust", "consensus/state.go", `cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
-	{"comet.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
+	{"reactor.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
 	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
 	{"peers.restrictor", "p2p/switch.go", `p = reactor.InitPeer(p) … sw.peers.Add(p) … reactor.AddPeer(p)`},
 	{"comet.Engine.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
@@ -113,6 +114,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 
 	// The checks of peers' messages.
 	{"screen.Screen.Admits", "consensus/state.go", `case mi = <-cs.peerMsgQueue: … cs.wal.Write(mi) … cs.handleMsg(mi)`},
+	{"screen.dataChannel", "consensus/reactor.go", `DataChannel = byte(0x21)`},
 	{"screen.Screen.WatchParts", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
 		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},
 	{"screen.Screen.Client", "consensus/state.go", `cs.blockExec.ValidateBlock(cs.state, cs.ProposalBlock) … cs.blockExec.ProcessProposal(cs.ProposalBlock, cs.state)`},
@@ -191,3 +193,10 @@ func TestCometBFTStillHasWhatWeRelyOn(t *testing.T) {
 }
 
 func withoutSpace(s string) string { return strings.Join(strings.Fields(s), "") }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
@@ -20,7 +21,7 @@ func newScreen(o Options) *screen.Screen {
 	return screen.New(screen.Options{
 		Genesis: o.Genesis, MaxBlockBytes: o.App.MaxBlockBytes, Log: o.Log.Log, Registry: o.Registry,
 		Validators: func(height int64) (*types.ValidatorSet, error) {
-			return LoadValidatorsFast(sm.NewStore(o.Databases.open[StateDB], sm.StoreOptions{}), height)
+			return chaindb.LoadValidatorsFast(sm.NewStore(o.Databases.Opened(chaindb.StateDB), sm.StoreOptions{}), height)
 		},
 		MedianTime: func(commit *types.Commit, signers *types.ValidatorSet) (time.Time, error) {
 			return medianTime(o.App, commit, signers)
@@ -35,7 +36,7 @@ func newScreen(o Options) *screen.Screen {
 
 // installScreen connects the checks to consensus, and wraps the reactor for evidence.
 func (e *Engine) installScreen() {
-	e.screen.Attach(e.Consensus)
+	e.Consensus.SetLogger(e.screen.Attach(&e.Consensus.RoundState, e.Consensus.GetRoundState, e.Consensus.Logger))
 	e.screen.AttachEvidence(e.node.EvidencePool(), e.Chain.BlockStore)
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))

@@ -2,8 +2,6 @@ package comet
 
 import (
 	"context"
-	"errors"
-	"sort"
 	"time"
 
 	"github.com/tallystick/tallystick/client/awake"
@@ -20,12 +18,8 @@ import (
 // missing from both the index and CometBFT's store must be recomputed, possibly from genesis.
 const (
 	keptResults     = 20_000
-	resultsPerBatch = 1000
 	trimResultsPoll = 10 * time.Second
 )
-
-// HasResults reports whether CometBFT still stores the results of a height.
-func (c Chain) HasResults(height int64) (bool, error) { return c.StateDB.Has(resultsKey(height)) }
 
 // TrimResults deletes redundant results and commits until ctx ends. The `indexed` function returns the height of
 // the receipt index.
@@ -40,29 +34,6 @@ func (e *Engine) TrimResults(ctx context.Context, indexed func() ledger.Height) 
 			wait = 4 * time.Since(began) // a long backlog must not delay new blocks
 		}
 	}
-}
-
-// DeleteResults deletes one batch of the oldest results up to the height `last`, and reports whether more
-// remain.
-func (c Chain) DeleteResults(last int64) (more bool, err error) {
-	base := max(c.Base(), 1)
-	first := base + int64(sort.Search(int(max(0, last-base+1)), func(i int) bool {
-		has, readErr := c.HasResults(base + int64(i))
-		err = errors.Join(err, readErr)
-		return has
-	}))
-	if err != nil || first > last {
-		return false, err
-	}
-	results, commits := c.StateDB.NewBatch(), c.BlockDB.NewBatch()
-	defer results.Close()
-	defer commits.Close()
-	next := min(last+1, first+resultsPerBatch)
-	for h := first; h < next; h++ {
-		err = errors.Join(err, results.Delete(resultsKey(h)), commits.Delete(seenCommitKey(h)))
-	}
-	// Commits are deleted first, because the next batch starts at the first remaining result.
-	return next <= last, errors.Join(err, commits.Write(), results.Write())
 }
 
 // TrimWAL deletes old WAL files until ctx ends. The `head` function returns the committed height and the time of

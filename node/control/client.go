@@ -126,7 +126,11 @@ func exchange(ctx context.Context, conn net.Conn, request Request, replies chan<
 // dial connects to the socket. It refuses symbolic links, because the node's user could use one to make a
 // client that runs as root connect to another service.
 func dial(dataDir string) (conn net.Conn, err error) {
-	if err = cmp.Or(checkType(Dir(dataDir), fs.ModeDir), checkType(SocketFile(dataDir), fs.ModeSocket)); err == nil {
+	err = checkType(Dir(dataDir), fs.ModeDir)
+	if err == nil {
+		err = checkType(SocketFile(dataDir), fs.ModeSocket)
+	}
+	if err == nil {
 		err = withAddress(dataDir, func(address string) error {
 			conn, err = net.Dial("unix", address)
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/monitor/syncstatus"
 	"github.com/tallystick/tallystick/node/monitor/watchdog"
@@ -75,7 +76,7 @@ type condition struct {
 func New(o Options) *Monitor {
 	m := &Monitor{Options: o, StuckAfter: 30 * time.Second, signing: liveness.NewTracker(o.Engine.PubKey.Address(), time.Now())}
 	m.condition = watchdog.NewSampler(condition{unready: []string{notStarted}}, sampleWithin, func() (c condition) {
-		defer comet.OnDatabaseFailure(func(err error) { c.unready = []string{err.Error()} })
+		defer chaindb.OnDatabaseFailure(func(err error) { c.unready = []string{err.Error()} })
 		now, paused := o.Sync.Status(), o.Paused()
 		return condition{m.notServing(now, paused), m.notVoting(now), now.State == syncstatus.Behind, paused != "", m.unsupportedUpgrade()}
 	})

@@ -5,7 +5,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 )
 
@@ -60,7 +60,7 @@ func (m *Monitor) observeSigning(catchingUp bool) error {
 
 // validatorNames maps the addresses of a height's validators to their members' names.
 func (m *Monitor) validatorNames(height ledger.Height) (map[string]string, error) {
-	set, err := comet.LoadValidatorsFast(m.Engine.Chain.States, int64(height))
+	set, err := chaindb.LoadValidatorsFast(m.Engine.Chain.States, int64(height))
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
@@ -27,7 +28,7 @@ const signerTimeout = 20 * time.Second
 func (v *Validator) loadKey() (key *privval.FilePV, lost, err error) {
 	s := v.o.Data.Config.Signer
 	if s.Listen == "" {
-		return nodehome.LoadValidator(v.o.Data.Home)
+		return lastsign.LoadValidator(v.o.Data.Home)
 	}
 	if err := CheckConfig(v.o.Data.Config, v.o.Data.Home); err != nil {
 		return nil, nil, err
@@ -43,7 +44,7 @@ func (v *Validator) loadKey() (key *privval.FilePV, lost, err error) {
 	if err := waitForSigner(v.remote); err != nil {
 		return nil, nil, fmt.Errorf("signer.listen = %s: %w", s.Listen, err)
 	}
-	return nodehome.LoadLastSignState(v.o.Data.Home, s.ConsensusKey())
+	return lastsign.LoadWithoutKey(v.o.Data.Home, s.ConsensusKey())
 }
 
 // CheckConfig rejects a configuration in which the consensus key has two sources.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/internal/reactor"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
@@ -129,7 +130,7 @@ func (v *Validator) installSigner() error {
 		return err
 	}
 	peers := signer.NewPeers(e.PubKey.Address(), v.signer.See, func(a types.Address) *types.Vote {
-		defer comet.OnDatabaseFailure(func(error) { runtime.Goexit() }) // the node is stopping, and nil would mean that there is no vote
+		defer chaindb.OnDatabaseFailure(func(error) { runtime.Goexit() }) // the node is stopping, and nil would mean that there is no vote
 		return signer.Newest(e.Consensus.GetRoundState(), e.Chain.BlockStore, a)
 	})
 	peers.SetLogger(e.Log)

@@ -35,7 +35,7 @@ var signerPackages = []string{
 	"config", "config/atomicfile", "config/jsonfile", "config/textfile", "config/tomlfile",
 	"crypto", "ledger",
 	"internal/dirlock", "client/signerprogram",
-	"node/comet/wal", "node/internal/reactor", "node/setup/card", "node/setup/nodehome",
+	"node/comet/wal", "node/internal/reactor", "node/setup/card", "node/setup/lastsign", "node/setup/nodehome",
 	"node/validator/pkcs11", "node/validator/remotesigner", "node/validator/signer",
 }
 
@@ -150,4 +150,12 @@ func TestTallySignerLinksNoNode(t *testing.T) {
 	signer := closureOf(t, "cmd/tally-signer")
 	signer.expectExactly(t, signerPackages)
 	signer.expectNone(t, "github.com/cockroachdb/pebble")
+}
+
+// Every test binary that links libp2p takes seconds longer to build.
+func TestStorageAndSetupDoNotLinkTheNetworkStack(t *testing.T) {
+	light := []string{"node/comet/chaindb", "node/comet/screen", "node/setup/nodehome"}
+	if slices.ContainsFunc(closureOf(t, light...).foreign, func(p string) bool { return within(p, "github.com/libp2p/go-libp2p") }) {
+		t.Errorf("one of %v imports libp2p, probably through CometBFT's node, consensus, blocksync or privval package", light)
+	}
 }

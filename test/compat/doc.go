@@ -1,5 +1,6 @@
 // Package compat tests that the current code works with every release in released.All.
 // docs/COMPATIBILITY.md lists the guarantees, and package surface checks the interfaces.
+// The tests of this package need the long build tag.
 //
 // # Stored data
 //
@@ -18,7 +19,7 @@
 // # Mixed networks
 //
 // TestMixed runs released and current validators in one network. It builds the releases
-// from Git history, so it has the long build tag:
+// from Git history:
 //
 //	go test -tags long ./test/compat -run TestMixed
 //
@@ -27,5 +28,5 @@
 // TestPayDiffersOnlyByCorrections runs `tally pay` of the releases and of the current code
 // over generated files and sequences of commands, and compares exit codes and the transfers
 // on the ledger. payCorrections lists the accepted differences. TestPayContinuesReleasedRuns
-// kills the releases' runs, and finishes them with the current code. Both are long tests.
+// kills the releases' runs, and finishes them with the current code.
 package compat

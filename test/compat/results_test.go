@@ -1,3 +1,5 @@
+//go:build long
+
 package compat
 
 import (
@@ -6,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -20,7 +22,7 @@ func TestBinaryResultsMatchTheReceipts(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		compared := 0
-		check(t, datadir.Inspect(nodehome.Dir(n.home), func(chain comet.Chain) error {
+		check(t, datadir.Inspect(nodehome.Dir(n.home), func(chain chaindb.Chain) error {
 			for _, q := range n.was.Questions {
 				if q.Method == "ledger_getReceipt" {
 					compareStoredResult(t, chain, q)
@@ -35,7 +37,7 @@ func TestBinaryResultsMatchTheReceipts(t *testing.T) {
 	})
 }
 
-func compareStoredResult(t *testing.T, chain comet.Chain, q homes.Question) {
+func compareStoredResult(t *testing.T, chain chaindb.Chain, q homes.Question) {
 	t.Helper()
 	var was wire.Receipt
 	check(t, json.Unmarshal(q.Answer, &was))

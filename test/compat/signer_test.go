@@ -1,3 +1,5 @@
+//go:build long
+
 package compat
 
 import (
@@ -13,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 	"github.com/tallystick/tallystick/test/compat/homes"
@@ -76,13 +79,13 @@ func TestLastSignChecksumVerifies(t *testing.T) {
 		n := unpack(t, r, homes.Stopped)
 		for _, home := range []string{homes.Stopped, homes.Killed} {
 			file := filepath.Join(n.dir, home, "data", "priv_validator_state.json")
-			_, lost, err := nodehome.ReadLastSignState(file)
+			_, lost, err := lastsign.Read(file)
 			check(t, errors.Join(lost, err))
 
 			text, err := os.ReadFile(file)
 			check(t, err)
 			check(t, os.WriteFile(file, bytes.Replace(text, []byte(`"height":"`), []byte(`"height":"1`), 1), 0o600))
-			if _, lost, err := nodehome.ReadLastSignState(file); lost == nil {
+			if _, lost, err := lastsign.Read(file); lost == nil {
 				t.Errorf("%s: a changed height is not detected: %v", home, err)
 			}
 		}

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestPayments runs every command of docs/PAYMENTS.md and docs/CLIENT-AUTHORS.md in one shell. It is not parallel,
+// TestPaymentsGuide runs every command of docs/PAYMENTS.md and docs/CLIENT-AUTHORS.md in one shell. It is not parallel,
 // because it uses the same ports as TestWallets.
-func TestPayments(t *testing.T) {
+func TestPaymentsGuide(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/PAYMENTS.md"), "")
 	script += strings.Join(commands(t, "../../docs/CLIENT-AUTHORS.md"), "")
 	out := run(t, otherBase(t, script, "8545"))

@@ -18,7 +18,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/setup/genesis"
-	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -94,7 +94,7 @@ func (s *totalLoss) backUp(i int) chainCopy {
 }
 
 func (s *totalLoss) key(i int) *privval.FilePV {
-	key, _, err := nodehome.LoadValidator(s.Home(i))
+	key, _, err := lastsign.LoadValidator(s.Home(i))
 	s.check(err)
 	return key
 }

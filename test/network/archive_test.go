@@ -12,7 +12,7 @@ import (
 
 // Under load a validator writes its archive, killed meanwhile. Another one, whose disk is lost,
 // is filled from it, killed again and again, and votes as before.
-func TestArchive(t *testing.T) {
+func TestArchiveOfANetwork(t *testing.T) {
 	t.Parallel()
 	const lost = 3
 	n := New(t, 4, Options{})

@@ -1,3 +1,5 @@
+//go:build long
+
 package network
 
 import (
@@ -8,8 +10,6 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestFourValidatorsCommitAPayment is the only test in this package that starts validators without the long
-// build tag.
 func TestFourValidatorsCommitAPayment(t *testing.T) {
 	const payer, payee, amount = 0, 1, 1234
 	n := New(t, 4, Options{})

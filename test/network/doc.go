@@ -13,7 +13,7 @@
 //	load.Verify(0, 1, 2, 3)    // every recorded response must be repeated exactly
 //	n.SameChain(0, 1, 2, 3)
 //
-// Nearly all of the package's tests need the long build tag. A failed check ends the test and prints the
+// The package's tests need the long build tag. A failed check ends the test and prints the
 // end of each log. Tests never sleep; they wait for conditions with Until.
 //
 // # Network faults

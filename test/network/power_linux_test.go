@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
@@ -105,7 +106,7 @@ func (g *grid) outage(loss Loss, validators ...int) {
 func (n *Network) checkLastSignState(i int, home nodehome.Dir, mayBeTorn bool) {
 	n.t.Helper()
 	key := ed25519.PubKey(n.Identity(i).ConsensusKey)
-	state, lost, err := nodehome.LoadLastSignState(home, key)
+	state, lost, err := lastsign.LoadWithoutKey(home, key)
 	if err != nil || lost != nil && !mayBeTorn {
 		n.t.Fatalf("the last-sign state in %s: %v, %v", home, lost, err)
 	}

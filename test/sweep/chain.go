@@ -9,7 +9,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // trace is a byte string that appears in a block only if a case's message was committed.
@@ -92,7 +92,7 @@ func (m *Member) checkBlock(b *types.Block) (err error) {
 
 // CheckStored returns an error if a node has stored a header or commit that does not belong to the chain. The validators
 // must still be the founders.
-func (m *Member) CheckStored(chain comet.Chain) error {
+func (m *Member) CheckStored(chain chaindb.Chain) error {
 	for height := int64(1); height < m.state.LastBlockHeight; height++ {
 		id := m.blocks[height+1].LastBlockID
 		if meta := chain.LoadBlockMeta(height); meta != nil && (!meta.BlockID.Equals(id) || !bytes.Equal(meta.Header.Hash(), id.Hash)) {

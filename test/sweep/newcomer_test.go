@@ -11,7 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // newcomer implements Newcomer with the replica.
@@ -27,7 +27,7 @@ func (n newcomer) StartBackfilling(below int64) string {
 		n.must(n.watch(func(ctx context.Context) error { return n.join(ctx) }))
 		n.Network.Stop(replica)
 	}
-	n.must(n.withChain(replica, func(c comet.Chain) error { return comet.RemoveHeaders(c.BlockDB, c.StateDB, 1, below) }))
+	n.must(n.withChain(replica, func(c chaindb.Chain) error { return chaindb.RemoveHeaders(c.BlockDB, c.StateDB, 1, below) }))
 	return n.run("start")
 }
 
@@ -64,7 +64,7 @@ func (n newcomer) Stop() error {
 
 func (n newcomer) CatchUp(ctx context.Context) error {
 	backfills := false
-	n.must(n.withChain(replica, func(c comet.Chain) error {
+	n.must(n.withChain(replica, func(c chaindb.Chain) error {
 		backfills = n.joined && c.LoadBlockMeta(1) == nil
 		return nil
 	}))
@@ -101,8 +101,8 @@ func (n newcomer) run(command string, peers ...string) (address string) {
 func (n *testnet) peer(i int) string { return n.Identity(i).NodeID + "@" + n.configs[i].P2P.Listen }
 
 // withChain opens the blocks of a stopped node.
-func (n *testnet) withChain(i int, use func(comet.Chain) error) error {
-	dbs := &comet.Databases{Dir: n.Home(i).DataDir(), BufferBytes: n.configs[i].State.BufferBytes}
+func (n *testnet) withChain(i int, use func(chaindb.Chain) error) error {
+	dbs := &chaindb.Databases{Dir: n.Home(i).DataDir(), BufferBytes: n.configs[i].State.BufferBytes}
 	chain, err := dbs.Chain()
 	if err == nil {
 		err = use(chain)

@@ -18,7 +18,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -151,7 +151,7 @@ func (n *testnet) checkCopies() {
 
 // checkSnapshotProofs shows that a snapshot could have been taken at each height.
 func (n *testnet) checkSnapshotProofs(heights affected) {
-	n.must(n.withChain(0, func(chain comet.Chain) error {
+	n.must(n.withChain(0, func(chain chaindb.Chain) error {
 		for height, cases := range heights {
 			if _, _, err := snapshot.ProveHeight(n.genesis, chainproof.Links(n.Home(0).LinksDir()), chain, height); err != nil {
 				n.t.Errorf("FAULT after %v: the proof of a snapshot at block %d: %v", cases, height, err)

@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
@@ -51,7 +51,7 @@ func Start(binary string, o node.Options) *cobra.Command {
 
 // Run runs the node in home, with the settings that the prepare function returns, until Ctrl-C.
 func Run(c *cobra.Command, home string, o node.Options, prepare func() (config.Config, error)) (err error) {
-	defer comet.OnDatabaseFailure(func(cause error) { err = DatabaseFailure(cause) })
+	defer chaindb.OnDatabaseFailure(func(cause error) { err = DatabaseFailure(cause) })
 	// Catch SIGHUP first, so that it cannot kill a node that is still starting.
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
@@ -71,7 +71,10 @@ func Run(c *cobra.Command, home string, o node.Options, prepare func() (config.C
 	}
 	o.Reload = api.Reload{When: reload, Read: func() (config.Config, error) {
 		changed, err := config.Load(dir.ConfigFile())
-		return changed, cmp.Or(err, o.CheckServices(changed))
+		if err != nil {
+			return changed, err
+		}
+		return changed, o.CheckServices(changed)
 	}}
 	o.Logger, o.Reload.Level = node.NewLeveledLogger(c.ErrOrStderr(), settings.Log)
 	return Failure(node.Run(c.Context(), settings, home, o))

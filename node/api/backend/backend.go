@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/feed"
@@ -345,7 +345,7 @@ func (b *Backend) Raw(height ledger.Height) ([][]byte, error) {
 
 // load reads an indexed block. A read error stops the node unless the block has been pruned.
 func (b *Backend) load(height ledger.Height) (*cmttypes.BlockMeta, *cmttypes.Block, error) {
-	meta, block, err := comet.LoadBlock(b.Blocks, height)
+	meta, block, err := chaindb.LoadBlock(b.Blocks, height)
 	if err := b.checkRetained(height); err != nil { // the index is pruned before the block store
 		return nil, nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -50,7 +50,7 @@ func BlockOf(meta *types.BlockMeta) wire.Block {
 
 // votes returns each validator's vote in a commit, in validator set order.
 func (b *Backend) votes(height int64, commit *types.Commit) ([]wire.CommitVote, error) {
-	set, err := comet.LoadValidatorsFast(b.States, height)
+	set, err := chaindb.LoadValidatorsFast(b.States, height)
 	if err != nil && height < b.Blocks.Base() { // pruned in the meantime
 		return nil, fmt.Errorf("read the validators of height %d: %w", height, err)
 	}
@@ -83,8 +83,8 @@ func (b *Backend) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 	if err != nil {
 		return nil, err
 	}
-	commit := comet.LoadCommit(b.Blocks, int64(height))
-	set, err := comet.LoadValidatorsFast(b.States, int64(height))
+	commit := chaindb.LoadCommit(b.Blocks, int64(height))
+	set, err := chaindb.LoadValidatorsFast(b.States, int64(height))
 	if gone := b.checkRetained(height); gone != nil {
 		return nil, gone
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -47,7 +47,7 @@ func (b *Backend) Pruned(height ledger.Height) bool {
 }
 
 func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof, error) {
-	_, block, err := comet.LoadBlock(b.Blocks, height)
+	_, block, err := chaindb.LoadBlock(b.Blocks, height)
 	if err != nil {
 		return nil, err
 	}
@@ -117,8 +117,8 @@ func addOutcome(net *ledger.Network, p *wire.ReceiptProof, r *ledger.TxResult) {
 // loadCommit returns the given header with its commit and validator set.
 func (b *Backend) loadCommit(next *types.BlockMeta) (*types.LightBlock, error) {
 	height := next.Header.Height
-	commit := comet.LoadCommit(b.Blocks, height)
-	set, err := comet.LoadValidatorsFast(b.States, height)
+	commit := chaindb.LoadCommit(b.Blocks, height)
+	set, err := chaindb.LoadValidatorsFast(b.States, height)
 	if err != nil {
 		return nil, fmt.Errorf("read the validators of height %d: %w", height, err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -84,7 +84,7 @@ func unknownHeight(err error) error {
 // because they are not part of the state.
 func (b *Backend) Validators() (*wire.Validators, error) {
 	height := int64(b.Height())
-	set, err := comet.LoadValidatorsFast(b.States, height+1)
+	set, err := chaindb.LoadValidatorsFast(b.States, height+1)
 	if err != nil {
 		return nil, b.fail(fmt.Errorf("read the validators of height %d: %w", height+1, err))
 	}

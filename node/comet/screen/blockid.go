@@ -1,7 +1,6 @@
 package screen
 
 import (
-	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cometlog "github.com/cometbft/cometbft/libs/log"
 	"github.com/cometbft/cometbft/types"
@@ -19,10 +18,11 @@ const (
 	TextPrecommitAdded = "added vote to precommit"
 )
 
-// Attach gives the checks access to the consensus state. Consensus must not have started.
-func (s *Screen) Attach(state *consensus.State) {
-	s.round, s.snapshot = &state.RoundState, state.GetRoundState
-	state.SetLogger(voteLogger{state.Logger, s})
+// Attach gives the checks access to the live round state, and to a function that copies it under the consensus lock.
+// Consensus must not have started, and must use the returned logger instead of `log`.
+func (s *Screen) Attach(round *cstypes.RoundState, snapshot func() *cstypes.RoundState, log cometlog.Logger) cometlog.Logger {
+	s.round, s.snapshot = round, snapshot
+	return voteLogger{log, s}
 }
 
 type voteLogger struct {

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 )
+
+// dataChannel is CometBFT's consensus.DataChannel. Importing that package would link libp2p into every user of this one.
+const dataChannel = 0x21
 
 // Admits reports whether a peer's consensus message may be queued and written to the WAL, which CometBFT does before
 // it validates the message. Admits waits if the peer has exceeded its allowance. It waits for the consensus lock only if
@@ -20,7 +22,7 @@ func (s *Screen) Admits(e p2p.Envelope) bool {
 	case *cmtcons.NewRoundStep:
 		// Once gossip knows a peer's round, it repeats a failed send without a pause.
 		info, _ := e.Src.NodeInfo().(p2p.DefaultNodeInfo)
-		return info.HasChannel(consensus.DataChannel)
+		return info.HasChannel(dataChannel)
 	case *cmtcons.Vote:
 		if hasExtension(m.Vote) {
 			s.Blame(e.Src.ID(), errors.New("a vote has an extension"))

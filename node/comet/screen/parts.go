@@ -4,16 +4,16 @@ import (
 	"io"
 	"slices"
 
-	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/go-kit/kit/metrics"
 )
 
-// WatchParts makes consensus check a block before decoding it, also during a replay of the WAL. Updating a counter
-// is the only call that consensus makes between storing a block's last part and decoding the block.
-func (s *Screen) WatchParts(m *consensus.Metrics) {
-	m.BlockGossipPartsReceived = partCounter{m.BlockGossipPartsReceived, s}
+// WatchParts wraps the metric BlockGossipPartsReceived, so that consensus checks a block before decoding it, also during
+// a replay of the WAL. Updating that counter is the only call that consensus makes between storing a block's last part
+// and decoding the block.
+func (s *Screen) WatchParts(received metrics.Counter) metrics.Counter {
+	return partCounter{received, s}
 }
 
 type partCounter struct {

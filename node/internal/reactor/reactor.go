@@ -45,3 +45,9 @@ func TrySend[T any](to chan<- T, value T) bool {
 		return false
 	}
 }
+
+// HasChannel reports whether a peer announced a channel when it connected.
+func HasChannel(p p2p.Peer, channel byte) bool {
+	info, _ := p.NodeInfo().(p2p.DefaultNodeInfo)
+	return info.HasChannel(channel)
+}

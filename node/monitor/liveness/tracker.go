@@ -15,7 +15,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // maxCommits is the most commits that one call of CountSigners or Observe reads.
@@ -32,7 +32,7 @@ func CountSigners(blocks sm.BlockStore, height int64) (signed, last map[string]u
 	signed, last = map[string]uint64{}, map[string]uint64{}
 	for h := max(height-maxCommits+1, 1, blocks.Base()); h <= height; h++ {
 		window++
-		commit := comet.LoadCommit(blocks, h)
+		commit := chaindb.LoadCommit(blocks, h)
 		if commit == nil {
 			continue
 		}

@@ -16,7 +16,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/client/awake"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
@@ -48,12 +49,12 @@ var errUnavailable = errors.New("no peer has these headers")
 // Fetch fetches the missing headers of all heights for which double-signing evidence is still accepted. It
 // returns when it has all the headers or ctx ends.
 func (r *Reactor) Fetch(ctx context.Context, o Options) {
-	first, delay := comet.FirstHeader(r.blocks), minRetryDelay
+	first, delay := chaindb.FirstHeader(r.blocks), minRetryDelay
 	for ctx.Err() == nil {
 		took, err := r.step(ctx, o)
 		switch {
 		case errors.Is(err, errDone):
-			if now := comet.FirstHeader(r.blocks); now < first {
+			if now := chaindb.FirstHeader(r.blocks); now < first {
 				o.Log.Info("fetched the older headers needed to verify double-signing evidence", "from", now, "to", first-1)
 			}
 			return
@@ -63,7 +64,7 @@ func (r *Reactor) Fetch(ctx context.Context, o Options) {
 		case ctx.Err() == nil:
 			if 2*delay > maxRetryDelay && delay < maxRetryDelay { // true only once
 				o.Log.Warn("cannot fetch older headers yet; until they are fetched, this node votes against blocks that include double-signing evidence for those heights",
-					"below", comet.FirstHeader(r.blocks), "err", err)
+					"below", chaindb.FirstHeader(r.blocks), "err", err)
 			}
 			awake.Sleep(ctx, delay)
 			delay = min(2*delay, maxRetryDelay)
@@ -76,7 +77,7 @@ var errDone = errors.New("no further header is needed")
 
 // step fetches and stores one batch of headers, and returns the time spent storing it.
 func (r *Reactor) step(ctx context.Context, o Options) (took time.Duration, err error) {
-	above := comet.FirstHeader(r.blocks)
+	above := chaindb.FirstHeader(r.blocks)
 	if r.first > 0 && above > r.first { // the lowest header has expired and was pruned, so all earlier ones have expired too
 		return 0, errDone
 	}
@@ -116,7 +117,7 @@ func (r *Reactor) ask(ctx context.Context, above *types.Header, log *slog.Logger
 	peers := r.Switch.Peers().Copy()
 	slices.SortStableFunc(peers, func(a, b p2p.Peer) int { return cmp.Compare(r.used[a.ID()], r.used[b.ID()]) })
 	for _, p := range peers {
-		if !comet.HasChannel(p, Channel) || r.banned[p.ID()] {
+		if !reactor.HasChannel(p, Channel) || r.banned[p.ID()] {
 			continue
 		}
 		asked := time.Now()

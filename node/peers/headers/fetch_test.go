@@ -1,3 +1,5 @@
+//go:build long
+
 package headers
 
 import (
@@ -18,7 +20,7 @@ import (
 	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
@@ -27,7 +29,7 @@ import (
 type chain struct{ *chaintest.Chain }
 
 func (c chain) ValidatorsSince(height int64) (int64, error) {
-	return comet.ValidatorsSince(c.States, height)
+	return chaindb.ValidatorsSince(c.States, height)
 }
 
 // joined is a node that began with a snapshot.
@@ -42,7 +44,7 @@ func (j *joined) Base() int64  { return j.BlockStore.Base() }
 func (j *joined) Close() error { return nil }
 
 func (j *joined) ValidatorsSince(height int64) (int64, error) {
-	return comet.ValidatorsSince(j.states, height)
+	return chaindb.ValidatorsSince(j.states, height)
 }
 
 // join makes a node that begins at a height and has some headers of before.
@@ -129,7 +131,7 @@ func TestFetch(t *testing.T) {
 		if err := pool.CheckEvidence(types.EvidenceList{c.DoubleVote(t, height)}); err != nil {
 			t.Fatalf("a double vote at height %d: %v", height, err)
 		}
-		if height < top && comet.LoadSignedHeader(j, height) == nil {
+		if height < top && chaindb.LoadSignedHeader(j, height) == nil {
 			t.Fatalf("the votes for block %d are not there", height)
 		}
 	}
@@ -154,11 +156,11 @@ func TestFetchEnds(t *testing.T) {
 		return save(headers)
 	}
 	r.Fetch(ctx, j.options)
-	if now := comet.FirstHeader(j); now != top-known+1-maxHeaders {
+	if now := chaindb.FirstHeader(j); now != top-known+1-maxHeaders {
 		t.Errorf("after an interruption the first header is %d", now)
 	}
 	r.Fetch(t.Context(), j.options)
-	if now := comet.FirstHeader(j); now != top-200 || saved != 200+1-known {
+	if now := chaindb.FirstHeader(j); now != top-200 || saved != 200+1-known {
 		t.Errorf("the first header is %d, and %d were fetched", now, saved)
 	}
 }
@@ -229,7 +231,7 @@ func TestFetchCorrectsCommits(t *testing.T) {
 		12: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }},
 		15: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }},
 	})}
-	for name, peer := range map[string]comet.HeaderStore{"honest peer": c, "faulty peer": wrongRounds{c}} {
+	for name, peer := range map[string]chaindb.HeaderStore{"honest peer": c, "faulty peer": wrongRounds{c}} {
 		t.Run(name, func(t *testing.T) {
 			j := join(t, c, top, known)
 			r := New(j)

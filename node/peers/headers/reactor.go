@@ -16,7 +16,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/internal/reactor"
 )
@@ -35,7 +35,7 @@ const (
 // Reactor serves peers' requests, and passes their responses to Fetch.
 type Reactor struct {
 	p2p.BaseReactor
-	blocks  comet.HeaderStore
+	blocks  chaindb.HeaderStore
 	pending atomic.Pointer[request] // the outstanding request, or nil
 
 	// Fetch owns these fields.
@@ -52,7 +52,7 @@ type request struct {
 }
 
 // New returns a reactor that serves headers from the given store.
-func New(blocks comet.HeaderStore) *Reactor {
+func New(blocks chaindb.HeaderStore) *Reactor {
 	r := &Reactor{blocks: blocks, used: map[p2p.ID]time.Duration{}, banned: map[p2p.ID]bool{}}
 	r.BaseReactor = *p2p.NewBaseReactor("Headers", r)
 	return r
@@ -86,7 +86,7 @@ func (r *Reactor) Receive(e p2p.Envelope) {
 func (r *Reactor) below(height int64) (headers []*cmtproto.SignedHeader) {
 	for bytes := 0; len(headers) < maxHeaders && bytes < responseBytes; {
 		height--
-		header := comet.LoadSignedHeader(r.blocks, height)
+		header := chaindb.LoadSignedHeader(r.blocks, height)
 		if header == nil {
 			break
 		}

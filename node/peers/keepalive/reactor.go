@@ -9,7 +9,6 @@ import (
 	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
@@ -127,7 +126,7 @@ func checkIdle(p p2p.Peer) (idle int) {
 }
 
 func idleLimit(p p2p.Peer) int {
-	if comet.HasChannel(p, Channel) {
+	if reactor.HasChannel(p, Channel) {
 		return maxIdleChecks
 	}
 	return maxIdleChecksLegacy

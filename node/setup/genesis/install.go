@@ -1,7 +1,6 @@
 package genesis
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -93,7 +92,10 @@ func ReadForJoin(home nodehome.Dir, path string) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g, cmp.Or(g.CheckStateFile(), checkSameOrAbsent(home.GenesisFile(), g.text))
+	if err := g.CheckStateFile(); err != nil {
+		return g, err
+	}
+	return g, checkSameOrAbsent(home.GenesisFile(), g.text)
 }
 
 // Join copies the genesis document at path into a joining node's home, and adds the founders' nodes to

@@ -17,7 +17,6 @@ import (
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/p2p"
-	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -192,7 +191,8 @@ func makeHome(home Dir, c config.Config, extra func() error) error {
 	}
 	var unused unusedState
 	if c.Signer.ConsensusKey() == nil { // otherwise a remote signer has the key
-		key := privval.GenFilePV("", "").Key
+		private := ed25519.GenPrivKey()
+		key := ValidatorKey{Address: private.PubKey().Address(), PubKey: private.PubKey(), PrivKey: private}
 		if err := WriteCometJSON(home.ValidatorKeyFile(), key); err != nil {
 			return err
 		}
@@ -283,8 +283,15 @@ func (h Dir) MovedKeyFile() string { return filepath.Join(h.KeysDir(), "moved_ke
 // ErrMoved means that the consensus key was moved to another machine.
 var ErrMoved = errors.New("the validator's key was moved to another machine and can no longer be used here")
 
+// ValidatorKey is the content of ValidatorKeyFile, in the format of CometBFT's privval.FilePVKey.
+type ValidatorKey struct {
+	Address cometcrypto.Address `json:"address"`
+	PubKey  cometcrypto.PubKey  `json:"pub_key"`
+	PrivKey cometcrypto.PrivKey `json:"priv_key"`
+}
+
 // ReadValidatorKey reads the consensus key. It returns ErrMoved if the key has been moved.
-func ReadValidatorKey(home Dir) (privval.FilePVKey, error) {
+func ReadValidatorKey(home Dir) (ValidatorKey, error) {
 	key, err := readValidatorFile(home.ValidatorKeyFile())
 	moved, missing := textfile.Read(home.MovedKeyFile(), textfile.MaxBytes)
 	if errors.Is(missing, fs.ErrNotExist) {
@@ -294,11 +301,11 @@ func ReadValidatorKey(home Dir) (privval.FilePVKey, error) {
 	if err == nil && json.Unmarshal(moved, &movedKey) == nil && movedKey.ConsensusKey != "" && movedKey.ConsensusKey != fmt.Sprintf("0x%x", key.PrivKey.PubKey().Bytes()) {
 		return key, nil
 	}
-	return privval.FilePVKey{}, fmt.Errorf("%w: see %s", ErrMoved, home.MovedKeyFile())
+	return ValidatorKey{}, fmt.Errorf("%w: see %s", ErrMoved, home.MovedKeyFile())
 }
 
-func readValidatorFile(path string) (privval.FilePVKey, error) {
-	var key privval.FilePVKey
+func readValidatorFile(path string) (ValidatorKey, error) {
+	var key ValidatorKey
 	data, err := textfile.Read(path, textfile.MaxBytes)
 	if err == nil {
 		err = jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &key)
@@ -333,48 +340,6 @@ func checkKey(key cometcrypto.PrivKey) error {
 	return nil
 }
 
-// LoadValidator loads the consensus key and its last-sign state. If the state file is missing,
-// empty or damaged, as after a power failure, the returned state is empty and the error `lost`
-// gives the reason. CometBFT's loader is not used because it exits the process on errors and
-// rejects files with a byte-order mark.
-func LoadValidator(home Dir) (validator *privval.FilePV, lost, err error) {
-	key, err := ReadValidatorKey(home)
-	if err != nil {
-		return nil, nil, err
-	}
-	return loadRecord(home, key.PrivKey)
-}
-
-// LoadLastSignState loads only the last-sign state, for a remote signer with the given public key. The returned
-// validator cannot sign.
-func LoadLastSignState(home Dir, public []byte) (validator *privval.FilePV, lost, err error) {
-	return loadRecord(home, publicOnlyKey{ed25519.PubKey(public)})
-}
-
-// publicOnlyKey is a placeholder for a private key that a remote signer holds.
-type publicOnlyKey struct{ public ed25519.PubKey }
-
-func (publicOnlyKey) Bytes() []byte { return nil }
-func (publicOnlyKey) Sign([]byte) ([]byte, error) {
-	return nil, errors.New("the private key is held by a remote signer")
-}
-func (k publicOnlyKey) PubKey() cometcrypto.PubKey    { return k.public }
-func (publicOnlyKey) Equals(cometcrypto.PrivKey) bool { return false }
-func (publicOnlyKey) Type() string                    { return ed25519.KeyType }
-
-func loadRecord(home Dir, key cometcrypto.PrivKey) (validator *privval.FilePV, lost, err error) {
-	path := home.ValidatorStateFile()
-	validator = privval.NewFilePV(key, home.ValidatorKeyFile(), path)
-	record, lost, err := ReadLastSignState(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	last := &validator.LastSignState
-	last.Height, last.Round, last.Step = record.Height, record.Round, record.Step
-	last.Signature, last.SignBytes = record.Signature, record.SignBytes
-	return validator, lost, nil
-}
-
 // ReadJSON decodes the JSON file at path into v. The error wraps fs.ErrNotExist if the file is missing.
 func ReadJSON(path string, v any) error {
 	data, err := textfile.Read(path, textfile.MaxBytes)
@@ -394,4 +359,19 @@ func WriteJSON(path string, mode fs.FileMode, v any) error {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return atomicfile.WriteFile(path, mode, append(data, '\n'))
+}
+
+// unusedState is the last-sign state of a new home. It shows that the key with this address has never signed.
+type unusedState struct {
+	Height  int64  `json:"height,string"`
+	Round   int32  `json:"round"`
+	Step    int8   `json:"step"`
+	Address string `json:"address,omitempty"` // CometBFT ignores it, and the first signature removes it
+}
+
+// CreatedForAnotherKey reports whether the last-sign state is that of a new home whose key has since been replaced. Such a
+// state says nothing about the key with the given address. lastsign.Read reports a file that cannot be read.
+func CreatedForAnotherKey(path string, address cometcrypto.Address) bool {
+	var state unusedState
+	return ReadJSON(path, &state) == nil && state.Address != "" && state.Address != address.String()
 }

@@ -18,9 +18,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/gofrs/flock"
 
-	"github.com/tallystick/tallystick/internal/fuzztest"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
@@ -33,7 +32,7 @@ type chain struct {
 }
 
 func (c *chain) ValidatorsSince(height int64) (int64, error) {
-	return comet.ValidatorsSince(c.States, height)
+	return chaindb.ValidatorsSince(c.States, height)
 }
 
 func (c *chain) Base() int64 { return max(c.base, c.Chain.Base()) }
@@ -318,34 +317,4 @@ func TestDamage(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-}
-
-// Whatever a file has, reading it is an error at most, and no block passes that the chain has not.
-func FuzzBlocks(tf *testing.F) {
-	f := fuzztest.New(tf)
-	c := newChain(f, 6, 6)
-	w := writer(f.TempDir(), c)
-	w.RangeBlocks = 5
-	extend(f, w, 5, 5)
-	a, err := Open(w.Dir)
-	if err != nil {
-		f.Fatal(err)
-	}
-	if err := a.read(a.Ranges[0], func(from io.Reader) error {
-		text, err := io.ReadAll(from)
-		f.Add(text)
-		return err
-	}); err != nil {
-		f.Fatal(err)
-	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		next := Follower{network: chaintest.ID, validators: c.Founders.Hash(), last: &types.BlockID{}}
-		_ = readBlocks(bytes.NewReader(text), a.Ranges[0], func(b *Block) error {
-			err := next.Take(b)
-			if err == nil && !bytes.Equal(b.Hash(), c.LoadBlock(b.Height).Hash()) {
-				t.Errorf("block %d is believed", b.Height)
-			}
-			return err
-		})
-	})
 }

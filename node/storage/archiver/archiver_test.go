@@ -1,3 +1,5 @@
+//go:build long
+
 package archiver
 
 import (
@@ -10,7 +12,7 @@ import (
 	cometdb "github.com/cometbft/cometbft-db"
 	cometstore "github.com/cometbft/cometbft/store"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
@@ -20,7 +22,7 @@ import (
 func TestArchiveOfNoBlocks(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "archive")
-	err := extend(t.Context(), "home", comet.Chain{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())}, control.Request{Dir: dir}, 0, control.Reporter{})
+	err := extend(t.Context(), "home", chaindb.Chain{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())}, control.Request{Dir: dir}, 0, control.Reporter{})
 	if err == nil || !strings.Contains(err.Error(), "once it has two") {
 		t.Errorf("%v", err)
 	}
@@ -53,7 +55,7 @@ func TestWriterChecksTheHome(t *testing.T) {
 		t.TempDir():                              "which has the hash 1234",
 		filepath.Join(home.DataDir(), "archive"): "inside the node's data directory",
 	} {
-		if _, err := newWriter(t.Context(), home, comet.Chain{}, dir, 0); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newWriter(t.Context(), home, chaindb.Chain{}, dir, 0); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", dir, err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -22,7 +22,7 @@ import (
 
 // NewKeeper returns the keeper of the archive that storage.archive names, and registers its metrics. If the
 // setting is unusable, NewKeeper logs the reason and returns false. The node must then not prune.
-func NewKeeper(ctx context.Context, home nodehome.Dir, chain comet.Chain, setting string, r prometheus.Registerer, log *slog.Logger) (*archive.Keeper, bool) {
+func NewKeeper(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, setting string, r prometheus.Registerer, log *slog.Logger) (*archive.Keeper, bool) {
 	dir := config.In(string(home), setting)
 	mayStart := mayStartArchive(home, dir, chain.Height())
 	w, err := newWriter(ctx, home, chain, dir, restFactor)

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -40,7 +40,7 @@ var RangeBlocks ledger.Height
 
 // newWriter returns a writer that copies the node's blocks to the archive in dir. The writer stops when ctx
 // ends. `rest` is the ratio of the writer's idle time to its working time.
-func newWriter(ctx context.Context, home nodehome.Dir, chain comet.Chain, dir string, rest time.Duration) (*archive.Writer, error) {
+func newWriter(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, dir string, rest time.Duration) (*archive.Writer, error) {
 	if err := datadir.CheckOutside(home, dir); err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
 	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed}
 	offline := func() error {
-		return datadir.Inspect(home, func(chain comet.Chain) error {
+		return datadir.Inspect(home, func(chain chaindb.Chain) error {
 			if o.Final {
 				chain.BlockStore = finalBlocks{chain.BlockStore}
 			}
@@ -122,11 +122,11 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 type finalBlocks struct{ sm.BlockStore }
 
 func (s finalBlocks) LoadBlockCommit(height int64) *types.Commit {
-	return comet.LoadCommit(s.BlockStore, height)
+	return chaindb.LoadCommit(s.BlockStore, height)
 }
 
 // Handler returns the handler with which a running node serves Create's requests, one at a time.
-func Handler(home nodehome.Dir, chain comet.Chain, log *slog.Logger) control.Handler {
+func Handler(home nodehome.Dir, chain chaindb.Chain, log *slog.Logger) control.Handler {
 	var busy sync.Mutex
 	return func(ctx context.Context, request control.Request, report control.Reporter) (string, error) {
 		if !busy.TryLock() {
@@ -140,7 +140,7 @@ func Handler(home nodehome.Dir, chain comet.Chain, log *slog.Logger) control.Han
 
 // extend archives every block that has a commit. That normally excludes the last block, because a block's commit is
 // stored in the next block.
-func extend(ctx context.Context, home nodehome.Dir, chain comet.Chain, request control.Request, rest time.Duration, report control.Reporter) error {
+func extend(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, request control.Request, rest time.Duration, report control.Reporter) error {
 	last := chain.Height()
 	_, final := chain.BlockStore.(finalBlocks)
 	if !final {

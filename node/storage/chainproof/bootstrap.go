@@ -11,7 +11,7 @@ import (
 	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // Bootstrap initializes CometBFT's empty stores from p and the state that Verify returned. The stores then look
@@ -25,7 +25,7 @@ func (p *Proof) Bootstrap(state sm.State, blocks, states cometdb.DB) error {
 	for _, h := range p.Headers[1:] {
 		earlier = append(earlier, &types.LightBlock{SignedHeader: h, ValidatorSet: p.validators(h.Height)})
 	}
-	if err := comet.SaveHeaders(blocks, states, earlier); err != nil {
+	if err := chaindb.SaveHeaders(blocks, states, earlier); err != nil {
 		return err
 	}
 	cometstore.NewBlockStore(blocks).SaveBlock(p.Block, parts, p.Headers[0].Commit)
@@ -80,5 +80,5 @@ func (o *Older) Save(list []*types.SignedHeader) error {
 		}
 		headers[i] = &types.LightBlock{SignedHeader: &types.SignedHeader{Header: h.Header, Commit: commit}, ValidatorSet: set}
 	}
-	return comet.SaveHeaders(o.blocks, o.states, headers)
+	return chaindb.SaveHeaders(o.blocks, o.states, headers)
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // Chain is the part of a node's stores that is needed to build a proof.
@@ -61,7 +61,7 @@ func (l Links) Build(c Chain, height, headers int64) (*Proof, error) {
 		return nil, err
 	}
 	for h := height; h > 0 && h > height-headers; h-- {
-		header := comet.LoadSignedHeader(c, h)
+		header := chaindb.LoadSignedHeader(c, h)
 		if header == nil {
 			return nil, fmt.Errorf("cannot prove block %d: header %d is missing", height, h)
 		}
@@ -198,7 +198,7 @@ func readSigned(file string) (*types.LightBlock, error) {
 }
 
 func signedBlock(c Chain, height int64) (*types.LightBlock, error) {
-	header := comet.LoadSignedHeader(c, height)
+	header := chaindb.LoadSignedHeader(c, height)
 	if header == nil {
 		return nil, fmt.Errorf("block %d or its commit is missing", height)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
@@ -64,7 +64,7 @@ func TestLinksBelowFaultyBlock(t *testing.T) {
 			check(links, withoutHeaders{c})
 
 			// Earlier releases stored the misstated commit.
-			if err := links.Keep(&types.LightBlock{SignedHeader: comet.LoadSignedHeader(c, faultyHeight-1), ValidatorSet: c.Founders}); err != nil {
+			if err := links.Keep(&types.LightBlock{SignedHeader: chaindb.LoadSignedHeader(c, faultyHeight-1), ValidatorSet: c.Founders}); err != nil {
 				t.Fatal(err)
 			}
 			check(links, c)

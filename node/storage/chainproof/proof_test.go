@@ -14,7 +14,7 @@ import (
 
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
@@ -22,7 +22,7 @@ import (
 type chain struct{ *chaintest.Chain }
 
 func (c *chain) ValidatorsSince(height int64) (int64, error) {
-	return comet.ValidatorsSince(c.States, height)
+	return chaindb.ValidatorsSince(c.States, height)
 }
 
 func newChain(t *testing.T, r *rand.Rand, height int64) *chain {

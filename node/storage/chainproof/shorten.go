@@ -9,7 +9,7 @@ import (
 
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 // Shorten takes the signed blocks from Links.Until, and keeps only the blocks that a verifier needs to get from the
@@ -105,7 +105,7 @@ func (l Links) keepFullest(c Chain, link *types.LightBlock) error {
 	}
 	fullest, maxVotes := link, count(link.Commit)
 	for h := link.Height - 1; h >= max(c.Base(), link.Height-maxSearchBlocks) && maxVotes < len(link.ValidatorSet.Validators); h-- {
-		header := comet.LoadSignedHeader(c, h)
+		header := chaindb.LoadSignedHeader(c, h)
 		if header == nil || !bytes.Equal(header.ValidatorsHash, link.ValidatorsHash) {
 			break
 		}

@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +34,10 @@ func (s *Server) Handle(ctx context.Context, _ control.Request, report control.R
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	began, parent := time.Now(), filepath.Join(s.Data.Home.CheckpointDir(), liveName)
-	if err := cmp.Or(ctx.Err(), makeDirs(parent)); err != nil {
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
+	if err := makeDirs(parent); err != nil {
 		return "", err
 	}
 	dir, err := os.MkdirTemp(parent, "")

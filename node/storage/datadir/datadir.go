@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
@@ -38,7 +39,7 @@ type Options struct {
 type Dir struct {
 	Options
 	Ledger    *store.Store
-	Databases *comet.Databases
+	Databases *chaindb.Databases
 	Index     *index.Index // nil before OpenIndex
 }
 
@@ -54,7 +55,7 @@ func Open(o Options) (*Dir, error) {
 	if err := FinishRestore(o.Home); err != nil {
 		return nil, err
 	}
-	d := &Dir{Options: o, Databases: &comet.Databases{Dir: o.Home.DataDir(), BufferBytes: o.Config.State.BufferBytes, Failed: o.Failed}}
+	d := &Dir{Options: o, Databases: &chaindb.Databases{Dir: o.Home.DataDir(), BufferBytes: o.Config.State.BufferBytes, Failed: o.Failed}}
 	if err := d.openLedger(); err != nil {
 		return nil, err
 	}
@@ -117,7 +118,7 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 }
 
 // OpenIndex opens the receipt index. On a pruned node, a new index starts at a snapshot.
-func (d *Dir) OpenIndex(chain comet.Chain, network *ledger.Network) (err error) {
+func (d *Dir) OpenIndex(chain chaindb.Chain, network *ledger.Network) (err error) {
 	o := index.Options{
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
@@ -179,7 +180,7 @@ func Remedy(home nodehome.Dir, database string) string {
 	switch dir := filepath.Dir(database); {
 	case dir == home.LedgerDir(), dir == home.IndexDir():
 		return "move " + dir + " aside and start the node, which rebuilds it from the blocks"
-	case database == comet.DBPath(home.DataDir(), comet.EvidenceDB):
+	case database == chaindb.DBPath(home.DataDir(), chaindb.EvidenceDB):
 		return "move " + database + " aside and start the node, which creates a new one"
 	}
 	return rejoinAdvice(home) + ", or `tally restore` to restore a backup"

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/wal"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
@@ -29,7 +29,7 @@ func Lock(home nodehome.Dir) (unlock func() error, err error) {
 
 // Inspect locks the data directory of a stopped node and passes the node's chain, read-only, to `use`. Inspect
 // creates no database files, so it is safe to run as root. The error is store.ErrLocked if a node is running.
-func Inspect(home nodehome.Dir, use func(comet.Chain) error) error {
+func Inspect(home nodehome.Dir, use func(chaindb.Chain) error) error {
 	unlock, err := Lock(home)
 	if err != nil {
 		return disk.Advise(err, home.DataDir())
@@ -38,8 +38,8 @@ func Inspect(home nodehome.Dir, use func(comet.Chain) error) error {
 }
 
 // ReadChain is Inspect without the lock, for a private copy of a home.
-func ReadChain(home nodehome.Dir, use func(comet.Chain) error) error {
-	dbs := &comet.Databases{Dir: home.DataDir(), ReadOnly: true}
+func ReadChain(home nodehome.Dir, use func(chaindb.Chain) error) error {
+	dbs := &chaindb.Databases{Dir: home.DataDir(), ReadOnly: true}
 	chain, err := openChain(dbs)
 	if err == nil {
 		err = use(chain)
@@ -47,14 +47,14 @@ func ReadChain(home nodehome.Dir, use func(comet.Chain) error) error {
 	return errors.Join(err, dbs.Close())
 }
 
-func openChain(dbs *comet.Databases) (_ comet.Chain, err error) {
+func openChain(dbs *chaindb.Databases) (_ chaindb.Chain, err error) {
 	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
 	return dbs.Chain()
 }
 
 // HasBlockStore reports whether a node has ever opened the chain in home.
 func HasBlockStore(home nodehome.Dir) bool {
-	_, err := os.Stat(comet.DBPath(home.DataDir(), comet.BlockDB))
+	_, err := os.Stat(chaindb.DBPath(home.DataDir(), chaindb.BlockDB))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
@@ -73,10 +73,10 @@ func BlockRange(home nodehome.Dir, c config.State) (first, last int64, err error
 	if !HasBlockStore(home) {
 		return 0, 0, nil
 	}
-	dbs := &comet.Databases{Dir: home.DataDir(), BufferBytes: c.BufferBytes}
+	dbs := &chaindb.Databases{Dir: home.DataDir(), BufferBytes: c.BufferBytes}
 	defer func() { err = errors.Join(err, dbs.Close()) }()
 	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
-	blocks, err := dbs.Open(comet.BlockDB)
+	blocks, err := dbs.Open(chaindb.BlockDB)
 	if err != nil {
 		return 0, 0, err
 	}

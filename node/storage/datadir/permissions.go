@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
@@ -17,7 +17,7 @@ func writtenDirs(home nodehome.Dir) []string {
 	data := home.DataDir()
 	return []string{
 		data, home.LedgerDir(), home.IndexDir(), home.WebhooksDir(), filepath.Dir(home.ConsensusLogFile()),
-		comet.DBPath(data, comet.BlockDB), comet.DBPath(data, comet.StateDB), comet.DBPath(data, comet.EvidenceDB),
+		chaindb.DBPath(data, chaindb.BlockDB), chaindb.DBPath(data, chaindb.StateDB), chaindb.DBPath(data, chaindb.EvidenceDB),
 	}
 }
 

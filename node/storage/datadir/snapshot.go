@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/disk"
@@ -70,7 +70,7 @@ func stageLedger(staged nodehome.Dir, s *snapshot.Proven, c config.State) error 
 
 // stageChain writes CometBFT's stores, and the validator set links that later proofs need.
 func stageChain(staged nodehome.Dir, s *snapshot.Proven, c config.State) error {
-	dbs := &comet.Databases{Dir: staged.DataDir(), BufferBytes: c.BufferBytes}
+	dbs := &chaindb.Databases{Dir: staged.DataDir(), BufferBytes: c.BufferBytes}
 	chain, err := dbs.Chain()
 	if err == nil {
 		err = s.ChainProof.Bootstrap(s.CometState, chain.BlockDB, chain.StateDB)
@@ -112,7 +112,7 @@ func (d *Dir) restoreLedger(base int64) error {
 }
 
 // indexStart returns the oldest snapshot for which the node has all later blocks.
-func (d *Dir) indexStart(chain comet.Chain) (*index.Start, error) {
+func (d *Dir) indexStart(chain chaindb.Chain) (*index.Start, error) {
 	s, err := d.FindSnapshot(slices.All, func(height ledger.Height) bool {
 		return int64(height)+1 >= chain.Base() && chain.LoadBlockMeta(int64(height)) != nil
 	})

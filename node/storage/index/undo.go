@@ -13,7 +13,11 @@ import (
 
 // Checkpoint copies the index to dir, which must be empty or absent. It is safe to call during Run.
 func (x *Index) Checkpoint(dir string) error {
-	if err := x.db.(*pebbledb.DB).Checkpoint(filepath.Join(dir, databaseName+dbm.DBFileSuffix)); err != nil {
+	db, ok := x.db.(*pebbledb.DB)
+	if !ok {
+		return fmt.Errorf("receipt index: its database %T does not support checkpoints", x.db)
+	}
+	if err := db.Checkpoint(filepath.Join(dir, databaseName+dbm.DBFileSuffix)); err != nil {
 		return fmt.Errorf("receipt index: checkpoint: %w", err)
 	}
 	return nil

@@ -2,7 +2,6 @@ package index
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 
 	dbm "github.com/cosmos/cosmos-db"
@@ -78,9 +77,13 @@ func (w *writer) set(k, v []byte) {
 
 // put is like set, but encodes the value in RLP.
 func (w *writer) put(k []byte, record any) {
+	if w.err != nil {
+		return
+	}
 	w.record.Reset()
-	w.err = cmp.Or(w.err, rlp.Encode(&w.record, record))
-	w.set(k, w.record.Bytes())
+	if w.err = rlp.Encode(&w.record, record); w.err == nil {
+		w.set(k, w.record.Bytes())
+	}
 }
 
 // applyEvents applies events, and collects the accounts, assets and references that they involve.

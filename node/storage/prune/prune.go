@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 const (
@@ -141,7 +141,7 @@ func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 		if from == 0 { // the previous process may have been killed between pruning blocks and states
 			from = max(1, first-step)
 		}
-		if err := p.States.PruneStates(from, last, comet.FirstHeader(p.Blocks)); err != nil { // keeps the validators of every retained header
+		if err := p.States.PruneStates(from, last, chaindb.FirstHeader(p.Blocks)); err != nil { // keeps the validators of every retained header
 			return true, err
 		}
 		p.cleared = last
@@ -206,7 +206,7 @@ func (p *Pruner) lastExpired(state *sm.State, times int64) ledger.Height {
 
 // expire removes pruned blocks' headers and commits once evidence can no longer refer to them.
 func (p *Pruner) expire(state *sm.State) (more bool, err error) {
-	base, oldest := p.Blocks.Base(), comet.FirstHeader(p.Blocks)
+	base, oldest := p.Blocks.Base(), chaindb.FirstHeader(p.Blocks)
 	next := oldest
 	for ; next < min(base, oldest+step); next++ {
 		meta := p.Blocks.LoadBlockMeta(next)
@@ -217,5 +217,5 @@ func (p *Pruner) expire(state *sm.State) (more bool, err error) {
 	if next == oldest {
 		return false, nil
 	}
-	return true, comet.RemoveHeaders(p.BlockDB, p.StateDB, oldest, next)
+	return true, chaindb.RemoveHeaders(p.BlockDB, p.StateDB, oldest, next)
 }

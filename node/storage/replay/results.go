@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 )
 
@@ -21,7 +21,7 @@ import (
 // rebuilt needs these results, because only the lost index stored them. Results is not safe for concurrent use.
 type Results struct {
 	Data     *datadir.Dir
-	Chain    comet.Chain
+	Chain    chaindb.Chain
 	App      app.Options
 	Stopping <-chan struct{} // interrupts a replay, which resumes at the next start
 

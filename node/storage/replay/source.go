@@ -10,7 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
@@ -48,7 +48,7 @@ func (s *Source) Block(height ledger.Height) (*ledger.ExecutedBlock, error) {
 
 // RawTxs returns the encoded transactions of a committed block.
 func (s *Source) RawTxs(height ledger.Height) ([][]byte, error) {
-	_, block, err := comet.LoadBlock(s.Blocks, height)
+	_, block, err := chaindb.LoadBlock(s.Blocks, height)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (s *Source) RawTxs(height ledger.Height) ([][]byte, error) {
 
 // Stored is like Block, but reads only from disk.
 func (s *Source) Stored(height ledger.Height) (*ledger.ExecutedBlock, error) {
-	meta, block, err := comet.LoadBlock(s.Blocks, height)
+	meta, block, err := chaindb.LoadBlock(s.Blocks, height)
 	if err != nil {
 		return nil, err
 	}

@@ -1,3 +1,5 @@
+//go:build long
+
 package scrub
 
 import (
@@ -15,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/index"
@@ -35,7 +37,7 @@ func withDamaged(t *testing.T, names ...string) *datadir.Dir {
 		dir := filepath.Join(home.DataDir(), name)
 		must(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "manifest.json"), nil, 0o600))
 	}
-	return &datadir.Dir{Options: datadir.Options{Home: home, Log: slog.New(slog.DiscardHandler)}, Ledger: new(store.Store), Databases: new(comet.Databases), Index: new(index.Index)}
+	return &datadir.Dir{Options: datadir.Options{Home: home, Log: slog.New(slog.DiscardHandler)}, Ledger: new(store.Store), Databases: new(chaindb.Databases), Index: new(index.Index)}
 }
 
 // runFor runs a new scrubber, and checks the state that it leaves.

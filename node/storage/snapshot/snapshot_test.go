@@ -1,3 +1,5 @@
+//go:build long
+
 package snapshot
 
 import (
@@ -119,7 +121,7 @@ func TestFormat(t *testing.T) {
 }
 
 // Whatever byte of a snapshot is changed or missing, it is not taken for the same one.
-func TestDamage(t *testing.T) {
+func TestSnapshotDamage(t *testing.T) {
 	s := write(t, 50, "proof")
 	taken := func() bool {
 		again, err := Open(s.Dir)

@@ -1,3 +1,5 @@
+//go:build long
+
 package audit
 
 import (
@@ -22,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
@@ -58,7 +60,7 @@ type maker struct {
 func (m *maker) Base() int64  { return m.BlockStore.Base() }
 func (m *maker) Close() error { return nil }
 func (m *maker) ValidatorsSince(height int64) (int64, error) {
-	return comet.ValidatorsSince(m.states, height)
+	return chaindb.ValidatorsSince(m.states, height)
 }
 
 func newMaker(t testing.TB, changes ...func(*genesis.Spec)) *maker {

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
 )
@@ -115,9 +115,9 @@ func (s *Home) Compare(o *Outcome) (err error) {
 }
 
 func (s *Home) compareResults(o *Outcome) error {
-	saved, err := comet.EncodedResults(s.StateDB, int64(o.Height))
+	saved, err := chaindb.EncodedResults(s.StateDB, int64(o.Height))
 	if err == nil && int64(o.Height) > s.State.LastBlockHeight { // after a crash, the node recovers from this record instead
-		saved, err = comet.EncodedLastResults(s.StateDB)
+		saved, err = chaindb.EncodedLastResults(s.StateDB)
 	}
 	if err != nil {
 		return fmt.Errorf("read the results of block %d: %w", o.Height, err)
@@ -138,8 +138,8 @@ func (s *Home) compareResults(o *Outcome) error {
 // are unused.
 func (s *Home) compareState(state sm.State) error {
 	height := state.LastBlockHeight
-	since, validatorsErr := comet.ValidatorsSince(s.StateDB, height+2)
-	paramsSince, paramsErr := comet.ParamsSince(s.StateDB, height+1)
+	since, validatorsErr := chaindb.ValidatorsSince(s.StateDB, height+2)
+	paramsSince, paramsErr := chaindb.ParamsSince(s.StateDB, height+1)
 	if err := cmp.Or(validatorsErr, paramsErr); err != nil {
 		return err
 	}

@@ -91,8 +91,13 @@ func decode(signed *wire.SignedBlock) (*archive.Block, error) {
 		commit     cmtproto.Commit
 		validators cmtproto.ValidatorSet
 	)
-	err := cmp.Or(block.Unmarshal(signed.Block), commit.Unmarshal(signed.Commit), validators.Unmarshal(signed.Validators))
-	if err != nil {
+	if err := block.Unmarshal(signed.Block); err != nil {
+		return nil, err
+	}
+	if err := commit.Unmarshal(signed.Commit); err != nil {
+		return nil, err
+	}
+	if err := validators.Unmarshal(signed.Validators); err != nil {
 		return nil, err
 	}
 	b, blockErr := types.BlockFromProto(&block)

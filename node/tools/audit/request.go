@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -70,7 +70,7 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 	if err != nil {
 		return nil, err
 	}
-	err = datadir.Inspect(home, func(chain comet.Chain) error {
+	err = datadir.Inspect(home, func(chain chaindb.Chain) error {
 		source, err := homeSource(home, chain)
 		if err != nil {
 			return err
@@ -84,12 +84,14 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 	return report, err
 }
 
-func homeSource(home nodehome.Dir, chain comet.Chain) (s *Home, err error) {
+func homeSource(home nodehome.Dir, chain chaindb.Chain) (s *Home, err error) {
 	defer pebbledb.Recover(&err, "the databases in %s are damaged", home.DataDir())
 	s = &Home{Chain: chain.BlockStore, StateDB: chain.StateDB, Databases: map[string]cometdb.DB{
-		comet.DBPath(home.DataDir(), comet.BlockDB): chain.BlockDB, comet.DBPath(home.DataDir(), comet.StateDB): chain.StateDB,
+		chaindb.DBPath(home.DataDir(), chaindb.BlockDB): chain.BlockDB, chaindb.DBPath(home.DataDir(), chaindb.StateDB): chain.StateDB,
 	}}
-	s.Validators = func(height int64) (*types.ValidatorSet, error) { return comet.LoadValidatorsFast(chain.States, height) }
+	s.Validators = func(height int64) (*types.ValidatorSet, error) {
+		return chaindb.LoadValidatorsFast(chain.States, height)
+	}
 	if s.State, err = chain.States.Load(); err != nil {
 		return nil, fmt.Errorf("read CometBFT's state in %s: %w", home.DataDir(), err)
 	}

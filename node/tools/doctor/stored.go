@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -62,9 +62,9 @@ func storedBlocks(home nodehome.Dir) (base, height ledger.Height, err error) {
 	if !datadir.HasBlockStore(home) {
 		return 0, 0, nil
 	}
-	err = pebbledb.Inspect(comet.BlockDB, home.DataDir(), func(db *pebbledb.DB) (err error) {
+	err = pebbledb.Inspect(chaindb.BlockDB, home.DataDir(), func(db *pebbledb.DB) (err error) {
 		defer pebbledb.Recover(&err, "read the height of the block store")
-		state := cometstore.LoadBlockStoreState(comet.NewDB(comet.BlockDB, db))
+		state := cometstore.LoadBlockStoreState(chaindb.NewDB(chaindb.BlockDB, db))
 		base, height = ledger.Height(state.Base), ledger.Height(state.Height)
 		return nil
 	})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
@@ -127,7 +127,7 @@ func checkReplaces(home, source nodehome.Dir, existing *backup.Manifest) error {
 		return err
 	}
 	keep, _ := config.ParseKeep(settings.Storage.Keep) // validated by Load
-	return datadir.ReadChain(source, func(chain comet.Chain) error {
+	return datadir.ReadChain(source, func(chain chaindb.Chain) error {
 		candidate := backupcheck.Source{Chain: chain, HasSnapshot: len(snapshots) > 0, Keep: keep, Archive: config.In(string(home), settings.Storage.Archive)}
 		return candidate.MayReplace(existing)
 	})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backup"
@@ -86,7 +86,7 @@ func verifyCopy(ctx context.Context, home nodehome.Dir, m *backup.Manifest, prog
 		return nil, err
 	}
 	var state sm.State
-	err = datadir.ReadChain(home, func(chain comet.Chain) error {
+	err = datadir.ReadChain(home, func(chain chaindb.Chain) error {
 		state, err = verifyChain(ctx, home, chain, g, m, height, progress)
 		return err
 	})
@@ -131,7 +131,7 @@ func ledgerHead(home nodehome.Dir) (ledger.Height, []byte, error) {
 // verifyChain checks every block in home, whose ledger is at the height `executed`. It then takes the newest
 // signed state root at or below that height, and proves that root from the genesis. A root is signed once two
 // more blocks exist: the first contains the root, and the second contains the signatures.
-func verifyChain(ctx context.Context, home nodehome.Dir, chain comet.Chain, g *genesis.Document, m *backup.Manifest, executed ledger.Height, progress backup.Progress) (state sm.State, err error) {
+func verifyChain(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, g *genesis.Document, m *backup.Manifest, executed ledger.Height, progress backup.Progress) (state sm.State, err error) {
 	if last, err := lastStored(chain); err != nil || *last != (Block{m.Height, m.Hash}) {
 		return state, fmt.Errorf("the last stored block is not block %d with hash %s", m.Height, m.Hash)
 	}

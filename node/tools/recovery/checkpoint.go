@@ -11,7 +11,7 @@ import (
 	cosmosdb "github.com/cosmos/cosmos-db"
 
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/index"
 )
@@ -21,7 +21,7 @@ import (
 // so later blocks are dropped. Opening each database also converts its write-ahead log, which can be large,
 // into a compact table.
 func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
-	open := map[string]*comet.DB{}
+	open := map[string]*chaindb.DB{}
 	defer func() {
 		for _, db := range open {
 			err = errors.Join(err, db.Close())
@@ -33,18 +33,18 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 		if err != nil {
 			return nil, 0, fmt.Errorf("open %s: %w", dir, err)
 		}
-		open[dir] = comet.NewDB(dir, db)
+		open[dir] = chaindb.NewDB(dir, db)
 		if db.Dropped() && at == home.IndexDir() {
 			if err := index.Doubt(at); err != nil {
 				return nil, 0, err
 			}
 		}
 	}
-	blockDB, stateDB := open[comet.DBPath("data", comet.BlockDB)], open[comet.DBPath("data", comet.StateDB)]
+	blockDB, stateDB := open[chaindb.DBPath("data", chaindb.BlockDB)], open[chaindb.DBPath("data", chaindb.StateDB)]
 	if blockDB == nil || stateDB == nil {
 		return nil, 0, errNoBlocks
 	}
-	blocks := comet.NewChain(blockDB, stateDB)
+	blocks := chaindb.NewChain(blockDB, stateDB)
 	state, err := blocks.States.Load()
 	if err != nil {
 		return nil, 0, err

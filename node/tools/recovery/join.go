@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/node/peers/statesync"
@@ -79,8 +80,8 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 		return lastBlockOf(proven.CometState), nil
 	})
 	if errors.Is(err, ErrHasChain) {
-		_ = datadir.Inspect(nodehome.Dir(home), func(chain comet.Chain) (err error) { // starting the node diagnoses any damage
-			defer comet.OnDatabaseFailure(func(cause error) { err = cause })
+		_ = datadir.Inspect(nodehome.Dir(home), func(chain chaindb.Chain) (err error) { // starting the node diagnoses any damage
+			defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 			last, err = lastStored(chain)
 			return err
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
@@ -85,7 +86,7 @@ func withOffline(c config.Config, home string, o Options, use func(*offline) err
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
-	defer comet.OnDatabaseFailure(func(cause error) { err = cause })
+	defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 	o.Application.Version = o.Version
 	if n.app, err = app.New(n.Ledger, n.ExecutionOptions(o.Application)); err != nil {
 		return err

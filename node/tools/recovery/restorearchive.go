@@ -10,7 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -47,7 +47,7 @@ type archiveRestore struct {
 	progress func(now, last ledger.Height)
 
 	dataDir  string
-	chain    comet.Chain
+	chain    chaindb.Chain
 	executor *sm.BlockExecutor
 	state    sm.State
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/backup"
@@ -126,7 +127,7 @@ func installSettings(ctx context.Context, b *backup.Backup, home nodehome.Dir) e
 // hasZeroSignState reports whether home has the last-sign state that `tally init` writes, which claims that the
 // key has never signed.
 func hasZeroSignState(home nodehome.Dir) (bool, error) {
-	state, lost, err := nodehome.ReadLastSignState(home.ValidatorStateFile())
+	state, lost, err := lastsign.Read(home.ValidatorStateFile())
 	return err == nil && lost == nil && state.Height == 0, err
 }
 

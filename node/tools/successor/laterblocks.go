@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/wal"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
@@ -82,7 +83,7 @@ func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the consensus WAL: %w", err)
 		}
-		last, _, err := nodehome.ReadLastSignState(nodehome.Dir(s.Path).ValidatorStateFile()) // a lost state is empty
+		last, _, err := lastsign.Read(nodehome.Dir(s.Path).ValidatorStateFile()) // a lost state is empty
 		if err != nil {
 			return nil, err
 		}

@@ -84,7 +84,17 @@ type DroppedUpgrade struct {
 // newReport compares a successor's genesis with the predecessor's last state.
 func newReport(g *genesis.Document, old ledger.Reader) (*Report, error) {
 	r := &Report{MemberChanges: []MemberChange{}, Gone: []*GoneMember{}, DroppedProposals: []DroppedProposal{}, DroppedRecoveries: []crypto.Address{}}
-	if err := cmp.Or(r.addMembers(g, old), r.addStranded(old), r.addDropped(old), r.addTimed(g, old)); err != nil {
+	err := r.addMembers(g, old)
+	if err == nil {
+		err = r.addStranded(old)
+	}
+	if err == nil {
+		err = r.addDropped(old)
+	}
+	if err == nil {
+		err = r.addTimed(g, old)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("read the predecessor's state: %w", err)
 	}
 	return r, nil
@@ -151,13 +161,19 @@ func (r *Report) addStranded(old ledger.Reader) error {
 	err := audit.Scan(old, ledger.KeyAssets(), ledger.DecodeAsset, func(id []byte, a ledger.Asset) {
 		assets[string(id)], issued[a.Issuer] = a, append(issued[a.Issuer], a.Symbol)
 	})
+	if err != nil {
+		return err
+	}
 	for _, m := range r.Gone {
-		err = cmp.Or(err, audit.Scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
+		err := audit.Scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
 			total, _ := b.Available.Add(b.Held) // at most the asset's supply
 			m.Balances = append(m.Balances, describe.Decimal(total, assets[string(id)].Decimals)+" "+assets[string(id)].Symbol)
-		}))
+		})
+		if err != nil {
+			return err
+		}
 	}
-	return cmp.Or(err, audit.Scan(old, ledger.KeyAccounts(), ledger.DecodeAccount, func(id []byte, a ledger.Account) {
+	return audit.Scan(old, ledger.KeyAccounts(), ledger.DecodeAccount, func(id []byte, a ledger.Account) {
 		m, address := gone[a.Member], crypto.Address(id)
 		if m == nil {
 			return
@@ -166,7 +182,7 @@ func (r *Report) addStranded(old ledger.Reader) error {
 		if a.Status != ledger.StatusClosed && gone[address] == nil && issued[address] == nil {
 			m.Accounts, m.AccountsFile, m.list = m.Accounts+1, fmt.Sprintf("accounts-of-%s.txt", m.Admin), fmt.Appendln(m.list, address)
 		}
-	}))
+	})
 }
 
 // addDropped lists the unfinished governance.
@@ -185,14 +201,20 @@ func (r *Report) addDropped(old ledger.Reader) error {
 			r.DroppedProposals = append(r.DroppedProposals, dropped)
 		}
 	}
-	upgrade, scheduled, err2 := ledger.ReadUpgrade(old)
+	if err != nil {
+		return err
+	}
+	upgrade, scheduled, err := ledger.ReadUpgrade(old)
+	if err != nil {
+		return err
+	}
 	if scheduled {
 		r.DroppedUpgrade = &DroppedUpgrade{upgrade.Version, upgrade.Name}
 	}
-	return cmp.Or(err, err2, audit.Scan(old, tablePrefix(ledger.KeyRecovery(crypto.Address{})), ledger.DecodeRecovery, func(_ []byte, recovery ledger.Recovery) {
+	return audit.Scan(old, tablePrefix(ledger.KeyRecovery(crypto.Address{})), ledger.DecodeRecovery, func(_ []byte, recovery ledger.Recovery) {
 		r.DroppedRecoveries = append(r.DroppedRecoveries, recovery.Member)
 		r.markRecovering(recovery.Member)
-	}))
+	})
 }
 
 func (r *Report) markRecovering(admin crypto.Address) {
@@ -216,13 +238,15 @@ func (r *Report) checkAbandoned(consent []crypto.Address) (err error) {
 
 // addTimed counts the records that expire.
 func (r *Report) addTimed(g *genesis.Document, old ledger.Reader) error {
-	return cmp.Or(
-		audit.Scan(old, tablePrefix(ledger.KeyHold(crypto.Address{})), ledger.DecodeHold, func([]byte, ledger.Hold) { r.Holds++ }),
-		audit.Scan(old, tablePrefix(ledger.KeyAllowancesTo(crypto.Address{})), ledger.DecodeAllowance, func(_ []byte, a ledger.Allowance) {
-			if r.Allowances++; int64(a.Expiry) <= g.Doc.GenesisTime.Unix() {
-				r.ExpiredAllowances++
-			}
-		}))
+	err := audit.Scan(old, tablePrefix(ledger.KeyHold(crypto.Address{})), ledger.DecodeHold, func([]byte, ledger.Hold) { r.Holds++ })
+	if err != nil {
+		return err
+	}
+	return audit.Scan(old, tablePrefix(ledger.KeyAllowancesTo(crypto.Address{})), ledger.DecodeAllowance, func(_ []byte, a ledger.Allowance) {
+		if r.Allowances++; int64(a.Expiry) <= g.Doc.GenesisTime.Unix() {
+			r.ExpiredAllowances++
+		}
+	})
 }
 
 // tablePrefix removes the address from the end of a state key.

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -93,7 +93,7 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return s, g, s.inspect(func(chain comet.Chain) (err error) {
+		return s, g, s.inspect(func(chain chaindb.Chain) (err error) {
 			s.First, s.Height = ledger.Height(chain.Base()), ledger.Height(chain.Height())
 			s.Final, err = datadir.Witnessed(home, chain.Height())
 			return err
@@ -109,12 +109,15 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return s, g, cmp.Or(a.Of(g), a.CheckMetadata()) // without its manifest, the archive may have lost its last blocks
+	if err := a.Of(g); err != nil {
+		return s, g, err
+	}
+	return s, g, a.CheckMetadata() // without its manifest, the archive may have lost its last blocks
 }
 
 // inspect passes the chain of a home to `use`.
-func (s *Source) inspect(use func(comet.Chain) error) (err error) {
-	err = datadir.Inspect(nodehome.Dir(s.Path), func(chain comet.Chain) (err error) {
+func (s *Source) inspect(use func(chaindb.Chain) error) (err error) {
+	err = datadir.Inspect(nodehome.Dir(s.Path), func(chain chaindb.Chain) (err error) {
 		defer pebbledb.Recover(&err, "the databases in %s are damaged", s.Path)
 		return use(chain)
 	})
@@ -133,7 +136,7 @@ func (s *Source) hashAt(ctx context.Context, height ledger.Height) (hash crypto.
 		})
 		return hash, err
 	}
-	err = s.inspect(func(chain comet.Chain) error {
+	err = s.inspect(func(chain chaindb.Chain) error {
 		meta := chain.LoadBlockMeta(int64(height))
 		if meta == nil {
 			return fmt.Errorf("the databases in %s are damaged: block %d is missing", s.Path, height)

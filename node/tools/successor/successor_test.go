@@ -19,6 +19,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
@@ -102,7 +103,7 @@ func TestPrecommitsInLastSignStatesAreCounted(t *testing.T) {
 	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: types.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
 	restored := func(i int32, kind cmtproto.SignedMsgType, id types.BlockID) *Source {
 		s, vote := homeWithWAL(t), types.MakeVoteNoError(t, keys[i], "old", i, 8, 1, kind, id, time.Now()).ToProto()
-		must(t, nodehome.SaveLastSignState(nodehome.Dir(s.Path).ValidatorStateFile(), &privval.FilePVLastSignState{
+		must(t, lastsign.Save(nodehome.Dir(s.Path).ValidatorStateFile(), &privval.FilePVLastSignState{
 			Height: 8, Round: 1, Step: signer.VoteHRS(vote).Step, Signature: vote.Signature, SignBytes: types.VoteSignBytes("old", vote),
 		}))
 		return s

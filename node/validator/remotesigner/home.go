@@ -16,6 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/internal/dirlock"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
@@ -270,7 +271,7 @@ func (h Home) key(s settings, modules Modules) (crypto.Signer, error) {
 
 // readRecord reads the last-sign state. It returns ErrNoSignState if the file is missing, empty or damaged.
 func readRecord(file string) (privval.FilePVLastSignState, error) {
-	last, lost, err := nodehome.ReadLastSignState(file)
+	last, lost, err := lastsign.Read(file)
 	if lost != nil {
 		err = fmt.Errorf("%w: %w", ErrNoSignState, lost)
 	}

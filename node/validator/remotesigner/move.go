@@ -26,6 +26,7 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/internal/dirlock"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
@@ -240,7 +241,7 @@ func loadContent(home nodehome.Dir, log *slog.Logger) (*sealedContent, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	validator, lost, err := nodehome.LoadValidator(home)
+	validator, lost, err := lastsign.LoadValidator(home)
 	if err != nil {
 		return nil, err
 	}

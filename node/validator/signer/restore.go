@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 )
 
 const restoredReason = "its data was restored, so it may have cast votes that it has no record of"
@@ -48,7 +48,7 @@ func (s *Signer) ExemptReplica(height int64, validates func(height int64) bool) 
 		return nil
 	}
 	if s.Lost { // a lost last-sign state would begin the same pause
-		if err := nodehome.SaveLastSignState(s.StateFile, &s.file.LastSignState); err != nil {
+		if err := lastsign.Save(s.StateFile, &s.file.LastSignState); err != nil {
 			return err
 		}
 		s.Lost = false

@@ -15,7 +15,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/setup/lastsign"
 )
 
 // ErrPaused means that the validator is deliberately not signing. Consensus continues without the vote.
@@ -311,7 +311,7 @@ func (s *Signer) raise(to signedVote) error {
 	if err := s.syncWALDir(); err != nil {
 		return err
 	}
-	return nodehome.SaveLastSignState(s.StateFile, record)
+	return lastsign.Save(s.StateFile, record)
 }
 
 // signedVote is a signature and its sign bytes.

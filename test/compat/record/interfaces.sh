@@ -51,12 +51,14 @@ GO
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$source"
+surface=test/compat/surface
+[ -d "$surface" ] || surface=internal/compat/surface # up to 0.4.0
 variables=$(grep -oE '[[:alnum:].]+Variable' cmd/tally/surface_test.go | paste -sd, -)
 writer surface explorer/api 'write("samples.json", samples(t))
 	write("openapi.json", json.RawMessage(api.New(api.Options{Version: "dev"}).Document()))' >"$work/surface.go"
-writer main 'cmd/internal/nodecmd test/compat/surface' 'write("transaction.json", json.RawMessage(sampleTxJSON(t)))
+writer main "cmd/internal/nodecmd $surface" 'write("transaction.json", json.RawMessage(sampleTxJSON(t)))
 	write("commands.json", surface.DescribeCommands(t, newRoot, exitNames, '"$variables))" >"$work/tally.go"
 cat >"$work/overlay.json" <<JSON
-{"Replace": {"test/compat/surface/write_test.go": "$work/surface.go", "cmd/tally/write_test.go": "$work/tally.go"}}
+{"Replace": {"$surface/write_test.go": "$work/surface.go", "cmd/tally/write_test.go": "$work/tally.go"}}
 JSON
-go test -overlay "$work/overlay.json" -vet=off -count=1 -run '^TestWrite$' ./test/compat/surface ./cmd/tally
+go test -overlay "$work/overlay.json" -vet=off -count=1 -run '^TestWrite$' "./$surface" ./cmd/tally

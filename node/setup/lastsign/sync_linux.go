@@ -1,4 +1,4 @@
-package nodehome
+package lastsign
 
 import (
 	"os"

@@ -1,15 +1,17 @@
-package nodehome
+// Package lastsign reads and writes a validator's last-sign state, the record of its latest vote or proposal. Package
+// node/validator/signer uses the state to prevent double signing.
+//
+// It is separate from nodehome because CometBFT's type for the state is in a package that imports libp2p.
+package lastsign
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"os"
 
-	cometcrypto "github.com/cometbft/cometbft/crypto"
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/privval"
 
@@ -27,9 +29,9 @@ func checksum(s *privval.FilePVLastSignState) string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(values))
 }
 
-// ReadLastSignState reads a last-sign state, whose checksum is optional. If the file is missing or damaged, the
+// Read reads a last-sign state, whose checksum is optional. If the file is missing or damaged, the
 // returned state is empty and the error `lost` gives the reason.
-func ReadLastSignState(path string) (state privval.FilePVLastSignState, lost, err error) {
+func Read(path string) (state privval.FilePVLastSignState, lost, err error) {
 	data, err := textfile.Read(path, textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return state, err, nil
@@ -39,7 +41,11 @@ func ReadLastSignState(path string) (state privval.FilePVLastSignState, lost, er
 	}
 	data = textfile.Plain(data)
 	var fields struct{ Height, CRC *string }
-	switch err := cmp.Or(jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &state), jsonfile.Unmarshal(data, &fields)); {
+	err = jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &state)
+	if err == nil {
+		err = jsonfile.Unmarshal(data, &fields)
+	}
+	switch {
 	case err != nil:
 		lost = fmt.Errorf("%s is damaged: %w", path, err)
 	case fields.Height == nil || state.Height < 0:
@@ -52,27 +58,12 @@ func ReadLastSignState(path string) (state privval.FilePVLastSignState, lost, er
 	return privval.FilePVLastSignState{}, lost, nil
 }
 
-// unusedState is the last-sign state of a new home. It shows that the key with this address has never signed.
-type unusedState struct {
-	Height  int64  `json:"height,string"`
-	Round   int32  `json:"round"`
-	Step    int8   `json:"step"`
-	Address string `json:"address,omitempty"` // CometBFT ignores it, and the first signature removes it
-}
-
-// CreatedForAnotherKey reports whether the last-sign state is that of a new home whose key has since been replaced. Such a
-// state says nothing about the key with the given address. ReadLastSignState reports a file that cannot be read.
-func CreatedForAnotherKey(path string, address cometcrypto.Address) bool {
-	var state unusedState
-	return ReadJSON(path, &state) == nil && state.Address != "" && state.Address != address.String()
-}
-
-// SaveLastSignState durably writes a last-sign state in CometBFT's JSON format, with a checksum that CometBFT ignores.
+// Save durably writes a last-sign state in CometBFT's JSON format, with a checksum that CometBFT ignores.
 //
 // The state is saved for every vote, and replacing a file costs several times as much as overwriting it. The JSON
 // is therefore padded with spaces to one sector, and a writable file of that size is overwritten in place. The
 // checksum detects a sector that a power failure has torn. Any other file is replaced atomically.
-func SaveLastSignState(path string, state *privval.FilePVLastSignState) error {
+func Save(path string, state *privval.FilePVLastSignState) error {
 	data, err := cometjson.Marshal(state)
 	if err != nil {
 		return fmt.Errorf("encode the last-sign state: %w", err)

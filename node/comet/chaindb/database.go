@@ -1,4 +1,4 @@
-package comet
+package chaindb
 
 import (
 	"errors"
@@ -202,3 +202,17 @@ func (b *batch) Delete(key []byte) error {
 func (b *batch) Write() error { return b.database.write(b.Batch.Write) }
 
 func (b *batch) WriteSync() error { return b.database.write(b.Batch.WriteSync) }
+
+// OnDatabaseFailure must be deferred. It recovers from the panic that CometBFT's stores raise if a database
+// is corrupt or cannot be written, and passes the error to the `report` function. Any other panic continues.
+func OnDatabaseFailure(report func(error)) {
+	r := recover()
+	if r == nil {
+		return
+	}
+	err, _ := r.(error)
+	if _, failed := errors.AsType[*pebbledb.FailedError](err); !failed {
+		panic(r)
+	}
+	report(err)
+}

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package nodehome
+package lastsign
 
 import "os"
 

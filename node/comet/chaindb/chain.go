@@ -1,4 +1,8 @@
-package comet
+// Package chaindb opens CometBFT's databases on Pebble, and reads and writes the records for which CometBFT has no API.
+// It does not import CometBFT's node, so code that only handles stored blocks does not link the network stack.
+//
+// node/comet/reliances_test.go lists its dependencies on CometBFT's internals.
+package chaindb
 
 import (
 	"errors"
@@ -109,6 +113,9 @@ func (d *Databases) Open(name string) (_ *DB, err error) {
 	d.open[name] = NewDB(name, db)
 	return d.open[name], nil
 }
+
+// Opened returns the named database, or nil if Open has not opened it.
+func (d *Databases) Opened(name string) *DB { return d.open[name] }
 
 // Chain opens the chain of a node that is not running. It panics if a store is corrupt.
 func (d *Databases) Chain() (Chain, error) {

@@ -1,4 +1,4 @@
-package comet
+package chaindb
 
 import (
 	"bytes"

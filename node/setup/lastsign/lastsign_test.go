@@ -1,4 +1,4 @@
-package nodehome
+package lastsign
 
 import (
 	"bytes"
@@ -35,7 +35,7 @@ func TestCometBFTReadsEverySavedState(t *testing.T) {
 		}
 		want := privval.FilePVLastSignState{Height: int64(i + 1), Round: 2, Step: 2, Signature: make([]byte, 64), SignBytes: bytes.Repeat([]byte{7}, c.signBytes)}
 		if err == nil {
-			err = SaveLastSignState(path, &want)
+			err = Save(path, &want)
 		}
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
@@ -59,7 +59,7 @@ func TestTornStateIsOldNewOrLost(t *testing.T) {
 	var files [][]byte
 	for _, height := range []byte{199, 200} {
 		state := privval.FilePVLastSignState{Height: int64(height), Step: 3, Signature: bytes.Repeat([]byte{height}, 64), SignBytes: bytes.Repeat([]byte{height}, 120)}
-		saveErr := SaveLastSignState(path, &state)
+		saveErr := Save(path, &state)
 		data, err := os.ReadFile(path)
 		if saveErr != nil || err != nil {
 			t.Fatal(saveErr, err)
@@ -77,7 +77,7 @@ func TestTornStateIsOldNewOrLost(t *testing.T) {
 			if intact >= 0 {
 				want = states[intact]
 			}
-			if got, lost, err := ReadLastSignState(path); err != nil || (lost == nil) != (intact >= 0) || !reflect.DeepEqual(got, want) {
+			if got, lost, err := Read(path); err != nil || (lost == nil) != (intact >= 0) || !reflect.DeepEqual(got, want) {
 				t.Fatalf("%s: read %+v, %v, %v", torn, got, lost, err)
 			}
 		}
