@@ -94,7 +94,7 @@ func (h *Host) Address() string { return h.listener.Addr().String() }
 func (h *Host) Run(ctx context.Context) {
 	defer h.listener.Close()
 	defer h.logPanic()
-	db, err := h.open(ctx)
+	db, err := openDatabase(ctx, h.database, h.o.Log)
 	if err != nil {
 		if db = h.awaitDatabase(ctx, err); db == nil {
 			return
@@ -119,9 +119,22 @@ func (h *Host) Run(ctx context.Context) {
 	indexing.Wait()
 }
 
-// open opens the database. Like the index, a migration must leave the node enough disk space.
-func (h *Host) open(ctx context.Context) (*explorerstore.Store, error) {
-	return explorerstore.OpenWith(ctx, h.database, explorerstore.MigrationOptions{Logger: h.o.Log, SpareBytes: h.indexOptions().SpareBytes})
+// openDatabase opens a node's explorer database. Like the index, a migration must leave the node enough disk space.
+func openDatabase(ctx context.Context, database string, log *slog.Logger) (*explorerstore.Store, error) {
+	return explorerstore.OpenWith(ctx, database, explorerstore.MigrationOptions{Logger: log, SpareBytes: spareBytes(database)})
+}
+
+// spareBytes returns a function that reports the disk space that an SQLite database may use, or nil for PostgreSQL.
+func spareBytes(database string) func() uint64 {
+	if strings.Contains(database, "://") {
+		return nil
+	}
+	return func() uint64 {
+		if space, known := disk.SpaceOf(filepath.Dir(database)); known {
+			return space.Spare()
+		}
+		return math.MaxUint64
+	}
 }
 
 // serverOptions converts the node's settings, which have been validated.
@@ -167,12 +180,7 @@ func (h *Host) indexOptions() explorerindex.Options {
 	o.CheckSpace = func() error {
 		return disk.CheckSpare(dir, "the explorer's index", "free some space, or move the index with explorer.database")
 	}
-	o.SpareBytes = func() uint64 {
-		if space, known := disk.SpaceOf(dir); known {
-			return space.Spare()
-		}
-		return math.MaxUint64
-	}
+	o.SpareBytes = spareBytes(h.database)
 	return o
 }
 
@@ -215,7 +223,7 @@ func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.
 		if !awake.Sleep(ctx, wait) {
 			return nil
 		}
-		if db, err = h.open(ctx); errors.Is(err, context.Canceled) {
+		if db, err = openDatabase(ctx, h.database, h.o.Log); errors.Is(err, context.Canceled) {
 			return nil
 		}
 	}
@@ -228,12 +236,13 @@ type sharedListener struct{ *net.TCPListener }
 
 func (l sharedListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }
 
-// RollBack removes the blocks above height from a stopped node's explorer index, if the explorer is enabled.
-func RollBack(ctx context.Context, c config.Explorer, home nodehome.Dir, height ledger.Height) error {
+// RollBack removes the blocks above height from a stopped node's explorer index, if the explorer is enabled. It
+// migrates an earlier release's database first, and logs the progress.
+func RollBack(ctx context.Context, c config.Explorer, home nodehome.Dir, height ledger.Height, log *slog.Logger) error {
 	if c.Listen == "" {
 		return nil
 	}
-	db, err := explorerstore.Open(ctx, databaseOf(c, home))
+	db, err := openDatabase(ctx, databaseOf(c, home), log)
 	if err == nil {
 		err = errors.Join(explorerindex.RollBack(ctx, db, height), db.Close())
 	}

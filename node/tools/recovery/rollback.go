@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"fmt"
+	"log/slog"
 
 	sm "github.com/cometbft/cometbft/state"
 
@@ -14,7 +15,7 @@ import (
 )
 
 // ExplorerRollBack removes the blocks above a height from the index of the embedded explorer.
-type ExplorerRollBack func(context.Context, config.Explorer, nodehome.Dir, ledger.Height) error
+type ExplorerRollBack func(context.Context, config.Explorer, nodehome.Dir, ledger.Height, *slog.Logger) error
 
 // RollBack undoes the execution of a stopped node's last block, and returns that block. The next start executes
 // the block again, which can give different results if the binary has been replaced. The block, the WAL, the
@@ -48,7 +49,7 @@ func (n *offline) rollBackChain(ctx context.Context, explorer ExplorerRollBack) 
 	if err := n.OpenIndex(chain, n.app.Network()); err != nil {
 		return 0, err
 	}
-	if err := explorer(ctx, n.Config.Explorer, n.Home, height-1); err != nil {
+	if err := explorer(ctx, n.Config.Explorer, n.Home, height-1, n.Log); err != nil {
 		return 0, err
 	}
 	if n.Index.Height() == height {
