@@ -4,6 +4,7 @@ package compat
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -59,6 +60,26 @@ func testStopped(t *testing.T, r released.Release) {
 	case <-time.After(patience):
 		t.Error("the webhook is told nothing")
 	}
+}
+
+// TestRebuiltExplorerAnswersAsReleased covers the rows that the current indexer writes. A migrated database, as in
+// TestStopped, keeps rows that this indexer omits.
+func TestRebuiltExplorerAnswersAsReleased(t *testing.T) {
+	forEach(t, released.All, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		files, err := filepath.Glob(filepath.Join(n.home, "data", "explorer.db*"))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("the explorer's files are %v, %v", files, err)
+		}
+		for _, file := range files {
+			if err := os.Remove(file); err != nil {
+				t.Fatal(err)
+			}
+		}
+		n.start()
+		n.explorerAt(n.was.Height)
+		n.ask(func(homes.Question) bool { return true })
+	})
 }
 
 // TestVote shows that a proposal which was open can still be decided, with the admin key
