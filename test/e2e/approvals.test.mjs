@@ -62,7 +62,8 @@ async function sign(user, url) {
 // whileKilled clicks a button in each user's page, and kills the service at a random time after the first request.
 async function whileKilled(users, button) {
   const posted = Promise.race(users.map(({ page }) => page.waitForRequest((request) => request.method() === "POST")));
-  const pressed = Promise.all(users.map((user) => user.press(button))); // an error page is a page too
+  // The next page may be an error page, or be cut off by the kill. A page that is cut off never fires "load".
+  const pressed = Promise.all(users.flatMap(({ page }) => [page.waitForEvent("framenavigated"), page.getByRole("button", { name: button }).click()]));
   await posted;
   await sleep(random(2 ** random(11))); // from inside the request to after the transaction's block
   await team.killAndRestart();
