@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/eth"
@@ -113,7 +114,7 @@ func TestEthSendPending(t *testing.T) {
 // A receipt that is about to come is waited for a little, singly and in a batch:
 // on an idle network a library that misses it looks again only at the next block.
 func TestEthReceiptThatIsAboutToCome(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		h := newHarness(t, jsonrpc.Options{})
 		h.node.hold = true
 		for nonce, batch := range []bool{false, true} {

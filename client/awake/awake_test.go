@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // Time awake ends to the moment, and nothing is left of what ends before.
 func TestWithTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()

@@ -3,12 +3,13 @@ package awake
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestPausedTimeDoesNotCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		root := Pausable(t.Context())
 		ctx, cancel := WithTimeout(root, 10*time.Second)
 		defer cancel()

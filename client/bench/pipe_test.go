@@ -8,7 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // The nodes of these tests are reached through pipes and not through sockets, so that
@@ -22,7 +23,7 @@ func init() {
 func inTime(t *testing.T, f func(*testing.T)) {
 	t.Helper()
 	t.Parallel()
-	synctest.Test(t, f)
+	clocktest.Run(t, f)
 }
 
 // pipeNet is a network within the process.

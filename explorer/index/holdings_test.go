@@ -7,13 +7,13 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -40,7 +40,7 @@ func countRows(t *testing.T, db *store.Store, rows string) (n int) {
 // A transfer between holders changes no table that is sorted by account or balance, except entries.
 func TestTransfersOnlyAddEntries(t *testing.T) {
 	useDefaultRankLimits(t)
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
 		run(t, db, until{chain, 0}, 0, Options{})
 		w, err := db.Writer(t.Context())
@@ -62,7 +62,7 @@ func TestTransfersOnlyAddEntries(t *testing.T) {
 func TestIdleIndexAppliesTheRanking(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Part = 8
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
 		run(t, db, chain, ledger.Height(chain.blocks), Options{})
 		want := dump(t, db)

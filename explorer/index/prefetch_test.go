@@ -8,11 +8,11 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -63,7 +63,7 @@ func newDistant(src explorer.Source, answers int) *distant {
 // Who is behind asks for several blocks at once, no more than it may, and has them in
 // their order whenever they come.
 func TestAsksAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 27)
 		chain.Grow(120)
 		want := single(t, chain)
@@ -82,7 +82,7 @@ func TestAsksAtOnce(t *testing.T) {
 // A source that does not bear so many questions is asked for less, and nothing fails
 // for it; one that answers none fails.
 func TestAsksForLess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 30)
 		chain.Grow(200)
 		want := single(t, chain)
@@ -135,7 +135,7 @@ func TestWindow(t *testing.T) {
 
 // What lies ready is bounded, so large blocks are asked for one by one.
 func TestAsksForLargeBlocksAlone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 28)
 		chain.Grow(60)
 		d := newDistant(heavy{chain.Source()}, 100)

@@ -4,12 +4,14 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // Of each address there are so many, and in all; others wait or are refused, and nothing is
 // kept of those that have ended.
 func TestLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		l := New(3, 2)
 		var releases []func()
 		for _, c := range []struct {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -96,7 +97,7 @@ func (s *boundStream) want(t *testing.T, want string) {
 }
 
 func TestBoundStream(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
@@ -121,7 +122,7 @@ func TestBoundStream(t *testing.T) {
 }
 
 func TestAccountParameterFiltersTheStream(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
@@ -163,7 +164,7 @@ func (s *stalling) Payments(ctx context.Context, f query.PaymentFilter, page que
 }
 
 func TestUnboundClientsShareOneReaderAndDoNotDelayCustomers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := &stalling{paying: &paying{growing: newLedger(21)}}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
@@ -179,7 +180,7 @@ func TestUnboundClientsShareOneReaderAndDoNotDelayCustomers(t *testing.T) {
 }
 
 func TestNotificationsReadNoPaymentsAndIgnoreStrangers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // served is a hub that runs until the test ends, and the network that it is on. Tests keep
@@ -115,7 +116,7 @@ func (v *viewer) wantBlocks(from, to int) {
 // A viewer sees every block once, in order, and one that comes back sees what it
 // missed, whether or not anybody was looking meanwhile.
 func TestEveryBlockOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
 		client := network.Client("192.0.2.1")
@@ -135,7 +136,7 @@ func TestEveryBlockOnce(t *testing.T) {
 
 // One who was away for very long is told so.
 func TestReset(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(1500)
 		_, network := served(t, world, Options{})
 		synctest.Wait() // the hub stands at the last block
@@ -151,7 +152,7 @@ func TestReset(t *testing.T) {
 
 // A change of what readers must know is sent at once with the next block.
 func TestStatus(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
 		v := view(t, network.Client("192.0.2.1"), events, "20")
@@ -169,7 +170,7 @@ func TestStatus(t *testing.T) {
 
 // A viewer of a silent chain hears that its stream is alive, however long it lasts.
 func TestSilence(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
 		v := view(t, network.Client("192.0.2.1"), events, "20")
@@ -189,7 +190,7 @@ func TestSilence(t *testing.T) {
 
 // A viewer that reads nothing is cut off, and keeps nothing from the others.
 func TestDeafViewer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		h, network := served(t, world, Options{})
 		view(t, network.Client("192.0.2.1"), events, "20") // which nobody reads on
@@ -209,7 +210,7 @@ func TestDeafViewer(t *testing.T) {
 }
 
 func TestStreamsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		_, network := served(t, newLedger(5), Options{MaxStreams: 3, MaxPerAddress: 2})
 		a, b, c := network.Client("192.0.2.1"), network.Client("192.0.2.2"), network.Client("192.0.2.3")
 		first := view(t, a, events, "")
@@ -239,7 +240,7 @@ func TestStreamsAreBounded(t *testing.T) {
 
 // Many viewers see the same.
 func TestHundredViewers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{MaxStreams: 1000, MaxPerAddress: 1000})
 		client := network.Client("192.0.2.1")
@@ -256,7 +257,7 @@ func TestHundredViewers(t *testing.T) {
 
 // Who asks for the head alone gets that, and no stream is held for it.
 func TestHead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		hub, network := served(t, newLedger(5), Options{})
 		response, err := network.Client("192.0.2.1").Head(events)
 		if err != nil {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -36,7 +36,7 @@ func (c *counted) Status(ctx context.Context) (*query.Status, error) {
 
 // Many viewers that come back at once leave the database to others, too.
 func TestReplaysTakeTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(60)}
 		_, network := served(t, c, Options{})
 		var viewers []*viewer
@@ -54,7 +54,7 @@ func TestReplaysTakeTurns(t *testing.T) {
 
 // A panic while the hub reads is an error of the hub, which goes on.
 func TestHubSurvives(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(20)}
 		c.crashes.Store(1)
 		_, network := served(t, c, Options{})

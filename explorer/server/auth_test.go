@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/api"
@@ -20,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -149,7 +149,7 @@ func TestNothingIsServedWithoutAKey(t *testing.T) {
 }
 
 func TestBearerTokens(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		submitter, expired := testKey("submitter"), testKey("expired")
 		submitter.Scopes, expired.Expires = apikey.Submit|apikey.Admin, time.Now()
 		p := newProtected(t, Options{}, testKey("staff"), testKey("alice", "alice"), submitter, expired)
@@ -168,7 +168,7 @@ func TestBearerTokens(t *testing.T) {
 }
 
 func TestAnswersAreNeverCached(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newProtected(t, Options{Queries: reader(t)}, testKey("staff"))
 		check := func(path string, header http.Header) {
 			if got := header.Values("Cache-Control"); !slices.Equal(got, []string{"private, no-store"}) {
@@ -226,7 +226,7 @@ func TestKeyInURLIsNeverRepeated(t *testing.T) {
 }
 
 func TestKeyRateReplacesAddressRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		own, admin := testKey("own"), testKey("admin")
 		own.Rate, own.Burst, admin.Scopes = 1, 4, apikey.All
 		p := newProtected(t, Options{Limits: Limits{Rate: 1, Burst: 2}}, testKey("staff"), own, admin)
@@ -245,7 +245,7 @@ func TestKeyRateReplacesAddressRate(t *testing.T) {
 }
 
 func TestBoundKeysNeverSeeLabels(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		o := withBook(t)
 		writeBook(t, o.AddressBook, alice+",Zebra,\n")
 		p := newProtected(t, o, testKey("staff"), testKey("alice", "alice"))

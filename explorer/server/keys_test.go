@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -58,7 +59,7 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 		"sign-out":        {end: func(p protected, cookie []string) { p.post("/sign-out", nil, cookie...) }, keepsToken: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			clocktest.Run(t, func(t *testing.T) {
 				customer := testKey("alice", "alice")
 				customer.Expires = time.Now().Add(lifetime)
 				p := newProtected(t, Options{Limits: Limits{AddressExports: 3}}, staff, customer)
@@ -96,7 +97,7 @@ func TestEveryRewriteIsNoticed(t *testing.T) {
 		"two writes in one clock tick": {0, 0, 0},
 		"restored modification time":   {time.Hour, time.Hour, hashInterval},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		clocktest.Run(t, func(t *testing.T) {
 			p := newGate(t, Options{}, testKey("old"))
 			setAge := func(age time.Duration) {
 				if err := os.Chtimes(p.o.KeysFile, time.Time{}, time.Now().Add(-age)); err != nil {
@@ -123,7 +124,7 @@ func TestEveryRewriteIsNoticed(t *testing.T) {
 }
 
 func TestAWriteInProgressEndsNoSession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		cookie := p.signInAs("staff")
 		p.keys.load = func(path string, log *slog.Logger) ([]apikey.Key, error) {
@@ -141,7 +142,7 @@ func TestAWriteInProgressEndsNoSession(t *testing.T) {
 }
 
 func TestUnusableKeyFileClosesTheExplorer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		for name, damage := range map[string]func(path string) error{
 			"missing":        os.Remove,

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // dialled is a connection from an address, which stays open, and whether the server answers
@@ -35,7 +36,7 @@ func dialled(t *testing.T, network *pipenet.Listener, from string) (c net.Conn, 
 // One address has so many connections, whatever it says on them, and the others have
 // theirs.
 func TestConnectionsOfOneAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		network, _ := opened(t, New(Options{Queries: reader(t), Limits: Limits{Connections: 4, AddressConnections: 2}}))
 		first, ok := dialled(t, network, "192.0.2.2")
 		if !ok {

@@ -8,12 +8,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // reader is the index of a short chain.
@@ -37,7 +37,7 @@ func ask(d http.Handler, method, path string, header ...string) *httptest.Respon
 }
 
 func TestHeaders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t)})
 		for _, path := range []string{"/", "/blocks/5", "/nothing", "/api/v1/blocks", "/api/v1/nothing", "/static/x"} {
 			h := ask(d, http.MethodGet, path).Header()
@@ -62,7 +62,7 @@ func TestHeaders(t *testing.T) {
 
 // What a client has already is not sent again, and what changed is.
 func TestETag(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		chain, db := explorertest.New(t, 72), explorertest.SQLite(t).Open(t)
 		chain.Grow(20)
 		indextest.Update(t, db, chain)
@@ -87,7 +87,7 @@ func TestETag(t *testing.T) {
 }
 
 func TestCompression(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t)})
 		plain := ask(d, http.MethodGet, "/blocks").Body.String()
 		w := ask(d, http.MethodGet, "/blocks", "Accept-Encoding", "br;q=1, gzip")
@@ -109,7 +109,7 @@ func TestCompression(t *testing.T) {
 
 // One address that asks too often is refused, with when to come again, and no other.
 func TestRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), Limits: Limits{Rate: 1, Burst: 5}, TrustedProxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")} }})
 		from := func(address, path string) *httptest.ResponseRecorder {
 			return ask(d, http.MethodGet, path, "X-Forwarded-For", address)
@@ -133,7 +133,7 @@ func TestRate(t *testing.T) {
 
 // The server serves and stops, streams with it.
 func TestServe(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		network, stop := opened(t, New(Options{Queries: reader(t)}))
 		response, err := network.Client("192.0.2.1").Get("http://explorer.test/api/v1/events")
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -68,7 +69,7 @@ func TestSessionCookie(t *testing.T) {
 }
 
 func TestOtherHostsCannotPlantASession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p, https := newGate(t, Options{}, testKey("alice", "alice")), []string{"X-Forwarded-Proto", "https"}
 		cookie := p.signInAs("alice", https...)
 		p.expect(http.StatusOK, "/", append(https, cookie...)...)
@@ -79,7 +80,7 @@ func TestOtherHostsCannotPlantASession(t *testing.T) {
 }
 
 func TestExplorersOnTwoPortsKeepTheirSessions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		jar, _ := cookiejar.New(nil)
 		explorers := map[*url.URL]protected{}
 		for _, host := range []string{"example.com:8080", "example.com:8081"} {
@@ -98,7 +99,7 @@ func TestExplorersOnTwoPortsKeepTheirSessions(t *testing.T) {
 }
 
 func TestSignInReplacesThePreviousSession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
 		for _, previous := range [][]string{{"Cookie", sessionCookie + "=chosen"}, p.signInAs("alice")} {
 			p.expect(http.StatusOK, "/blocks", p.signInAs("staff", previous...)...)
@@ -118,7 +119,7 @@ func TestSignInNamesAChangedHostHeader(t *testing.T) {
 }
 
 func TestFormsRejectOtherOrigins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		cookie := p.signInAs("staff", "Origin", "http://example.com")
 		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "http://a.example"}} {
@@ -137,7 +138,7 @@ func TestFormsRejectOtherOrigins(t *testing.T) {
 }
 
 func TestSessionLifetime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		active, idle, start := p.signInAs("staff"), p.signInAs("staff"), time.Now()
 		time.Sleep(sessionIdle - time.Second)
@@ -160,7 +161,7 @@ func TestSessionLifetime(t *testing.T) {
 }
 
 func TestAKeyEvictsOnlyItsOwnSessions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
 		staff, oldest := p.signInAs("staff"), p.signInAs("alice")
 		for range 3 * sessionsPerKey {

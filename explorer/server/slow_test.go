@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -48,7 +49,7 @@ func opened(t *testing.T, d *Server) (network *pipenet.Listener, stop func()) {
 // Clients that do not read what they asked for do not keep the server from others: not
 // all of its turns are one address's, and none is kept for ever.
 func TestDeafClients(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), Limits: Limits{Rate: -1, Concurrent: 4, AddressConcurrent: 2}})
 		network, _ := opened(t, d)
 		deaf := func(from string) {
@@ -99,7 +100,7 @@ func TestDeafClients(t *testing.T) {
 
 // One address does not take all exports, and no export waits for a deaf client.
 func TestExportsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), TrustedProxies: proxies})
 		var leaves []func()
 		for {
@@ -144,7 +145,7 @@ func (faulty) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, er
 
 // A panic is answered and logged, and gives its turn back.
 func TestPanicIsAnswered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		chain := explorertest.New(t, 73)
 		tx := chain.Sign("alice", &ledger.SetKeys{}, "")

@@ -5,11 +5,11 @@ package web
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // slowMembers is an index that answers for members when it is told to.
@@ -26,7 +26,7 @@ func (s *slowMembers) Members(context.Context) ([]query.Member, error) {
 
 // While one page waits for the members' names, others are made with those that are known.
 func TestNamesDoNotHoldUpPages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		s := &slowMembers{asked: make(chan struct{}), answer: make(chan struct{})}
 		n, done := &names{q: s}, make(chan struct{})
 		ask := func() {

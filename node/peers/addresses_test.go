@@ -8,10 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // nameless is a host that nobody can look up, for which nobody is asked either: a part of a
@@ -86,7 +87,7 @@ func TestSlowLookupsConnect(t *testing.T) {
 	const old, current = "127.0.0.2:26656", "127.0.0.3:26656"
 	for _, delay := range []time.Duration{0, 1500 * time.Millisecond, 11 * time.Second, lookupTimeout - 1, time.Hour} {
 		for _, c := range []struct{ stored, answers string }{{"", current}, {old, current}, {old, old}, {current, current}} {
-			synctest.Test(t, func(t *testing.T) {
+			clocktest.Run(t, func(t *testing.T) {
 				known := noAddresses(t)
 				if c.stored != "" {
 					known.last[highID] = netip.MustParseAddrPort(c.stored)

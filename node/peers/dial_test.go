@@ -10,10 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 const (
@@ -75,7 +76,7 @@ func dialling(t *testing.T, peer string, f func(t *testing.T, s *fakeSwitch)) {
 // dialAndTell is dialling with a log.
 func dialAndTell(t *testing.T, peer string, log slog.Handler, f func(t *testing.T, s *fakeSwitch)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		s := newFakeSwitch()
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
@@ -201,7 +202,7 @@ func (d failingDialer) Peers() p2p.IPeerSet                       { return nil }
 
 // A joining node chooses among the offers of its first second, so the order of the IDs must not delay a peer.
 func TestDialAtOnceWaitsForNoPeer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		s := newFakeSwitch()
 		s.up[lowID], s.up[highID] = true, true
 		peers := []string{lowID + "@127.0.0.1:26656", highID + "@127.0.0.1:26657"}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -39,7 +40,7 @@ func (s *stuck) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 
 // Whoever reads the past, in whatever numbers, does not stand before those who
 // follow the newest block.
-func TestNewestBlockWaitsForNoOldOne(t *testing.T) { synctest.Test(t, newestBlock) }
+func TestNewestBlockWaitsForNoOldOne(t *testing.T) { clocktest.Run(t, newestBlock) }
 
 func newestBlock(t *testing.T) {
 	s := &stuck{chain: newChain(1000), release: make(chan struct{})}
@@ -62,7 +63,7 @@ func newestBlock(t *testing.T) {
 }
 
 // However many ask for a member from far back, few look through blocks at once.
-func TestFewLookThroughThePastAtOnce(t *testing.T) { synctest.Test(t, fewLook) }
+func TestFewLookThroughThePastAtOnce(t *testing.T) { clocktest.Run(t, fewLook) }
 
 func fewLook(t *testing.T) {
 	s := &stuck{chain: newChain(300), release: make(chan struct{})}

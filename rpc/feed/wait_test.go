@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -32,7 +33,7 @@ func (r *racing) WaitHeight(ctx context.Context, height ledger.Height) error {
 
 // A reader that begins to wait while its block comes, and others have been woken for
 // it, is not left asleep until the next one, which on an idle chain takes long.
-func TestBlockThatComesWhileAReaderBeginsToWait(t *testing.T) { synctest.Test(t, blockComes) }
+func TestBlockThatComesWhileAReaderBeginsToWait(t *testing.T) { clocktest.Run(t, blockComes) }
 
 func blockComes(t *testing.T) {
 	r := &racing{chain: newChain(5)}

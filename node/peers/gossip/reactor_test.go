@@ -18,6 +18,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -142,7 +143,7 @@ func (p *listPool) len() int {
 // that no test waits, and what must not happen has had its time.
 func network(t *testing.T, f func(t *testing.T)) {
 	t.Parallel()
-	synctest.Test(t, f)
+	clocktest.Run(t, f)
 }
 
 // until lets time pass until something is so that must become so.
@@ -172,6 +173,7 @@ func newPatientMember(t *testing.T, relay time.Duration) *member {
 func newMemberWith(t *testing.T, configure func(*Reactor)) *member {
 	m := &member{pool: newListPool()}
 	m.Reactor = New(m.pool, m.syncing.Load, prometheus.NewRegistry())
+	m.workers = max(m.workers, 2) // the race detector needs several, although it runs on one processor
 	configure(m.Reactor)
 	if err := m.Start(); err != nil {
 		t.Fatal(err)

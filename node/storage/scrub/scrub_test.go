@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -52,7 +52,7 @@ func runFor(t *testing.T, data *datadir.Dir, d time.Duration, after string, dama
 }
 
 func TestPassContinuesAfterARestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		data := withDamaged(t, "snapshots/2", "snapshots/3", "snapshots/partial")
 		runFor(t, data, confirmAfter*3/2, "snapshots/2", "snapshots/2")
 		must(t, os.Rename(filepath.Join(data.Home.SnapshotsDir(), "2"), filepath.Join(data.Home.SnapshotsDir(), "1")))
@@ -62,7 +62,7 @@ func TestPassContinuesAfterARestart(t *testing.T) {
 }
 
 func TestFileThatIsBeingDeletedIsNotDamaged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		data := withDamaged(t, "snapshots/1")
 		time.AfterFunc(confirmAfter/2, func() { _ = os.RemoveAll(data.Home.SnapshotsDir()) })
 		runFor(t, data, time.Minute, "")
@@ -70,7 +70,7 @@ func TestFileThatIsBeingDeletedIsNotDamaged(t *testing.T) {
 }
 
 func TestBadStateOnlyDelaysVerification(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		for _, text := range []string{"", "null", `{"after": 1`, `{"after": "z", "damaged": {"unknown": "x"}}`} {
 			data := withDamaged(t, "snapshots/1")
 			must(t, os.WriteFile(stateFile(data.Home), []byte(text), 0o600))
@@ -80,7 +80,7 @@ func TestBadStateOnlyDelaysVerification(t *testing.T) {
 }
 
 func TestReadingIsPaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		s, began := new(Scrubber), time.Now()
 		for range 1024 {
 			must(t, s.pace(t.Context(), bytesPerSecond/1024))

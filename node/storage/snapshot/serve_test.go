@@ -7,13 +7,13 @@ import (
 	"math"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestChunkRequestsCannotFillTheLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		for chunk, want := range map[uint32]int{0: 1, 1: 0, math.MaxUint32: 0} { // the only chunk's file is lost
 			var log strings.Builder
 			k := &Keeper{Options: Options{Log: slog.New(slog.NewTextHandler(&log, nil))}}

@@ -16,6 +16,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
@@ -161,7 +162,7 @@ func advance(d time.Duration) {
 func forBothReleases(t *testing.T, name string, test func(t *testing.T, legacy bool)) {
 	for _, legacy := range []bool{false, true} {
 		t.Run(fmt.Sprintf("%s/legacy=%t", name, legacy), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { test(t, legacy) })
+			clocktest.Run(t, func(t *testing.T) { test(t, legacy) })
 		})
 	}
 }
@@ -312,7 +313,7 @@ func TestSilentPeerIsPreviewedAndThenAdmitted(t *testing.T) {
 }
 
 func TestPollingFindsALaterForkAndARepairedPeerReturns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		common := new(chain).extended(t, "common", 3)
 		ours := common.extended(t, "", 3)
 		g := newGuard(t, ours)

@@ -5,7 +5,6 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -14,6 +13,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
+	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/internal/fuzztest"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
@@ -145,7 +145,7 @@ func TestWaitForAnswers(t *testing.T) {
 		"first peer": {false, func(r *Peers) { go func() { time.Sleep(time.Hour); r.AddPeer(newLink()) }() }, time.Hour + responseTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			clocktest.Run(t, func(t *testing.T) {
 				r := NewPeers(nil, func(*types.Vote) {}, nil)
 				test.peers(r)
 				began := time.Now()

@@ -10,13 +10,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 const chainID = "test"
@@ -467,7 +468,7 @@ func TestVoteOfAWrongClock(t *testing.T) {
 // Another machine votes on the very height at which this process begins. Its vote is on its way
 // when consensus first asks for one here.
 func TestAnotherMachineVotesMeanwhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		v := newValidator(t)
 		v.must(precommit, 6, 0, 1)
 		v.start()
