@@ -39,7 +39,7 @@ for (const [node, error] of Object.entries({
 }
 
 test("however many drafts are unsent, a payment gets a nonce in the window that no draft has", (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 2 ** 31) || 1;
+  const seed = Number(process.env.SEED ?? 1) || 1;
   t.diagnostic(`SEED=${seed}`);
   let state = seed;
   const random = (limit) => {

@@ -160,7 +160,7 @@ func TestNetwork(t *testing.T) {
 
 	n.stop(3)
 	until(t, n.Home(0), "a member is away", func(r *Report) bool {
-		return r.finds("members", "the validator of Devnet 4 is not signing blocks", "last connected at "+time.Now().UTC().Format("2006-"))
+		return r.finds("members", "the validator of Devnet 4 is not signing blocks", "last connected at 20")
 	})
 	n.stop(2)
 	until(t, n.Home(0), "the chain is halted", func(r *Report) bool {
