@@ -153,6 +153,8 @@ func BenchmarkBlock(b *testing.B) {
 		commitNext(b, s, result.Changes)
 	}
 	b.ReportMetric(float64(b.N)*benchBlockTxs/b.Elapsed().Seconds(), "tx/s")
+	undo := s.history.Load().record(s.Height()).body.Load()
+	b.ReportMetric(float64(len(undo.raw))/benchBlockTxs, "undo-B/tx")
 }
 
 // BenchmarkGetShort is a read of a short value at the latest height, of 200,000
