@@ -20,6 +20,7 @@ func TestPayDiffersOnlyByCorrections(t *testing.T) {
 	for range network.Rounds(t, 0, 1, 600) {
 		scenarios = append(scenarios, g.randomScenario())
 	}
+	scenarios = append(scenarios, g.tieScenario())
 	var trials []payTrial
 	for _, s := range scenarios {
 		trials = append(trials, s.trials()...)

@@ -11,8 +11,8 @@ const exitRejected = 3
 type relation int
 
 const (
-	sameText    relation = iota // equal references or none, and equal texts
-	unknownText                 // equal references or none, and an unknown text
+	sameText    relation = iota // equal references or none, and equal texts or none
+	unknownText                 // equal references or none, and only one text
 	otherText                   // equal references, and different texts
 	renumbered                  // different references, but equal texts and message IDs
 	reworded                    // no references, and different texts
@@ -44,7 +44,7 @@ func relate(row, earlier payRow) relation {
 		return renumbered
 	case row.number != earlier.number:
 		return unrelated
-	case equalTexts:
+	case row.text == earlier.text:
 		return sameText
 	case !textsDiffer(row, earlier):
 		return unknownText

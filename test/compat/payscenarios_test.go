@@ -224,6 +224,17 @@ func (g *payGenerator) flagScenario() payScenario {
 		longer.with(atomicFlag, skipFlag), longer.with(repeatFlag), g.file(g.traits(), 1).with(resumeFlag)}}
 }
 
+// tieScenario offers two rows for one payment, of which only the second has its empty text. The last step shows which
+// row was paid: it stops only if the journal has the first row's text.
+func (g *payGenerator) tieScenario() payScenario {
+	one := g.file(hasReferences, 1)
+	two := g.edited(one, func(g *payGenerator, f *paymentFile) {
+		f.rows = append(f.rows, f.rows[0])
+		f.rows[0].text = g.text()
+	})
+	return payScenario{name: "tie", steps: []payStep{one.with(), two.with(skipFlag), g.edited(two, newTexts).with(skipFlag)}}
+}
+
 // randomScenario combines edits and flags.
 func (g *payGenerator) randomScenario() payScenario {
 	const steps = 6
