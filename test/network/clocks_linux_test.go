@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -23,13 +24,13 @@ func TestWrongClock(t *testing.T) {
 	n.onlyClocksNamed(wrong)
 }
 
-// All clocks were wrong, so that blocks are further in the future than validators tolerate.
-// They say until when the chain waits, and then it goes on by itself.
+// All clocks were wrong, so that blocks are further in the future than validators tolerate. Each validator says until
+// when the chain waits, or exits because it lacks such a block and says when to restart it. The chain then continues.
 func TestClocksWereAhead(t *testing.T) {
 	if !InCampaign() {
 		t.Skip("the chain waits for a minute and a half: only a campaign (scripts/campaign) does")
 	}
-	const ahead = 150 * time.Second
+	const ahead, behind = 150 * time.Second, 0
 	n := New(t, 4, Options{Config: slowBlocks})
 	for _, i := range n.All() {
 		n.Replace(i, buildWrongClock(t), "start")
@@ -37,45 +38,89 @@ func TestClocksWereAhead(t *testing.T) {
 	}
 	load := n.StartLoad(LoadOptions{})
 	load.WaitReceipts(meanwhile)
+	n.Stop(behind)
+	n.WaitHeight(1, n.Height()+3)
 	load.Stop()
-	for _, i := range n.All() {
+	for _, i := range n.All()[1:] {
 		n.Stop(i)
 	}
 	for _, i := range n.All() {
 		n.Replace(i, Build(t), "start")
 		n.Start(i)
 	}
-	last := n.WaitHeight(0, 1).Height
-	until := regexp.MustCompile(`the chain resumes at ([^\s,]+)`)
-	var from time.Time
+	n.WaitExit(behind)
+	var resumes time.Time
 	for _, i := range n.All() {
-		n.Until(n.validators[i].name()+" says until when the chain waits", func() error {
-			s, err := n.RPC(i).Status(context.Background())
-			if err != nil {
-				return err
-			}
-			said, logged := until.FindStringSubmatch(s.Reason), until.FindStringSubmatch(n.Log(i))
-			if said == nil || logged == nil {
-				return fmt.Errorf("at height %d it says %q", s.Height, s.Reason)
-			}
-			if from, err = time.Parse(time.RFC3339, said[1]); err != nil || said[1] != logged[1] {
-				t.Fatalf("the status says %q, the log %q", said[1], logged[1])
-			}
-			return nil
-		})
-	}
-	n.Until("the chain goes on", func() error {
-		if at := n.Height(); at <= last {
-			return fmt.Errorf("it is at height %d", at)
+		if said := n.waitResumeTime(i); said.After(resumes) {
+			resumes = said
 		}
-		return nil
-	})
-	if late := time.Since(from); late < 0 {
-		t.Errorf("the chain goes on %s before the time that was said", -late)
 	}
+	if resumes.IsZero() {
+		t.Fatal("no validator says until when the chain waits")
+	}
+	last := n.Height()
+	n.Until("the chain continues, and every validator has a new block", func() error {
+		if early := time.Until(resumes); early > 0 {
+			if n.Height() > last && time.Now().Before(resumes) {
+				t.Fatalf("the chain continues %s before the time that was said", early)
+			}
+			return fmt.Errorf("it waits for another %s", early)
+		}
+		return n.restartUntilAbove(last)
+	})
 	n.WaitCaughtUp(n.All()...)
 	load.Verify(n.All()...)
 	n.SameChain(n.All()...)
+}
+
+var resumeTime = regexp.MustCompile(`the chain resumes at ([^\s,]+)`)
+
+// waitResumeTime returns the time until which validator i says that the chain waits, or zero if the validator exits.
+func (n *Network) waitResumeTime(i int) (resumes time.Time) {
+	n.t.Helper()
+	n.Until(n.validators[i].name()+" says until when the chain waits", func() error {
+		if !n.Running(i) {
+			return nil
+		}
+		s, err := n.RPC(i).Status(context.Background())
+		if err != nil {
+			return err
+		}
+		said, logged := resumeTime.FindStringSubmatch(s.Reason), resumeTime.FindStringSubmatch(n.Log(i))
+		if said == nil || logged == nil {
+			return fmt.Errorf("at height %d it says %q", s.Height, s.Reason)
+		}
+		if resumes, err = time.Parse(time.RFC3339, said[1]); err != nil || said[1] != logged[1] {
+			n.t.Fatalf("the status says %q, the log %q", said[1], logged[1])
+		}
+		return nil
+	})
+	return resumes
+}
+
+// restartUntilAbove starts the validators that have exited on a block from the future, as their error advises.
+// It returns nil once every validator has passed the height.
+func (n *Network) restartUntilAbove(height uint64) error {
+	n.t.Helper()
+	for _, i := range n.All() {
+		if n.Running(i) {
+			continue
+		}
+		if log := n.Log(i); !strings.Contains(log, "restart the node when that block's time is less than") {
+			n.t.Fatalf("%s exited without advice for a correct clock:\n%s", n.validators[i].name(), lastLines(log, shownLines))
+		}
+		n.Start(i)
+	}
+	for _, i := range n.All() {
+		s, err := n.RPC(i).Status(context.Background())
+		if err != nil {
+			return err
+		}
+		if s.Height <= height {
+			return fmt.Errorf("%s is at height %d", n.validators[i].name(), s.Height)
+		}
+	}
+	return nil
 }
 
 // clockWarning is what the log says of this machine's clock, or of the node's that it names.
