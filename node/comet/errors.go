@@ -34,8 +34,8 @@ func classifyHandshakeError(err error) error {
 // panicAdvice returns advice to append to a consensus panic's message, or "" if an operator cannot fix the cause.
 func panicAdvice(reason string, tolerance time.Duration) string {
 	if strings.Contains(reason, textFutureBlock) {
-		return fmt.Sprintf("; if this machine's clock is more than %[1]s behind the network's, correct it, preferably with NTP, and restart the node; "+
-			"if it is correct, the validators' clocks were ahead: restart the node when that block's time is less than %[1]s away", tolerance)
+		return fmt.Sprintf("; if this machine's clock is more than %s behind the network's, correct it, preferably with NTP, and restart the node; "+
+			"otherwise most validators' clocks are or were ahead: once they are corrected, restart this node when the chain resumes", tolerance)
 	}
 	return ""
 }

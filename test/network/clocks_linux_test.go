@@ -24,13 +24,13 @@ func TestWrongClock(t *testing.T) {
 	n.onlyClocksNamed(wrong)
 }
 
-// All clocks were wrong, so that blocks are further in the future than validators tolerate. Each validator says until
-// when the chain waits, or exits because it lacks such a block and says when to restart it. The chain then continues.
+// All clocks were wrong, so that blocks are further in the future than validators tolerate. Each validator reports
+// when the chain resumes, or exits because it lacks such a block. One restart at that time is then enough.
 func TestClocksWereAhead(t *testing.T) {
 	if !InCampaign() {
-		t.Skip("the chain waits for a minute and a half: only a campaign (scripts/campaign) does")
+		t.Skip("the chain waits for minutes: only a campaign (scripts/campaign) does")
 	}
-	const ahead, behind = 150 * time.Second, 0
+	const ahead, behind = 210 * time.Second, 0
 	n := New(t, 4, Options{Config: slowBlocks})
 	for _, i := range n.All() {
 		n.Replace(i, buildWrongClock(t), "start")
@@ -41,6 +41,7 @@ func TestClocksWereAhead(t *testing.T) {
 	n.Stop(behind)
 	n.WaitHeight(1, n.Height()+3)
 	load.Stop()
+	n.waitBetweenBlocks(1, 2, 3)
 	for _, i := range n.All()[1:] {
 		n.Stop(i)
 	}
@@ -56,18 +57,28 @@ func TestClocksWereAhead(t *testing.T) {
 		}
 	}
 	if resumes.IsZero() {
-		t.Fatal("no validator says until when the chain waits")
+		t.Fatal("no validator reports when the chain resumes")
 	}
 	last := n.Height()
-	n.Until("the chain continues, and every validator has a new block", func() error {
-		if early := time.Until(resumes); early > 0 {
-			if n.Height() > last && time.Now().Before(resumes) {
-				t.Fatalf("the chain continues %s before the time that was said", early)
-			}
-			return fmt.Errorf("it waits for another %s", early)
+	n.Until("the reported time has passed", func() error {
+		if n.Height() > last && time.Now().Before(resumes) {
+			t.Fatalf("the chain resumed %s before the reported time", time.Until(resumes))
 		}
-		return n.restartUntilAbove(last)
+		if left := time.Until(resumes.Add(time.Second)); left > 0 { // the report omits fractions of a second
+			return fmt.Errorf("%s remain", left)
+		}
+		return nil
 	})
+	for _, i := range n.All() {
+		if n.Running(i) {
+			continue
+		}
+		// The systemd unit restarts a node that exits with code 1.
+		if code, log := n.WaitExit(i); code != 1 || !strings.Contains(log, "restart this node when the chain resumes") {
+			t.Fatalf("%s exited with code %d, want 1 and advice for a correct clock:\n%s", n.validators[i].name(), code, lastLines(log, shownLines))
+		}
+		n.Start(i)
+	}
 	n.WaitCaughtUp(n.All()...)
 	load.Verify(n.All()...)
 	n.SameChain(n.All()...)
@@ -75,10 +86,10 @@ func TestClocksWereAhead(t *testing.T) {
 
 var resumeTime = regexp.MustCompile(`the chain resumes at ([^\s,]+)`)
 
-// waitResumeTime returns the time until which validator i says that the chain waits, or zero if the validator exits.
+// waitResumeTime returns the time at which validator i reports that the chain resumes, or zero if the validator exits.
 func (n *Network) waitResumeTime(i int) (resumes time.Time) {
 	n.t.Helper()
-	n.Until(n.validators[i].name()+" says until when the chain waits", func() error {
+	n.Until(n.validators[i].name()+" reports when the chain resumes", func() error {
 		if !n.Running(i) {
 			return nil
 		}
@@ -98,29 +109,22 @@ func (n *Network) waitResumeTime(i int) (resumes time.Time) {
 	return resumes
 }
 
-// restartUntilAbove starts the validators that have exited on a block from the future, as their error advises.
-// It returns nil once every validator has passed the height.
-func (n *Network) restartUntilAbove(height uint64) error {
+// waitBetweenBlocks waits until the validators have had the same height for a second, so that they are unlikely to be voting.
+func (n *Network) waitBetweenBlocks(validators ...int) {
 	n.t.Helper()
-	for _, i := range n.All() {
-		if n.Running(i) {
-			continue
+	var height uint64
+	var since time.Time
+	n.Until("the validators are between blocks", func() error {
+		for _, i := range validators {
+			if at := n.WaitHeight(i, 1).Height; at != height {
+				height, since = at, time.Now()
+			}
 		}
-		if log := n.Log(i); !strings.Contains(log, "restart the node when that block's time is less than") {
-			n.t.Fatalf("%s exited without advice for a correct clock:\n%s", n.validators[i].name(), lastLines(log, shownLines))
+		if time.Since(since) < time.Second {
+			return fmt.Errorf("a validator has just reached height %d", height)
 		}
-		n.Start(i)
-	}
-	for _, i := range n.All() {
-		s, err := n.RPC(i).Status(context.Background())
-		if err != nil {
-			return err
-		}
-		if s.Height <= height {
-			return fmt.Errorf("%s is at height %d", n.validators[i].name(), s.Height)
-		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // clockWarning is what the log says of this machine's clock, or of the node's that it names.
