@@ -12,7 +12,7 @@ type relation int
 
 const (
 	sameText    relation = iota // equal references or none, and equal texts or none
-	unknownText                 // equal references or none, and only one text
+	unknownText                 // equal references or none, and only one has a text
 	otherText                   // equal references, and different texts
 	renumbered                  // different references, but equal texts and message IDs
 	reworded                    // no references, and different texts

@@ -224,8 +224,8 @@ func (g *payGenerator) flagScenario() payScenario {
 		longer.with(atomicFlag, skipFlag), longer.with(repeatFlag), g.file(g.traits(), 1).with(resumeFlag)}}
 }
 
-// tieScenario offers two rows for one payment, of which only the second has its empty text. The last step shows which
-// row was paid: it stops only if the journal has the first row's text.
+// tieScenario offers two rows for one payment. Only the second, like the payment, has no invoice text. The last step shows
+// which row was paid: it stops only if the journal has the first row's text.
 func (g *payGenerator) tieScenario() payScenario {
 	one := g.file(hasReferences, 1)
 	two := g.edited(one, func(g *payGenerator, f *paymentFile) {
