@@ -35,7 +35,7 @@ func classifyHandshakeError(err error) error {
 func panicAdvice(reason string, tolerance time.Duration) string {
 	if strings.Contains(reason, textFutureBlock) {
 		return fmt.Sprintf("; if this machine's clock is more than %s behind the network's, correct it, preferably with NTP, and restart the node; "+
-			"otherwise most validators' clocks are or were ahead: once they are corrected, restart this node when the chain resumes", tolerance)
+			"otherwise most validators' clocks are or were ahead: once they are corrected, retry until this node stays up", tolerance)
 	}
 	return ""
 }

@@ -74,7 +74,7 @@ func TestClocksWereAhead(t *testing.T) {
 			continue
 		}
 		// The systemd unit restarts a node that exits with code 1.
-		if code, log := n.WaitExit(i); code != 1 || !strings.Contains(log, "restart this node when the chain resumes") {
+		if code, log := n.WaitExit(i); code != 1 || !strings.Contains(log, "retry until this node stays up") {
 			t.Fatalf("%s exited with code %d, want 1 and advice for a correct clock:\n%s", n.validators[i].name(), code, lastLines(log, shownLines))
 		}
 		n.Start(i)
