@@ -19,7 +19,7 @@ import (
 )
 
 // market is a generated chain. Its first blocks create accounts in random order, and every fourth account also gets a
-// second asset. Later blocks have transfers between random holders, with varied amounts and random references.
+// second asset. Later blocks have transfers between random holders. All payments have varied amounts and random references.
 type market struct {
 	*finished
 	second   crypto.Address
@@ -93,7 +93,7 @@ func (m *market) Block(ctx context.Context, h ledger.Height) (*explorer.Block, e
 		}
 		from, to := numberedAccount(step*random.IntN(m.size/step)), numberedAccount(step*random.IntN(m.size/step))
 		addTransfer(b, from, 250, ledger.Event{Type: ledger.EventTransfer, From: from, To: to, Asset: asset,
-			Amount: variedAmount(random, 1, 6), Reference: fmt.Sprintf("%016x", random.Uint64())})
+			Amount: variedAmount(random, 1, 6), Reference: randomReference(random)})
 	}
 	return b, err
 }
@@ -103,7 +103,8 @@ func (m *market) fund(b *explorer.Block, random *rand.Rand) {
 	for i := range accountsPerBlock {
 		to := numberedAccount(int(b.Height-1)*accountsPerBlock + i)
 		pay := func(asset crypto.Address) ledger.Event {
-			return ledger.Event{Type: ledger.EventTransfer, From: m.accounts[0], To: to, Asset: asset, Amount: variedAmount(random, 8, 10)}
+			return ledger.Event{Type: ledger.EventTransfer, From: m.accounts[0], To: to, Asset: asset, Amount: variedAmount(random, 8, 10),
+				Reference: randomReference(random)}
 		}
 		events = append(events, ledger.Event{Type: ledger.EventAccountCreated, Account: to}, pay(m.asset))
 		if i%4 == 0 {
@@ -112,6 +113,8 @@ func (m *market) fund(b *explorer.Block, random *rand.Rand) {
 	}
 	addTransfer(b, m.accounts[0], 40*len(events), events...)
 }
+
+func randomReference(random *rand.Rand) string { return fmt.Sprintf("%016x", random.Uint64()) }
 
 // variedAmount returns an amount whose decimal logarithm is uniform in a range.
 func variedAmount(random *rand.Rand, low, high float64) ledger.Amount {
