@@ -1,6 +1,8 @@
 package explorertest
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer/store"
@@ -22,6 +24,13 @@ var undo = map[int64][]string{
 		"DROP TABLE holdings", "DROP TABLE ranks", "DROP TABLE rank_changes",
 		"CREATE TABLE balances (account BYTEA, asset BYTEA, available BYTEA, held BYTEA, total BYTEA, position BIGINT, PRIMARY KEY (account, asset))",
 	},
+	9: {
+		"DROP INDEX movements_amount", "DROP INDEX movements_reference", "DROP INDEX movements_hold_reference",
+		"ALTER TABLE movements DROP COLUMN segment",
+		"CREATE INDEX movements_amount ON movements (amount, position, n)",
+		"CREATE INDEX movements_reference ON movements (reference_key, position, n) WHERE reference_key IS NOT NULL",
+		"CREATE INDEX movements_hold_reference ON movements (hold_reference_key, position, n) WHERE hold_reference_key IS NOT NULL",
+	},
 }
 
 // ImpliedSubjects selects the rows that the table subjects can omit.
@@ -30,11 +39,8 @@ const ImpliedSubjects = "SELECT account, position FROM entries JOIN holdings USI
 // Downgrade returns a database to an earlier schema version, so that opening it runs the later migrations again.
 func Downgrade(t testing.TB, w *store.Writer, version int64) {
 	t.Helper()
-	for migration, statements := range undo {
-		if migration <= version {
-			continue
-		}
-		for _, statement := range statements {
+	for migration := slices.Max(slices.Collect(maps.Keys(undo))); migration > version; migration-- {
+		for _, statement := range undo[migration] {
 			if err := w.Exec(t.Context(), statement); err != nil {
 				t.Fatalf("%s: %v", statement, err)
 			}

@@ -120,7 +120,7 @@ func (h *blockIndexer) move(e *ledger.Event, m ledger.Movement) error {
 func (h *blockIndexer) addMovement(e *ledger.Event) error {
 	hold := e.Other // zero unless the event concerns a hold
 	table, row := store.Movements, []any{int64(h.position), h.n, int64(e.Type), e.Asset[:], optional(e.From), optional(e.To),
-		store.AmountBytes(e.Amount), optional(hold), e.SenderReference(), store.ReferenceKey(e.SenderReference())}
+		store.AmountBytes(e.Amount), optional(hold), e.SenderReference(), store.ReferenceKey(e.SenderReference()), h.movementSegments.Next()}
 	if e.Type == ledger.EventHoldCaptured {
 		r, err := h.find(h.ctx, store.KindHold, hold[:])
 		if err != nil {

@@ -104,7 +104,7 @@ func (h *blockIndexer) transaction(i int, tx *ledger.Tx, result *ledger.TxResult
 	h.w.Add(store.Transactions, int64(h.position), tx.Hash[:], result.BodyHash[:], tx.Sender[:], int64(tx.Nonce), int64(kind),
 		int64(tx.Envelope), int64(result.Code), int64(tx.ValidUntil), int64(len(tx.Raw)), int64(len(result.Events)), h.movements, h.firstMovement,
 		memo, signers, tx.Raw)
-	h.w.Add(store.Hashes, h.txCount/store.SegmentSize, store.ShortHash(tx.Hash), int64(h.position))
+	h.w.Add(store.Hashes, h.hashSegments.Next(), store.ShortHash(tx.Hash), int64(h.position))
 	h.txCount++
 	if words := store.MemoWords(memo); words != "" {
 		h.w.Add(store.Memos, int64(h.position), words)

@@ -104,7 +104,7 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 	return nil
 }
 
-// load reads the hash, time and validators of the last indexed block, and the number of transactions.
+// load reads the hash, time and validators of the last indexed block, and everything else that later blocks continue.
 func (s *state) load(ctx context.Context, height ledger.Height) error {
 	var proposer []byte // empty for genesis
 	err := s.w.QueryRow(ctx, "SELECT hash, time_ms, proposer FROM blocks WHERE height = ?", int64(height)).
@@ -117,7 +117,10 @@ func (s *state) load(ctx context.Context, height ledger.Height) error {
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return fmt.Errorf("read the latest validator set: %w", err)
 	}
-	if s.txCount, err = store.CountTransactions(ctx, s.w); err != nil {
+	if err := s.hashSegments.Load(ctx, s.w, store.Hashes); err != nil {
+		return err
+	}
+	if err := s.movementSegments.Load(ctx, s.w, store.Movements); err != nil {
 		return err
 	}
 	if err := s.ranker.Load(ctx); err != nil {

@@ -151,24 +151,35 @@ func TestRefusedOrInterruptedMigrationChangesNothing(t *testing.T) {
 		db := d.Open(t)
 		run(t, db, chain.Source(), chain.Top(), Options{})
 		want := dump(t, db)
-		w, err := db.Writer(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		explorertest.Downgrade(t, w, 7)
-		w.Close()
-		_, err = store.OpenWith(t.Context(), d.Where, store.MigrationOptions{SpareBytes: func() uint64 { return 1000 }})
-		if err == nil || !strings.Contains(err.Error(), "free some space") {
-			t.Fatalf("a migration without disk space: %v", err)
-		}
-		const steps = 8
-		for step := 1; step <= steps; step++ {
-			ctx, cancel := context.WithCancel(t.Context())
-			_, err := store.OpenWith(ctx, d.Where, store.MigrationOptions{Logger: slog.New(slog.NewTextHandler(&interrupter{step, cancel}, nil))})
-			if err == nil || ctx.Err() == nil || countRows(t, db, "balances") != len(want["holdings"]) {
-				t.Fatalf("step %d was not interrupted, or left changes: %v", step, err)
+		for _, migration := range []struct {
+			version   int64
+			steps     int
+			unchanged func() bool
+		}{
+			{8, 8, func() bool { return countRows(t, db, "balances") == len(want["holdings"]) }},
+			{9, 4, func() bool {
+				return db.QueryRow(t.Context(), "SELECT max(segment) FROM movements").Scan(new(any)) != nil
+			}},
+		} {
+			w, err := db.Writer(t.Context())
+			if err != nil {
+				t.Fatal(err)
 			}
+			explorertest.Downgrade(t, w, migration.version-1)
+			w.Close()
+			_, err = store.OpenWith(t.Context(), d.Where, store.MigrationOptions{SpareBytes: func() uint64 { return 1000 }})
+			if err == nil || !strings.Contains(err.Error(), "free some space") {
+				t.Fatalf("migration %d without disk space: %v", migration.version, err)
+			}
+			for step := 1; step <= migration.steps; step++ {
+				ctx, cancel := context.WithCancel(t.Context())
+				_, err := store.OpenWith(ctx, d.Where, store.MigrationOptions{Logger: slog.New(slog.NewTextHandler(&interrupter{step, cancel}, nil))})
+				if err == nil || ctx.Err() == nil || !migration.unchanged() {
+					t.Fatalf("step %d of migration %d was not interrupted, or left changes: %v", step, migration.version, err)
+				}
+			}
+			db = d.Open(t)
+			same(t, dump(t, db), want)
 		}
-		same(t, dump(t, d.Open(t)), want)
 	})
 }

@@ -227,25 +227,3 @@ func TestDatabaseKnowsItsNetwork(t *testing.T) {
 		}
 	})
 }
-
-// The indexer resumes counting transactions from the newest segment, and starts another when that one is full.
-func TestHashSegmentsContinueAfterARestart(t *testing.T) {
-	chain := newFinished(t, 10, 3, 3)
-	db := explorertest.SQLite(t).Open(t)
-	run(t, db, until{chain, 0}, 0, Options{})
-	w, err := db.Writer(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = w.Exec(t.Context(), "WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ?)"+
-		" INSERT INTO transaction_hashes SELECT 4, x'', n FROM s", store.SegmentSize-1)
-	if err := errors.Join(err, w.Close()); err != nil {
-		t.Fatal(err)
-	}
-	run(t, db, until{chain, 1}, 1, Options{})
-	var segments string
-	err = db.QueryRow(t.Context(), "SELECT group_concat(segment ORDER BY position) FROM transaction_hashes WHERE position > ?", int64(store.OwnAt(1))).Scan(&segments)
-	if err != nil || segments != "4,5,5" {
-		t.Errorf("the segments are %s, want 4,5,5: %v", segments, err)
-	}
-}

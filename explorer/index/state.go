@@ -28,7 +28,9 @@ type state struct {
 	prevHash crypto.Hash // hash of the last block
 	prevTime int64       // time of the last block, in milliseconds
 	set      validatorSet
-	txCount  int64 // number of transactions in the chain so far
+	txCount  int64 // number of transactions indexed since the state was loaded
+
+	hashSegments, movementSegments store.Segmenter
 
 	prevProposer ledger.ConsensusAddress // proposer of the last block
 	periods      *store.PeriodTracker

@@ -25,6 +25,8 @@ type list struct {
 	texts   []string // then byte strings; one or two keys in total
 	span    span     // bounds the first integer key
 
+	segmented bool // the indexes start with the column segment, and the conditions include store.EverySegment
+
 	// If accounts is set, the list is the union of the rows that have one of the accounts as their only argument.
 	accounts []crypto.Address
 
@@ -88,9 +90,12 @@ func (l *list) order(table string, p Page) string {
 func (l *list) rows(after []any, p Page, scanLimit int) (string, []any) {
 	beyond := l.beyond(after, p)
 	tail := l.order("", p) + " LIMIT ?"
-	parts := l.ranges()
+	parts, rangeTail := l.ranges(), tail
+	if l.segmented {
+		rangeTail = strings.Replace(tail, "ORDER BY ", "ORDER BY segment"+p.order()+", ", 1)
+	}
 	for i := range parts {
-		parts[i] = parts[i].inside("", beyond.text+tail, append(beyond.args, scanLimit)...)
+		parts[i] = parts[i].inside("", beyond.text+rangeTail, append(beyond.args, scanLimit)...)
 	}
 	if len(parts) == 1 {
 		return parts[0].text, parts[0].args

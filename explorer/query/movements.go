@@ -95,8 +95,11 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 		case f.Asset != nil:
 			l.where, l.args = "asset = ?", []any{f.Asset[:]}
 		case f.Account == nil && reference != nil:
-			l.where, l.args, reference = "reference_key = ?", []any{reference}, nil
-			l.or = "hold_reference_key = ? AND (reference_key IS NULL OR reference_key <> hold_reference_key)"
+			every := q.db.EverySegment(store.Movements)
+			l.from, l.where = "movements"+q.db.IndexedBy("movements_reference"), every+" AND reference_key = ?"
+			l.orFrom = "movements" + q.db.IndexedBy("movements_hold_reference")
+			l.or = every + " AND hold_reference_key = ? AND (reference_key IS NULL OR reference_key <> hold_reference_key)"
+			l.segmented, l.args, reference = true, []any{reference}, nil
 		}
 		if reference != nil {
 			l.only("(m.reference_key = ? OR m.hold_reference_key = ?)", reference, reference)

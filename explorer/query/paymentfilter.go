@@ -99,8 +99,9 @@ func (s *paymentScan) withReference(prefix string) {
 	high := append(slices.Clone(low), 0xff) // UTF-8 never contains this byte
 	var index paymentIndex
 	var either []fragment
-	for _, column := range []string{"reference_key", "hold_reference_key"} {
-		index = append(index, indexRange{table: "movements", where: sqlOf(column+" BETWEEN ? AND ?", low, high), sortedBy: column})
+	for _, name := range []string{"reference", "hold_reference"} {
+		column := name + "_key"
+		index = append(index, s.segmentedRange("movements_"+name, sqlOf(column+" BETWEEN ? AND ?", low, high), column))
 		either = append(either, sqlOf("m."+column+" BETWEEN ? AND ?", low, high))
 	}
 	s.conditions, s.indexes = append(s.conditions, anyOf(either)), append(s.indexes, index)
@@ -117,11 +118,11 @@ func (s *paymentScan) withAmount(f PaymentFilter) {
 			continue
 		}
 		bounds := []any{low.FillBytes(make([]byte, amountSize)), high.FillBytes(make([]byte, amountSize))}
-		r := indexRange{table: "movements", where: sqlOf("amount BETWEEN ? AND ?", bounds...), sortedBy: "amount"}
+		where, sortedBy := sqlOf("amount BETWEEN ? AND ?", bounds...), "amount"
 		if low.Cmp(high) == 0 {
-			r.where, r.sortedBy = sqlOf("amount = ?", bounds[0]), ""
+			where, sortedBy = sqlOf("amount = ?", bounds[0]), ""
 		}
-		index = append(index, r)
+		index = append(index, s.segmentedRange("movements_amount", where, sortedBy))
 		either = append(either, sqlOf("m.amount BETWEEN ? AND ? AND m.asset IN ("+store.Marks(len(groups[decimals]))+")",
 			slices.Concat(bounds, groups[decimals])...))
 	}

@@ -97,10 +97,16 @@ func (w window) condition() fragment {
 
 // An indexRange is a contiguous part of a database index that has the columns position and n.
 type indexRange struct {
-	table    string
-	where    fragment
-	sortedBy string // the column by which the range is sorted; empty if the range is in chain order
-	wanted   string // a condition that rules out keys without reading their movements; empty for none
+	table     string
+	where     fragment
+	sortedBy  string // the column by which the range is sorted; empty if the range is in chain order
+	segmented bool   // the range has one such part in each segment of the index
+	wanted    string // a condition that rules out keys without reading their movements; empty for none
+}
+
+// segmentedRange returns the same range in every segment of an index of movements.
+func (q *reading) segmentedRange(index string, where fragment, sortedBy string) indexRange {
+	return indexRange{table: "movements" + q.db.IndexedBy(index), where: where.inside(q.db.EverySegment(store.Movements)+" AND ", ""), sortedBy: sortedBy, segmented: true}
 }
 
 // indexRange.keys selects the range's keys. Only a range in chain order can be limited to the window.
@@ -263,6 +269,10 @@ func (s *paymentScan) firstKeys(x paymentIndex, w window, limit int) fragment {
 	var args []any
 	for _, r := range x {
 		query := r.keys(w)
+		if r.segmented { // the database does not know that the segments are in chain order
+			direction := s.page.order()
+			query = query.inside("SELECT * FROM (", " ORDER BY segment"+direction+", position"+direction+", n"+direction+" LIMIT ?) r", s.scanLimit+1)
+		}
 		queries, args = append(queries, query.text), append(args, query.args...)
 	}
 	return sqlOf(s.db.Merge(queries, s.orderBy(""), s.scanLimit+1)+s.orderBy("")+" LIMIT ?", append(args, limit)...)
@@ -273,8 +283,11 @@ func (s *paymentScan) firstKeys(x paymentIndex, w window, limit int) fragment {
 func (s *paymentScan) allKeys(x paymentIndex, w window) fragment {
 	var parts []fragment
 	for _, r := range x {
-		order := " ORDER BY " + cmp.Or(r.sortedBy, "position")
-		parts = append(parts, r.keys(w).inside("SELECT * FROM (", order+" LIMIT ?) r", s.keyLimit()+1))
+		order := cmp.Or(r.sortedBy, "position")
+		if r.segmented {
+			order = "segment, " + order
+		}
+		parts = append(parts, r.keys(w).inside("SELECT * FROM (", " ORDER BY "+order+" LIMIT ?) r", s.keyLimit()+1))
 	}
 	return joinSQL(parts, " UNION ALL ")
 }

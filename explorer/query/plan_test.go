@@ -209,6 +209,10 @@ var sharedRange = regexp.MustCompile(`(?m)^SCAN (` + growing + `)\b|\((rowid|pos
 // allAtPosition matches a step of an SQLite plan that reads every movement at a position.
 var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
 
+// unsegmented matches a step of an SQLite plan that reads all movements, or a whole index of amounts or references, as
+// a search does if it lacks store.EverySegment.
+var unsegmented = regexp.MustCompile(`(?m)^SCAN m$|^SCAN \w+ USING (COVERING )?INDEX movements_(amount|\w*reference)`)
+
 // bounded matches the queries for the newest block and for assets, which read no customer's rows.
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
@@ -261,7 +265,8 @@ func TestPlans(t *testing.T) {
 			t.Fatalf("only %d different queries were asked", len(spy.queries))
 		}
 		for query, args := range spy.queries {
-			if plan, whole := readsWhole(t, db, query, args...); whole {
+			plan, whole := readsWhole(t, db, query, args...)
+			if whole || unsegmented.MatchString(plan) {
 				t.Errorf("a table is read whole:\n%s\n%s", query, plan)
 			}
 		}

@@ -44,8 +44,10 @@ type database interface {
 	store.Read
 	View(ctx context.Context, read func(store.Read) error) error
 	Wait(ctx context.Context, height ledger.Height) error
+	EverySegment(t *store.Table) string
 	HashPositions(condition string) string
 	IndexedBy(index string) string
+	LeastMovements(index, columns, condition string, limit int) string
 	JoinMovement() string
 	Merge(queries []string, orderBy string, limit int) string
 	Memos() string

@@ -2,6 +2,7 @@ package query
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
@@ -26,13 +27,18 @@ func (s *search) references(text string) {
 	if len(key) > 2*ledger.MaxReferenceBytes {
 		return
 	}
-	for _, column := range []string{"m.reference", "m.hold_reference"} {
-		query := "SELECT m.position, m.n, t.hash, t.kind, " + column + " FROM movements m JOIN transactions t ON t.position = m.position WHERE "
-		column += "_key"
-		s.referenced(scoreReference, query+column+" = ? ORDER BY m.position DESC, m.n DESC", key)
-		s.referenced(scoreTextPrefix, query+column+" > ? AND "+column+" <= ? ORDER BY "+column+", m.position, m.n", key, append(slices.Clone(key), 0xff))
+	for _, name := range []string{"reference", "hold_reference"} {
+		index, column := "movements_"+name, name+"_key"
+		selected, join := "SELECT d.position, d.n, t.hash, t.kind, d."+name+" FROM ", " JOIN transactions t ON t.position = d.position"
+		s.referenced(scoreReference, selected+"movements d"+s.db.IndexedBy(index)+join+" WHERE "+s.db.EverySegment(store.Movements)+
+			" AND d."+column+" = ? ORDER BY d.segment DESC, d.position DESC, d.n DESC", key)
+		longer := s.db.LeastMovements(index, column+", position, n", column+" > ? AND "+column+" <= ? AND "+inTransaction, perSource+1)
+		s.referenced(scoreTextPrefix, selected+"("+longer+") d"+join+" ORDER BY d."+column+", d.position, d.n", key, append(slices.Clone(key), 0xff))
 	}
 }
+
+// inTransaction excludes the movements of block-level events.
+var inTransaction = "(position & " + strconv.Itoa(store.MaxTransactions) + ") > 0"
 
 // search.referenced adds the movements that a query selects to the search results.
 func (s *search) referenced(score float64, query string, args ...any) {

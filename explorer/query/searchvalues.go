@@ -103,8 +103,9 @@ func (s *search) moved(a ledger.Amount, decimals uint8, symbol string) {
 	list := all(s.reading, "movements of an amount", func(scan store.Scanner) (m movement, err error) {
 		err = scan(store.Bytes(m.hash[:]), store.Bytes(m.asset.Asset[:]), &m.kind, &m.ms, &m.position, &m.n)
 		return m, err
-	}, "SELECT t.hash, m.asset, m.type, b.time_ms, m.position, m.n FROM movements m JOIN transactions t ON t.position = m.position JOIN blocks b ON b.height = (m.position >> 20)"+
-		" WHERE m.amount = ? AND m.position > 0 ORDER BY m.position DESC, m.n DESC LIMIT ?", store.AmountBytes(a), maxAmountMatches)
+	}, "SELECT t.hash, m.asset, m.type, b.time_ms, m.position, m.n FROM movements m"+s.db.IndexedBy("movements_amount")+
+		" JOIN transactions t ON t.position = m.position JOIN blocks b ON b.height = (m.position >> 20) WHERE "+s.db.EverySegment(store.Movements)+
+		" AND m.amount = ? AND m.position > 0 ORDER BY m.segment DESC, m.position DESC, m.n DESC LIMIT ?", store.AmountBytes(a), maxAmountMatches)
 	s.more = s.more || len(list) == maxAmountMatches
 	nameAssets(s.reading, list, func(m *movement) *AssetRef { return &m.asset })
 	for i, m := range list {

@@ -16,7 +16,7 @@ type dialect struct {
 	// The `match` query selects the positions of matching memos, newest first. Its parameters are the full-text
 	// query, an upper bound on the position, and a limit.
 	match string
-	// everySegment is a condition that is always true, but lets the database seek in each segment of transaction_hashes.
+	// everySegment is the format of Store.EverySegment. Its argument is the query for the last segment.
 	everySegment string
 	// The `insert` keywords start a statement that writes buffered rows.
 	insert string
@@ -37,7 +37,7 @@ var sqlite = dialect{
 	),
 	memoColumn:   "rowid",
 	match:        "SELECT rowid FROM memos WHERE memos MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?",
-	everySegment: "segment IN (WITH RECURSIVE s (n) AS (SELECT " + lastSegment + " UNION ALL SELECT n - 1 FROM s WHERE n > 0) SELECT n FROM s)",
+	everySegment: "segment IN (WITH RECURSIVE s (n) AS (SELECT %s UNION ALL SELECT n - 1 FROM s WHERE n > 0) SELECT n FROM s)",
 	// An error discards the whole transaction anyway. With the default, OR ABORT, SQLite would copy every page that
 	// a statement changes, so that it could undo that statement alone.
 	insert:   "INSERT OR FAIL",
@@ -74,7 +74,7 @@ CREATE INDEX memos_vector ON memos USING gin (vector)`,
 	),
 	memoColumn:   "position",
 	match:        matchPostgres,
-	everySegment: "segment = ANY (ARRAY(SELECT generate_series(0, " + lastSegment + ")))",
+	everySegment: "segment = ANY (ARRAY(SELECT generate_series(0, %s)))",
 	insert:       "INSERT",
 	begin:        "BEGIN",
 	snapshot:     sql.LevelRepeatableRead,

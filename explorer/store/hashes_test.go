@@ -33,8 +33,9 @@ func TestHashesAreMigratedIntoSegments(t *testing.T) {
 	}
 
 	db := d.Open(t)
-	if got, err := store.CountTransactions(t.Context(), db); err != nil || got != count {
-		t.Errorf("counted %d transactions, want %d: %v", got, count, err)
+	var inSecond int
+	if err := db.QueryRow(t.Context(), "SELECT count(*) FROM transaction_hashes WHERE segment = 1").Scan(&inSecond); err != nil || inSecond != 2 {
+		t.Errorf("the second segment has %d transactions, want 2: %v", inSecond, err)
 	}
 	var found, first int
 	err = db.QueryRow(t.Context(), "SELECT count(*), min(position) FROM ("+db.HashPositions("short_hash = ?")+") p", store.ShortHash(hash)).Scan(&found, &first)

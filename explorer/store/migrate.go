@@ -54,8 +54,8 @@ func (d *dialect) migrations(p *progress) ([]*goose.Migration, error) {
 			if err == nil && version == 5 {
 				err = d.fillPeriods(ctx, tx)
 			}
-			if err == nil && version == 8 && d == &postgres {
-				_, err = tx.ExecContext(ctx, analyzeHoldings)
+			if analyze := analyzeAfter[version]; err == nil && analyze != "" && d == &postgres {
+				_, err = tx.ExecContext(ctx, analyze)
 			}
 			return err
 		}
@@ -64,9 +64,12 @@ func (d *dialect) migrations(p *progress) ([]*goose.Migration, error) {
 	return steps, nil
 }
 
-// analyzeHoldings gives migration 8's tables statistics, without which a page of holders would sort all of them. It
-// skips empty tables, because the planner would then expect them to stay tiny.
-const analyzeHoldings = "DO $$ BEGIN IF EXISTS (SELECT FROM holdings) THEN ANALYZE holdings, ranks; END IF; END $$"
+// analyzeAfter gives PostgreSQL statistics for a migration's new tables and columns, without which a page of results
+// could sort all rows. It skips empty tables, because the planner would then expect them to stay tiny.
+var analyzeAfter = map[int64]string{
+	8: "DO $$ BEGIN IF EXISTS (SELECT FROM holdings) THEN ANALYZE holdings, ranks; END IF; END $$",
+	9: "DO $$ BEGIN IF EXISTS (SELECT FROM movements) THEN ANALYZE movements (segment); END IF; END $$",
+}
 
 // progress reports the steps of migrations.
 type progress struct{ logger *slog.Logger }
@@ -145,19 +148,30 @@ func (s *Store) upgrade(ctx context.Context, provider *goose.Provider, logger *s
 	return nil
 }
 
-// bytesPerBalance is the disk space that migration 8 needs for its tables, its log and its temporary files.
-const bytesPerBalance = 400
+// spaceNeeded has, by version, the query for the bytes of disk space that a migration needs for its tables, its log and
+// its temporary files. The queries must work in every earlier schema.
+var spaceNeeded = map[int64]string{
+	8: "SELECT 400 * count(*) FROM balances",
+	9: "SELECT 100 * count(*) + 4 * coalesce(sum(length(reference_key)), 0) FROM movements",
+}
 
-// checkSpace keeps migration 8 from filling a disk that a validator shares.
+// checkSpace keeps the migrations after a version from filling a disk that a validator shares.
 func (s *Store) checkSpace(ctx context.Context, version int64, spareBytes func() uint64) error {
-	if version >= 8 || spareBytes == nil {
+	if spareBytes == nil {
 		return nil
 	}
-	var balances uint64
-	if err := s.QueryRow(ctx, "SELECT count(*) FROM balances").Scan(&balances); err != nil {
-		return fmt.Errorf("count the balances: %w", err)
+	var needed uint64
+	for migration, query := range spaceNeeded {
+		if migration <= version {
+			continue
+		}
+		var bytes uint64
+		if err := s.QueryRow(ctx, query).Scan(&bytes); err != nil {
+			return fmt.Errorf("estimate the disk space for migration %d: %w", migration, err)
+		}
+		needed += bytes
 	}
-	if needed, spare := balances*bytesPerBalance, spareBytes(); needed > spare {
+	if spare := spareBytes(); needed > spare {
 		return fmt.Errorf("its migration needs %s of disk space, but only %s is spare: free some space", humanize.IBytes(needed), humanize.IBytes(spare))
 	}
 	return nil

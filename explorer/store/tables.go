@@ -12,7 +12,7 @@ var (
 	Hashes           = &Table{"transaction_hashes", []string{"segment", "short_hash", "position"}, nil}
 	Subjects         = &Table{"subjects", []string{"subject", "position"}, nil}
 	Events           = &Table{"events", []string{"position", "n", "type", "asset", "body"}, nil}
-	Movements        = &Table{"movements", []string{"position", "n", "type", "asset", "payer", "payee", "amount", "hold", "reference", "reference_key"}, nil}
+	Movements        = &Table{"movements", []string{"position", "n", "type", "asset", "payer", "payee", "amount", "hold", "reference", "reference_key", "segment"}, nil}
 	Entries          = &Table{"entries", []string{"account", "asset", "position", "n", "side", "amount", "available", "held"}, nil}
 	Holdings         = &Table{"holdings", []string{"account", "extra", "asset", "funded"}, []string{"account", "extra", "asset"}}
 	Ranks            = &Table{"ranks", []string{"key"}, nil}
@@ -61,8 +61,8 @@ const MainAssets = 4
 var counters = map[*Table]bool{AssetCounts: true, Counts: true, Statistics: true}
 
 // FromBlocks maps each table that is derived only from blocks to its sort columns. Two explorer databases for
-// the same chain have identical rows in these tables, with two exceptions: subjects can have rows that entries
-// imply, and ranks and rank_changes are equal only in their sum.
+// the same chain have identical rows in these tables, with three exceptions: subjects can have rows that entries
+// imply, ranks and rank_changes are equal only in their sum, and a migration puts all movements in segment 0.
 var FromBlocks = map[*Table]string{
 	Progress: "id", Blocks: "height", ValidatorSets: "height", Transactions: "position", Subjects: "subject, position",
 	Events: "position, n", Movements: "position, n", Entries: "account, asset, position, n, side", Holdings: "account, asset",

@@ -1,4 +1,4 @@
--- Finds transactions by hash; hashes.go explains the segments and the short hashes.
+-- Finds transactions by hash; segments.go explains the segments, and hashes.go the short hashes.
 DROP INDEX transactions_hash;
 
 CREATE TABLE transaction_hashes (
