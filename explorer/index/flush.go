@@ -104,7 +104,8 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 	return nil
 }
 
-// load reads the hash, time and validators of the last indexed block, and everything else that later blocks continue.
+// load reads the hash, time and validators of the last indexed block, and the state of the segments, the ranking
+// and the validators' periods.
 func (s *state) load(ctx context.Context, height ledger.Height) error {
 	var proposer []byte // empty for genesis
 	err := s.w.QueryRow(ctx, "SELECT hash, time_ms, proposer FROM blocks WHERE height = ?", int64(height)).

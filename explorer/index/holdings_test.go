@@ -158,7 +158,8 @@ func TestRefusedOrInterruptedMigrationChangesNothing(t *testing.T) {
 		}{
 			{8, 8, func() bool { return countRows(t, db, "balances") == len(want["holdings"]) }},
 			{9, 4, func() bool {
-				return db.QueryRow(t.Context(), "SELECT max(segment) FROM movements").Scan(new(any)) != nil
+				err := db.QueryRow(t.Context(), "SELECT max(segment) FROM movements").Scan(new(any))
+				return err != nil && strings.Contains(err.Error(), "column")
 			}},
 		} {
 			w, err := db.Writer(t.Context())

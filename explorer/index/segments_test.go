@@ -30,9 +30,9 @@ func TestHashSegmentsContinueAfterARestart(t *testing.T) {
 	}
 }
 
-// Readers need segments that never decrease in chain order. A migration makes an oversized segment, and a rollback
-// reopens one.
-func TestMovementSegmentsContinueAfterAMigrationAndARollback(t *testing.T) {
+// Readers need segments that never decrease in chain order. Segment 0 can be oversized, because migration 9 puts all
+// movements there, and a rollback can reopen a segment.
+func TestMovementSegmentsContinueAfterARollback(t *testing.T) {
 	chain, d := newFinished(t, 10, 6, 3), explorertest.SQLite(t)
 	db := d.Open(t)
 	run(t, db, until{chain, 0}, 0, Options{})

@@ -100,7 +100,7 @@ type indexRange struct {
 	table     string
 	where     fragment
 	sortedBy  string // the column by which the range is sorted; empty if the range is in chain order
-	segmented bool   // the range has one such part in each segment of the index
+	segmented bool   // the index starts with the column segment, and the range covers the same keys in every segment
 	wanted    string // a condition that rules out keys without reading their movements; empty for none
 }
 

@@ -203,8 +203,8 @@ func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 }
 
 // sharedRange matches a step of an SQLite plan that reads a range in which the rows of all customers are mixed.
-var sharedRange = regexp.MustCompile(`(?m)^SCAN (` + growing + `)\b|\((rowid|position|created|height)[<>]|` +
-	`\((asset|amount|kind|code|status|\w*reference_key)(=\?\)|[<>]|=\? AND (status|created|position[<>]))`)
+var sharedRange = regexp.MustCompile(`(?m)^SCAN (` + growing + `)\b|\((rowid|position|created|height)[<>]|\(segment=|` +
+	`\((asset|kind|code|status)(=\?\)|[<>]|=\? AND (status|created|position[<>]))`)
 
 // allAtPosition matches a step of an SQLite plan that reads every movement at a position.
 var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
@@ -247,6 +247,25 @@ func readsWhole(t *testing.T, db *store.Store, query string, args ...any) (plan 
 	return plan, sequential.MatchString(plan) || scanned1.MatchString(plan) && (sorted.MatchString(plan) || !strings.Contains(query, "LIMIT"))
 }
 
+// sortsSegments reports whether SQLite sorts the rows that it finds in a segmented index of movements, instead of
+// reading them in order until it has enough.
+func sortsSegments(t *testing.T, db *store.Store, query string, args []any) bool {
+	t.Helper()
+	searches, sorts := map[int]bool{}, false // by the step's parent
+	err := store.Each(t.Context(), db, func(scan store.Scanner) error {
+		var parent int
+		var step string
+		err := scan(new(any), &parent, new(any), &step)
+		searches[parent] = searches[parent] || strings.Contains(step, "INDEX movements_") && strings.Contains(step, "(segment=?")
+		sorts = sorts || searches[parent] && strings.Contains(step, "TEMP B-TREE")
+		return err
+	}, "EXPLAIN QUERY PLAN "+query, args...)
+	if err != nil {
+		t.Fatalf("%s: %v", query, err)
+	}
+	return sorts
+}
+
 // No question makes a database read a table that grows with the chain from end to
 // end: everything is found along an index.
 func TestPlans(t *testing.T) {
@@ -268,6 +287,10 @@ func TestPlans(t *testing.T) {
 			plan, whole := readsWhole(t, db, query, args...)
 			if whole || unsegmented.MatchString(plan) {
 				t.Errorf("a table is read whole:\n%s\n%s", query, plan)
+			}
+			// SQLite limits the sort of store.LeastKeys in each segment.
+			if d.Kind == "sqlite" && !strings.Contains(query, inTransaction) && sortsSegments(t, db, query, args) {
+				t.Errorf("all matches in the segments are sorted:\n%s\n%s", query, plan)
 			}
 		}
 		clear(spy.queries)

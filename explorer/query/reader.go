@@ -47,7 +47,7 @@ type database interface {
 	EverySegment(t *store.Table) string
 	HashPositions(condition string) string
 	IndexedBy(index string) string
-	LeastMovements(index, columns, condition string, limit int) string
+	LeastKeys(index, columns, condition string, limit int) string
 	JoinMovement() string
 	Merge(queries []string, orderBy string, limit int) string
 	Memos() string

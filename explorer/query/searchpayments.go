@@ -29,11 +29,12 @@ func (s *search) references(text string) {
 	}
 	for _, name := range []string{"reference", "hold_reference"} {
 		index, column := "movements_"+name, name+"_key"
-		selected, join := "SELECT d.position, d.n, t.hash, t.kind, d."+name+" FROM ", " JOIN transactions t ON t.position = d.position"
-		s.referenced(scoreReference, selected+"movements d"+s.db.IndexedBy(index)+join+" WHERE "+s.db.EverySegment(store.Movements)+
-			" AND d."+column+" = ? ORDER BY d.segment DESC, d.position DESC, d.n DESC", key)
-		longer := s.db.LeastMovements(index, column+", position, n", column+" > ? AND "+column+" <= ? AND "+inTransaction, perSource+1)
-		s.referenced(scoreTextPrefix, selected+"("+longer+") d"+join+" ORDER BY d."+column+", d.position, d.n", key, append(slices.Clone(key), 0xff))
+		selected, join := "SELECT m.position, m.n, t.hash, t.kind, m."+name+" FROM ", " JOIN transactions t ON t.position = m.position"
+		s.referenced(scoreReference, selected+"movements m"+s.db.IndexedBy(index)+join+" WHERE "+s.db.EverySegment(store.Movements)+
+			" AND m."+column+" = ? ORDER BY m.segment DESC, m.position DESC, m.n DESC", key)
+		longer := s.db.LeastKeys(index, column+", position, n", column+" > ? AND "+column+" <= ? AND "+inTransaction, perSource+1)
+		s.referenced(scoreTextPrefix, selected+"("+longer+") d "+s.db.JoinMovement()+join+" ORDER BY d."+column+", d.position, d.n",
+			key, append(slices.Clone(key), 0xff))
 	}
 }
 

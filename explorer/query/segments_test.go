@@ -1,11 +1,13 @@
 package query
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/tallystick/tallystick/client/describe"
@@ -101,73 +103,116 @@ func TestSegmentsDoNotAffectAnswers(t *testing.T) {
 	})
 }
 
+// fillSegments replaces all movements with `count` others, whose amounts and references are given by valueOf. The first
+// `opening` of them belong to the genesis block, and the rest to the first transaction of block 1.
+func fillSegments(t testing.TB, db *store.Store, asset crypto.Address, count, opening, segments int, valueOf func(i int) uint64) {
+	t.Helper()
+	w, err := db.Writer(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	err = errors.Join(w.Begin(t.Context()), w.Exec(t.Context(), "DELETE FROM movements"))
+	for i := 0; i < count && err == nil; i++ {
+		position, value := store.TxAt(1, 0), valueOf(i)
+		if i < opening {
+			position = store.OwnAt(0)
+		}
+		w.Add(store.Movements, int64(position), int64(i), int64(ledger.EventTransfer), asset[:], asset[:], asset[:],
+			store.AmountBytes(ledger.NewAmount(value)), nil, invoice(value), []byte(invoice(value)), int64(i)*int64(segments)/int64(count))
+		err = w.FlushIfLarge(t.Context())
+	}
+	if err = errors.Join(err, w.CommitAside(t.Context())); err == nil && db.Kind() == "postgres" {
+		err = w.Exec(t.Context(), "VACUUM ANALYZE movements") // as autovacuum would
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func invoice(number uint64) string { return fmt.Sprintf("inv-%08d", number) }
+
+// A search for a prefix returns the least references of all segments. The genesis block has lesser ones, but has no
+// transaction to show.
+func TestPrefixSearchMergesSegments(t *testing.T) {
+	const count, opening = 1000, 2 * MaxHits
+	eachQuery(t, 1, 1, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
+		shuffled := rand.New(rand.NewPCG(7, 8)).Perm(count)
+		var want []string
+		fillSegments(t, r.db.(*store.Store), chain.Network().Settlement, count, opening, 7, func(i int) uint64 {
+			if i < opening {
+				return uint64(i)
+			}
+			want = append(want, invoice(uint64(opening+shuffled[i])))
+			return uint64(opening + shuffled[i])
+		})
+		slices.Sort(want)
+		hits, err := r.Search(t.Context(), "inv-0", MaxHits)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, hit := range hits.Items {
+			got = append(got, hit.Label)
+		}
+		if !slices.Equal(got, want[:MaxHits]) {
+			t.Errorf("found %v, want %v", got, want[:MaxHits])
+		}
+	})
+}
+
 // BenchmarkSegments times searches among 300,000 movements, in one segment and in as many as 100 million would
-// have. Every tenth movement has the same amount and reference, and those of the others are unique.
+// have. Every tenth movement has the same amount and reference, and those of the others are unique and in random order.
 //
 //	scripts/postgres go test ./explorer/query -run '^$' -bench Segments -benchtime 20x
 func BenchmarkSegments(b *testing.B) {
-	const count = 300_000
+	const count, frequent, rare = 300_000, 1, 1000
+	shuffled := rand.New(rand.NewPCG(9, 10)).Perm(count)
+	valueOf := func(i int) uint64 {
+		if shuffled[i]%10 == frequent {
+			return frequent
+		}
+		return uint64(shuffled[i])
+	}
 	databases := []explorertest.Database{explorertest.SQLite(b)}
 	if d, ok := explorertest.Postgres(b); ok {
 		databases = append(databases, d)
 	}
 	chain := explorertest.New(b, 1)
 	chain.Grow(1)
-	coin := chain.Network().Settlement
 	for _, d := range databases {
 		r, db := indexed(b, d, chain)
-		asset, err := r.AssetRef(b.Context(), coin)
+		asset, err := r.AssetRef(b.Context(), chain.Network().Settlement)
 		if err != nil {
 			b.Fatal(err)
 		}
 		for _, segments := range []int{1, 100_000_000/store.SegmentSize + 1} {
-			fillSegments(b, db, coin, count, segments)
-			for name, value := range map[string]int64{"rare": count/2 + 1, "frequent": 1} {
-				amount, reference := new(big.Rat).SetFrac(big.NewInt(value), unitsPerWhole(asset.Decimals)), fmt.Sprintf("%08d", value)
-				for _, search := range []struct {
-					name string
-					run  func() (any, error)
-				}{
-					{"amount", func() (any, error) { return r.Payments(b.Context(), PaymentFilter{Min: amount, Max: amount}, Page{}) }},
-					{"prefix", func() (any, error) { return r.Payments(b.Context(), PaymentFilter{Reference: reference}, Page{}) }},
-					{"reference", func() (any, error) { return r.Movements(b.Context(), MovementFilter{Reference: reference}, Page{}) }},
-					{"search-prefix", func() (any, error) { return r.Search(b.Context(), reference[:4], 0) }},
-					{"search-amount", func() (any, error) {
-						return r.Search(b.Context(), describe.Decimal(ledger.NewAmount(uint64(value)), asset.Decimals)+" "+asset.Symbol, 0)
-					}},
-				} {
-					b.Run(fmt.Sprintf("%s/%d/%s-%s", d.Kind, segments, name, search.name), func(b *testing.B) {
-						for b.Loop() {
-							if _, err := search.run(); err != nil {
-								b.Fatal(err)
-							}
+			fillSegments(b, db, asset.Asset, count, 0, segments, valueOf)
+			measure := func(name string, search func(context.Context) (any, error)) {
+				b.Run(fmt.Sprintf("%s/%d/%s", d.Kind, segments, name), func(b *testing.B) {
+					for b.Loop() {
+						if _, err := search(b.Context()); err != nil {
+							b.Fatal(err)
 						}
-					})
-				}
+					}
+				})
 			}
+			for _, value := range []uint64{rare, frequent} {
+				name, reference := map[uint64]string{rare: "rare-", frequent: "frequent-"}[value], invoice(value)
+				amount := new(big.Rat).SetFrac(big.NewInt(int64(value)), unitsPerWhole(asset.Decimals))
+				text := describe.Decimal(ledger.NewAmount(value), asset.Decimals) + " " + asset.Symbol
+				measure(name+"payments-amount", func(ctx context.Context) (any, error) {
+					return r.Payments(ctx, PaymentFilter{Min: amount, Max: amount}, Page{})
+				})
+				measure(name+"payments-reference", func(ctx context.Context) (any, error) {
+					return r.Payments(ctx, PaymentFilter{Reference: reference}, Page{})
+				})
+				measure(name+"movements", func(ctx context.Context) (any, error) {
+					return r.Movements(ctx, MovementFilter{Reference: reference, Type: "transfer"}, Page{})
+				})
+				measure(name+"search", func(ctx context.Context) (any, error) { return r.Search(ctx, text, 0) })
+			}
+			measure("search-prefix", func(ctx context.Context) (any, error) { return r.Search(ctx, "inv-0", 0) })
 		}
-	}
-}
-
-// fillSegments replaces all movements with the legs of the first transaction in block 1.
-func fillSegments(b *testing.B, db *store.Store, asset crypto.Address, count, segments int) {
-	w, err := db.Writer(b.Context())
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer w.Close()
-	err = errors.Join(w.Begin(b.Context()), w.Exec(b.Context(), "DELETE FROM movements"))
-	for i := 0; i < count && err == nil; i++ {
-		value := uint64(i)
-		if i%10 == 0 {
-			value = 1
-		}
-		reference := fmt.Sprintf("%08d", value)
-		w.Add(store.Movements, int64(store.TxAt(1, 0)), int64(i), int64(ledger.EventTransfer), asset[:], asset[:], asset[:],
-			store.AmountBytes(ledger.NewAmount(value)), nil, reference, []byte(reference), int64(i)*int64(segments)/int64(count))
-		err = w.FlushIfLarge(b.Context())
-	}
-	if err := errors.Join(err, w.CommitAside(b.Context())); err != nil {
-		b.Fatal(err)
 	}
 }

@@ -23,16 +23,16 @@ func lastSegment(t *Table) string { return "(SELECT max(segment) FROM " + t.name
 // segment of an index. The database reads the segments in order only if the query sorts by segment first.
 func (s *Store) EverySegment(t *Table) string { return fmt.Sprintf(s.d.everySegment, lastSegment(t)) }
 
-// LeastMovements returns the query for the first `limit` movements that satisfy a condition, in the order of the
-// columns that follow segment in an index. The database reads at most `limit` of them from each segment. SQLite does
-// that without help, but PostgreSQL needs a subquery for each segment.
-func (s *Store) LeastMovements(index, columns, condition string, limit int) string {
+// LeastKeys returns the query for the first `limit` keys that satisfy a condition, in an index of movements. `columns`
+// lists the index's columns after segment, which are selected and give the order. The database reads at most `limit`
+// such keys from each segment. SQLite does that without help, but PostgreSQL needs a subquery for each segment.
+func (s *Store) LeastKeys(index, columns, condition string, limit int) string {
 	first := " ORDER BY " + columns + " LIMIT " + strconv.Itoa(limit)
 	if s.d != &postgres {
-		return "SELECT * FROM movements" + s.IndexedBy(index) + " WHERE " + s.EverySegment(Movements) + " AND " + condition + first
+		return "SELECT " + columns + " FROM movements" + s.IndexedBy(index) + " WHERE " + s.EverySegment(Movements) + " AND " + condition + first
 	}
-	return "SELECT m.* FROM unnest(ARRAY(SELECT generate_series(0, " + lastSegment(Movements) + "))) s (number)" +
-		" CROSS JOIN LATERAL (SELECT * FROM movements WHERE segment = s.number AND " + condition + first + ") m" + first
+	return "SELECT k.* FROM unnest(ARRAY(SELECT generate_series(0, " + lastSegment(Movements) + "))) s (number)" +
+		" CROSS JOIN LATERAL (SELECT " + columns + " FROM movements WHERE segment = s.number AND " + condition + first + ") k" + first
 }
 
 // A Segmenter assigns the new rows of a table to segments. The zero value is for an empty table.
