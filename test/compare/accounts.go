@@ -31,12 +31,13 @@ func newPayees(ctx context.Context, r *run) ([]figure, error) {
 }
 
 // manyAccounts is like saturated, but the number of accounts is given and scaled.
-func manyAccounts(accounts, transfers int) load {
+func manyAccounts(size plan) load {
 	return func(ctx context.Context, r *run) ([]figure, error) {
-		if err := r.populate(ctx, plan{accounts: r.scaled(accounts), transfers: r.scaled(transfers)}); err != nil {
+		scaled := plan{accounts: r.scaled(size.accounts), transfers: r.scaled(size.transfers), sorted: size.sorted}
+		if err := r.populate(ctx, scaled); err != nil {
 			return nil, err
 		}
-		return r.saturate(ctx, r.scaled(transfers))
+		return r.saturate(ctx, scaled.transfers)
 	}
 }
 
@@ -78,7 +79,7 @@ func payFile(ctx context.Context, r *run) ([]figure, error) {
 	if err := r.planPopulation(ctx, plan{accounts: r.scaled(80_000)}); err != nil {
 		return nil, err
 	}
-	rows, file := r.population.opening(0, r.population.accounts), filepath.Join(r.net.dir, "rows.csv")
+	rows, file := r.population.opening(r.population.creationOrder()), filepath.Join(r.net.dir, "rows.csv")
 	text := []byte("to,amount,asset,reference\n")
 	for _, row := range rows {
 		asset := layout.Assets[slices.Index(r.population.assets[:], row.Asset)]

@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,15 +60,19 @@ func TestTransfersStayAmongHoldersAndNeverOverdraw(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := crypto.Address{2}
-	for _, size := range []plan{{1, 1000, 1}, {101, 1000, 7}, {4000, 1000, 1}} {
+	for _, size := range []plan{{1, 1000, 1, false}, {101, 1000, 7, false}, {4000, 1000, 1, false}, {4000, 1000, 1, true}} {
 		p, err := newPopulation(size, &ledger.Network{Settlement: crypto.Address{1}}, second, key)
 		if err != nil {
 			t.Fatal(err)
 		}
 		type holding struct{ account, asset crypto.Address }
 		balances, references, inSecond := map[holding]ledger.Amount{}, map[string]bool{}, 0
-		for _, leg := range p.opening(0, p.accounts) {
+		opening := p.opening(p.creationOrder())
+		for _, leg := range opening {
 			balances[holding{leg.To, leg.Asset}] = leg.Amount
+		}
+		if sorted := slices.IsSortedFunc(opening, func(a, b ledger.Leg) int { return a.To.Compare(b.To) }); sorted != size.sorted {
+			t.Errorf("%+v: the accounts are created in the wrong order", size)
 		}
 		for range p.transfers {
 			_, transfer := p.nextTransfer()

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -27,11 +28,13 @@ const (
 type plan struct {
 	accounts, transfers int
 	legs                int // per transfer; defaults to 1
+	// sorted creates the accounts in order of address. An explorer indexes millions of them much sooner in that order.
+	sorted bool
 }
 
 // population is a set of numbered accounts that pay each other at random. Deriving millions of keys would take minutes,
 // so the transfers are drawn in advance and only their payers get keys. The other addresses are hashes, like those of
-// keys, so the accounts are numbered and created in random order of address. The seeds are the same for every build.
+// keys, so the accounts are numbered in random order of address. The seeds are the same for every build.
 type population struct {
 	plan
 	net      *ledger.Network
@@ -119,13 +122,34 @@ func (p *population) leg(from *payer, asset int, pay payment) ledger.Leg {
 	}
 }
 
-// opening returns the payments that create the accounts from first up to, but excluding, end.
-func (p *population) opening(first, end int) (legs []ledger.Leg) {
-	for i := first; i < end; i++ {
-		for asset := range p.assets {
-			if asset == 1 && i%secondAssetEvery != 0 {
-				continue
-			}
+// assetsOf returns the number of assets that an account holds.
+func assetsOf(account int) int {
+	if account%secondAssetEvery == 0 {
+		return 2
+	}
+	return 1
+}
+
+// creationOrder returns the numbers of all accounts, in the order in which they are created.
+func (p *population) creationOrder() []int {
+	numbers := make([]int, p.accounts)
+	for i := range numbers {
+		numbers[i] = i
+	}
+	if p.sorted {
+		addresses := make([]crypto.Address, p.accounts)
+		for i := range addresses {
+			addresses[i] = p.address(i)
+		}
+		slices.SortFunc(numbers, func(a, b int) int { return addresses[a].Compare(addresses[b]) })
+	}
+	return numbers
+}
+
+// opening returns the payments that create some accounts.
+func (p *population) opening(accounts []int) (legs []ledger.Leg) {
+	for _, i := range accounts {
+		for asset := range assetsOf(i) {
 			units := logUniform(p.random, minReserve, maxReserve)
 			if known := p.payers[i]; known != nil {
 				units += known.spends[asset]
@@ -155,9 +179,16 @@ func (p *population) signIssue() [][]byte {
 
 // signFunding returns the largest possible transfers that create the accounts.
 func (p *population) signFunding() [][]byte {
-	const each = ledger.MaxLegs / (secondAssetEvery + 1) * secondAssetEvery // accounts
-	return p.sign((p.accounts+each-1)/each, func(i int) (*payer, ledger.Operation) {
-		return p.funder, &ledger.Transfer{Legs: p.opening(i*each, min((i+1)*each, p.accounts))}
+	var groups [][]int // the accounts of each transfer
+	legs := ledger.MaxLegs
+	for _, i := range p.creationOrder() {
+		if legs+len(p.assets) > ledger.MaxLegs {
+			groups, legs = append(groups, nil), 0
+		}
+		groups[len(groups)-1], legs = append(groups[len(groups)-1], i), legs+assetsOf(i)
+	}
+	return p.sign(len(groups), func(i int) (*payer, ledger.Operation) {
+		return p.funder, &ledger.Transfer{Legs: p.opening(groups[i])}
 	})
 }
 
