@@ -152,7 +152,7 @@ func (s *Store) upgrade(ctx context.Context, provider *goose.Provider, logger *s
 // its temporary files. The queries must work in every earlier schema.
 var spaceNeeded = map[int64]string{
 	8: "SELECT 400 * count(*) FROM balances",
-	9: "SELECT 250 * coalesce(sum(movements), 0) FROM asset_counts", // enough if all have references of the greatest length
+	9: "SELECT 250 * coalesce(sum(movements), 0) FROM asset_counts", // enough if all have ASCII references of the greatest length
 }
 
 // checkSpace keeps the migrations after a version from filling a disk that a validator shares.
