@@ -194,6 +194,9 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	blocks := explorerhost.WithArchives(source, s.archives...)
 	defer blocks.Close()
 	height, _ := db.Height()
+	if s.index.From != nil {
+		height = min(height, *s.index.From)
+	}
 	fmt.Fprintf(c.OutOrStdout(), "indexing network %s into %s, from block %d\n", source.Network().ID, db.Name(), height)
 	group, ctx := errgroup.WithContext(ctx)
 	follower := index.New(db, blocks, s.index)
@@ -257,7 +260,7 @@ func (s explorerService) open(ctx context.Context, f *nodeFlags, o client.Option
 		if nodes != nil {
 			nodes.Close()
 		}
-		return nil, nil, explorerDatabaseError(err)
+		return nil, nil, explorerDatabaseError(ctx, err)
 	case nodes == nil: // there was no migration
 		if err := connect(db); err != nil {
 			db.Close()
@@ -268,7 +271,7 @@ func (s explorerService) open(ctx context.Context, f *nodeFlags, o client.Option
 }
 
 // explorerDatabaseError adds a hint to an error in opening the database.
-func explorerDatabaseError(err error) error {
+func explorerDatabaseError(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, store.ErrNewer):
 		return exitError(exitUsage, err, "use the release that created the database, or pass another --db")
@@ -276,6 +279,8 @@ func explorerDatabaseError(err error) error {
 		return explorerError(err)
 	case errors.Is(err, store.ErrSharedSession):
 		return exitError(exitConfig, err, "")
+	case ctx.Err() != nil: // the driver's error would only describe the rollback
+		return exitError(exitFailed, errors.New("interrupted while opening or migrating the explorer's database"), "no data is lost; run the command again")
 	}
 	return exitError(exitFailed, err, "check the path or URL in --db")
 }

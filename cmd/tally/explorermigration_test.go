@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -55,5 +56,51 @@ func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
 		if (version > 7) != c.migrated || strings.Count(out.String(), c.want) != 1 {
 			t.Errorf("%v: schema version %d; want migrated %t, and %q once in:\n%s", c.flags, version, c.migrated, c.want, &out)
 		}
+	}
+}
+
+// cancelOnStep is an output that cancels a command when it logs a step of a migration.
+type cancelOnStep struct {
+	bytes.Buffer
+	cancel context.CancelFunc
+}
+
+func (c *cancelOnStep) Write(text []byte) (int, error) {
+	if bytes.Contains(text, []byte("finished a step")) {
+		c.cancel()
+	}
+	return c.Buffer.Write(text)
+}
+
+func TestInterruptedExplorerMigrationContinuesOnTheNextStart(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // the command lowers the limit
+	d, chain := explorertest.SQLite(t), explorertest.New(t, 1)
+	chain.Grow(3)
+	db := d.Open(t)
+	indextest.Update(t, db, chain)
+	w, err := db.Writer(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	explorertest.Downgrade(t, w, 7)
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	offline := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer offline.Close()
+	// The address is in use, so the command ends if it gets as far as serving.
+	args := []string{"explorer", "--db", d.Where, "--rpc", offline.URL, "--timeout", "10m", "--listen", offline.Listener.Addr().String(), "--from", "2"}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	first := &cancelOnStep{cancel: cancel}
+	execute(ctx, args, first, first)
+	if !strings.Contains(first.String(), "run the command again") || strings.Contains(first.String(), "check the path") {
+		t.Errorf("the interrupted command printed:\n%s", first)
+	}
+	var second bytes.Buffer
+	execute(t.Context(), args, &second, &second)
+	if !strings.Contains(second.String(), "migrated the explorer's database") || !strings.Contains(second.String(), "from block 2\n") {
+		t.Errorf("the next command printed:\n%s", &second)
 	}
 }
