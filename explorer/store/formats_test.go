@@ -14,7 +14,7 @@ import (
 )
 
 // docs/FORMATS.md lists the tables that there are, each with its key, and the number
-// of the format, on both databases; its example runs.
+// of the format, on both databases; its examples run.
 func TestFormats(t *testing.T) {
 	text, err := os.ReadFile("../../docs/FORMATS.md")
 	if err != nil {
@@ -53,12 +53,17 @@ func TestFormats(t *testing.T) {
 			}
 		}
 		if d.Kind == "sqlite" {
-			_, example, _ := strings.Cut(section, "    SELECT ")
-			rows, err := db.Query(t.Context(), "SELECT "+strings.TrimSpace(example))
-			if err != nil {
-				t.Fatalf("the example: %v", err)
+			examples := regexp.MustCompile(`(?m)^    SELECT [^;]+`).FindAllString(section, -1)
+			if len(examples) == 0 {
+				t.Error("docs/FORMATS.md has no examples")
 			}
-			rows.Close()
+			for _, example := range examples {
+				rows, err := db.Query(t.Context(), example)
+				if err != nil {
+					t.Fatalf("%s: %v", example, err)
+				}
+				rows.Close()
+			}
 		}
 	})
 }
