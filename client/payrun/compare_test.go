@@ -3,6 +3,7 @@ package payrun
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -63,11 +64,19 @@ func TestCompareReadsEachDraftOnceForAllPayers(t *testing.T) {
 	compare := func() {
 		found, _ = Compare(t.Context(), o, &ledger.Body{Sender: crypto.Address{2}, Op: collection}, options)
 	}
-	without := testing.AllocsPerRun(1, compare)
+	// AllocsPerRun also counts the allocations of other goroutines, which can only increase its result.
+	allocations := func() float64 {
+		least := math.Inf(1)
+		for range 30 {
+			least = min(least, testing.AllocsPerRun(1, compare))
+		}
+		return least
+	}
+	without := allocations()
 	for i := range drafts {
 		options.Drafts = append(options.Drafts, Draft{ID: crypto.Hash{byte(i)}, Body: &ledger.Body{Op: &ledger.TransferFrom{Legs: collection.Legs[:1]}}})
 	}
-	if added := testing.AllocsPerRun(1, compare) - without; added >= payers*drafts/2 || len(found) != 1 {
+	if added := allocations() - without; added >= payers*drafts/2 || len(found) != 1 {
 		t.Errorf("the drafts cost %.0f allocations, and %d legs resemble them, want 1", added, len(found))
 	}
 }
