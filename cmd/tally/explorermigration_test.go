@@ -13,13 +13,16 @@ import (
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/explorer/store"
 )
 
-func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // the command lowers the limit
-	d := explorertest.SQLite(t)
+// schema7Index returns the index of a short chain, with the tables of release 0.4.0.
+func schema7Index(t *testing.T) (explorertest.Database, *store.Store) {
+	t.Helper()
+	d, chain := explorertest.SQLite(t), explorertest.New(t, 1)
+	chain.Grow(3)
 	db := d.Open(t)
-	indextest.Update(t, db, explorertest.New(t, 1))
+	indextest.Update(t, db, chain)
 	w, err := db.Writer(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -28,6 +31,12 @@ func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
+	return d, db
+}
+
+func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // the command lowers the limit
+	d, db := schema7Index(t)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/offline" {
 			panic(http.ErrAbortHandler)
@@ -74,18 +83,7 @@ func (c *cancelOnStep) Write(text []byte) (int, error) {
 
 func TestInterruptedExplorerMigrationContinuesOnTheNextStart(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // the command lowers the limit
-	d, chain := explorertest.SQLite(t), explorertest.New(t, 1)
-	chain.Grow(3)
-	db := d.Open(t)
-	indextest.Update(t, db, chain)
-	w, err := db.Writer(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	explorertest.Downgrade(t, w, 7)
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	d, _ := schema7Index(t)
 	offline := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer offline.Close()
 	// The address is in use, so the command ends if it gets as far as serving.
