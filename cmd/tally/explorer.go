@@ -193,11 +193,14 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	source := remote.New(nodes)
 	blocks := explorerhost.WithArchives(source, s.archives...)
 	defer blocks.Close()
-	height, _ := db.Height()
-	if s.index.From != nil {
-		height = min(height, *s.index.From)
+	first, indexed := db.Height()
+	if indexed {
+		first++
 	}
-	fmt.Fprintf(c.OutOrStdout(), "indexing network %s into %s, from block %d\n", source.Network().ID, db.Name(), height)
+	if s.index.From != nil {
+		first = min(first, *s.index.From)
+	}
+	fmt.Fprintf(c.OutOrStdout(), "indexing network %s into %s, from block %d\n", source.Network().ID, db.Name(), first)
 	group, ctx := errgroup.WithContext(ctx)
 	follower := index.New(db, blocks, s.index)
 	if s.listen != "" {
@@ -279,8 +282,8 @@ func explorerDatabaseError(ctx context.Context, err error) error {
 		return explorerError(err)
 	case errors.Is(err, store.ErrSharedSession):
 		return exitError(exitConfig, err, "")
-	case ctx.Err() != nil: // the driver's error would only describe the rollback
-		return exitError(exitFailed, errors.New("interrupted while opening or migrating the explorer's database"), "no data is lost; run the command again")
+	case ctx.Err() != nil:
+		return exitError(exitFailed, fmt.Errorf("interrupted: %w", err), "no data is lost; run the command again")
 	}
 	return exitError(exitFailed, err, "check the path or URL in --db")
 }

@@ -101,4 +101,9 @@ func TestInterruptedExplorerMigrationContinuesOnTheNextStart(t *testing.T) {
 	if !strings.Contains(second.String(), "migrated the explorer's database") || !strings.Contains(second.String(), "from block 2\n") {
 		t.Errorf("the next command printed:\n%s", &second)
 	}
+	var third bytes.Buffer
+	execute(t.Context(), args[:len(args)-2], &third, &third)
+	if !strings.Contains(third.String(), "from block 4\n") {
+		t.Errorf("without --from, the command printed:\n%s", &third)
+	}
 }
