@@ -51,7 +51,7 @@ func TestApprovalsResume(t *testing.T) {
 		if location, _, err := browser.Visit("/new", drafts.PaidForm); err != nil || location.Path != drafts.Paid {
 			t.Errorf("a repeated form leads to %v, want %s: %v", location, drafts.Paid, err)
 		}
-		// The release did not record when it last sent the draft, or whether a node rejected it.
+		// The service does not resume sending from a copied directory, or from that of 0.4.0.
 		_, _, err = browser.Visit(drafts.Sent+"/send", url.Values{})
 		check(t, err)
 		waitStatus(t, browser, drafts.Sent, "paid")

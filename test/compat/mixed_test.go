@@ -23,29 +23,32 @@ import (
 )
 
 // TestMixed runs released and current validators in the same networks. Building a release is slow, so only a campaign
-// includes 0.2.0. A campaign also gives each release half of a network of four, so that no block can be committed
-// without that release's vote.
+// includes 0.1.0 and 0.2.0. A campaign also gives each release half of a network of four, so that no block can be
+// committed without that release's vote.
 func TestMixed(t *testing.T) {
-	first, second, third, latest := released.All[0], released.All[1], released.All[2], released.Latest()
-	downgrades, pairs := []released.Release{third, latest}, [][]released.Release{{first, third}}
+	first, second, third, fourth, latest := released.All[0], released.All[1], released.All[2], released.All[3], released.Latest()
+	withoutProtocol4, downgrades, pairs := third, []released.Release{latest}, [][]released.Release{{fourth, latest}}
 	if network.InCampaign() {
-		downgrades, pairs = sinceSecond, append(pairs, []released.Release{first, second})
+		withoutProtocol4, downgrades = second, sinceSecond
+		pairs = append(pairs, []released.Release{first, second}, []released.Release{first, third})
 		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}
 		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, releaseBinary(t, second)) })
 		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, releaseBinary(t, second)) })
-		t.Run(third.Name+"+current", func(t *testing.T) { testNewestProtocol(t, third, releaseBinary(t, third)) })
+		for _, r := range sinceThird[:len(sinceThird)-1] {
+			t.Run(r.Name+"+current", func(t *testing.T) { testNewestProtocol(t, r, releaseBinary(t, r)) })
+		}
 	}
 	for _, r := range downgrades {
 		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, releaseBinary(t, r)) })
 	}
-	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, downgrades[0]), releaseBinary(t, third)) })
+	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, withoutProtocol4), releaseBinary(t, third)) })
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old) })
 	}
 	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
-	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, sinceFourth[0])) })
+	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, fourth)) })
 	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, releaseBinary(t, latest)) })
 }
 

@@ -42,7 +42,7 @@ type payNetwork struct {
 
 func newPayNetwork(t *testing.T, clerks int) *payNetwork {
 	p := &payNetwork{programs: map[string]string{thisBuild: network.Build(t)}, symbols: map[crypto.Address]string{}, unused: make(chan string, clerks)}
-	for _, r := range sinceThird {
+	for _, r := range payReleases() {
 		p.programs[r.Name] = releaseBinary(t, r)
 	}
 	var people []string

@@ -6,8 +6,17 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/tallystick/tallystick/test/compat/released"
 	"github.com/tallystick/tallystick/test/network"
 )
+
+// payReleases returns the releases whose `tally pay` is run: all of them in a campaign, and otherwise the latest two.
+func payReleases() []released.Release {
+	if network.InCampaign() {
+		return sinceThird
+	}
+	return released.All[len(released.All)-2:]
+}
 
 // The releases and this build run the same generated files and commands. After each command, the exit code and the
 // ledger must agree with one model, from which a release may deviate only as payCorrections says.
@@ -58,7 +67,7 @@ type predictedStep struct {
 
 func (s payScenario) trials() []payTrial {
 	trials := []payTrial{s.trial(thisBuild, thisBuild, len(s.steps))}
-	for _, r := range sinceThird {
+	for _, r := range payReleases() {
 		trials = append(trials, s.trial(r.Name, r.Name, len(s.steps)))
 		if s.upgradeAt != 0 {
 			trials = append(trials, s.trial(r.Name+" upgraded", r.Name, s.upgradeAt))
@@ -95,7 +104,7 @@ func journaled(release string, history []payRow) []payRow {
 	return history
 }
 
-// wantEveryCorrection checks that each correction decides the result of a command, in each of its releases.
+// wantEveryCorrection checks that each correction decides the result of a command, in each of its releases that is run.
 func wantEveryCorrection(t *testing.T, trials []payTrial) {
 	shownBy := map[*payCorrection][]string{}
 	for _, trial := range trials {
@@ -106,9 +115,9 @@ func wantEveryCorrection(t *testing.T, trials []payTrial) {
 		}
 	}
 	for _, c := range payCorrections {
-		for _, release := range c.releases {
-			if !slices.Contains(shownBy[c], release) {
-				t.Errorf("no scenario shows that %s %s", release, c.wrong)
+		for _, r := range payReleases() {
+			if slices.Contains(c.releases, r.Name) && !slices.Contains(shownBy[c], r.Name) {
+				t.Errorf("no scenario shows that %s %s", r.Name, c.wrong)
 			}
 		}
 	}

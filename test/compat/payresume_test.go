@@ -47,8 +47,8 @@ var interruptions = []interruption{
 // release's finished run.
 func TestPayContinuesReleasedRuns(t *testing.T) {
 	g, rounds := &payGenerator{Rand: network.Random(t)}, network.Rounds(t, 1, 1, 20)
-	n := newPayNetwork(t, rounds*len(sinceThird)*(len(interruptions)+1))
-	for _, r := range slices.Repeat(sinceThird, rounds) {
+	n := newPayNetwork(t, rounds*len(payReleases())*(len(interruptions)+1))
+	for _, r := range slices.Repeat(payReleases(), rounds) {
 		for _, at := range interruptions {
 			before := g.file(at.traits, interruptedRows-1)
 			before.rows = append(before.rows, before.rows[0]) // only one of the equal rows is signed before the kill

@@ -11,8 +11,14 @@ import (
 )
 
 // A node loses power while it migrates the home of an earlier release. The next start gives that release's responses,
-// and keeps the explorer's index.
-func TestPowerCutsOfMigrations(t *testing.T) { forEach(t, released.All, testPowerCuts) }
+// and keeps the explorer's index. Only a campaign includes the releases after the first, whose homes need fewer migrations.
+func TestPowerCutsOfMigrations(t *testing.T) {
+	releases := released.All[:1]
+	if network.InCampaign() {
+		releases = released.All
+	}
+	forEach(t, releases, testPowerCuts)
+}
 
 func testPowerCuts(t *testing.T, r released.Release) {
 	random, program := network.Random(t), network.Build(t)

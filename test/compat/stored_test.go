@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/test/compat/homes"
 	"github.com/tallystick/tallystick/test/compat/released"
 	"github.com/tallystick/tallystick/test/network"
@@ -31,6 +33,9 @@ var sinceThird = released.All[2:]
 // sinceFourth omits the releases that had no protocol 4, Pebble format 13, last-sign checksum, idempotency keys,
 // approvals service or TypeScript package.
 var sinceFourth = released.All[3:]
+
+// sinceFifth omits the releases that had no explorer schema 9, tag index, cursors with block hashes or key proofs.
+var sinceFifth = released.All[4:]
 
 // A release's backup verifies, restores to a node that gives the recorded responses, and
 // can be updated incrementally.
@@ -110,7 +115,7 @@ func TestSnapshotImports(t *testing.T) {
 		n.tally("archive", "restore", "--home", n.home, homes.Archive)
 		n.start()
 		// The node has no earlier history, and lacks the last block, which is empty.
-		differ := []string{"ledger_getHistory", "ledger_listValidators", "eth_blockNumber"}
+		differ := []string{"ledger_getHistory", "ledger_findPayment", "ledger_listDebits", "ledger_listValidators", "eth_blockNumber"}
 		n.ask(func(q homes.Question) bool { return isRPC(q) && q.Newest && !slices.Contains(differ, q.Method) })
 	})
 }
@@ -143,6 +148,19 @@ func TestFullProofVerifies(t *testing.T) {
 		}
 		unpack(t, r, homes.Stopped).tally("receipt", "verify", r.Testdata("homes/full-receipt.json"),
 			"--genesis-hash", fmt.Sprintf("%#x", sha256.Sum256(genesis)))
+	})
+}
+
+// A release's key proof verifies, and names the key to which its validator rotated.
+func TestKeyProofVerifies(t *testing.T) {
+	forEach(t, sinceFifth, func(t *testing.T, r released.Release) {
+		want, err := nodehome.ReadConsensusKey(filepath.Join(unpack(t, r, homes.Stopped).home, "keys/priv_validator_key.json"))
+		check(t, err)
+		proof, err := os.ReadFile(r.Testdata("homes/key-proof.json"))
+		check(t, err)
+		if got, err := card.ParseKeyProof(proof); err != nil || got != want {
+			t.Errorf("got key %s, want %s: %v", got, want, err)
+		}
 	})
 }
 

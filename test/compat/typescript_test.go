@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -45,7 +46,7 @@ func (n *opened) resumeDeposits() {
 	check(n.t, json.Unmarshal(n.was.Deposits, &batches))
 	last := batches[len(batches)-1].Deposits[0].Height
 	now := n.typeScript("deposits", ledgertest.Address("bob").String(), fmt.Sprint(last), batches[0].Cursor)
-	if !cursorHash.Match(n.was.Deposits) {
+	if !slices.Contains(sinceFifth, n.release) {
 		now = cursorHash.ReplaceAllString(now, `$1"`)
 	}
 	if difference := covers(decode(n.t, []byte(now)), decode(n.t, n.was.Deposits).([]any)[1:], "batches"); difference != "" {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
@@ -43,12 +44,12 @@ func (m *maker) deliveredAll() bool {
 		last != nil && last.Hash == m.sent[len(m.sent)-1]
 }
 
-// writeFiles writes the files that commands read: a card, a genesis document, encrypted keys, a
+// writeFiles writes the files that commands read: a card, a genesis document, a key proof, encrypted keys, a
 // transaction with two signatures, and receipt proofs.
 func (m *maker) writeFiles(dir string) {
 	must(os.RemoveAll(dir))
 	must(os.MkdirAll(dir, 0o755))
-	for name, file := range map[string]string{"card.json": "bank-b.json", "genesis.json": "genesis.json"} {
+	for name, file := range map[string]string{"card.json": "bank-b.json", "genesis.json": "genesis.json", "key-proof.json": "key-proof.json"} {
 		data, err := os.ReadFile(filepath.Join(m.dir, file))
 		must(err)
 		must(os.WriteFile(filepath.Join(dir, name), data, 0o644))
@@ -138,6 +139,7 @@ func (m *maker) record() {
 	r.transactions()
 	r.past()
 	r.state()
+	r.tagIndex()
 	r.explorer()
 }
 
@@ -202,7 +204,7 @@ func (r recorder) past() {
 func (r recorder) state() {
 	for name := range r.keys {
 		address := r.address(name)
-		for _, method := range []string{"ledger_getAccount", "ledger_getAuthority", "ledger_getMember", "ledger_getHistory"} {
+		for _, method := range []string{"ledger_getAccount", "ledger_getAccountInfo", "ledger_listBalances", "ledger_getAuthority", "ledger_getMember", "ledger_getHistory"} {
 			r.ask(true, method, address)
 		}
 		r.ask(true, "ledger_listAllowances", object{"owner": address})
@@ -223,11 +225,26 @@ func (r recorder) state() {
 	r.ask(true, "ledger_getAllowance", object{"owner": r.address("alice"), "spender": r.address("bob"), "purpose": "pay", "asset": r.assets["EUR"]})
 	r.ask(true, "ledger_getSponsored", r.address("Bank A"))
 	r.ask(true, "ledger_getHistory", map[string]string{"reference": "INV-2026-0042"})
+	r.ask(true, "ledger_listOpenProposals")
 	for n := range r.proposal {
 		r.ask(true, "ledger_getProposal", n+1)
 	}
 	for _, method := range []string{"ledger_listAssets", "ledger_listMembers", "ledger_listProposals", "ledger_listValidators", "ledger_getParams", "eth_chainId", "eth_blockNumber"} {
 		r.ask(true, method)
+	}
+}
+
+// tagIndex looks up the paid idempotency keys by their contents, and lists each account's debits.
+func (r recorder) tagIndex() {
+	for _, p := range r.out.Keyed {
+		if p.Outcome == wire.OutcomePaid {
+			var paid wire.Transaction
+			r.call(&paid, "ledger_getTransaction", p.Hash)
+			r.ask(true, "ledger_findPayment", paid.Tx.Sender, wire.ContentHash(r.network(), &paid.Tx))
+		}
+	}
+	for name := range r.keys {
+		r.ask(true, "ledger_listDebits", r.address(name), r.assets["EUR"])
 	}
 }
 

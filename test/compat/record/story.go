@@ -133,8 +133,8 @@ func (m *maker) ethereum(envelope ledger.Envelope, from, to, asset string, amoun
 	})
 }
 
-// sendEthereum signs and sends the transaction that build returns. It panics unless the transaction is applied.
-func (m *maker) sendEthereum(from, asset string, build func(network *ledger.Network, nonce ledger.Nonce, token crypto.Address) types.TxData) {
+// network returns the network that transactions are signed for.
+func (m *maker) network() *ledger.Network {
 	var status struct {
 		ChainID         uint64
 		SettlementAsset crypto.Address
@@ -142,6 +142,12 @@ func (m *maker) sendEthereum(from, asset string, build func(network *ledger.Netw
 	m.call(&status, "ledger_status")
 	network, err := ledger.NewNetwork(m.networkID(), status.ChainID, status.SettlementAsset, 2)
 	must(err)
+	return network
+}
+
+// sendEthereum signs and sends the transaction that build returns. It panics unless the transaction is applied.
+func (m *maker) sendEthereum(from, asset string, build func(network *ledger.Network, nonce ledger.Nonce, token crypto.Address) types.TxData) {
+	network := m.network()
 	token, err := crypto.ParseAddress(m.assets[asset])
 	must(err)
 	inner := build(network, ledger.Nonce(m.nonces[from]), token)
@@ -245,8 +251,9 @@ func (m *maker) rotateKey() {
 	m.tally("init", "--home", "next", "--moniker", "next")
 	next, err := os.ReadFile(filepath.Join(m.dir, "next/keys/priv_validator_key.json"))
 	must(err)
+	m.write("key-proof.json", m.tally("signer", "prove", "--home", "next"))
 	var rotated receipt
-	must(json.Unmarshal([]byte(m.tally("member", "rotate-key", "--key-file", "next/keys/priv_validator_key.json",
+	must(json.Unmarshal([]byte(m.tally("member", "rotate-key", "--proof", "key-proof.json",
 		"--keys", "bank-a/keys", "--yes", "--json", "--rpc", "http://"+local(rpcPort))), &rotated))
 	m.sent = append(m.sent, rotated.Hash)
 	m.nonces["Bank A"]++

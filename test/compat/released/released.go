@@ -29,6 +29,7 @@ var All = []Release{
 	{"0.2.0", "20f122716d8607dd166a47b29ad9fb6b90df9495", 2},
 	{"0.3.0", "ad100f14dbd5be6ad406a40cbd18233ee49d99ec", 3},
 	{"0.4.0", "f63a978ee37b5741056c4d2a27be6e64f02fbe50", 4},
+	{"0.5.0", "454ff8634a412b293142b04b0dd0e8d20d52c4f3", 4},
 }
 
 // Latest returns the newest release.
