@@ -157,9 +157,7 @@ func TestBlockSyncMarksTheWALWithAnExternalSigner(t *testing.T) {
 	f.claim(1, int64(len(blocks)))
 	f.until("block sync ends", func() bool { return !node.engine.Syncing() })
 	synced, marked := node.engine.Chain.Height(), int64(0)
-	data, err := wal.ReadFile(f.files.Home(0).ConsensusLogFile())
-	f.must(err)
-	wal.EachIntact(data, func(m *cmtcons.WALMessage) { marked = max(marked, m.GetEndHeight().GetHeight()) })
+	f.must(wal.Scan(f.files.Home(0).ConsensusLogFile(), func(m *cmtcons.WALMessage, _ bool) { marked = max(marked, m.GetEndHeight().GetHeight()) }, nil))
 	if synced == 0 || marked != synced {
 		t.Errorf("the node synced %d blocks, and its WAL marks the end of height %d", synced, marked)
 	}

@@ -1,5 +1,6 @@
 // Package comet embeds CometBFT v0.40 and holds every workaround for it: configuration, storage
-// (chaindb), logging, metrics, the write-ahead log (WAL), the mempool signal, and the checks of peers' messages.
+// (chaindb), logging, metrics, the write-ahead log (WAL), the mempool signal, the checks of peers' messages (screen)
+// and the changes to consensus (amend).
 //
 // Code that depends on CometBFT's internal database keys, WAL format, concrete types or error strings belongs
 // here. Each such dependency has a test that fails if an upgrade changes it. reliances_test.go lists them
@@ -27,6 +28,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/node/comet/amend"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/presence"
@@ -66,7 +68,7 @@ type Engine struct {
 	presence *presence.Reactor
 	screen   *screen.Screen
 	endsSync blocksync.EndRule
-	timeouts timeouts
+	amended  *amend.Consensus
 	counters byteCounters
 	metrics  sharedMetrics
 	panicked atomic.Pointer[consensusPanic] // nil unless a panic has ended consensus
@@ -82,7 +84,7 @@ func New(o Options) (_ *Engine, err error) {
 		}
 	}()
 	e := &Engine{Config: o.Config, Log: o.Log, app: o.App}
-	e.Log.panicked, e.Log.limit = e.recordPanic, newLogLimiter()
+	e.Log.limit = newLogLimiter()
 	if o.Signer == nil {
 		o.Client, o.NodeKey, o.Signer = o.App.ClientCreator(), &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}, types.NewMockPV()
 		o.Config.PrivValidatorListenAddr, o.Registry = "", prometheus.NewRegistry()
@@ -112,17 +114,15 @@ func New(o Options) (_ *Engine, err error) {
 		BlockDB: o.Databases.Opened(chaindb.BlockDB), StateDB: o.Databases.Opened(chaindb.StateDB),
 	}
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
-	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
+	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), relay.Peers{
+		Meshed: e.presence.Meshed, AcceptsAnyRound: acceptsAnyRound, Admits: e.admits,
+	})
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
-	e.Consensus.SetLogger(&lateVoteLogger{Logger: e.Consensus.Logger})
 	e.installScreen()
-	e.installExecutor(env.Mempool)
-	e.Consensus.SetLogger(turnLogger{e.Consensus.Logger, e.proposeLegacyMedian})
+	e.installAmendments(o, env.Mempool)
 	e.installBlockSync(env.Mempool, o.Databases.Failed)
 	e.limitSnapshotChannels()
 	e.SetReactor("PRESENCE", e.presence)
-	e.timeouts.absent, e.timeouts.proposing = e.presence.Absent, e.Reactor.StartRound
-	e.timeouts.install(e.Consensus, o.Registry)
 	e.signal = newMempoolSignal(env.Mempool)
 	o.App.SetSignal(e.signal)
 	return e, nil
@@ -146,10 +146,7 @@ func (e *Engine) Start() error {
 	if err := wal.EnsureEndHeight(e.Config.Consensus.WalFile(), e.Chain.Height()); err != nil {
 		return err
 	}
-	err := e.keepLocks()
-	if err != nil {
-		return fmt.Errorf("read the consensus WAL: %w", err)
-	}
+	var err error
 	if e.guardReplay(func() { err = e.node.Start() }) {
 		outdated := e.app.Outdated()
 		cause := e.Wait() // consensus must end before Start returns, even if this release is outdated

@@ -12,8 +12,6 @@ const (
 	textAppTooOld   = "too far below block store base"
 	textFutureBlock = "too far in the future"
 	textWALFailed   = "check your file system"
-	// textConsensusPanic is logged after CometBFT recovers from a panic that ended consensus.
-	textConsensusPanic = "CONSENSUS FAILURE!!!"
 )
 
 // DamagedError means that CometBFT's stores are unreadable, or inconsistent with the ledger.

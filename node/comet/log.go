@@ -14,6 +14,7 @@ import (
 	"github.com/cosmos/gogoproto/proto"
 	"golang.org/x/time/rate"
 
+	"github.com/tallystick/tallystick/node/comet/amend"
 	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
@@ -37,10 +38,9 @@ type Logger struct {
 	// Reported, if set, is an error that is logged elsewhere. Messages about it are demoted to debug.
 	Reported error
 
-	panicked func(reason any) (reported bool)
-	limit    *logLimiter // nil if there is no limit
-	with     []any       // not attached with slog.With, because most derived loggers never write
-	p2p      bool        // whether this is the logger of the peer-to-peer module
+	limit *logLimiter // nil if there is no limit
+	with  []any       // not attached with slog.With, because most derived loggers never write
+	p2p   bool        // whether this is the logger of the peer-to-peer module
 }
 
 // Debug implements cometlog.Logger.
@@ -59,25 +59,23 @@ func (l Logger) Error(message string, keyvals ...any) {
 		level = slog.LevelWarn
 	}
 	for i := 0; i+1 < len(keyvals); i += 2 {
-		if keyvals[i] == "err" && l.isReported(message, keyvals[i+1]) {
+		if keyvals[i] == "err" && l.isReported(keyvals[i+1]) {
 			level = slog.LevelDebug
 		}
 	}
 	l.write(level, message, keyvals)
 }
 
-func (l Logger) isReported(message string, cause any) bool {
-	if err, ok := cause.(error); ok && (errors.Is(err, l.Reported) || errors.Is(err, screen.ErrEnoughEvidence)) {
-		return true
-	}
-	return message == textConsensusPanic && l.panicked != nil && l.panicked(cause)
+func (l Logger) isReported(cause any) bool {
+	err, ok := cause.(error)
+	return ok && (errors.Is(err, l.Reported) || errors.Is(err, screen.ErrEnoughEvidence))
 }
 
 func (l Logger) write(level slog.Level, message string, keyvals []any) {
 	if l.Quiet != nil && l.Quiet() {
 		level = slog.LevelDebug
 	}
-	if level >= slog.LevelWarn && message != textConsensusPanic && l.limit != nil {
+	if level >= slog.LevelWarn && message != amend.TextPanic && l.limit != nil {
 		if suppressed, ok := l.limit.allow(message); !ok {
 			level = slog.LevelDebug
 		} else if suppressed > 0 {

@@ -13,6 +13,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/internal/clocktest"
+	"github.com/tallystick/tallystick/node/comet/amend"
 )
 
 type printsItself struct{ secret int }
@@ -38,7 +39,7 @@ func TestCometLogLevels(t *testing.T) {
 		var quiet atomic.Bool
 		quiet.Store(c.quiet)
 		base := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug - 8}))
-		l := Logger{Log: base, Quiet: quiet.Load, panicked: func(any) bool { t.Error("no failure was logged"); return false }}.With("module", c.module)
+		l := Logger{Log: base, Quiet: quiet.Load}.With("module", c.module)
 		write := map[string]func(string, ...any){"debug": l.Debug, "info": l.Info, "warn": l.Warn, "error": l.Error}[c.level]
 		write("happened", "msg", printsItself{7}, "err", errors.New("broken"), "odd")
 		line := out.String()
@@ -52,24 +53,6 @@ func TestCometLogLevels(t *testing.T) {
 			if !strings.Contains(line, part) {
 				t.Errorf("%+v: no %s in %s", c, part, line)
 			}
-		}
-	}
-}
-
-// TestConsensusFailureIsHeard: and shown, unless the operator knows better.
-func TestConsensusFailureIsHeard(t *testing.T) {
-	for _, told := range []bool{false, true} {
-		var out strings.Builder
-		var heard any
-		log := slog.New(slog.NewTextHandler(&out, nil))
-		l := Logger{Log: log, panicked: func(reason any) bool { heard = reason; return told }}.With("module", "consensus")
-		l.Error("something else", "err", "not this")
-		l.Error(textConsensusPanic, "err", "the reason", "stack", "…")
-		if heard != "the reason" {
-			t.Errorf("heard %v", heard)
-		}
-		if shown := strings.Contains(out.String(), textConsensusPanic); shown == told {
-			t.Errorf("told %v, and the log says %s", told, out.String())
 		}
 	}
 }
@@ -136,7 +119,7 @@ func TestDistinctMessagesAreBounded(t *testing.T) {
 		if lines := strings.Count(out.String(), "\n"); lines != maxLogKinds+logBurst || len(l.limit.kinds) > maxLogKinds+1 {
 			t.Errorf("logged %d lines and stored %d kinds", lines, len(l.limit.kinds))
 		}
-		l.Error(textConsensusPanic, "err", "the reason")
+		l.Error(amend.TextPanic, "err", "the reason")
 		if !strings.Contains(out.String(), "the reason") {
 			t.Error("the limit hid a failure of consensus")
 		}

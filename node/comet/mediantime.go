@@ -6,7 +6,6 @@ import (
 	"time"
 
 	abci "github.com/cometbft/cometbft/abci/types"
-	cometlog "github.com/cometbft/cometbft/libs/log"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
@@ -30,46 +29,22 @@ func medianTime(a *app.Application, commit *types.Commit, signers *types.Validat
 	return sm.MedianTime(commit, signers)
 }
 
-// textOwnTurn is what consensus logs immediately before it chooses a block to propose. Only consensus knows whose turn
-// it is, because it asks an external signer for its key at every height.
-const textOwnTurn = "propose step; our turn to propose"
-
-// turnLogger calls ownTurn under the consensus lock whenever this node is about to propose.
-type turnLogger struct {
-	cometlog.Logger
-	ownTurn func()
-}
-
-// With implements cometlog.Logger.
-func (l turnLogger) With(keyvals ...any) cometlog.Logger {
-	return turnLogger{l.Logger.With(keyvals...), l.ownTurn}
-}
-
-// Debug implements cometlog.Logger.
-func (l turnLogger) Debug(message string, keyvals ...any) {
-	if message == textOwnTurn {
-		l.ownTurn()
-	}
-	l.Logger.Debug(message, keyvals...)
-}
-
-// proposeLegacyMedian stores a new block as the round's ValidBlock, which consensus proposes instead of building one.
-// ValidRound stays -1, so the proposal claims no earlier majority, and the node's next turn replaces the block.
-// A block that did have a majority is kept. The first block has no last commit, and takes the genesis time.
-func (e *Engine) proposeLegacyMedian() {
+// legacyMedianBlock returns a new block to propose if the block needs the legacy median, and otherwise nil. The first
+// block has no last commit, and takes the genesis time. Only the consensus goroutine may call it.
+func (e *Engine) legacyMedianBlock() (block *types.Block, parts *types.PartSet) {
 	rs := &e.Consensus.RoundState
-	if !usesLegacyMedian(e.app) || rs.ValidRound >= 0 || !rs.LastCommit.HasTwoThirdsMajority() {
-		return
+	if !usesLegacyMedian(e.app) || !rs.LastCommit.HasTwoThirdsMajority() {
+		return nil, nil
 	}
 	block, err := e.buildBlock(rs.Height, rs.LastCommit, rs.Validators.GetProposer().Address)
 	if err == nil {
-		rs.ValidBlockParts, err = block.MakePartSet(types.BlockPartSizeBytes)
+		parts, err = block.MakePartSet(types.BlockPartSizeBytes)
 	}
 	if err != nil {
 		panic(err) // as in CometBFT, this ends consensus; see Engine.Wait
 	}
-	rs.ValidBlock = block
 	e.metrics.consensus.ProposalCreateCount.Add(1)
+	return block, parts
 }
 
 // buildBlock is CometBFT's CreateProposalBlock with the time from medianTime. The request has only the fields that the

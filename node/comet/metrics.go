@@ -33,7 +33,6 @@ func (e *Engine) metricsIn(r *prometheus.Registry) cometnode.MetricsProvider {
 		defer func() { prometheus.DefaultRegisterer, prometheus.DefaultGatherer = registerer, gatherer }()
 		cs, peers, pool, st, app, blocks, snapshots := provide(chainID)
 		e.counters, e.metrics = newByteCounters(peers), sharedMetrics{cs, st, blocks}
-		cs.BlockGossipPartsReceived = e.screen.WatchParts(cs.BlockGossipPartsReceived)
 		return cs, peers, pool, st, app, blocks, snapshots
 	}
 }

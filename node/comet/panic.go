@@ -6,7 +6,6 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/libs/protoio"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
@@ -90,16 +89,13 @@ func (e *Engine) guardReplay(start func()) (panicked bool) {
 		if !strings.Contains(stack, replayFunction) {
 			panic(reason)
 		}
-		e.Log.Error(textConsensusPanic, "err", reason, "stack", stack) // calls recordPanic
-		log := *privateField[consensus.WAL](e.Consensus, "wal")
-		_ = log.Stop() // fails only if it has already stopped
-		log.Wait()
-		if !e.hasLocalCause(reason) {
-			p := *e.panicked.Load()
-			p.advice = "; the replay of the consensus WAL failed, " + e.discardUnneeded() + panicRunbook
-			e.panicked.Store(&p)
-		}
-		close(*privateField[chan struct{}](e.Consensus, "done")) // Wait and Stop wait for it
+		e.amended.EndAfterPanic(reason, stack, func() { // recordPanic has run by now
+			if !e.hasLocalCause(reason) {
+				p := *e.panicked.Load()
+				p.advice = "; the replay of the consensus WAL failed, " + e.discardUnneeded() + panicRunbook
+				e.panicked.Store(&p)
+			}
+		})
 	}()
 	start()
 	return false

@@ -54,10 +54,10 @@ func (e *Engine) Relay(ctx context.Context) {
 func (e *Engine) ReportPresence(ctx context.Context, voting func() bool) {
 	own := presence.Address(e.PubKey.Address())
 	e.presence.Run(ctx, func() presence.Local {
-		validators := e.timeouts.validators.Load()
+		validators := e.amended.Validators()
 		if validators == nil {
 			return presence.Local{}
 		}
-		return presence.Local{Validators: *validators, Own: own, Voting: voting()}
+		return presence.Local{Validators: validators, Own: own, Voting: voting()}
 	})
 }

@@ -32,12 +32,26 @@ var silentReleases = map[string]Release{
 	cometChannels + "\x70\x71\x72\x73\x74": {"0.3.0", []uint64{1, 2, 3}, true},
 }
 
+// abilities are announced with the release. A version cannot imply them, because any build can be called "dev".
+type abilities struct {
+	AnyRound bool `json:"anyRound"` // see relay.Peers.AcceptsAnyRound
+}
+
+func acceptsAnyRound(peer p2p.Peer) bool {
+	info, _ := peer.NodeInfo().(p2p.DefaultNodeInfo)
+	var a abilities
+	return json.Unmarshal([]byte(info.Other.RPCAddress), &a) == nil && a.AnyRound
+}
+
 // announcement encodes r. It replaces a version that peers would reject.
 func (r Release) announcement() string {
 	if !validVersion.MatchString(r.Version) {
 		r.Version = "dev"
 	}
-	text, _ := json.Marshal(r) // strings and numbers always encode
+	text, _ := json.Marshal(struct {
+		Release
+		abilities
+	}{r, abilities{AnyRound: true}}) // strings and numbers always encode
 	return string(text)
 }
 

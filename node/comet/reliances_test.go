@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/node/comet/amend"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
-	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // reliances is the index of our code's dependencies on CometBFT's internals. Each row quotes the source
@@ -50,35 +50,31 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
 	{"comet.panicAdvice", "state/validation.go", textFutureBlock},
 	{"comet.Engine.hasLocalCause", "consensus/state.go", textWALFailed},
-	{"comet.Engine.recordPanic", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + textConsensusPanic + `", "err", r,`},
 	{"comet.Engine.Wait", "consensus/state.go", `close(cs.done) } defer func() { if r := recover(); … onExit(cs) } }()`},
-	{"comet.Engine.guardReplay", "consensus/state.go", `wal WAL … done chan struct{} … err := cs.` + replayFunction + `(cs.Height) … go cs.receiveRoutine(0)`},
 	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},
 	{"comet.Logger.Reported", "consensus/state.go", `failed signing proposal", "height", height, "round", round, "err", err)`},
 	{"comet.Engine.metricsIn", "p2p/metrics.gen.go", `prometheus.NewCounterFrom(`},
-	{"comet.lateVoteLogger", "consensus/state.go", `added, err = cs.tryAddVote( … "failed to process message", … "err", err,
-		… cs.Logger.Info("failed attempting to add vote", "err", err) return added, ErrAddingVote`},
 	{"comet.byteCounter", "p2p/peer.go", `PeerSendBytesTotal.With(labels...).Add( … MessageSendBytesTotal.With( … PeerReceiveBytesTotal.With(labels...).Add( … MessageReceiveBytesTotal.With(`},
 
 	// The WAL and signing.
 	{"wal.Files, wal.Trim", "libs/autofile/group.go", `fmt.Sprintf("%v.%03d", headPath, index)`},
 	{"signer.Signer.syncWALDir", "libs/autofile/group.go", `g.Head.Sync() … os.Rename(headPath, indexPath)`},
-	{"wal.EachIntact", "consensus/replay.go", `crc32.MakeTable(crc32.Castagnoli)`},
-	{"wal.EachIntact, wal.Split", "consensus/wal.go", `Format: 4 bytes CRC sum + 4 bytes length + arbitrary-length value`},
+	{"wal.Scan", "consensus/replay.go", `crc32.MakeTable(crc32.Castagnoli)`},
+	{"wal.Scan", "consensus/wal.go", `Format: 4 bytes CRC sum + 4 bytes length + arbitrary-length value`},
 	{"wal.maxPayloadBytes", "consensus/wal.go", `maxMsgSizeBytes = maxMsgSize + 24`},
-	{"wal.withoutDamage", "consensus/wal.go", `if options.IgnoreDataCorruptionErrors && IsDataCorruptionError(err) { … continue`},
+	{"wal.Trimmed", "consensus/wal.go", `size == 0 { if err := wal.WriteSync(EndHeightMessage{0})`},
+	{"wal.Replay", "consensus/wal.go", `walMsg, err := WALFromProto(res.Msg)`},
+	{"signer.Signer.readLoggedLock", "libs/autofile/group.go", `index := gInfo.MinIndex + i … os.Remove(pathToRemove)`},
 	{"wal.EnsureEndHeight", "consensus/state.go", `cs.blockStore.SaveBlock( … endMsg := EndHeightMessage{height} if err := cs.wal.WriteSync(endMsg)`},
 	{"signer.ownRecords, wal.ownVote", "consensus/state.go", `cs.sendInternalMessage(msgInfo{&VoteMessage{vote}, ""})`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case mi = <-cs.internalMsgQueue: … cs.writeInternalMsgToWAL(mi) … cs.handleMsg(mi) case ti :=`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case *VoteMessage, *ProposalMessage: // Signed messages must hit disk before processing. if err := cs.wal.WriteSync(mi)`},
 	{"comet.Engine.installBlockSync", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
-	{"screen.Screen.restoreLock", "types/vote_set.go", `if conflicting != nil && !votesByBlock.peerMaj23 {`},
-	{"screen.Screen.keepDecision", "consensus/state.go", `if cs.Height != height || round < cs.Round || (cs.Round == round && cs.Step != cstypes.RoundStepNewHeight) {`},
 	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},
 	{"remotesigner.writeRecord", "privval/file.go", `func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
 	{"signer.Signer.Missed, comet.Logger.Reported", "consensus/state.go", `"failed signing vote", "height", cs.Height, "round", cs.Round, "vote", vote, "err", err) return }`},
-	{"signer.voteOf", "types/vote_set.go", `GetByIndex(valIndex int32) *Vote { if voteSet == nil { return nil } voteSet.mtx.Lock()`},
-	{"signer.voteOf", "types/vote_set.go", `Size() int { if voteSet == nil { return 0 }`},
+	{"signer.votesIn", "types/vote_set.go", `GetByIndex(valIndex int32) *Vote { if voteSet == nil { return nil } voteSet.mtx.Lock()`},
+	{"signer.votesIn", "types/vote_set.go", `Size() int { if voteSet == nil { return 0 }`},
 	{"fork.leadingHeader", "proto/tendermint/types/block.proto", `Header header = 1`},
 
 	// Reactors and peers.
@@ -94,12 +90,9 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… gossipDataRoutine( … !peer.IsRunning() … gossipVotesRoutine( … !peer.IsRunning() … queryMaj23Routine( … !peer.IsRunning()`},
 	{"relay.broadcaster", "consensus/reactor.go", `conR.Switch.BroadcastAsync(p2p.Envelope{ ChannelID: StateChannel, Message: nrsMsg,
 		… msg := &cmtcons.HasVote{ … conR.Switch.TryBroadcast(`},
-	{"comet.timeouts.adjust", "consensus/state.go", `cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
-		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"reactor.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
 	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
 	{"peers.restrictor", "p2p/switch.go", `p = reactor.InitPeer(p) … sw.peers.Add(p) … reactor.AddPeer(p)`},
-	{"comet.Engine.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
 	{"peers.releasedAfter", "p2p/conn/connection.go", `defaultSendTimeout = 10 * time.Second`},
 	{"fork.Gate, screen.Screen.Evidence", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
 	{"fork.connectionOf, gossip, keepalive", "p2p/switch.go", `p = reactor.InitPeer(p) … err := p.Start() … reactor.AddPeer(p)`},
@@ -115,14 +108,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	// The checks of peers' messages.
 	{"screen.Screen.Admits", "consensus/state.go", `case mi = <-cs.peerMsgQueue: … cs.wal.Write(mi) … cs.handleMsg(mi)`},
 	{"screen.dataChannel", "consensus/reactor.go", `DataChannel = byte(0x21)`},
-	{"screen.Screen.WatchParts", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
-		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},
 	{"screen.Screen.Client", "consensus/state.go", `cs.blockExec.ValidateBlock(cs.state, cs.ProposalBlock) … cs.blockExec.ProcessProposal(cs.ProposalBlock, cs.state)`},
 	{"screen.Screen.checkLastCommit", "state/execution.go", `if !lastValidated.HashesTo(block.Hash()) || block.Height != expectedHeight {`},
-	{"screen.voteLogger", "consensus/state.go", `cs.Votes.AddVote(vote, peerID, extEnabled) … cs.Logger.Debug("` + screen.TextPrevoteAdded + `", "vote", vote,
-		… if blockID, ok := prevotes.TwoThirdsMajority(); ok { … cs.Logger.Debug("` + screen.TextPrecommitAdded + `", "height", vote.Height, "round", vote.Round,
-		… blockID, ok := precommits.TwoThirdsMajority()`},
-	{"screen.Screen.precommitAdded", "consensus/state.go", `if !cs.ProposalBlock.HashesTo(blockID.Hash) { if !cs.ProposalBlockParts.HasHeader(blockID.PartSetHeader) { … cs.evsw.FireEvent(types.EventValidBlock,`},
 	{"screen.Screen.EvidenceDB", "evidence/pool.go", `baseKeyPending = byte(0x01) … if err := evpool.addPendingEvidence(ev); err != nil { return fmt.Errorf("can't add evidence to pending list: %w", err) }
 		… evpool.logger.Error("Can't add evidence to pending list", "err", err, "ev", ev) } … key := keyPending(ev) err = evpool.evidenceStore.Set(key, evBytes)`},
 	{"screen.Screen.Evidence", "evidence/reactor.go", `case nil: default: // continue to the next piece of evidence … return []types.Evidence{ev} }`},
@@ -131,18 +118,39 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… if evpool.isPending(ev) { evpool.removePendingEvidence(ev) … evpool.removeEvidenceFromList(blockEvidenceMap)`},
 	{"screen.evidencePool.CheckEvidence", "consensus/state.go", `ValidateBlock(cs.state, cs.ProposalBlock) … ValidateBlock(cs.state, cs.ProposalBlock)
 		… block, blockParts := cs.ProposalBlock, cs.ProposalBlockParts … ValidateBlock(cs.state, block)`},
-	{"comet.Engine.installExecutor", "consensus/state.go", executorField + ` *sm.BlockExecutor`},
 	{"screen.Screen.checkFutureTime", "consensus/state.go", `minVoteTime = cs.ProposalBlock.Time.Add(timeIota) } if now.After(minVoteTime) { return now }`},
-	{"screen.Screen.releaseLock", "consensus/state.go", `case cs.Round < vote.Round && prevotes.HasTwoThirdsAny(): … cs.enterNewRound(height, vote.Round)`},
 	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 
-	// Block time.
-	{"comet.turnLogger", "consensus/state.go", `logger.Debug("` + textOwnTurn + `", "proposer", address) cs.decideProposal(height, round)`},
-	{"comet.Engine.proposeLegacyMedian", "consensus/state.go", `cs.ValidRound = -1 cs.ValidBlock = nil … if cs.ValidBlock != nil { // If there is valid block, choose that.
+	// The changes to consensus.
+	{"amend.privateField", "consensus/state.go", `privValidator types.PrivValidator … blockExec *sm.BlockExecutor … mtx cmtsync.RWMutex … state sm.State
+		… privValidatorPubKey crypto.PubKey … decideProposal func(height int64, round int32) doPrevote func(height int64, round int32) … evsw cmtevents.EventSwitch`},
+	{"amend.eventHook", "consensus/state.go", `cs.evsw.FireEvent(types.EventNewRoundStep, cs.RoundState) … cs.Votes.AddVote(vote, peerID, extEnabled)
+		… cs.evsw.FireEvent(types.EventVote, vote) switch vote.Type {`},
+	{"amend.tickerHook", "consensus/state.go", `cs.loadWalFile() … cs.timeoutTicker.Start() … cs.catchupReplay(cs.Height)
+		… cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose) … if cs.isProposer(address) {`},
+	{"amend.replayHook", "consensus/replay.go", `cs.wal.SearchForEndHeight(csHeight, … gr, found, err = cs.wal.SearchForEndHeight(endHeight, … dec := WALDecoder{rd: gr}`},
+	{"amend.Signed.records", "consensus/state.go", `case cstypes.RoundStepNewRound: cs.enterPropose(ti.Height, ti.Round)`},
+	{"amend.laterRounds, relay.Reactor.maySkip", "consensus/types/height_vote_set.go", `if rndz := hvs.peerCatchupRounds[peerID]; len(rndz) < 2 { hvs.addRound(vote.Round)`},
+	{"amend.logHook", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + amend.TextPanic + `", "err", r,`},
+	{"amend.Consensus.EndAfterPanic, comet.Engine.guardReplay", "consensus/state.go", `wal WAL … done chan struct{} … err := cs.` + replayFunction + `(cs.Height) … go cs.receiveRoutine(0)`},
+	{"amend.logHook", "consensus/state.go", `added, err = cs.tryAddVote( … "failed to process message", … "err", err,
+		… cs.Logger.Info("failed attempting to add vote", "err", err) return added, ErrAddingVote`},
+	{"amend.Consensus.restoreLock", "types/vote_set.go", `if conflicting != nil && !votesByBlock.peerMaj23 {`},
+	{"amend.Consensus.keepDecision", "consensus/state.go", `if cs.Height != height || round < cs.Round || (cs.Round == round && cs.Step != cstypes.RoundStepNewHeight) {`},
+	{"amend.timeouts.adjust", "consensus/state.go", `cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
+		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
+	{"amend.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
+	{"amend.partHook", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
+		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},
+	{"amend.Consensus.fetchDecidedBlock", "consensus/state.go", `if !cs.ProposalBlock.HashesTo(blockID.Hash) { if !cs.ProposalBlockParts.HasHeader(blockID.PartSetHeader) { … cs.evsw.FireEvent(types.EventValidBlock,`},
+	{"amend.Consensus.releaseLock", "consensus/state.go", `case cs.Round < vote.Round && prevotes.HasTwoThirdsAny(): … cs.enterNewRound(height, vote.Round)`},
+	{"amend.Consensus.chooseProposal", "consensus/state.go", `cs.ValidRound = -1 cs.ValidBlock = nil … if cs.ValidBlock != nil { // If there is valid block, choose that.
 		block, blockParts = cs.ValidBlock, cs.ValidBlockParts } else { … cs.metrics.ProposalCreateCount.Add(1) … types.NewProposal(height, round, cs.ValidRound, propBlockID)
 		… lastExtCommit, proposerAddr) if err != nil { panic(err) } … (cs.ValidRound < cs.Round) { … (cs.ValidRound < vote.Round) &&`},
-	{"comet.Engine.proposeLegacyMedian", "types/vote_set.go", `HasTwoThirdsMajority() bool { if voteSet == nil { return false }`},
+
+	// Block time.
+	{"comet.Engine.legacyMedianBlock", "types/vote_set.go", `HasTwoThirdsMajority() bool { if voteSet == nil { return false }`},
 	{"comet.Engine.buildBlock", "state/execution.go", `maxBytes = int64(types.MaxBlockSizeBytes) … PendingEvidence(state.ConsensusParams.Evidence.MaxBytes)
 		… types.MaxDataBytes(maxBytes, evSize, state.Validators.Size()) … return state.MakeBlock(height, txl, commit, evidence, proposerAddr) … blockExec.store.Save(state)`},
 	{"comet.medianTime", "state/state.go", `ts, err := MedianTime(lastCommit, state.LastValidators)`},

@@ -1,8 +1,6 @@
 package comet
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -12,7 +10,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/screen"
-	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
 // newScreen returns the checks of peers' messages. They first read the state database when CometBFT opens its
@@ -36,27 +33,8 @@ func newScreen(o Options) *screen.Screen {
 
 // installScreen connects the checks to consensus, and wraps the reactor for evidence.
 func (e *Engine) installScreen() {
-	e.Consensus.SetLogger(e.screen.Attach(&e.Consensus.RoundState, e.Consensus.GetRoundState, e.Consensus.Logger))
+	e.screen.Attach(&e.Consensus.RoundState, e.Consensus.GetRoundState)
 	e.screen.AttachEvidence(e.node.EvidencePool(), e.Chain.BlockStore)
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
-}
-
-// keepLocks gives the screen this node's precommits in the WAL, and the block of the latest.
-func (e *Engine) keepLocks() error {
-	head := e.Config.Consensus.WalFile()
-	precommits, err := wal.Precommits(head, e.Chain.Height())
-	if err != nil || len(precommits) == 0 {
-		return err
-	}
-	latest := screen.Lock{Precommit: slices.MaxFunc(precommits, func(a, b *types.Vote) int {
-		return cmp.Or(cmp.Compare(a.Height, b.Height), cmp.Compare(a.Round, b.Round))
-	})}
-	latest.Block, latest.Parts, err = wal.Block(head, latest.Precommit)
-	// After a rollback, the block may be invalid. Consensus then stops in the replay, unless it is already locked.
-	if b := latest.Block; b != nil && b.Height == e.Chain.Height()+1 && e.Executor().ValidateBlockSkipLastCommit(e.Consensus.GetState(), b) != nil {
-		latest.Block = nil
-	}
-	e.screen.KeepLocks(precommits, latest)
-	return err
 }

@@ -2,7 +2,6 @@ package comet
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/cometbft/cometbft/mempool"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/amend"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
@@ -24,13 +24,14 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 		Ends: func(state sm.State, caughtUp bool, idle time.Duration) bool { return e.endsSync(state, caughtUp, idle) },
 		Done: func(state sm.State, skipWAL bool) {
 			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus
+				e.amended.SkipWAL()
 				if err := wal.AppendEndHeight(e.Config.Consensus.WalFile(), state.LastBlockHeight); err != nil {
 					e.Log.Log.Warn("cannot write the end-of-height marker to the consensus WAL; a crash during the next block would prevent its votes from being replayed", "err", err)
 				}
 			}
 			outermost, _ := e.Switch().Reactor(ConsensusReactor)
 			e.guardReplay(func() { // Wait reports a panic
-				outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, skipWAL)
+				outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, false) // the replay also restores the lock
 			})
 		},
 	}
@@ -43,9 +44,7 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 func (e *Engine) EndSyncWhen(rule blocksync.EndRule) { e.endsSync = rule }
 
 // RequireSync makes an engine that has not started begin with block sync, which CometBFT skips for a sole validator.
-func (e *Engine) RequireSync() {
-	privateField[atomic.Bool](e.node.ConsensusReactor(), "waitSync").Store(true)
-}
+func (e *Engine) RequireSync() { amend.RequireSync(e.node.ConsensusReactor()) }
 
 func (e *Engine) haveThird(nodes []p2p.ID) bool {
 	voters, _ := e.app.Voters() // if the members cannot be read, block sync ends later

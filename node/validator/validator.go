@@ -3,7 +3,7 @@
 // validator set runs the same code, but is never asked to sign.
 //
 // This package connects the protections to CometBFT. They are implemented in signer (the last-sign
-// state), fork (comparison of histories) and remotesigner (keys on another host or in an HSM).
+// state and the lock), fork (comparison of histories) and remotesigner (keys on another host or in an HSM).
 package validator
 
 import (
@@ -19,6 +19,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
@@ -49,7 +50,7 @@ type Options struct {
 	// PeerHeights returns the heights that connected peers report, by node ID.
 	PeerHeights func() map[string]ledger.Height
 	// External is set if CometBFT connects to a signer itself (comet.priv_validator_laddr). That signer
-	// provides its own double-sign protection, and the node only pauses voting after a restore.
+	// provides its own double-sign protection, and the node only applies the locking rule and pauses voting.
 	External bool
 }
 
@@ -79,6 +80,7 @@ func Open(o Options) (*Validator, error) {
 
 func (v *Validator) openSigner() error {
 	data := v.o.Data
+	_ = atomicfile.RemoveTemporary(data.Home.DataDir()) // a crash can leave a copy of the lock record, which is harmless
 	key, lost, err := v.loadKey()
 	if err != nil {
 		return err
@@ -88,7 +90,7 @@ func (v *Validator) openSigner() error {
 			"make sure that no other machine runs with this validator's key", "reason", lost)
 	}
 	v.signer = signer.New(key, signer.Options{
-		StateFile: data.Home.ValidatorStateFile(), PauseFile: data.Home.ValidatorPauseFile(),
+		StateFile: data.Home.ValidatorStateFile(), LockFile: data.Home.ValidatorLockFile(), PauseFile: data.Home.ValidatorPauseFile(),
 		ChainID: data.Genesis.Doc.ChainID, Lost: lost != nil, Started: v.o.Started,
 		KeyReplaced: nodehome.CreatedForAnotherKey(data.Home.ValidatorStateFile(), key.Key.Address), Log: v.log, Stop: v.o.Fail,
 	})
@@ -115,6 +117,7 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 	if err := v.installSigner(); err != nil {
 		return err
 	}
+	e.RestoreFrom(v.signedAt)
 	v.controlSync()
 	return nil
 }
@@ -124,9 +127,9 @@ func (v *Validator) installSigner() error {
 	e := v.engine
 	if v.o.External {
 		e.SetReactor(comet.ConsensusReactor, fork.Gate(e.Reactor, nil))
-		return v.signer.OpenExternal(e.Chain.BlockStore)
+		return v.signer.OpenExternal(v.consensus(), e.PubKey, v.o.Data.Home.ConsensusLogFile())
 	}
-	if err := v.signer.Open(e.Chain.BlockStore); err != nil {
+	if err := v.signer.Open(v.consensus()); err != nil {
 		return err
 	}
 	peers := signer.NewPeers(e.PubKey.Address(), v.signer.See, func(a types.Address) *types.Vote {
@@ -151,8 +154,8 @@ type SyncStatus interface {
 	Stalled() bool
 }
 
-// Run checks this validator's signatures in new commits until ctx ends. It also logs a message if the chain
-// is halted while voting is paused.
+// Run checks this validator's signatures in new commits until ctx ends. It also saves the lock record of a slow round,
+// and logs a message if the chain is halted while voting is paused.
 func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 	v.reportMissingBlocks()
 	markStarted := sync.OnceFunc(v.markStarted)
@@ -181,6 +184,7 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 				checked = last
 			}
 		case <-tick:
+			v.signer.SaveSlowRound()
 			switch reason := v.Paused(); {
 			case reason == "":
 			case status.Stalled():

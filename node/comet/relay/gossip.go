@@ -75,7 +75,7 @@ func (r *Reactor) review(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, l := range r.links {
-		if !r.meshed(id) || r.progress.needsGossip(l.state.GetHeight(), now, cmp.Or(r.lateAfter, lateAfter)) {
+		if !r.peers.Meshed(id) || r.progress.needsGossip(l.state.GetHeight(), now, cmp.Or(r.lateAfter, lateAfter)) {
 			l.needed = now
 		}
 		switch wanted := now.Sub(l.needed) < gossipFor; {

@@ -2,11 +2,12 @@
 //
 // CometBFT polls for votes and block parts that a peer lacks, relays every vote to every peer, and announces every
 // vote that it receives. Polling delays each step, and the number of messages grows with the cube of the number
-// of validators. This package changes three things:
+// of validators. This package changes four things:
 //
 //   - A validator pushes its own votes and small proposals to each peer as soon as the peer is ready (push.go).
 //   - CometBFT's gossip runs on a connection only while pushing is not enough (gossip.go).
 //   - A node that knows the decided block but lacks it tells its peers, which gossip omits (decision.go).
+//   - A peer in an earlier round gets the votes that let it skip to the current round (rounds.go).
 //
 // Gossip always resumes if a block is late, so liveness never depends on pushing. The messages are
 // CometBFT's, so peers need not use this package.
@@ -29,19 +30,16 @@ type Reactor struct {
 	*consensus.Reactor
 	consensus *consensus.State
 	address   types.Address // this node's consensus address
-	meshed    func(p2p.ID) bool
-	admits    func(p2p.Envelope) bool
+	peers     Peers
 	// startGossip starts CometBFT's gossip routines, which run until the peer's IsRunning returns false.
 	startGossip func(p2p.Peer)
 
 	mu       sync.Mutex // guards the fields below, and the links' fields
 	links    map[p2p.ID]*link
 	progress progress
-	turn     struct {
-		height int64
-		round  int32
-	} // the latest round in which this validator was the proposer
-	own []ownMessage // the latest messages, oldest first
+	skipped  map[p2p.ID]position // the latest distant round that each peer of an earlier release was sent
+	turn     position            // the latest round in which this validator was the proposer
+	own      []ownMessage        // the latest messages, oldest first
 
 	lateAfter time.Duration // overrides the constant unless it is 0
 }
@@ -53,21 +51,33 @@ type link struct {
 	pushed uint64    // the number of the last own message that was sent or skipped
 	gossip *session  // nil while gossip is stopped
 	needed time.Time // when gossip was last needed
+	quorum backoff[position]
 }
 
-// New wraps the consensus reactor of the node with the given consensus address. The `meshed` function reports
-// whether a peer and this node both receive every vote from its author. It must not block. The `admits`
-// function reports whether a peer's message may reach consensus.
-func New(r *consensus.Reactor, state *consensus.State, address types.Address, meshed func(p2p.ID) bool, admits func(p2p.Envelope) bool) *Reactor {
-	return &Reactor{Reactor: r, consensus: state, address: address, meshed: meshed, admits: admits, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
+// Peers is what the reactor needs to know about peers.
+type Peers struct {
+	// Meshed reports whether a peer and this node both receive every vote from its author. It must not block.
+	Meshed func(p2p.ID) bool
+	// AcceptsAnyRound reports whether a peer can skip rounds any number of times at one height. It must not block.
+	AcceptsAnyRound func(p2p.Peer) bool
+	// Admits reports whether a peer's message may reach consensus.
+	Admits func(p2p.Envelope) bool
 }
 
-// Run pushes this validator's messages, starts and stops gossip, and announces decisions, until ctx ends.
+// New wraps the consensus reactor of the node with the given consensus address.
+func New(r *consensus.Reactor, state *consensus.State, address types.Address, peers Peers) *Reactor {
+	return &Reactor{
+		Reactor: r, consensus: state, address: address, peers: peers, startGossip: r.AddPeer,
+		links: map[p2p.ID]*link{}, skipped: map[p2p.ID]position{},
+	}
+}
+
+// Run pushes this validator's messages, starts and stops gossip, and announces rounds and decisions, until ctx ends.
 func (r *Reactor) Run(ctx context.Context, bus *types.EventBus) {
 	const subscriber = "relay"
 	var announcer sync.WaitGroup
 	defer announcer.Wait()
-	announcer.Go(func() { r.announceDecisions(ctx) })
+	announcer.Go(func() { r.announce(ctx) })
 	for ctx.Err() == nil {
 		votes, err := bus.Subscribe(ctx, subscriber, types.EventQueryVote, 1024)
 		if err != nil {
@@ -124,7 +134,7 @@ func (r *Reactor) RemovePeer(p p2p.Peer, reason any) {
 
 // Receive implements p2p.Reactor.
 func (r *Reactor) Receive(e p2p.Envelope) {
-	if r.admits(e) {
+	if r.peers.Admits(e) {
 		r.Reactor.Receive(e)
 		r.received(e)
 	}

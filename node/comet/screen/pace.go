@@ -30,9 +30,10 @@ type allowances struct {
 	byNode map[p2p.ID]*rate.Limiter
 }
 
-// renew restores the allowances if consensus has reached another round. It is called for each added vote, because a node
-// that catches up skips the other steps of a round.
-func (a *allowances) renew(height int64, round int32) {
+// RenewAllowances restores the allowances if consensus has reached another round. It is called for each added vote,
+// because a node that catches up skips the other steps of a round.
+func (s *Screen) RenewAllowances(height int64, round int32) {
+	a := &s.allowances
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if height != a.height || round != a.round {

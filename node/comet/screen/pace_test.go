@@ -22,18 +22,18 @@ func TestAllowanceIsPerPeerAndRound(t *testing.T) {
 		return messages
 	}
 	const part, vote = 65_900, 200
-	s.allowances.renew(1, 0)
+	s.RenewAllowances(1, 0)
 	if parts, votes := undelayed("a", part), undelayed("b", vote); parts != 480 || votes != 3840 {
 		t.Errorf("a round allows %d parts or %d votes", parts, votes)
 	}
-	if s.allowances.renew(1, 0); undelayed("a", vote) > 0 {
+	if s.RenewAllowances(1, 0); undelayed("a", vote) > 0 {
 		t.Error("another vote of the same round renewed the allowance")
 	}
 	if now = now.Add(time.Minute); undelayed("b", vote) != 60*8-1 { // the delayed vote counts too
 		t.Error("the rate beyond the allowance is not eight votes per second")
 	}
 	for _, at := range [][2]int32{{1, 1}, {2, 1}} {
-		if s.allowances.renew(int64(at[0]), at[1]); undelayed("a", part) != 480 {
+		if s.RenewAllowances(int64(at[0]), at[1]); undelayed("a", part) != 480 {
 			t.Errorf("the allowance was not renewed at height %d, round %d", at[0], at[1])
 		}
 	}

@@ -6,49 +6,21 @@ import (
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/types"
-	"github.com/go-kit/kit/metrics"
 )
 
-// WatchParts wraps the metric BlockGossipPartsReceived, so that consensus checks a block before decoding it, also during
-// a replay of the WAL. Updating that counter is the only call that consensus makes between storing a block's last part
-// and decoding the block.
-func (s *Screen) WatchParts(received metrics.Counter) metrics.Counter {
-	return partCounter{received, s}
-}
-
-type partCounter struct {
-	metrics.Counter
-	screen *Screen
-}
-
-// With implements metrics.Counter.
-func (c partCounter) With(labels ...string) metrics.Counter {
-	if len(labels) == 2 && labels[1] == "true" { // the part belongs to the expected block
-		c.screen.partAdded()
+// AcceptsParts reports whether consensus may keep the proposed block's parts, and decode them once they are complete. The
+// consensus goroutine calls it for each part, also during a replay of the WAL.
+func (s *Screen) AcceptsParts(parts *types.PartSet) bool {
+	err := s.checkParts(parts)
+	if err != nil {
+		s.blameProposer(s.round, err)
 	}
-	return c.Counter.With(labels...)
-}
-
-// partAdded discards the parts of a block that must not be decoded. The node then prevotes nil after its timeout.
-func (s *Screen) partAdded() {
-	rs := s.round
-	parts := rs.ProposalBlockParts
-	// If the round's prevotes have already chosen another block, this one may be its variant; see blockid.go.
-	chosen, _ := rs.Votes.Prevotes(rs.Round).TwoThirdsMajority()
-	discard := rs.Step < cstypes.RoundStepCommit && !chosen.IsZero() && !parts.HasHeader(chosen.PartSetHeader)
-	if err := s.checkParts(parts); err != nil {
-		s.blameProposer(rs, err)
-		discard = true
-	}
-	if discard {
-		s.emptied = types.NewPartSetFromHeader(parts.Header())
-		rs.ProposalBlockParts = s.emptied
-	}
+	return err == nil
 }
 
 // checkParts returns an error if a block is too expensive to decode or has a forged future time, unless the node must accept it.
 func (s *Screen) checkParts(parts *types.PartSet) error {
-	if parts == s.checked || hasMajority(s.round.Votes, parts.Header()) || s.precommitted(parts) {
+	if parts == s.checked || hasMajority(s.round.Votes, parts.Header()) {
 		return nil
 	}
 	// An earlier release may have written a block with too many parts to the WAL.

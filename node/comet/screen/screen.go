@@ -1,7 +1,7 @@
 // Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of four kinds:
 //
 //   - Input is bounded before it is logged or decoded (items.go, messages.go, pace.go and parts.go).
-//   - Bytes that no signature or hash covers must have their canonical value (proposal.go, blockid.go and evidence.go).
+//   - Bytes that no signature or hash covers must have their canonical value (proposal.go and evidence.go).
 //   - A proposed block's time must be the median that the active protocol version uses (blocktime.go).
 //   - Evidence must not have expired or been committed before (evidencepool.go, evidencedb.go and evidencerecord.go).
 //
@@ -57,11 +57,9 @@ type Screen struct {
 	round    *cstypes.RoundState        // the live state, which only the consensus goroutine may use
 	snapshot func() *cstypes.RoundState // returns a copy of that state, after waiting for the consensus lock
 
-	// The consensus goroutine owns these fields.
-	checked *types.PartSet // the latest complete block that checkParts has seen, so that repeated parts cost nothing
-	emptied *types.PartSet // the set with which partAdded last replaced a block's parts
-	locks   []*types.Vote  // this node's precommits for blocks from before it started
-	latest  Lock           // the latest of those; zero once it is released
+	// checked is the latest complete block that checkParts has seen, so that repeated parts cost nothing. The consensus
+	// goroutine owns it.
+	checked *types.PartSet
 
 	allowances allowances
 	pool       evidencePool
@@ -73,8 +71,8 @@ type Screen struct {
 // warning is a log message about a member.
 type warning struct{ text, member string }
 
-// New returns a Screen. The caller passes CometBFT's components through the methods Client, EvidenceDB and
-// WatchParts while it constructs them, and then calls Attach and AttachEvidence.
+// New returns a Screen. The caller passes CometBFT's components through the methods Client and EvidenceDB
+// while it constructs them, and then calls Attach and AttachEvidence.
 func New(o Options) *Screen {
 	s := &Screen{o: o, logged: map[warning]time.Time{}, allowances: allowances{byNode: map[p2p.ID]*rate.Limiter{}}}
 	s.faults = promauto.With(o.Registry).NewCounterVec(prometheus.CounterOpts{
@@ -82,6 +80,12 @@ func New(o Options) *Screen {
 		Help: "Consensus, evidence and block sync messages that this node rejected, by the member that signed or sent them.",
 	}, []string{"member"})
 	return s
+}
+
+// Attach lets the checks read the live round state, and a copy of it that `snapshot` takes under the consensus lock.
+// The checks never change that state. Consensus must not have started.
+func (s *Screen) Attach(round *cstypes.RoundState, snapshot func() *cstypes.RoundState) {
+	s.round, s.snapshot = round, snapshot
 }
 
 // blameProposer reports a fault of the round's proposer. A block's header cannot identify its author, because it may

@@ -4,16 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
-	"github.com/cometbft/cometbft/consensus"
-	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 )
@@ -24,8 +21,8 @@ type LastVote struct {
 	Parts     cmtproto.PartSetHeader // zero in a vote for no block
 }
 
-// DiscardUnneeded removes the input that the validator's signatures do not depend on from the records after the marker
-// of the committed height, and returns how many peer messages it removed. Consensus must not have the WAL open.
+// DiscardUnneeded removes the input that the validator's signatures do not depend on from the records that Replay
+// selects, and returns how many peer messages it removed. Consensus must not have the WAL open.
 //
 //   - Peers' proposals and block parts are removed, unless the validator voted for their block.
 //   - Peers' messages and timeouts after the validator's latest message are removed, as a power loss could do. If the
@@ -34,148 +31,117 @@ type LastVote struct {
 //
 // The validator's own messages remain, with the votes and blocks that they are based on, so it keeps its lock. The first
 // call for a height saves the removed records as discarded-HEIGHT in the WAL's directory. Files are replaced atomically,
-// newest first, so an interrupted call leaves a valid WAL and can be repeated.
+// newest first, so an interrupted call leaves a valid WAL and can be repeated. The call fails if one of the records is
+// damaged, because that record may be the validator's own.
 func DiscardUnneeded(head string, committed int64, last LastVote) (messages int, err error) {
-	files, records, err := readHeight(head, committed)
+	s, err := openSnapshot(head)
 	if err != nil {
 		return 0, err
 	}
-	var discarded []byte
-	for _, r := range unneeded(records, last) {
-		if r.Message.GetMsgInfo() != nil {
-			messages++
-		}
-		discarded, *r = append(discarded, r.Raw...), Record{}
+	defer s.close()
+	readers, err := s.replayRange(head, committed)
+	if err != nil {
+		return 0, err
 	}
-	if messages == 0 {
-		return 0, nil
+	plan, err := planDiscard(readers, last)
+	if err != nil {
+		return 0, err
 	}
-	if err := addProposeTimeouts(records); err != nil {
+	if messages, err = plan.copyUnneeded(io.Discard); err != nil || messages == 0 {
 		return 0, err
 	}
 	saved := filepath.Join(filepath.Dir(head), fmt.Sprint("discarded-", committed+1))
 	if _, err = os.Lstat(saved); errors.Is(err, fs.ErrNotExist) {
-		err = atomicfile.WriteFile(saved, 0o600, discarded)
+		err = atomicfile.Write(saved, 0o600, func(to io.Writer) error {
+			_, err := plan.copyUnneeded(to)
+			return err
+		})
 	}
-	for i := 0; err == nil && i < len(files); i++ {
-		err = files[i].write()
+	for i := len(readers) - 1; err == nil && i >= 0; i-- {
+		err = readers[i].file.remove(func(rec record) bool { return plan.unneeded(i, rec) })
 	}
 	return messages, err
 }
 
-type splitFile struct {
-	path    string
-	records []Record
+// position is an offset in one of a discardPlan's files.
+type position struct {
+	file   int
+	offset int64
 }
 
-func (f splitFile) write() error {
-	var data []byte
-	for _, r := range f.records {
-		data = append(data, r.Raw...)
-	}
-	return atomicfile.WriteFile(f.path, 0o600, data)
+func (p position) before(q position) bool {
+	return p.file < q.file || p.file == q.file && p.offset < q.offset
 }
 
-// readHeight returns the records after the marker of a committed height in their order, and their files, newest first.
-// It fails if one of those records is damaged, because that may be the validator's own.
-func readHeight(head string, committed int64) (files []splitFile, records []*Record, err error) {
-	paths, err := Files(head)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, path := range paths {
-		data, err := ReadFile(path)
-		if err != nil {
-			return nil, nil, err
-		}
-		all := Split(data)
-		files = append(files, splitFile{path, all})
-		marker := slices.IndexFunc(all, func(r Record) bool {
-			return r.Message.GetEndHeight() != nil && r.Message.GetEndHeight().Height == committed
-		})
-		for i := len(all) - 1; i > marker; i-- {
-			if _, intact := firstRecord(all[i].Raw); !intact && len(all[i].Raw) > 0 {
-				return nil, nil, fmt.Errorf("%s has a damaged record", path)
+// discardPlan selects the records that DiscardUnneeded removes.
+type discardPlan struct {
+	readers []reader        // each pass reads from copies
+	voted   map[string]bool // the part set hashes in the validator's votes
+	tail    position        // no signature depends on the records from here on
+}
+
+func planDiscard(readers []reader, last LastVote) (*discardPlan, error) {
+	p := &discardPlan{readers: readers, voted: map[string]bool{string(last.Parts.Hash): true}}
+	logged, lastFromPeer := len(last.Signature) == 0, position{}
+	for i, r := range readers {
+		for rec := range r.all {
+			if !rec.intact {
+				return nil, fmt.Errorf("%s has a damaged record", r.file.Name())
 			}
-			records = append(records, &all[i])
+			m := decode(rec.raw)
+			if info := m.GetMsgInfo(); info.GetPeerID() != "" {
+				lastFromPeer = position{i, rec.offset}
+			} else if info != nil {
+				p.tail = position{i, r.offset}
+			}
+			if vote := ownVote(m); vote != nil {
+				p.voted[string(vote.BlockID.PartSetHeader.Hash)] = true
+				logged = logged || bytes.Equal(vote.Signature, last.Signature)
+			}
 		}
-		if marker >= 0 {
-			slices.Reverse(records)
-			return files, records, nil
+		if r.err != nil {
+			return nil, r.err
 		}
 	}
-	return nil, nil, nil // consensus replays nothing
+	if !logged && p.tail.before(lastFromPeer) {
+		p.tail = lastFromPeer
+	}
+	return p, nil
 }
 
-// unneeded selects the records that DiscardUnneeded removes.
-func unneeded(records []*Record, last LastVote) (selected []*Record) {
-	voted, logged := []cmtproto.PartSetHeader{last.Parts}, len(last.Signature) == 0
-	tail, lastFromPeer := 0, 0
-	for i, r := range records {
-		if info := r.Message.GetMsgInfo(); info.GetPeerID() != "" {
-			lastFromPeer = i
-		} else if info != nil {
-			tail = i + 1
-		}
-		if vote := ownVote(r.Message); vote != nil {
-			voted, logged = append(voted, vote.BlockID.PartSetHeader), logged || bytes.Equal(vote.Signature, last.Signature)
-		}
+func (p *discardPlan) unneeded(file int, rec record) bool {
+	if rec.offset < p.readers[file].offset {
+		return false
 	}
-	if !logged {
-		tail = max(tail, lastFromPeer)
+	if !(position{file, rec.offset}).before(p.tail) {
+		return rec.marker() == nil
 	}
-	for i, r := range records {
-		info := r.Message.GetMsgInfo()
-		if i >= tail && r.Message.GetEndHeight() == nil || info.GetPeerID() != "" && isOfOtherBlock(&info.Msg, voted) {
-			selected = append(selected, r)
-		}
-	}
-	return selected
+	info := decode(rec.raw).GetMsgInfo()
+	return info.GetPeerID() != "" && p.isOfOtherBlock(&info.Msg)
 }
 
-// isOfOtherBlock reports whether a message is a proposal or a part that belongs to none of the given blocks.
-func isOfOtherBlock(m *cmtcons.Message, blocks []cmtproto.PartSetHeader) bool {
-	if p := m.GetProposal(); p != nil {
-		return !slices.ContainsFunc(blocks, func(b cmtproto.PartSetHeader) bool {
-			return bytes.Equal(b.Hash, p.Proposal.BlockID.PartSetHeader.Hash)
-		})
+// isOfOtherBlock reports whether a message is a proposal or a part of a block that the validator has not voted for.
+func (p *discardPlan) isOfOtherBlock(m *cmtcons.Message) bool {
+	if proposal := m.GetProposal(); proposal != nil {
+		return !p.voted[string(proposal.Proposal.BlockID.PartSetHeader.Hash)]
 	}
-	if p := m.GetBlockPart(); p != nil {
-		part, err := types.PartFromProto(&p.Part)
-		return err != nil || !slices.ContainsFunc(blocks, func(b cmtproto.PartSetHeader) bool {
-			return part.Proof.Verify(b.Hash, part.Bytes) == nil
-		})
+	if part := m.GetBlockPart(); part != nil {
+		id, valid := partSetOf(part)
+		return !valid || !p.voted[id.hash]
 	}
 	return false
 }
 
-// addProposeTimeouts puts the round's timeout for a proposal before each of the validator's prevotes. A replay then
-// reaches the prevote step even without the block that the validator rejected. Otherwise it ignores the timeout.
-func addProposeTimeouts(records []*Record) error {
-	var latest cmtcons.TimeoutInfo
-	for _, r := range records {
-		if t := r.Message.GetTimeoutInfo(); t != nil {
-			latest = *t
-		}
-		vote := ownVote(r.Message)
-		timeout := cmtcons.TimeoutInfo{Height: vote.GetHeight(), Round: vote.GetRound(), Step: uint32(cstypes.RoundStepPropose)}
-		if vote.GetType() != cmtproto.PrevoteType || timeout == latest {
-			continue
-		}
-		encoded, err := encodeRecord(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_TimeoutInfo{TimeoutInfo: &timeout}})
-		if err != nil {
-			return err
-		}
-		r.Raw = append(encoded, r.Raw...)
+// copyUnneeded writes the unneeded records, and returns how many of them are peer messages.
+func (p *discardPlan) copyUnneeded(to io.Writer) (messages int, err error) {
+	for i := 0; err == nil && i < len(p.readers); i++ {
+		_, err = copyRecords(to, p.readers[i], func(rec record) bool {
+			unneeded := p.unneeded(i, rec)
+			if unneeded && decode(rec.raw).GetMsgInfo() != nil {
+				messages++
+			}
+			return unneeded
+		})
 	}
-	return nil
-}
-
-func encodeRecord(m *cmtcons.WALMessage) ([]byte, error) {
-	var record bytes.Buffer
-	message, err := consensus.WALFromProto(m)
-	if err == nil {
-		err = consensus.NewWALEncoder(&record).Encode(&consensus.TimedWALMessage{Msg: message})
-	}
-	return record.Bytes(), err
+	return messages, err
 }

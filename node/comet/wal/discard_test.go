@@ -41,7 +41,7 @@ func newEntry(t *testing.T, r *rand.Rand, number byte) entry {
 		m = &cmtcons.Proposal{Proposal: cmtproto.Proposal{Type: cmtproto.ProposalType, Height: 8, Round: round, BlockID: id, Signature: signature}}
 	}
 	info := &cmtcons.MsgInfo{Msg: *m.Wrap().(*cmtcons.Message), PeerID: map[bool]string{false: "peer"}[e.own]}
-	e.raw, err = encodeRecord(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}})
+	e.raw, err = Encode(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}})
 	must(t, err)
 	return e
 }

@@ -5,152 +5,159 @@
 // validator's own votes and proposals are synced to the WAL before consensus processes them, and so
 // before any peer sees them. After a crash, consensus replays the records that follow the end-of-height
 // marker of the last block.
+//
+// A faulty peer can fill the WAL within one height, so this package never holds a whole file in memory. At 1 GiB,
+// CometBFT deletes the oldest files. A WAL has overflowed if it is Trimmed and has no marker above height 0: the
+// first records of the current height are lost.
 package wal
 
 import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"maps"
-	"math"
-	"os"
-	"path/filepath"
+	"io"
 	"slices"
-	"strconv"
-	"strings"
 
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
-	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-
-	"github.com/tallystick/tallystick/config/textfile"
 )
 
-const (
-	headerBytes     = 8
-	maxPayloadBytes = 1<<20 + 24 // CometBFT's limit
-)
+// windowBytes is how much of a file a reader holds in memory.
+const windowBytes = 4 * maxRecordBytes
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// Files lists the WAL's existing files, newest first.
-func Files(head string) ([]string, error) {
-	entries, err := os.ReadDir(filepath.Dir(head))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	numbers := map[string]int{} // by path
-	for _, e := range entries {
-		suffix, rotated := strings.CutPrefix(e.Name(), filepath.Base(head)+".")
-		if n, err := strconv.Atoi(suffix); rotated && err == nil {
-			numbers[head+"."+suffix] = n
-		} else if e.Name() == filepath.Base(head) {
-			numbers[head] = math.MaxInt
-		}
-	}
-	return slices.SortedFunc(maps.Keys(numbers), func(a, b string) int {
-		return cmp.Or(cmp.Compare(numbers[b], numbers[a]), cmp.Compare(a, b))
-	}), nil
+// reader reads the records of one file.
+type reader struct {
+	file         file
+	offset       int64 // of the next record
+	damageEnd    int64 // the end of the latest damaged record
+	window       []byte
+	windowOffset int64
+	err          error // the first failed read, after which the file appears to end
 }
 
-// EachIntact calls the `visit` function with the message of each intact record in a file. After a power loss,
-// intact records can follow a torn one, so EachIntact searches for the next record byte by byte.
-func EachIntact(data []byte, visit func(*cmtcons.WALMessage)) {
-	Each(data, func(m *cmtcons.WALMessage, _ bool) { visit(m) }, func() {})
-}
-
-// Each is like EachIntact, but also calls the `damaged` function at each damaged byte. The `nested` argument
-// reports that a record lies inside a damaged record, so that its bytes may have been chosen by a peer.
-func Each(data []byte, visit func(m *cmtcons.WALMessage, nested bool), damaged func()) {
-	after := len(data) // the number of bytes that follow the latest damaged record
-	for len(data) > headerBytes {
-		end, intact := firstRecord(data)
-		if !intact {
-			if len(data) <= after {
-				after = len(data) - damagedBytes(data)
-			}
-			damaged()
-			data = data[1:]
-			continue
-		}
-		if message := decode(data[:end]); message != nil {
-			visit(message, len(data) > after)
-		}
-		data = data[end:]
-	}
-}
-
-// maxFileBytes limits one file of the WAL. CometBFT starts a new file after 10 MiB, but checks the size only every
-// few seconds. It keeps 1 GiB in total.
-const maxFileBytes = 2 << 30
-
-// ReadFile returns the content of one file of the WAL.
-func ReadFile(path string) ([]byte, error) {
-	data, _, err := textfile.ReadRegular(path, maxFileBytes)
-	return data, err
-}
-
-// ownVote returns a record's vote if no peer sent it, or nil.
-func ownVote(m *cmtcons.WALMessage) *cmtproto.Vote {
-	if info := m.GetMsgInfo(); info != nil && info.PeerID == "" {
-		return info.Msg.GetVote().GetVote()
-	}
-	return nil
-}
-
-// HasBlockPart reports whether the WAL has a part of a block at the given height.
-func HasBlockPart(head string, height int64) (found bool, err error) {
-	files, err := Files(head)
-	for i := 0; err == nil && !found && i < len(files); i++ {
-		var data []byte
-		data, err = ReadFile(files[i])
-		EachIntact(data, func(m *cmtcons.WALMessage) {
-			message := m.GetMsgInfo().GetMsg()
-			found = found || message.GetBlockPart() != nil && message.GetBlockPart().Height == height
-		})
-	}
-	return found, err
-}
-
-// firstRecord returns the end offset of the first record in data, and whether the record's checksum matches.
-// The offset is 0 if the record's length is invalid.
-func firstRecord(data []byte) (end int, intact bool) {
-	if len(data) <= headerBytes {
-		return 0, false
-	}
-	length := int(binary.BigEndian.Uint32(data[4:]))
-	end = headerBytes + length
-	if length == 0 || length > maxPayloadBytes || end > len(data) {
-		return 0, false
-	}
-	return end, crc32.Checksum(data[headerBytes:end], castagnoli) == binary.BigEndian.Uint32(data)
-}
-
-// Record is one record of a WAL file, or the file's trailing bytes.
-type Record struct {
-	Raw     []byte
-	Message *cmtcons.WALMessage // nil if Raw cannot be decoded
-}
-
-// Split divides a file into records that, concatenated, are its exact content. Unlike EachIntact, it ignores
-// checksums and does not resynchronize: the last record holds all bytes from the first torn record onwards.
-func Split(data []byte) (records []Record) {
-	for len(data) >= headerBytes {
-		end := headerBytes + int64(binary.BigEndian.Uint32(data[4:]))
-		if end > int64(len(data)) {
-			break
-		}
-		records, data = append(records, Record{data[:end], decode(data[:end])}), data[end:]
-	}
-	return append(records, Record{Raw: data})
-}
-
-// decode returns a record's message, or nil.
-func decode(record []byte) *cmtcons.WALMessage {
-	var timed cmtcons.TimedWALMessage
-	if timed.Unmarshal(record[headerBytes:]) != nil {
+// at returns the bytes at an offset: at least maxRecordBytes, or the rest of the file. They are valid until the next call.
+func (r *reader) at(offset int64) []byte {
+	if r.err != nil || offset >= r.file.size {
 		return nil
 	}
-	return timed.Msg
+	if offset < r.windowOffset || min(offset+maxRecordBytes, r.file.size) > r.windowOffset+int64(len(r.window)) {
+		n := int(min(windowBytes, r.file.size-offset))
+		r.window, r.windowOffset = slices.Grow(r.window[:0], n)[:n], offset
+		if _, r.err = r.file.ReadAt(r.window, offset); errors.Is(r.err, io.EOF) {
+			r.err = fmt.Errorf("read %s: %w", r.file.Name(), io.ErrUnexpectedEOF)
+		}
+		if r.err != nil {
+			return nil
+		}
+	}
+	return r.window[offset-r.windowOffset:]
+}
+
+// next returns the next record, or false at the end. The records, concatenated, are the file's exact content.
+// Damaged bytes are divided at their stated lengths if possible. Nested records count as damaged bytes.
+func (r *reader) next() (record, bool) {
+	start := r.offset
+	end, intact := firstRecord(r.at(start))
+	if !intact && start >= r.damageEnd {
+		r.damageEnd = r.endOfDamage(start)
+	}
+	data := r.at(start)
+	if len(data) == 0 {
+		return record{}, false
+	}
+	if start < r.damageEnd {
+		end, intact = int(min(int64(cmp.Or(end, len(data))), r.damageEnd-start)), false
+	}
+	r.offset += int64(end)
+	return record{data[:end], start, intact}, true
+}
+
+// all iterates over the results of next. The caller must check r.err afterwards.
+func (r *reader) all(yield func(record) bool) {
+	for {
+		if rec, ok := r.next(); !ok || !yield(rec) {
+			return
+		}
+	}
+}
+
+// endOfDamage returns the end of the damaged record at an offset. A payload contains bytes that peers chose, which can
+// look like records. The record therefore ends before its stated length only if its checksum matches there, which shows
+// that the length is the damaged part.
+func (r *reader) endOfDamage(start int64) int64 {
+	data := r.at(start)
+	if len(data) <= headerBytes {
+		return r.file.size
+	}
+	statedSum, statedEnd := binary.BigEndian.Uint32(data), start
+	if length := binary.BigEndian.Uint32(data[4:]); length <= maxPayloadBytes {
+		statedEnd += headerBytes + int64(length)
+	}
+	for end, sum := start+headerBytes, uint32(0); ; end++ {
+		if data = r.at(end); len(data) == 0 {
+			return r.file.size
+		}
+		if end >= statedEnd || sum == statedSum {
+			if _, intact := firstRecord(data); intact {
+				return end
+			}
+		}
+		if end < statedEnd {
+			sum = crc32.Update(sum, castagnoli, data[:1])
+		}
+	}
+}
+
+// Scan calls `visit` with the message of each intact record in one file. After a power loss, intact records can follow
+// a torn one, so Scan searches for the next record byte by byte, and calls `damaged`, unless it is nil, at each damaged
+// byte. The `nested` argument reports that a record lies inside a damaged record, so that its bytes may have been
+// chosen by a peer.
+func Scan(path string, visit func(m *cmtcons.WALMessage, nested bool), damaged func()) error {
+	f, err := openFile(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.scan(func(rec record, nested bool) {
+		if m := decode(rec.raw); m != nil {
+			visit(m, nested)
+		}
+	}, damaged)
+}
+
+func (f file) scan(visit func(rec record, nested bool), damaged func()) error {
+	r := reader{file: f}
+	for data := r.at(0); len(data) > headerBytes; data = r.at(r.offset) {
+		if end, intact := firstRecord(data); intact {
+			visit(record{data[:end], r.offset, true}, r.offset < r.damageEnd)
+			r.offset += int64(end)
+			continue
+		}
+		if r.offset >= r.damageEnd {
+			r.damageEnd = r.endOfDamage(r.offset)
+		}
+		if damaged != nil {
+			damaged()
+		}
+		r.offset++
+	}
+	return r.err
+}
+
+// ScanUnchecked calls `visit` with each message in one file that can be decoded, even if its checksum is wrong. It does
+// not search for nested records. It suits a caller that trusts only signatures.
+func ScanUnchecked(path string, visit func(*cmtcons.WALMessage)) error {
+	f, err := openFile(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	r := reader{file: f}
+	for rec := range r.all {
+		if m := decode(rec.raw); m != nil {
+			visit(m)
+		}
+	}
+	return r.err
 }

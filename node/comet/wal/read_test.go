@@ -28,6 +28,19 @@ func read(t *testing.T, path string) []byte {
 	return data
 }
 
+// write returns the head of a new WAL with one file.
+func write(t *testing.T, data []byte) string {
+	head := filepath.Join(t.TempDir(), "wal")
+	must(t, os.WriteFile(head, data, 0o600))
+	return head
+}
+
+func repaired(t *testing.T, data []byte) []byte {
+	head := write(t, data)
+	must(t, repair(head))
+	return read(t, head)
+}
+
 // encode returns end-of-height markers as CometBFT writes them.
 func encode(t *testing.T, heights ...int64) []byte {
 	t.Helper()
@@ -38,8 +51,8 @@ func encode(t *testing.T, heights ...int64) []byte {
 	return out.Bytes()
 }
 
-func intactMarkers(data []byte) (heights []int64) {
-	EachIntact(data, func(m *cmtcons.WALMessage) { heights = append(heights, m.GetEndHeight().Height) })
+func intactMarkers(t *testing.T, data []byte) (heights []int64) {
+	must(t, Scan(write(t, data), func(m *cmtcons.WALMessage, _ bool) { heights = append(heights, m.GetEndHeight().Height) }, nil))
 	return heights
 }
 
@@ -48,27 +61,22 @@ func TestReadersTreatDamageDifferently(t *testing.T) {
 	badChecksum[0] ^= 1
 	torn := binary.BigEndian.AppendUint32(make([]byte, 4), 1000)
 	for name, c := range map[string]struct {
-		middle        []byte
-		intact, split []int64
+		middle            []byte
+		intact, unchecked []int64
 	}{
 		"no damage":    {encode(t, 2), []int64{1, 2, 3}, []int64{1, 2, 3}},
 		"bad checksum": {badChecksum, []int64{1, 3}, []int64{1, 2, 3}},
-		"torn record":  {torn, []int64{1, 3}, []int64{1}},
+		"torn record":  {torn, []int64{1, 3}, []int64{1, 3}},
 		"zeros":        {make([]byte, 4096), []int64{1, 3}, []int64{1, 3}},
 	} {
 		data := slices.Concat(encode(t, 1), c.middle, encode(t, 3))
-		if got := intactMarkers(data); !slices.Equal(got, c.intact) {
-			t.Errorf("%s: EachIntact finds %v, want %v", name, got, c.intact)
+		if got := intactMarkers(t, data); !slices.Equal(got, c.intact) {
+			t.Errorf("%s: Scan finds %v, want %v", name, got, c.intact)
 		}
-		var joined []byte
 		var got []int64
-		for _, r := range Split(data) {
-			if joined = append(joined, r.Raw...); r.Message != nil {
-				got = append(got, r.Message.GetEndHeight().Height)
-			}
-		}
-		if !slices.Equal(got, c.split) || !bytes.Equal(joined, data) {
-			t.Errorf("%s: Split finds %v in %d bytes, want %v in %d", name, got, len(joined), c.split, len(data))
+		must(t, ScanUnchecked(write(t, data), func(m *cmtcons.WALMessage) { got = append(got, m.GetEndHeight().Height) }))
+		if !slices.Equal(got, c.unchecked) {
+			t.Errorf("%s: ScanUnchecked finds %v, want %v", name, got, c.unchecked)
 		}
 	}
 }

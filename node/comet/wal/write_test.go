@@ -74,14 +74,14 @@ func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
 	for bit := range 8 * len(damaged) {
 		flipped := bytes.Clone(damaged)
 		flipped[bit/8] ^= 1 << (bit % 8)
-		if got := withoutDamage(slices.Concat(before, flipped, after)); !bytes.Equal(got, slices.Concat(before, after)) {
-			t.Errorf("bit %d: the markers %v remain, want 18, 20 and 21", bit, intactMarkers(got))
+		if got := repaired(t, slices.Concat(before, flipped, after)); !bytes.Equal(got, slices.Concat(before, after)) {
+			t.Errorf("bit %d: the markers %v remain, want 18, 20 and 21", bit, intactMarkers(t, got))
 		}
 	}
 	head := filepath.Join(t.TempDir(), "wal")
 	must(t, os.WriteFile(head, slices.Concat(before, make([]byte, 512), after), 0o600))
 	must(t, EnsureEndHeight(head, 20))
-	if got, want := intactMarkers(read(t, head)), []int64{18, 20, 21}; !slices.Equal(got, want) {
+	if got, want := intactMarkers(t, read(t, head)), []int64{18, 20, 21}; !slices.Equal(got, want) {
 		t.Errorf("after a zeroed sector: got the markers %v, want %v", got, want)
 	}
 }
@@ -90,18 +90,18 @@ func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
 func TestTornRecordIsNotSearchedForRecords(t *testing.T) {
 	whole, part := encode(t, 19), make([]byte, 100)
 	binary.BigEndian.PutUint32(part[4:], 65_600)
-	if got := withoutDamage(slices.Concat(whole, part, encode(t, 20))); !bytes.Equal(got, whole) {
-		t.Errorf("the markers %v remain, want only 19", intactMarkers(got))
+	if got := repaired(t, slices.Concat(whole, part, encode(t, 20))); !bytes.Equal(got, whole) {
+		t.Errorf("the markers %v remain, want only 19", intactMarkers(t, got))
 	}
-	if got := withoutDamage(slices.Concat(whole, part, encode(t, 20), make([]byte, 66_000))); !bytes.Equal(got, whole) {
-		t.Errorf("with a zeroed end, the markers %v remain, want only 19", intactMarkers(got))
+	if got := repaired(t, slices.Concat(whole, part, encode(t, 20), make([]byte, 66_000))); !bytes.Equal(got, whole) {
+		t.Errorf("with a zeroed end, the markers %v remain, want only 19", intactMarkers(t, got))
 	}
 }
 
 func TestOnlyAppendRepeatsAMarker(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "wal")
 	must(t, errors.Join(EnsureEndHeight(head, 7), EnsureEndHeight(head, 7), AppendEndHeight(head, 8), AppendEndHeight(head, 8)))
-	if got, want := intactMarkers(read(t, head)), []int64{0, 7, 8, 8}; !slices.Equal(got, want) { // CometBFT starts a file with 0
+	if got, want := intactMarkers(t, read(t, head)), []int64{0, 7, 8, 8}; !slices.Equal(got, want) { // CometBFT starts a file with 0
 		t.Errorf("got the markers %v, want %v", got, want)
 	}
 }

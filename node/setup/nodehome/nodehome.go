@@ -40,6 +40,7 @@ import (
 //	keys/UTC--…                     the organisation's admin key, encrypted; the node does not need it
 //	data/priv_validator_state.json  the last-sign state, which prevents double-signing
 //	data/genesis.sha256             the hash of the genesis document that the chain began with
+//	data/priv_validator_lock.json   the validator's lock at the latest slow height (package node/validator/signer)
 //	data/priv_validator_hold.json   present while voting is paused (package node/validator/signer)
 //	data/conflicts/                 evidence of conflicting histories (package node/validator/fork)
 //	data/cs.wal/                    CometBFT's log of consensus messages
@@ -85,6 +86,11 @@ func (h Dir) DataDir() string { return filepath.Join(string(h), "data") }
 // ValidatorStateFile is the validator's last-sign state.
 func (h Dir) ValidatorStateFile() string {
 	return filepath.Join(h.DataDir(), "priv_validator_state.json")
+}
+
+// ValidatorLockFile is the validator's lock record.
+func (h Dir) ValidatorLockFile() string {
+	return filepath.Join(h.DataDir(), "priv_validator_lock.json")
 }
 
 // ValidatorPauseFile exists while voting is paused, and records the reason.

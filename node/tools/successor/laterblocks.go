@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"os"
 	"slices"
 
 	"github.com/cometbft/cometbft/libs/protoio"
@@ -37,37 +39,39 @@ type LaterBlock struct {
 	// Transactions are the hashes of the block's transactions. The list is null if no source has the whole block.
 	Transactions []crypto.Hash `json:"transactions"`
 
-	parts types.PartSetHeader
+	parts   types.PartSetHeader
+	addedBy string // the validator whose limit the block counts against; see maxUnconfirmedBlocks
 }
 
-// consensusMessages are the precommits and block parts that the sources have for heights after the exported one.
-// They are not verified yet.
-type consensusMessages struct {
-	after      int64
-	precommits []*cmtproto.Vote
-	parts      []*cmtcons.BlockPart
+// maxUnconfirmedBlocks limits the blocks that one validator adds to the report while at most a third of the power has
+// precommitted them, because a faulty validator can sign any number. Its further precommits still count for the blocks
+// that others add.
+const maxUnconfirmedBlocks = 1024
+
+type blockKey struct {
+	height int64
+	round  int32
+	hash   crypto.Hash
 }
 
-func (m *consensusMessages) add(record *cmtcons.WALMessage) {
-	message := record.GetMsgInfo().GetMsg()
-	if vote := message.GetVote().GetVote(); vote.GetHeight() > m.after && vote.Type == cmtproto.PrecommitType {
-		m.precommits = append(m.precommits, vote)
-	}
-	if part := message.GetBlockPart(); part.GetHeight() > m.after {
-		m.parts = append(m.parts, part)
-	}
+// precommitTally groups the valid precommits after the exported block by block and round.
+type precommitTally struct {
+	state       sm.State
+	blocks      map[blockKey]*LaterBlock
+	unconfirmed map[string]int // by validator address
+	skipped     bool           // a validator has exceeded maxUnconfirmedBlocks
 }
 
 // addSigned adds the vote in a last-sign state, if it is a precommit for a later block. The state does not name its
-// key, so the vote is added for every validator, and tally keeps the copy whose signature is valid.
-func (m *consensusMessages) addSigned(last *privval.FilePVLastSignState, validators *types.ValidatorSet) {
+// key, so the vote is added for every validator, and add keeps the copy whose signature is valid.
+func (t *precommitTally) addSigned(last *privval.FilePVLastSignState) {
 	var v cmtproto.CanonicalVote
-	if protoio.UnmarshalDelimited(last.SignBytes, &v) != nil || v.Type != cmtproto.PrecommitType || v.Height <= m.after || v.BlockID == nil {
+	if protoio.UnmarshalDelimited(last.SignBytes, &v) != nil || v.Type != cmtproto.PrecommitType || v.Height <= t.state.LastBlockHeight || v.BlockID == nil {
 		return
 	}
 	id := cmtproto.BlockID{Hash: v.BlockID.Hash, PartSetHeader: cmtproto.PartSetHeader(v.BlockID.PartSetHeader)}
-	for _, validator := range validators.Validators {
-		m.precommits = append(m.precommits, &cmtproto.Vote{
+	for _, validator := range t.state.Validators.Validators {
+		t.add(&cmtproto.Vote{
 			Type: v.Type, Height: v.Height, Round: last.Round, BlockID: id, Timestamp: v.Timestamp,
 			ValidatorAddress: validator.Address, Signature: last.Signature,
 		})
@@ -77,31 +81,23 @@ func (m *consensusMessages) addSigned(last *privval.FilePVLastSignState, validat
 // laterBlocks reads the consensus WALs and last-sign states of the sources, and sets their HasVotes and SignedAt
 // fields. The `state` argument is CometBFT's state after the exported block.
 func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
-	messages := consensusMessages{after: state.LastBlockHeight}
-	for _, s := range sources {
-		files, err := wal.Files(nodehome.Dir(s.Path).ConsensusLogFile())
-		if err != nil {
-			return nil, fmt.Errorf("read the consensus WAL: %w", err)
-		}
-		last, _, err := lastsign.Read(nodehome.Dir(s.Path).ValidatorStateFile()) // a lost state is empty
-		if err != nil {
-			return nil, err
-		}
-		s.SignedAt = signedLater(signer.RecordHRS(&last), messages.after)
-		messages.addSigned(&last, state.Validators)
-		for _, file := range files {
-			data, err := wal.ReadFile(file)
-			if err != nil {
-				return nil, fmt.Errorf("read the consensus WAL: %w", err)
-			}
-			s.HasVotes = s.HasVotes || len(data) > 0
-			wal.EachIntact(data, messages.add)
-		}
+	t := precommitTally{state: state, blocks: map[blockKey]*LaterBlock{}, unconfirmed: map[string]int{}}
+	files, err := t.read(sources)
+	if err == nil && t.skipped { // another validator may have added the block of a skipped precommit
+		files, err = t.read(sources)
 	}
-	blocks := messages.tally(state)
+	if err != nil {
+		return nil, err
+	}
+	blocks := slices.AppendSeq([]*LaterBlock{}, maps.Values(t.blocks))
+	var headers []types.PartSetHeader
 	for _, b := range blocks {
 		slices.Sort(b.Validators)
-		b.Transactions = messages.transactions(b)
+		headers = append(headers, b.parts)
+	}
+	err = wal.EachBlock(files, headers, func(i int, parts *types.PartSet) { blocks[i].Transactions = transactions(parts) })
+	if err != nil {
+		return nil, fmt.Errorf("read the consensus WAL: %w", err)
 	}
 	slices.SortFunc(blocks, func(a, b *LaterBlock) int {
 		return cmp.Or(cmp.Compare(a.Height, b.Height), cmp.Compare(a.Round, b.Round), bytes.Compare(a.Hash[:], b.Hash[:]))
@@ -131,52 +127,77 @@ func signedLater(last signer.HRS, exported int64) ledger.Height {
 	return 0
 }
 
-// tally groups the valid precommits by block and round. The validators are known for the next two heights, and are
-// assumed not to change after that.
-func (m *consensusMessages) tally(state sm.State) []*LaterBlock {
-	blocks := []*LaterBlock{}
-	for _, message := range m.precommits {
-		set := state.NextValidators
-		if message.Height == m.after+1 {
-			set = state.Validators
+// read adds the precommits of the sources, and returns the paths of their WAL files.
+func (t *precommitTally) read(sources []*Source) (paths []string, err error) {
+	for _, s := range sources {
+		files, err := wal.Files(nodehome.Dir(s.Path).ConsensusLogFile())
+		if err != nil {
+			return nil, fmt.Errorf("read the consensus WAL: %w", err)
 		}
-		vote, err := types.VoteFromProto(message)
-		if err != nil || !vote.BlockID.IsComplete() {
-			continue
+		last, _, err := lastsign.Read(nodehome.Dir(s.Path).ValidatorStateFile()) // a lost state is empty
+		if err != nil {
+			return nil, err
 		}
-		_, validator := set.GetByAddress(vote.ValidatorAddress)
-		if validator == nil || vote.Verify(state.ChainID, validator.PubKey) != nil {
-			continue
+		s.SignedAt = signedLater(signer.RecordHRS(&last), t.state.LastBlockHeight)
+		t.addSigned(&last)
+		for _, file := range files {
+			info, err := os.Stat(file)
+			if err == nil {
+				err = wal.Scan(file, t.addRecord, nil)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("read the consensus WAL: %w", err)
+			}
+			s.HasVotes = s.HasVotes || info.Size() > 0
 		}
-		next := &LaterBlock{Height: ledger.Height(vote.Height), Round: vote.Round, Hash: crypto.Hash(vote.BlockID.Hash), TotalPower: set.TotalVotingPower(), parts: vote.BlockID.PartSetHeader}
-		i := slices.IndexFunc(blocks, func(b *LaterBlock) bool {
-			return b.Height == next.Height && b.Round == next.Round && b.Hash == next.Hash
-		})
-		if i < 0 {
-			i, blocks = len(blocks), append(blocks, next)
-		}
-		if b, address := blocks[i], validator.Address.String(); !slices.Contains(b.Validators, address) {
-			b.Validators, b.Power = append(b.Validators, address), b.Power+validator.VotingPower
-			b.Decided = b.Power > b.TotalPower*2/3
-		}
+		paths = append(paths, files...)
 	}
-	return blocks
+	return paths, nil
 }
 
-// transactions reassembles a block from its parts, and returns its transactions' hashes, or nil if that fails.
-func (m *consensusMessages) transactions(b *LaterBlock) []crypto.Hash {
-	if b.parts.Total > types.MaxBlockPartsCount {
-		return nil
+func (t *precommitTally) addRecord(record *cmtcons.WALMessage, _ bool) {
+	message := record.GetMsgInfo().GetMsg()
+	if vote := message.GetVote().GetVote(); vote.GetHeight() > t.state.LastBlockHeight && vote.Type == cmtproto.PrecommitType {
+		t.add(vote)
 	}
-	set := types.NewPartSetFromHeader(b.parts)
-	for _, message := range m.parts {
-		if part, err := types.PartFromProto(&message.Part); err == nil {
-			_, _ = set.AddPart(part) // rejects the parts of other blocks
-		}
+}
+
+// add counts a precommit if it is valid. The validators are known for the next two heights, and are assumed not to
+// change after that.
+func (t *precommitTally) add(message *cmtproto.Vote) {
+	set := t.state.NextValidators
+	if message.Height == t.state.LastBlockHeight+1 {
+		set = t.state.Validators
 	}
-	if !set.IsComplete() {
-		return nil
+	vote, err := types.VoteFromProto(message)
+	if err != nil || !vote.BlockID.IsComplete() {
+		return
 	}
+	key, address := blockKey{vote.Height, vote.Round, crypto.Hash(vote.BlockID.Hash)}, vote.ValidatorAddress.String()
+	b := t.blocks[key]
+	if b == nil && t.unconfirmed[address] >= maxUnconfirmedBlocks {
+		t.skipped = true
+		return
+	}
+	_, validator := set.GetByAddress(vote.ValidatorAddress)
+	if validator == nil || b != nil && slices.Contains(b.Validators, address) || vote.Verify(t.state.ChainID, validator.PubKey) != nil {
+		return
+	}
+	if b == nil {
+		b = &LaterBlock{Height: ledger.Height(key.height), Round: key.round, Hash: key.hash, TotalPower: set.TotalVotingPower(), parts: vote.BlockID.PartSetHeader, addedBy: address}
+		t.blocks[key] = b
+		t.unconfirmed[address]++
+	}
+	b.Validators, b.Power = append(b.Validators, address), b.Power+validator.VotingPower
+	b.Decided = b.Power > b.TotalPower*2/3
+	if b.addedBy != "" && b.Power > b.TotalPower/3 {
+		t.unconfirmed[b.addedBy]--
+		b.addedBy = ""
+	}
+}
+
+// transactions returns the hashes of the transactions in a complete block, or nil if the block cannot be decoded.
+func transactions(set *types.PartSet) []crypto.Hash {
 	var block cmtproto.Block
 	if data, err := io.ReadAll(set.GetReader()); err != nil || block.Unmarshal(data) != nil {
 		return nil

@@ -19,6 +19,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/wal/waltest"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -45,7 +46,7 @@ func homeWithWAL(t *testing.T, messages ...consensus.Message) *Source {
 		must(t, err)
 		record, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: *message.(p2p.Wrapper).Wrap().(*cmtcons.Message)}}})
 		must(t, err)
-		must(t, w.WriteSync(record))
+		must(t, w.Write(record))
 	}
 	must(t, w.Stop())
 	w.Wait()
@@ -82,6 +83,26 @@ func TestLaterBlocksAreReported(t *testing.T) {
 	if lastCommitted(nil, blocks) != 8 {
 		t.Error("the export would drop a committed block that the survivors have")
 	}
+}
+
+func TestFloodedWALNeedsLittleMemory(t *testing.T) {
+	set, keys := types.RandValidatorSet(4, 10)
+	parts := types.NewPartSetFromData(make([]byte, 2*types.BlockPartSizeBytes), types.BlockPartSizeBytes)
+	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: parts.Header()}
+	precommit := func(i, round int32) consensus.Message {
+		return &consensus.VoteMessage{Vote: types.MakeVoteNoError(t, keys[i], "old", i, 8, round, cmtproto.PrecommitType, id, time.Now())}
+	}
+	flood := slices.Repeat([]consensus.Message{&consensus.BlockPartMessage{Height: 8, Part: parts.GetPart(0)}}, 512)
+	for round := range int32(maxUnconfirmedBlocks + 10) {
+		flood = append(flood, precommit(0, round+1))
+	}
+	source := homeWithWAL(t, append(flood, precommit(0, 0), precommit(1, 0), precommit(2, 0))...)
+	waltest.LimitHeap(t, 16<<20, func() {
+		blocks, err := laterBlocks([]*Source{source}, sm.State{ChainID: "old", LastBlockHeight: 7, Validators: set, NextValidators: set})
+		if must(t, err); len(blocks) != maxUnconfirmedBlocks+1 || !blocks[0].Decided {
+			t.Errorf("got %d blocks, or the first is not decided", len(blocks))
+		}
+	})
 }
 
 // After blocks were lost everywhere, only the last-sign state shows that they existed.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -14,7 +13,6 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
@@ -30,18 +28,26 @@ func (g *Guard) CleanWAL(head string) error {
 	if parent == nil {
 		return nil
 	}
-	files, err := readWAL(head, parent.Height)
+	files, suspect, err := recentFiles(head, parent)
 	if err != nil {
 		return fmt.Errorf("read the consensus WAL: %w", err)
 	}
-	for _, block := range foreignBlocks(files, parent) {
-		validators, err := g.options.Validators(parent.Height + 1)
+	if !suspect {
+		return nil
+	}
+	validators, err := g.options.Validators(parent.Height + 1)
+	if err != nil {
+		return fmt.Errorf("check the consensus WAL: %w", err)
+	}
+	search := quorumSearch{files, g.options.ChainID, parent, validators}
+	blocks, err := search.foreignBlocks()
+	if err != nil {
+		return fmt.Errorf("read the consensus WAL: %w", err)
+	}
+	for _, block := range blocks {
+		peer, votes, err := search.votes(block.quorum)
 		if err != nil {
-			return fmt.Errorf("check the consensus WAL: %w", err)
-		}
-		peer, votes := block.quorum(files, g.options.ChainID, validators)
-		if votes == nil {
-			continue
+			return fmt.Errorf("read the consensus WAL: %w", err)
 		}
 		c := Conflict{
 			Peer: peer, Detected: time.Now().UTC(), Height: parent.Height, LocalHash: parent.BlockID.Hash,
@@ -59,70 +65,63 @@ func (g *Guard) CleanWAL(head string) error {
 	return nil
 }
 
-// walFile is one file of the WAL. Checksums are ignored, because only signatures are trusted.
-type walFile struct {
-	path    string
-	records []wal.Record
+// walFiles are paths of WAL files, newest first. Checksums are ignored, because only signatures are trusted.
+type walFiles []string
+
+func (files walFiles) each(visit func(*cmtcons.WALMessage)) error {
+	for _, path := range files {
+		if err := wal.ScanUnchecked(path, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recentFiles lists the WAL's files down to the first that contains the end-of-height marker of a committed height.
+// It also reports whether they contain the header of a foreign block, which may be forged.
+func recentFiles(head string, parent *types.Commit) (files walFiles, suspect bool, err error) {
+	paths, err := wal.Files(head)
+	for i, ended := 0, false; err == nil && !ended && i < len(paths); i++ {
+		err = wal.ScanUnchecked(paths[i], func(m *cmtcons.WALMessage) {
+			end := m.GetEndHeight().GetHeight()
+			ended = ended || 0 < end && end <= parent.Height // each new head may begin with height 0
+			if !suspect {
+				_, suspect = foreignHeader(m, parent)
+			}
+		})
+		if errors.Is(err, fs.ErrNotExist) {
+			err = nil
+		} else {
+			files = append(files, paths[i])
+		}
+	}
+	return files, suspect, err
 }
 
 // fromPeer returns the record's consensus message and its sender, if a peer sent it.
-func fromPeer(r wal.Record) (*cmtcons.Message, p2p.ID) {
-	if info := r.Message.GetMsgInfo(); info != nil && info.PeerID != "" {
+func fromPeer(record *cmtcons.WALMessage) (*cmtcons.Message, p2p.ID) {
+	if info := record.GetMsgInfo(); info != nil && info.PeerID != "" {
 		return &info.Msg, p2p.ID(info.PeerID)
 	}
 	return nil, ""
 }
 
-// readWAL reads the WAL's files, newest first. It stops after the first file that contains the end-of-height
-// marker of a committed height.
-func readWAL(head string, committed int64) ([]*walFile, error) {
-	paths, err := wal.Files(head)
-	if err != nil {
-		return nil, err
-	}
-	var files []*walFile
-	for _, path := range paths {
-		data, err := wal.ReadFile(path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
-		}
-		file := &walFile{path, wal.Split(data)}
-		files = append(files, file)
-		if slices.ContainsFunc(file.records, func(r wal.Record) bool {
-			end := r.Message.GetEndHeight()
-			return end != nil && 0 < end.Height && end.Height <= committed // each new head may begin with height 0
-		}) {
-			break
-		}
-	}
-	return files, nil
-}
-
 // foreignBlock is a block whose parent is not in this node's history.
 type foreignBlock struct {
 	header types.Header
-	hash   []byte // of header
+	quorum ballot
 }
 
-// foreignBlocks finds the blocks at the height after the `parent` commit whose parent is not the block in that
-// commit.
-func foreignBlocks(files []*walFile, parent *types.Commit) map[string]foreignBlock {
-	blocks := map[string]foreignBlock{}
-	for _, file := range files {
-		for _, r := range file.records {
-			m, _ := fromPeer(r)
-			part := m.GetBlockPart()
-			if part == nil || part.Height != parent.Height+1 || part.Part.Index != 0 {
-				continue
-			}
-			header, ok := leadingHeader(part.Part.Bytes)
-			if ok && header.Height == part.Height && !bytes.Equal(header.LastBlockID.Hash, parent.BlockID.Hash) {
-				hash := header.Hash()
-				blocks[string(hash)] = foreignBlock{header, hash}
-			}
-		}
+// foreignHeader returns the header in a peer's block part, if the block is at the height after the `parent` commit and
+// its parent is not the block in that commit.
+func foreignHeader(record *cmtcons.WALMessage, parent *types.Commit) (types.Header, bool) {
+	m, _ := fromPeer(record)
+	part := m.GetBlockPart()
+	if part == nil || part.Height != parent.Height+1 || part.Part.Index != 0 {
+		return types.Header{}, false
 	}
-	return blocks
+	header, ok := leadingHeader(part.Part.Bytes)
+	return header, ok && header.Height == part.Height && !bytes.Equal(header.LastBlockID.Hash, parent.BlockID.Hash)
 }
 
 // leadingHeader decodes the header with which the first part of an encoded block begins.
@@ -140,11 +139,11 @@ func leadingHeader(part []byte) (types.Header, bool) {
 	return header, err == nil && len(header.ValidatorsHash) > 0 // Header.Hash requires a validators hash
 }
 
-// voteIn returns the record's vote and its sender, if it is a peer's vote for the block.
-func (b foreignBlock) voteIn(r wal.Record) (*types.Vote, p2p.ID) {
-	m, peer := fromPeer(r)
+// peerVote returns the record's vote and its sender, if it is a peer's vote for a block at the given height.
+func peerVote(record *cmtcons.WALMessage, height int64) (*types.Vote, p2p.ID) {
+	m, peer := fromPeer(record)
 	encoded := m.GetVote().GetVote()
-	if encoded == nil || encoded.Height != b.header.Height || !bytes.Equal(encoded.BlockID.Hash, b.hash) {
+	if encoded == nil || encoded.Height != height || len(encoded.BlockID.Hash) == 0 {
 		return nil, ""
 	}
 	vote, err := types.VoteFromProto(encoded)
@@ -154,52 +153,14 @@ func (b foreignBlock) voteIn(r wal.Record) (*types.Vote, p2p.ID) {
 	return vote, peer
 }
 
-// quorum finds valid votes for the block that have the same round and type and represent more than two thirds
-// of the voting power. It returns the peer that sent the last of these votes, and the votes. The votes are
-// nil if there is no such quorum.
-func (b foreignBlock) quorum(files []*walFile, chainID string, validators *types.ValidatorSet) (p2p.ID, []*types.Vote) {
-	type step struct {
-		round int32
-		kind  cmtproto.SignedMsgType
-	}
-	sets, votes := map[step]*types.VoteSet{}, map[step][]*types.Vote{}
-	for _, file := range files {
-		for _, r := range file.records {
-			vote, peer := b.voteIn(r)
-			if vote == nil {
-				continue
-			}
-			s := step{vote.Round, vote.Type}
-			if sets[s] == nil {
-				sets[s] = types.NewVoteSet(chainID, vote.Height, vote.Round, vote.Type, validators)
-			}
-			if added, _ := sets[s].AddVote(vote); added { // an invalid vote does not count
-				votes[s] = append(votes[s], vote)
-			}
-			if sets[s].HasTwoThirdsMajority() {
-				return peer, votes[s]
-			}
-		}
-	}
-	return "", nil
-}
-
 // removeVotes rewrites the files that contain peers' votes for the block.
-func (b foreignBlock) removeVotes(files []*walFile) error {
-	for _, file := range files {
-		before := len(file.records)
-		file.records = slices.DeleteFunc(file.records, func(r wal.Record) bool {
-			vote, _ := b.voteIn(r)
-			return vote != nil
+func (b foreignBlock) removeVotes(files walFiles) error {
+	for _, path := range files {
+		err := wal.Remove(path, func(m *cmtcons.WALMessage) bool {
+			vote, _ := peerVote(m, b.header.Height)
+			return vote != nil && string(vote.BlockID.Hash) == b.quorum.hash
 		})
-		if len(file.records) == before {
-			continue
-		}
-		var data []byte
-		for _, r := range file.records {
-			data = append(data, r.Raw...)
-		}
-		if err := atomicfile.WriteFile(file.path, 0o600, data); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -8,12 +8,16 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/comet/wal/waltest"
 )
 
 // record encodes a consensus message as the WAL stores it. from is "" for the node's own.
@@ -96,17 +100,57 @@ func TestReadsCometBFTsWAL(t *testing.T) {
 	must(t, wal.Stop())
 	wal.Wait()
 
-	files, err := readWAL(head, 1)
+	files, _, err := recentFiles(head, &types.Commit{Height: 1})
 	must(t, err)
 	var heights []int64
-	for _, file := range files {
-		for _, r := range file.records {
-			if end := r.Message.GetEndHeight(); end != nil {
-				heights = append(heights, end.Height)
-			}
-		}
-	}
+	must(t, files.each(func(m *cmtcons.WALMessage) { heights = append(heights, m.GetEndHeight().GetHeight()) }))
 	if want := []int64{2, 0, 1}; !slices.Equal(heights, want) {
 		t.Errorf("got the markers %v, want %v", heights, want)
+	}
+}
+
+func TestCleanWALNeedsLittleMemory(t *testing.T) {
+	common := new(chain).extended(t, "common", 2)
+	ours, other := common.extended(t, "ours", 3), common.extended(t, "other", 4)
+	var data []byte
+	for i := range int32(15_000) { // distinct forged headers, and forged votes of distinct rounds
+		header, vote := other.blocks[3].Header.ToProto(), other.vote(4, 0).(*cmtcons.Vote)
+		header.Version.App += uint64(i)
+		vote.Vote.Round, vote.Vote.ValidatorIndex = i+1, 1
+		block, err := (&cmtproto.Block{Header: *header}).Marshal()
+		must(t, err)
+		data = append(data, record(t, peerID, &cmtcons.BlockPart{Height: 4, Part: cmtproto.Part{Bytes: block}})...)
+		data = append(data, record(t, peerID, vote)...)
+	}
+	for i := range int32(3) {
+		data = append(data, record(t, peerID, other.vote(4, i))...)
+	}
+	head, g := filepath.Join(t.TempDir(), "wal"), newGuard(t, ours)
+	must(t, os.WriteFile(head, data, 0o600))
+	waltest.LimitHeap(t, 16<<20, func() { must(t, g.CleanWAL(head)) })
+	if conflicts, err := ReadConflicts(g.options.ConflictsDir); err != nil || len(conflicts) != 1 {
+		t.Errorf("stored %v: %v", conflicts, err)
+	}
+}
+
+func TestVoteCountsAfterItsValidatorExceedsTheBallotLimit(t *testing.T) {
+	set, keys := types.RandValidatorSet(4, 10)
+	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: types.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
+	var data []byte
+	vote := func(i, round int32) {
+		v := types.MakeVoteNoError(t, keys[i], "chain", i, 4, round, cmtproto.PrevoteType, id, time.Now())
+		data = append(data, record(t, peerID, &cmtcons.Vote{Vote: v.ToProto()})...)
+	}
+	for round := range int32(maxBallotsPerValidator) {
+		vote(0, round)
+	}
+	for i := range int32(3) {
+		vote(i, maxBallotsPerValidator)
+	}
+	head := filepath.Join(t.TempDir(), "wal")
+	must(t, os.WriteFile(head, data, 0o600))
+	quorums, err := quorumSearch{walFiles{head}, "chain", &types.Commit{Height: 3}, set}.quorums()
+	if err != nil || quorums[string(id.Hash)].round != maxBallotsPerValidator {
+		t.Errorf("got the quorums %v: %v", quorums, err)
 	}
 }

@@ -100,13 +100,23 @@ func newestIn(chain Chain, address types.Address, above int64) *types.Vote {
 	return nil
 }
 
-// voteOf returns a validator's vote in a set, or nil. It avoids VoteSet.List, which does not lock the set
-// against concurrent additions.
-func voteOf(votes *types.VoteSet, address types.Address) *types.Vote {
-	for i := range votes.Size() {
-		if vote := votes.GetByIndex(int32(i)); vote != nil && bytes.Equal(vote.ValidatorAddress, address) {
+// voteOf returns a validator's vote in a set, or nil.
+func voteOf(set *types.VoteSet, address types.Address) *types.Vote {
+	for _, vote := range votesIn(set) {
+		if bytes.Equal(vote.ValidatorAddress, address) {
 			return vote
 		}
 	}
 	return nil
+}
+
+// votesIn returns one vote of each validator in a set, which may be nil. Of two conflicting votes, it returns the one that
+// belongs to the majority. It avoids VoteSet.List, which does not lock the set against concurrent additions.
+func votesIn(set *types.VoteSet) (votes []*types.Vote) {
+	for i := range set.Size() {
+		if vote := set.GetByIndex(int32(i)); vote != nil {
+			votes = append(votes, vote)
+		}
+	}
+	return votes
 }

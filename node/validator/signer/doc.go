@@ -1,4 +1,5 @@
-// Package signer prevents a validator from double signing after its data is lost, restored or copied.
+// Package signer decides what a validator may sign. It enforces Tendermint's locking rule, and prevents double signing,
+// also after the validator's data is lost, restored or copied.
 //
 // Double signing is voting for two different blocks at the same height, round and step. It endangers
 // consensus, and the ledger penalizes it. CometBFT's file signer refuses to sign below its last-sign
@@ -11,6 +12,12 @@
 // (peers.go). Every vote is synced to the WAL before it is sent, so the WAL alone is enough after a
 // crash. Peers cannot forge a vote, because it carries this validator's signature.
 //
+// # The lock
+//
+// A precommit for a block restricts the validator's later votes at that height (lockrule.go). The signer verifies the
+// prevotes behind each such vote itself, whatever consensus has concluded (lock.go). It keeps the lock in a record that
+// peers cannot grow or displace (lockrecord.go), and rebuilds a missing record if that is safe (lockrecovery.go).
+//
 // # Paused voting
 //
 // If the network has a vote that is missing from the local WAL, the node's data is stale. The validator may
@@ -18,7 +25,8 @@
 // more blocks are committed without this validator (votehold.go). The pause is stored in a file, and so
 // survives a restart. If paused validators halt the chain, their operators can agree to Resume.
 //
-// Voting is also paused if damage to the WAL may have removed a lock (waldamage.go). A torn tail does not pause it.
+// Voting is also paused if the lock record is missing and the WAL may have lost a lock, with a deleted file or through
+// damage (waldamage.go). A torn tail does not pause it.
 // A restore always pauses voting, because the last-sign state may be as old as the restored data (restore.go).
 // A validator that could commit the first block alone has a separate pause (firstblock.go).
 //

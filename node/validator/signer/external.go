@@ -2,20 +2,43 @@ package signer
 
 import (
 	"errors"
+	"fmt"
 
+	"github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 )
 
-// OpenExternal replaces ReadWAL and Open if CometBFT connects to a signer itself. The Signer then does not recognise
-// the validator's votes, and only enforces a stored pause, through External.
-func (s *Signer) OpenExternal(chain Chain) error {
-	s.address, s.Lost, s.KeyReplaced = nil, false, false
-	return s.Open(chain)
+// OpenExternal replaces ReadWAL and Open if CometBFT connects to a signer itself, which has the given key. That signer
+// keeps the last-sign state. The Signer then does not recognise the validator's votes at peers, and only enforces the
+// locking rule and a pause, through External. The WAL, whose current file is `head`, shows the last vote that was sent.
+func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.address, s.public, s.Lost, s.KeyReplaced = nil, key, false, false
+	s.chain, s.validators, s.round = c.Chain, c.Validators, c.Round
+	if err := s.openHold(); err != nil {
+		return err
+	}
+	own, err := readOwnHistory(head, s.ChainID, key, s.chain.Height())
+	if err != nil {
+		return err
+	}
+	s.walHead, s.walTrimmed = head, own.trimmed
+	last := signedVote{signed: signed{at: HRS{Height: s.chain.Height() + 1}}}
+	if own.newest != nil && own.newest.at.Height >= last.at.Height {
+		last = *own.newest
+	}
+	lost, err := s.openLock(last)
+	if height := last.at.Height; (lost || !s.lock.saved && own.damage.incomplete >= height) && !s.restored() {
+		s.holdFor(height, fmt.Sprintf("it may have signed at height %d, but the consensus WAL of that height is lost or damaged", height))
+	}
+	return err
 }
 
-// External wraps CometBFT's client of such a signer, so that it observes the pause and Blocked reports its refusals.
+// External wraps CometBFT's client of such a signer, so that it observes the locking rule and the pause, and so that
+// Blocked reports its refusals.
 func (s *Signer) External(client types.PrivValidator) types.PrivValidator { return external{client, s} }
 
 type external struct {
@@ -23,24 +46,41 @@ type external struct {
 	s *Signer
 }
 
-func (e external) checkPause(height int64) error {
+// GetPubKey implements types.PrivValidator. Consensus calls it at every height, and the signer may have changed its key.
+func (e external) GetPubKey() (crypto.PubKey, error) {
+	key, err := e.PrivValidator.GetPubKey()
+	if err == nil {
+		e.s.mu.Lock()
+		defer e.s.mu.Unlock()
+		e.s.public = key
+	}
+	return key, err
+}
+
+func (e external) approve(r Request) error {
 	e.s.mu.Lock()
 	defer e.s.mu.Unlock()
-	return e.s.checkMaySign(HRS{Height: height})
+	if err := e.s.checkMaySign(HRS{Height: r.Height}); err != nil {
+		return err
+	}
+	if err := e.s.syncWALDir(); err != nil {
+		return err
+	}
+	e.s.refused = e.s.approve(r, e.s.lock.Request.HRS)
+	return e.s.refused
 }
 
 // SignVote implements types.PrivValidator.
 func (e external) SignVote(chainID string, vote *cmtproto.Vote) error {
-	if err := e.checkPause(vote.Height); err != nil {
+	if err := checkEncodable(VoteHRS(vote), vote.BlockID, vote.Timestamp); err != nil {
 		return err
 	}
-	if err := checkEncodable(VoteHRS(vote), vote.BlockID, vote.Timestamp); err != nil {
+	if err := e.approve(voteRequest(vote)); err != nil {
 		return err
 	}
 	err := e.PrivValidator.SignVote(chainID, vote) // without the lock, because the client retries for seconds
 	e.s.mu.Lock()
 	defer e.s.mu.Unlock()
-	e.s.refused = nil
 	if _, refused := errors.AsType[*privval.RemoteSignerError](err); refused {
 		e.s.refused = err
 	}
@@ -49,7 +89,7 @@ func (e external) SignVote(chainID string, vote *cmtproto.Vote) error {
 
 // SignProposal implements types.PrivValidator.
 func (e external) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
-	if err := e.checkPause(proposal.Height); err != nil {
+	if err := e.approve(Request{HRS: ProposalHRS(proposal)}); err != nil {
 		return err
 	}
 	return e.PrivValidator.SignProposal(chainID, proposal)

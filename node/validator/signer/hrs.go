@@ -21,9 +21,9 @@ const (
 
 // HRS is a height, round and step. A key signs at most one message per HRS.
 type HRS struct {
-	Height int64
-	Round  int32
-	Step   int8
+	Height int64 `json:"height"`
+	Round  int32 `json:"round"`
+	Step   int8  `json:"step"`
 }
 
 // Compare returns -1, 0 or +1 if p is before, equal to or after q.

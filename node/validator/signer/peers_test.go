@@ -2,7 +2,10 @@ package signer
 
 import (
 	"bytes"
+	"errors"
 	"net"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -101,7 +104,10 @@ func FuzzLog(tf *testing.F) {
 	f.Add([]byte{0, 0, 0, 0, 0, 0, 0, 1, 0})
 	f.Fuzz(func(t *testing.T, in []byte) {
 		o := ownRecords{}
-		wal.EachIntact(in, o.visit)
+		file := filepath.Join(t.TempDir(), "wal")
+		if err := errors.Join(os.WriteFile(file, in, 0o600), wal.Scan(file, func(m *cmtcons.WALMessage, _ bool) { o.visit(m) }, nil)); err != nil {
+			t.Fatal(err)
+		}
 		if timed := new(cmtcons.TimedWALMessage); timed.Unmarshal(in) == nil { // the fuzzer cannot guess a checksum
 			o.visit(timed.Msg)
 		}

@@ -21,7 +21,7 @@ func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
 	}
 	asked := *vote
 	message := func() []byte { return types.VoteSignBytes(chainID, vote) }
-	err := s.signOnce(VoteHRS(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
+	err := s.signOnce(voteRequest(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
 	if s.missed, s.refused = nil, err; errors.Is(err, ErrUnreachable) {
 		s.missed, s.refused = &asked, nil
 		return fmt.Errorf("%w: %w", ErrPaused, err) // the remote signer client has already logged this
@@ -35,7 +35,7 @@ func (s *Signer) signProposal(chainID string, proposal *cmtproto.Proposal) error
 		return err
 	}
 	message := func() []byte { return types.ProposalSignBytes(chainID, proposal) }
-	return s.signOnce(ProposalHRS(proposal), message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
+	return s.signOnce(Request{HRS: ProposalHRS(proposal)}, message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
 }
 
 // checkEncodable rejects the values for which CometBFT panics when it computes the sign bytes.
@@ -53,15 +53,18 @@ func checkEncodable(at HRS, block cmtproto.BlockID, when time.Time) error {
 // signOnce accepts at most one signature per height, round and step, regardless of a remote signer's own
 // state. It saves the signature before returning it, and serves repeated requests from that copy. The `message`
 // function returns the sign bytes with the current timestamp, which the signer may change. The caller must hold mu.
-func (s *Signer) signOnce(at HRS, message func() []byte, signature *[]byte, when *time.Time, signRemotely func() error) error {
-	record := &s.file.LastSignState
+func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, when *time.Time, signRemotely func() error) error {
+	record, at := &s.file.LastSignState, r.HRS
 	if at == RecordHRS(record) {
 		return SignAgain(record, message(), signature, when)
 	}
 	if _, err := record.CheckHRS(at.Height, at.Round, at.Step); err != nil {
 		return err
 	}
-	var err error
+	err := s.approve(r, RecordHRS(record))
+	if err != nil {
+		return err
+	}
 	if s.Remote != nil {
 		err = signRemotely()
 	} else {

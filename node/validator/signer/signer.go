@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -45,6 +46,8 @@ type Options struct {
 	ChainID string
 	// StateFile stores the last-sign state.
 	StateFile string
+	// LockFile stores the LockRecord.
+	LockFile string
 	// PauseFile stores the VoteHold while voting is paused.
 	PauseFile string
 	// Lost means that the last-sign state was missing. Voting pauses unless the WAL contains a vote.
@@ -64,13 +67,18 @@ type Options struct {
 // Signer is a validator key with double-sign protection. It is safe for concurrent use.
 type Signer struct {
 	Options
-	address  types.Address
-	public   crypto.PubKey
-	walHead  string // current file of the consensus WAL; set by ReadWAL
-	unlogged int64  // highest height at which the WAL may have lost a lock, or 0; set by ReadWAL
-	walLost  bool   // the WAL ends before the last-sign state's height; set by ReadWAL
-	walLags  bool   // the WAL lacks the last-sign state's message; set by ReadWAL
-	chain    Chain  // set by Open
+	address    types.Address
+	public     crypto.PubKey
+	walHead    string // current file of the consensus WAL; set by ReadWAL
+	unlogged   int64  // highest height at which the WAL may have lost a lock, or 0; set by ReadWAL
+	walLost    bool   // the WAL ends before the last-sign state's height; set by ReadWAL
+	walLags    bool   // the WAL lacks the last-sign state's message; set by ReadWAL
+	walTrimmed bool   // the WAL's oldest files have been deleted; set by ReadWAL
+
+	// Open sets these fields from its Consensus.
+	chain      Chain
+	validators func(height int64) (*types.ValidatorSet, error)
+	round      *cstypes.RoundState
 
 	cast ownSignatures
 
@@ -79,6 +87,7 @@ type Signer struct {
 
 	mu      sync.Mutex      // guards the fields below; held during disk writes
 	file    *privval.FilePV // holds the key and the last-sign state; its methods are not used
+	lock    lockState       // of the latest height at which a signature was requested
 	hold    *VoteHold       // nil unless voting is paused
 	fatal   error           // why signing has stopped permanently, such as a duplicate key
 	missed  *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
@@ -107,7 +116,9 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	logged := own.newest
 	last := RecordHRS(&s.file.LastSignState)
 	s.walLags = logged == nil || logged.at.Compare(last) < 0
-	s.walLost = own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
+	s.walTrimmed = own.trimmed
+	overflowed := own.trimmed && own.ended == 0 // peers have filled the WAL within one height
+	s.walLost = !overflowed && own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
 	precommit := last // the latest precommit that the validator may have signed at its last height
 	if last.Step != StepPrecommit {
 		precommit.Round, precommit.Step = last.Round-1, StepPrecommit
@@ -129,12 +140,8 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	return s.raise(*logged)
 }
 
-// Open loads any stored pause, and checks the chain for unknown votes. An unknown vote is one that this
-// validator's key signed but that this node has no record of. Call Open after ReadWAL.
-func (s *Signer) Open(chain Chain) (err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.chain = chain
+// openHold loads any stored pause. The caller must hold mu.
+func (s *Signer) openHold() (err error) {
 	s.hold, err = ReadHold(s.PauseFile)
 	if errors.Is(err, errDamaged) { // the height of the pause is unknown
 		s.Log.Warn("voting is paused again, because the record of an earlier pause is damaged", "reason", err)
@@ -144,18 +151,36 @@ func (s *Signer) Open(chain Chain) (err error) {
 		return err
 	}
 	s.Lost = s.Lost && (s.hold == nil || s.restored()) // a pause that has begun keeps its height
+	return nil
+}
+
+// Open loads any stored pause and the lock, and checks the chain for unknown votes. An unknown vote is one that this
+// validator's key signed but that this node has no record of. Call Open after ReadWAL.
+func (s *Signer) Open(c Consensus) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.chain, s.validators, s.round = c.Chain, c.Validators, c.Round
+	if err := s.openHold(); err != nil {
+		return err
+	}
 	record := &s.file.LastSignState
+	last := signedVote{signed{RecordHRS(record), record.Signature}, record.SignBytes}
 	if record.Height > 0 {
-		s.cast.set(signed{RecordHRS(record), record.Signature})
+		s.cast.set(last.signed)
+	}
+	lockLost, err := s.openLock(last)
+	if err != nil {
+		return err
+	}
+	if s.lock.saved && s.lock.Request.Height == s.chain.Height()+1 {
+		s.walLost, s.unlogged = false, 0 // the lock record has all that the validator needs from the WAL
 	}
 	// If a pause already covers the last-sign state, that vote may have come from a peer, which still has its round.
 	votesLost := s.restored() && s.walLags || s.walLost && (s.hold == nil || s.hold.Height < record.Height)
-	if votesLost {
+	if votesLost || lockLost {
 		s.unlogged = max(s.unlogged, record.Height)
 	}
-	// A precommit locks the validator for the later rounds of its height, and only the WAL records the
-	// lock.
-	if s.unlogged > chain.Height() {
+	if s.unlogged > s.chain.Height() {
 		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
 		if votesLost && s.hold.Height == record.Height && !s.hold.overridden() {
 			s.hold.Precommitted = precommittedBlock(record)
@@ -286,13 +311,14 @@ func (s *Signer) checkOwnVote(vote *types.Vote) {
 func (s *Signer) pauseForUnknownVote(vote *types.Vote, at HRS) {
 	s.holdFor(at.Height, fmt.Sprintf("its data is stale: the network has its %s, but this node has no record of that vote", at))
 	if at.Compare(RecordHRS(&s.file.LastSignState)) > 0 {
-		own := signed{at, vote.Signature}
-		if err := s.raise(signedVote{own, types.VoteSignBytes(s.ChainID, vote.ToProto())}); err != nil {
+		own := signedVote{signed{at, vote.Signature}, types.VoteSignBytes(s.ChainID, vote.ToProto())}
+		if err := s.raise(own); err != nil {
 			s.fatal = err
 			s.Stop(err)
 			return
 		}
-		s.cast.set(own)
+		s.cast.set(own.signed)
+		s.adopt(own)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -31,6 +32,7 @@ type validator struct {
 	lost  bool      // the record
 	bare  bool      // it has lost its log
 	chain commits
+	state *cstypes.RoundState
 	log   bytes.Buffer
 	stops []error
 	*Signer
@@ -69,10 +71,10 @@ func (v *validator) start() {
 	}
 	v.began = v.began.Add(time.Minute)
 	v.Signer = New(file, Options{
-		ChainID: chainID, StateFile: v.path("state"), PauseFile: v.path("hold"), Lost: v.lost, Started: v.began,
+		ChainID: chainID, StateFile: v.path("state"), LockFile: v.path("lock"), PauseFile: v.path("hold"), Lost: v.lost, Started: v.began,
 		Log: slog.New(slog.NewTextHandler(io.MultiWriter(&v.log, v.t.Output()), nil)), Stop: func(err error) { v.stops = append(v.stops, err) },
 	})
-	if err := errors.Join(v.ReadWAL(v.path("cs.wal/wal"), v.chain.Height()), v.Open(v.chain)); err != nil {
+	if err := errors.Join(v.ReadWAL(v.path("cs.wal/wal"), v.chain.Height()), v.Open(v.consensus())); err != nil {
 		v.t.Fatal(err)
 	}
 }
@@ -117,9 +119,12 @@ func (v *validator) ask(kind cmtproto.SignedMsgType, height int64, round int32, 
 	}
 }
 
-// vote asks for a signature.
+// vote asks for a signature. A precommit for a block follows a majority for that block.
 func (v *validator) vote(kind cmtproto.SignedMsgType, height int64, round int32, n byte) (*types.Vote, error) {
 	v.t.Helper()
+	if v.enter(height); kind == precommit && n != 0 {
+		v.majority(height, round, block(n))
+	}
 	vote := v.ask(kind, height, round, n)
 	recoverable, err := types.SignAndCheckVote(vote, v.Signer, chainID, false)
 	if !recoverable {
@@ -429,7 +434,8 @@ func TestResume(t *testing.T) {
 	if again := v.must(precommit, 20, 1, 1); !bytes.Equal(again.Signature, seen.Signature) {
 		t.Error("the same vote has another signature")
 	}
-	v.must(prevote, 20, 2, 2)
+	v.forbids(20, 2, 2)
+	v.must(prevote, 20, 2, 1)
 	v.must(prevote, 21, 0, 2)
 	v.must(prevote, 21+quietHeights, 0, 2)
 	if why, _ := v.Paused(); why != "" || v.hold != nil {

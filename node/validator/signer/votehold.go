@@ -159,10 +159,15 @@ func (s *Signer) release(height int64) error {
 // overridden the pause. It never waits for the disk or a remote signer, but repeats its previous result instead.
 func (s *Signer) Stale() bool {
 	if s.mu.TryLock() {
-		s.stale.Store(s.Lost || s.restored() || s.hold != nil && !s.hold.overridden())
+		s.stale.Store(s.isStale())
 		s.mu.Unlock()
 	}
 	return s.stale.Load()
+}
+
+// isStale implements Stale. The caller must hold mu.
+func (s *Signer) isStale() bool {
+	return s.Lost || s.restored() || s.hold != nil && !s.hold.overridden()
 }
 
 // Resumed reports whether the operators have overridden a pause at a height that this node has not committed yet.

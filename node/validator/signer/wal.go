@@ -22,26 +22,28 @@ import (
 
 // ownHistory is what the WAL shows about a validator.
 type ownHistory struct {
-	newest *signedVote // the latest message that the validator signed, or nil
-	ended  int64       // the highest end-of-height marker
-	damage walDamage
+	newest  *signedVote // the latest message that the validator signed, or nil
+	ended   int64       // the highest end-of-height marker
+	trimmed bool        // older files have been deleted
+	damage  walDamage
 }
 
 // readOwnHistory searches the WAL for the messages that were signed with key. The search stops at a file that has a
 // marker at or below height, because committed heights are never signed again.
 func readOwnHistory(head, chainID string, key crypto.PubKey, height int64) (h ownHistory, err error) {
 	files, err := wal.Files(head)
+	if err == nil {
+		h.trimmed, err = wal.Trimmed(head)
+	}
 	if err != nil {
 		return h, fmt.Errorf("read the consensus WAL: %w", err)
 	}
 	own, damaged := ownRecords{chainID: chainID, key: key, address: key.Address()}, false
 	for i, file := range files {
-		data, err := wal.ReadFile(file)
-		if err != nil {
+		found := own
+		if err := wal.Scan(file, func(m *cmtcons.WALMessage, _ bool) { found.visit(m) }, func() { damaged = true }); err != nil {
 			return h, fmt.Errorf("read the consensus WAL: %w", err)
 		}
-		found := own
-		wal.Each(data, func(m *cmtcons.WALMessage, _ bool) { found.visit(m) }, func() { damaged = true })
 		h.newest, h.ended = cmp.Or(h.newest, found.newest()), max(h.ended, found.ended)
 		if found.ended > 0 && (h.newest != nil || found.ended <= height) {
 			files = files[:i+1]
@@ -73,13 +75,11 @@ func (s *Signer) syncWALDir() error {
 func VotesInWAL(head string) (votes []*cmtproto.Vote, err error) {
 	files, err := wal.Files(head)
 	for _, file := range files {
-		data, failed := wal.ReadFile(file)
-		err = errors.Join(err, failed)
-		wal.EachIntact(data, func(message *cmtcons.WALMessage) {
+		err = errors.Join(err, wal.Scan(file, func(message *cmtcons.WALMessage, _ bool) {
 			if m := message.GetMsgInfo().GetMsg(); m.GetVote() != nil {
 				votes = append(votes, m.GetVote().Vote)
 			}
-		})
+		}, nil))
 	}
 	return votes, err
 }

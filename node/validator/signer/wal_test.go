@@ -37,15 +37,18 @@ func (v *validator) writes(messages ...consensus.WALMessage) {
 	log.Wait()
 }
 
-// ends notes the end of a height in the log. It leaves no goroutine behind, as CometBFT's log does.
-func (v *validator) ends(height int64) {
+// ends notes the end of a height in the log.
+func (v *validator) ends(height int64) { v.appends(consensus.EndHeightMessage{Height: height}) }
+
+// appends is like writes, but leaves no goroutine behind, as CometBFT's log does.
+func (v *validator) appends(m consensus.WALMessage) {
 	v.t.Helper()
 	if err := os.MkdirAll(v.path("cs.wal"), 0o700); err != nil {
 		v.t.Fatal(err)
 	}
 	log, err := os.OpenFile(v.path("cs.wal/wal"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err == nil {
-		err = consensus.NewWALEncoder(log).Encode(&consensus.TimedWALMessage{Msg: consensus.EndHeightMessage{Height: height}})
+		err = consensus.NewWALEncoder(log).Encode(&consensus.TimedWALMessage{Msg: m})
 	}
 	if err = errors.Join(err, log.Close()); err != nil {
 		v.t.Fatal(err)
@@ -89,7 +92,8 @@ func TestLogRaisesRecord(t *testing.T) {
 		if _, err := v.vote(prevote, 20, 0, 2); err == nil {
 			t.Error("it signed before what it has signed")
 		}
-		v.must(prevote, 20, 1, 2)
+		v.forbids(20, 1, 2)
+		v.must(prevote, 20, 1, 1)
 	}
 	if len(v.stops) > 0 || v.hold != nil {
 		t.Errorf("it stops with %v, or holds back: %+v", v.stops, v.hold)
@@ -211,10 +215,10 @@ func TestForgedRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	seen := false
-	wal.EachIntact(whole[:len(whole)-1000], func(found *cmtcons.WALMessage) {
+	v.check(wal.Scan(file, func(found *cmtcons.WALMessage, _ bool) {
 		m := found.GetMsgInfo().GetMsg()
 		seen = seen || bytes.Equal(m.GetVote().GetVote().GetSignature(), forged.Signature)
-	})
+	}, nil))
 	if !seen {
 		t.Fatal("the forged record is not found at all")
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
-// walDamage describes WAL damage that may prevent consensus from rebuilding the validator's lock. Consensus syncs the
+// walDamage describes WAL damage that may hide a lock that the lock record does not have. Consensus syncs the
 // WAL before each signature and after each signed message, so a power loss damages only the records that follow the
 // validator's latest message. Damage before an end-of-height marker does not affect later heights.
 type walDamage struct {
@@ -45,11 +45,9 @@ func readDamage(files []string, own ownRecords) (d walDamage, err error) {
 		}
 	}
 	for _, file := range slices.Backward(files) {
-		data, err := wal.ReadFile(file)
-		if err != nil {
+		if err := wal.Scan(file, visit, func() { sinceMarker, sinceOwn = true, true }); err != nil {
 			return d, fmt.Errorf("read the consensus WAL: %w", err)
 		}
-		wal.Each(data, visit, func() { sinceMarker, sinceOwn = true, true })
 	}
 	return d, nil
 }

@@ -55,7 +55,7 @@ func (v *validator) walRecord(word string, embedded []byte) []byte {
 }
 
 // Each case lists the WAL's records. A suffix names the damage to a record, and "|" rotates the file. A block part
-// contains a copy of all earlier records.
+// contains a copy of all earlier records. There is no lock record.
 func TestWALDamagePausesVotingOnlyIfALockMayBeLost(t *testing.T) {
 	for records, paused := range map[string]bool{
 		"end19 prevote0 precommit0:flipped peer prevote1":           true,
@@ -98,7 +98,7 @@ func TestWALDamagePausesVotingOnlyIfALockMayBeLost(t *testing.T) {
 	} {
 		t.Run(records, func(t *testing.T) {
 			v := newValidator(t)
-			v.bare = true
+			v.bare, v.LockFile = true, v.path("unused")
 			files := map[string][]byte{}
 			for word := range strings.FieldsSeq(records) {
 				if word == "|" {
@@ -127,7 +127,7 @@ func TestWALDamagePausesVotingOnlyIfALockMayBeLost(t *testing.T) {
 				}
 			}
 			v.start()
-			if _, err := v.vote(prevote, 20, 2, 2); errors.Is(err, ErrPaused) != paused || !paused && err != nil {
+			if _, err := v.vote(prevote, 20, 2, 1); errors.Is(err, ErrPaused) != paused || !paused && err != nil {
 				t.Errorf("vote: %v; want paused: %t", err, paused)
 			}
 		})

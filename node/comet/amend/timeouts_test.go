@@ -1,4 +1,4 @@
-package comet
+package amend
 
 import (
 	"bytes"
@@ -49,7 +49,7 @@ func TestOnlyTheWaitsOfAnAbsentProposersRoundAreSkipped(t *testing.T) {
 			must(t, err)
 		}
 		adjuster := timeouts{
-			round: round, proposing: func(int64, int32, types.Address) {}, skipped: prometheus.NewCounter(prometheus.CounterOpts{}),
+			round: round, skipped: prometheus.NewCounter(prometheus.CounterOpts{}),
 			absent: func(a presence.Address) bool { return bytes.Equal(a[:], set.GetProposer().Address) == c.proposerAbsent },
 		}
 		want := time.Second

@@ -1,0 +1,159 @@
+//go:build long
+
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/config"
+)
+
+// overflowWAL leaves only the given own votes in the stopped node's WAL, as if CometBFT had deleted the older files.
+func (f *faultyPeer) overflowWAL(own ...*types.Vote) {
+	head := f.files.Home(0).ConsensusLogFile()
+	f.must(os.Truncate(head, 0))
+	file, err := os.Create(head + ".042")
+	f.must(err)
+	for _, vote := range own {
+		info := &cmtcons.MsgInfo{Msg: cmtcons.Message{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: vote.ToProto()}}}}
+		message, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}})
+		f.must(err)
+		f.must(consensus.NewWALEncoder(file).Encode(&consensus.TimedWALMessage{Msg: message}))
+	}
+	f.must(file.Close())
+}
+
+func (f *faultyPeer) lockFile() string {
+	return filepath.Join(f.files.Home(0).DataDir(), "priv_validator_lock.json")
+}
+
+func (f *faultyPeer) ownPrecommit(round int32) *types.Vote {
+	f.awaitPrecommit(round)
+	return f.round().Votes.Precommits(round).GetByAddress(f.nodes[0].engine.PubKey.Address())
+}
+
+// anotherValidBlock returns a valid block that differs from one of an earlier round.
+func (f *faultyPeer) anotherValidBlock(than encodedBlock) encodedBlock {
+	b := f.encode(f.validBlock()) // its header names this round's proposer
+	if b.id.Equals(than.id) {
+		f.t.Fatal("the blocks are equal")
+	}
+	return b
+}
+
+func TestLockSurvivesAFullWAL(t *testing.T) {
+	for name, hasRecord := range map[string]bool{"with the record": true, "after an upgrade, without the block": false} {
+		t.Run(name, func(t *testing.T) {
+			f := newFaultyPeer(t)
+			f.commitValidBlock()
+			locked := f.lockBeforeTwoTurns()
+			round := f.round().Round
+			f.failRound()
+			f.failRound()
+			left := []*types.Vote{f.ownPrecommit(round), f.ownPrecommit(round + 1)}
+			if f.stop(0); hasRecord {
+				left = left[1:]
+			} else {
+				f.must(os.RemoveAll(f.lockFile()))
+			}
+			f.overflowWAL(left...)
+
+			f.connect()
+			f.voteIn(round+1, cmtproto.PrecommitType, types.BlockID{})
+			f.await("the node returns to its round", func(rs *cstypes.RoundState) bool { return rs.Round == round+2 })
+			f.propose(f.anotherValidBlock(locked))
+			if id := f.prevote(); !id.Equals(locked.id) {
+				t.Fatalf("the node prevoted %s, but had precommitted %s", id, locked.id)
+			}
+			if !hasRecord {
+				f.sent.Clear()
+			}
+			f.decide(locked)
+		})
+	}
+}
+
+func TestSlowFirstRoundSurvivesAFullWAL(t *testing.T) {
+	f := newFaultyPeer(t)
+	for f.proposer(0) == nil {
+		f.commitValidBlock()
+	}
+	f.must(os.RemoveAll(f.lockFile()))
+	b := f.encode(f.validBlock())
+	f.propose(b)
+	f.prevote()
+	f.vote(cmtproto.PrevoteType, b.id)
+	f.awaitPrecommit(0)
+	f.until("the lock record is saved", func() bool { _, err := os.Stat(f.lockFile()); return err == nil })
+	f.stop(0)
+	f.overflowWAL()
+
+	f.connect()
+	if !f.prevote().Equals(b.id) || !f.ownPrecommit(0).BlockID.Equals(b.id) || !f.round().LockedBlock.HashesTo(b.id.Hash) {
+		t.Fatalf("the node has lost its votes or its block: %s", f.round())
+	}
+	f.decide(b)
+}
+
+// The proposal cites a majority that needs a validator's second prevote. The WAL lacks the claim that made that vote
+// count, so a replay alone would end before the node's prevote.
+func TestRestartAfterAPrevoteContinuesTheRound(t *testing.T) {
+	f := newFaultyPeer(t)
+	for f.proposer(0) == nil || f.proposer(1) == nil {
+		f.failRound()
+	}
+	rs, cited := f.round(), f.encode(f.validBlock())
+	f.prevoteAs(f.validators()[0], types.BlockID{})
+	f.failRound()
+	f.send(consensus.StateChannel, &cmtcons.VoteSetMaj23{Height: rs.Height, Round: rs.Round, Type: cmtproto.PrevoteType, BlockID: cited.id.ToProto()})
+	f.drain()
+	f.voteIn(rs.Round, cmtproto.PrevoteType, cited.id)
+	f.send(consensus.DataChannel, &cmtcons.Proposal{Proposal: *f.proposal(cited, rs.Round).ToProto()})
+	f.sendParts(cited)
+	f.prevote()
+
+	f.stop(0)
+	f.connect()
+	f.await("the node returns to its round", func(now *cstypes.RoundState) bool { return now.Round > rs.Round })
+	f.prevote()
+	if step := f.round().Step; step < cstypes.RoundStepPrevote {
+		t.Fatalf("the node has prevoted, but is in step %s", step)
+	}
+	f.vote(cmtproto.PrevoteType, types.BlockID{})
+	f.awaitPrecommit(rs.Round + 1)
+}
+
+func TestNodeSkipsRoundsAsOftenAsItFallsBehind(t *testing.T) {
+	f := newFaultyPeer(t)
+	for _, round := range []int32{10, 20, 30, 40} {
+		for range 2 { // a peer repeats its quorum
+			f.voteIn(round, cmtproto.PrevoteType, types.BlockID{})
+		}
+		f.await("the node skips to the quorum's round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
+	}
+	f.commitValidBlock()
+}
+
+// The returning node never receives the votes of the earlier rounds, and its timeouts take an hour.
+func TestReturningValidatorSkipsToTheCurrentRound(t *testing.T) {
+	f := newFaultyPeer(t)
+	const round = 50
+	f.voteIn(round, cmtproto.PrevoteType, types.BlockID{})
+	f.await("the node skips to that round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
+	configure := f.o.Configure
+	address := f.nodes[0].ID() + "@" + f.configuration(0).P2P.Listen
+	f.o.Configure = func(i int, c *config.Config) {
+		configure(i, c)
+		c.P2P.Peers = []string{address}
+	}
+	node := f.start(3)
+	f.until("the returning node reaches that round", func() bool { return node.engine.Consensus.GetRoundState().Round == round })
+}

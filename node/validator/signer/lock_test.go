@@ -1,0 +1,240 @@
+package signer
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
+)
+
+// others are the validators whose prevotes form majorities. Two of them have exactly two thirds of the power.
+var others, otherKeys = types.RandValidatorSet(3, 10)
+
+// consensus returns a consensus that has no votes yet.
+func (v *validator) consensus() Consensus {
+	v.state = new(cstypes.RoundState)
+	return Consensus{Chain: v.chain, Round: v.state, Validators: func(int64) (*types.ValidatorSet, error) { return others, nil }}
+}
+
+// enter moves consensus to a height.
+func (v *validator) enter(height int64) {
+	if v.state.Height != height {
+		*v.state = cstypes.RoundState{Height: height, Votes: cstypes.NewHeightVoteSet(chainID, height, others)}
+		v.state.Votes.SetRound(20)
+	}
+}
+
+func votesOfOthers(t *testing.T, network string, kind cmtproto.SignedMsgType, height int64, round int32, id types.BlockID) (votes []*types.Vote) {
+	for i, key := range otherKeys {
+		votes = append(votes, types.MakeVoteNoError(t, key, network, int32(i), height, round, kind, id, time.Unix(1, 0)))
+	}
+	return votes
+}
+
+// majority gives consensus the others' prevotes, unless they have already voted in that round.
+func (v *validator) majority(height int64, round int32, id types.BlockID) {
+	v.enter(height)
+	for _, vote := range votesOfOthers(v.t, chainID, prevote, height, round, id) {
+		_, _ = v.state.Votes.AddVote(vote, "", false)
+	}
+}
+
+func (v *validator) forbids(height int64, round int32, n byte) {
+	v.t.Helper()
+	if _, err := v.vote(prevote, height, round, n); !errors.Is(err, ErrLockRule) {
+		v.t.Fatalf("the prevote for block %d in round %d: %v, want it forbidden", n, round, err)
+	}
+}
+
+func (v *validator) hasLockFile() bool {
+	_, err := os.Stat(v.path("lock"))
+	return err == nil
+}
+
+// overflow replaces the WAL with what a flood leaves of it.
+func (v *validator) overflow(records ...[]byte) {
+	v.bare = true
+	v.check(errors.Join(os.RemoveAll(v.path("cs.wal")), os.Mkdir(v.path("cs.wal"), 0o700)))
+	flood := v.encoded(v.logged(votesOfOthers(v.t, chainID, prevote, 20, 20, block(0))[0], "peer"))
+	v.check(os.WriteFile(v.path("cs.wal/wal.007"), append(flood, slices.Concat(records...)...), 0o600))
+}
+
+func TestOnlyAVerifiedLaterMajorityReleasesALock(t *testing.T) {
+	in := func(round int32, id types.BlockID) []*types.Vote {
+		return votesOfOthers(t, chainID, prevote, 20, round, id)
+	}
+	variant := types.BlockID{Hash: block(1).Hash, PartSetHeader: block(2).PartSetHeader}
+	two := in(3, block(2))[:2:2]
+	stranger := types.MakeVoteNoError(t, types.NewMockPV(), chainID, 2, 20, 3, prevote, block(2), time.Now())
+	for name, c := range map[string]struct {
+		votes    []*types.Vote
+		released bool
+	}{
+		"another block":        {in(3, block(2)), true},
+		"nil":                  {in(3, block(0)), true},
+		"other parts":          {in(3, variant), true},
+		"the vote's own round": {in(5, block(2)), true},
+		"no votes":             {nil, false},
+		"the locked block":     {in(3, block(1)), false},
+		"the lock's round":     {in(2, block(2)), false},
+		"an earlier round":     {in(1, block(2)), false},
+		"a future round":       {in(6, block(2)), false},
+		"exactly two thirds":   {two, false},
+		"a repeated vote":      {append(two, two[0]), false},
+		"two rounds":           {append(two, in(4, block(2))[2]), false},
+		"two values":           {append(two, in(3, block(0))[2]), false},
+		"a stranger":           {append(two, stranger), false},
+		"another network":      {votesOfOthers(t, "other", prevote, 20, 3, block(2)), false},
+		"another height":       {votesOfOthers(t, chainID, prevote, 19, 3, block(2)), false},
+		"precommits":           {votesOfOthers(t, chainID, precommit, 20, 3, block(0)), false},
+	} {
+		rule, lock := lockRule{chainID, others, func(int32) []*types.Vote { return c.votes }}, &Lock{2, block(1)}
+		for _, id := range []types.BlockID{block(0), block(3), variant} {
+			r := Request{HRS: HRS{20, 5, StepPrevote}, BlockID: id}
+			if err := rule.check(r, lock); !r.needsMajority(lock) || (err == nil) != c.released {
+				t.Errorf("%s: the prevote for %s: %v", name, id, err)
+			}
+		}
+	}
+}
+
+// An earlier release has signed "prevote0 precommit0 prevote1 nil1 prevote2", and left the listed records in a full WAL.
+func TestLockIsRebuiltOnlyFromAWALThatMustHaveIt(t *testing.T) {
+	for left, paused := range map[string]bool{
+		"prevote0 precommit0 prevote1 nil1 prevote2": false,
+		"precommit0 prevote1 nil1":                   false,
+		"precommit0 prevote1 end19 nil1 prevote2":    false,
+		"prevote1 nil1 prevote2":                     true,
+		"end19 prevote1 nil1 prevote2":               true,
+		"end19":                                      true,
+		"":                                           true,
+	} {
+		for _, downgraded := range []bool{false, true} {
+			v := newValidator(t)
+			v.chain[19] = &types.Commit{}
+			signed := map[string][]byte{"end19": v.walRecord("end19", nil), "prevote0": v.walRecord("prevote0", nil)}
+			if downgraded {
+				v.check(v.saveLock())
+			}
+			v.LockFile = v.path("unused")
+			signed["precommit0"], signed["prevote1"] = v.walRecord("precommit0", nil), v.walRecord("prevote1", nil)
+			signed["nil1"], signed["prevote2"] = v.encoded(v.logged(v.must(precommit, 20, 1, 0), "")), v.encoded(v.logged(v.must(prevote, 20, 2, 1), ""))
+			var records [][]byte
+			for name := range strings.FieldsSeq(left) {
+				records = append(records, signed[name])
+			}
+			v.overflow(records...)
+			if v.start(); !paused {
+				v.forbids(20, 3, 2)
+				v.must(prevote, 20, 3, 1)
+				continue
+			}
+			v.withholds(prevote, 20, 3)
+			v.check(Resume(v.path("hold"), 19, 20))
+			v.start()
+			v.must(prevote, 20, 3, 2)
+		}
+	}
+}
+
+func TestUpgradeWithoutALockCausesNoPause(t *testing.T) {
+	for _, first := range []string{"end18", "prevote0"} {
+		v := newValidator(t)
+		v.LockFile = v.path("unused")
+		v.overflow(v.walRecord(first, nil), v.walRecord("prevote1", nil))
+		v.start()
+		v.must(prevote, 20, 2, 2)
+	}
+}
+
+func TestResumeKeepsAnIntactLock(t *testing.T) {
+	for _, lostState := range []bool{false, true} {
+		v := newValidator(t)
+		v.chain[19] = &types.Commit{}
+		v.must(precommit, 20, 0, 1)
+		v.must(prevote, 20, 1, 1)
+		v.lost = lostState
+		v.restore()
+		v.withholds(prevote, 20, 2)
+		v.check(Resume(v.path("hold"), 19, 20))
+		v.start()
+		_, err := v.vote(prevote, 19, 1, 2)
+		v.fails(err, "paused")
+		v.forbids(20, 2, 2)
+		v.forbids(20, 2, 0)
+		v.must(prevote, 20, 2, 1)
+	}
+}
+
+func TestOnlyASlowOrFailedRoundWritesTheLockRecord(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
+		v := newValidator(t)
+		v.must(prevote, 19, 0, 1)
+		own := v.must(precommit, 19, 0, 1)
+		v.SaveSlowRound()
+		v.chain[19] = commitOf(own)
+		time.Sleep(time.Minute)
+		if v.SaveSlowRound(); v.hasLockFile() {
+			t.Fatal("a block that was committed promptly cost a write")
+		}
+		v.must(prevote, 20, 0, 1)
+		time.Sleep(slowRound)
+		v.SaveSlowRound()
+		v.check(os.Remove(v.path("lock")))
+		v.chain[20] = commitOf(v.must(precommit, 20, 0, 1))
+		v.check(os.Remove(v.path("lock")))
+		if v.must(precommit, 21, 0, 1); v.hasLockFile() {
+			t.Fatal("the height after a slow one cost a write")
+		}
+	})
+}
+
+func TestNothingIsSignedUnlessTheLockRecordIsSaved(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 20, 0, 1)
+	before := v.record()
+	v.LockFile = v.path("missing/lock")
+	for range 2 {
+		_, err := v.vote(prevote, 20, 1, 1)
+		v.fails(err, "write the lock record")
+	}
+	if len(v.stops) != 1 || !bytes.Equal(v.record(), before) {
+		t.Errorf("the node stopped with %v, and has the last-sign state %s", v.stops, v.record())
+	}
+}
+
+func TestCrashBetweenTheRecordAndTheSignatureRepeatsTheRequest(t *testing.T) {
+	v := newValidator(t)
+	v.chain[19] = &types.Commit{}
+	v.must(prevote, 20, 3, 1)
+	before := v.record()
+	v.must(precommit, 20, 3, 1)
+	v.overflow()
+	v.forget(before)
+	v.enter(20)
+	r := v.StartConsensus(20)
+	if r.Request.HRS != (HRS{20, 3, StepPrecommit}) || r.Lock.Round != 3 || len(r.Votes) != others.Size() {
+		t.Fatalf("consensus resumes from %+v", r)
+	}
+	v.check(v.SignVote(chainID, v.ask(precommit, 20, 3, 1).ToProto())) // before consensus has the prevotes again
+}
+
+func TestLockRecordOfAnotherKeyOrNetworkIsIgnored(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 20, 1, 1)
+	for network, address := range map[string]types.Address{"successor": v.address, chainID: ed25519.GenPrivKey().PubKey().Address()} {
+		if r, damage, err := readLockRecord(v.path("lock"), network, address); r.Lock != nil || damage != nil || err != nil {
+			t.Errorf("%s: read %+v, %v, %v", network, r, damage, err)
+		}
+	}
+}

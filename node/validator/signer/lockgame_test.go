@@ -1,0 +1,117 @@
+//go:build long
+
+package signer
+
+import (
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+	"pgregory.net/rapid"
+)
+
+// lockGame makes arbitrary requests at height 20, as a broken consensus could, and restarts the validator in between.
+type lockGame struct {
+	*validator
+	kind          string
+	file          *privval.FilePV // a remote or external signer
+	signs         types.PrivValidator
+	at            HRS
+	majorities    map[int32]byte // by round
+	lockRound     int32
+	locked        byte // 0 if there is no lock
+	withoutRecord bool // the record has been deleted
+}
+
+func (g *lockGame) restart() {
+	g.start()
+	switch g.signs = g.Signer; g.kind {
+	case "remote":
+		g.Remote = g.file
+	case "external":
+		g.Signer = New(privval.GenFilePV("", ""), g.Options)
+		g.check(g.OpenExternal(g.consensus(), g.key.PubKey(), g.path("cs.wal/wal")))
+		g.signs = g.External(g.file)
+	}
+	g.enter(20)
+	g.StartConsensus(20)
+	for round, n := range g.majorities {
+		g.majority(20, round, block(n))
+	}
+}
+
+func (g *lockGame) allowed(n byte) bool {
+	if g.at.Step == StepPrecommit {
+		return n == 0 || g.majorities[g.at.Round] == n
+	}
+	for round, chosen := range g.majorities {
+		if round > g.lockRound && chosen != g.locked {
+			return true
+		}
+	}
+	return g.at.Step == StepProposal || g.locked == 0 || g.locked == n
+}
+
+func (g *lockGame) request(n byte) error {
+	if g.at.Step == StepProposal {
+		return g.signs.SignProposal(chainID, types.NewProposal(20, g.at.Round, -1, block(1)).ToProto())
+	}
+	vote := g.ask(map[int8]cmtproto.SignedMsgType{StepPrevote: prevote, StepPrecommit: precommit}[g.at.Step], 20, g.at.Round, n)
+	if _, err := types.SignAndCheckVote(vote, g.signs, chainID, false); err != nil {
+		return err
+	}
+	if g.at.Step == StepPrecommit && n != 0 {
+		g.lockRound, g.locked = g.at.Round, n
+	}
+	g.appends(g.logged(vote, ""))
+	return nil
+}
+
+func (g *lockGame) step(t *rapid.T) {
+	n := rapid.ByteRange(0, 2).Draw(t, "block")
+	allowed := g.allowed(n)
+	err := g.request(n)
+	if errors.Is(err, ErrPaused) && g.withoutRecord {
+		return
+	}
+	if allowed && err != nil || !allowed && !errors.Is(err, ErrLockRule) {
+		t.Fatalf("the %s for block %d: %v; it is allowed: %t", g.at, n, err, allowed)
+	}
+	switch rapid.SampledFrom([]string{"nothing", "restart", "flood", "flood", "delete the record"}).Draw(t, "next") {
+	case "nothing":
+		return
+	case "flood":
+		g.lock.since = time.Time{} // a flood takes time
+		g.SaveSlowRound()
+		g.overflow()
+	case "delete the record":
+		g.withoutRecord = true
+		g.check(os.RemoveAll(g.path("lock")))
+	}
+	g.restart()
+}
+
+func TestEveryKindOfSignerKeepsTheLockingRule(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		g := &lockGame{validator: newValidator(t), majorities: map[int32]byte{}}
+		g.kind = rapid.SampledFrom([]string{"local", "remote", "external"}).Draw(r, "signer")
+		g.file = privval.NewFilePV(g.key, g.path("remote key"), g.path("remote state"))
+		g.chain[19] = &types.Commit{}
+		g.ends(19)
+		g.restart()
+		for round := range int32(4) {
+			if n := rapid.ByteRange(0, 3).Draw(r, "majority"); n < 3 {
+				g.majorities[round] = n
+				g.majority(20, round, block(n))
+			}
+			for _, step := range []int8{StepProposal, StepPrevote, StepPrecommit} {
+				g.at = HRS{20, round, step}
+				g.step(r)
+			}
+		}
+	})
+}

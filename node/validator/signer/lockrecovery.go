@@ -1,0 +1,153 @@
+package signer
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/cometbft/cometbft/libs/protoio"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+
+	"github.com/tallystick/tallystick/node/comet/wal"
+)
+
+// This file finds the lock when the node starts. The record is normally missing or outdated after a stop in round 0,
+// and after an earlier release has run. The lock then comes from the last signature and the WAL. The absence of a
+// precommit counts only if the WAL provably has every round in which the validator could have signed one.
+
+// openLock loads or rebuilds the lock record for the height of the last signature, and reports whether a lock at that
+// height may have been lost. If the last signature is unknown, `last` has only the height. The caller must hold mu.
+func (s *Signer) openLock(last signedVote) (lost bool, err error) {
+	record, damage, err := readLockRecord(s.LockFile, s.ChainID, s.public.Address())
+	if err != nil {
+		return false, err
+	}
+	if damage != nil {
+		s.Log.Warn("the lock record is damaged; the node rebuilds it if possible, and otherwise voting is paused", "file", s.LockFile, "reason", damage)
+	}
+	known := HRS{last.at.Height, 0, StepPrecommit} // every lock before this signature is accounted for
+	switch sameHeight := record.Request.Height == last.at.Height; {
+	case record.covers(last.at) || sameHeight && last.at.Step == 0:
+		s.lock = lockState{LockRecord: record, saved: true}
+	case sameHeight:
+		s.lock.LockRecord = LockRecord{Request: Request{HRS: HRS{Height: last.at.Height}}, Lock: record.Lock, Votes: record.Votes, Parts: record.Parts}
+		if record.Previous.Compare(known) > 0 {
+			known = record.Previous
+		}
+	}
+	if s.adopt(last); s.lock.saved || last.at.Height <= s.chain.Height() {
+		return false, nil
+	}
+	return s.rebuildLock(last.at, known)
+}
+
+// rebuildLock adds the WAL's precommits and the locked block to the record. The caller must hold mu.
+func (s *Signer) rebuildLock(last, known HRS) (lost bool, err error) {
+	l := &s.lock
+	evident := last.Step != 0 && last.Round == 0 || l.Lock != nil && l.Lock.Round == last.Round
+	if !evident {
+		logged, err := s.readLoggedLock(last.Height, known)
+		if err != nil {
+			return false, fmt.Errorf("read the consensus WAL: %w", err)
+		}
+		l.Lock = logged.precommit.lockAfter(l.Lock)
+		// The votes that open a round are synced to the WAL before any signature in that round.
+		lost = !logged.hasStart || logged.lastRound < last.Round-1
+	}
+	if l.Lock != nil && !l.Parts.HasHeader(l.Lock.ID.PartSetHeader) {
+		if l.Parts, err = wal.Block(s.walHead, last.Height, l.Lock.ID.PartSetHeader); err != nil {
+			return false, fmt.Errorf("read the consensus WAL: %w", err)
+		}
+	}
+	return lost, nil
+}
+
+// loggedLock is what the WAL shows about the validator's lock at one height.
+type loggedLock struct {
+	precommit Request // the latest own precommit for a block, or zero
+	hasStart  bool    // no deleted file can have had a later one
+	lastRound int32   // the highest round of any vote, or -1
+}
+
+// readLoggedLock searches the WAL for precommits after the signature `known`. CometBFT deletes the oldest file first,
+// so the WAL has all that follows any of its records. The marker of the previous height proves nothing, because the node
+// appends a missing one.
+func (s *Signer) readLoggedLock(height int64, known HRS) (loggedLock, error) {
+	l := loggedLock{lastRound: -1}
+	own := ownRecords{chainID: s.ChainID, key: s.public, address: s.public.Address()}
+	visit := func(m *cmtcons.WALMessage, nested bool) {
+		if nested {
+			return
+		}
+		ended, step, message := m.GetEndHeight().GetHeight(), m.GetEventDataRoundState().GetHeight(), m.GetMsgInfo().GetMsg()
+		l.hasStart = l.hasStart || 0 < ended && ended < height-1 || 0 < step && step < height
+		if vote := message.GetVote().GetVote(); vote.GetHeight() == height {
+			l.lastRound = max(l.lastRound, vote.Round)
+		}
+		if candidate := own.candidate(m); candidate != nil && candidate.at.Height == height {
+			if r, ok := s.requestOf(*candidate); ok && r.lockAfter(nil) != nil && r.Compare(l.precommit.HRS) > 0 {
+				l.precommit, l.hasStart = r, true
+			} else if ok && r.Compare(known) <= 0 {
+				l.hasStart = true
+			}
+		}
+	}
+	files, err := wal.Files(s.walHead)
+	for i := 0; err == nil && !l.hasStart && i < len(files); i++ {
+		err = wal.Scan(files[i], visit, nil)
+	}
+	l.hasStart = l.hasStart || !s.walTrimmed && (len(files) > 0 || height == 1)
+	return l, err
+}
+
+// requestOf decodes a message, and reports whether this validator's key signed it.
+func (s *Signer) requestOf(m signedVote) (Request, bool) {
+	if !s.public.VerifySignature(m.bytes, m.signature) {
+		return Request{}, false // the key has been rotated
+	}
+	if m.at.Step == StepProposal {
+		return Request{HRS: m.at}, true
+	}
+	var v cmtproto.CanonicalVote
+	if protoio.UnmarshalDelimited(m.bytes, &v) != nil || v.ChainID != s.ChainID || v.Height != m.at.Height || v.Round != int64(m.at.Round) {
+		return Request{}, false
+	}
+	r, parts := Request{HRS: m.at, Time: v.Timestamp}, v.BlockID.GetPartSetHeader()
+	r.BlockID.Hash, r.BlockID.PartSetHeader.Total, r.BlockID.PartSetHeader.Hash = v.BlockID.GetHash(), parts.Total, parts.Hash
+	return r, true
+}
+
+// adopt advances the record in memory to a message that was signed without it. The caller must hold mu.
+func (s *Signer) adopt(m signedVote) {
+	l := &s.lock
+	r, ok := s.requestOf(m)
+	if order := r.Compare(l.Request.HRS); !ok || order < 0 || order == 0 && r.BlockID.Equals(l.Request.BlockID) {
+		return
+	}
+	if r.Height > l.Request.Height {
+		*l = lockState{}
+	}
+	*l = lockState{LockRecord: l.LockRecord}
+	l.Request, l.Previous, l.Lock = r, r.HRS, r.lockAfter(l.Lock)
+	if l.Lock != nil && !l.Parts.HasHeader(l.Lock.ID.PartSetHeader) {
+		l.Parts = nil
+	}
+}
+
+// StartConsensus returns the record from which consensus resumes at a height, or the zero record. Only the goroutine that
+// starts consensus may call it.
+func (s *Signer) StartConsensus(height int64) LockRecord {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &s.lock
+	if l.Request.Height != height || s.isStale() {
+		return LockRecord{}
+	}
+	if s.hold != nil && s.walLags && !s.walTrimmed && !l.saved {
+		// The operators have resumed voting without any of the height's data, so its block may be lost too. From round 0,
+		// Blocked can report the votes that conflict with the last signature.
+		return LockRecord{Lock: l.Lock, Parts: l.Parts}
+	}
+	l.counted, l.since = s.round.Votes, time.Now()
+	return l.LockRecord
+}
