@@ -3,6 +3,7 @@
 package node
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/wal"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // lockBeforeTwoTurns locks the node on a block. The peer's validators propose in the next two rounds.
@@ -113,10 +115,12 @@ func TestLockSurvivesAReplayThatDoesNotAssembleItsBlock(t *testing.T) {
 }
 
 // After a rollback, a corrected release can find the block invalid. Consensus never validates a locked block again.
-func TestLockOnAnInvalidBlockStopsTheNode(t *testing.T) {
+func TestLockOnAnInvalidBlockWithholdsPrevotesUntilItIsReleased(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
-	f.takeTurn()
+	for f.proposer(0) == nil || f.proposer(1) == nil {
+		f.failRound()
+	}
 	own, err := nodehome.ReadValidatorKey(f.files.Home(0))
 	f.must(err)
 	rs, block := f.round(), f.validBlock()
@@ -127,11 +131,15 @@ func TestLockOnAnInvalidBlockStopsTheNode(t *testing.T) {
 		votes = append(votes, f.signedVote(key, cmtproto.PrevoteType, rs.Height, rs.Round, b.id))
 	}
 	f.restartWithProposal(b, append(votes, f.signedVote(own.PrivKey, cmtproto.PrecommitType, rs.Height, rs.Round, b.id))...)
-	f.until("the node stops or locks", func() bool { return f.nodes[0].engine.Panic() != "" || f.round().LockedBlock != nil })
-	if f.round().LockedBlock != nil {
-		t.Fatal("the node is locked on an invalid block")
-	}
-	f.wantExit(0, "invalid block")
+	f.awaitPrecommit(rs.Round)
+	f.failRound()
+	f.propose(f.encode(f.validBlock()))
+	f.until("the signer refuses the prevote", func() bool {
+		return strings.Contains(f.nodes[0].validator.NotVoting(), signer.ErrLockRule.Error())
+	})
+	f.vote(cmtproto.PrevoteType, types.BlockID{})
+	f.failRound()
+	f.commitValidBlock()
 }
 
 // Without the marker of the last synced block, a restart would not replay the votes and the lock of the next height.

@@ -18,13 +18,21 @@ import (
 
 // overflowWAL leaves only the given own votes in the stopped node's WAL, as if CometBFT had deleted the older files.
 func (f *faultyPeer) overflowWAL(own ...*types.Vote) {
+	var records []*cmtcons.WALMessage
+	for _, vote := range own {
+		info := &cmtcons.MsgInfo{Msg: cmtcons.Message{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: vote.ToProto()}}}}
+		records = append(records, &cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}})
+	}
+	f.leaveInWAL(records...)
+}
+
+func (f *faultyPeer) leaveInWAL(records ...*cmtcons.WALMessage) {
 	head := f.files.Home(0).ConsensusLogFile()
 	f.must(os.Truncate(head, 0))
 	file, err := os.Create(head + ".042")
 	f.must(err)
-	for _, vote := range own {
-		info := &cmtcons.MsgInfo{Msg: cmtcons.Message{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: vote.ToProto()}}}}
-		message, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}})
+	for _, record := range records {
+		message, err := consensus.WALFromProto(record)
 		f.must(err)
 		f.must(consensus.NewWALEncoder(file).Encode(&consensus.TimedWALMessage{Msg: message}))
 	}
@@ -101,6 +109,19 @@ func TestSlowFirstRoundSurvivesAFullWAL(t *testing.T) {
 		t.Fatalf("the node has lost its votes or its block: %s", f.round())
 	}
 	f.decide(b)
+}
+
+func TestReplayedTimeoutStartsNoRound(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	late := &cmtcons.TimeoutInfo{Height: f.round().Height, Round: 9, Step: uint32(cstypes.RoundStepPropose)}
+	f.stop(0)
+	f.leaveInWAL(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_TimeoutInfo{TimeoutInfo: late}})
+	f.connect()
+	f.commitValidBlock()
+	if round := f.round().LastCommit.GetRound(); round >= late.Round {
+		t.Errorf("the node reached round %d without any votes", round)
+	}
 }
 
 // The proposal cites a majority that needs a validator's second prevote. The WAL lacks the claim that made that vote

@@ -25,9 +25,9 @@ func (v *Validator) consensus() signer.Consensus {
 	}
 }
 
-// signedAt gives consensus the signer's lock record for the height at which it starts.
+// signedAt gives consensus the signer's lock record for a height that it starts.
 func (v *Validator) signedAt(height int64) amend.Signed {
-	record := v.signer.StartConsensus(height)
+	record := v.signer.StartHeight(height)
 	last := record.Request
 	signed := amend.Signed{Round: last.Round, Type: messageTypes[last.Step], BlockID: last.BlockID, Time: last.Time, Votes: record.Votes}
 	if lock := record.Lock; lock != nil {

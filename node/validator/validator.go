@@ -134,7 +134,7 @@ func (v *Validator) installSigner() error {
 	}
 	peers := signer.NewPeers(e.PubKey.Address(), v.signer.See, func(a types.Address) *types.Vote {
 		defer chaindb.OnDatabaseFailure(func(error) { runtime.Goexit() }) // the node is stopping, and nil would mean that there is no vote
-		return signer.Newest(e.Consensus.GetRoundState(), e.Chain.BlockStore, a)
+		return v.signer.OrRecorded(signer.Newest(e.Consensus.GetRoundState(), e.Chain.BlockStore, a), a)
 	})
 	peers.SetLogger(e.Log)
 	e.SetReactor("SIGNER", fork.Gate(peers, peers.Receive))

@@ -4,11 +4,13 @@ package network
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,7 +44,7 @@ func TestAccidentsOfFourValidators(t *testing.T) {
 			}
 			s.restoreAll(best)
 			resumed := s.resumeAll(best.height + 1)
-			if resumed && short != "zero" && states == "current" {
+			if resumed && short != "zero" && states == "current" && !slices.ContainsFunc(s.All(), s.hasLockedBlock) {
 				t.Fatal("no validator reported the lost blocks")
 			}
 			if !resumed && short != "zero" && run/9%2 == 1 {
@@ -146,6 +148,9 @@ func (s *totalLoss) lastVote(i int, height int64) *cmtproto.Vote {
 
 // setSignState loses validator i's last-sign state, or makes it as old as the block at staleHeight.
 func (s *totalLoss) setSignState(i int, state string, staleHeight int64) {
+	if state != "current" {
+		s.check(os.RemoveAll(s.Home(i).ValidatorLockFile()))
+	}
 	switch state {
 	case "lost":
 		s.check(os.Remove(s.Home(i).ValidatorStateFile()))
@@ -157,6 +162,16 @@ func (s *totalLoss) setSignState(i int, state string, staleHeight int64) {
 		last.Signature, last.SignBytes = vote.Signature, types.VoteSignBytes(g.Doc.ChainID, vote)
 		last.Save()
 	}
+}
+
+// hasLockedBlock reports whether validator i's lock record has the block of its last height, which is then not lost.
+func (s *totalLoss) hasLockedBlock(i int) bool {
+	var record struct {
+		Request signer.HRS
+		Block   []byte
+	}
+	data, err := os.ReadFile(s.Home(i).ValidatorLockFile())
+	return err == nil && json.Unmarshal(data, &record) == nil && record.Request.Height == s.key(i).LastSignState.Height && record.Block != nil
 }
 
 // removeData removes either priv_validator_*.json or everything else from validator i's data directory.
@@ -198,7 +213,7 @@ func (s *totalLoss) resumeAll(next int64) (resumed bool) {
 		var vote cmtproto.CanonicalVote
 		if last.Height > next {
 			code, says = 1, "the network has reached height"
-		} else if last.Height == next && last.Step == signer.StepPrecommit && protoio.UnmarshalDelimited(last.SignBytes, &vote) == nil && vote.BlockID != nil {
+		} else if last.Height == next && last.Step == signer.StepPrecommit && protoio.UnmarshalDelimited(last.SignBytes, &vote) == nil && vote.BlockID != nil && !s.hasLockedBlock(i) {
 			code, says = 1, fmt.Sprint("already precommitted block ", next)
 		}
 		if code != 0 {
@@ -239,6 +254,7 @@ func (s *totalLoss) continueWithoutLostBlocks(next int64) {
 	s.t.Log("continuing without lost blocks")
 	for _, i := range s.All() {
 		s.removeData(i, true)
+		s.check(os.RemoveAll(filepath.Dir(s.Home(i).ConsensusLogFile())))
 	}
 	s.StartAll()
 	var paused []int

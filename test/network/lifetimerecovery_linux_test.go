@@ -32,7 +32,7 @@ func (l *lifetime) loseAndRecover(s step) {
 	l.checkNoConflicts(s.who)
 	switch {
 	case !s.newVolume:
-		l.keepOnly(home.DataDir(), home.ValidatorStateFile(), home.ValidatorPauseFile())
+		l.keepOnly(home.DataDir(), home.ValidatorStateFile(), home.ValidatorLockFile(), home.ValidatorPauseFile())
 	case s.procedure == restoreBackup:
 		l.keepOnly(string(home), home.KeysDir())
 	default:
@@ -148,6 +148,8 @@ func (l *lifetime) discardLastSignState(who int) {
 	l.t.Log("discarding the last-sign state")
 	l.must(os.Remove(l.Home(who).ValidatorStateFile()))
 	l.must(os.Remove(l.Home(who).ValidatorPauseFile()))
+	l.must(os.RemoveAll(l.Home(who).ValidatorLockFile()))
+	l.must(os.RemoveAll(filepath.Dir(l.Home(who).ConsensusLogFile())))
 	l.Start(who)
 	l.done = append(l.done, discardVotes)
 }

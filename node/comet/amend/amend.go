@@ -89,12 +89,17 @@ func (c *Consensus) voteAdded(vote *types.Vote) {
 	c.o.VoteAdded(c.round.Height, c.round.Round)
 }
 
-// stepEntered runs after each step of consensus.
+// stepEntered runs after each step of consensus. A node that has lost blocks can reach the height of its lock later than
+// at the start.
 func (c *Consensus) stepEntered() {
-	if later := c.later.Load(); later == nil || later.votes != c.round.Votes {
-		c.later.Store(newLaterRounds(c.o.ChainID, c.round))
-		c.restored = nil
+	if later := c.later.Load(); later != nil && later.votes != c.round.Votes {
+		c.startHeight(c.signed(c.round.Height).Lock)
 	}
+}
+
+func (c *Consensus) startHeight(lock *Lock) {
+	c.later.Store(newLaterRounds(c.o.ChainID, c.round))
+	c.restoreLock(lock)
 }
 
 // roundStarted runs before consensus checks whose turn it is to propose.

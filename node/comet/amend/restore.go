@@ -39,7 +39,7 @@ type Lock struct {
 	Parts *types.PartSet // nil if the block is lost, or if Signed.Votes release the lock
 }
 
-// RestoreFrom sets the function that consensus calls once, with the height at which it starts.
+// RestoreFrom sets the function that consensus calls at the start of each height.
 func (c *Consensus) RestoreFrom(signed func(height int64) Signed) { c.signed = signed }
 
 // SkipWAL makes consensus start without the WAL's records, which are outdated after block sync.
@@ -49,16 +49,15 @@ func (c *Consensus) SkipWAL() { c.skipWAL = true }
 func (c *Consensus) restore(committed int64) (io.ReadCloser, error) {
 	signed := c.signed(c.round.Height)
 	c.exclusively(func() {
-		c.stepEntered()
+		c.startHeight(signed.Lock)
 		c.restoreStep(signed)
-		c.restoreLock(signed.Lock)
 		c.repeatVote(signed)
 	})
 	kept, err := signed.records(c.round.Height)
 	if err != nil || c.skipWAL {
 		return io.NopCloser(kept), err
 	}
-	logged, err := wal.Replay(c.o.WALFile, committed)
+	logged, err := wal.Replay(c.o.WALFile, committed, c.admitLogged)
 	if err != nil {
 		c.state.Logger.Error("cannot replay the consensus WAL; continuing from the last signature", "err", err)
 		return io.NopCloser(kept), nil
@@ -67,6 +66,14 @@ func (c *Consensus) restore(committed int64) (io.ReadCloser, error) {
 		io.Reader
 		io.Closer
 	}{io.MultiReader(kept, logged), logged}, nil
+}
+
+// admitLogged runs before consensus replays a record, and reports whether it may. The WAL can have a timeout of a round
+// without the votes that opened the round. Consensus would take that round's number without starting it.
+func (c *Consensus) admitLogged(record *cmtcons.WALMessage) bool {
+	message := record.GetMsgInfo().GetMsg()
+	c.ExpectVote(message.GetVote().GetVote())
+	return record.GetTimeoutInfo().GetRound() <= c.round.Round
 }
 
 func (c *Consensus) restoreStep(signed Signed) {
@@ -85,14 +92,15 @@ func (c *Consensus) restoreStep(signed Signed) {
 	c.announceStep()
 }
 
-// restoreLock stops consensus if the locked block is invalid, which a corrected release can find after a rollback.
-// Consensus would otherwise vote for that block without validating it.
+// restoreLock omits a block that is invalid, which a corrected release can find after a rollback. Consensus would vote
+// for a locked block without validating it. The signer then refuses every prevote until the lock is released.
 func (c *Consensus) restoreLock(lock *Lock) {
 	if c.restored = lock; lock == nil {
 		return
 	}
 	rs := c.round
 	// The precommit replaces a peer's claim of that majority, so that a faulty validator's second prevote counts again.
+	trackRound(rs.Votes, lock.Round)
 	_ = rs.Votes.SetPeerMaj23(lock.Round, cmtproto.PrevoteType, "", lock.ID) // fails only for a second claim
 	if lock.Parts == nil {
 		return
@@ -102,7 +110,10 @@ func (c *Consensus) restoreLock(lock *Lock) {
 		err = c.o.Validate(c.committedState(), block)
 	}
 	if err != nil {
-		panic(fmt.Errorf("this validator has precommitted an invalid block: %w", err))
+		c.state.Logger.Error("this validator has precommitted a block that is now invalid, and cannot prevote until its lock is released; "+
+			`see "Invalid locked block" in docs/TROUBLESHOOTING.md`, "height", rs.Height, "round", lock.Round, "err", err)
+		c.restored = nil
+		return
 	}
 	rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = lock.Round, block, lock.Parts
 }

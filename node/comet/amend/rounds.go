@@ -46,9 +46,14 @@ func (l *laterRounds) expect(message *cmtproto.Vote) {
 	}
 	_, author := l.validators.GetByIndex(vote.ValidatorIndex)
 	if author != nil && vote.Verify(l.chainID, author.PubKey) == nil && l.thirdHasReached(vote) {
-		// A vote from a new peer creates its round, even if the vote is then rejected.
-		_, _ = l.votes.AddVote(&types.Vote{Type: vote.Type, Round: vote.Round}, p2p.ID(fmt.Sprint("round ", vote.Round)), false)
+		trackRound(l.votes, vote.Round)
 	}
+}
+
+// trackRound makes consensus collect the votes of a round. A vote from a new peer creates its round, even if the vote is
+// then rejected.
+func trackRound(votes *cstypes.HeightVoteSet, round int32) {
+	_, _ = votes.AddVote(&types.Vote{Type: cmtproto.PrevoteType, Round: round}, p2p.ID(fmt.Sprint("round ", round)), false)
 }
 
 // thirdHasReached counts a verified vote, and reports whether more than a third of the voting power has voted in its

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cometbft/cometbft/consensus"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 )
 
 // markers is what a WAL's end-of-height markers show about a committed height.
@@ -65,7 +66,9 @@ func (s snapshot) replayRange(head string, committed int64) (readers []reader, e
 //
 // It omits damaged and nested records, and those that CometBFT cannot decode. Consensus may have the WAL open: its
 // later changes do not affect the stream. The caller must close the stream.
-func Replay(head string, committed int64) (io.ReadCloser, error) {
+//
+// The stream also omits the records that `admit` rejects. It calls that function when a record's first byte is requested.
+func Replay(head string, committed int64, admit func(*cmtcons.WALMessage) bool) (io.ReadCloser, error) {
 	s, err := openSnapshot(head)
 	if err != nil {
 		return nil, err
@@ -75,13 +78,14 @@ func Replay(head string, committed int64) (io.ReadCloser, error) {
 		s.close()
 		return nil, err
 	}
-	return &replay{files: s, readers: readers}, nil
+	return &replay{files: s, readers: readers, admit: admit}, nil
 }
 
 type replay struct {
 	files   snapshot
 	readers []reader // of the remaining files
-	unread  []byte   // the rest of the current record
+	admit   func(*cmtcons.WALMessage) bool
+	unread  []byte // the rest of the current record
 }
 
 func (p *replay) Read(to []byte) (int, error) {
@@ -96,7 +100,8 @@ func (p *replay) Read(to []byte) (int, error) {
 		case !ok:
 			r.window, p.readers = nil, p.readers[1:]
 		case rec.intact:
-			if _, err := consensus.WALFromProto(decode(rec.raw)); err == nil {
+			message := decode(rec.raw)
+			if _, err := consensus.WALFromProto(message); err == nil && p.admit(message) {
 				p.unread = rec.raw
 			}
 		}

@@ -17,6 +17,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
+func admitAll(*cmtcons.WALMessage) bool { return true }
+
 func stepRecord(t *testing.T, height int64, step string) []byte {
 	raw, err := Encode(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_EventDataRoundState{EventDataRoundState: &cmtproto.EventDataRoundState{Height: height, Step: step}}})
 	must(t, err)
@@ -54,7 +56,7 @@ func writeFiles(t *testing.T, first int, text string) string {
 }
 
 func replayed(t *testing.T, head string, committed int64) []byte {
-	stream, err := Replay(head, committed)
+	stream, err := Replay(head, committed, admitAll)
 	must(t, err)
 	data, err := io.ReadAll(stream)
 	must(t, errors.Join(err, stream.Close()))
@@ -96,7 +98,7 @@ func TestReplaySelectsTheCurrentHeight(t *testing.T) {
 func TestReplayIgnoresLaterChanges(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		head := writeFiles(t, 0, "07a|b")
-		stream, err := Replay(head, 7)
+		stream, err := Replay(head, 7, admitAll)
 		must(t, err)
 		defer stream.Close()
 		must(t, errors.Join(os.WriteFile(head, records(t, "bc"), 0o600), os.Rename(head, head+".001"), os.Remove(head+".000")))

@@ -31,7 +31,8 @@ func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error
 		last = *own.newest
 	}
 	lost, err := s.openLock(last)
-	if height := last.at.Height; (lost || !s.lock.saved && own.damage.incomplete >= height) && !s.restored() {
+	damaged := own.damage.incomplete >= last.at.Height || own.damage.gap && last.at.Step != StepPrecommit
+	if height := last.at.Height; (lost || damaged && !s.lock.saved) && !s.restored() {
 		s.holdFor(height, fmt.Sprintf("it may have signed at height %d, but the consensus WAL of that height is lost or damaged", height))
 	}
 	return err

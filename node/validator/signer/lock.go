@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -117,6 +118,19 @@ func (l *lockState) collectVotes() {
 	for _, set := range []*types.VoteSet{l.counted.Precommits(current - 1), l.counted.Prevotes(current), l.counted.Precommits(current)} {
 		l.Votes = append(l.Votes, votesIn(set)...)
 	}
+}
+
+// OrRecorded returns a validator's latest vote in the lock record, unless the vote `seen`, which may be nil, is later.
+// After a total loss, the record can have the only copy of a vote whose author has forgotten it.
+func (s *Signer) OrRecorded(seen *types.Vote, author types.Address) *types.Vote {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, vote := range s.lock.Votes {
+		if bytes.Equal(vote.ValidatorAddress, author) && (seen == nil || VoteHRS(vote.ToProto()).Compare(VoteHRS(seen.ToProto())) > 0) {
+			seen = vote
+		}
+	}
+	return seen
 }
 
 // majorityPrevotes returns the prevotes of a round if consensus claims that they have a majority.

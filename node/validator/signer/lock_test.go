@@ -11,6 +11,7 @@ import (
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/crypto/ed25519"
+	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
@@ -54,6 +55,12 @@ func (v *validator) forbids(height int64, round int32, n byte) {
 	if _, err := v.vote(prevote, height, round, n); !errors.Is(err, ErrLockRule) {
 		v.t.Fatalf("the prevote for block %d in round %d: %v, want it forbidden", n, round, err)
 	}
+}
+
+// startExternal starts a process whose key is in an external signer.
+func (v *validator) startExternal() {
+	v.Signer = New(privval.GenFilePV("", ""), v.Options)
+	v.check(v.OpenExternal(v.consensus(), v.key.PubKey(), v.path("cs.wal/wal")))
 }
 
 func (v *validator) hasLockFile() bool {
@@ -157,6 +164,61 @@ func TestUpgradeWithoutALockCausesNoPause(t *testing.T) {
 	}
 }
 
+func TestWALOfAnotherNodeOrAnEarlierRoundProvesNothing(t *testing.T) {
+	for _, sender := range []string{"peer", ""} {
+		v := newValidator(t)
+		v.LockFile = v.path("unused")
+		v.overflow(v.walRecord("end18", nil), v.walRecord("end19", nil), v.encoded(v.logged(v.must(prevote, 20, 0, 1), sender)))
+		v.must(precommit, 20, 0, 1)
+		v.must(prevote, 20, map[string]int32{"peer": 1, "": 5}[sender], 1)
+		v.start()
+		v.withholds(prevote, 20, 6)
+	}
+}
+
+func TestExternalSignerPausesIfAGapMayHideAPrecommit(t *testing.T) {
+	for _, gap := range []bool{false, true} {
+		v := newValidator(t)
+		v.chain[19] = &types.Commit{}
+		records := [][]byte{v.walRecord("end19", nil), v.walRecord("prevote0", nil), make([]byte, 200)}
+		if gap {
+			records = append(records, v.walRecord("peer", nil))
+		}
+		v.overflow(records...)
+		if v.startExternal(); v.Stale() != gap {
+			t.Errorf("intact records follow the damage: %t; voting is paused: %t", gap, v.Stale())
+		}
+	}
+}
+
+func TestRestoredValidatorResumesWithTheBlockInItsRecord(t *testing.T) {
+	v := newValidator(t)
+	v.chain[19] = &types.Commit{}
+	golden, _ := goldenLockRecord()
+	v.majority(20, 1, golden.Lock.ID)
+	vote := v.ask(precommit, 20, 1, 1)
+	vote.BlockID, v.state.LockedBlockParts = golden.Lock.ID, golden.Parts
+	v.check(v.SignVote(chainID, vote.ToProto()))
+	v.restore()
+	v.withholds(prevote, 20, 0)
+	v.check(Resume(v.path("hold"), 19, 20))
+	if v.start(); !v.StartHeight(20).Parts.HasHeader(vote.BlockID.PartSetHeader) {
+		t.Error("consensus resumes without the block")
+	}
+}
+
+func TestRestoredValidatorReportsTheVotesInItsRecord(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 20, 1, 1)
+	v.restore()
+	for seenAt, want := range map[int64]int64{19: 20, 21: 21} {
+		seen := votesOfOthers(t, chainID, precommit, seenAt, 0, block(1))[1]
+		if got := v.OrRecorded(seen, seen.ValidatorAddress); got.Height != want || got.ValidatorIndex != 1 {
+			t.Errorf("with a vote at height %d, it reports %s", seenAt, got)
+		}
+	}
+}
+
 func TestResumeKeepsAnIntactLock(t *testing.T) {
 	for _, lostState := range []bool{false, true} {
 		v := newValidator(t)
@@ -222,7 +284,7 @@ func TestCrashBetweenTheRecordAndTheSignatureRepeatsTheRequest(t *testing.T) {
 	v.overflow()
 	v.forget(before)
 	v.enter(20)
-	r := v.StartConsensus(20)
+	r := v.StartHeight(20)
 	if r.Request.HRS != (HRS{20, 3, StepPrecommit}) || r.Lock.Round != 3 || len(r.Votes) != others.Size() {
 		t.Fatalf("consensus resumes from %+v", r)
 	}

@@ -28,17 +28,19 @@ type lockGame struct {
 }
 
 func (g *lockGame) restart() {
-	g.start()
-	switch g.signs = g.Signer; g.kind {
+	switch g.kind {
+	case "local":
+		g.start()
+		g.signs = g.Signer
 	case "remote":
-		g.Remote = g.file
+		g.start()
+		g.signs, g.Remote = g.Signer, g.file
 	case "external":
-		g.Signer = New(privval.GenFilePV("", ""), g.Options)
-		g.check(g.OpenExternal(g.consensus(), g.key.PubKey(), g.path("cs.wal/wal")))
+		g.startExternal()
 		g.signs = g.External(g.file)
 	}
 	g.enter(20)
-	g.StartConsensus(20)
+	g.StartHeight(20)
 	for round, n := range g.majorities {
 		g.majority(20, round, block(n))
 	}

@@ -38,6 +38,9 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 	if s.adopt(last); s.lock.saved || last.at.Height <= s.chain.Height() {
 		return false, nil
 	}
+	if len(last.signature) > 0 && !s.public.VerifySignature(last.bytes, last.signature) {
+		return false, nil // a new key is not bound by the votes of the one that it replaces
+	}
 	return s.rebuildLock(last.at, known)
 }
 
@@ -51,7 +54,7 @@ func (s *Signer) rebuildLock(last, known HRS) (lost bool, err error) {
 			return false, fmt.Errorf("read the consensus WAL: %w", err)
 		}
 		l.Lock = logged.precommit.lockAfter(l.Lock)
-		// The votes that open a round are synced to the WAL before any signature in that round.
+		// A crash loses only the latest messages. A WAL that lacks more is an old copy, or belongs to another node.
 		lost = !logged.hasStart || logged.lastRound < last.Round-1
 	}
 	if l.Lock != nil && !l.Parts.HasHeader(l.Lock.ID.PartSetHeader) {
@@ -66,7 +69,16 @@ func (s *Signer) rebuildLock(last, known HRS) (lost bool, err error) {
 type loggedLock struct {
 	precommit Request // the latest own precommit for a block, or zero
 	hasStart  bool    // no deleted file can have had a later one
-	lastRound int32   // the highest round of any vote, or -1
+	lastRound int32   // the round of the validator's latest message, or -1
+}
+
+// add counts one of the validator's messages.
+func (l *loggedLock) add(r Request, known HRS) {
+	if r.lockAfter(nil) != nil && r.Compare(l.precommit.HRS) > 0 {
+		l.precommit, l.hasStart = r, true
+	}
+	l.hasStart = l.hasStart || r.Compare(known) <= 0
+	l.lastRound = max(l.lastRound, r.Round)
 }
 
 // readLoggedLock searches the WAL for precommits after the signature `known`. CometBFT deletes the oldest file first,
@@ -79,16 +91,11 @@ func (s *Signer) readLoggedLock(height int64, known HRS) (loggedLock, error) {
 		if nested {
 			return
 		}
-		ended, step, message := m.GetEndHeight().GetHeight(), m.GetEventDataRoundState().GetHeight(), m.GetMsgInfo().GetMsg()
+		ended, step := m.GetEndHeight().GetHeight(), m.GetEventDataRoundState().GetHeight()
 		l.hasStart = l.hasStart || 0 < ended && ended < height-1 || 0 < step && step < height
-		if vote := message.GetVote().GetVote(); vote.GetHeight() == height {
-			l.lastRound = max(l.lastRound, vote.Round)
-		}
 		if candidate := own.candidate(m); candidate != nil && candidate.at.Height == height {
-			if r, ok := s.requestOf(*candidate); ok && r.lockAfter(nil) != nil && r.Compare(l.precommit.HRS) > 0 {
-				l.precommit, l.hasStart = r, true
-			} else if ok && r.Compare(known) <= 0 {
-				l.hasStart = true
+			if r, ok := s.requestOf(*candidate); ok {
+				l.add(r, known)
 			}
 		}
 	}
@@ -134,16 +141,16 @@ func (s *Signer) adopt(m signedVote) {
 	}
 }
 
-// StartConsensus returns the record from which consensus resumes at a height, or the zero record. Only the goroutine that
-// starts consensus may call it.
-func (s *Signer) StartConsensus(height int64) LockRecord {
+// StartHeight returns the record from which consensus resumes at a height, or the zero record. Consensus calls it at
+// the start of each height.
+func (s *Signer) StartHeight(height int64) LockRecord {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &s.lock
 	if l.Request.Height != height || s.isStale() {
 		return LockRecord{}
 	}
-	if s.hold != nil && s.walLags && !s.walTrimmed && !l.saved {
+	if s.hold != nil && s.hold.Height >= height && s.walLags && !s.walTrimmed && !l.saved {
 		// The operators have resumed voting without any of the height's data, so its block may be lost too. From round 0,
 		// Blocked can report the votes that conflict with the last signature.
 		return LockRecord{Lock: l.Lock, Parts: l.Parts}

@@ -182,7 +182,8 @@ func (s *Signer) Open(c Consensus) error {
 	}
 	if s.unlogged > s.chain.Height() {
 		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
-		if votesLost && s.hold.Height == record.Height && !s.hold.overridden() {
+		hasBlock := s.lock.saved && s.lock.Parts != nil // so resuming can only commit that block again
+		if votesLost && s.hold.Height == record.Height && !s.hold.overridden() && !hasBlock {
 			s.hold.Precommitted = precommittedBlock(record)
 			s.saveHold()
 		}
