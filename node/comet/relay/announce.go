@@ -32,6 +32,7 @@ func (r *Reactor) announce(ctx context.Context) {
 		rs := r.consensus.GetRoundState()
 		if rs.Step != cstypes.RoundStepCommit || rs.ProposalBlockParts == nil {
 			r.announceRound(rs, now)
+			r.announceLock(rs, now)
 			continue
 		}
 		received := fmt.Sprint(rs.Height, rs.ProposalBlockParts.BitArray())

@@ -5,8 +5,6 @@ import (
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
-	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-	"github.com/cometbft/cometbft/types"
 )
 
 // A node stops voting once it has seen a majority of precommits for a block, and waits for that block. Gossip does not
@@ -15,19 +13,13 @@ import (
 
 // announceDecision asks every peer for the missing parts, and gives the precommits to the peers at the same height.
 func (r *Reactor) announceDecision(rs *cstypes.RoundState) {
-	precommits := rs.Votes.Precommits(rs.CommitRound)
-	decided, _ := precommits.TwoThirdsMajority()
 	header := rs.ProposalBlockParts.Header()
 	messages := []p2p.Envelope{
 		{ChannelID: consensus.StateChannel, Message: &cmtcons.NewValidBlock{
 			Height: rs.Height, Round: rs.Round, BlockPartSetHeader: header.ToProto(), BlockParts: rs.ProposalBlockParts.BitArray().ToProto(), IsCommit: true,
 		}},
-		// After this claim, a peer also counts a precommit whose validator has sent it another one.
-		{ChannelID: consensus.StateChannel, Message: &cmtcons.VoteSetMaj23{
-			Height: rs.Height, Round: rs.CommitRound, Type: cmtproto.PrecommitType, BlockID: decided.ToProto(),
-		}},
 	}
-	messages = append(messages, voteMessages(precommits, func(v *types.Vote) bool { return v.BlockID.Equals(decided) })...)
+	messages = append(messages, majorityMessages(rs.Votes.Precommits(rs.CommitRound))...)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range r.links {

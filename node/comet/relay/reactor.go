@@ -2,12 +2,13 @@
 //
 // CometBFT polls for votes and block parts that a peer lacks, relays every vote to every peer, and announces every
 // vote that it receives. Polling delays each step, and the number of messages grows with the cube of the number
-// of validators. This package changes four things:
+// of validators. This package changes the following:
 //
 //   - A validator pushes its own votes and small proposals to each peer as soon as the peer is ready (push.go).
 //   - CometBFT's gossip runs on a connection only while pushing is not enough (gossip.go).
 //   - A node that knows the decided block but lacks it tells its peers, which gossip omits (decision.go).
 //   - A peer in an earlier round gets the votes that let it skip to the current round (rounds.go).
+//   - A locked node sends its peers the majority that releases their earlier locks (lock.go).
 //
 // Gossip always resumes if a block is late, so liveness never depends on pushing. The messages are
 // CometBFT's, so peers need not use this package.
@@ -51,7 +52,8 @@ type link struct {
 	pushed uint64    // the number of the last own message that was sent or skipped
 	gossip *session  // nil while gossip is stopped
 	needed time.Time // when gossip was last needed
-	quorum backoff[position]
+
+	quorum, lock backoff[position] // of announceRound and announceLock
 }
 
 // Peers is what the reactor needs to know about peers.
@@ -72,7 +74,7 @@ func New(r *consensus.Reactor, state *consensus.State, address types.Address, pe
 	}
 }
 
-// Run pushes this validator's messages, starts and stops gossip, and announces rounds and decisions, until ctx ends.
+// Run pushes this validator's messages, starts and stops gossip, and announces rounds, locks and decisions, until ctx ends.
 func (r *Reactor) Run(ctx context.Context, bus *types.EventBus) {
 	const subscriber = "relay"
 	var announcer sync.WaitGroup
