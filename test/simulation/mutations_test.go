@@ -20,8 +20,13 @@ type mutation struct {
 	Name              string
 	Failure, Scenario string
 	Package, Test     string
-	Edits             []struct{ File, Old, New string }
+	Edits             []edit
 }
+
+type edit struct{ File, Old, New string }
+
+// lessPatience accompanies each mutation that a test must notice, because many tests fail by waiting in vain.
+var lessPatience = edit{"node/devnet/devnettest/devnettest.go", "Patience = 5 * time.Minute", "Patience = time.Minute"}
 
 func readFile(t *testing.T, path string) []byte {
 	t.Helper()
@@ -43,6 +48,9 @@ func readMutations(t *testing.T) []mutation {
 // apply returns the mutated text of each edited file.
 func (m mutation) apply(t *testing.T) map[string]string {
 	texts := map[string]string{}
+	if m.Test != "" && len(m.Edits) > 0 {
+		m.Edits = append(slices.Clip(m.Edits), lessPatience)
+	}
 	for _, e := range m.Edits {
 		if texts[e.File] == "" {
 			texts[e.File] = string(readFile(t, filepath.Join(root, e.File)))

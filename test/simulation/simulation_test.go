@@ -84,7 +84,7 @@ func TestMutationsAreNoticed(t *testing.T) {
 
 func (m mutation) expectNotice(t *testing.T) {
 	if m.Test != "" {
-		output, _ := goCommand(t, "test", m.overlay(t), "-vet=off", "-count=1", "-run=^"+m.Test+"$", "./"+m.Package)
+		output, _ := goCommand(t, "test", m.overlay(t), "-vet=off", "-ldflags=-s", "-count=1", "-failfast", "-run=^"+m.Test+"$", "./"+m.Package)
 		if !bytes.Contains(output, []byte("--- FAIL: "+m.Test+" ")) {
 			t.Fatalf("%s did not report a failure:\n%s", m.Test, output)
 		}
