@@ -111,6 +111,26 @@ func TestSlowFirstRoundSurvivesAFullWAL(t *testing.T) {
 	f.decide(b)
 }
 
+func TestLockRecordDoesNotRestoreTheDecisionOfAnotherHistory(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.failRound()
+	round, block := f.round().Round, f.validBlock()
+	block.LastBlockID.Hash = make([]byte, 32)
+	foreign := f.encode(block)
+	f.sendParts(foreign) // the node logs them, but does not expect them yet
+	f.drain()
+	f.vote(cmtproto.PrecommitType, foreign.id)
+	f.awaitPrecommit(round)
+	for range 2 {
+		f.stop(0)
+		f.connect()
+		if f.awaitPrecommit(round); f.round().Step == cstypes.RoundStepCommit {
+			t.Fatal("the node waits for the block of another history")
+		}
+	}
+}
+
 func TestReplayedTimeoutStartsNoRound(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()

@@ -26,7 +26,7 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 	data, e := v.o.Data, v.engine
 	v.guard = fork.New(fork.Options{
 		ChainID: data.Genesis.Doc.ChainID, Blocks: e.Chain.BlockStore, Validators: e.Chain.LoadValidators,
-		ConflictsDir: data.Home.ConflictsDir(), Floor: floor, Owner: owner, Log: v.log,
+		ConflictsDir: data.Home.ConflictsDir(), LockFile: data.Home.ValidatorLockFile(), Floor: floor, Owner: owner, Log: v.log,
 	})
 	if err := v.guard.CleanWAL(data.Home.ConsensusLogFile()); err != nil {
 		return err

@@ -15,7 +15,8 @@ import (
 // prevote, the peer counts that majority only after a claim. Gossip sends the claim every few seconds, and only during a
 // round whose proposal cites the majority, so it can miss many such rounds.
 
-// announceLock sends the majority behind this node's lock to the peers that have left its round.
+// announceLock sends the majority behind this node's lock to the peers that have left its round. No answer shows
+// whether a peer needed it, so the repeats end before they can fill the peer's WAL during a long halt.
 func (r *Reactor) announceLock(rs *cstypes.RoundState, now time.Time) {
 	prevotes := rs.Votes.Prevotes(rs.LockedRound)
 	if rs.LockedRound <= 0 || !prevotes.HasTwoThirdsMajority() { // no lock precedes round 0
@@ -25,7 +26,7 @@ func (r *Reactor) announceLock(rs *cstypes.RoundState, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range r.links {
-		if peer := l.state.GetRoundState(); peer.Height == at.height && peer.Round > at.round && l.lock.due(at, now) {
+		if peer := l.state.GetRoundState(); peer.Height == at.height && peer.Round > at.round && l.lock.due(at, now) && now.Sub(l.lock.since) < maxAnnounceDelay {
 			go sendAll(l.peer, messages)
 		}
 	}

@@ -41,6 +41,8 @@ type Options struct {
 	Validators func(height int64) (*types.ValidatorSet, error)
 	// ConflictsDir is where evidence is stored.
 	ConflictsDir string
+	// LockFile is the validator's lock record, which has copies of some votes in the WAL.
+	LockFile string
 	// Floor covers the blocks that this node is known to have lost.
 	Floor Floor
 	// Owner names the member that operates a node, for the log.

@@ -14,6 +14,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/comet/wal"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // CleanWAL lets a node start even if its consensus WAL contains a block of another history. The `head` argument
@@ -21,7 +22,8 @@ import (
 //
 // CleanWAL looks for a block at the next height whose parent is not the node's latest block, and for which
 // more than two thirds of the voting power voted. It stores the evidence, and then removes the votes for that
-// block that came from peers. The node can never have been locked on such a block, and the node's own WAL
+// block that came from peers, first from the lock record and then from the WAL.
+// The node can never have been locked on such a block, and the node's own WAL
 // records are kept, so double-sign protection is unaffected. An interrupted call can be repeated.
 func (g *Guard) CleanWAL(head string) error {
 	parent := g.commit(g.options.Blocks.Height())
@@ -55,6 +57,9 @@ func (g *Guard) CleanWAL(head string) error {
 		}
 		if err := SaveConflict(g.options.ConflictsDir, c); err != nil {
 			return fmt.Errorf("store evidence of a conflicting history: %w", err)
+		}
+		if err := signer.DiscardRecordedVotes(g.options.LockFile, block.header.Hash()); err != nil {
+			return err
 		}
 		if err := block.removeVotes(files); err != nil {
 			return fmt.Errorf("remove a conflicting history from the consensus WAL: %w", err)

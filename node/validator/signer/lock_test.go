@@ -168,7 +168,7 @@ func TestWALOfAnotherNodeOrAnEarlierRoundProvesNothing(t *testing.T) {
 	for _, sender := range []string{"peer", ""} {
 		v := newValidator(t)
 		v.LockFile = v.path("unused")
-		v.overflow(v.walRecord("end18", nil), v.walRecord("end19", nil), v.encoded(v.logged(v.must(prevote, 20, 0, 1), sender)))
+		v.overflow(v.walRecord("end18", nil), v.walRecord("end19", nil), v.encoded(v.logged(v.must(prevote, 20, 0, 1), sender)), v.walRecord("round1", nil))
 		v.must(precommit, 20, 0, 1)
 		v.must(prevote, 20, map[string]int32{"peer": 1, "": 5}[sender], 1)
 		v.start()

@@ -1,12 +1,14 @@
 package signer
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"slices"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
@@ -94,10 +96,25 @@ func readLockRecord(path, chainID string, address types.Address) (r LockRecord, 
 		return r, nil, fmt.Errorf("read the lock record: %w", err)
 	}
 	f, damage := decodeLockFile(textfile.Plain(data))
-	if damage != nil || f.Network != chainID || f.Address.String() != address.String() {
+	if damage != nil || f.Network != chainID || !bytes.Equal(f.Address, address) {
 		return r, damage, nil
 	}
 	return f.LockRecord, nil, nil
+}
+
+// DiscardRecordedVotes removes the votes for a block of another history from a lock record, so that consensus does not
+// wait for that block. It keeps the lock, and ignores a missing or damaged file. Call it before Signer.Open.
+func DiscardRecordedVotes(path string, blockHash []byte) error {
+	data, err := textfile.Read(path, maxLockRecordBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the lock record: %w", err)
+	}
+	f, damage := decodeLockFile(textfile.Plain(data))
+	if damage != nil {
+		return nil
+	}
+	f.Votes = slices.DeleteFunc(f.Votes, func(v *types.Vote) bool { return bytes.Equal(v.BlockID.Hash, blockHash) })
+	return f.write(path, f.Network, f.Address)
 }
 
 func decodeLockFile(data []byte) (f lockFile, err error) {

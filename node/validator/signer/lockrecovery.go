@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/libs/protoio"
-	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/node/comet/wal"
@@ -49,13 +48,12 @@ func (s *Signer) rebuildLock(last, known HRS) (lost bool, err error) {
 	l := &s.lock
 	evident := last.Step != 0 && last.Round == 0 || l.Lock != nil && l.Lock.Round == last.Round
 	if !evident {
-		logged, err := s.readLoggedLock(last.Height, known)
+		logged, err := s.readLoggedLock(last, known)
 		if err != nil {
 			return false, fmt.Errorf("read the consensus WAL: %w", err)
 		}
 		l.Lock = logged.precommit.lockAfter(l.Lock)
-		// A crash loses only the latest messages. A WAL that lacks more is an old copy, or belongs to another node.
-		lost = !logged.hasStart || logged.lastRound < last.Round-1
+		lost = !logged.complete()
 	}
 	if l.Lock != nil && !l.Parts.HasHeader(l.Lock.ID.PartSetHeader) {
 		if l.Parts, err = wal.Block(s.walHead, last.Height, l.Lock.ID.PartSetHeader); err != nil {
@@ -63,48 +61,6 @@ func (s *Signer) rebuildLock(last, known HRS) (lost bool, err error) {
 		}
 	}
 	return lost, nil
-}
-
-// loggedLock is what the WAL shows about the validator's lock at one height.
-type loggedLock struct {
-	precommit Request // the latest own precommit for a block, or zero
-	hasStart  bool    // no deleted file can have had a later one
-	lastRound int32   // the round of the validator's latest message, or -1
-}
-
-// add counts one of the validator's messages.
-func (l *loggedLock) add(r Request, known HRS) {
-	if r.lockAfter(nil) != nil && r.Compare(l.precommit.HRS) > 0 {
-		l.precommit, l.hasStart = r, true
-	}
-	l.hasStart = l.hasStart || r.Compare(known) <= 0
-	l.lastRound = max(l.lastRound, r.Round)
-}
-
-// readLoggedLock searches the WAL for precommits after the signature `known`. CometBFT deletes the oldest file first,
-// so the WAL has all that follows any of its records. The marker of the previous height proves nothing, because the node
-// appends a missing one.
-func (s *Signer) readLoggedLock(height int64, known HRS) (loggedLock, error) {
-	l := loggedLock{lastRound: -1}
-	own := ownRecords{chainID: s.ChainID, key: s.public, address: s.public.Address()}
-	visit := func(m *cmtcons.WALMessage, nested bool) {
-		if nested {
-			return
-		}
-		ended, step := m.GetEndHeight().GetHeight(), m.GetEventDataRoundState().GetHeight()
-		l.hasStart = l.hasStart || 0 < ended && ended < height-1 || 0 < step && step < height
-		if candidate := own.candidate(m); candidate != nil && candidate.at.Height == height {
-			if r, ok := s.requestOf(*candidate); ok {
-				l.add(r, known)
-			}
-		}
-	}
-	files, err := wal.Files(s.walHead)
-	for i := 0; err == nil && !l.hasStart && i < len(files); i++ {
-		err = wal.Scan(files[i], visit, nil)
-	}
-	l.hasStart = l.hasStart || !s.walTrimmed && (len(files) > 0 || height == 1)
-	return l, err
 }
 
 // requestOf decodes a message, and reports whether this validator's key signed it.

@@ -9,10 +9,13 @@ import (
 	"testing"
 
 	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtcrypto "github.com/cometbft/cometbft/proto/tendermint/crypto"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
 func (v *validator) encoded(m consensus.WALMessage) []byte {
@@ -41,6 +44,13 @@ func (v *validator) walRecord(word string, embedded []byte) []byte {
 			v.t.Fatal(err)
 		}
 		return v.encoded(message(v.t, cmtcons.Message{Sum: &cmtcons.Message_Proposal{Proposal: &cmtcons.Proposal{Proposal: *p}}}, ""))
+	case "round1":
+		return v.encoded(types.EventDataRoundState{Height: 20, Round: 1})
+	case "timeout0":
+		info := &cmtcons.TimeoutInfo{Height: 20, Step: uint32(cstypes.RoundStepPrecommitWait)}
+		record, err := wal.Encode(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_TimeoutInfo{TimeoutInfo: info}})
+		v.check(err)
+		return record
 	case "peer":
 		return v.encoded(v.logged(newValidator(v.t).must(prevote, 20, 0, 1), "peer"))
 	case "part":
@@ -71,16 +81,18 @@ func TestWALDamagePausesVotingOnlyIfALockMayBeLost(t *testing.T) {
 		"end19 prevote0 precommit0:flipped | end0 prevote1":         true,
 		"end19 prevote0 part:flipped precommit0":                    true,
 
+		"end19 prevote0 precommit0:absent prevote1:absent":             true,
 		"end19 prevote0 precommit0:zeroed prevote1:zeroed peer":        true,
 		"end19 prevote0 precommit0:zeroed proposal1:zeroed peer":       true,
 		"end19 prevote0 precommit0:zeroed peer prevote1:absent":        true,
 		"end19 prevote0:zeroed precommit0:zeroed peer prevote1:absent": true,
 
-		"end19 prevote0 precommit0 prevote1:zeroed peer":             false,
-		"end19 prevote0 precommit0 peer:zeroed peer prevote1:absent": false,
-		"end19 prevote0 peer prevote1:absent":                        false,
-		"end19 prevote0 peer prevote1:torn":                          false,
-		"end19 prevote0 peer precommit0:absent proposal1:absent":     false,
+		"end19 prevote0 precommit0 prevote1:zeroed peer":                  false,
+		"end19 prevote0 precommit0 peer:zeroed peer prevote1:absent":      false,
+		"end19 round1 prevote1:absent":                                    false,
+		"end19 prevote0 peer round1 prevote1:absent":                      false,
+		"end19 prevote0 peer round1 prevote1:torn":                        false,
+		"end19 prevote0 peer timeout0 precommit0:absent proposal1:absent": false,
 
 		"end19 prevote0 precommit0 peer prevote1":              false,
 		"end19 prevote0 peer precommit0:absent":                false,

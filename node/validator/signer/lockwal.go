@@ -1,0 +1,99 @@
+package signer
+
+import (
+	"bytes"
+
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/comet/wal"
+)
+
+// loggedLock is what the WAL shows about the validator's precommits between two signatures of one height.
+//
+// CometBFT deletes the oldest file first, so the WAL has everything between any two of its records. The marker of the
+// previous height does not prove that the WAL has the start of the height, because the node appends a missing marker.
+type loggedLock struct {
+	signer      *Signer
+	own         ownRecords
+	known, last HRS // the two signatures
+
+	precommit Request // the latest own precommit for a block, or zero
+	hasStart  bool    // no deleted file can have had a later one
+	hasEnd    bool    // the WAL reaches the round of the last signature, so it is not an old copy
+	logged    HRS     // the latest message that this node logged as its own
+	relayed   HRS     // the validator's latest vote that came from a peer
+}
+
+// complete reports whether the WAL must have any precommit that was sent. A vote is logged before it is sent, so a
+// vote that only a peer had shows that another node was signing.
+func (l *loggedLock) complete() bool {
+	return l.hasStart && l.hasEnd && l.relayed.Compare(l.logged) <= 0
+}
+
+// readLoggedLock reads the WAL's files, newest first, until it has found the start.
+func (s *Signer) readLoggedLock(last, known HRS) (*loggedLock, error) {
+	l := &loggedLock{
+		signer: s, own: ownRecords{chainID: s.ChainID, key: s.public, address: s.public.Address()},
+		known: known, last: last, hasEnd: last.Round == 0,
+	}
+	files, err := wal.Files(s.walHead)
+	for i := 0; err == nil && !l.hasStart && i < len(files); i++ {
+		err = wal.Scan(files[i], l.visit, nil)
+	}
+	l.hasStart = l.hasStart || !s.walTrimmed && (len(files) > 0 || last.Height == 1)
+	return l, err
+}
+
+func (l *loggedLock) visit(m *cmtcons.WALMessage, nested bool) {
+	if nested {
+		return
+	}
+	height, step, timeout := l.last.Height, m.GetEventDataRoundState(), m.GetTimeoutInfo()
+	ended, message := m.GetEndHeight().GetHeight(), m.GetMsgInfo().GetMsg()
+	switch own, vote := l.own.candidate(m), message.GetVote().GetVote(); {
+	case 0 < ended && ended < height-1, 0 < step.GetHeight() && step.Height < height:
+		l.hasStart = true
+	case step.GetHeight() == height:
+		l.reach(step.Round)
+	case timeout.GetHeight() == height && timeout.Step == uint32(cstypes.RoundStepPrecommitWait):
+		l.reach(timeout.Round + 1)
+	case own != nil && own.at.Height == height:
+		l.addOwn(*own)
+	case vote.GetHeight() == height:
+		l.addRelayed(vote)
+	}
+}
+
+// reach records that the WAL has every vote that the validator sent before a round.
+func (l *loggedLock) reach(round int32) { l.hasEnd = l.hasEnd || round >= l.last.Round }
+
+func (l *loggedLock) addOwn(m signedVote) {
+	r, ok := l.signer.requestOf(m)
+	if !ok {
+		return
+	}
+	if r.lockAfter(nil) != nil && r.Compare(l.precommit.HRS) > 0 {
+		l.precommit, l.hasStart = r, true
+	}
+	if r.Compare(l.logged) > 0 {
+		l.logged = r.HRS
+	}
+	l.hasStart = l.hasStart || r.Compare(l.known) <= 0
+	if l.reach(r.Round); r.Step == StepPrecommit {
+		l.reach(r.Round + 1)
+	}
+}
+
+func (l *loggedLock) addRelayed(vote *cmtproto.Vote) {
+	at := VoteHRS(vote)
+	if l.last.Step == StepProposal && at.Round == l.last.Round {
+		l.reach(at.Round) // a node that skips to its own turn signs the proposal before it logs the round's first step
+	}
+	if bytes.Equal(vote.ValidatorAddress, l.own.address) && at.Compare(l.relayed) > 0 && wellFormed(vote.BlockID) &&
+		l.own.key.VerifySignature(types.VoteSignBytes(l.own.chainID, vote), vote.Signature) {
+		l.relayed = at
+	}
+}
