@@ -98,6 +98,10 @@ func (s *Signer) saveLock() error {
 		return err
 	}
 	s.lock.saved = true
+	if s.hold != nil && s.hold.overridden() && !s.hold.Recorded {
+		s.hold.Recorded = true
+		s.saveHold()
+	}
 	return nil
 }
 

@@ -150,6 +150,13 @@ func TestLockIsRebuiltOnlyFromAWALThatMustHaveIt(t *testing.T) {
 			v.check(Resume(v.path("hold"), 19, 20))
 			v.start()
 			v.must(prevote, 20, 3, 2)
+
+			v.check(os.Remove(v.path("lock"))) // the operators have not consented to a second loss
+			v.start()
+			v.withholds(prevote, 20, 4)
+			v.check(Resume(v.path("hold"), 19, 20))
+			v.start()
+			v.must(prevote, 20, 4, 2)
 		}
 	}
 }

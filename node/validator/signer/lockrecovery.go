@@ -22,7 +22,7 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 		return false, err
 	}
 	if damage != nil {
-		s.Log.Warn("the lock record is damaged; the node rebuilds it if possible, and otherwise voting is paused", "file", s.LockFile, "reason", damage)
+		s.Log.Warn("the lock record is damaged and is ignored; the node looks for the lock in the last-sign state and the consensus WAL", "file", s.LockFile, "reason", damage)
 	}
 	known := HRS{last.at.Height, 0, StepPrecommit} // every lock before this signature is accounted for
 	switch sameHeight := record.Request.Height == last.at.Height; {
@@ -40,7 +40,10 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 	if len(last.signature) > 0 && !s.public.VerifySignature(last.bytes, last.signature) {
 		return false, nil // a new key is not bound by the votes of the one that it replaces
 	}
-	return s.rebuildLock(last.at, known)
+	if lost, err = s.rebuildLock(last.at, known); lost {
+		s.cancelOverride()
+	}
+	return lost, err
 }
 
 // rebuildLock adds the WAL's precommits and the locked block to the record. The caller must hold mu.

@@ -414,7 +414,7 @@ func TestResume(t *testing.T) {
 	seen := v.must(precommit, 20, 1, 1)
 	v.forget(old)
 	v.See(seen)
-	refuses(20, "nothing to resume")
+	refuses(20, "run it with a peer")
 	v.withholds(prevote, 15, 0)
 	refuses(15, "no connected peer has sent it")
 	v.withholds(prevote, 20, 2)

@@ -28,6 +28,8 @@ type VoteHold struct {
 	Waiting int64 `json:"waiting"`
 	// Resumed is the height up to which the operators have overridden the pause with Resume, or 0.
 	Resumed int64 `json:"resumed,omitempty"`
+	// Recorded means that the validator has saved a lock record since Resume, which does not cover the loss of that record.
+	Recorded bool `json:"recorded,omitempty"`
 	// Restored means that the validator has not been asked to sign since its data was restored.
 	Restored bool `json:"restored,omitempty"`
 	// Precommitted is the hash of the block that the validator precommitted at Height, if only its last-sign state
@@ -98,13 +100,20 @@ func (s *Signer) holdFor(height int64, reason string) {
 		if s.hold.Height >= height {
 			return
 		}
-		h.Waiting, h.Resumed, logged = s.hold.Waiting, s.hold.Resumed, !s.hold.overridden()
+		h.Waiting, h.Resumed, h.Recorded, logged = s.hold.Waiting, s.hold.Resumed, s.hold.Recorded, !s.hold.overridden()
 	}
 	s.hold = &h
 	if !logged && !h.overridden() {
 		s.Log.Warn("voting is paused until more blocks are committed without this validator (double-sign protection)", "reason", reason, "height", height)
 	}
 	s.saveHold()
+}
+
+// cancelOverride cancels an override that preceded the lock record which is now lost. The caller must hold mu.
+func (s *Signer) cancelOverride() {
+	if s.hold != nil && s.hold.Recorded && s.hold.overridden() {
+		s.hold = nil // the caller begins a new pause
+	}
 }
 
 // saveHold stores the pause, or stops the node. The caller must hold mu.
@@ -213,8 +222,10 @@ func Resume(file string, latest, height int64) error {
 	switch {
 	case h != nil && h.Restored:
 		return errors.New("this node has not been asked to vote since it was restored: start it, wait until `tally status` shows that voting is paused, and use the height that it shows")
-	case h == nil || h.Waiting == 0:
+	case h == nil:
 		return errors.New("voting is not paused: there is nothing to resume")
+	case h.Waiting == 0:
+		return errors.New("this node has withheld no vote, so there is nothing to resume yet: run it with a peer until `tally status` shows that voting is paused, and use the height that it shows")
 	case h.Waiting <= latest:
 		return fmt.Errorf("this node has received blocks up to %d since voting was paused: start it, and use the height that `tally status` then shows", latest)
 	case h.overridden():
@@ -224,6 +235,6 @@ func Resume(file string, latest, height int64) error {
 	case h.LostBlock() != nil:
 		return h.LostBlock()
 	}
-	h.Resumed = height
+	h.Resumed, h.Recorded = height, false
 	return h.write(file)
 }
