@@ -33,7 +33,7 @@ func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error
 	lost, err := s.openLock(last)
 	damaged := own.damage.incomplete >= last.at.Height || own.damage.gap && last.at.Step != StepPrecommit
 	if height := last.at.Height; (lost || damaged && !s.lock.saved) && !s.restored() {
-		s.holdFor(height, fmt.Sprintf("it may have signed at height %d, but the consensus WAL of that height is lost or damaged", height))
+		s.holdForLostLock(height, fmt.Sprintf("it may have signed at height %d, but the consensus WAL of that height is lost or damaged", height))
 	}
 	return err
 }

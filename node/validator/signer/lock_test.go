@@ -183,6 +183,33 @@ func TestWALOfAnotherNodeOrAnEarlierRoundProvesNothing(t *testing.T) {
 	}
 }
 
+func TestOnlyAQuorumExplainsASkipToAnUnloggedProposal(t *testing.T) {
+	for votes, paused := range map[int]bool{2: true, 3: false} {
+		v := newValidator(t)
+		v.LockFile = v.path("unused")
+		v.overflow(v.walRecord("prevote0", nil))
+		for _, vote := range votesOfOthers(t, chainID, prevote, 20, 1, block(0))[:votes] {
+			v.appends(v.logged(vote, "peer"))
+		}
+		v.walRecord("proposal1", nil)
+		if v.start(); v.Stale() != paused {
+			t.Errorf("with %d of 3 votes, voting is paused: %t", votes, v.Stale())
+		}
+	}
+}
+
+func TestDamageAfterAResumePausesVotingAgain(t *testing.T) {
+	v := newValidator(t)
+	v.restore()
+	v.withholds(prevote, 20, 0)
+	v.check(Resume(v.path("hold"), 19, 20))
+	v.start()
+	v.overflow(v.walRecord("prevote0", nil), make([]byte, len(v.walRecord("precommit0", nil))), v.walRecord("prevote1", nil))
+	v.check(os.Remove(v.path("lock")))
+	v.start()
+	v.withholds(prevote, 20, 2)
+}
+
 func TestExternalSignerPausesIfAGapMayHideAPrecommit(t *testing.T) {
 	for _, gap := range []bool{false, true} {
 		v := newValidator(t)

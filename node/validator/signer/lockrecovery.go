@@ -40,10 +40,7 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 	if len(last.signature) > 0 && !s.public.VerifySignature(last.bytes, last.signature) {
 		return false, nil // a new key is not bound by the votes of the one that it replaces
 	}
-	if lost, err = s.rebuildLock(last.at, known); lost {
-		s.cancelOverride()
-	}
-	return lost, err
+	return s.rebuildLock(last.at, known)
 }
 
 // rebuildLock adds the WAL's precommits and the locked block to the record. The caller must hold mu.

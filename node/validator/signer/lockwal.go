@@ -1,8 +1,6 @@
 package signer
 
 import (
-	"bytes"
-
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -19,6 +17,9 @@ type loggedLock struct {
 	signer      *Signer
 	own         ownRecords
 	known, last HRS // the two signatures
+	// opening collects the votes of the last signature's round, by type, if that signature is a proposal. A node that
+	// skips to its own turn signs the proposal before it logs any step of the round.
+	opening map[cmtproto.SignedMsgType]*types.VoteSet
 
 	precommit Request // the latest own precommit for a block, or zero
 	hasStart  bool    // no deleted file can have had a later one
@@ -38,6 +39,12 @@ func (s *Signer) readLoggedLock(last, known HRS) (*loggedLock, error) {
 	l := &loggedLock{
 		signer: s, own: ownRecords{chainID: s.ChainID, key: s.public, address: s.public.Address()},
 		known: known, last: last, hasEnd: last.Round == 0,
+	}
+	if validators, err := s.validators(last.Height); err == nil && last.Step == StepProposal { // a distant height has no set yet
+		l.opening = map[cmtproto.SignedMsgType]*types.VoteSet{}
+		for _, kind := range []cmtproto.SignedMsgType{cmtproto.PrevoteType, cmtproto.PrecommitType} {
+			l.opening[kind] = types.NewVoteSet(s.ChainID, last.Height, last.Round, kind, validators)
+		}
 	}
 	files, err := wal.Files(s.walHead)
 	for i := 0; err == nil && !l.hasStart && i < len(files); i++ {
@@ -87,13 +94,16 @@ func (l *loggedLock) addOwn(m signedVote) {
 	}
 }
 
-func (l *loggedLock) addRelayed(vote *cmtproto.Vote) {
-	at := VoteHRS(vote)
-	if l.last.Step == StepProposal && at.Round == l.last.Round {
-		l.reach(at.Round) // a node that skips to its own turn signs the proposal before it logs the round's first step
+func (l *loggedLock) addRelayed(message *cmtproto.Vote) {
+	vote, err := types.VoteFromProto(message)
+	if err != nil || vote.ValidateBasic() != nil {
+		return
 	}
-	if bytes.Equal(vote.ValidatorAddress, l.own.address) && at.Compare(l.relayed) > 0 && wellFormed(vote.BlockID) &&
-		l.own.key.VerifySignature(types.VoteSignBytes(l.own.chainID, vote), vote.Signature) {
+	if set := l.opening[vote.Type]; set != nil && !l.hasEnd {
+		_, _ = set.AddVote(vote) // an invalid vote, or one of another round, does not count
+		l.hasEnd = set.HasTwoThirdsAny()
+	}
+	if at := VoteHRS(message); at.Compare(l.relayed) > 0 && vote.Verify(l.own.chainID, l.own.key) == nil {
 		l.relayed = at
 	}
 }

@@ -181,7 +181,7 @@ func (s *Signer) Open(c Consensus) error {
 		s.unlogged = max(s.unlogged, record.Height)
 	}
 	if s.unlogged > s.chain.Height() {
-		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
+		s.holdForLostLock(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
 		hasBlock := s.lock.saved && s.lock.Parts != nil // so resuming can only commit that block again
 		if votesLost && s.hold.Height == record.Height && !s.hold.overridden() && !hasBlock {
 			s.hold.Precommitted = precommittedBlock(record)

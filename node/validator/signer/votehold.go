@@ -109,11 +109,13 @@ func (s *Signer) holdFor(height int64, reason string) {
 	s.saveHold()
 }
 
-// cancelOverride cancels an override that preceded the lock record which is now lost. The caller must hold mu.
-func (s *Signer) cancelOverride() {
-	if s.hold != nil && s.hold.Recorded && s.hold.overridden() {
-		s.hold = nil // the caller begins a new pause
+// holdForLostLock is like holdFor, but also cancels an override that preceded a lock record which is now lost. The caller
+// must hold mu.
+func (s *Signer) holdForLostLock(height int64, reason string) {
+	if s.hold != nil && s.hold.Recorded && s.hold.overridden() && !s.lock.saved {
+		s.hold = nil
 	}
+	s.holdFor(height, reason)
 }
 
 // saveHold stores the pause, or stops the node. The caller must hold mu.
