@@ -25,7 +25,7 @@ import (
 )
 
 var (
-	episodesFlag  = flag.Int("episodes", 300, "the number of episodes")
+	episodesFlag  = flag.Int("episodes", sampleEpisodes, "the number of episodes")
 	seedFlag      = flag.Uint64("seed", 1, "the seed of the first network; each further network uses the next number")
 	workersFlag   = flag.Int("workers", 1, "the number of networks that run at once, each on one core")
 	scenarioFlag  = flag.String("scenario", "", "run only this scenario of simulator/scenarios.go")
@@ -36,6 +36,7 @@ var (
 )
 
 const (
+	sampleEpisodes     = 300
 	episodesPerNetwork = 50
 	// mutationEpisodes is the number of episodes within which the simulator must notice a mutation.
 	mutationEpisodes = 2000
@@ -60,6 +61,13 @@ func TestSimulation(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.counts)) {
 		t.Logf("exercised: %8d %s", s.counts[name], name)
+	}
+	if *scenarioFlag == "" && s.finished >= sampleEpisodes {
+		for _, name := range []string{"signatures checked", "WAL files evicted", "restarts of a locked validator", "nodes killed after logging a prevote"} {
+			if s.counts[name] == 0 {
+				t.Errorf("the episodes had no %s", name)
+			}
+		}
 	}
 	t.Logf("%d episodes simulated, %d failed, %d signatures checked, %.3f s of CPU time per episode",
 		s.finished, len(s.failed), s.counts["signatures checked"], s.cpu.Seconds()/float64(s.finished))
@@ -88,6 +96,7 @@ func (m mutation) expectNotice(t *testing.T) {
 		if !bytes.Contains(output, []byte("--- FAIL: "+m.Test+" ")) {
 			t.Fatalf("%s did not report a failure:\n%s", m.Test, output)
 		}
+		t.Logf("noticed by %s: %s", m.Test, regexp.MustCompile(`\w+_test\.go:\d+: .*`).Find(output))
 		return
 	}
 	s := search{binary: buildSimulator(t, m.overlay(t)), episodes: mutationEpisodes, scenario: cmp.Or(*scenarioFlag, m.Scenario), kinds: m.Failure, maxFailures: 1}
