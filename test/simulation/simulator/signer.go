@@ -80,6 +80,9 @@ func (s checkedSigner) sign(m checker.Message, sign func() error) error {
 // record checks the result of signing a message, and returns that result.
 func (s checkedSigner) record(m checker.Message, err error) error {
 	switch {
+	case s.killed.Load(): // while it delayed its first signature, which then reaches neither its files nor a peer
+		s.log.count("signatures interrupted by a kill")
+		return errKilled
 	case err == nil:
 		s.log.note(s.name, "SIGNS %s %d/%d for %s", m.Step, m.Height, m.Round, m.Value)
 		s.log.count("signatures checked")
