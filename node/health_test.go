@@ -201,8 +201,8 @@ func TestReasonsAgainst(t *testing.T) {
 	t.Parallel()
 	// Without its peers the node never starts consensus, so the panic handler can read the round state on this goroutine.
 	n := newTestnet(t, 4).start(0)
-	n.engine.Log.Error("CONSENSUS FAILURE!!!", "err", "first")
-	n.engine.Log.Error("CONSENSUS FAILURE!!!", "err", "second")
+	n.engine.Consensus.Logger.Error("CONSENSUS FAILURE!!!", "err", "first")
+	n.engine.Consensus.Logger.Error("CONSENSUS FAILURE!!!", "err", "second")
 	if got := fmt.Sprint(n.monitor.Unhealthy()); !strings.Contains(got, "first") || strings.Contains(got, "second") {
 		t.Errorf("reasons %s", got)
 	}
