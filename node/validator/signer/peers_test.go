@@ -77,7 +77,7 @@ func TestMessages(t *testing.T) {
 }
 
 // FuzzMessage: no bytes make reading panic, and what is read has the one form.
-func FuzzMessage(tf *testing.F) {
+func FuzzPeerMessage(tf *testing.F) {
 	f := fuzztest.New(tf)
 	vote := someVote(tf)
 	f.Add(newAsk(vote.ValidatorAddress).bytes)

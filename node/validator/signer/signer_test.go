@@ -400,7 +400,7 @@ func TestDamagedHold(t *testing.T) {
 }
 
 // Operators end a hold where the chain stands still, and nowhere else.
-func TestResume(t *testing.T) {
+func TestResumeOverridesPause(t *testing.T) {
 	v := newValidator(t)
 	refuses := func(height int64, want string) {
 		t.Helper()
