@@ -13,6 +13,7 @@ import (
 // OpenExternal replaces ReadWAL and Open if CometBFT connects to a signer itself, which has the given key. That signer
 // keeps the last-sign state. The Signer then does not recognise the validator's votes at peers, and only enforces the
 // locking rule and a pause, through External. The WAL, whose current file is `head`, shows the last vote that was sent.
+// If it has lost later votes, a probe finds that out; see unseen.go.
 func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,10 +31,11 @@ func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error
 	if own.newest != nil && own.newest.at.Height >= last.at.Height {
 		last = *own.newest
 	}
+	s.latest = last.at
 	lost, err := s.openLock(last)
-	damaged := own.damage.incomplete >= last.at.Height || own.damage.gap && last.at.Step != StepPrecommit
-	if height := last.at.Height; (lost || damaged && !s.lock.saved) && !s.restored() {
-		s.holdForLostLock(height, fmt.Sprintf("it may have signed at height %d, but the consensus WAL of that height is lost or damaged", height))
+	damaged := own.damage.incomplete >= last.at.Height && !s.lock.saved
+	if height := last.at.Height; last.at.Step != 0 && (lost || damaged) && !s.restored() {
+		s.holdForLostLock(height, fmt.Sprintf("it signed at height %d, but the consensus WAL of that height is lost or damaged", height))
 	}
 	return err
 }
@@ -58,11 +60,27 @@ func (e external) GetPubKey() (crypto.PubKey, error) {
 	return key, err
 }
 
+// isRefusal reports whether CometBFT's client has received an error from the signer.
+func isRefusal(err error) bool {
+	_, refused := errors.AsType[*privval.RemoteSignerError](err)
+	return refused
+}
+
+// approve is Signer.approve with the checks that precede it. Only the consensus goroutine makes requests, so none can
+// intervene during a probe.
 func (e external) approve(r Request) error {
 	e.s.mu.Lock()
 	defer e.s.mu.Unlock()
 	if err := e.s.checkMaySign(HRS{Height: r.Height}); err != nil {
 		return err
+	}
+	if probes := e.s.probesBefore(r, e.s.latest); probes != nil {
+		e.s.mu.Unlock() // the client retries for seconds
+		result := signAny(e.PrivValidator, e.s.ChainID, probes, isRefusal)
+		e.s.mu.Lock()
+		if err := e.s.probed(r.Height, result, isRefusal(result)); err != nil {
+			return err
+		}
 	}
 	if err := e.s.syncWALDir(); err != nil {
 		return err
@@ -82,7 +100,9 @@ func (e external) SignVote(chainID string, vote *cmtproto.Vote) error {
 	err := e.PrivValidator.SignVote(chainID, vote) // without the lock, because the client retries for seconds
 	e.s.mu.Lock()
 	defer e.s.mu.Unlock()
-	if _, refused := errors.AsType[*privval.RemoteSignerError](err); refused {
+	if err == nil {
+		e.s.latest = VoteHRS(vote)
+	} else if isRefusal(err) {
 		e.s.refused = err
 	}
 	return err

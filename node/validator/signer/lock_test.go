@@ -210,21 +210,6 @@ func TestDamageAfterAResumePausesVotingAgain(t *testing.T) {
 	v.withholds(prevote, 20, 2)
 }
 
-func TestExternalSignerPausesIfAGapMayHideAPrecommit(t *testing.T) {
-	for _, gap := range []bool{false, true} {
-		v := newValidator(t)
-		v.chain[19] = &types.Commit{}
-		records := [][]byte{v.walRecord("end19", nil), v.walRecord("prevote0", nil), make([]byte, 200)}
-		if gap {
-			records = append(records, v.walRecord("peer", nil))
-		}
-		v.overflow(records...)
-		if v.startExternal(); v.Stale() != gap {
-			t.Errorf("intact records follow the damage: %t; voting is paused: %t", gap, v.Stale())
-		}
-	}
-}
-
 func TestRestoredValidatorResumesWithTheBlockInItsRecord(t *testing.T) {
 	v := newValidator(t)
 	v.chain[19] = &types.Commit{}

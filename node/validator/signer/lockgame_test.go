@@ -18,7 +18,7 @@ import (
 type lockGame struct {
 	*validator
 	kind          string
-	file          *privval.FilePV // a remote or external signer
+	file          *sharedSigner // a remote or external signer
 	signs         types.PrivValidator
 	at            HRS
 	majorities    map[int32]byte // by round
@@ -101,7 +101,7 @@ func TestEveryKindOfSignerKeepsTheLockingRule(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		g := &lockGame{validator: newValidator(t), majorities: map[int32]byte{}}
 		g.kind = rapid.SampledFrom([]string{"local", "remote", "external"}).Draw(r, "signer")
-		g.file = privval.NewFilePV(g.key, g.path("remote key"), g.path("remote state"))
+		g.file = &sharedSigner{FilePV: privval.NewFilePV(g.key, g.path("remote key"), g.path("remote state"))}
 		g.chain[19] = &types.Commit{}
 		g.ends(19)
 		g.restart()

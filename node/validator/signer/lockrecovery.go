@@ -106,7 +106,7 @@ func (s *Signer) StartHeight(height int64) LockRecord {
 	if l.Request.Height != height || s.isStale() {
 		return LockRecord{}
 	}
-	if s.hold != nil && s.hold.Height >= height && s.walLags && !s.walTrimmed && !l.saved {
+	if s.hold != nil && s.hold.overridden() && s.hold.Height >= height && s.walLags && !s.walTrimmed && !l.saved {
 		// The operators have resumed voting without any of the height's data, so its block may be lost too. From round 0,
 		// Blocked can report the votes that conflict with the last signature.
 		return LockRecord{Lock: l.Lock, Parts: l.Parts}

@@ -76,7 +76,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// FuzzMessage: no bytes make reading panic, and what is read has the one form.
+// FuzzPeerMessage checks that decoding never panics, and accepts only the canonical encoding.
 func FuzzPeerMessage(tf *testing.F) {
 	f := fuzztest.New(tf)
 	vote := someVote(tf)

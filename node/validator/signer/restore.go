@@ -20,7 +20,7 @@ func PauseRestored(file string) error {
 	if err != nil && !errors.Is(err, errDamaged) {
 		return err
 	}
-	if h == nil || h.Height == 0 || h.Reason == FirstBlockReason {
+	if h == nil || h.Height == 0 || h.Reason == FirstBlockReason || h.Reason == unseenReason {
 		return atomicfile.WriteFile(file, 0o600, []byte(restoredMarker))
 	}
 	h.Restored, h.Waiting, h.Resumed = true, 0, 0

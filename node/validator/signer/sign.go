@@ -61,6 +61,9 @@ func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, w
 	if _, err := record.CheckHRS(at.Height, at.Round, at.Step); err != nil {
 		return err
 	}
+	if err := s.probeRemote(r, RecordHRS(record)); err != nil {
+		return err
+	}
 	err := s.approve(r, RecordHRS(record))
 	if err != nil {
 		return err

@@ -88,6 +88,7 @@ type Signer struct {
 	mu      sync.Mutex      // guards the fields below; held during disk writes
 	file    *privval.FilePV // holds the key and the last-sign state; its methods are not used
 	lock    lockState       // of the latest height at which a signature was requested
+	latest  HRS             // the last signature of an external signer
 	hold    *VoteHold       // nil unless voting is paused
 	fatal   error           // why signing has stopped permanently, such as a duplicate key
 	missed  *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
@@ -150,7 +151,7 @@ func (s *Signer) openHold() (err error) {
 	if err != nil {
 		return err
 	}
-	s.Lost = s.Lost && (s.hold == nil || s.restored()) // a pause that has begun keeps its height
+	s.Lost = s.Lost && (s.hold == nil || s.restored() || s.hold.provisional()) // a pause that has begun keeps its height
 	return nil
 }
 
@@ -176,7 +177,7 @@ func (s *Signer) Open(c Consensus) error {
 		s.walLost, s.unlogged = false, 0 // the lock record has all that the validator needs from the WAL
 	}
 	// If a pause already covers the last-sign state, that vote may have come from a peer, which still has its round.
-	votesLost := s.restored() && s.walLags || s.walLost && (s.hold == nil || s.hold.Height < record.Height)
+	votesLost := s.restored() && s.walLags || s.walLost && (s.hold == nil || s.hold.provisional() || s.hold.Height < record.Height)
 	if votesLost || lockLost {
 		s.unlogged = max(s.unlogged, record.Height)
 	}
@@ -233,7 +234,7 @@ func (s *Signer) SignVote(chainID string, vote *cmtproto.Vote) error {
 		return err
 	}
 	if err := s.signVote(chainID, vote); err != nil {
-		if s.hold != nil {
+		if s.hold != nil && !s.hold.provisional() {
 			if s.hold.Waiting < at.Height {
 				s.waitsAt(at.Height)
 			}

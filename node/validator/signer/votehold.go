@@ -96,7 +96,7 @@ func (h *VoteHold) write(file string) error {
 // holdFor starts or extends a pause for an unknown vote at a height. The caller must hold mu.
 func (s *Signer) holdFor(height int64, reason string) {
 	h, logged := VoteHold{Height: height, Reason: reason, Restored: s.restored()}, false
-	if s.hold != nil {
+	if s.hold != nil && !s.hold.provisional() {
 		if s.hold.Height >= height {
 			return
 		}
@@ -138,9 +138,9 @@ func (s *Signer) checkHold(height int64) error {
 	switch {
 	case s.fatal != nil:
 		return s.fatal
-	case height > s.hold.Height+quietHeights:
+	case height > s.hold.Height+quietHeights, height != s.hold.Height && s.hold.provisional():
 		return s.release(height)
-	case s.hold.overridden():
+	case s.hold.overridden(), s.hold.provisional():
 		return nil
 	case fresh:
 		s.waitsAt(height)
@@ -178,7 +178,7 @@ func (s *Signer) Stale() bool {
 
 // isStale implements Stale. The caller must hold mu.
 func (s *Signer) isStale() bool {
-	return s.Lost || s.restored() || s.hold != nil && !s.hold.overridden()
+	return s.Lost || s.restored() || s.hold != nil && !s.hold.overridden() && !s.hold.provisional()
 }
 
 // Resumed reports whether the operators have overridden a pause at a height that this node has not committed yet.

@@ -1,0 +1,184 @@
+package signer
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// sharedSigner is CometBFT's file signer behind a connection that can fail.
+type sharedSigner struct {
+	*privval.FilePV
+	requests      int
+	failing, mute bool // it refuses every request; its responses are lost
+}
+
+func (s *sharedSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
+	if s.requests++; s.failing {
+		return &privval.RemoteSignerError{Description: "too few cosigners"}
+	}
+	if err := s.FilePV.SignVote(chainID, vote); err != nil {
+		return &privval.RemoteSignerError{Description: err.Error()}
+	}
+	if s.mute {
+		return ErrUnreachable
+	}
+	return nil
+}
+
+// signerClient is a node at height 20 whose key is in a sharedSigner.
+type signerClient struct {
+	*validator
+	shared   *sharedSigner
+	external bool
+}
+
+func forEachKindOfSigner(t *testing.T, test func(*testing.T, signerClient)) {
+	for name, external := range map[string]bool{"remote": false, "external": true} {
+		t.Run(name, func(t *testing.T) {
+			v := newValidator(t)
+			v.chain[19] = &types.Commit{}
+			c := signerClient{v, &sharedSigner{FilePV: privval.NewFilePV(v.key, v.path("shared key"), v.path("shared state"))}, external}
+			c.restart()
+			test(t, c)
+		})
+	}
+}
+
+func (c signerClient) restart() {
+	if c.external {
+		c.startExternal()
+		return
+	}
+	c.start()
+	c.Remote = c.shared
+}
+
+func (c signerClient) request(kind cmtproto.SignedMsgType, height int64, round int32, n byte) error {
+	if c.enter(height); kind == precommit && n != 0 {
+		c.majority(height, round, block(n))
+	}
+	var key types.PrivValidator = c.Signer
+	if c.external {
+		key = c.External(c.shared)
+	}
+	return key.SignVote(chainID, c.ask(kind, height, round, n).ToProto())
+}
+
+func (c signerClient) wantPaused(height int64) {
+	c.t.Helper()
+	if reason, at := c.Paused(); at != height {
+		c.t.Fatalf("voting is paused at height %d (%s), want %d", at, reason, height)
+	}
+}
+
+// Another node has precommitted block 1. No peer tells this node, which visits each subset of the first three rounds.
+func TestSecondNodeOfASignerNeverVotesAgainstItsLock(t *testing.T) {
+	for locked := range int32(3) {
+		for visited := range 8 {
+			t.Run(fmt.Sprintf("locked in round %d, rounds %03b", locked, visited), func(t *testing.T) {
+				forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
+					c.check(c.shared.SignVote(chainID, c.ask(precommit, 20, locked, 1).ToProto()))
+					for round := range int32(5) {
+						if round < 3 && visited>>round&1 == 0 {
+							continue
+						}
+						if c.request(prevote, 20, round, 2) == nil || c.request(precommit, 20, round, 0) == nil {
+							t.Fatalf("the node voted in round %d", round)
+						}
+						c.restart()
+					}
+					c.wantPaused(20)
+					c.check(c.request(prevote, 21, 0, 2))
+					c.wantPaused(0)
+				})
+			})
+		}
+	}
+}
+
+func TestOperatorsCanResumeASecondNode(t *testing.T) {
+	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
+		c.check(c.shared.SignVote(chainID, c.ask(precommit, 20, 0, 1).ToProto()))
+		c.fails(c.request(prevote, 20, 1, 2), "paused")
+		c.check(Resume(c.path("hold"), 19, 20))
+		c.restart()
+		c.check(c.request(prevote, 20, 1, 2))
+	})
+}
+
+func TestSignerIsProbedOnlyIfAPrecommitIsSkipped(t *testing.T) {
+	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
+		for _, round := range []int32{0, 1, 2, 7} {
+			c.check(errors.Join(c.request(prevote, 20, round, 1), c.request(precommit, 20, round, 1)))
+		}
+		if c.shared.requests != 8+1 {
+			t.Errorf("eight votes and one skip took %d requests", c.shared.requests)
+		}
+	})
+}
+
+func TestLostResponseOfASignerCausesNoPause(t *testing.T) {
+	for _, kind := range []cmtproto.SignedMsgType{prevote, precommit} {
+		for _, round := range []int32{2, 5} {
+			forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
+				c.check(c.request(precommit, 20, 1, 0))
+				c.shared.mute = true
+				c.fails(c.request(kind, 20, round, 1), "unreachable")
+				c.shared.mute = false
+				if !c.external || round == 2 { // otherwise, the last signature would come from the WAL
+					c.restart()
+				}
+				c.check(c.request(prevote, 20, 6, 1))
+			})
+		}
+	}
+}
+
+func TestPauseEndsWithATemporaryFaultOfTheSigner(t *testing.T) {
+	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
+		c.shared.failing = true
+		c.fails(c.request(prevote, 20, 1, 1), "too few cosigners")
+		c.wantPaused(20)
+		c.shared.failing = false
+		c.check(c.request(precommit, 20, 1, 0))
+		c.wantPaused(0)
+	})
+}
+
+func TestProbeDoesNotEndThePauseForAnUnknownVote(t *testing.T) {
+	v := newValidator(t)
+	v.Remote = &sharedSigner{failing: true}
+	v.withholds(prevote, 20, 1)
+	v.See(v.elsewhere(prevote, 20, 0, 1, v.began))
+	v.Remote = &forgetful{t: t, key: v.key}
+	v.withholds(prevote, 20, 2)
+	v.withholds(prevote, 21, 0)
+}
+
+// A power cut can leave a gap or a torn tail, and so can a disk that has lost a synced precommit.
+func TestExternalSignerPausesOnlyIfDamageHidesAPrecommit(t *testing.T) {
+	for _, precommitted := range []bool{false, true} {
+		for _, gap := range []bool{false, true} {
+			v := newValidator(t)
+			v.chain[19] = &types.Commit{}
+			c := signerClient{v, &sharedSigner{FilePV: privval.NewFilePV(v.key, v.path("shared key"), v.path("shared state"))}, true}
+			records := [][]byte{v.walRecord("end19", nil), v.walRecord("prevote0", nil), make([]byte, 200)}
+			if gap {
+				records = append(records, v.walRecord("peer", nil))
+			}
+			if precommitted {
+				v.check(c.shared.SignVote(chainID, v.ask(precommit, 20, 0, 1).ToProto()))
+			}
+			v.overflow(records...)
+			c.restart()
+			if err := c.request(prevote, 20, 1, 2); errors.Is(err, ErrPaused) != precommitted || !precommitted && err != nil {
+				t.Errorf("precommitted: %t, gap: %t: %v", precommitted, gap, err)
+			}
+		}
+	}
+}
