@@ -198,3 +198,44 @@ func TestReturningValidatorSkipsToTheCurrentRound(t *testing.T) {
 	node := f.start(3)
 	f.until("the returning node reaches that round", func() bool { return node.engine.Consensus.GetRoundState().Round == round })
 }
+
+// The node loses its latest block but keeps its votes, and receives that block again through consensus.
+func TestNodeResumesWhenItReachesTheHeightOfItsRecord(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.takeTurn()
+	data, earlier := f.files.Home(0).DataDir(), t.TempDir()
+	round, lost := f.round().Round, f.encode(f.validBlock())
+	f.stop(0)
+	f.must(os.CopyFS(earlier, os.DirFS(data)))
+	commit := func() {
+		f.connect()
+		f.voteIn(round, cmtproto.PrecommitType, lost.id)
+		f.await("the node awaits the block", func(rs *cstypes.RoundState) bool { return rs.Step == cstypes.RoundStepCommit })
+		f.sendParts(lost)
+		f.await("the node commits", func(rs *cstypes.RoundState) bool { return rs.Height == 3 && rs.Step > cstypes.RoundStepNewHeight })
+	}
+	commit()
+	f.failRound()
+	locked := f.lockBeforeTwoTurns()
+	last := f.ownPrecommit(f.round().Round)
+	f.stop(0)
+	kept, err := filepath.Glob(filepath.Join(data, "priv_validator_*.json"))
+	f.must(err)
+	for _, path := range append(kept, filepath.Join(data, "cs.wal")) {
+		to := filepath.Join(earlier, filepath.Base(path))
+		f.must(os.RemoveAll(to))
+		f.must(os.Rename(path, to))
+	}
+	f.must(os.RemoveAll(data))
+	f.must(os.Rename(earlier, data))
+
+	commit()
+	if rs := f.round(); rs.Round != last.Round || !rs.LockedBlock.HashesTo(locked.id.Hash) {
+		t.Fatalf("the node has not returned to its %s: %s", last, rs)
+	}
+	if !f.prevote().Equals(locked.id) || !f.ownPrecommit(last.Round).BlockID.Equals(locked.id) {
+		t.Fatal("the node has not repeated its votes")
+	}
+	f.decide(locked)
+}

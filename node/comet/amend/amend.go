@@ -57,6 +57,7 @@ type Consensus struct {
 	o        Options
 	state    *consensus.State
 	timeouts timeouts
+	schedule func(timeout)               // starts a timer of consensus
 	later    atomic.Pointer[laterRounds] // of the current height; nil until consensus starts
 
 	// These fields are set before consensus starts.
@@ -89,17 +90,21 @@ func (c *Consensus) voteAdded(vote *types.Vote) {
 	c.o.VoteAdded(c.round.Height, c.round.Round)
 }
 
-// stepEntered runs after each step of consensus. A node that has lost blocks can reach the height of its lock later than
-// at the start.
+// stepEntered runs after each step of consensus. A node that has lost blocks can reach the height of its last signature
+// later than at the start.
 func (c *Consensus) stepEntered() {
 	if later := c.later.Load(); later != nil && later.votes != c.round.Votes {
-		c.startHeight(c.signed(c.round.Height).Lock)
+		signed := c.signed(c.round.Height)
+		c.startHeight(signed)
+		c.queueRecorded(signed)
 	}
 }
 
-func (c *Consensus) startHeight(lock *Lock) {
+func (c *Consensus) startHeight(signed Signed) {
 	c.later.Store(newLaterRounds(c.o.ChainID, c.round))
-	c.restoreLock(lock)
+	c.restoreLock(signed.Lock)
+	c.restoreStep(signed)
+	c.repeatVote(signed)
 }
 
 // roundStarted runs before consensus checks whose turn it is to propose.

@@ -139,12 +139,12 @@ type timeout = struct {
 // tickerHook wraps the timer of consensus. T is timeoutInfo, which can only be named through type inference.
 type tickerHook[T ~timeout] struct {
 	consensus.TimeoutTicker
-	schedule func(T)
-	c        *Consensus
+	c *Consensus
 }
 
 func newTickerHook[T ~timeout](ticker consensus.TimeoutTicker, schedule func(T), c *Consensus) tickerHook[T] {
-	return tickerHook[T]{ticker, schedule, c}
+	c.schedule = func(to timeout) { schedule(T(to)) }
+	return tickerHook[T]{ticker, c}
 }
 
 // Start implements consensus.TimeoutTicker. Consensus calls it between opening the WAL and replaying it.
@@ -161,7 +161,7 @@ func (h tickerHook[T]) ScheduleTimeout(info T) {
 		h.c.roundStarted()
 	}
 	to.Duration = h.c.timeouts.adjust(to)
-	h.schedule(T(to))
+	h.c.schedule(to)
 }
 
 // replayHook wraps the WAL, to supply the records that consensus replays.

@@ -48,11 +48,7 @@ func (c *Consensus) SkipWAL() { c.skipWAL = true }
 // restore moves consensus to the validator's last signature, and returns the records to replay from there.
 func (c *Consensus) restore(committed int64) (io.ReadCloser, error) {
 	signed := c.signed(c.round.Height)
-	c.exclusively(func() {
-		c.startHeight(signed.Lock)
-		c.restoreStep(signed)
-		c.repeatVote(signed)
-	})
+	c.exclusively(func() { c.startHeight(signed) })
 	kept, err := signed.records(c.round.Height)
 	if err != nil || c.skipWAL {
 		return io.NopCloser(kept), err
@@ -158,6 +154,20 @@ func (c *Consensus) cast(kind cmtproto.SignedMsgType, id types.BlockID, at time.
 		return
 	}
 	go c.state.AddVote(vote, "") // it never fails, but waits if the queue that this goroutine empties is full
+}
+
+// queueRecorded gives running consensus the input that Signed.records gives a replay.
+func (c *Consensus) queueRecorded(signed Signed) {
+	if signed.Type == cmtproto.ProposalType {
+		c.schedule(timeout{Height: c.round.Height, Round: signed.Round, Step: cstypes.RoundStepNewRound})
+	}
+	if len(signed.Votes) > 0 {
+		go func() {
+			for _, vote := range signed.Votes {
+				_, _ = c.state.AddVote(vote, "") // never fails
+			}
+		}()
+	}
 }
 
 // records encodes the votes as WAL records. After a proposal, it adds the timeout that enters the propose step, in which
