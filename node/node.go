@@ -82,6 +82,9 @@ type Options struct {
 	// LocalPages accepts JSON-RPC requests from pages served on the client's own machine, in addition
 	// to rpc.allowed_origins.
 	LocalPages bool
+	// NewChainUntil is the time until which a founder without a last-sign state may sign block 1, although some of its
+	// peers have not confirmed that the network is new.
+	NewChainUntil time.Time
 
 	peersWait time.Duration // tests set validator.Options.PeersWait, so that they do not depend on the speed of the machine
 }
@@ -219,14 +222,16 @@ func (n *Node) committed(height ledger.Height) {
 func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started time.Time) (err error) {
 	if n.validator, err = validator.Open(validator.Options{
 		Data: n.data, NodeKey: key, Peers: peers.Configured(n.data.Config.P2P, n.id), PeersWait: n.options.peersWait,
-		PeerHeights: func() map[string]ledger.Height { return peers.Heights(n.engine) },
-		Started:     started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
+		NewChainUntil: n.options.NewChainUntil,
+		PeerHeights:   func() map[string]ledger.Height { return peers.Heights(n.engine) },
+		Started:       started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
 	}); err != nil {
 		return err
 	}
 	n.filter = peers.NewFilter(peers.FilterOptions{
 		Client: n.app.ClientCreator(), Peers: n.data.Config.P2P.Peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
 		CatchingUp: n.listsMayBeOutdated, Syncing: func() bool { return n.engine.Syncing() },
+		Uncompared: n.validator.MayHaveForkedFrom,
 	})
 	if n.engine, err = n.data.OpenEngine(comet.Options{
 		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,

@@ -46,8 +46,9 @@ type testnet struct {
 	nodes []*Node // nil while stopped
 	keys  []*crypto.PrivateKey
 	// application is what the programs know; nil: the usual.
-	application func(i int) app.Options
-	peersWait   time.Duration // 0 for the default
+	application   func(i int) app.Options
+	peersWait     time.Duration // 0 for the default
+	newChainUntil time.Time
 }
 
 // calm makes a network that is to start make no block without need.
@@ -86,6 +87,7 @@ func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
 func (n *testnet) start(i int) *Node {
 	n.t.Helper()
 	options := Options{Logger: n.log.With("node", i), Version: "test", BlockReaders: new(blockreaders.Services), peersWait: n.peersWait}
+	options.NewChainUntil = n.newChainUntil
 	if n.application != nil {
 		options.Application = n.application(i)
 	}

@@ -44,6 +44,8 @@ type FilterOptions struct {
 	Syncing    func() bool          // block sync is running
 	Diverged   func(id string) bool // reports whether a node has a conflicting history
 	Log        *slog.Logger
+	// Uncompared is optional. It admits a configured peer that no member lists, so that their histories can be compared.
+	Uncompared func(id string) bool
 }
 
 // Filter decides which nodes may connect. It wraps the application's ABCI client, answers CometBFT's
@@ -107,6 +109,9 @@ func (f *Filter) refusal(id string, nodes map[ledger.NodeID]bool, governed bool)
 		return "the node is not in p2p.peers"
 	}
 	if isListed(id, nodes) || configured && f.o.CatchingUp() {
+		return ""
+	}
+	if configured && f.o.Uncompared != nil && f.o.Uncompared(id) {
 		return ""
 	}
 	return notListed

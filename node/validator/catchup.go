@@ -17,10 +17,14 @@ import (
 // A validator with a third of the voting power normally knows that it has the latest block, because no block is
 // committed without it. A validator that has lost the record of its votes cannot reason that way: it may have signed
 // later blocks, and those may have changed the validator set. This file makes such a validator ask its peers instead.
+// A validator that can commit alone always asks, because an old copy of its data looks complete.
 
 // defaultPeersWait is how long block sync waits for a silent peer, if the node has blocks or its operator's consent. Without
 // consent, voting stays paused, and a later peer's blocks arrive through consensus, which is slower.
 const defaultPeersWait = 5 * time.Second
+
+// unprovenWaits is how many such waits a founder with advance consent gives a peer to supply the blocks that it reports.
+const unprovenWaits = 6
 
 // share is a validator's part of the voting power.
 type share struct{ own, total int64 }
@@ -40,13 +44,14 @@ func (v *Validator) shareIn(set *types.ValidatorSet) share {
 
 // standing is what the node knows about the end of the chain.
 type standing struct {
-	share            // by the local state
-	stale   bool     // the validator may have cast votes that it has no record of
-	resumed bool     // its operator has consented to votes that need no other validator, possibly in error
-	height  int64    // of the local state
-	highest int64    // the greatest height that a connected peer reports; unverified
-	leader  string   // the peer that reports it
-	silent  []string // the configured peers that have not reported a height on a current connection
+	share                // by the local state
+	stale       bool     // the validator may have cast votes that it has no record of
+	unconfirmed bool     // it is a founder without a last-sign state, and does not know yet whether the network is new
+	resumed     bool     // its operator has consented to votes that need no other validator, possibly in error
+	height      int64    // of the local state
+	highest     int64    // the greatest height that a connected peer reports; unverified
+	leader      string   // the peer that reports it
+	silent      []string // the configured peers that have not reported a height on a current connection
 }
 
 // hear records the height that a peer reports.
@@ -61,9 +66,11 @@ func (s *standing) hear(peer string, reported ledger.Height) {
 // and `waited` that silent peers have had their time since the start or the latest block.
 func (s standing) endsSync(caughtUp, waited bool) bool {
 	switch {
+	case !s.stale && !s.resumed && s.commitsAlone():
+		return waited || len(s.silent) == 0 && s.highest <= s.height
 	case !s.stale && !s.resumed:
 		return caughtUp || s.essential()
-	case !s.commitsAlone():
+	case !s.commitsAlone() && !s.unconfirmed:
 		return caughtUp
 	case len(s.silent) > 0 && !waited:
 		return false
@@ -77,16 +84,25 @@ func (s standing) endsSync(caughtUp, waited bool) bool {
 // isNewNetwork reports whether every peer has confirmed that no block exists.
 func (s standing) isNewNetwork() bool { return s.height == 0 && s.highest == 0 && len(s.silent) == 0 }
 
+// consentApplies reports whether peers have had their time to supply a first block, if block sync has been idle so long.
+func (s standing) consentApplies(idle, wait time.Duration) bool {
+	return idle >= wait && s.highest == 0 || idle >= unprovenWaits*wait
+}
+
+// dependsOnPeers reports whether the others cannot end the validator's pause by committing blocks.
+func (s standing) dependsOnPeers() bool { return s.stale && (s.essential() || s.unconfirmed) }
+
 // peerAhead reports whether the validator must take one peer's word that it is behind.
-func (s standing) peerAhead() bool { return s.stale && s.essential() && s.highest > s.height }
+func (s standing) peerAhead() bool { return s.dependsOnPeers() && s.highest > s.height }
 
 // awaitsPeers reports whether only silent peers can have further blocks.
 func (s standing) awaitsPeers() bool {
-	return s.stale && s.essential() && len(s.silent) > 0 && !s.peerAhead()
+	return s.dependsOnPeers() && len(s.silent) > 0 && !s.peerAhead()
 }
 
 func (v *Validator) standingAt(height int64, set *types.ValidatorSet) standing {
 	s := standing{share: v.shareIn(set), stale: v.signer.Stale(), height: height, silent: slices.Clone(v.o.Peers)}
+	s.unconfirmed = s.stale && v.signer.AwaitsFirstBlock()
 	for id, reported := range v.o.PeerHeights() {
 		s.hear(id, reported)
 	}
@@ -109,23 +125,39 @@ func (v *Validator) staleStanding() standing {
 // controlSync decides when the engine, which has not started, leaves block sync.
 func (v *Validator) controlSync() {
 	hasPeers := len(v.o.Peers) > 0 // emptying p2p.peers does not end an earlier pause
-	alone := v.shareIn(v.engine.Consensus.GetState().Validators).commitsAlone()
-	resumed := alone && v.signer.Resumed()
-	if hasPeers && alone && v.guard.Floor().Height == 0 {
-		v.signer.PauseFirstBlock()
+	first := v.engine.Consensus.GetState()
+	v.startedAlone = v.shareIn(first.Validators).commitsAlone()
+	resumed := v.startedAlone && v.signer.Resumed()
+	if hasPeers && v.shareIn(first.Validators).own > 0 && v.guard.Floor().Height == 0 {
+		v.signer.PauseFirstBlock(v.startedAlone)
 	}
-	if hasPeers && (v.signer.Stale() || resumed) {
+	if hasPeers || v.signer.AwaitsFirstBlock() && v.hasConsent() {
 		v.engine.RequireSync()
 	}
+	wait := cmp.Or(v.o.PeersWait, defaultPeersWait)
 	v.engine.EndSyncWhen(func(state sm.State, caughtUp bool, idle time.Duration) bool {
+		if v.startedAlone && state.LastBlockHeight > first.LastBlockHeight && !v.signer.Stale() {
+			v.signer.SeeChain() // the fetched blocks have votes that the validator has forgotten
+		}
 		s := v.standingAt(state.LastBlockHeight, state.Validators)
 		s.resumed = resumed
-		if hasPeers && s.stale && s.isNewNetwork() {
+		switch {
+		case s.unconfirmed && hasPeers && s.isNewNetwork():
 			v.signer.AllowFirstBlock()
+		case s.unconfirmed && v.hasConsent():
+			// A founder that needs other votes waits for a peer, because the consent may expire meanwhile.
+			if !s.consentApplies(idle, wait) || !s.commitsAlone() && len(v.o.PeerHeights()) == 0 {
+				return false
+			}
+			v.log.Info("starting a new chain, as --new-chain-until allows", "silentPeers", s.silent, "unprovenHeight", s.highest)
+			v.signer.AllowFirstBlock()
+			return true
 		}
-		return s.endsSync(caughtUp, idle >= cmp.Or(v.o.PeersWait, defaultPeersWait))
+		return s.endsSync(caughtUp, idle >= wait)
 	})
 }
+
+func (v *Validator) hasConsent() bool { return time.Now().Before(v.o.NewChainUntil) }
 
 // Unsure reports whether the chain seems to wait for this validator, but may have continued with votes that the
 // validator has no record of.

@@ -3,6 +3,7 @@ package validator
 import (
 	"math"
 	"testing"
+	"time"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -21,4 +22,44 @@ func TestOnlyReportsOfNoBlocksAllowTheFirstBlock(t *testing.T) {
 			}
 		}
 	}
+}
+
+// everyStanding calls f with each combination of the peers' answers, for a validator with a share of four votes.
+func everyStanding(own int64, f func(s standing, caughtUp bool)) {
+	for _, highest := range []int64{0, 1, math.MaxInt64} {
+		for _, silent := range [][]string{nil, {"a"}} {
+			for _, caughtUp := range []bool{false, true} {
+				f(standing{share: share{own, 4}, highest: highest, silent: silent}, caughtUp)
+			}
+		}
+	}
+}
+
+func TestSilenceKeepsEveryUnconfirmedFounderInBlockSync(t *testing.T) {
+	for own := int64(1); own <= 4; own++ {
+		everyStanding(own, func(s standing, caughtUp bool) {
+			s.stale, s.unconfirmed = true, true
+			if s.highest == 0 && s.endsSync(caughtUp, true) != (len(s.silent) == 0) {
+				t.Errorf("caught up: %t, %+v", caughtUp, s)
+			}
+		})
+	}
+}
+
+func TestConsentOverridesSilenceAndUnprovenHeightsAfterAWait(t *testing.T) {
+	everyStanding(1, func(s standing, _ bool) {
+		applies := func(waits time.Duration) bool { return s.consentApplies(waits*time.Second, time.Second) }
+		if applies(0) || applies(1) != (s.highest == 0) || !applies(unprovenWaits) {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestUnprovenHeightsNeverExtendTheWaitOfASoleValidator(t *testing.T) {
+	everyStanding(4, func(s standing, caughtUp bool) {
+		answered := len(s.silent) == 0 && s.highest == 0
+		if !s.endsSync(caughtUp, true) || s.endsSync(caughtUp, false) != answered {
+			t.Errorf("caught up: %t, %+v", caughtUp, s)
+		}
+	})
 }

@@ -26,7 +26,8 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 	data, e := v.o.Data, v.engine
 	v.guard = fork.New(fork.Options{
 		ChainID: data.Genesis.Doc.ChainID, Blocks: e.Chain.BlockStore, Validators: e.Chain.LoadValidators,
-		ConflictsDir: data.Home.ConflictsDir(), LockFile: data.Home.ValidatorLockFile(), Floor: floor, Owner: owner, Log: v.log,
+		ConflictsDir: data.Home.ConflictsDir(), LockFile: data.Home.ValidatorLockFile(), Floor: floor,
+		Peers: v.o.Peers, Owner: owner, Log: v.log,
 	})
 	if err := v.guard.CleanWAL(data.Home.ConsensusLogFile()); err != nil {
 		return err
@@ -45,6 +46,12 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 
 // Diverged reports whether a peer has been found to have a conflicting history.
 func (v *Validator) Diverged(nodeID string) bool { return v.guard.Refuses(nodeID) }
+
+// MayHaveForkedFrom reports whether this validator could commit alone when it started, and has not yet confirmed that it has
+// all of a peer's blocks. If the validator runs on an old copy of its data, its own state may not list that peer.
+func (v *Validator) MayHaveForkedFrom(nodeID string) bool {
+	return v.startedAlone && !v.guard.Matched(nodeID)
+}
 
 // DivergedPeers counts the peers that were recently found to have a conflicting history.
 func (v *Validator) DivergedPeers() int { return v.guard.DivergedPeers() }

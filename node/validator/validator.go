@@ -47,6 +47,8 @@ type Options struct {
 	Stopping  <-chan struct{} // closed when the node begins to stop
 	Fail      func(error)     // stops the node
 	PeersWait time.Duration   // overrides defaultPeersWait unless it is 0
+	// NewChainUntil is the end of the operator's consent to signing block 1 without an answer from every peer.
+	NewChainUntil time.Time
 	// PeerHeights returns the heights that connected peers report, by node ID.
 	PeerHeights func() map[string]ledger.Height
 	// External is set if CometBFT connects to a signer itself (comet.priv_validator_laddr). That signer
@@ -62,10 +64,11 @@ type Validator struct {
 	remote    *remotesigner.Client // nil if the key is in the home directory
 	committed chan ledger.Height   // capacity 1
 
-	attached chan struct{} // closed when Attach has set the fields below
-	engine   *comet.Engine
-	guard    *fork.Guard
-	votes    voteLog
+	attached     chan struct{} // closed when Attach has set the fields below
+	engine       *comet.Engine
+	guard        *fork.Guard
+	votes        voteLog
+	startedAlone bool // the validator could commit alone when it started
 }
 
 // Open loads the consensus key and the last-sign state, and updates the state from the WAL. With a
@@ -215,7 +218,7 @@ func (v *Validator) Paused() string {
 		return fmt.Sprintf("voting is paused at height %d: %s; do not resume voting while a peer has later blocks", height, reason)
 	case reason == signer.FirstBlockReason && len(v.o.Peers) > 0:
 		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
-			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help`"
+			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help` or `tally start --new-chain-until`"
 	case s.awaitsPeers():
 		reason += "; first connect the silent peers, or make sure that they have no later blocks"
 	case s.commitsAlone() && len(v.o.Peers) == 0:

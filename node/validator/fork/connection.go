@@ -27,6 +27,8 @@ const (
 	// disconnectAfter gives a diverged peer time to finish comparing histories, so that both nodes log the
 	// conflict. The peer's messages are discarded meanwhile.
 	disconnectAfter = 500 * time.Millisecond
+	// searchTimeout replaces disconnectAfter while a request for evidence is outstanding.
+	searchTimeout = 2 * time.Second
 	// maxQueuedBytes bounds one connection's queue, by the most that its messages can take when decoded. That is
 	// decodedPerByte times their size, except for the content of a block. A message counts as at least minQueuedBytes.
 	maxQueuedBytes = 8 << 20
@@ -45,6 +47,9 @@ type connection struct {
 	mu       sync.Mutex
 	compared bool // the first comparison is complete
 	diverged bool
+
+	disconnect *time.Timer // set once the peer has diverged
+	searched   int64       // the height that continueSearch has requested, or 0
 
 	announced bool           // the peer has announced its height, so the latest field is set
 	latest    int64          // the latest block that the peer has announced
@@ -145,6 +150,9 @@ func (c *connection) giveUp() {
 func (c *connection) receiveResponse(m *message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.searched > 0 {
+		c.receiveSearched(m.commit)
+	}
 	if c.request == nil || c.diverged {
 		return
 	}
@@ -157,27 +165,37 @@ func (c *connection) receiveResponse(m *message) {
 // differs compares the peer's block hash at a height with the local hash, and disconnects the peer if the
 // hashes differ. It does nothing if this node lacks that block. The `commit` argument is the peer's proof, and may be nil.
 func (c *connection) differs(height int64, hash []byte, commit *types.Commit) bool {
+	if !c.reportDifference(height, hash, commit) {
+		return false
+	}
+	c.diverged, c.queue = true, queue{}
+	c.disconnect = time.AfterFunc(disconnectAfter, func() {
+		if c.peer.IsRunning() {
+			c.guard.Switch.StopPeerGracefully(c.peer)
+		}
+	})
+	c.continueSearch()
+	return true
+}
+
+// reportDifference is like differs, but leaves the connection unchanged.
+func (c *connection) reportDifference(height int64, hash []byte, commit *types.Commit) bool {
 	local := c.guard.commit(height)
 	if local == nil || bytes.Equal(local.BlockID.Hash, hash) {
 		return false
 	}
-	c.diverged, c.queue = true, queue{}
 	c.guard.report(Conflict{
 		Peer: c.peer.ID(), Detected: time.Now().UTC(), Height: height,
 		LocalHash: local.BlockID.Hash, PeerHash: hash, LocalCommit: local, PeerCommit: commit,
-	})
-	time.AfterFunc(disconnectAfter, func() {
-		if c.peer.IsRunning() {
-			c.guard.Switch.StopPeerGracefully(c.peer)
-		}
 	})
 	return true
 }
 
 // complete ends a history comparison that found no difference.
 func (c *connection) complete() {
-	c.compared, c.checked, c.request = true, max(c.checked, c.request.height), nil
-	c.guard.forget(c.peer.ID())
+	c.guard.forget(c.peer.ID(), c.announced && c.latest <= c.request.height)
+	c.compared, c.checked = true, max(c.checked, c.request.height)
+	c.request = nil
 	c.flush()
 }
 

@@ -197,6 +197,9 @@ func TestOnlyADifferentHashDisconnects(t *testing.T) {
 			l.respond()
 			sent = append(sent, l.send(other.vote(7, 2))...)
 			advance(disconnectAfter)
+			if c.diverged > c.stored {
+				advance(searchTimeout) // the peer does not answer the search for evidence
+			}
 			if c.diverged == 1 {
 				sent = nil
 			}

@@ -24,7 +24,8 @@
 // against accidents, not against lying peers.
 //
 // A peer's claim affects only its own connection. It is stored as a Conflict if more than
-// two thirds of the voting power signed it.
+// two thirds of the voting power signed it. If the node cannot verify that, it looks for the first
+// height that differs, because both histories have the same validators there (search.go).
 //
 // # Messages
 //
@@ -32,7 +33,7 @@
 // bytes in big-endian order and below 2^63.
 //
 //	kind        height                       remainder
-//	1 request   the sender's height, >= 1    none
+//	1 request   at most the sender's, >= 1   none
 //	2 response  the sender's height, >= 0    a tendermint.types.Commit in protobuf, or none
 //
 // The commit is for the lower of the two heights, and is omitted if the sender does not

@@ -3,6 +3,7 @@ package fork
 import (
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,7 +34,7 @@ type Blocks interface {
 	LoadSeenCommit(height int64) *types.Commit
 }
 
-// Options describe the node to a Guard. All but Floor are required.
+// Options describe the node to a Guard. All but Floor and Peers are required.
 type Options struct {
 	ChainID string
 	Blocks  Blocks
@@ -45,6 +46,8 @@ type Options struct {
 	LockFile string
 	// Floor covers the blocks that this node is known to have lost.
 	Floor Floor
+	// Peers has the IDs of the configured peers.
+	Peers []string
 	// Owner names the member that operates a node, for the log.
 	Owner func(nodeID string) string
 	Log   *slog.Logger
@@ -61,17 +64,19 @@ type Guard struct {
 
 	mu       sync.Mutex
 	diverged map[p2p.ID]divergence // guarded by mu, which also serializes SaveConflict
+	matched  map[p2p.ID]bool       // guarded by mu; see Matched
 }
 
 // divergence is the latest comparison in which a peer's history differed from this node's.
 type divergence struct {
 	at     time.Time
 	signed bool // a valid commit for the other history was seen
+	search search
 }
 
 // New returns a Guard, and logs any evidence that is already stored.
 func New(o Options) *Guard {
-	g := &Guard{options: o, diverged: map[p2p.ID]divergence{}}
+	g := &Guard{options: o, diverged: map[p2p.ID]divergence{}, matched: map[p2p.ID]bool{}}
 	g.BaseReactor = *p2p.NewBaseReactor("History", g)
 	setAsideFalseConflicts(o.ConflictsDir, o.Log)
 	if g.hasEvidence() {
@@ -212,7 +217,11 @@ func (g *Guard) report(c Conflict) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	before := g.diverged[c.Peer]
-	g.diverged[c.Peer] = divergence{at: time.Now(), signed: signed || before.signed}
+	narrowed := search{before.search.same, min(before.search.differs, c.Height)}
+	if before.search.done() {
+		narrowed = search{differs: c.Height}
+	}
+	g.diverged[c.Peer] = divergence{at: time.Now(), signed: signed || before.signed, search: narrowed}
 	if time.Since(before.at) > reportFor {
 		log.Warn("disconnecting a peer that has a different history; " + runbook)
 	}
@@ -227,9 +236,19 @@ func (g *Guard) report(c Conflict) {
 	}
 }
 
-// forget stops counting a peer whose history no longer differs.
-func (g *Guard) forget(id p2p.ID) {
+// forget stops counting a peer whose history no longer differs. `matched` means that the comparison covered its last block.
+func (g *Guard) forget(id p2p.ID, matched bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.diverged, id)
+	if matched && slices.Contains(g.options.Peers, string(id)) {
+		g.matched[id] = true
+	}
+}
+
+// Matched reports whether a comparison since the start has shown that this node has all the blocks of a configured peer.
+func (g *Guard) Matched(nodeID string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.matched[p2p.ID(nodeID)]
 }

@@ -1,28 +1,47 @@
 package signer
 
-// A missing last-sign state normally pauses voting. At height 1 it does not, because the validators of a new network
-// may all start on empty volumes. That is unsafe for a validator that needs no other vote: it would start a second
-// history. This file has the pause for that case.
+// A missing last-sign state normally pauses voting until the others have committed blocks. At height 1 that cannot work,
+// because all founders of a new network may start on empty volumes. So may the founders of an old network, and they would
+// then sign a second history. This file has the pause that lasts until a founder knows which network it is in.
 
-// FirstBlockReason is the reason of that pause.
-const FirstBlockReason = "it has no last-sign state and could start a second history alone"
+const (
+	// FirstBlockReason is the reason of that pause.
+	FirstBlockReason = "it has no last-sign state and could start a second history"
+	// soleFirstBlockReason is the same reason in a pause file of release 0.5.0.
+	soleFirstBlockReason = FirstBlockReason + " alone"
+)
 
 // PauseFirstBlock pauses voting at height 1, if the node has no blocks and no record of what its key has signed.
-func (s *Signer) PauseFirstBlock() {
+func (s *Signer) PauseFirstBlock(commitsAlone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if (s.Lost || s.KeyReplaced) && s.hold == nil && s.blank() {
+	// A new home that uses a remote signer never has a state for that signer's key, but the signer has one.
+	replaced := s.KeyReplaced && (s.Remote == nil || commitsAlone)
+	if (s.Lost || replaced) && s.hold == nil && s.blank() {
 		s.hold = &VoteHold{Height: 1, Reason: FirstBlockReason}
 		s.waitsAt(1)
 	}
 }
 
-// AllowFirstBlock ends the pause of PauseFirstBlock, unless a block or an own vote has arrived since. Call it when all
-// peers have reported that they have no blocks.
+// AwaitsFirstBlock reports whether the pause of PauseFirstBlock applies, and no block or own vote has arrived since.
+func (s *Signer) AwaitsFirstBlock() bool {
+	if s.chain.Height() > 0 {
+		return false // without mu, which can be held while a remote signer is awaited
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.awaitsFirstBlock()
+}
+
+func (s *Signer) awaitsFirstBlock() bool {
+	return s.hold != nil && s.hold.Reason == FirstBlockReason && !s.hold.overridden() && s.blank()
+}
+
+// AllowFirstBlock ends the pause if AwaitsFirstBlock is true. Call it when the network is known to be new.
 func (s *Signer) AllowFirstBlock() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.hold != nil && s.hold.Reason == FirstBlockReason && s.blank() {
+	if s.awaitsFirstBlock() {
 		if err := s.release(1); err != nil {
 			s.Stop(err)
 		}

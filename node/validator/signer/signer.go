@@ -151,7 +151,8 @@ func (s *Signer) openHold() (err error) {
 	if err != nil {
 		return err
 	}
-	s.Lost = s.Lost && (s.hold == nil || s.restored() || s.hold.provisional()) // a pause that has begun keeps its height
+	// A pause that has begun keeps its height, unless it can end without quietHeights at the end of the chain.
+	s.Lost = s.Lost && (s.hold == nil || s.restored() || s.hold.provisional() || s.hold.Reason == FirstBlockReason)
 	return nil
 }
 

@@ -79,6 +79,9 @@ func ReadHold(file string) (*VoteHold, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the voting pause file %s: %w", file, err)
 	}
+	if h.Reason == soleFirstBlockReason {
+		h.Reason = FirstBlockReason
+	}
 	return h, nil
 }
 

@@ -1,0 +1,122 @@
+//go:build long
+
+package node
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/validator/fork"
+)
+
+// awaitFourth starts three of four founders on empty volumes, and checks that they wait for the fourth.
+func (n *testnet) awaitFourth(t *testing.T) {
+	n.peersWait = time.Millisecond // the wait for block 1 has no limit
+	for i := range 3 {
+		n.emptyVolume(t, i)
+		n.start(i)
+	}
+	for i := range 3 {
+		n.explains(i, "have not answered: "+n.files.Identities[3].NodeID+";", "paused at height 1")
+	}
+	n.keepalives(0, 1, 4)
+	for i, node := range n.nodes[:3] {
+		if !node.engine.Syncing() || len(node.monitor.VotingProblems()) == 0 {
+			t.Fatalf("founder %d has left block sync, or passes the voting check", i)
+		}
+	}
+}
+
+func TestFoundersOnEmptyVolumesFetchTheChainOfALatePeer(t *testing.T) {
+	t.Parallel()
+	n := newTestnet(t, 4)
+	n.startAll()
+	n.reach(3, 4)
+	n.stop()
+	n.newChainUntil = time.Now() // the consent from the founding has expired
+	n.awaitFourth(t)
+	n.start(3)
+	n.agree(4)
+}
+
+func TestFoundersOnEmptyVolumesStartANewNetwork(t *testing.T) {
+	t.Parallel()
+	for name, allow := range map[string]func(*testing.T, *testnet){
+		"the last founder answers": func(t *testing.T, n *testnet) {
+			n.emptyVolume(t, 3)
+			n.start(3)
+		},
+		"the operators consent in both ways": func(t *testing.T, n *testnet) {
+			n.stop(0, 1)
+			n.resume(t, 2)
+			n.start(2)
+			n.newChainUntil = time.Now().Add(time.Hour)
+			n.start(0)
+			n.start(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newTestnet(t, 4)
+			n.awaitFourth(t)
+			allow(t, n)
+			n.reach(0, 2)
+		})
+	}
+}
+
+func TestThreeOfFourNewHomesStartUnattended(t *testing.T) {
+	t.Parallel()
+	n := newTestnet(t, 4)
+	for i := range 3 {
+		n.start(i)
+	}
+	n.reach(0, 2)
+}
+
+// rebuiltFounder returns a stopped network of two validators, whose founder has its data from before the admission.
+func rebuiltFounder(t *testing.T) (n *testnet, second int) {
+	t.Parallel()
+	n = newTestnet(t, 1)
+	n.peersWait = time.Millisecond
+	second = n.stranger()
+	data, image := n.files.Home(0).DataDir(), t.TempDir()
+	n.start(0)
+	n.reach(0, 2)
+	n.stop(0)
+	noErrors(t, os.CopyFS(image, os.DirFS(data)))
+	n.start(0)
+	n.start(second)
+	n.reach(0, n.nodes[0].Height()+2)
+	n.admit(second, 1)
+	n.voting(second)
+	n.reach(second, n.commit(0, 0)+2)
+	n.stop()
+	noErrors(t, os.RemoveAll(data), os.Rename(image, data))
+	return n, second
+}
+
+func TestRebuiltFounderAsksItsPeerBeforeItSigns(t *testing.T) {
+	n, second := rebuiltFounder(t)
+	n.peersWait = devnettest.Patience
+	n.start(0)
+	n.agree(n.start(second).data.Ledger.Height())
+	n.explains(0, "voting is paused")
+}
+
+// The founder does not list its peer, and cannot verify the commits of that peer's latest validator set.
+func TestRebuiltFounderRecordsAForkAndContinues(t *testing.T) {
+	n, second := rebuiltFounder(t)
+	top := n.start(second).data.Ledger.Height()
+	n.stop(second)
+	n.start(0)
+	n.reach(0, top+2)
+	n.start(second)
+	n.until("the founder stores evidence", func() bool {
+		conflicts, err := fork.ReadConflicts(n.files.Home(0).ConflictsDir())
+		return err == nil && len(conflicts) == 1
+	})
+	n.reach(0, n.nodes[0].Height()+2)
+}

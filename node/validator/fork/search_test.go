@@ -1,0 +1,55 @@
+package fork
+
+import (
+	"math/bits"
+	"testing"
+
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
+)
+
+// The histories have the same validators only up to their first difference.
+func TestSearchFindsTheFirstDifferenceAcrossConnections(t *testing.T) {
+	const height = 9
+	ours := new(chain).extended(t, "ours", height)
+	later, _ := types.RandValidatorSet(1, 10)
+	for first := int64(1); first <= height; first++ {
+		other := ours.extended(t, "", first-1).extended(t, "other", height)
+		clocktest.Run(t, func(t *testing.T) {
+			g := newGuard(t, ours)
+			g.options.Validators = func(at int64) (*types.ValidatorSet, error) {
+				if at > first {
+					return later, nil
+				}
+				return validators.Copy(), nil
+			}
+			for range bits.Len(height) { // each connection allows the comparison and one step
+				l := connect(t, g, other, false)
+				l.respond()
+				l.respond()
+				if advance(searchTimeout); l.IsRunning() {
+					t.Fatal("the diverged peer is still connected")
+				}
+			}
+			conflicts, err := ReadConflicts(g.options.ConflictsDir)
+			if err != nil || len(conflicts) != 1 || conflicts[0].Height != first {
+				t.Errorf("the histories differ from height %d, but the evidence is %v, %v", first, conflicts, err)
+			}
+		})
+	}
+}
+
+func TestPeerIsMatchedOnlyIfItsLastBlockWasCompared(t *testing.T) {
+	ours := new(chain).extended(t, "ours", 3)
+	for height, matched := range map[int64]bool{0: true, 2: true, 3: true, 4: false} {
+		clocktest.Run(t, func(t *testing.T) {
+			g := newGuard(t, ours)
+			g.options.Peers = []string{string(peerID)}
+			connect(t, g, ours.extended(t, "ours", height), false).respond()
+			if g.Matched(string(peerID)) != matched {
+				t.Errorf("a peer at height %d is matched: %t", height, !matched)
+			}
+		})
+	}
+}
