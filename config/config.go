@@ -59,6 +59,7 @@ type Config struct {
 type P2P struct {
 	Listen, External string
 	Peers            []string
+	ReplacedNodes    []string // each is "oldID=newID"
 }
 
 // Signer configures a remote signer. Listen is empty if the node holds its own consensus key.

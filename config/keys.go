@@ -49,6 +49,9 @@ func (c *Config) settings() []setting {
 		text("p2p.external", "", "The address that peers should dial, if it differs from p2p.listen.",
 			"an empty string or "+dialForm, &c.P2P.External, optional(goodDial)),
 		list("p2p.peers", "The peers to stay connected to. List each node once.", peerForm, &c.P2P.Peers, maxPeers, peerID),
+		list("p2p.replaced_nodes", "Nodes that have lost their node key. The new ID is accepted and served for as long as\n"+
+			"an active member lists the old ID.",
+			`"oldID=newID" with two different IDs of 40 lower-case hexadecimal digits`, &c.P2P.ReplacedNodes, maxPeers, replacingID),
 
 		listener("signer.listen", "", "The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.", &c.Signer.Listen),
 		text("signer.key", "", "The validator's public key, as printed by the signer. A signer with another key is rejected.",
@@ -229,6 +232,12 @@ func goodDial(s string) bool {
 func peerID(s string) (string, bool) {
 	id, address, found := strings.Cut(s, "@")
 	return id, found && nodeID.MatchString(id) && goodDial(address)
+}
+
+// replacingID returns the new ID of "oldID=newID".
+func replacingID(s string) (string, bool) {
+	old, id, _ := strings.Cut(s, "=")
+	return id, nodeID.MatchString(old) && nodeID.MatchString(id) && old != id
 }
 
 var hostName = regexp.MustCompile(`^[0-9A-Za-z_]([0-9A-Za-z_-]{0,61}[0-9A-Za-z_])?(\.[0-9A-Za-z_]([0-9A-Za-z_-]{0,61}[0-9A-Za-z_])?)*$`)

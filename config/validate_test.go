@@ -80,6 +80,10 @@ func TestRefusedValues(t *testing.T) {
 		{"peer twice", peer(someID+"@a:1", someID+"@b:1"), "p2p.peers = item 2 duplicates item 1 (" + someID + ")"},
 		{"too many peers", peer(make([]string, maxPeers+1)...), "p2p.peers = 1001 items: want at most 1000"},
 
+		{"replacement without an old ID", func(c *Config) { c.P2P.ReplacedNodes = []string{"=" + someID} }, `want "oldID=newID"`},
+		{"replacement without a new ID", func(c *Config) { c.P2P.ReplacedNodes = []string{someID} }, `want "oldID=newID"`},
+		{"node replaces itself", func(c *Config) { c.P2P.ReplacedNodes = []string{someID + "=" + someID} }, `want "oldID=newID"`},
+
 		{"negative batch", func(c *Config) { c.RPC.MaxBatch = -1 }, "rpc.max_batch = -1: want"},
 		{"no waiting", func(c *Config) { c.RPC.MaxWaiting = 0 }, "rpc.max_waiting = 0: want"},
 		{"no connections", func(c *Config) { c.RPC.MaxConnections = 0 }, "rpc.max_connections = 0: want"},

@@ -43,6 +43,7 @@ func full() Config {
 	c.Moniker = `north "1" \ bank`
 	c.P2P.External = "ledger.north.example:26656"
 	c.P2P.Peers = []string{someID + "@a.example:1", "a" + someID[1:] + "@[::1]:2"}
+	c.P2P.ReplacedNodes = []string{"b" + someID[1:] + "=" + someID}
 	c.Metrics.Listen = ""
 	c.RPC.IdleTimeout = time.Hour
 	c.Consensus.SkipUpgrades = []uint64{120_000, 9}

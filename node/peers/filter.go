@@ -36,8 +36,9 @@ const (
 
 // FilterOptions are the inputs of a Filter.
 type FilterOptions struct {
-	Client proxy.ClientCreator // the application's ABCI client creator
-	Peers  []string            // p2p.peers
+	Client   proxy.ClientCreator // the application's ABCI client creator
+	Peers    []string            // p2p.peers
+	Replaced []string            // p2p.replaced_nodes
 	// Nodes returns the nodes of the active members. The result `governed` is false on a network without members.
 	Nodes      func() (nodes map[ledger.NodeID]bool, governed bool, err error)
 	CatchingUp func() bool          // the lists may be outdated
@@ -54,10 +55,14 @@ type FilterOptions struct {
 // Only the nodes that active members list in the committed state may connect. A node that is catching
 // up has outdated lists, so it also admits its configured peers, but serves them no data (unlisted.go).
 // On a network without members, only configured peers may connect.
+//
+// A halted chain cannot list a new node key, so the operator can let a new ID replace a listed one. That permission ends when
+// the old ID is no longer listed, so it cannot outlast a membership.
 type Filter struct {
 	o          FilterOptions
 	configured []string
-	changed    chan struct{} // capacity 1
+	replaces   map[string]string // the old node ID, by new ID
+	changed    chan struct{}     // capacity 1
 	closed     *closedConnections
 
 	mu     sync.Mutex           // guards logged
@@ -66,7 +71,15 @@ type Filter struct {
 
 // NewFilter creates a filter, which the caller passes to CometBFT as its ABCI client creator.
 func NewFilter(o FilterOptions) *Filter {
-	return &Filter{o: o, configured: comet.PeerIDs(o.Peers), changed: make(chan struct{}, 1), closed: newClosedConnections(), logged: map[string]time.Time{}}
+	replaces := map[string]string{}
+	for _, pair := range o.Replaced {
+		old, id, _ := strings.Cut(pair, "=")
+		replaces[id] = old
+	}
+	return &Filter{
+		o: o, configured: comet.PeerIDs(o.Peers), replaces: replaces,
+		changed: make(chan struct{}, 1), closed: newClosedConnections(), logged: map[string]time.Time{},
+	}
 }
 
 // Reactor returns the reactor that tells the filter of closed connections. Install adds it to the switch.
@@ -108,13 +121,19 @@ func (f *Filter) refusal(id string, nodes map[ledger.NodeID]bool, governed bool)
 		}
 		return "the node is not in p2p.peers"
 	}
-	if isListed(id, nodes) || configured && f.o.CatchingUp() {
+	if f.belongsToMember(id, nodes) || configured && f.o.CatchingUp() {
 		return ""
 	}
 	if configured && f.o.Uncompared != nil && f.o.Uncompared(id) {
 		return ""
 	}
 	return notListed
+}
+
+// belongsToMember reports whether an active member lists a node, or the node that it replaces.
+func (f *Filter) belongsToMember(id string, nodes map[ledger.NodeID]bool) bool {
+	old, replaces := f.replaces[id]
+	return isListed(id, nodes) || replaces && isListed(old, nodes)
 }
 
 func isListed(id string, nodes map[ledger.NodeID]bool) bool {
@@ -125,7 +144,7 @@ func isListed(id string, nodes map[ledger.NodeID]bool) bool {
 // serves reports whether a node that was allowed to connect may also receive data.
 func (f *Filter) serves(id string) bool {
 	nodes, governed, err := f.o.Nodes()
-	return err == nil && (!governed || isListed(id, nodes))
+	return err == nil && (!governed || f.belongsToMember(id, nodes))
 }
 
 // banned returns the connections that must end, with the reasons. `served` tells for each connected peer whether it
@@ -140,7 +159,7 @@ func (f *Filter) banned(served map[string]bool) map[string]string {
 	}
 	out := map[string]string{}
 	for id, served := range served {
-		switch reason, authorised := f.refusal(id, nodes, governed), !governed || isListed(id, nodes); {
+		switch reason, authorised := f.refusal(id, nodes, governed), !governed || f.belongsToMember(id, nodes); {
 		case reason != "":
 			out[id] = reason
 		case served && !authorised:

@@ -85,6 +85,29 @@ func TestPeerFilterFollowsMembers(t *testing.T) {
 	}
 }
 
+func TestReplacingNodeIsServedWhileTheOldIDIsListed(t *testing.T) {
+	var old ledger.NodeID
+	if err := old.UnmarshalText([]byte(highID)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ listed, halted bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
+		f := NewFilter(FilterOptions{
+			Peers: []string{lowID + "@a:1", selfID + "@b:1"}, Replaced: []string{highID + "=" + lowID},
+			Nodes:      func() (map[ledger.NodeID]bool, bool, error) { return map[ledger.NodeID]bool{old: c.listed}, true, nil },
+			CatchingUp: func() bool { return c.halted }, Syncing: caughtUp, Diverged: func(string) bool { return false },
+		})
+		if why := f.refusalOf(lowID); (why == "") != (c.listed || c.halted) {
+			t.Errorf("%+v: the reason for rejecting the new ID is %q", c, why)
+		}
+		if stays := len(f.banned(map[string]bool{lowID: true})) == 0; stays != c.listed || f.serves(lowID) != c.listed {
+			t.Errorf("%+v: the new ID stays connected: %t, and is served: %t", c, stays, f.serves(lowID))
+		}
+		if f.serves(selfID) {
+			t.Errorf("%+v: another unlisted peer is served", c)
+		}
+	}
+}
+
 func TestPeerFilterLetsInConfiguredPeers(t *testing.T) {
 	var log strings.Builder
 	application := &askedApp{}
