@@ -160,6 +160,48 @@ func TestJoin(t *testing.T) {
 	net.keepsBase(2)
 }
 
+// A founder continues alone from a copy of its data that precedes an admission, and overtakes the real chain.
+func TestJoinStopsAtAFoundersSecondHistory(t *testing.T) {
+	t.Parallel()
+	n, image := newTestnet(t, 1), filepath.Join(t.TempDir(), "data")
+	n.lively()
+	second, replica := n.stranger(), n.stranger()
+	n.start(0)
+	n.reach(0, 2)
+	ids := make(ledger.NodeIDs, 2)
+	noErrors(t, ids[0].UnmarshalText([]byte(n.nodes[0].ID())), ids[1].UnmarshalText([]byte(n.files.Identities[replica].NodeID)))
+	slices.SortFunc(ids, func(a, b ledger.NodeID) int { return slices.Compare(a[:], b[:]) })
+	n.apply(n.act(0, &ledger.SetNodes{NodeIDs: ids}))
+	n.stop(0)
+	data := n.files.Home(0).DataDir()
+	noErrors(t, os.CopyFS(image, os.DirFS(data)))
+	n.start(0)
+	n.start(second)
+	n.reach(0, n.nodes[0].Height()+2)
+	n.admit(second, 1)
+	n.snapshot(second, n.nodes[0].Height()+2)
+	top := n.nodes[0].Height()
+	n.stop()
+	noErrors(t, os.RemoveAll(data), os.Rename(image, data))
+	n.start(0)
+	n.snapshot(0, top)
+	n.start(second)
+
+	_, err := n.join(replica)
+	conflict, is := errors.AsType[*recovery.ConflictError](err)
+	if !is || len(conflict.Sides) != 2 {
+		t.Fatalf("got %v, want a conflict of two sides", err)
+	}
+	n.o.Configure = func(_ int, c *config.Config) {
+		c.P2P.Peers = slices.DeleteFunc(c.P2P.Peers, func(peer string) bool { return !strings.HasPrefix(peer, n.nodes[second].ID()) })
+	}
+	joined, err := n.join(replica)
+	noErrors(t, err)
+	if block, err := n.nodes[second].backend.Block(joined.Height); err != nil || block.Hash != joined.Hash {
+		t.Errorf("the replica has joined at %+v, but the chosen peer has %+v, %v", joined, block, err)
+	}
+}
+
 // keepsBase checks that a backup of a validator that has not all blocks has that with which they
 // begin.
 func (n *testnet) keepsBase(i int) {

@@ -7,8 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/cometbft/cometbft/p2p"
+
+	"github.com/tallystick/tallystick/node/peers/statesync"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
@@ -77,6 +81,25 @@ func TestJoinRefused(t *testing.T) {
 		}
 		if _, err := os.Stat(string(home)); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: the home is left: %v", name, err)
+		}
+	}
+}
+
+func TestJoinPrintsACommandForEachSide(t *testing.T) {
+	conflict := &statesync.ConflictError{Sides: []statesync.Side{{Peers: []p2p.ID{"b", "c"}}, {Peers: []p2p.ID{"a"}}}}
+	text := chooseSideText(conflict, []string{"a@[::1]:1", "b@[::1]:2", "c@[::1]:3", "d@[::1]:4"}, "Bank A")
+	for _, peers := range []string{"'b@[::1]:2,c@[::1]:3'", "'a@[::1]:1'"} {
+		if !strings.Contains(text, "\n  tally join --home 'Bank A' --only --peers "+peers) {
+			t.Errorf("there is no command for %s in: %s", peers, text)
+		}
+	}
+}
+
+func TestJoinDoesNotSaveAMistypedPeer(t *testing.T) {
+	home, valid := nodehome.Dir(t.TempDir()), strings.Repeat("a", 40)+"@127.0.0.1:1"
+	for _, peer := range []string{valid, valid[1:], valid} {
+		if _, err := prepareJoin(home, documentWithoutCards(t), []string{peer}); (err == nil) != (peer == valid) {
+			t.Errorf("%s: %v", peer, err)
 		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	ssproto "github.com/cometbft/cometbft/proto/tendermint/statesync"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
@@ -56,6 +57,10 @@ var ErrNoSnapshot = errors.New("no peer has a snapshot")
 // marks the snapshot as invalid, and Fetch tries another one.
 type Options struct {
 	Dir string // stores the downloaded chunks, including those of earlier calls
+	// Peers are the distinct nodes that are dialled. If there are several, Fetch compares their histories.
+	Peers []p2p.ID
+	// History verifies a snapshot's proof for that comparison.
+	History func(*snapshot.Snapshot) (*chainproof.History, error)
 	// Prove verifies a snapshot's proof, before its state has been downloaded.
 	Prove func(*snapshot.Snapshot) error
 	// Restore loads the complete snapshot.
@@ -74,8 +79,8 @@ type Options struct {
 }
 
 // Fetch downloads and restores the newest valid snapshot that peers offer. Peers may connect and
-// disconnect meanwhile. Fetch returns ErrNoSnapshot if peers are connected but none has a snapshot. Fetch must be
-// called only once.
+// disconnect meanwhile. Fetch returns ErrNoSnapshot if peers are connected but none has a snapshot, and a
+// *ConflictError if their valid proofs conflict. Fetch must be called only once.
 func (r *Reactor) Fetch(ctx context.Context, o Options) error {
 	defer close(r.ended)
 	f := newFetcher(o)
@@ -111,6 +116,13 @@ type peer struct {
 	answered bool // whether the peer has offered a snapshot on this connection
 }
 
+// requestChunk asks for a chunk. A request that cannot be queued times out like any other, because the peer has stopped reading.
+func (p *peer) requestChunk(s *snapshot.Snapshot, i int) {
+	p.TrySend(p2p.Envelope{ChannelID: cometsync.ChunkChannel, Message: &ssproto.ChunkRequest{
+		Height: uint64(s.Height), Format: snapshot.Format, Index: uint32(i),
+	}})
+}
+
 // offer is a snapshot and the peers that have it.
 type offer struct {
 	*snapshot.Snapshot
@@ -136,6 +148,9 @@ type fetcher struct {
 	lastChunk   time.Duration // clock at the last valid chunk from any peer
 	reconnectBy time.Duration // clock when the latest reconnectTimeout ends
 
+	survey survey
+	proofs map[crypto.Hash]*verifiedProof // by snapshot
+
 	chosen      *offer
 	since       time.Duration // clock when the current search for a snapshot began
 	asked       time.Duration // clock when offers were last requested
@@ -148,7 +163,7 @@ type fetcher struct {
 
 func newFetcher(o Options) *fetcher {
 	return &fetcher{
-		Options: o, lastPoll: time.Now(),
+		Options: o, lastPoll: time.Now(), proofs: map[crypto.Hash]*verifiedProof{},
 		peers: map[p2p.ID]*peer{}, offers: map[crypto.Hash]*offer{}, rejected: map[crypto.Hash]bool{}, faults: map[p2p.ID]int{},
 		stalls: map[p2p.ID]int{}, overruns: map[p2p.ID]int{}, reconnects: map[p2p.ID]int{}, largest: map[p2p.ID]uint64{},
 	}
@@ -174,6 +189,8 @@ func (f *fetcher) handle(e event) error {
 	case *ssproto.ChunkResponse:
 		if known != nil && f.chosen != nil {
 			return f.received(known, message)
+		} else if known != nil {
+			return f.receivedProof(known, message)
 		}
 	}
 	return nil
@@ -285,7 +302,7 @@ func (f *fetcher) received(from *peer, m *ssproto.ChunkResponse) error {
 	return nil
 }
 
-// proceed takes the next step: it chooses a snapshot, verifies its proof, requests chunks or restores it.
+// proceed takes the next step: it surveys the peers, or chooses a snapshot, verifies its proof, requests chunks or restores it.
 func (f *fetcher) proceed() (done bool, err error) {
 	f.clock += min(time.Since(f.lastPoll), 10*pollInterval)
 	f.lastPoll = time.Now()
@@ -294,6 +311,10 @@ func (f *fetcher) proceed() (done bool, err error) {
 		if f.Disconnected != nil && f.clock >= f.reconnectBy {
 			err = f.Disconnected(f.clock - f.lastChunk)
 		}
+		return false, err
+	}
+	if waits, err := f.surveying(); waits || err != nil {
+		f.since = f.clock
 		return false, err
 	}
 	if f.chosen == nil || len(f.chosen.peers) == 0 {
@@ -307,6 +328,9 @@ func (f *fetcher) proceed() (done bool, err error) {
 	if !f.proved && (len(f.missing) == 0 || f.missing[0] >= len(f.chosen.ProofChunks)) {
 		if err := f.Prove(f.chosen.Snapshot); err != nil {
 			return false, f.reject(err)
+		}
+		if err := f.compareChosen(); err != nil {
+			return false, err
 		}
 		f.proved = true
 	}
@@ -458,10 +482,7 @@ func (f *fetcher) ask() {
 		if p == nil {
 			return
 		}
-		// A request that cannot be queued times out like any other, because the peer has stopped reading.
-		p.TrySend(p2p.Envelope{ChannelID: cometsync.ChunkChannel, Message: &ssproto.ChunkRequest{
-			Height: uint64(f.chosen.Height), Format: snapshot.Format, Index: uint32(i),
-		}})
+		p.requestChunk(f.chosen.Snapshot, i)
 		p.asked[i] = f.clock
 	}
 }

@@ -104,7 +104,13 @@ func simulate(t *testing.T, peers ...*scripted) (ledger.Height, error) {
 }
 
 // simulateIn is like simulate, with the given download directory and Options.CheckSpace.
-func simulateIn(t *testing.T, dir string, checkSpace func() error, peers ...*scripted) (restored ledger.Height, err error) {
+func simulateIn(t *testing.T, dir string, checkSpace func() error, peers ...*scripted) (ledger.Height, error) {
+	t.Helper()
+	return simulateWith(t, dir, checkSpace, func(*fetcher) {}, peers...)
+}
+
+// simulateWith is like simulateIn, and calls `prepare` once the peers are connected.
+func simulateWith(t *testing.T, dir string, checkSpace func() error, prepare func(*fetcher), peers ...*scripted) (restored ledger.Height, err error) {
 	t.Helper()
 	f := newFetcher(Options{
 		Dir: dir, Log: slog.New(slog.DiscardHandler), Progress: func(*snapshot.Snapshot, int) {}, CheckSpace: checkSpace,
@@ -121,6 +127,7 @@ func simulateIn(t *testing.T, dir string, checkSpace func() error, peers ...*scr
 		p.Peer, p.t, p.f = mock.NewPeer(nil), t, f
 		p.send(nil)
 	}
+	prepare(f)
 	for second := range 3600 {
 		for _, p := range peers {
 			if p.offerDue && second >= p.offersFrom {

@@ -27,6 +27,10 @@ const (
 	clockAhead    = "if most clocks are ahead, blocks get future timestamps, and the chain must wait for real time to catch up"
 	checkPeer     = "ask its operator whether the node is running, check its address in p2p.peers, and check the firewalls on both sides"
 	skippedChecks = "members, votes and versions were not checked"
+
+	// compareHistory precedes advice that relies on the members' lists, which differ on the two sides of a fork.
+	compareHistory = "compare a recent block's hash (`tally block show HEIGHT`) with other members; " +
+		"if it differs, see \"Conflicting histories\" in docs/RECOVERY.md"
 )
 
 // unresponsiveServers finds servers of a running node that do not respond.
@@ -277,7 +281,9 @@ func missingPeers(e *evidence) (out []Finding) {
 			f.Cost = "the peer may have blocks that this node lacks"
 		case len(e.members) > 0 && (len(owners) == 0 || !owners[0].Active):
 			f.Problem += ", and no active member lists it"
-			f.Cost, f.Remedy = "none, because an unlisted node is not allowed to connect", "remove the peer from p2p.peers, or ask the member that runs it to list its node ID with `tally member nodes set`"
+			f.Cost = "the peer cannot connect; if it belongs to a current member, this node may be on a different history"
+			f.Remedy = compareHistory + ". Only if the hashes match, remove the peer from p2p.peers, " +
+				"or ask its member to list it with `tally member nodes set`; for a new node key, see \"Replacing a node key\" in docs/KEYS.md"
 		case len(owners) > 0:
 			if e.validators != nil && slices.ContainsFunc(e.validators.Items, func(v wire.Validator) bool {
 				return e.mayRun(&v, id) && e.unreachable(&v) && e.missing(&v)

@@ -150,7 +150,7 @@ func TestAnswers(t *testing.T) {
 		}},
 		"another of its member's nodes votes": {"", "", func(e *evidence) { e.members[0].ConsensusAddress = wire.Bytes{9} }},
 		"it stands among its own peers":       {"", "", func(e *evidence) { e.settings.P2P.Peers = append(e.settings.P2P.Peers, self+"@bank-a.example:26656") }},
-		"a peer that nobody lists": {"members", "no active member lists it", func(e *evidence) {
+		"a peer that nobody lists": {"members", "Only if the hashes match, remove", func(e *evidence) {
 			e.settings.P2P.Peers = append(e.settings.P2P.Peers, strings.Repeat("c", 40)+"@bank-c.example:26656")
 		}},
 		"a peer whose member was removed": {"members", "no active member lists it", func(e *evidence) { e.peers, e.members[1].Status = nil, "removed" }},

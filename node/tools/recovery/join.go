@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/node/peers/statesync"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
@@ -28,6 +29,9 @@ import (
 
 // ErrNoSnapshot means that no peer has a valid snapshot.
 var ErrNoSnapshot = statesync.ErrNoSnapshot
+
+// ConflictError means that peers have supplied valid proofs of different histories.
+type ConflictError = statesync.ConflictError
 
 const (
 	// peerTimeout is the time without snapshot data after which Join fails if no peer is connected.
@@ -53,6 +57,13 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 		var proven *snapshot.Proven
 		o := statesync.Options{
 			Dir: filepath.Join(h.home.JoinDir(), "fetched"), Log: log,
+			History: func(s *snapshot.Snapshot) (*chainproof.History, error) {
+				p, err := s.Prove(h.genesis)
+				if err != nil {
+					return nil, err
+				}
+				return p.ChainProof.History(), nil
+			},
 			Prove: func(s *snapshot.Snapshot) (err error) {
 				if proven, err = s.Prove(h.genesis); err == nil {
 					report.Notify(fmt.Sprintf("Snapshot of height %d: its proof is valid. Downloading the state.", s.Height))
@@ -114,6 +125,9 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.FirstProtocol),
 		DefaultNodeID:   key.ID(), ListenAddr: settings.P2P.ListenAddress, Network: h.genesis.Doc.ChainID,
 		Version: version.TMCoreSemVer, Moniker: settings.Moniker,
+	}
+	for _, id := range peers.Configured(h.config.P2P, key.ID()) {
+		o.Peers = append(o.Peers, p2p.ID(id))
 	}
 	reactor := statesync.NewReactor()
 	for _, channel := range reactor.GetChannels() {
