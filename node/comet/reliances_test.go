@@ -140,6 +140,9 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"amend.Consensus.keepDecision", "consensus/state.go", `if cs.Height != height || round < cs.Round || (cs.Round == round && cs.Step != cstypes.RoundStepNewHeight) {`},
 	{"amend.timeouts.adjust", "consensus/state.go", `cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
+	{"amend.Consensus.stepEntered", "consensus/state.go", `if ti.Height != rs.Height || ti.Round < rs.Round || (ti.Round == rs.Round && ti.Step < rs.Step) {`},
+	{"amend.Consensus.queueRecorded", "consensus/ticker.go", `if newti.Round < ti.Round { continue … if ti.Step > 0 && newti.Step <= ti.Step { continue`},
+	{"signer.isRefusal", "privval/retry_signer_client.go", `err = sc.next.SignVote(chainID, vote) … if _, ok := err.(*RemoteSignerError); ok { return err }`},
 	{"amend.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
 	{"amend.partHook", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
 		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},

@@ -34,8 +34,11 @@ func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error
 	s.latest = last.at
 	lost, err := s.openLock(last)
 	damaged := own.damage.incomplete >= last.at.Height && !s.lock.saved
-	if height := last.at.Height; last.at.Step != 0 && (lost || damaged) && !s.restored() {
-		s.holdForLostLock(height, fmt.Sprintf("it signed at height %d, but the consensus WAL of that height is lost or damaged", height))
+	lost = last.at.Step != 0 && (lost || damaged)
+	// Resuming has turned the probes off, so nothing can replace a record that was saved since.
+	unprobed := s.hold != nil && s.hold.Recorded && s.hold.Resumed >= last.at.Height && !s.lock.saved
+	if height := last.at.Height; (lost || unprobed) && !s.restored() {
+		s.holdForLostLock(height, fmt.Sprintf("it signed at height %d, but its record of those votes is lost or damaged", height))
 	}
 	return err
 }
@@ -74,19 +77,23 @@ func (e external) approve(r Request) error {
 	if err := e.s.checkMaySign(HRS{Height: r.Height}); err != nil {
 		return err
 	}
-	if probes := e.s.probesBefore(r, e.s.latest); probes != nil {
-		e.s.mu.Unlock() // the client retries for seconds
-		result := signAny(e.PrivValidator, e.s.ChainID, probes, isRefusal)
-		e.s.mu.Lock()
-		if err := e.s.probed(r.Height, result, isRefusal(result)); err != nil {
-			return err
-		}
+	e.s.viewRound()
+	if err := e.s.probe(r, e.s.latest, e.signProbe); err != nil {
+		return err
 	}
 	if err := e.s.syncWALDir(); err != nil {
 		return err
 	}
 	e.s.refused = e.s.approve(r, e.s.lock.Request.HRS)
 	return e.s.refused
+}
+
+// signProbe releases mu during the request, because the client retries for seconds.
+func (e external) signProbe(vote *cmtproto.Vote) (refused bool, err error) {
+	e.s.mu.Unlock()
+	defer e.s.mu.Lock()
+	err = e.PrivValidator.SignVote(e.s.ChainID, vote)
+	return isRefusal(err), err
 }
 
 // SignVote implements types.PrivValidator.
@@ -113,5 +120,11 @@ func (e external) SignProposal(chainID string, proposal *cmtproto.Proposal) erro
 	if err := e.approve(Request{HRS: ProposalHRS(proposal)}); err != nil {
 		return err
 	}
-	return e.PrivValidator.SignProposal(chainID, proposal)
+	if err := e.PrivValidator.SignProposal(chainID, proposal); err != nil {
+		return err
+	}
+	e.s.mu.Lock()
+	defer e.s.mu.Unlock()
+	e.s.latest = ProposalHRS(proposal)
+	return nil
 }

@@ -37,6 +37,15 @@ type lockState struct {
 	since   time.Time              // when `counted` was set
 }
 
+// roundView is the part of Consensus.Round that approve needs. Another goroutine can use it to retry the request.
+type roundView struct {
+	votes  *cstypes.HeightVoteSet
+	locked *types.PartSet
+}
+
+// viewRound must be called when consensus makes a request. The caller must hold mu.
+func (s *Signer) viewRound() { s.view = roundView{s.round.Votes, s.round.LockedBlockParts} }
+
 // voteRequest converts a vote that has passed checkEncodable.
 func voteRequest(vote *cmtproto.Vote) Request {
 	id, _ := types.BlockIDFromProto(&vote.BlockID)
@@ -59,7 +68,7 @@ func (s *Signer) approve(r Request, previous HRS) error {
 		next = lockState{}
 	}
 	if next.counted == nil {
-		next.counted, next.since = s.round.Votes, time.Now()
+		next.counted, next.since = s.view.votes, time.Now()
 	}
 	if r.needsMajority(next.Lock) {
 		validators, err := s.validators(r.Height)
@@ -71,8 +80,8 @@ func (s *Signer) approve(r Request, previous HRS) error {
 		}
 	}
 	next.Request, next.Previous, next.Lock = r, previous, r.lockAfter(next.Lock)
-	if next.Lock != nil && s.round.LockedBlockParts.HasHeader(next.Lock.ID.PartSetHeader) {
-		next.Parts = s.round.LockedBlockParts
+	if next.Lock != nil && s.view.locked.HasHeader(next.Lock.ID.PartSetHeader) {
+		next.Parts = s.view.locked
 	}
 	if s.lock = next; r.Round > 0 || next.saved {
 		return s.saveLock()

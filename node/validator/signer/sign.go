@@ -88,10 +88,10 @@ func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, w
 // there is none or signing fails. Consensus never retries a vote, but the network may be waiting for it.
 func (s *Signer) Missed() *types.Vote {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	vote := s.missed
 	s.missed = nil
-	s.mu.Unlock()
-	if vote == nil || s.SignVote(s.ChainID, vote) != nil {
+	if vote == nil || s.castVote(s.ChainID, vote) != nil {
 		return nil
 	}
 	late, err := types.VoteFromProto(vote)

@@ -88,6 +88,7 @@ type Signer struct {
 	mu      sync.Mutex      // guards the fields below; held during disk writes
 	file    *privval.FilePV // holds the key and the last-sign state; its methods are not used
 	lock    lockState       // of the latest height at which a signature was requested
+	view    roundView       // at the latest request of consensus
 	latest  HRS             // the last signature of an external signer
 	hold    *VoteHold       // nil unless voting is paused
 	fatal   error           // why signing has stopped permanently, such as a duplicate key
@@ -230,6 +231,12 @@ func (s *Signer) SignVote(chainID string, vote *cmtproto.Vote) error {
 	s.listen()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.viewRound()
+	return s.castVote(chainID, vote)
+}
+
+// castVote signs a vote unless voting is paused. The caller must hold mu.
+func (s *Signer) castVote(chainID string, vote *cmtproto.Vote) error {
 	at := VoteHRS(vote)
 	if err := s.checkMaySign(at); err != nil {
 		return err
@@ -255,6 +262,7 @@ func (s *Signer) SignProposal(chainID string, proposal *cmtproto.Proposal) error
 	if err := s.checkMaySign(ProposalHRS(proposal)); err != nil {
 		return err
 	}
+	s.viewRound()
 	return s.signProposal(chainID, proposal)
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-	"github.com/cometbft/cometbft/types"
 )
 
 // A remote or external signer can have signed a precommit that this node has not seen: for another node, or before this
@@ -23,68 +22,74 @@ func (h *VoteHold) provisional() bool {
 	return h != nil && h.Reason == unseenReason && !h.overridden()
 }
 
-// probesBefore returns the precommits of which the signer must sign one before request r, which follows the signature
-// `last`. It returns nil if r skips no precommit, or if the operators have resumed voting. The caller must hold mu.
-func (s *Signer) probesBefore(r Request, last HRS) (probes []*cmtproto.Vote) {
-	approved := s.lock.Request // it has passed this check, which accounts for the rounds before its own
-	if approved.Height < r.Height {
-		approved = Request{HRS: HRS{Height: r.Height}}
-	}
-	round, ids := approved.Round, []types.BlockID{{}}
+// nextProbe returns the first precommit at a height that the signer may not have signed for this node, given the
+// signature `last`. The record's request has passed the probes of all earlier rounds. The caller must hold mu.
+func (s *Signer) nextProbe(height int64, last HRS) Request {
+	approved := s.lock.Request
+	probe := Request{HRS: HRS{height, approved.Round, StepPrecommit}, Time: time.Now().UTC()}
 	switch {
+	case approved.Height < height:
+		probe.Round = 0
 	case approved.Step != StepPrecommit:
 	case approved.HRS == last:
-		round++
-	case !approved.BlockID.IsZero(): // the signer may have signed it, and only the response was lost
-		ids = []types.BlockID{approved.BlockID, {}}
+		probe.Round++
+	default:
+		return approved // the signer may have signed it, and only the response was lost
 	}
-	if r.Height < approved.Height || r.Round <= round || s.hold != nil && s.hold.Resumed >= r.Height {
+	return probe
+}
+
+// probe has the signer sign each precommit that request r skips after the signature `last`, unless the operators have
+// resumed voting. It omits no round, because another node could use the signer between any two requests. `sign` makes a
+// request, and reports whether an error is the signer's refusal. The caller must hold mu.
+func (s *Signer) probe(r Request, last HRS, sign func(*cmtproto.Vote) (refused bool, err error)) error {
+	if r.Height < s.lock.Request.Height || s.hold != nil && s.hold.Resumed >= r.Height {
 		return nil
 	}
-	for _, id := range ids {
-		probes = append(probes, &cmtproto.Vote{
-			Type: cmtproto.PrecommitType, Height: r.Height, Round: round, BlockID: id.ToProto(),
-			Timestamp: time.Now().UTC(), ValidatorAddress: s.public.Address(),
+	for p := s.nextProbe(r.Height, last); p.Round < r.Round; p = s.nextProbe(r.Height, p.HRS) {
+		// The record has each probe before the signer does, so that the node recognises it after a crash.
+		err := s.approve(p, last)
+		if err == nil && !s.lock.saved {
+			err = s.saveLock()
+		}
+		if err != nil {
+			return err
+		}
+		refused, err := sign(&cmtproto.Vote{
+			Type: cmtproto.PrecommitType, Height: p.Height, Round: p.Round, BlockID: p.BlockID.ToProto(),
+			Timestamp: p.Time, ValidatorAddress: s.public.Address(),
 		})
-	}
-	return probes
-}
-
-// signAny requests the probes until the signer does not refuse one, and returns its last error.
-func signAny(signer types.PrivValidator, chainID string, probes []*cmtproto.Vote, refused func(error) bool) (err error) {
-	for _, probe := range probes {
-		if err = signer.SignVote(chainID, probe); !refused(err) {
-			break
+		if refused {
+			return s.pauseForRefusal(r.Height, err)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	if s.hold.provisional() && r.Round > s.lock.Request.Round {
+		return s.release(r.Height)
+	}
+	return nil
 }
 
-// probed begins or ends the pause at a height, according to the result of signAny. The caller must hold mu.
-func (s *Signer) probed(height int64, result error, refused bool) error {
-	switch {
-	case result == nil && s.hold.provisional():
-		return s.release(height)
-	case !refused:
-		return result
-	case s.hold == nil || s.hold.overridden():
-		s.Log.Warn("voting is paused until this block is committed without this validator", "reason", unseenReason, "height", height, "err", result)
+// pauseForRefusal begins the provisional pause, and returns ErrPaused. The caller must hold mu.
+func (s *Signer) pauseForRefusal(height int64, refusal error) error {
+	if s.hold == nil || s.hold.overridden() {
+		s.Log.Warn("voting is paused until this block is committed without this validator",
+			"reason", unseenReason, "height", height, "err", refusal)
 		s.hold = &VoteHold{Height: height, Reason: unseenReason}
 		s.waitsAt(height)
 	}
-	return fmt.Errorf("%w: %w", ErrPaused, result)
+	return fmt.Errorf("%w: %w", ErrPaused, refusal)
 }
 
-// probeRemote returns nil if request r cannot contradict an unseen precommit of Options.Remote. The caller must hold mu.
+// probeRemote calls probe for Options.Remote, if there is one. The caller must hold mu.
 func (s *Signer) probeRemote(r Request, last HRS) error {
 	if s.Remote == nil {
 		return nil
 	}
-	probes := s.probesBefore(r, last)
-	if probes == nil {
-		return nil
-	}
-	refused := func(err error) bool { return err != nil && !errors.Is(err, ErrUnreachable) }
-	err := signAny(s.Remote, s.ChainID, probes, refused)
-	return s.probed(r.Height, err, refused(err))
+	return s.probe(r, last, func(vote *cmtproto.Vote) (bool, error) {
+		err := s.Remote.SignVote(s.ChainID, vote)
+		return err != nil && !errors.Is(err, ErrUnreachable), err
+	})
 }

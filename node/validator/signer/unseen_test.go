@@ -3,6 +3,7 @@ package signer
 import (
 	"errors"
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/cometbft/cometbft/privval"
@@ -14,12 +15,16 @@ import (
 type sharedSigner struct {
 	*privval.FilePV
 	requests      int
+	dropped       int  // the number of a request that does not arrive
 	failing, mute bool // it refuses every request; its responses are lost
 }
 
 func (s *sharedSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
 	if s.requests++; s.failing {
 		return &privval.RemoteSignerError{Description: "too few cosigners"}
+	}
+	if s.requests == s.dropped {
+		return ErrUnreachable
 	}
 	if err := s.FilePV.SignVote(chainID, vote); err != nil {
 		return &privval.RemoteSignerError{Description: err.Error()}
@@ -108,7 +113,26 @@ func TestOperatorsCanResumeASecondNode(t *testing.T) {
 		c.check(Resume(c.path("hold"), 19, 20))
 		c.restart()
 		c.check(c.request(prevote, 20, 1, 2))
+
+		c.check(c.request(precommit, 20, 1, 2))
+		c.check(c.request(prevote, 20, 2, 2))
+		c.check(os.Remove(c.path("lock"))) // the operators have not consented to a second loss
+		c.restart()
+		c.fails(c.request(prevote, 20, 3, 1), "paused")
 	})
+}
+
+// The node loses its signer after each number of probes. Another node then precommits in the earliest possible round.
+func TestInterruptedProbesMissNoPrecommit(t *testing.T) {
+	for probes := range 5 {
+		forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
+			c.shared.dropped = probes + 1
+			c.fails(c.request(prevote, 20, 5, 2), "unreachable")
+			c.check(c.shared.SignVote(chainID, c.ask(precommit, 20, int32(probes), 1).ToProto()))
+			c.restart()
+			c.fails(c.request(prevote, 20, 5, 2), "paused")
+		})
+	}
 }
 
 func TestSignerIsProbedOnlyIfAPrecommitIsSkipped(t *testing.T) {
@@ -116,8 +140,8 @@ func TestSignerIsProbedOnlyIfAPrecommitIsSkipped(t *testing.T) {
 		for _, round := range []int32{0, 1, 2, 7} {
 			c.check(errors.Join(c.request(prevote, 20, round, 1), c.request(precommit, 20, round, 1)))
 		}
-		if c.shared.requests != 8+1 {
-			t.Errorf("eight votes and one skip took %d requests", c.shared.requests)
+		if c.shared.requests != 8+4 {
+			t.Errorf("eight votes and four skipped rounds took %d requests", c.shared.requests)
 		}
 	})
 }
@@ -130,9 +154,7 @@ func TestLostResponseOfASignerCausesNoPause(t *testing.T) {
 				c.shared.mute = true
 				c.fails(c.request(kind, 20, round, 1), "unreachable")
 				c.shared.mute = false
-				if !c.external || round == 2 { // otherwise, the last signature would come from the WAL
-					c.restart()
-				}
+				c.restart()
 				c.check(c.request(prevote, 20, 6, 1))
 			})
 		}
