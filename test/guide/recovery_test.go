@@ -7,13 +7,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestRecovery runs every command of docs/RECOVERY.md with the real program. The page's code
 // blocks become the shell functions of the scenario in testdata/recovery.sh.
 func TestRecovery(t *testing.T) {
 	t.Parallel()
-	names := []string{"find_latest", "restore", "check_status", "resume", "reset_signer", "reindex", "look_up", "start_over"}
+	names := []string{"find_latest", "restore", "check_status", "resume", "reset_signer", "reindex", "look_up", "consent", "start_over"}
 	blocks := commands(t, "../../docs/RECOVERY.md")
 	if len(blocks) != len(names) {
 		t.Fatalf("the page has %d code blocks, and the scenario runs %d", len(blocks), len(names))
@@ -21,6 +22,7 @@ func TestRecovery(t *testing.T) {
 	examples := strings.NewReplacer(
 		"/srv/", "srv/", "/mnt/", "mnt/", "NODEID@10.0.0.2:26659", "$NODE@127.0.0.1:26659",
 		"811", "$LAST", "812", "$((LAST + 1))", "0x5f3c…", "$TX",
+		"2027-01-31T18:00:00Z", time.Now().Add(time.Hour).Format(time.RFC3339), "tally start", "exec tally start",
 		"tally signer start", "exec tally signer start", "tally explorer", "exec tally explorer", // so that $! is their PID
 	)
 	var script strings.Builder

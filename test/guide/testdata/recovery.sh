@@ -113,3 +113,10 @@ stop $REPLICA
 grow 2
 stop $VALIDATOR $SIGNER
 start_over
+
+echo '== with consent, a founder on an empty volume stops waiting for its peer'
+start_signer
+export TALLY_P2P_PEERS="$REPLICA_NODE@127.0.0.1:1"
+consent 2>>validator.log & VALIDATOR=$!
+await grep -q "starting a new chain.*$REPLICA_NODE" validator.log
+stop $VALIDATOR $SIGNER
