@@ -45,6 +45,9 @@ type Options struct {
 	App       *app.Application
 	Log       Logger
 
+	GenesisHash         string // of the document's text, in hexadecimal
+	GenesisMismatchFile string // written if the network's block 1 contradicts the document
+
 	// Offline tools leave the remaining fields unset, because they never start the engine.
 	Client   proxy.ClientCreator // wraps App's client creator
 	NodeKey  *p2p.NodeKey
@@ -66,6 +69,7 @@ type Engine struct {
 	app      *app.Application
 	signal   *mempoolSignal
 	presence *presence.Reactor
+	genesis  *genesisCheck
 	screen   *screen.Screen
 	endsSync blocksync.EndRule
 	amended  *amend.Consensus
@@ -83,7 +87,7 @@ func New(o Options) (_ *Engine, err error) {
 			err = &DamagedError{asError(r)}
 		}
 	}()
-	e := &Engine{Config: o.Config, Log: o.Log, app: o.App}
+	e := &Engine{Config: o.Config, Log: o.Log, app: o.App, genesis: newGenesisCheck(o)}
 	e.Log.limit = newLogLimiter()
 	if o.Signer == nil {
 		o.Client, o.NodeKey, o.Signer = o.App.ClientCreator(), &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}, types.NewMockPV()
@@ -100,7 +104,7 @@ func New(o Options) (_ *Engine, err error) {
 	}
 	// NewNode only copies the RPC address into the handshake. Start reads the address again to listen on it.
 	listen := o.Config.RPC.ListenAddress
-	o.Config.RPC.ListenAddress = Release{Version: o.Version, Protocols: o.App.Protocols()}.announcement()
+	o.Config.RPC.ListenAddress = Release{Version: o.Version, Protocols: o.App.Protocols()}.announcement(o.GenesisHash)
 	defer func() { o.Config.RPC.ListenAddress = listen }()
 	if e.node, err = cometnode.NewNode(o.Config, o.Signer, o.NodeKey, e.screen.Client(o.Client), genesis, provide, e.metricsIn(o.Registry), e.Log); err != nil {
 		return nil, classifyHandshakeError(err)
@@ -123,6 +127,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.installBlockSync(env.Mempool, o.Databases.Failed)
 	e.limitSnapshotChannels()
 	e.SetReactor("PRESENCE", e.presence)
+	e.SetReactor("GENESIS", e.genesis)
 	e.signal = newMempoolSignal(env.Mempool)
 	o.App.SetSignal(e.signal)
 	return e, nil

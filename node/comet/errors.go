@@ -12,6 +12,9 @@ const (
 	textAppTooOld   = "too far below block store base"
 	textFutureBlock = "too far in the future"
 	textWALFailed   = "check your file system"
+
+	textWrongHeader    = "wrong Block.Header."
+	textNotGenesisTime = "is not equal to genesis time"
 )
 
 // DamagedError means that CometBFT's stores are unreadable, or inconsistent with the ledger.

@@ -55,9 +55,14 @@ func (e *Engine) Panic() string {
 }
 
 // recordPanic stores the first consensus panic. It returns true if the panic is a halt for an upgrade, which the
-// application has already reported. It must run on the goroutine that panicked, which owns the round state.
+// application has already reported, or if a different genesis document explains it.
+// It must run on the goroutine that panicked, which owns the round state.
 func (e *Engine) recordPanic(reason any) (reported bool) {
 	rs := &e.Consensus.RoundState
+	if err := e.genesis.explain(rs.Height, fmt.Sprint(reason)); err != nil {
+		e.panicked.CompareAndSwap(nil, &consensusPanic{place: "height 1", reason: err.Error()})
+		return true
+	}
 	p := &consensusPanic{
 		place:  fmt.Sprintf("height %d, round %d, proposer %q", rs.Height, rs.Round, MemberName(e.app, rs.Validators.GetProposer().Address, "")),
 		reason: shorten(fmt.Sprint(reason)),
@@ -70,8 +75,11 @@ func (e *Engine) recordPanic(reason any) (reported bool) {
 	return e.app.Outdated() != nil
 }
 
-// hasLocalCause reports whether a panic is known to come from this node's storage, clock or release.
+// hasLocalCause reports whether a panic is known to come from this node's storage, clock, release or genesis document.
 func (e *Engine) hasLocalCause(reason any) bool {
+	if contradictsGenesis(e.Consensus.Height, fmt.Sprint(reason)) {
+		return true
+	}
 	_, storage := errors.AsType[*pebbledb.FailedError](asError(reason))
 	return storage || strings.Contains(fmt.Sprint(reason), textWALFailed) || e.app.Err() != nil || e.app.Outdated() != nil || panicAdvice(fmt.Sprint(reason), 0) != ""
 }

@@ -43,15 +43,16 @@ func acceptsAnyRound(peer p2p.Peer) bool {
 	return json.Unmarshal([]byte(info.Other.RPCAddress), &a) == nil && a.AnyRound
 }
 
-// announcement encodes r. It replaces a version that peers would reject.
-func (r Release) announcement() string {
+// announcement encodes r and the hash of the genesis document. It replaces a version that peers would reject.
+func (r Release) announcement(genesis string) string {
 	if !validVersion.MatchString(r.Version) {
 		r.Version = "dev"
 	}
 	text, _ := json.Marshal(struct {
 		Release
 		abilities
-	}{r, abilities{AnyRound: true}}) // strings and numbers always encode
+		genesisClaim
+	}{r, abilities{AnyRound: true}, genesisClaim{genesis}}) // strings and numbers always encode
 	return string(text)
 }
 

@@ -11,9 +11,9 @@ import (
 func TestReleaseOfAPeer(t *testing.T) {
 	future, old := Release{Version: "v9.0.0-rc.1+dirty", Protocols: []uint64{1, 9}}, &Release{"0.2.0", []uint64{1, 2}, true}
 	for text, want := range map[string]*Release{
-		future.announcement(): &future,
-		Release{Version: "é", Protocols: []uint64{1}}.announcement(): {"dev", []uint64{1}, false},
-		`{"version":"v1","protocols":[1],"Inferred":true,"later":1}`: {"v1", []uint64{1}, false},
+		future.announcement("ab"): &future,
+		Release{Version: "é", Protocols: []uint64{1}}.announcement(""): {"dev", []uint64{1}, false},
+		`{"version":"v1","protocols":[1],"Inferred":true,"later":1}`:   {"v1", []uint64{1}, false},
 
 		"":                      old,
 		"tcp://127.0.0.1:26657": old,

@@ -49,6 +49,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
 	{"comet.panicAdvice", "state/validation.go", textFutureBlock},
+	{"comet.contradictsGenesis", "state/validation.go", textWrongHeader + `AppHash`},
+	{"comet.contradictsGenesis", "state/validation.go", textNotGenesisTime},
 	{"comet.Engine.hasLocalCause", "consensus/state.go", textWALFailed},
 	{"comet.Engine.Wait", "consensus/state.go", `close(cs.done) } defer func() { if r := recover(); … onExit(cs) } }()`},
 	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},

@@ -20,7 +20,7 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 	o := blocksync.Options{
 		Blocks: e.Chain.BlockStore, Executor: e.newExecutor(pool, e.screen.SyncPool()), State: e.Consensus.GetState(), HaveThird: e.haveThird,
 		MaxBlockSize: e.screen.MaxBlockSize, BlockSizeCeiling: e.screen.BlockSize(ledger.BlockBytesCeiling),
-		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log, Needed: e.Syncing,
+		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log, Needed: e.Syncing, Explain: e.genesis.explain,
 		Ends: func(state sm.State, caughtUp bool, idle time.Duration) bool { return e.endsSync(state, caughtUp, idle) },
 		Done: func(state sm.State, skipWAL bool) {
 			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus

@@ -133,6 +133,6 @@ func (m *Monitor) Explain() string {
 	if why := m.commitStuck(); why != "" {
 		return why // the other checks may be blocked too
 	}
-	reasons := []string{m.Sync.Explain(), cmp.Or(m.keyRotated(), m.Paused())}
+	reasons := []string{m.Sync.Explain(), m.Engine.GenesisProblem(), cmp.Or(m.keyRotated(), m.Paused())}
 	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "; ")
 }

@@ -3,6 +3,7 @@ package peers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -113,6 +114,9 @@ func dialPeer(ctx context.Context, d dialer, known *addresses, peer string) erro
 		}
 		if err == nil || alreadyConnected(err) {
 			return nil
+		}
+		if rejected, is := errors.AsType[p2p.ErrRejected](err); is && rejected.IsIncompatible() {
+			err = fmt.Errorf("%w; if the network IDs differ, %s", err, comet.GenesisDiffers)
 		}
 		if !slices.ContainsFunc(problems, func(p error) bool { return p.Error() == err.Error() }) {
 			problems = append(problems, err)

@@ -57,6 +57,8 @@ type Options struct {
 	BlockSizeCeiling int64
 	// Fail stops the node, if a block cannot be read, stored or executed.
 	Fail func(error)
+	// Explain, if set, returns the cause of a committed block's rejection, or nil if it is unknown.
+	Explain func(height int64, reason string) error
 	// Blame reports a node's fault.
 	Blame   func(node p2p.ID, fault error)
 	Metrics *cometsync.Metrics

@@ -97,6 +97,9 @@ func (s *run) step() {
 		return
 	}
 	if s.invalid = s.execute(first.Encoded, parts, commit); s.invalid != nil {
+		if s.o.Explain != nil {
+			s.invalid = cmp.Or(s.o.Explain(height, s.invalid.Error()), s.invalid)
+		}
 		s.Logger.Error("cannot execute a committed block", "height", height, "err", s.invalid)
 		return
 	}

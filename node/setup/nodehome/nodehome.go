@@ -102,6 +102,9 @@ func (h Dir) ValidatorPauseFile() string {
 // detected.
 func (h Dir) GenesisHashFile() string { return filepath.Join(h.DataDir(), "genesis.sha256") }
 
+// GenesisMismatchFile records that the network's first block contradicts this node's genesis document.
+func (h Dir) GenesisMismatchFile() string { return filepath.Join(h.DataDir(), "genesis-mismatch") }
+
 // StartedFile records that the node has stored blocks of a network. It is outside DataDir so that it
 // survives the loss of that directory, and outside KeysDir, which may be read-only.
 func (h Dir) StartedFile() string { return filepath.Join(string(h), "chain-started") }

@@ -101,6 +101,7 @@ func (d *Dir) ExecutionOptions(o app.Options) app.Options {
 // OpenEngine opens CometBFT on this directory. CometBFT replays the blocks that the ledger lacks.
 func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 	o.Genesis, o.Databases = d.Genesis.Doc, d.Databases
+	o.GenesisHash, o.GenesisMismatchFile = fmt.Sprintf("%x", d.Genesis.Hash), d.Home.GenesisMismatchFile()
 	engine, err := comet.New(o)
 	if _, damaged := errors.AsType[*comet.DamagedError](err); damaged {
 		return nil, d.Damaged(err)

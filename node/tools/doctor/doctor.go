@@ -111,6 +111,7 @@ var checks = []struct {
 }{
 	{"configuration", configuration},
 	{"genesis", genesisDocument},
+	{"genesis", differentGenesis},
 	{"genesis", predecessorState},
 	{"keys", keys},
 	{"permissions", permissions},

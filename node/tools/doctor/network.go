@@ -70,6 +70,8 @@ func halted(e *evidence) []Finding {
 	case retention.IsGap(s.Reason):
 		problem, _, _ := strings.Cut(s.Reason, "; ")
 		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
+	case e.genesisReason() != "": // reported by differentGenesis
+		return nil
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
