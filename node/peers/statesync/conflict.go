@@ -59,14 +59,19 @@ func (f *fetcher) compareChosen() error {
 	return f.conflict()
 }
 
-// conflict returns a *ConflictError if any verified proofs conflict. A proof from before the fork belongs to no side.
+// conflict returns a *ConflictError if any verified proofs conflict. A proof from before the fork belongs to no side. Later
+// proofs that contradict no other form a side too, because a faulty member can supply both sides of a false conflict.
 func (f *fetcher) conflict() error {
 	all := slices.SortedFunc(maps.Values(f.proofs), func(a, b *verifiedProof) int { return cmp.Compare(b.height, a.height) })
 	var groups [][]*verifiedProof
+	var undisputed []*verifiedProof
+	later := 0 // how many undisputed proofs are above a disputed one
 	for _, p := range all {
 		if !slices.ContainsFunc(all, p.conflicts) {
+			undisputed = append(undisputed, p)
 			continue
 		}
+		later = len(undisputed)
 		if i := slices.IndexFunc(groups, func(g []*verifiedProof) bool { return !slices.ContainsFunc(g, p.conflicts) }); i >= 0 {
 			groups[i] = append(groups[i], p)
 		} else {
@@ -75,6 +80,9 @@ func (f *fetcher) conflict() error {
 	}
 	if len(groups) == 0 {
 		return nil
+	}
+	if later > 0 {
+		groups = append(groups, undisputed[:later])
 	}
 	return &ConflictError{sidesOf(groups)}
 }

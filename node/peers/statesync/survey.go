@@ -115,8 +115,10 @@ func (f *fetcher) surveyPeer(id p2p.ID, source *proofSource) error {
 		proven.peers[id], source.verified = true, true
 	} else if p := f.peers[id]; p != nil && source.asked != p && f.clock >= d.askAgain {
 		p.requestChunk(d.Snapshot, d.next)
+		if source.asked == nil { // a peer must not get another exclusive turn by reconnecting
+			d.askAgain = f.clock + surveyPatience
+		}
 		source.asked, source.chunk = p, d.next
-		d.askAgain = f.clock + surveyPatience
 	}
 	return nil
 }

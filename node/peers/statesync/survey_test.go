@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cometbft/cometbft/p2p"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
@@ -64,6 +66,7 @@ func TestOnlyVerifiedConflictsStopFetch(t *testing.T) {
 		"the other side is slow":            {[]*scripted{at(51), paced(t, 20, 3, 1, 50)}, "[[0] [1]]"},
 		"the other side reconnects":         {[]*scripted{at(51), acting(20, losesRequest)}, "[[0] [1]]"},
 		"a peer withholds a shared proof":   {[]*scripted{at(51), acting(20, mute), at(20)}, "[[1 2] [0]]"},
+		"a withholding peer reconnects":     {[]*scripted{at(51), acting(20, func(p *scripted, _ int) { p.reconnect() }), at(20)}, "[[1 2] [0]]"},
 		"a peer corrupts a shared proof":    {[]*scripted{at(51), corrupt, at(20)}, "[[0] [2]]"},
 		"a peer's first proof is invalid":   {[]*scripted{at(51), acting(102, changesTo(20))}, "[[0] [1]]"},
 		"the founder changes sides":         {[]*scripted{acting(20, changesTo(51)), at(20)}, "[[0] [1]]"},
@@ -94,5 +97,24 @@ func TestOnlyVerifiedConflictsStopFetch(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %s, %v; want %s", name, got, err, c.want)
 		}
+	}
+}
+
+// A member was suspended from block 11 to 30. One faulty node serves that period, and another omits it from its proof.
+func TestFalseConflictAlsoListsTheHonestPeers(t *testing.T) {
+	f, suspended := newFetcher(Options{}), crypto.Hash{1}
+	for id, sets := range map[p2p.ID][]chainproof.SetSpan{
+		"old":      {{Last: 10}, {Hash: suspended, Last: 20}},
+		"omitting": {{Last: 60}},
+		"honest":   {{Last: 10}, {Hash: suspended, Last: 30}, {Last: 50}},
+	} {
+		end := sets[len(sets)-1].Last
+		hash := crypto.Hash{byte(end)}
+		history := &chainproof.History{Blocks: map[int64]crypto.Hash{end: hash}, Sets: sets}
+		f.proofs[hash] = &verifiedProof{history, ledger.Height(end), map[p2p.ID]bool{id: true}}
+	}
+	conflict, is := errors.AsType[*ConflictError](f.conflict())
+	if !is || !slices.ContainsFunc(conflict.Sides, func(s Side) bool { return slices.Equal(s.Peers, []p2p.ID{"honest"}) }) {
+		t.Errorf("the conflict is %#v", conflict)
 	}
 }
