@@ -47,7 +47,7 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 // Diverged reports whether a peer has been found to have a conflicting history.
 func (v *Validator) Diverged(nodeID string) bool { return v.guard.Refuses(nodeID) }
 
-// MayHaveForkedFrom reports whether this validator could commit alone when it started, and has not yet confirmed that it has
+// MayHaveForkedFrom reports whether this validator could commit alone when it started, and has not recently confirmed that it has
 // all of a peer's blocks. If the validator runs on an old copy of its data, its own state may not list that peer.
 func (v *Validator) MayHaveForkedFrom(nodeID string) bool {
 	return v.startedAlone && !v.guard.Matched(nodeID)

@@ -216,7 +216,7 @@ func (v *Validator) Paused() string {
 		return ""
 	case s.peerAhead():
 		return fmt.Sprintf("voting is paused at height %d: %s; do not resume voting while a peer has later blocks", height, reason)
-	case reason == signer.FirstBlockReason && len(v.o.Peers) > 0:
+	case s.unconfirmed && len(v.o.Peers) > 0:
 		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
 			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help` or `tally start --new-chain-until`"
 	case s.awaitsPeers():

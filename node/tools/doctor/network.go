@@ -143,7 +143,7 @@ func pausedVoting(e *evidence) []Finding {
 		return []Finding{{Severity: Failure, Problem: problem, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
 	}
 	problem := "this validator has paused voting: "
-	if reason == signer.FirstBlockReason {
+	if reason == signer.FirstBlockReason && (e.status == nil || e.status.Height == 0) {
 		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
 			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see \"Missing data directory\" in docs/RECOVERY.md"}}
 	}

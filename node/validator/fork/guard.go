@@ -21,6 +21,8 @@ const (
 	refuseFor = 10 * time.Second
 	// reportFor is how long a diverged peer is counted in the diverged_peers metric if it does not reconnect.
 	reportFor = 5 * time.Minute
+	// matchedFor is how long Matched relies on a comparison. A peer that was behind may fetch another history meanwhile.
+	matchedFor = 5 * time.Minute
 	// runbook is the reference that is appended to messages about forks.
 	runbook = "see docs/RECOVERY.md"
 )
@@ -64,7 +66,7 @@ type Guard struct {
 
 	mu       sync.Mutex
 	diverged map[p2p.ID]divergence // guarded by mu, which also serializes SaveConflict
-	matched  map[p2p.ID]bool       // guarded by mu; see Matched
+	matched  map[p2p.ID]time.Time  // guarded by mu; see Matched
 }
 
 // divergence is the latest comparison in which a peer's history differed from this node's.
@@ -76,7 +78,7 @@ type divergence struct {
 
 // New returns a Guard, and logs any evidence that is already stored.
 func New(o Options) *Guard {
-	g := &Guard{options: o, diverged: map[p2p.ID]divergence{}, matched: map[p2p.ID]bool{}}
+	g := &Guard{options: o, diverged: map[p2p.ID]divergence{}, matched: map[p2p.ID]time.Time{}}
 	g.BaseReactor = *p2p.NewBaseReactor("History", g)
 	setAsideFalseConflicts(o.ConflictsDir, o.Log)
 	if g.hasEvidence() {
@@ -242,13 +244,13 @@ func (g *Guard) forget(id p2p.ID, matched bool) {
 	defer g.mu.Unlock()
 	delete(g.diverged, id)
 	if matched && slices.Contains(g.options.Peers, string(id)) {
-		g.matched[id] = true
+		g.matched[id] = time.Now()
 	}
 }
 
-// Matched reports whether a comparison since the start has shown that this node has all the blocks of a configured peer.
+// Matched reports whether a recent comparison has shown that this node has all the blocks of a configured peer.
 func (g *Guard) Matched(nodeID string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.matched[p2p.ID(nodeID)]
+	return time.Since(g.matched[p2p.ID(nodeID)]) < matchedFor
 }

@@ -50,6 +50,9 @@ func TestPeerIsMatchedOnlyIfItsLastBlockWasCompared(t *testing.T) {
 			if g.Matched(string(peerID)) != matched {
 				t.Errorf("a peer at height %d is matched: %t", height, !matched)
 			}
+			if advance(matchedFor); g.Matched(string(peerID)) {
+				t.Error("the match has not expired")
+			}
 		})
 	}
 }
