@@ -18,9 +18,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// TestLifetime takes a network from one validator to five, under payments, through the manual's procedures. The
-// operators wait only for the checks that the manual names. The chain must never fork, halt only while a third of the
-// voting power is missing, lose no receipt, and pass the audit.
+// TestLifetime takes a network from one or four founders to five validators, under payments, through the manual's procedures. The
+// operators wait only for the checks that the manual names. The chain must halt only while a third of the voting power
+// is missing, lose no receipt, and pass the audit. Only a redeployed sole founder may fork it, and must detect that.
 //
 // To repeat lifetime 17 of a campaign and keep its nodes' logs:
 //
@@ -33,11 +33,11 @@ func TestLifetime(t *testing.T) {
 		random := rand.New(rand.NewPCG(seeds.Uint64(), 0))
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
 			t.Parallel()
-			steps := shortLifetime
-			if InCampaign() {
-				steps = planLifetime(random)
+			l, steps := newLifetime(t), shortLifetime
+			if l.founders = 1; InCampaign() {
+				l.founders = []int{1, 4}[run%2]
+				steps = planLifetime(random, l.founders)
 			}
-			l := newLifetime(t)
 			l.found(ledger.FirstProtocol + random.Uint64N(ledger.Protocol-ledger.FirstProtocol))
 			l.payments = l.startTrickle(random.Uint64())
 			for _, s := range steps {
@@ -55,7 +55,8 @@ func TestLifetime(t *testing.T) {
 type lifetime struct {
 	*Network
 	dir       string // for homes, cards, backups and the genesis document
-	members   []int  // the current validators, oldest first
+	founders  int
+	members   []int // the current validators, oldest first
 	backups   [organisations][]string
 	proposals int
 	upgradeAt uint64 // the height of the protocol upgrade
@@ -81,7 +82,7 @@ func newLifetime(t *testing.T) *lifetime {
 }
 
 func (l *lifetime) carryOut(s step) {
-	l.recordChain()
+	l.recordChainOf(l.members)
 	l.t.Logf("%s, height %d, validators %v: %s", time.Now().Format(time.TimeOnly), l.recorded, l.members, s)
 	switch s.procedure {
 	case admitMember:
@@ -100,6 +101,12 @@ func (l *lifetime) carryOut(s step) {
 		l.addBackup(s.who)
 	case restoreBackup, emptyVolume, syncFromPeers, joinFromPeers:
 		l.loseAndRecover(s)
+	case severalVolumes:
+		l.emptyVolumes(s)
+	case redeployHome:
+		l.redeploy(s)
+	case newNodeKey:
+		l.replaceNodeKey(s.who)
 	}
 	l.done = append(l.done, s.procedure)
 }

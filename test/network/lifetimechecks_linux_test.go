@@ -64,15 +64,15 @@ func (l *lifetime) checkProgress() {
 	}
 }
 
-// completeNode returns a running member that has every block and does not prune.
-func (l *lifetime) completeNode() int {
-	at := slices.IndexFunc(l.members, func(i int) bool {
+// completeNode returns a running candidate that has every block and does not prune.
+func (l *lifetime) completeNode(candidates []int) int {
+	at := slices.IndexFunc(candidates, func(i int) bool {
 		return l.Running(i) && l.settings(i).Storage.Keep == config.Default().Storage.Keep && l.WaitHeight(i, 1).EarliestHeight == 1
 	})
 	if at < 0 {
 		l.t.Fatal("no running member has every block")
 	}
-	return l.members[at]
+	return candidates[at]
 }
 
 func (l *lifetime) recordBlock(who int, height uint64, hash crypto.Hash) {
@@ -82,9 +82,9 @@ func (l *lifetime) recordBlock(who int, height uint64, hash crypto.Hash) {
 	l.hashes[height] = hash
 }
 
-// recordChain records the blocks since its previous call.
-func (l *lifetime) recordChain() {
-	who := l.completeNode()
+// recordChainOf records the blocks since its previous call, from one of the members.
+func (l *lifetime) recordChainOf(members []int) {
+	who := l.completeNode(members)
 	for _, raw := range l.Blocks(who, l.recorded+1, l.WaitHeight(who, 1).Height) {
 		var b wire.Block
 		l.must(json.Unmarshal(raw, &b))
@@ -121,9 +121,9 @@ func (l *lifetime) verify() {
 			l.t.Errorf("%s has protocol %d and %d validators", l.validators[i].name(), params.Protocol, size)
 		}
 	}
-	complete := l.completeNode()
+	complete := l.completeNode(l.members)
 	l.WaitHeight(complete, l.Height())
-	l.recordChain()
+	l.recordChainOf(l.members)
 	for _, i := range l.members {
 		l.Stop(i)
 	}

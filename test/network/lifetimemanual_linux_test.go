@@ -73,27 +73,40 @@ func (l *lifetime) createNode(who int) {
 	write(l.t, l.cardFile(who), l.run(who, "member", "card", "--network-id", lifetimeNetwork))
 }
 
-// found follows FOUNDING.md with a single founder.
+// found follows FOUNDING.md.
 func (l *lifetime) found(protocol uint64) {
 	l.t.Logf("founding with protocol %d", protocol)
-	l.createNode(founder)
+	var cards []string
+	for who := range l.founders {
+		l.createNode(who)
+		l.members, cards = append(l.members, who), append(cards, l.cardFile(who))
+	}
 	g, startFile := genesisOf(Options{}), filepath.Join(l.dir, "start.json")
 	start, err := json.Marshal(map[string]any{"settlement": g.Settlement, "assets": g.Assets, "accounts": g.Accounts, "balances": g.Balances})
 	l.must(err)
 	write(l.t, startFile, string(start))
-	document := l.tally(0, "genesis", "create", "--network-id", lifetimeNetwork, "--protocol", fmt.Sprint(protocol),
-		"--policy", "open", "--file", startFile, "--output", "-", l.cardFile(founder))
+	create := []string{"genesis", "create", "--network-id", lifetimeNetwork, "--protocol", fmt.Sprint(protocol),
+		"--policy", "open", "--file", startFile, "--output", "-"}
+	document := l.tally(0, append(create, cards...)...)
 	write(l.t, l.genesisFile(), evidenceBlocks.ReplaceAllString(document, `$1"`+retainedBlocks+`"`))
-	l.run(founder, "genesis", "install", l.genesisFile())
-	l.Start(founder)
+	for _, who := range l.members {
+		l.run(who, "genesis", "install", l.genesisFile())
+		l.Start(who)
+	}
 
 	founded, err := genesis.Read(l.genesisFile())
 	l.must(err)
 	state, err := founded.Ledger.Build()
 	l.must(err)
-	l.Ledger, l.members = state.Network, []int{founder}
-	l.waitVoting(founder)
-	l.addBackup(founder)
+	l.Ledger = state.Network
+	l.waitVoting(l.members...)
+	for _, who := range l.members {
+		l.addBackup(who)
+		l.Stop(who)
+		l.takeImage(who)
+		l.Start(who)
+	}
+	l.waitVoting(l.members...)
 }
 
 // decide proposes an action, has just enough members vote for it, and returns the outcome.
@@ -129,6 +142,7 @@ func (l *lifetime) admit(s step) {
 	l.createNode(s.who)
 	l.run(s.who, "genesis", "install", "--join", l.genesisFile())
 	l.addPeers(s.who, l.members...)
+	l.takeImage(s.who)
 	for _, i := range l.members {
 		l.addPeers(i, s.who)
 	}

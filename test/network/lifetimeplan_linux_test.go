@@ -24,10 +24,14 @@ const (
 	emptyVolume     procedure = "empty volume"
 	syncFromPeers   procedure = "block sync"
 	joinFromPeers   procedure = "join"
+	severalVolumes  procedure = "several empty volumes"
+	redeployHome    procedure = "old home"
+	newNodeKey      procedure = "new node key"
 
 	// These are never planned, but a recovery may need them.
 	resumeVoting procedure = "resume-votes"
 	discardVotes procedure = "discarded last-sign state"
+	detectedFork procedure = "detected fork"
 )
 
 const (
@@ -43,6 +47,7 @@ type step struct {
 	procedure procedure
 	who       int
 
+	several   []int         // the validators that lose their volumes together
 	early     bool          // an admitted node starts before the vote
 	snapshot  bool          // an admitted node starts with tally join
 	backup    int           // the index of the organisation's backup to restore; 0 is from its first day
@@ -55,6 +60,10 @@ func (s step) String() string {
 	switch s.procedure {
 	case admitMember:
 		text += fmt.Sprintf(", before the vote: %t, from a snapshot: %t", s.early, s.snapshot)
+	case severalVolumes:
+		text = fmt.Sprintf("%s, validators %v, peers late by %s", s.procedure, s.several, s.late)
+	case redeployHome:
+		text += fmt.Sprintf(", peers late by %s", s.late)
 	case restoreBackup:
 		text += fmt.Sprintf(", backup %d", s.backup)
 		fallthrough
@@ -81,12 +90,14 @@ var shortLifetime = []step{
 }
 
 // planLifetime returns every procedure at least once, in a random order.
-func planLifetime(random *rand.Rand) (steps []step) {
-	pending := append(slices.Repeat([]procedure{admitMember}, organisations-1),
+func planLifetime(random *rand.Rand, founders int) (steps []step) {
+	pending := append(slices.Repeat([]procedure{admitMember}, organisations-founders),
 		removeMember, rotateConsensus, rotateConsensus, installRelease, upgradeProtocol, enablePruning, createBackup, createBackup,
-		restoreBackup, restoreBackup, emptyVolume, syncFromPeers, joinFromPeers)
+		restoreBackup, restoreBackup, emptyVolume, syncFromPeers, joinFromPeers, severalVolumes, redeployHome, newNodeKey)
 	p := planner{random: random}
-	p.apply(step{procedure: admitMember, who: founder})
+	for who := range founders {
+		p.apply(step{procedure: admitMember, who: who})
+	}
 	for len(pending) > 0 {
 		i := random.IntN(len(pending))
 		if s := p.draw(pending[i]); p.allows(s) {
@@ -117,8 +128,11 @@ func (p *planner) draw(what procedure) step {
 		return step{procedure: what, who: len(p.nodes), early: oneIn(2), snapshot: oneIn(3)}
 	}
 	s := step{procedure: what, who: p.members[p.random.IntN(len(p.members))]}
-	if (what == emptyVolume || what == restoreBackup) && oneIn(2) {
+	if (what == emptyVolume || what == restoreBackup || what == redeployHome) && oneIn(2) {
 		s.who = p.members[0]
+	}
+	if what == severalVolumes { // s.who keeps its data
+		s.several = slices.DeleteFunc(allBut(p.members, s.who), func(int) bool { return oneIn(5) })
 	}
 	s.backup = p.random.IntN(len(p.nodes[s.who].backups))
 	s.newVolume = what == emptyVolume || what != syncFromPeers && oneIn(2)
@@ -134,7 +148,9 @@ func (p *planner) allows(s step) bool {
 		return len(p.members) < grownSize
 	case rotateConsensus:
 		return !p.nodes[s.who].rotated // keyRotationCooldown is a day
-	case installRelease, upgradeProtocol, createBackup:
+	case severalVolumes:
+		return len(s.several) > 1 && p.nodes[s.who].complete
+	case installRelease, upgradeProtocol, createBackup, newNodeKey:
 		return true
 	}
 	// The other procedures destroy blocks.
@@ -156,7 +172,11 @@ func (p *planner) apply(s step) {
 		node.prunes, node.complete = true, false
 	case restoreBackup:
 		node.complete = node.backups[s.backup] && !node.prunes
-	case emptyVolume, syncFromPeers:
+	case severalVolumes:
+		for _, i := range s.several {
+			p.nodes[i].complete = !p.nodes[i].prunes
+		}
+	case emptyVolume, syncFromPeers, redeployHome:
 		node.complete = !node.prunes
 	case joinFromPeers:
 		node.complete = false

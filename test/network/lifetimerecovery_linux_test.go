@@ -3,6 +3,7 @@
 package network
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -23,43 +24,54 @@ const deliveryTime = 3 * time.Second
 // BACKUP.md, or "Empty volumes" in RECOVERY.md.
 func (l *lifetime) loseAndRecover(s step) {
 	home, peers := l.Home(s.who), allBut(l.members, s.who)
-	for l.stopNode(s.who); !l.peerHasEveryBlock(s.who); l.stopNode(s.who) {
-		l.t.Log("only the stopped node has the latest block, so it runs again first")
-		l.Start(s.who)
-		l.waitVoting(s.who)
-	}
-	l.ReadVotes(s.who)
-	l.checkNoConflicts(s.who)
+	l.stopRedundant(s.who)
 	switch {
 	case !s.newVolume:
 		l.keepOnly(home.DataDir(), home.ValidatorStateFile(), home.ValidatorLockFile(), home.ValidatorPauseFile())
 	case s.procedure == restoreBackup:
 		l.keepOnly(string(home), home.KeysDir())
 	default:
-		l.keepOnly(string(home), home.KeysDir(), home.ConfigFile(), home.GenesisFile())
+		l.replaceVolume(s.who)
 	}
 	if s.procedure == restoreBackup {
 		l.run(s.who, "restore", l.backups[s.who][s.backup])
 		l.addPeers(s.who, peers...)
 	}
-	if s.late > 0 {
-		l.Pause(peers...)
-	}
-	l.startNode(s.who, s.procedure == joinFromPeers)
-	if s.late > 0 {
+	l.whileSilent(peers, s.late, func() {
+		l.startNode(s.who, s.procedure == joinFromPeers)
 		if s.procedure != joinFromPeers { // a joining node has no API yet
 			l.WaitHeight(s.who, 0)
 		}
-		time.Sleep(s.late)
-		l.Resume(peers...)
+	})
+	l.waitRecovered(!s.newVolume, s.who)
+}
+
+// stopRedundant stops validators whose data is about to be destroyed, at a time when another node has all their blocks.
+func (l *lifetime) stopRedundant(validators ...int) {
+	for {
+		l.stopNode(validators[0])
+		for _, i := range validators[1:] {
+			l.Stop(i)
+		}
+		if !slices.ContainsFunc(validators, func(i int) bool { return !l.peerHasEveryBlock(i) }) {
+			break
+		}
+		l.t.Log("only a stopped node has the latest block, so it runs again first")
+		for _, i := range validators {
+			l.Start(i)
+		}
+		l.waitVoting(validators...)
 	}
-	l.waitRecovered(s.who, !s.newVolume)
+	for _, i := range validators {
+		l.ReadVotes(i)
+		l.checkNoConflicts(i)
+	}
 }
 
 // peerHasEveryBlock reports whether the data of a stopped validator is redundant. It is not if the validator committed
 // a block without sending a precommit that the others need.
 func (l *lifetime) peerHasEveryBlock(who int) bool {
-	stored, peer, deadline := l.storedHeight(who), l.completeNode(), time.Now().Add(deliveryTime)
+	stored, peer, deadline := l.storedHeight(who), l.completeNode(l.members), time.Now().Add(deliveryTime)
 	for l.WaitHeight(peer, 0).Height < stored {
 		if time.Now().After(deadline) {
 			return false
@@ -93,29 +105,42 @@ func (l *lifetime) keepOnly(dir string, kept ...string) {
 	}
 }
 
-// waitRecovered waits until a validator votes again. The operator intervenes only if the chain needs that vote, and then
-// does what /readyz advises. Advice that has not helped is not followed twice.
-func (l *lifetime) waitRecovered(who int, hasLastSignState bool) {
-	resumed := false
-	l.await(l.validators[who].name()+" has recovered", func() error {
-		err := l.voting(who)
-		if err == nil || !l.needsEveryVote() {
-			return err
+// recovering is what an operator knows about a validator that has lost data.
+type recovering struct{ resumed, hasLastSignState bool }
+
+// waitRecovered waits until validators vote again. The operators intervene only if the chain needs those votes.
+func (l *lifetime) waitRecovered(hasLastSignState bool, validators ...int) {
+	known := slices.Repeat([]recovering{{hasLastSignState: hasLastSignState}}, organisations)
+	l.await(fmt.Sprint("validators ", validators, " have recovered"), func() (problems error) {
+		var missing []int
+		for _, who := range validators {
+			if err := l.voting(who); err != nil {
+				missing, problems = append(missing, who), errors.Join(problems, err)
+			}
 		}
-		pending := l.WaitHeight(who, 0).Height + 1
-		report, _ := l.Monitor(who, "/readyz") // it fails during a pause
-		says := func(text string) bool { return strings.Contains(string(report), text) && l.allAt(pending-1) }
-		switch {
-		case !resumed && says(fmt.Sprintf("voting is paused at height %d until", pending)) && l.stopBefore(who, pending):
-			l.resumeVotes(who, pending)
-			resumed = true
-		case hasLastSignState && says("Continuing without lost blocks") && l.stopBefore(who, pending):
-			l.discardLastSignState(who)
-			resumed, hasLastSignState = false, false
+		if 3*len(missing) >= len(l.members) {
+			for _, who := range missing {
+				l.followAdvice(who, &known[who])
+			}
 		}
-		return err
+		return problems
 	})
-	l.run(who, "health", "--voting")
+	l.run(validators[0], "health", "--voting")
+}
+
+// followAdvice does what /readyz advises. Advice that has not helped is not followed twice.
+func (l *lifetime) followAdvice(who int, r *recovering) {
+	pending := l.WaitHeight(who, 0).Height + 1
+	report, _ := l.Monitor(who, "/readyz") // it fails during a pause
+	says := func(text string) bool { return strings.Contains(string(report), text) && l.allAt(pending-1) }
+	switch {
+	case !r.resumed && says(fmt.Sprintf("voting is paused at height %d until", pending)) && l.stopBefore(who, pending):
+		l.resumeVotes(who, pending)
+		r.resumed = true
+	case r.hasLastSignState && says("Continuing without lost blocks") && l.stopBefore(who, pending):
+		l.discardLastSignState(who)
+		*r = recovering{}
+	}
 }
 
 func (l *lifetime) allAt(height uint64) bool {
