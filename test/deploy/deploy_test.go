@@ -74,7 +74,7 @@ func TestContainersHaveAWritableTmp(t *testing.T) {
 }
 
 func TestImageHasTheBinaryThatTheChartRuns(t *testing.T) {
-	binary := find(t, "deploy/helm/templates/node.yaml", `command: \[/([\w-]+), start`)[0]
+	binary := find(t, "deploy/helm/templates/node.yaml", `command: \[/([\w-]+), `)[0]
 	find(t, "Dockerfile", `-o /out/ .*\./cmd/`+binary+`\b`)
 	find(t, "Dockerfile", `^COPY --from=build .*/out/`+binary+` .*/$`)
 }
@@ -94,5 +94,30 @@ func TestChartSetsTheJobLabelOfTheAlerts(t *testing.T) {
 		if job != label {
 			t.Errorf("an alert selects the job %q, but the chart sets %q", job, label)
 		}
+	}
+}
+
+func TestBuildContextHasOnlyTheSources(t *testing.T) {
+	if first := find(t, ".dockerignore", `^[^#\n].*$`)[0]; first != "*" {
+		t.Errorf(".dockerignore starts with %q, so a node's home in the checkout would be copied", first)
+	}
+	want := []string{"LICENSE", "NOTICE", "go.mod", "go.sum"}
+	module := find(t, "go.mod", `^module (\S+)$`)[0] + "/"
+	packages, err := exec.Command("go", "list", "-buildvcs=false", "-deps", module+"cmd/tally", module+"cmd/tally-node").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.FieldsSeq(string(packages)) {
+		if path, ours := strings.CutPrefix(name, module); ours {
+			directory, _, _ := strings.Cut(path, "/")
+			want = append(want, directory)
+		}
+	}
+	slices.Sort(want)
+	want = slices.Compact(want)
+	included := find(t, ".dockerignore", `^!(.*)$`)
+	slices.Sort(included)
+	if !slices.Equal(included, want) {
+		t.Errorf(".dockerignore includes %v, but the image needs %v", included, want)
 	}
 }

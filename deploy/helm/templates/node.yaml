@@ -1,14 +1,37 @@
 {{- /*
 Each consensus key runs in one pod:
-  - All objects are named after the key and use a fixed namespace. Helm therefore refuses a second
-    release with the same key, and applying `helm template` output again updates the first.
+  - The Secret is named after the key, in a fixed namespace, so Helm refuses a second release with
+    the same key. A new key renames only the Secret, which restarts the pod.
+  - `helm template` has no releases. Its output for the same name updates the first node. For another
+    name, Kubernetes refuses to change the Secret's type, so the second pod never gets its key file.
   - There is always one replica. Under either podManagementPolicy, a StatefulSet replaces a pod
     only after it has terminated.
   - The volume contains the last-sign state and outlives the release. With ReadWriteOnce, it is
     attached to one host, where the lock on the data directory keeps a second process out.
 Never force-delete the pod: Kubernetes would no longer know whether it is running.
 */ -}}
-{{- $name := printf "tally-%s" ((.Values.validatorKey | fromJson).address | required "validatorKey must be the content of priv_validator_key.json" | lower) }}
+{{- $secret := printf "tally-%s" ((.Values.validatorKey | fromJson).address | required "validatorKey must be the content of priv_validator_key.json" | lower) }}
+{{- $name := .Values.name | default $secret }}
+{{- $secretType := ternary "Opaque" (print "tallystick/" $name) (eq $name $secret) }}
+{{- $keyFile := ternary "priv_validator_key.json" (print $name ".key") (eq $name $secret) }}
+{{- $owner := lookup "v1" "Secret" "tallystick" $secret | dig "metadata" "labels" "app.kubernetes.io/instance" $name }}
+{{- if ne $owner $name }}
+{{- fail (printf "validatorKey is in use by the node %s: to upgrade that node, set name=%s" $owner $owner) }}
+{{- end }}
+{{- if and .Values.name .Release.IsUpgrade }}
+{{- $installed := list }}
+{{- range (lookup "apps/v1" "StatefulSet" "tallystick" "").items }}
+{{- if and (eq (dig "labels" "app.kubernetes.io/name" "" .metadata) "tallystick")
+    (eq (dig "annotations" "meta.helm.sh/release-name" "" .metadata) $.Release.Name)
+    (eq (dig "annotations" "meta.helm.sh/release-namespace" "" .metadata) $.Release.Namespace) }}
+{{- $installed = append $installed .metadata.name }}
+{{- end }}
+{{- end }}
+{{- /* A parent chart can have several nodes in one release, and add more. */}}
+{{- if and .Chart.IsRoot $installed (not (has $name $installed)) }}
+{{- fail (printf "another name would replace the node's Services and volume: set name=%s" (first $installed)) }}
+{{- end }}
+{{- end }}
 {{- $labels := dict "app.kubernetes.io/name" "tallystick" "app.kubernetes.io/instance" $name | toJson }}
 {{- /* Kubernetes forbids changes to these two fields, so an existing StatefulSet keeps its values. */}}
 {{- $policy := "Parallel" }}
@@ -39,18 +62,25 @@ Never force-delete the pod: Kubernetes would no longer know whether it is runnin
 {{- $_ := set $ports $key $port }}
 {{- end }}
 {{- end }}
+{{- /* join and start never exit, because they run the node. Every other command runs in an init container. */}}
+{{- $command := .Values.maintenance | default "" | splitList " " | compact }}
+{{- $stopped := and $command (not (has (first $command) (list "join" "start"))) }}
+{{- $start := "start, --home, /data" }}
+{{- with .Values.newChainUntil }}{{ $start = printf "%s, --new-chain-until, %q" $start . }}{{ end }}
+{{- $user := .Values.runAsUser | default 65532 | int64 }}
 apiVersion: v1
 kind: Secret
-metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
+metadata: {name: {{ $secret }}, namespace: tallystick, labels: {{ $labels }}}
+type: {{ $secretType }}
 data:
   config.toml: {{ .Values.config | b64enc }}
   genesis.json: {{ .Values.genesis | b64enc }}
-  priv_validator_key.json: {{ .Values.validatorKey | b64enc }}
+  {{ $keyFile }}: {{ .Values.validatorKey | b64enc }}
   node_key.json: {{ .Values.nodeKey | b64enc }}
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
+metadata: {name: {{ quote $name }}, namespace: tallystick, labels: {{ $labels }}}
 spec:
   type: {{ .Values.service }}
   selector: {{ $labels }}
@@ -71,11 +101,11 @@ spec: # for clients in the cluster, while the node is ready
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
+metadata: {name: {{ quote $name }}, namespace: tallystick, labels: {{ $labels }}}
 spec:
   replicas: 1
   podManagementPolicy: {{ .Values.podManagementPolicy | default $policy }}
-  serviceName: {{ $name }}
+  serviceName: {{ quote $name }}
   selector: {matchLabels: {{ $labels }}}
   template:
     metadata:
@@ -89,9 +119,19 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # their TALLY_ variables would be read as settings
       securityContext:
-        {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+        runAsNonRoot: true
+        runAsUser: {{ $user }}
+        runAsGroup: {{ $user }}
+        fsGroup: {{ $user }}
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+      {{- with get $.Values $key }}
+      {{ $key }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
       containers:
-      {{- if .Values.maintenance }}
+      {{- if $stopped }}
         - name: shell
           image: {{ .Values.maintenanceImage | default "busybox:1.37" }}
           command: [sh, -c, "trap exit TERM; sleep 365d & wait"]
@@ -103,17 +143,21 @@ spec:
           image: {{ .Values.image }}
           env:
             - {name: TALLY_METRICS_LISTEN, value: "0.0.0.0:9464"}
-          {{- if .Values.maintenance }}
-          args: {{ splitList " " .Values.maintenance | compact | toJson }}
-          {{- else }}
-          {{- if $minimal }}
-          command: [/tally-node, start, --home, /data]
+          {{- if $command }}
+          args: {{ toJson $command }}
+          {{- else if $minimal }}
+          command: [/tally-node, {{ $start }}]
+          {{- else if .Values.newChainUntil }}
+          args: [{{ $start }}]
           {{- end }}
+          {{- if not $stopped }}
           ports:
             {{- range $key, $port := $ports }}
             - {name: {{ $key }}, containerPort: {{ $port }}}
             {{- end }}
-          startupProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, failureThreshold: 360}
+          {{- /* The node has an hour to start, or a day if it may first download a snapshot. */}}
+          {{- $attempts := ternary 360 8640 (empty $command) }}
+          startupProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, failureThreshold: {{ $attempts }}}
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5}
           readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5}
           {{- end }}
@@ -124,7 +168,7 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: files, mountPath: /data/config.toml, subPath: config.toml, readOnly: true}
             - {name: files, mountPath: /data/genesis.json, subPath: genesis.json, readOnly: true}
-            - {name: files, mountPath: /data/keys/priv_validator_key.json, subPath: priv_validator_key.json, readOnly: true}
+            - {name: files, mountPath: /data/keys/priv_validator_key.json, subPath: {{ $keyFile }}, readOnly: true}
             - {name: files, mountPath: /data/keys/node_key.json, subPath: node_key.json, readOnly: true}
             {{- if .Values.predecessorState }}
             - {name: predecessor, mountPath: /data/predecessor.state, subPath: predecessor.state, readOnly: true}
@@ -140,7 +184,7 @@ spec:
         - {{ merge (dict "name" "backup") . | toJson }}
         {{- end }}
         - {name: tmp, emptyDir: {}}
-        - {name: files, secret: {secretName: {{ $name }}, defaultMode: 0440}}
+        - {name: files, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
         {{- with .Values.predecessorState }}
         - {{ merge (dict "name" "predecessor") . | toJson }}
         {{- end }}
