@@ -7,6 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cometbft/cometbft/blocksync"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/validator/fork"
 )
@@ -65,6 +70,39 @@ func TestFoundersOnEmptyVolumesStartANewNetwork(t *testing.T) {
 			n.reach(0, 2)
 		})
 	}
+}
+
+func TestFounderWithoutPeersSignsOnAnEmptyVolume(t *testing.T) {
+	t.Parallel()
+	n := newTestnet(t, 1)
+	n.emptyVolume(t, 0)
+	n.start(0)
+	n.reach(0, 2)
+}
+
+func TestOnlyConsentOverridesAHeightThatAPeerDoesNotProve(t *testing.T) {
+	f := newStoppedFaultyPeer(t)
+	configure := f.o.Configure
+	liar := f.files.Identities[1].NodeID + "@" + f.configuration(1).P2P.Listen
+	f.o.Configure = func(i int, c *config.Config) {
+		configure(i, c)
+		c.P2P.Peers = []string{liar}
+	}
+	startAndLie := func() {
+		f.start(0)
+		f.peer = f.dial(1)
+		f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{Base: 1, Height: 100})
+	}
+	f.peersWait = time.Millisecond
+	f.emptyVolume(t, 0)
+	startAndLie()
+	f.explains(0, "paused at height 1", "a peer has later blocks")
+	f.stop(0)
+
+	f.newChainUntil = time.Now().Add(time.Hour)
+	startAndLie()
+	f.await("consensus starts", func(rs *cstypes.RoundState) bool { return rs.Step > cstypes.RoundStepNewHeight })
+	f.commitValidBlock()
 }
 
 func TestThreeOfFourNewHomesStartUnattended(t *testing.T) {

@@ -23,9 +23,6 @@ import (
 // consent, voting stays paused, and a later peer's blocks arrive through consensus, which is slower.
 const defaultPeersWait = 5 * time.Second
 
-// unprovenWaits is how many such waits a founder with advance consent gives a peer to supply the blocks that it reports.
-const unprovenWaits = 6
-
 // share is a validator's part of the voting power.
 type share struct{ own, total int64 }
 
@@ -84,11 +81,6 @@ func (s standing) endsSync(caughtUp, waited bool) bool {
 // isNewNetwork reports whether every peer has confirmed that no block exists.
 func (s standing) isNewNetwork() bool { return s.height == 0 && s.highest == 0 && len(s.silent) == 0 }
 
-// consentApplies reports whether peers have had their time to supply a first block, if block sync has been idle so long.
-func (s standing) consentApplies(idle, wait time.Duration) bool {
-	return idle >= wait && s.highest == 0 || idle >= unprovenWaits*wait
-}
-
 // dependsOnPeers reports whether the others cannot end the validator's pause by committing blocks.
 func (s standing) dependsOnPeers() bool { return s.stale && (s.essential() || s.unconfirmed) }
 
@@ -135,6 +127,7 @@ func (v *Validator) controlSync() {
 		v.engine.RequireSync()
 	}
 	wait := cmp.Or(v.o.PeersWait, defaultPeersWait)
+	consent := consentWait{wait: wait}
 	v.engine.EndSyncWhen(func(state sm.State, caughtUp bool, idle time.Duration) bool {
 		if v.startedAlone && state.LastBlockHeight > first.LastBlockHeight && !v.signer.Stale() {
 			v.signer.SeeChain() // the fetched blocks have votes that the validator has forgotten
@@ -145,8 +138,7 @@ func (v *Validator) controlSync() {
 		case s.unconfirmed && hasPeers && s.isNewNetwork():
 			v.signer.AllowFirstBlock()
 		case s.unconfirmed && v.hasConsent():
-			// A founder that needs other votes waits for a peer, because the consent may expire meanwhile.
-			if !s.consentApplies(idle, wait) || !s.commitsAlone() && len(v.o.PeerHeights()) == 0 {
+			if !consent.ended(s, len(v.o.PeerHeights()) > 0, idle) {
 				return false
 			}
 			v.log.Info("starting a new chain, as --new-chain-until allows", "silentPeers", s.silent, "unprovenHeight", s.highest)

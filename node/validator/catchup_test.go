@@ -47,12 +47,25 @@ func TestSilenceKeepsEveryUnconfirmedFounderInBlockSync(t *testing.T) {
 }
 
 func TestConsentOverridesSilenceAndUnprovenHeightsAfterAWait(t *testing.T) {
-	everyStanding(1, func(s standing, _ bool) {
-		applies := func(waits time.Duration) bool { return s.consentApplies(waits*time.Second, time.Second) }
-		if applies(0) || applies(1) != (s.highest == 0) || !applies(unprovenWaits) {
-			t.Errorf("%+v", s)
+	const never = 1000
+	for _, c := range []struct{ own, connects, reports, signs int64 }{ // in seconds after the start
+		{4, never, never, 5},
+		{4, 3, 3, 33},
+		{1, never, never, never},
+		{1, 100, never, 105},
+		{1, 100, 104, 134},
+	} {
+		consent, now := consentWait{wait: defaultPeersWait}, int64(0)
+		for ; now < never; now++ {
+			s := standing{share: share{c.own, 4}, highest: max(0, now+1-c.reports)}
+			if consent.ended(s, now >= c.connects, time.Duration(now)*time.Second) {
+				break
+			}
 		}
-	})
+		if now != c.signs {
+			t.Errorf("%+v: the founder signs after %d s", c, now)
+		}
+	}
 }
 
 func TestUnprovenHeightsNeverExtendTheWaitOfASoleValidator(t *testing.T) {

@@ -70,7 +70,7 @@ func halted(e *evidence) []Finding {
 	case retention.IsGap(s.Reason):
 		problem, _, _ := strings.Cut(s.Reason, "; ")
 		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
-	case e.genesisReason() != "": // reported by differentGenesis
+	case slices.ContainsFunc(differentGenesis(e), func(f Finding) bool { return f.Severity == Failure }): // a mere claim hides nothing
 		return nil
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
