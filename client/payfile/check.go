@@ -42,7 +42,9 @@ type checkedColumn struct {
 	debits     []cell
 	hasCredit  bool
 	accounts   accountEvidence
-	codes      codeEvidence
+
+	codes       codeEvidence // from the rows that are paid in --asset
+	statedCodes codeEvidence // from the rows that state their asset
 }
 
 // A cell is text in a checked column.
@@ -76,6 +78,9 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 	for i, unread := range table.Unread {
 		column := &checkedColumn{Unread: unread, index: i, results: csvfile.Fold(unread.Header) == "status"}
 		column.meaning, column.unit = r.meaningOf(cmp.Or(unread.Mapped, unread.Header))
+		if column.Required {
+			checked = append(checked, column.Header)
+		}
 		if meanings[column.meaning].check == nil {
 			continue
 		}
@@ -86,9 +91,10 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 		if column.meaning == columnInvoiceText {
 			texts = append(texts, fmt.Sprintf("%.50q", column.Header))
 		}
-		if column.meaning == columnUnknown && r.Strict {
+		if column.meaning == columnUnknown && r.Strict && !column.Required {
 			r.reject(0, fmt.Errorf("the column %.50q is unknown, which --strict does not allow: if it affects what is paid, "+
-				"give its meaning with %s=NAME, such as status or open-balance; otherwise pass %[2]s=ignore", column.Header, c.flag(column)))
+				"give its meaning with %s=NAME, such as status or open-balance, or its values with --require; "+
+				"otherwise pass %[2]s=ignore", column.Header, c.flag(column)))
 		}
 	}
 	slices.SortStableFunc(c.columns, func(a, b *checkedColumn) int { return a.meaning - b.meaning })
@@ -141,6 +147,8 @@ func (c *checker) finish() {
 	for _, column := range c.columns {
 		c.concludeDebits(column)
 		if !c.concludeCodes(column) {
+			c.warnOfCodes(column.codes)
+			c.warnOfCodes(column.statedCodes)
 			c.concludeAccounts(column)
 		}
 		c.noteWarnings(column)

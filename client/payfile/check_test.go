@@ -53,6 +53,12 @@ func TestCheckedColumns(t *testing.T) {
 		{wise, "source|JPY|EUR", "never converted"},
 		{wise, "target|JPY|EUR", paysBob},
 		{"currency|Payment currency", "EUR|USD", "never converted"},
+		{"Denomination Currency|Payment Currency", "JPY|EUR", "never converted"},
+		{"Disbursement Date", "2026-03-11", "in the future"},
+		{"Payment date", "31/Dec/2026", "in the future"},
+		{"Paid on", "2001-01-01", "already paid"},
+		{"Approval Status", "Rejected", "must not be paid"},
+		{"Approval Status", "Pending (on hold)", "must not be paid"},
 		{"Coin", "BTC", "never converted"},
 		{"address|Payee wallet", bob + "|" + alice, "confirm the payee's account"},
 		{"Payee wallet", alice[:41], "confirm the payee's account"},
@@ -103,13 +109,33 @@ func TestWeakEvidenceOnlyWarns(t *testing.T) {
 		withColumn("Pay on", "01/04/2026"), withColumn("Pay on", "next Friday"), withColumn("Balance", "0.50"), withColumn("Debit account", alice),
 		withColumn("Open balance (USD)", "0.50"), withColumn("Open balance", "n/a"), withColumn("Date paid", "2026-03-10"),
 		withColumn("Amount payable|Amount paid", "1|1.00"), withColumn("Type", "Bill Payment (Check)"), withColumn("Approved", "Pending"),
-		withColumn("Status", "Approved (paid 1 May)"),
+		withColumn("Status", "Approved (paid 1 May)"), withColumn("Approval Status", "Pending"),
+		withColumn("Approval Status", "Submitted"), withColumn("Billed in", "JPY;see mail"),
+		withColumn("Billed in|Currency", "JPY|EUR"), withColumn("Billed in|Payment currency", "EUR|EUR;PHP|EUR"),
+		withColumn("Billed in|Currency", "EUR|EUR;EUR|USD"), withColumn("Billed in|Currency", "CASH|EUR"),
 		"name,amount,Released by\nBob,1," + alice + "\nUs,1," + alice, "Acme Ltd,2026\nname,amount\nBob,1",
 	} {
 		if f, err := readText(text, o); err != nil || f.Problems != nil || !strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
 			t.Errorf("%q: %+v, %v", text, f, err)
 		}
 	}
+}
+
+func TestOrdinaryValuesNeitherStopNorWarn(t *testing.T) {
+	texts := []string{
+		withColumn("Status", "Pending"), withColumn("Approval Status", "Approved"), withColumn("Payment date", "31/Dec/2025"),
+		withColumn("Billed in|Currency", "€|EUR;"+usdAddress+"|USD"), withColumn("Team|Currency", "ALL|EUR;Sales|EUR"),
+	}
+	for _, header := range []string{"Payment date", "Disbursement Date", "Paid on", "Paid"} {
+		texts = append(texts, withColumn(header, "-;–;—;1900-01-01;0001-01-01;01.01.1900;0001-01-01T00:00:00;1/1/0001 12:00:00 AM"))
+	}
+	o := inEuros(t)
+	for _, text := range texts {
+		if f, err := readText(text, o); err != nil || f.Problems != nil || strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
+			t.Errorf("%q: %+v, %v", text, f, err)
+		}
+	}
+	expect(t, "Payment date:|2026-03-11\n"+withColumn("Payment date", "-"), o, "in the future")
 }
 
 func TestAnIBANCannotContradictABookWithoutIBANs(t *testing.T) {

@@ -104,15 +104,35 @@ type codeEvidence struct {
 	mixed    bool // a cell names no asset or currency
 	certain  bool // a cell cannot be anything else than a currency or an asset
 	seen     map[string]bool
-	first    []cell   // the first cell with each text, in the rows that are paid in --asset
-	unlisted []string // the texts that may or may not be symbols
+	first    []cell     // the first cell with each text
+	unlisted []string   // the texts that may or may not be symbols
+	doubts   []codeCell // the cells that may contradict their row
+}
+
+// A codeCell is a cell that may name an asset, and the asset in which its row is paid.
+type codeCell struct {
+	cell
+	asset Asset
 }
 
 // unknown collects evidence from a column whose header is not in the table.
 func (r *rowCheck) unknown(at cell) {
 	r.freeText(at)
+	if at.text == "-" || strings.EqualFold(at.text, "n/a") {
+		return
+	}
 	e := &at.column.codes
-	if e.mixed || r.assetStated || e.seen[at.text] || at.text == "-" || strings.EqualFold(at.text, "n/a") {
+	if r.assetStated {
+		e = &at.column.statedCodes
+	}
+	r.classifyCode(e, at)
+	if (!e.mixed || tender()[at.text]) && r.row.Asset != (Asset{}) && at.text != r.row.Asset.Symbol {
+		e.doubts = append(e.doubts, codeCell{at, r.row.Asset})
+	}
+}
+
+func (r *reader) classifyCode(e *codeEvidence, at cell) {
+	if e.mixed || e.seen[at.text] {
 		return
 	}
 	isAddress := r.assets.isAddress(at.text)
@@ -133,18 +153,29 @@ func (r *rowCheck) unknown(at cell) {
 // concludeCodes checks a column of nothing but currencies and assets against --asset, and reports whether it stops the run.
 func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 	e, asset := column.codes, c.assets.fallback
-	if e.mixed || asset == (Asset{}) || !c.areSymbols(e) {
+	if e.mixed || !e.certain || asset == (Asset{}) || !c.areSymbols(e) {
 		return false
 	}
 	for _, at := range e.first {
-		if e.certain && !c.fits(at.text, asset) {
+		if !c.fits(at.text, asset) {
 			c.stopAsset(at, asset)
 			stopped = true
-		} else if !e.certain && !c.assets.agrees(strings.ToUpper(at.text), asset) {
-			at.warn("but the row is paid in " + asset.Symbol)
 		}
 	}
 	return stopped
+}
+
+// warnOfCodes reports the contradictions that do not stop the run. Among other text, only a currency code counts.
+func (c *checker) warnOfCodes(e codeEvidence) {
+	onlyCodes := len(e.doubts) > 0 && !e.mixed && c.areSymbols(e)
+	for _, at := range e.doubts {
+		if !onlyCodes && !tender()[at.text] || c.assets.agrees(strings.ToUpper(at.text), at.asset) {
+			continue
+		}
+		if address, err := crypto.ParseAddress(at.text); err != nil || address != at.asset.Address {
+			at.warn("but the row is paid in " + at.asset.Symbol)
+		}
+	}
 }
 
 // areSymbols reports whether a column's unlisted texts count as symbols. It asks the node only if the column certainly

@@ -132,7 +132,7 @@ func (r *rowCheck) billTotal(at cell) { r.total = at }
 
 // paid checks a column that says whether, when or how much of a bill has been paid.
 func (r *rowCheck) paid(at cell) {
-	if strings.Trim(at.text, "0.,") == "" || r.row.Amount.IsZero() {
+	if strings.Trim(at.text, "0.,") == "" || r.row.Amount.IsZero() || r.isNoDate(at.text) {
 		return
 	}
 	switch paid, isNumber := r.number(at); {

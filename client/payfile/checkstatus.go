@@ -40,8 +40,9 @@ var (
 	payableWords = newWords("open, unpaid, not paid, due, overdue, awaiting payment, to pay, approved, authorised, authorized, posted, submitted, " +
 		"received, pending, ready, active, unsent, failed, invalid, offen, unbezahlt, nicht bezahlt, fällig, überfällig, freigegeben, à payer, " +
 		"impayé, impayée, non payé, pendiente, no pagado, da pagare, non pagato, openstaand, te betalen, niet betaald")
-	yesWords = newWords("yes, y, true, t, 1, x, ja, j, wahr, oui, vrai, sí, verdadero, vero, waar")
-	noWords  = newWords("no, n, false, f, 0, nein, falsch, non, faux, falso, nee, onwaar")
+	approvedWords = newWords("approved, authorised, authorized, freigegeben")
+	yesWords      = newWords("yes, y, true, t, 1, x, ja, j, wahr, oui, vrai, sí, verdadero, vero, waar")
+	noWords       = newWords("no, n, false, f, 0, nein, falsch, non, faux, falso, nee, onwaar")
 	// emptyWords say that a column for holds has nothing to report.
 	emptyWords = newWords("none, null, n/a, released, resolved, lifted, no hold, not held, not on hold, no block, not blocked, free for payment")
 
@@ -140,6 +141,15 @@ func (r *rowCheck) status(at cell) {
 func (r *rowCheck) paymentStatus(at cell) {
 	if sentWords.has(at.word()) {
 		r.stopSettled(at)
+	} else {
+		r.status(at)
+	}
+}
+
+// approvalStatus accepts fewer values than status: a pending bill is owed, but a pending approval has not been given.
+func (r *rowCheck) approvalStatus(at cell) {
+	if value := at.statusWord(); payableWords.has(value) && !approvedWords.has(value) {
+		at.warn("so the row may not be approved, but it is paid")
 	} else {
 		r.status(at)
 	}

@@ -28,6 +28,9 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
+	if err := table.Require(r.Require); err != nil {
+		return err
+	}
 	r.file = File{Rows: make([]Row, len(table.Rows)), Problems: table.Problems}
 	c := r.newChecker(table)
 	r.checkTitle(table.Title)
@@ -128,7 +131,7 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 	}
 	_, payerErr := r.checkPayer(cells[columnFrom])
 	var dateErr error
-	if cells[columnDate] != "" {
+	if !r.isNoDate(cells[columnDate]) {
 		dateErr = r.checkDate(cells[columnDate], csvDates)
 	}
 	r.reject(row.Line, payeeErr, assetErr, amountErr, checkReference(cells[columnReference]), payerErr, dateErr)

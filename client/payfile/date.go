@@ -15,11 +15,15 @@ import (
 var (
 	isoDates = []string{time.DateOnly, time.DateOnly + "Z07:00", "2006-01-02T15:04:05", time.RFC3339}
 	csvDates = slices.Concat(isoDates, []string{time.DateTime, "2006-01-02 15:04", "2006/1/2", "20060102", "2.1.2006", "2.1.06",
-		"2/1/2006", "1/2/2006", "2/1/06", "1/2/06", "2-1-2006", "1-2-2006", "2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006"})
+		"2/1/2006", "1/2/2006", "2/1/06", "1/2/06", "2-1-2006", "1-2-2006", "2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006",
+		"2/Jan/2006", "2/Jan/06", "2 January 2006", "January 2, 2006"})
 )
 
 // A dateReading says whether a text can be read as a date that has come, as today, and as a date in the future.
-type dateReading struct{ past, today, future bool }
+type dateReading struct {
+	past, today, future bool
+	placeholder         bool // the first day of the year 1 or 1900, which databases store for no date
+}
 
 // dateOf tries every layout.
 func (r *reader) dateOf(text string, layouts []string) (d dateReading) {
@@ -33,6 +37,7 @@ func (r *reader) dateOf(text string, layouts []string) (d dateReading) {
 		}
 		d.past, d.future = d.past || !at.After(r.Today), d.future || at.After(r.Today)
 		d.today = d.today || at.Year() == r.Today.Year() && at.YearDay() == r.Today.YearDay()
+		d.placeholder = d.placeholder || at.YearDay() == 1 && (at.Year() == 1 || at.Year() == 1900)
 	}
 	return d
 }
@@ -86,9 +91,18 @@ func (r *reader) readDate(text string) dateReading {
 	return reading
 }
 
+// isNoDate reports whether a cell for a date is empty, a dash or a placeholder.
+func (r *reader) isNoDate(text string) bool {
+	if strings.Trim(text, "-–—") == "" {
+		return true
+	}
+	return (strings.Contains(text, "1900") || strings.Contains(text, "0001")) && r.readDate(text).placeholder
+}
+
 // date checks a known column for the execution date.
 func (r *rowCheck) date(at cell) {
 	switch d := r.readDate(at.text); {
+	case r.isNoDate(at.text):
 	case d.future && !d.past:
 		r.stop(at, "which is in the future, but payments are made immediately", "run the command on that date")
 	case d.future && !d.today, !d.past:
@@ -99,6 +113,7 @@ func (r *rowCheck) date(at cell) {
 // paidOn stops at the date of an earlier payment. A payroll can have today's or a later date in such a column.
 func (r *rowCheck) paidOn(at cell) {
 	switch d := r.readDate(at.text); {
+	case r.isNoDate(at.text):
 	case d.past && !d.today && !r.openStated:
 		r.stop(at, "so the row is already paid", deleteRow+", or clear this cell if the amount is the unpaid rest of the bill")
 	case d.past, d.future:

@@ -36,6 +36,7 @@ const (
 	columnBalance
 	columnStatus
 	columnPaymentStatus
+	columnApprovalStatus
 	columnHold
 	columnApproved
 	columnInformation
@@ -79,7 +80,7 @@ var meanings = [...]meaning{
 		checked: "token address, token symbol, token contract, asset address, asset symbol, coin, cryptocurrency"},
 	columnCurrency: {name: "currency", check: (*rowCheck).currency, read: "currency code, ccy, währung, devise, moneda, valuta",
 		checked: "cur, curr, payment currency, payout currency, transfer currency, wkz, wkz umsatz, waehrung, währungscode, " +
-			"currency of payment, code devise, monnaie, divisa, munt, muntsoort"},
+			"currency of payment, denomination currency, code devise, monnaie, divisa, munt, muntsoort"},
 	columnReference: {name: "reference",
 		read: "ref, ref no, reference number, payment reference, payment ref, end to end id, invoice, invoice no, invoice number, " +
 			"referenz, referencia, riferimento, kenmerk, rechnung, rechnungsnummer, rechnungs-nr, facture, factura"},
@@ -91,8 +92,9 @@ var meanings = [...]meaning{
 			"ordering account, our account, our iban, own account, own iban, auftraggeber, auftraggeberkonto, auftraggeber iban, " +
 			"iban auftraggeber, auftragskonto, compte à débiter, cuenta ordenante, iban ordenante, iban ordinante, iban opdrachtgever"},
 	columnDate: {name: "execution date", check: (*rowCheck).date, read: "requested execution date, payment date, pay date, value date",
-		checked: "scheduled, scheduled date, scheduled for, scheduled payment date, planned date, transfer date, payout date, pay on, execute on, " +
-			"send on, ausführungsdatum, ausfuehrungsdatum, ausführungstermin, zahlungsdatum, date d'exécution, date de paiement, " +
+		checked: "scheduled, scheduled date, scheduled for, scheduled payment date, planned date, transfer date, payout date, " +
+			"disbursement date, pay on, execute on, send on, " +
+			"ausführungsdatum, ausfuehrungsdatum, ausführungstermin, zahlungsdatum, date d'exécution, date de paiement, " +
 			"fecha de ejecución, fecha de pago, data esecuzione, data di esecuzione, data pagamento, uitvoerdatum, uitvoeringsdatum, betaaldatum"},
 
 	columnAmountCurrency: {name: "amount currency", check: (*rowCheck).amountCurrency},
@@ -120,10 +122,11 @@ var meanings = [...]meaning{
 		checked: "paid at, paid date, date paid, fully paid on date, bezahlt am, payé le, pagado el, pagato il, betaald op"},
 	columnBalance: {name: "balance", check: (*rowCheck).balance, checked: "remaining, remaining balance, saldo, solde"},
 	columnStatus: {name: "status", check: (*rowCheck).status,
-		checked: "state, bill status, invoice status, document status, approval status, belegstatus, rechnungsstatus, statut, état, estado, stato"},
+		checked: "state, bill status, invoice status, document status, belegstatus, rechnungsstatus, statut, état, estado, stato"},
 	columnPaymentStatus: {name: "payment status", check: (*rowCheck).paymentStatus,
 		checked: "payment state, paid status, payout status, transfer status, zahlungsstatus, zahlstatus, statut du paiement, " +
 			"statut de paiement, état du paiement, estado de pago, estado del pago, stato pagamento, stato del pagamento, betaalstatus, betalingsstatus"},
+	columnApprovalStatus: {name: "approval status", check: (*rowCheck).approvalStatus},
 	columnHold: {name: "hold", check: (*rowCheck).hold,
 		checked: "on hold, hold invoice, hold payment, payment hold, payment block, blocked, do not pay, disputed, cancelled, canceled, " +
 			"hold (y/n), on hold (y/n), void, voided, zahlsperre, zahlungssperre, postensperre, gesperrt, storniert, bloqué, bloqueado, bloccato, geblokkeerd"},

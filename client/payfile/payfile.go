@@ -59,7 +59,9 @@ type Options struct {
 	DecimalMark string
 	// Columns is --column. It applies only to CSV.
 	Columns csvfile.Mapping
-	// Strict is --strict. It rejects a CSV column that is neither known nor explicitly ignored.
+	// Require is --require. A pain.001 file has no columns, so it meets no requirement.
+	Require csvfile.Requirements
+	// Strict is --strict. It rejects a CSV column that is not known, required or explicitly ignored.
 	Strict bool
 	// Today is the current time, in the time zone of the file's dates. Later execution dates and times are rejected.
 	Today time.Time
@@ -154,6 +156,9 @@ func (r *reader) read(source io.Reader) (*File, error) {
 	limited := &io.LimitedReader{R: source, N: MaxFileBytes + 1}
 	input, read := bufio.NewReader(limited), r.readCSV
 	if isXML(input) {
+		if !r.Require.Empty() {
+			return nil, errors.New("--require names a column of a CSV file, but this file is XML")
+		}
 		read = r.readPain001
 	}
 	switch err := read(input); {

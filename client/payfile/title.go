@@ -30,7 +30,7 @@ func (r *reader) checkTitle(title []csvfile.Row) {
 // "Currency:,EUR". Such a line applies to the rows that have no cell for that fact.
 func (c *checker) checkLabels() {
 	lackAsset := slices.ContainsFunc(c.table.Rows, func(row csvfile.Row) bool { return row.Cells[columnAsset]+row.Cells[columnCurrency] == "" })
-	lackDate := slices.ContainsFunc(c.table.Rows, func(row csvfile.Row) bool { return row.Cells[columnDate] == "" })
+	lackDate := slices.ContainsFunc(c.table.Rows, func(row csvfile.Row) bool { return c.isNoDate(row.Cells[columnDate]) })
 	for _, line := range c.table.Labels {
 		if len(line.Cells) < 2 {
 			continue

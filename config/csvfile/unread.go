@@ -10,6 +10,8 @@ import (
 type Unread struct {
 	Header string // "column 3" if the file gives none
 	Mapped string // the folded element of Mapping.Checked that the user has chosen for the column, or ""
+	// Required reports that Table.Require has checked the column.
+	Required bool
 
 	position int
 }
@@ -26,7 +28,7 @@ func (t *Table) findUnread(hasText []bool) {
 		}
 		t.Ignored = append(t.Ignored, name)
 		if mapped := h.mapped(at); mapped != ignore {
-			t.Unread = append(t.Unread, Unread{name, mapped, at})
+			t.Unread = append(t.Unread, Unread{Header: name, Mapped: mapped, position: at})
 		}
 	}
 }
@@ -34,17 +36,26 @@ func (t *Table) findUnread(hasText []bool) {
 // UnreadCells yields the index of each element of t.Rows, and that row's cells in the order of t.Unread. The slice is valid
 // until the next row.
 func (t *Table) UnreadCells() iter.Seq2[int, []string] {
+	positions := make([]int, len(t.Unread))
+	for i, column := range t.Unread {
+		positions[i] = column.position
+	}
+	return t.cellsAt(positions)
+}
+
+// cellsAt is like UnreadCells, for any columns of the file.
+func (t *Table) cellsAt(positions []int) iter.Seq2[int, []string] {
 	return func(yield func(int, []string) bool) {
-		body, texts := t.header.body, make([]string, len(t.Unread))
+		body, texts := t.header.body, make([]string, len(positions))
 		var r record
 		for i, row := range t.Rows {
 			for len(texts) > 0 && r.line < row.Line {
 				r = body.next(r.cells[:0])
 			}
 			clear(texts)
-			for j, column := range t.Unread {
-				if column.position < len(r.cells) {
-					texts[j] = r.cells[column.position].text
+			for j, at := range positions {
+				if at < len(r.cells) {
+					texts[j] = r.cells[at].text
 				}
 			}
 			if !yield(i, texts) {
