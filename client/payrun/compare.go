@@ -26,12 +26,15 @@ type Resemblance struct {
 	Duplicate bool // otherwise the leg is a suspect
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
+	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
 }
 
 // CompareOptions configure Compare.
 type CompareOptions struct {
 	Period time.Duration // how far the check looks back
 	Drafts []Draft
+	// Accounts count as one payer, because an organisation can pay an invoice from any of them.
+	Accounts []crypto.Address
 	// Checks reports whether to check the legs of a payer.
 	Checks func(payer crypto.Address) bool
 }
@@ -45,20 +48,28 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	for _, d := range o.Drafts {
 		knownBodies[d.ID] = true
 	}
-	for _, p := range plansOf(body) {
+	for _, p := range plansOf(body, o.Accounts) {
 		if !o.Checks(p.Payer) {
 			continue
 		}
-		review := &Review{Since: time.Now().Add(-o.Period)}
-		s := newSearch(&Run{Plan: p.Plan, node: node}, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
-		s.compared, s.knownBodies = &id, knownBodies
-		if err := s.readRecent(ctx); failure == nil {
-			failure = err
+		var candidates []*candidate
+		for _, payer := range p.payers {
+			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows}, node: node}
+			review := &Review{Since: time.Now().Add(-o.Period)}
+			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
+			s.compared, s.knownBodies = &id, knownBodies
+			if err := s.readRecent(ctx); failure == nil {
+				failure = err
+			}
+			for _, part := range drafted[payer] { // last, because the node has the exact time of a payment
+				s.addFromNode(part.origin, part.legs)
+			}
+			for _, c := range s.candidates {
+				c.From, c.payer = p.Payer, payer
+			}
+			candidates = append(candidates, s.candidates...)
 		}
-		for _, part := range drafted[p.Payer] { // last, because the node has the exact time of a payment
-			s.addFromNode(part.origin, part.legs)
-		}
-		found = append(found, p.resemblances(s.candidates, o.Drafts)...)
+		found = append(found, p.resemblances(candidates, o.Drafts)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
 	return found, failure
@@ -70,7 +81,7 @@ func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
 	for _, leg := range legsOf(other) {
 		candidates = append(candidates, &candidate{payment: payment{Leg: leg}})
 	}
-	for _, p := range plansOf(body) {
+	for _, p := range plansOf(body, nil) {
 		for _, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
 			if m.evidence == sameReference {
 				duplicates++
@@ -85,12 +96,14 @@ func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
 // payerPlan is one payer's part of a transaction.
 type payerPlan struct {
 	Plan
-	op   ledger.Operation
-	legs []int // the index of each row among the transaction's legs
+	op     ledger.Operation
+	legs   []int            // the index of each row among the transaction's legs
+	payers []crypto.Address // Payer, and then the other accounts that count as that payer
 }
 
-// plansOf splits a transaction by payer. It omits transfers to the payer itself, such as cancellations.
-func plansOf(body *ledger.Body) (plans []*payerPlan) {
+// plansOf splits a transaction by payer, and counts the accounts of group as one. It omits transfers to the payer
+// itself, such as cancellations.
+func plansOf(body *ledger.Body, group []crypto.Address) (plans []*payerPlan) {
 	byPayer := map[crypto.Address]*payerPlan{}
 	for i, leg := range legsOf(body) {
 		if leg.From == leg.To {
@@ -98,11 +111,17 @@ func plansOf(body *ledger.Body) (plans []*payerPlan) {
 		}
 		p := byPayer[leg.From]
 		if p == nil {
-			p = &payerPlan{Plan: Plan{Payer: leg.From}, op: body.Op}
+			p = &payerPlan{Plan: Plan{Payer: leg.From}, op: body.Op, payers: []crypto.Address{leg.From}}
 			if body.Op.Kind() == ledger.KindTransferFrom {
 				p.Spender = body.Sender
 			}
 			byPayer[leg.From], plans = p, append(plans, p)
+			inGroup := slices.Contains(group, leg.From)
+			for _, account := range group {
+				if inGroup && byPayer[account] == nil {
+					byPayer[account], p.payers = p, append(p.payers, account)
+				}
+			}
 		}
 		p.Rows = append(p.Rows, payfile.Row{To: leg.To, Asset: payfile.Asset{Address: leg.Asset}, Amount: leg.Amount, Reference: leg.Reference})
 		p.legs = append(p.legs, i)
@@ -111,9 +130,12 @@ func plansOf(body *ledger.Body) (plans []*payerPlan) {
 }
 
 func (p *payerPlan) resemblances(candidates []*candidate, drafts []Draft) (found []Resemblance) {
-	byRow := map[int]Resemblance{}
+	byRow, legs := map[int]Resemblance{}, describe.Legs(p.op)
 	for row, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
-		r := Resemblance{p.legs[row], m.evidence == sameReference, m.describe(p.payment(row)), m.draft}
+		r := Resemblance{p.legs[row], m.evidence == sameReference, m.describe(p.payment(row)), m.draft, m.hash}
+		if m.payer != legs[r.Leg].From {
+			r.Reason += " (from your other account " + m.payer.String() + ")"
+		}
 		if i := slices.IndexFunc(drafts, func(d Draft) bool { return d.Paid != nil && m.hash != nil && *d.Paid == *m.hash }); i >= 0 {
 			r.Draft = &drafts[i].ID
 		}

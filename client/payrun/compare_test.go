@@ -44,6 +44,37 @@ func TestCompareUsesDraftsHistoryAndEarlierLegs(t *testing.T) {
 	}
 }
 
+func TestCompareTreatsAnOrganisationsAccountsAsOnePayer(t *testing.T) {
+	o := newOffice(t)
+	first, second := o.signer.Address(), crypto.Address{7}
+	transfer(o.signer, supplier, 1, "INV-1")
+	p := o.plan("INV-1", "INV-2", "INV-2", "INV-1")
+	op := p.Transfer(p.AllRows()).(*ledger.Transfer)
+	op.Legs[0].From, op.Legs[1].From = second, second
+	op.Legs[3].From = crypto.Address{8} // another organisation
+	found, err := Compare(t.Context(), o, &ledger.Body{Sender: second, Op: op},
+		CompareOptions{Period: time.Hour, Accounts: []crypto.Address{first, second, first}, Checks: func(crypto.Address) bool { return true }})
+	if err != nil || len(found) != 2 || !found[0].Duplicate || !strings.Contains(found[0].Reason, first.String()) || found[1].Leg != 2 {
+		t.Errorf("got %+v, %v", found, err)
+	}
+}
+
+// balanced is a load balancer whose history comes from a pruned node, and whose status comes from a complete one.
+type balanced struct{ *office }
+
+func (b balanced) Status(ctx context.Context) (*wire.Status, error) { return b.Client.Status(ctx) }
+
+func TestAnotherNodesStatusDoesNotHideMissingHistory(t *testing.T) {
+	o := newOffice(t)
+	o.prunedAt = 1
+	p := o.plan("INV-1")
+	options := CompareOptions{Period: -time.Hour, Checks: func(crypto.Address) bool { return true }} // begins after block 1
+	_, err := Compare(t.Context(), balanced{o}, &ledger.Body{Sender: p.Payer, Op: p.Transfer(p.AllRows())}, options)
+	if err == nil || !strings.Contains(err.Error(), "pruned") {
+		t.Errorf("got %v, want an incomplete check", err)
+	}
+}
+
 // unreachable is a node that fails at the first request.
 type unreachable struct{ Node }
 

@@ -26,6 +26,13 @@ type txLeg struct {
 	leg  ledger.Leg
 }
 
+// journalFile is the journal of another run or draft, of any age.
+type journalFile struct {
+	os.FileInfo
+	path    string
+	network *ledger.Network
+}
+
 // search finds the earlier payments that resemble some rows. It has three sources: the
 // payer's other journals, the node's pending transactions, and the payer's history. It retains no other payments.
 type search struct {
@@ -38,6 +45,7 @@ type search struct {
 	// These are sets of the rows' legs. Each is built on first use.
 	withoutReference, withoutAmount, identical func() map[ledger.Leg]bool
 
+	journals   []journalFile
 	runs       []*otherRun
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
@@ -156,6 +164,7 @@ func (s *search) readJournals(ctx context.Context, network *ledger.Network) erro
 		if err != nil {
 			return err
 		}
+		s.journals = append(s.journals, journalFile{info, path, network})
 		closed := closedAt(path)
 		run := &otherRun{path: path, network: network, old: info.ModTime().Before(s.review.Since)}
 		if run.old && !closed.IsZero() && closed.Before(s.review.Since) {
@@ -211,24 +220,18 @@ func (s *search) replaces(network *ledger.Network, draft *ledger.Body) bool {
 // addUnresolved adds a journaled transaction, or a draft if tx has no bytes, unless its outcome proves that it failed.
 // If the API key cannot read the outcome, the transaction counts as pending. So it does if the node no longer has the
 // outcome, but only within the period or while the run is unfinished, because it would otherwise match every month.
-func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx, payments []payment) (err error) {
+func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx, payments []payment) error {
 	if run.state == ended && tx.ValidUntil != 0 && tx.ValidUntil < ledger.UnixTime(s.review.Since.Unix()) {
 		return nil
 	}
-	var o *wire.Outcome
 	pending := origin{validUntil: tx.ValidUntil, run: run}
 	if tx.Raw != nil {
 		pending.hash = &tx.Hash
 	}
-	switch {
-	case s.isEarlier(run.network):
-		o, pending.network = &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonPredecessor}, run.network.ID
-	case tx.Raw == nil:
-		o, err = s.node.OutcomeOn(ctx, run.network, tx.Body)
-	default:
-		o, err = s.node.PaymentOutcome(ctx, tx.Raw)
+	if s.isEarlier(run.network) {
+		pending.network = run.network.ID
 	}
-	switch {
+	switch o, err := s.outcomeOf(ctx, run.network, tx); {
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
 	case run.old && !run.countsAtAnyAge() && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
@@ -240,6 +243,17 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 		s.add(origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, run: run}, map[txLeg]int{}, payments)
 	}
 	return nil
+}
+
+// outcomeOf returns the outcome of a journaled transaction, or of a draft if tx has no bytes.
+func (s *search) outcomeOf(ctx context.Context, network *ledger.Network, tx *ledger.Tx) (*wire.Outcome, error) {
+	switch {
+	case s.isEarlier(network):
+		return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonPredecessor}, nil
+	case tx.Raw == nil:
+		return s.node.OutcomeOn(ctx, network, tx.Body)
+	}
+	return s.node.PaymentOutcome(ctx, tx.Raw)
 }
 
 // readPending adds the transactions that an account has sent to the node's mempool.
@@ -330,6 +344,9 @@ func (s *search) notePruning(ctx context.Context) error {
 		return err
 	}
 	earliest := int64(status.EarliestBlockTime)
+	if status.EarliestHeight == 1 && status.Predecessor == nil { // this is not the node that lacks the blocks
+		earliest = 0
+	}
 	if s.review.Pruned = earliest == 0 || earliest >= s.review.Since.Unix(); earliest != 0 {
 		s.review.RetainedSince = time.Unix(earliest, 0)
 	}

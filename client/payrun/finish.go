@@ -54,6 +54,9 @@ func (s *search) classify(run *otherRun, h *header) {
 	switch closed := closedAt(run.path); {
 	case closed.After(h.Started) && !closed.Before(s.review.Since):
 		run.state = endedLate
+		if s.options.StopAtStale && s.options.abandons(h.Started) { // the user must be able to get past that stop
+			run.state = abandoned
+		}
 	case !closed.IsZero() || h.Draft != nil:
 	case replaced || s.options.abandons(h.Started):
 		run.state = abandoned
@@ -83,6 +86,24 @@ func (s *search) noteRuns() {
 	s.review.Abandoned = slices.SortedFunc(maps.Values(s.abandoned), time.Time.Compare)
 }
 
+// noteStale records a match that counts only because its run was interrupted, and reports whether m is one.
+func (review *Review) noteStale(m match) bool {
+	if !m.run.countsAtAnyAge() {
+		return false
+	}
+	at := time.Unix(int64(m.time), 0)
+	if m.pending() {
+		at = m.run.Started
+	}
+	if !at.Before(review.Since) {
+		return false
+	}
+	if review.Stale++; review.Stale == 1 || at.Before(review.StaleSince) {
+		review.StaleSince = at
+	}
+	return true
+}
+
 // continuedSince returns the block time at which the run that this one continues began, or 0 if there is no such run. A
 // decision to repeat payments does not cover later ones.
 func (s *search) continuedSince() (since uint64) {
@@ -106,7 +127,11 @@ func closedAt(path string) time.Time {
 }
 
 func closeJournal(path string, at time.Time) error {
-	return atomicfile.Rename(path, filepath.Join(filepath.Dir(path), at.UTC().Format(closedLayout)+"-"+filepath.Base(path)))
+	dir, name := filepath.Split(path)
+	if !closedAt(path).IsZero() {
+		_, name, _ = strings.Cut(name, "-")
+	}
+	return atomicfile.Rename(path, filepath.Join(dir, at.UTC().Format(closedLayout)+"-"+name))
 }
 
 // Finish ends the run, so that the same plan starts a new run. It also ends the unfinished runs that this run has

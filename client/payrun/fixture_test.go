@@ -203,6 +203,9 @@ func (o *office) Status(ctx context.Context) (*wire.Status, error) {
 	if err == nil {
 		status.EarliestBlockTime, status.Halted = cmp.Or(o.prunedAt, status.EarliestBlockTime), o.halted
 		status.Predecessor = o.predecessor
+		if o.prunedAt != 0 {
+			status.EarliestHeight = 2
+		}
 	}
 	return status, err
 }

@@ -37,9 +37,10 @@ type origin struct {
 	hash       *crypto.Hash // nil for a draft
 	time       uint64       // the block time; 0 if the payment is pending
 	validUntil ledger.UnixTime
-	network    string       // the ID of the earlier network on which the payment was signed; empty for the node's network
-	run        *otherRun    // nil unless a journal records the payment
-	draft      *crypto.Hash // the ID of a Draft, if it is the source
+	network    string         // the ID of the earlier network on which the payment was signed; empty for the node's network
+	run        *otherRun      // nil unless a journal records the payment
+	draft      *crypto.Hash   // the ID of a Draft, if it is the source
+	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 }
 
 func (o origin) pending() bool { return o.time == 0 }
@@ -83,6 +84,7 @@ const (
 	sameInvoice                   // a conflict: the message ID is the same too, but the reference is not
 	sameAmount                    // a suspect
 	otherAmount                   // a suspect: the payee and the reference are the same
+	beforePeriod                  // a suspect: it would be a duplicate within the period
 )
 
 // isConflict reports whether only the user can tell if the row is the earlier payment. Such a row is never skipped.
@@ -106,6 +108,10 @@ func (m match) describe(row payment) string {
 		suspect += " OF AN UNFINISHED RUN"
 	}
 	switch {
+	case m.evidence == beforePeriod && m.pending():
+		return "possible duplicate: an equal payment with " + reference + " may have been made before the duplicate period"
+	case m.evidence == beforePeriod:
+		return "possible duplicate: an equal payment with " + reference + " " + m.origin.String() + ", before the duplicate period"
 	case m.evidence == sameInvoice:
 		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + m.origin.String()
 	case m.evidence == otherInvoice:
@@ -133,7 +139,7 @@ type pairing struct {
 // payment, so that the user checks all of them.
 func pair(plan Plan, rows []int, candidates []*candidate, on OnDuplicate) map[int]match {
 	if len(candidates) == 0 {
-		return nil
+		return map[int]match{}
 	}
 	candidates = slices.Clone(candidates)
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.time, a.time) }) // pending ones last

@@ -32,6 +32,9 @@ type ReviewOptions struct {
 	// network began does not count.
 	Period      time.Duration
 	OnDuplicate OnDuplicate
+	// StopAtStale marks a row as Duplicate instead of skipping it, if its match is older than the period. Abandon then also
+	// applies to the runs that were completed late.
+	StopAtStale bool
 	// Replaces is the nonce of the sender's draft that is being built again, or nil. The earlier draft is not a
 	// duplicate, because only one transaction with that nonce can be paid.
 	Replaces *ledger.Nonce
@@ -53,6 +56,7 @@ type Suspect struct {
 	Row    int
 	Hash   *crypto.Hash // of the earlier payment; nil for a draft
 	Reason string
+	Older  bool // the payment equals the row, but is older than the period
 }
 
 // Conflict is a row whose reference and invoice text disagree about whether it is an earlier payment.
@@ -85,6 +89,11 @@ type Review struct {
 	Conflicts []Conflict
 	// Suspects are among the other rows. They are paid.
 	Suspects []Suspect
+	// Unsearched has the paths of the journals that the search for older payments omitted or could not finish.
+	Unsearched []string
+	// Stale is the number of matches that StopAtStale has stopped, and StaleSince is the time of the oldest.
+	Stale      int
+	StaleSince time.Time
 	// Unresolved is the number of transactions and drafts of the payer's other runs whose outcome is unknown.
 	Unresolved int
 	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
@@ -276,6 +285,9 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	if err != nil {
 		return err
 	}
+	if o.OnDuplicate == Skip {
+		s.matchOlder(ctx, rows, matches)
+	}
 	withheld := map[int]bool{}
 	for i, row := range rows {
 		m, found := matches[row]
@@ -284,10 +296,13 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 		}
 		reason := m.describe(r.payment(row))
 		if m.evidence >= sameAmount {
-			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason})
+			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason, m.evidence == beforePeriod})
 			continue
 		}
 		action := o.OnDuplicate.action(m)
+		if action == Skip && o.StopAtStale && review.noteStale(m) {
+			action = Stop
+		}
 		if review.Matches++; m.later {
 			review.Later++
 		}

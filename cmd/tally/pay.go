@@ -41,6 +41,7 @@ type payFlags struct {
 	owner                        *ownerFlag
 
 	totals          totalsFlag
+	require         csvfile.Requirements
 	strict          bool
 	atomic, dryRun  bool
 	skip, repeat    bool
@@ -71,7 +72,11 @@ func newPay() *cobra.Command {
 	addColumnFlag(c, &f.columns, "column", "the CSV file")
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
 	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `TOTAL`, such as USD=1287.50; repeat the flag for each asset")
-	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, and columns that are neither known nor ignored with --column")
+	f.require.Flag = "--require"
+	flags.Var(&f.require, "require", "send nothing unless every row of the CSV file matches `HEADER=VALUE`; "+
+		"repeat the flag for other headers or alternative values")
+	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, and columns that are not known, "+
+		"required or ignored; never skip a row for a payment from before --duplicate-period")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
 	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
@@ -223,11 +228,11 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 	if err := f.book.load(); err != nil {
 		return err
 	}
-	var unanswered, unlisted error
+	var unanswered error
 	symbols := sync.OnceValues(func() (set map[string]bool, complete bool) {
 		page, err := p.node.Assets(ctx, wire.Page{}) // only one page, because any issuer can lengthen the list
-		if unlisted = err; err != nil {
-			return nil, false
+		if err != nil {
+			return nil, false // the reader then treats every symbol as possible
 		}
 		set = map[string]bool{}
 		for _, asset := range page.Items {
@@ -236,7 +241,7 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 		return set, page.Next == nil
 	})
 	p.file, err = payfile.Read(p.name, payfile.Options{
-		Book: f.book.book, Columns: f.columns, Payer: payer, Spender: spender,
+		Book: f.book.book, Columns: f.columns, Require: f.require, Payer: payer, Spender: spender,
 		DefaultAsset: f.asset, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
 		IsSymbol: func(text string) (is, known bool) {
 			set, complete := symbols()
@@ -250,7 +255,7 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 			return asset, err
 		},
 	})
-	return cmp.Or(unanswered, unlisted, exitError(exitConfig, err, ""))
+	return cmp.Or(unanswered, exitError(exitConfig, err, ""))
 }
 
 // findAsset resolves a symbol or an address. The error wraps payfile.ErrUnknownAsset if the network has no such asset.
@@ -283,6 +288,7 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {
 	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Progress: p.progress.status}
 	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
+	o.StopAtStale = p.flags.strict && p.flags.skip
 	o.AbandonAll = p.flags.restart && p.flags.repeat && !p.flags.skip
 	if p.flags.skip && p.flags.repeat {
 		o.OnDuplicate = payrun.Continue

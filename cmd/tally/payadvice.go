@@ -80,6 +80,21 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 	return hint + "; or, if no row of the file has been paid, use " + flags + " without --skip-duplicates"
 }
 
+// staleFailure asks whether a file is new, or the rest of a run from before the period. The suggested period is as short
+// as possible, because a longer one could reach the previous run of a regular job.
+func (p *payCommand) staleFailure(review *payrun.Review) error {
+	f, forNew := p.flags, "add --restart"
+	// In these cases, --restart alone would not pay every row.
+	if f.restart || f.repeat || f.resume || review.Matches > review.Stale {
+		forNew = "use --repeat-duplicates --restart without --skip-duplicates or --resume"
+	}
+	period := secondsFlag(time.Since(review.StaleSince).Truncate(time.Hour) + 2*time.Hour)
+	return &failure{code: exitDuplicates, name: "unfinishedRun",
+		err: fmt.Errorf("an interrupted run has a payment from before the duplicate period for %d of %s, starting on %s"+sentNothing,
+			review.Stale, countOf(len(p.run.Rows), "row"), describe.UTC(uint64(review.StaleSince.Unix()))),
+		hint: "if every row is a new payment, " + forNew + "; to finish the old payments, use --duplicate-period " + period.String()}
+}
+
 // repeatsFirst extends a hint for a file with repeated rows, because one payment accounts for only one of them.
 func (p *payCommand) repeatsFirst(hint string) string {
 	if len(p.repeated) == 0 {
@@ -105,6 +120,8 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			err: fmt.Errorf("a run that an earlier release began on %s has paid or signed some of these rows, and may be unfinished"+sentNothing,
 				describe.UTC(uint64(review.Undecided.Unix()))),
 			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
+	case review.Stale > 0:
+		return p.staleFailure(review)
 	case len(review.Conflicts) > 0 && (f.skip || !f.repeat):
 		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, the reference and the invoice text disagree about whether the row has been paid"+sentNothing,
 			len(review.Conflicts), countOf(len(p.run.Rows), "row")), p.repeatsFirst(f.conflictHint(review)))

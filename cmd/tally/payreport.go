@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/csv"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -65,6 +66,9 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	for _, note := range p.notes(review) {
 		line("note", "%s", note)
 	}
+	for _, warning := range p.olderWarnings(review) {
+		line("WARNING", "%s", warning)
+	}
 	fmt.Fprint(p.c.ErrOrStderr(), safetext.Escape(t.String()+p.duplicateRows(review)+p.rowsWith(payrun.Invalid, len(run.Rows))))
 }
 
@@ -97,10 +101,14 @@ func (p *payCommand) duplicatesText(review *payrun.Review) string {
 	switch rows := countOf(review.Matches, "row"); {
 	case review.Matches == 0 && len(review.Suspects) > 0:
 		return "POSSIBLY " + countOf(len(review.Suspects), "row")
+	case review.Matches == 0 && (review.Pruned || review.Predecessor != "" || review.SpenderOnly):
+		return "none found by an INCOMPLETE check of the payments"
 	case review.Matches == 0 && len(p.repeated) > 0:
 		return countOf(len(p.repeated), "row") + " REPEATED WITHIN THE FILE, and no matching payment"
 	case review.Matches == 0:
 		return "none"
+	case review.Stale > 0:
+		return countOf(review.Stale, "row") + " with a matching payment that is OLDER than the period"
 	case p.flags.skip && p.flags.repeat:
 		return fmt.Sprintf("skipping %d, and PAYING AGAIN %s with a matching payment", review.Later, countOf(review.Matches-review.Later, "row"))
 	case p.flags.skip && len(review.Conflicts) == 0:
@@ -124,6 +132,21 @@ func (p *payCommand) rowsWith(status payrun.Status, limit int) string {
 	return t.String()
 }
 
+// olderWarnings returns the sentences about rows that --skip-duplicates may pay again.
+func (p *payCommand) olderWarnings(review *payrun.Review) (warnings []string) {
+	if n := len(review.Unsearched); n > 0 {
+		warnings = append(warnings, fmt.Sprintf("The search for payments from before the duplicate period could not cover %s, "+
+			"starting with %s. If the file has rows of that age, they are paid again.", countOf(n, "journal"), review.Unsearched[0]))
+	}
+	older := slices.DeleteFunc(slices.Clone(review.Suspects), func(s payrun.Suspect) bool { return !s.Older })
+	if len(older) > 0 {
+		warnings = append(warnings, fmt.Sprintf("PAYING AGAIN %s, starting with line %d: the journals have an equal payment from "+
+			"before the duplicate period, which --skip-duplicates does not cover. Unless such rows are due again, delete them, "+
+			"or pass a --duplicate-period that is longer than the file's age.", countOf(len(older), "row"), p.run.Rows[older[0].Row].Line))
+	}
+	return warnings
+}
+
 // notes returns the sentences that the user should read before confirming.
 func (p *payCommand) notes(review *payrun.Review) []string {
 	notes := append([]string{}, p.file.Notes...)
@@ -145,7 +168,7 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount or reference. "+
 			"Such rows are paid, even with --skip-duplicates.", countOf(len(review.Suspects), "row"), p.run.Rows[review.Suspects[0].Row].Line))
 	}
-	if p.flags.skip && !review.Unfinished.IsZero() && review.Unfinished.Before(review.Since) {
+	if p.flags.skip && review.Stale == 0 && !review.Unfinished.IsZero() && review.Unfinished.Before(review.Since) {
 		notes = append(notes, "ROWS ARE SKIPPED because of an unfinished run that began on "+describe.UTC(uint64(review.Unfinished.Unix()))+
 			", before the duplicate period. If the file is a new set of payments, it needs --restart.")
 	}
@@ -204,7 +227,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		repeated := mapItems(p.repeated, func(r payrun.RepeatedRow) map[string]any {
 			return map[string]any{"line": rows[r.Row].Line, "earlierLine": rows[r.Earlier].Line}
 		})
-		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": p.notes(review),
+		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(p.notes(review), p.olderWarnings(review)...),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
 				"suspects": suspects, "repeated": repeated,

@@ -19,6 +19,12 @@ const (
 	lookalike            // harmless, but the header or a value resembles an execution date, an asset or an account
 	contradictory        // a row must not be paid to that payee, in that asset, today, or again
 	notOwed              // a row's amount is not owed
+	overlooked           // contradictory, under a header that 0.5.0 did not know
+	doubtful             // a row may be in another currency, so the command must warn
+	unapproved           // a row may lack its approval, so the command must warn
+	unknownDate          // a future execution date under an unknown header, which cannot be told from a due date
+	oddDate              // harmless: an execution date that has come, in a rare layout, or a dash for none
+	neverPaid            // harmless: a placeholder for the date of an earlier payment
 )
 
 // extraColumns are columns that an exporter adds to the payee, amount and reference. "|" separates the columns.
@@ -88,6 +94,15 @@ var allExtraColumns = []extraColumns{
 	{notOwed, "Type", "Vendor Bill", "Vendor Credit Note", nil},
 	{notOwed, "Open Balance", "{amount}", "{less}", nil},
 	{notOwed, "Zahlbetrag", "{amount}", "{less}", nil},
+
+	{overlooked, "Denomination Currency|Payment Currency", "{asset}|{asset}", "JPY|{asset}", withoutCurrency},
+	{overlooked, "Disbursement Date", "{past}", "{future}", nil},
+	{doubtful, "Billed in", "{asset}", "JPY", withCurrency},
+	{doubtful, "Invoice currency", "JPY", "see mail", withoutCurrency},
+	{unapproved, "Approval Status", "Approved", "Pending", nil},
+	{unknownDate, "Release date", "{past}", "{future}", nil},
+	{oddDate, "Payment date", "31/Dec/2020", "-", nil},
+	{neverPaid, "Paid on", "1900-01-01", "0001-01-01", nil},
 }
 
 // placeholders fills in the cells of a row. Dates are relative to today, so that they keep their meaning.

@@ -20,7 +20,7 @@ type payCorrection struct {
 }
 
 // payCorrections lists every accepted difference from a release. Rejecting a file that a release paid correctly is a
-// break, and does not belong here.
+// break, and does not belong here. Neither does silently paying a file that a release rightly stopped: see wantWarnings.
 var payCorrections = []*payCorrection{
 	{
 		releases: []string{"0.3.0", "0.4.0"},
@@ -82,6 +82,25 @@ var payCorrections = []*payCorrection{
 		wrong:     "paid a row without a reference again despite --skip-duplicates, if its invoice text was corrected",
 		pair:      func(row, earlier payRow) bool { return relate(row, earlier) == reworded },
 		treatedAs: unrelated,
+	}, {
+		releases: []string{"0.3.0", "0.5.0"},
+		wrong:    "paid a row despite another Denomination Currency or a future Disbursement Date",
+		run:      func(s payStep) bool { return s.file.has(overlooked) },
+	}, {
+		releases: []string{"0.4.0"},
+		wrong:    "stopped at currencies and dates in unknown columns, which may or may not concern the payment",
+		run:      func(s payStep) bool { return s.file.has(doubtful) || s.file.has(unknownDate) },
+		exit:     exitRejected,
+	}, {
+		releases: []string{"0.3.0", "0.4.0", "0.5.0"},
+		wrong:    "rejected an execution date such as 31/Dec/2020, or a dash for none",
+		run:      func(s payStep) bool { return s.file.has(oddDate) },
+		exit:     exitRejected,
+	}, {
+		releases: []string{"0.5.0"},
+		wrong:    "took a placeholder such as 1900-01-01 for the date of an earlier payment",
+		run:      func(s payStep) bool { return s.file.has(neverPaid) },
+		exit:     exitRejected,
 	},
 }
 

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"regexp"
 	"slices"
 	"testing"
 
@@ -19,7 +20,8 @@ func payReleases() []released.Release {
 }
 
 // The releases and this build run the same generated files and commands. After each command, the exit code and the
-// ledger must agree with one model, from which a release may deviate only as payCorrections says.
+// ledger must agree with one model, from which a release may deviate only as payCorrections says. This build must
+// also warn if it pays a file that a release rightly stopped.
 func TestPayDiffersOnlyByCorrections(t *testing.T) {
 	g := &payGenerator{Rand: network.Random(t)}
 	var scenarios []payScenario
@@ -43,12 +45,30 @@ func TestPayDiffersOnlyByCorrections(t *testing.T) {
 			t.Parallel()
 			c := n.newClerk(t)
 			for _, s := range trial.steps {
-				c.run(s.release, s.payStep, s.exit)
+				start := c.transcript.Len()
+				if c.run(s.release, s.payStep, s.exit); s.release == thisBuild && s.exit == 0 {
+					wantWarnings(t, s.payStep, c.transcript.String()[start:])
+				}
 				c.wantPaid(s.history)
 			}
 		})
 	}
 	t.Logf("%d calls compared in %d scenarios", commands, len(scenarios))
+}
+
+// wantWarnings checks the output for a file that this build has accepted. If any release rejected the file, silence is
+// allowed only if the file is harmless, or has a date in an unknown column.
+func wantWarnings(t *testing.T, s payStep, output string) {
+	f := s.file
+	rejected := slices.ContainsFunc(sinceThird, func(r released.Release) bool { return rulesOf(r.Name).earlyExit(s) == exitRejected })
+	excused := f.onlyUnit || slices.ContainsFunc([]effect{lookalike, oddDate, neverPaid, unknownDate}, f.has)
+	if !f.has(unapproved) && (!rejected || excused) {
+		return
+	}
+	header := f.extras[len(f.extras)-1].headers
+	if !regexp.MustCompile(`Check line \d+: "(` + header + `)"`).MatchString(output) {
+		t.Errorf("the file was paid without a warning about %q", header)
+	}
 }
 
 // A payTrial is a scenario with a release and a result for each step.

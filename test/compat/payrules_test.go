@@ -91,7 +91,7 @@ func (rules payRules) earlyExit(s payStep) int {
 		}
 	}
 	switch {
-	case s.file.has(contradictory), s.file.has(notOwed), s.file.unitContradicts():
+	case s.file.has(contradictory), s.file.has(notOwed), s.file.has(overlooked), s.file.unitContradicts():
 		return exitRejected
 	case s.has(resumeFlag) && !s.has(dryRunFlag):
 		return exitDuplicates

@@ -126,7 +126,7 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 			continue
 		}
 		f := g.file(g.traits()&^isPain, 2+g.IntN(3))
-		if extra.effect == contradictory { // another column could state the fact, and so take precedence
+		if extra.effect == contradictory || extra.effect == doubtful { // another column could state the fact, and so take precedence
 			f.extras, f.unit = nil, ""
 		}
 		f.add(extra)
