@@ -146,5 +146,5 @@ func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err 
 	if d, err = s.add(ctx, d, nil); err != nil || d.File == f {
 		return d, err
 	}
-	return s.merge(ctx, d, f)
+	return s.merge(ctx, d, f, fromFile)
 }

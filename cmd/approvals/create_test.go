@@ -239,7 +239,7 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 	st.mu.Unlock()
 	f.sign(cancellation, f.keys[:2]...)
 	f.waitFor(cancellation, inState("applied"))
-	f.waitFor(withdrawn, inState("failed"))
+	f.waitFor(withdrawn, inState("cancelled"))
 	if left := must(filepath.Glob(f.path(crypto.Keccak256([]byte("0")).String(), ".*"))); len(left) > 0 {
 		t.Errorf("the oldest finished draft was kept: %v", left)
 	}

@@ -62,8 +62,9 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	if d.failure != nil && unknown == nil && d.active() {
 		view.Obstacle = asRejection(d.failure).message
 	}
-	if view.review, err = p.review(d); problem == nil && err != nil {
-		problem, view.CanSign, view.CanSend = err, false, false
+	view.review, err = p.review(d)
+	if problem = cmp.Or(problem, err, p.loadError); problem != nil { // the review can read more assets
+		view.CanSign, view.CanSend = false, false
 	}
 	p.Draft = view
 	return p.render(w, problem)

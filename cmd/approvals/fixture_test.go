@@ -105,6 +105,7 @@ type fixture struct {
 	stop            func() error
 	offline, holds  atomic.Bool            // the proxy fails every call, or every submission
 	pruned          atomic.Bool            // the node no longer has the blocks that could prove an outcome
+	noHistory       atomic.Bool            // the node answers ledger_listDebits with an error
 	heldTransaction atomic.Pointer[[]byte] // the latest submission that the proxy did not forward
 	submissions     atomic.Int64           // counts the attempts to send a transaction
 	manual          bool                   // the service starts without its sender, so that the test decides when each draft is advanced
@@ -163,6 +164,10 @@ func (f *fixture) startProxy() string {
 		if held || f.offline.Load() {
 			w.WriteHeader(http.StatusBadGateway)
 			return
+		}
+		if f.noHistory.Load() { // the other method rejects the parameters
+			body = bytes.ReplaceAll(body, []byte("ledger_listDebits"), []byte("ledger_status"))
+			r.ContentLength = int64(len(body))
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if !f.pruned.Load() {

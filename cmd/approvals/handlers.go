@@ -107,7 +107,7 @@ func (s *Service) download(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// sign adds a wallet's signature. The signer is recovered from the stored body, and nothing else comes from the page.
+// sign adds a wallet's signature. The signer is recovered from the stored body, which the page cannot change.
 func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	var raw wire.Bytes
 	notHex := raw.UnmarshalText([]byte(r.PostForm.Get("signature")))
@@ -116,12 +116,15 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	if err = cmp.Or(notHex, invalid, err); err != nil {
 		return d, reject(http.StatusBadRequest, "the signature is malformed: %v", err)
 	}
-	if d.active() && d.File.SignedBy(signer) { // merge could take it for a complete copy, and send the draft again
+	if d.active() && d.File.SignedBy(signer) {
 		return d, nil
 	}
 	signed := &txfile.File{Network: d.File.Network, Body: d.File.Body}
 	signed.Add(ledger.SchemeTypedData, signature, signer)
-	return s.merge(r.Context(), d, signed)
+	if d.active() && s.unseenWarning(r, d) != "" {
+		return s.merge(r.Context(), d, signed, fromStalePage)
+	}
+	return s.merge(r.Context(), d, signed, fromPage)
 }
 
 // postVote returns the draft of a member's vote. Directors who make the same choice get the same draft.

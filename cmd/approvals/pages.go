@@ -182,6 +182,10 @@ func statusOf(d draft) string {
 	switch {
 	case d.Replaced == samePayment:
 		return "done by another transaction"
+	case d.Replaced == cancelled:
+		return "cancelled"
+	case d.Replaced == tooLate:
+		return "too late"
 	case d.Replaced != "":
 		return "replaced"
 	case d.Outcome == wire.OutcomePaid && (d.File.Body.Op.Kind() != ledger.KindTransfer || d.Cancels != nil):

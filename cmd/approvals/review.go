@@ -29,6 +29,7 @@ type review struct {
 
 	Duplicates, Suspects repeats
 	DuplicatesUnchecked  string // why the duplicate check is incomplete
+	DuplicatesDigest     string // see digestDuplicates
 
 	Rivals    []*summary // the other open drafts with the same nonce
 	Completes []*summary // the open drafts that would have enough signatures after this key change
@@ -84,7 +85,8 @@ func (p *page) review(d draft) (v review, err error) {
 	if v.Completes, err = p.completedBy(d); d.Replaced == samePayment {
 		return v, err
 	}
-	found, unchecked := p.findDuplicates(d)
+	found, unchecked := p.findDuplicates(p.Request.Context(), d)
+	v.DuplicatesDigest = digestDuplicates(found)
 	if unchecked != nil {
 		v.DuplicatesUnchecked = asRejection(unchecked).message
 	}
@@ -120,12 +122,14 @@ func (p *page) lookups(d draft) (l describe.Lookups) {
 
 // findDuplicates compares the organisation's payments in a draft with the other drafts and with the ledger. Withdrawn
 // drafts count, because they can still be paid. Two open drafts with one nonce do not, because only one can be.
-func (p *page) findDuplicates(d draft) ([]payrun.Resemblance, error) {
-	body := &d.File.Body
-	o := payrun.CompareOptions{Period: duplicatePeriod, Checks: func(payer crypto.Address) bool {
-		return p.owns(payer) || body.Op.Kind() == ledger.KindTransferFrom
+//
+// The period is measured from the draft's creation, so that a duplicate does not disappear while the draft waits.
+func (s *Service) findDuplicates(ctx context.Context, d draft) ([]payrun.Resemblance, error) {
+	body, period := &d.File.Body, duplicatePeriod+max(time.Since(d.Created), 0)
+	o := payrun.CompareOptions{Period: period, Accounts: s.Accounts, Checks: func(payer crypto.Address) bool {
+		return s.owns(payer) || body.Op.Kind() == ledger.KindTransferFrom
 	}}
-	for _, other := range p.store.list() {
+	for _, other := range s.store.list() {
 		switch {
 		case other.ID == d.ID:
 		case other.Outcome == wire.OutcomePaid:
@@ -134,9 +138,9 @@ func (p *page) findDuplicates(d draft) ([]payrun.Resemblance, error) {
 			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body})
 		}
 	}
-	ctx, cancel := context.WithTimeout(p.Request.Context(), duplicateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
 	defer cancel()
-	return payrun.Compare(ctx, p.Node, body, o)
+	return payrun.Compare(ctx, s.Node, body, o)
 }
 
 // brief describes another draft in one sentence.

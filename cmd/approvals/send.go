@@ -40,7 +40,7 @@ func (s *Service) requested(d draft) bool {
 	return d.active() && !d.Request.At.IsZero() && s.now().Sub(d.Request.At).Abs() < requestLifetime
 }
 
-// requestSend is the Send button. Its form has the number of declines that the page showed.
+// requestSend is the Send button. Its form has the declines and duplicates that the page showed.
 func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 	d, err := s.refresh(r.Context(), d)
 	if err != nil {
@@ -50,6 +50,7 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 	if err != nil {
 		return d, err
 	}
+	unseen := s.unseenWarning(r, d)
 	return s.store.update(d, func(d *draft) error {
 		switch {
 		case d.Outcome == wire.OutcomePaid: // the button was pressed twice
@@ -61,8 +62,11 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 			return reject(http.StatusConflict, "this draft was not sent, because it needs more signatures")
 		case r.PostForm.Has("declines") && r.PostForm.Get("declines") != strconv.Itoa(len(d.Declines)):
 			return reject(http.StatusConflict, "your request to send the draft was not carried out, because someone has declined it since you opened its page")
-		default:
+		case unseen == "":
 			d.request(s.now())
+		case !s.requested(*d): // otherwise the error would deny a request that is being carried out
+			return reject(http.StatusConflict, "your request to send the draft was not carried out, because %s; "+
+				"go back and review the draft", unseen)
 		}
 		return nil
 	})

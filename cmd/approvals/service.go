@@ -7,7 +7,7 @@
 //
 // Three rules protect the people who use it:
 //
-//  1. An approver sees what matters above the Sign button (review.go).
+//  1. An approver sees what matters above the Sign button (review.go, stalepage.go).
 //  2. Money moves only because someone has just asked for it (send.go).
 //  3. A page never invites a second payment (spender.go, lapsed.go).
 package approvals
@@ -102,10 +102,20 @@ func (s *Service) checkSigners(ctx context.Context, f *txfile.File) (*txfile.Pro
 	return keys, err
 }
 
-// merge adds the signatures of a copy of a draft. It ignores keys that have already signed. Unless the draft was
-// declined, a new signature that leaves it complete is a request to send it. So is a complete copy of a draft that has
-// been sent before, which lets a program retry.
-func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File) (draft, error) {
+// source is where signatures come from, which decides whether they are a request to send their draft.
+type source int
+
+const (
+	// A file asks if it completes the draft. A fully signed file also asks if it adds a signature, or if the draft has been
+	// sent before, which lets a program retry.
+	fromFile      source = iota
+	fromPage             // asks only if it completes the draft
+	fromStalePage        // never asks, because the signer has not seen a warning
+)
+
+// merge adds the signatures of a copy of a draft, and may request to send the draft unless it was declined. It ignores
+// keys that have already signed.
+func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from source) (draft, error) {
 	d, err := s.refresh(ctx, d)
 	if err != nil {
 		return d, err
@@ -115,7 +125,8 @@ func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File) (draf
 		return d, err
 	}
 	return s.store.update(d, func(d *draft) error {
-		asks := d.Sent && keys.Sufficient(signed.Signers())
+		fullySigned := from == fromFile && keys.Sufficient(signed.Signers())
+		asks, wasComplete := d.Sent && fullySigned, keys.Sufficient(d.File.Signers())
 		switch added := signed.Without(d.File.Signers()).Signers(); {
 		case d.Withdrawn:
 			return reject(http.StatusConflict, "this draft was withdrawn, so it accepts no signatures")
@@ -124,7 +135,7 @@ func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File) (draf
 		case len(added) > 0:
 			d.File = d.File.Without(nil) // a copy, because readers share the stored file
 			d.File.Merge(signed)
-			asks = keys.Sufficient(d.File.Signers())
+			asks = fullySigned || from != fromStalePage && !wasComplete && keys.Sufficient(d.File.Signers())
 		}
 		if asks && d.active() && len(d.Declines) == 0 {
 			d.request(s.now())

@@ -89,7 +89,7 @@ func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
 	}
 	f.expect(f.request("POST", cancellation+"/withdraw", ""), http.StatusConflict, "it is a cancellation")
 	f.sign(cancellation, f.keys[1:]...)
-	f.waitFor(sent, inState("failed"))
+	f.waitFor(sent, inState("cancelled"))
 	must(http.Post(chain.RPC[0], "application/json", bytes.NewReader(*f.heldTransaction.Load()))).Body.Close()
 	if got := f.received(); got != "200" {
 		t.Errorf("the payee received %s, want only the copied draft", got)
@@ -102,7 +102,7 @@ func TestWithdrawalStopsAnAttemptThatHasNotBegun(t *testing.T) {
 	page := f.create("1")
 	check(t, f.stop())
 	f.holds.Store(true)
-	seen := must(f.service.merge(t.Context(), f.service.store.list()[0], signed(f.file(page), f.keys[:2]...)))
+	seen := must(f.service.merge(t.Context(), f.service.store.list()[0], signed(f.file(page), f.keys[:2]...), fromFile))
 	must(f.service.withdraw(nil, seen))
 	check(t, f.service.advance(t.Context(), seen))
 	if f.heldTransaction.Load() != nil || f.service.store.list()[0].Sent {

@@ -14,13 +14,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// replacement says how far the transaction that spent a draft's nonce did the draft's work. It is empty if the
+// replacement says what the transaction that spent a draft's nonce means for the draft. It is empty if the
 // transaction was refused, is unrelated or is unknown.
 type replacement string
 
 const (
 	samePayment    replacement = "same"
 	similarPayment replacement = "similar" // a correction of the draft, or some of its payments
+	cancelled      replacement = "cancelled"
+	tooLate        replacement = "late" // the draft is a cancellation, and the transaction is not
 )
 
 // spender is the other transaction that has spent a draft's nonce.
@@ -29,6 +31,7 @@ type spender struct {
 	Refusal   string       // why a block refused it; empty if it was applied
 	Draft     *crypto.Hash // the service's draft of it, if there is one
 	Cancelled bool         // it is a cancellation
+	Target    bool         // it is the draft that the failed draft was meant to cancel
 	Sentences []describe.Sentence
 	More      int // the number of omitted sentences
 
@@ -61,7 +64,13 @@ func (s *Service) readSpender(ctx context.Context, d draft, receipt *wire.Receip
 	sp.replaced = compareBodies(&d.File.Body, sp.body)
 	// Two drafts that were open together share a nonce on purpose, whatever they pay.
 	rivals := unknown == nil && (d.Finished.IsZero() || other.Created.Before(d.Finished))
-	if sp.replaced == "" && rivals && !sp.Cancelled && d.Cancels == nil {
+	switch {
+	case sp.replaced != "":
+	case sp.Cancelled:
+		sp.replaced = cancelled
+	case d.Cancels != nil:
+		sp.replaced, sp.Target = tooLate, *d.Cancels == receipt.BodyHash
+	case rivals:
 		sp.replaced = similarPayment
 	}
 	return sp, nil

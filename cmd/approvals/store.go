@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
@@ -93,7 +94,24 @@ func (s *store) load(network *ledger.Network) error {
 		}
 		s.drafts[d.ID] = d
 	}
+	s.markCancellations()
 	return atomicfile.RemoveTemporary(s.dir)
+}
+
+// markCancellations completes the states of releases up to 0.5.0, which do not say that a cancellation won or lost.
+func (s *store) markCancellations() {
+	mark := func(loser, winner draft, as replacement) {
+		if loser.Outcome == wire.OutcomeFailed && winner.Outcome == wire.OutcomePaid && loser.Replaced == "" {
+			loser.Replaced = as
+			s.drafts[loser.ID] = loser
+		}
+	}
+	for _, d := range s.drafts {
+		if d.Cancels != nil {
+			mark(s.drafts[*d.Cancels], d, cancelled)
+			mark(d, s.drafts[*d.Cancels], tooLate)
+		}
+	}
 }
 
 func (s *store) read(d *draft, network *ledger.Network) error {

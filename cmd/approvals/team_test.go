@@ -4,10 +4,8 @@ package approvals
 
 import (
 	"cmp"
-	"encoding/hex"
 	"fmt"
 	"html"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -28,8 +26,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// TestRandomTeam plays a clerk and three approvers in random order, with key changes, restarts, restores, an unreachable
-// node and lapsed sign-ins. After each move, it compares the service with a model of the package's three rules.
+// TestRandomTeam plays a clerk and three approvers of two accounts in random order, with key changes, restarts, restores,
+// an unreachable node, lapsed sign-ins and pages that were left open. After each move, it compares the service with
+// a model of the package's three rules.
 func TestRandomTeam(t *testing.T) {
 	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("CAMPAIGN_SEED"), "1"), 10, 64))
 	teams := max(1, must(strconv.Atoi(cmp.Or(os.Getenv("CAMPAIGN_PERCENT"), "0"))))
@@ -44,25 +43,51 @@ type modelDraft struct {
 	file                      *txfile.File // with the signatures that the service has accepted
 	asked, rejected, declined bool
 	withdrawn                 bool
+	tab                       openPage // the page that an approver has left open, if any
 }
+
+// openPage is the form of a draft's page, and what the model knew when the page was loaded.
+type openPage struct {
+	form string
+	duplicates
+}
+
+// duplicates has the sorted paths of the other transactions that pay a draft's invoice.
+type duplicates struct{ paid, open []string }
+
+func (d duplicates) exist() bool { return len(d.paid)+len(d.open) > 0 }
+
+// A slot is a nonce of an account.
+type slot struct {
+	account crypto.Address
+	nonce   ledger.Nonce
+}
+
+func slotOf(file *txfile.File) slot { return slot{file.Body.Sender, file.Body.Nonce} }
 
 type team struct {
 	*fixture
 	random         *rand.Rand
 	secret, cookie string
 	stranger       crypto.Address
-	threshold      int
+	threshold      map[crypto.Address]int
 	drafts         []modelDraft
-	spent          map[ledger.Nonce]*txfile.File // every applied transaction
+	spent          map[slot]*txfile.File // every applied transaction
 	backup         string
 	backedUp       []modelDraft
 	history        []string
 	nextInvoice    int
+	reached        map[string]int // counts the rare situations
 }
 
 func newTeam(t *testing.T, random *rand.Rand) *team {
-	g := &team{fixture: newFixture(t), random: random, secret: apikey.NewSecret(), stranger: newKey().Address(), threshold: 2,
-		spent: map[ledger.Nonce]*txfile.File{}}
+	g := &team{fixture: newFixture(t), random: random, secret: apikey.NewSecret(), stranger: newKey().Address(),
+		spent: map[slot]*txfile.File{}, reached: map[string]int{}}
+	second := newKey()
+	g.threshold = map[crypto.Address]int{g.account: 2, second.Address(): 2}
+	g.account, g.template.Accounts = second.Address(), append(g.template.Accounts, second.Address())
+	g.fund("10000")
+	must(node.Pay(t.Context(), g.account, g.setKeys(2), client.PayOptions{}, second))
 	g.template.KeysFile, g.manual = filepath.Join(t.TempDir(), "keys.toml"), true
 	check(t, apikey.Add(t.Context(), g.template.KeysFile, apikey.Key{Name: "staff", Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf(g.secret)}))
 	g.restart()
@@ -75,10 +100,12 @@ func newTeam(t *testing.T, random *rand.Rand) *team {
 }
 
 func (g *team) play(moves int) {
-	onDrafts := []func(*modelDraft){g.approve, g.approve, g.approve, g.approve, g.approve, g.pressSend, g.pressSend, g.decline, g.withdraw, g.replace, g.payCopy}
+	onDrafts := []func(*modelDraft){g.approve, g.approve, g.approve, g.approve, g.approve, g.pressSend, g.pressSend,
+		g.decline, g.withdraw, g.replace, g.payCopy, g.payInvoice}
 	accidents := []func(){g.changeKeys, g.changeKeys, g.restartService, g.restartService, g.takeBackup, g.restore, g.restore, g.wait, g.lapse, g.toggleNode}
 	for range moves {
 		open := g.open()
+		g.account = g.template.Accounts[g.random.IntN(2)] // the sender of new files
 		switch n := g.random.IntN(10); {
 		case len(open) == 0 || n < 2 && len(open) < 4:
 			g.enter()
@@ -95,6 +122,12 @@ func (g *team) play(moves int) {
 		g.checkOutcome(&g.drafts[i])
 	}
 	g.Logf("%d moves, %d drafts, %d transactions applied, %d attempts", moves, len(g.drafts), len(g.spent), g.submissions.Load())
+	g.Log(g.reached)
+	for _, situation := range []string{"other account", "stale Sign", "stale Send", "surplus signature"} {
+		if g.reached[situation] == 0 && os.Getenv("CAMPAIGN_SEED")+os.Getenv("CAMPAIGN_PERCENT") == "" {
+			g.Errorf("the default seed does not reach the situation %q", situation)
+		}
+	}
 }
 
 func (g *team) note(what string, d *modelDraft) {
@@ -106,17 +139,27 @@ func (g *team) note(what string, d *modelDraft) {
 
 func (g *team) open() (open []*modelDraft) {
 	for i, d := range g.drafts {
-		if g.spent[d.file.Body.Nonce] == nil {
+		if g.spent[slotOf(d.file)] == nil {
 			open = append(open, &g.drafts[i])
 		}
 	}
 	return open
 }
 
-func (g *team) complete(d *modelDraft) bool { return len(d.file.Signatures) >= g.threshold }
+func (g *team) complete(d *modelDraft) bool {
+	return len(d.file.Signatures) >= g.threshold[d.file.Body.Sender]
+}
 
 func sameInvoice(a, b *txfile.File) bool {
-	return a.Body.Op.Kind() == ledger.KindTransfer && reflect.DeepEqual(a.Body.Op, b.Body.Op)
+	isPayment := a.Body.Op.Kind() == ledger.KindTransfer && b.Body.Op.Kind() == ledger.KindTransfer
+	return isPayment && reflect.DeepEqual(a.Body.Op, paidFrom(a.Body.Sender, b))
+}
+
+// paidFrom returns the payment of a file with another payer.
+func paidFrom(account crypto.Address, file *txfile.File) ledger.Operation {
+	leg := file.Body.Op.(*ledger.Transfer).Legs[0]
+	leg.From = account
+	return &ledger.Transfer{Legs: []ledger.Leg{leg}}
 }
 
 func (g *team) signIn(next string) reply {
@@ -179,7 +222,7 @@ func affordable(file *txfile.File) bool {
 // applicable reports whether the ledger would apply a file now. It rejects a key change that changes nothing.
 func (g *team) applicable(file *txfile.File) bool {
 	change, ok := file.Body.Op.(*ledger.SetKeys)
-	return affordable(file) && (!ok || int(change.Threshold) != g.threshold)
+	return affordable(file) && (!ok || int(change.Threshold) != g.threshold[file.Body.Sender])
 }
 
 // newFile returns a file whose body differs from every earlier one.
@@ -224,17 +267,39 @@ func (g *team) importFile(file *txfile.File) {
 	})
 }
 
+// usePage chooses between the open page and a reload, and reports whether the chosen page lacks a duplicate. A page shows
+// one duplicate for each row, so usePage reloads if the answer depends on which one that is.
+func (g *team) usePage(d *modelDraft) (stale bool) {
+	now, shown := g.duplicatesOf(d), d.tab.duplicates
+	stale = now.exist() && !shown.exist() || len(now.paid) > 0 && len(shown.paid) == 0
+	certain := stale || !now.exist() || reflect.DeepEqual(now, shown)
+	if d.tab.form == "" || !certain || d.declined || g.random.IntN(4) == 0 {
+		g.checkReview(d)
+		return false
+	}
+	g.note(fmt.Sprint("  on an open page, which is stale: ", stale), nil)
+	return stale
+}
+
+// approve adds a signature. A surplus one comes from a page that was opened before the draft was complete.
 func (g *team) approve(d *modelDraft) {
 	key := g.keys[g.random.IntN(len(g.keys))]
-	if d.withdrawn || g.complete(d) || d.file.SignedBy(key.Address()) {
+	if d.withdrawn || d.asked || d.file.SignedBy(key.Address()) {
 		return
 	}
 	g.note("sign", d)
-	g.checkReview(d)
-	s := signature(d.file, key)
-	if page := pathOf(d.file); g.press(page, page+"/sign", "signature=0x"+hex.EncodeToString(s[:])) != "" {
-		d.file = signed(d.file, key)
-		d.asked, d.rejected = g.complete(d) && !d.declined, false
+	stale, surplus := g.usePage(d), g.complete(d)
+	if page := pathOf(d.file); g.press(page, page+"/sign", withSignature(d.tab.form, d.file, key)) == "" {
+		return
+	}
+	switch d.file = signed(d.file, key); {
+	case d.declined || !g.complete(d):
+	case surplus:
+		g.reached["surplus signature"]++
+	case stale:
+		g.reached["stale Sign"]++
+	default:
+		d.asked, d.rejected = true, false
 	}
 }
 
@@ -243,8 +308,12 @@ func (g *team) pressSend(d *modelDraft) {
 		return
 	}
 	g.note("send", d)
-	g.checkReview(d)
-	if page := pathOf(d.file); g.press(page, page+"/send", "") != "" {
+	if page := pathOf(d.file); g.usePage(d) {
+		g.reached["stale Send"]++
+		g.withKey(func() {
+			g.expect(g.request("POST", page+"/send", d.tab.form), http.StatusConflict, "a duplicate payment")
+		})
+	} else if g.press(page, page+"/send", d.tab.form) != "" {
 		d.asked, d.rejected = true, false
 	}
 }
@@ -265,8 +334,9 @@ func (g *team) withdraw(d *modelDraft) {
 
 // replace submits another file with a draft's nonce, which must succeed exactly if the nonce's drafts are withdrawn.
 func (g *team) replace(d *modelDraft) {
+	g.account = d.file.Body.Sender
 	file := g.newFile(d.file.Body.Nonce, &ledger.Transfer{Legs: []ledger.Leg{g.invoice()}})
-	if !slices.ContainsFunc(g.open(), func(o *modelDraft) bool { return o.file.Body.Nonce == file.Body.Nonce && !o.withdrawn }) {
+	if !slices.ContainsFunc(g.open(), func(o *modelDraft) bool { return slotOf(o.file) == slotOf(file) && !o.withdrawn }) {
 		g.importFile(file)
 		return
 	}
@@ -276,6 +346,7 @@ func (g *team) replace(d *modelDraft) {
 // payCopy spends a draft's nonce outside the service, with a rebuilt copy if the account can afford one.
 func (g *team) payCopy(d *modelDraft) {
 	g.note("pay outside", d)
+	g.account = d.file.Body.Sender
 	file := g.newFile(d.file.Body.Nonce, d.file.Body.Op)
 	if !g.applicable(file) {
 		file.Body.Op = transfer(g.account, g.stranger, "1")
@@ -283,18 +354,36 @@ func (g *team) payCopy(d *modelDraft) {
 	g.apply(file)
 }
 
+// payInvoice pays a draft's invoice outside the service, with another nonce and from either account. Approvers who have
+// the draft's page open then press its buttons.
+func (g *team) payInvoice(d *modelDraft) {
+	if d.file.Body.Op.Kind() != ledger.KindTransfer || !affordable(d.file) || d.withdrawn || d.asked {
+		return
+	}
+	g.checkReview(d)
+	g.note("pay the invoice", d)
+	g.apply(g.newFile(g.freeNonce(), paidFrom(g.account, d.file)))
+	for tries := 0; tries < 3 && !g.complete(d); tries++ {
+		g.approve(d)
+	}
+	g.checkSending()
+	if g.spent[slotOf(d.file)] == nil {
+		g.pressSend(d)
+	}
+}
+
 func (g *team) apply(file *txfile.File) {
-	must(node.SubmitAndWait(g.Context(), must(signed(file, g.keys[:g.threshold]...).Raw(node.Network()))))
+	must(node.SubmitAndWait(g.Context(), must(signed(file, g.keys[:g.threshold[file.Body.Sender]]...).Raw(node.Network()))))
 	g.applied(file)
 }
 
 func (g *team) applied(file *txfile.File) {
 	if change, ok := file.Body.Op.(*ledger.SetKeys); ok {
-		g.threshold = int(change.Threshold)
+		g.threshold[file.Body.Sender] = int(change.Threshold)
 	}
-	g.spent[file.Body.Nonce] = file
+	g.spent[slotOf(file)] = file
 	for i := range g.drafts {
-		if g.drafts[i].file.Body.Nonce == file.Body.Nonce {
+		if slotOf(g.drafts[i].file) == slotOf(file) {
 			g.checkOutcome(&g.drafts[i])
 		}
 	}
@@ -303,7 +392,7 @@ func (g *team) applied(file *txfile.File) {
 // changeKeys switches between the thresholds 1 and 2, with a draft or outside the service.
 func (g *team) changeKeys() {
 	g.note("change keys", nil)
-	if file := g.newFile(g.freeNonce(), g.setKeys(3-g.threshold)); g.random.IntN(2) == 0 {
+	if file := g.newFile(g.freeNonce(), g.setKeys(3-g.threshold[g.account])); g.random.IntN(2) == 0 {
 		g.apply(file)
 	} else {
 		g.importFile(file)
@@ -356,20 +445,38 @@ func (g *team) toggleNode() {
 	g.note(fmt.Sprint("submissions are lost: ", g.holds.Load()), nil)
 }
 
-func (g *team) isDuplicate(d *modelDraft) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(g.spent)), func(paid *txfile.File) bool { return sameInvoice(d.file, paid) }) ||
-		slices.ContainsFunc(g.open(), func(o *modelDraft) bool { return o.file.Body.Nonce != d.file.Body.Nonce && sameInvoice(d.file, o.file) })
+func (g *team) isDuplicate(d *modelDraft) bool { return g.duplicatesOf(d).exist() }
+
+func (g *team) duplicatesOf(d *modelDraft) (found duplicates) {
+	for _, paid := range g.spent {
+		if sameInvoice(d.file, paid) {
+			found.paid = append(found.paid, pathOf(paid))
+		}
+	}
+	for _, o := range g.open() {
+		if slotOf(o.file) != slotOf(d.file) && sameInvoice(d.file, o.file) {
+			found.open = append(found.open, pathOf(o.file))
+		}
+	}
+	slices.Sort(found.paid)
+	slices.Sort(found.open)
+	return found
 }
 
-// checkReview checks rule 1: each warning precedes the Sign or Send button exactly if it applies.
+// checkReview checks rule 1: each warning precedes the Sign or Send button exactly if it applies. The page stays open.
 func (g *team) checkReview(d *modelDraft) {
 	button := `id="sign"`
 	if g.complete(d) {
 		button = `id="send"`
 	}
-	above, _, found := strings.Cut(g.visit(pathOf(d.file)), button)
+	page := g.visit(pathOf(d.file))
+	d.tab = openPage{formOf(page), g.duplicatesOf(d)}
+	above, _, found := strings.Cut(page, button)
 	if !found {
 		g.Fatalf("rule 1: the page lacks %s:\n%s", button, above)
+	}
+	if strings.Contains(above, "from your other account") {
+		g.reached["other account"]++
 	}
 	payment, isPayment := d.file.Body.Op.(*ledger.Transfer)
 	want := map[string]bool{
@@ -378,8 +485,9 @@ func (g *team) checkReview(d *modelDraft) {
 	}
 	if change, ok := d.file.Body.Op.(*ledger.SetKeys); ok {
 		for _, o := range g.open() {
-			if o.file.Body.Nonce != d.file.Body.Nonce {
-				want[`href="`+pathOf(o.file)+`"`] = !g.complete(o) && len(o.file.Signatures) >= int(change.Threshold)
+			if slotOf(o.file) != slotOf(d.file) {
+				want[`href="`+pathOf(o.file)+`"`] = o.file.Body.Sender == d.file.Body.Sender &&
+					!g.complete(o) && len(o.file.Signatures) >= int(change.Threshold)
 			}
 		}
 	}
@@ -396,7 +504,7 @@ func (g *team) checkSending() {
 	for i := range g.drafts {
 		d := &g.drafts[i]
 		id, before := d.file.Network.BodyHash(&d.file.Body), g.submissions.Load()
-		d.asked = d.asked && g.complete(d) && g.spent[d.file.Body.Nonce] == nil
+		d.asked = d.asked && g.complete(d) && g.spent[slotOf(d.file)] == nil
 		err := g.service.advance(g.Context(), must(g.service.store.get(id)))
 		switch sent := g.submissions.Load() > before; {
 		case sent != d.asked:
@@ -415,7 +523,7 @@ func (g *team) checkSending() {
 
 // checkOutcome checks rule 3: a page says what spent its draft's nonce, and never says Failed of a paid invoice.
 func (g *team) checkOutcome(d *modelDraft) {
-	spender := g.spent[d.file.Body.Nonce]
+	spender := g.spent[slotOf(d.file)]
 	if spender == nil {
 		return
 	}

@@ -36,7 +36,7 @@ func TestApprovalsResume(t *testing.T) {
 		browser, err := n.serveApprovals(filepath.Join(n.home, "apikeys.toml"))
 		check(t, err)
 		for draft, status := range map[string]string{
-			drafts.Paid: "paid", drafts.Cancelled: "failed", drafts.Cancellation: "applied", drafts.Sent: "sent, outcome unknown",
+			drafts.Paid: "paid", drafts.Cancelled: "cancelled", drafts.Cancellation: "applied", drafts.Sent: "sent, outcome unknown",
 			drafts.Withdrawn: "withdrawn, not cancelled", drafts.HalfSigned: "awaiting signatures",
 		} {
 			waitStatus(t, browser, draft, status)
@@ -59,7 +59,7 @@ func TestApprovalsResume(t *testing.T) {
 		check(t, browser.Sign(drafts.HalfSigned, "erin"))
 		waitStatus(t, browser, drafts.HalfSigned, "paid")
 		waitStatus(t, browser, drafts.Paid, "paid")
-		waitStatus(t, browser, drafts.Cancelled, "failed")
+		waitStatus(t, browser, drafts.Cancelled, "cancelled")
 		waitStatus(t, browser, drafts.Cancellation, "applied")
 		waitStatus(t, browser, drafts.Withdrawn, "withdrawn, not cancelled")
 		if paid, _ := before.Sub(n.balance(homes.Treasury)); paid != ledger.NewAmount(400+800) {

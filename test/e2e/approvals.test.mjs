@@ -259,7 +259,7 @@ test("a draft that hands over the account has a warning, and is withdrawn and ca
   for (const user of phones.slice(1)) await sign(user, clerk.page.url());
   await reaches(phones[2], "applied");
   await clerk.open(url);
-  await reaches(clerk, "failed");
+  await reaches(clerk, "cancelled");
 });
 
 test("a director's vote passes a proposal", async () => {
