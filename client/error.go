@@ -37,6 +37,7 @@ const (
 	NameIdempotencyKey      = "idempotencyKey"      // the key is invalid, or other options do not allow one
 	NameIdempotencyConflict = "idempotencyConflict" // the key belongs to another payment or network
 	NameIdempotencyStore    = "idempotencyStore"    // the store failed, or its record is corrupt
+	NameIdempotencyPending  = "idempotencyPending"  // the key has a pending transaction other than the stored one
 
 	NameHistoryChanged = wire.NameHistoryChanged // the block of a stored receipt or a cursor now has another hash
 )

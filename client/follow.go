@@ -241,13 +241,14 @@ func (f *follower) pass(ctx context.Context, one *Client, n wire.Notice) error {
 	return nil
 }
 
-// retainedBlock returns a zero block if the node does not serve the block. It fails only if a retry may succeed.
+// retainedBlock returns a zero block if the node does not serve the block. It fails if a retry may succeed, or if the
+// node rejects the API key.
 func (c *Client) retainedBlock(ctx context.Context, height uint64) (*wire.Block, error) {
 	block, err := c.block(ctx, height)
 	if err == nil {
 		return block, nil
 	}
-	if e := asError(ctx, "", err); e.Temporary() || e.Name == NameTimeout {
+	if e := asError(ctx, "", err); e.Temporary() || e.Name == NameTimeout || e.accessDenied() && !IsNotPermitted(e) {
 		return nil, e
 	}
 	return &wire.Block{}, nil

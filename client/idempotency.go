@@ -84,7 +84,14 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 		}
 		refusal, failure, failedAt = nil, nil, version
 		if r.Outcome == wire.OutcomeUnknown {
-			receipt, e := p.finishAttempt(ctx, r, version+1)
+			receipt, e := p.checkResend(ctx, r, version+1)
+			if e != nil && e.Name != NameTimeout { // a store may reject an ended context, which would hide the error
+				failure = e
+				continue
+			}
+			if receipt == nil && e == nil {
+				receipt, e = p.finishAttempt(ctx, r, version+1)
+			}
 			if e == nil || e.Outcome != wire.OutcomeFailed {
 				return plain(receipt, e)
 			}
@@ -122,6 +129,7 @@ func (p *payCall) storeAttempt(ctx context.Context, version int) *Error {
 	if e != nil {
 		return e
 	}
+	p.lookedUpFor = tx.BodyHash
 	created, e := p.store(ctx, p.newRecord(tx), version)
 	if created || e != nil {
 		return e
@@ -142,9 +150,7 @@ func (p *payCall) finishAttempt(ctx context.Context, r keyRecord, version int) (
 	receipt, e := paymentResult(s.wait(ctx))
 	switch {
 	case e == nil:
-		receipt.Adopted = r.Adopted
-		r.Outcome, r.Receipt = wire.OutcomePaid, receipt
-		_, _ = p.store(ctx, r, version) // if this fails, the next call gets the receipt from a node
+		p.storeReceipt(ctx, r, receipt, version)
 	case e.Outcome == wire.OutcomeFailed:
 		r.Outcome = wire.OutcomeFailed
 		if _, unstored := p.store(ctx, r, version); unstored != nil {
@@ -154,6 +160,13 @@ func (p *payCall) finishAttempt(ctx context.Context, r keyRecord, version int) (
 		e.Hint = sameKeyHint
 	}
 	return receipt, e
+}
+
+// storeReceipt records that an attempt is paid. If that fails, the next call gets the receipt from a node.
+func (p *payCall) storeReceipt(ctx context.Context, r keyRecord, receipt *wire.Receipt, version int) {
+	receipt.Adopted = r.Adopted
+	r.Outcome, r.Receipt = wire.OutcomePaid, receipt
+	_, _ = p.store(ctx, r, version)
 }
 
 func (p *payCall) store(ctx context.Context, r keyRecord, version int) (created bool, e *Error) {

@@ -17,23 +17,32 @@ func (p *payCall) adopt(ctx context.Context, version int) (found *keyRecord, e *
 		return nil, nil
 	}
 	if found, e = p.lookUp(ctx); e != nil {
-		unknown := *e
-		unknown.Outcome, unknown.Hint = wire.OutcomeUnknown, cmp.Or(e.Hint, sameKeyHint)
-		unknown.Message = "cannot check whether the idempotency key has already paid: " + e.Message
-		return nil, &unknown
+		return nil, lookupFailure(e)
 	}
 	// A mempool can still hold an attempt that has failed.
 	if found == nil || found.Outcome == wire.OutcomeUnknown && slices.Contains(p.failed, found.BodyHash) {
 		return nil, nil
 	}
-	created, e := p.store(ctx, *found, version)
-	if e != nil {
+	if e := p.storeFound(ctx, *found, version); e != nil {
 		return nil, e
 	}
-	if !created {
-		return nil, p.hiddenVersion(version)
-	}
+	p.lookedUpFor = found.BodyHash
 	return found, nil
+}
+
+// storeFound stores the result of a lookup. Its error stands unless another caller has stored that version.
+func (p *payCall) storeFound(ctx context.Context, found keyRecord, version int) *Error {
+	if created, e := p.store(ctx, found, version); created || e != nil {
+		return e
+	}
+	return p.hiddenVersion(version)
+}
+
+func lookupFailure(e *Error) *Error {
+	unknown := *e
+	unknown.Outcome, unknown.Hint = wire.OutcomeUnknown, cmp.Or(e.Hint, sameKeyHint)
+	unknown.Message = "cannot check whether the idempotency key has already paid: " + e.Message
+	return &unknown
 }
 
 // lookUp returns a record of the payment if a node has it. Like prepare, it waits for nodes that are temporarily
@@ -51,8 +60,8 @@ func (p *payCall) lookUp(ctx context.Context) (*keyRecord, *Error) {
 	}
 }
 
-// lookUpRound returns the first definite answer. If the only reachable nodes lack the method, it finds nothing. retry
-// reports whether another round can help.
+// lookUpRound returns the first definite answer, or a better one from a node with more history. If the only reachable nodes
+// lack the method, it finds nothing. retry reports whether another round can help.
 func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *Error, retry bool) {
 	var unreachable *Error
 	unsupported := false
@@ -60,6 +69,9 @@ func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *E
 		found, err := p.lookUpOn(ctx, p.client.At(at))
 		if err == nil {
 			p.client.current.Store(int32(at))
+			if found = p.lookUpOlder(ctx, at, found); found == nil && ctx.Err() != nil {
+				return nil, &Error{Name: NameTimeout, Message: "the context ended during the lookup", cause: ctx.Err()}, false
+			}
 			return found, nil, false
 		}
 		e := asError(ctx, "", err)

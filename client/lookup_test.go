@@ -135,6 +135,13 @@ func TestACheckpointDetectsAReplacedBlock(t *testing.T) {
 	}
 }
 
+func TestARejectedKeyDoesNotSkipACheckpoint(t *testing.T) {
+	n := newFake(t, "net-a")
+	n.fails("ledger_getBlock", wire.CodeInvalidInput, wire.ErrorData{Name: "keyUnknown"})
+	f := &follower{passed: Checkpoint{3, crypto.Hash{3}}}
+	wants(t, f.pass(t.Context(), dial(t, n), wire.Notice{}), "keyUnknown")
+}
+
 func TestBuildCopiesTheOperation(t *testing.T) {
 	p := newKeyedPayment(t)
 	body, err := dial(t, newNonceLedger(t).fakeNode).Build(t.Context(), p.sender, p.op, BuildOptions{})

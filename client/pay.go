@@ -59,7 +59,7 @@ type PayOptions struct {
 // different payment fails with NameIdempotencyConflict, which has no Outcome. A call without signers finishes a stored
 // payment, and fails with ledger.CodeUnauthorized if it would have to sign.
 //
-// If the store has no record of the key, or only a failure, Pay asks a node for the payment, and adopts it instead of
+// Unless the store has a receipt for the key, Pay first asks the nodes for the payment, and adopts it instead of
 // paying again: see Receipt.Adopted, and docs/PAYMENTS.md for the limits. If a recovery has replaced the block of a stored
 // receipt, the error is NameHistoryChanged, which has no Outcome.
 //
@@ -156,6 +156,8 @@ type payCall struct {
 	body    ledger.Body   // only the nonce changes between attempts
 	maxSkip ledger.Nonce  // the next attempt skips a random number of nonces up to this
 	failed  []crypto.Hash // the body hashes of the key's attempts that are known to have failed
+
+	lookedUpFor crypto.Hash // the body hash of the attempt that this call has signed or adopted after a lookup
 }
 
 // widenSkip widens the range from which the next attempt picks a random nonce. If competing senders all retried

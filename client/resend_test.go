@@ -1,0 +1,61 @@
+package client
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// hangs makes a method answer only after the test. It calls arrived first.
+func (n *fakeNode) hangs(t *testing.T, method string, arrived func()) {
+	n.on(method, func([]json.RawMessage) (any, *fakeError) {
+		arrived()
+		<-t.Context().Done()
+		return nil, nil
+	})
+}
+
+// leaveUnknown stores an attempt that the ledger has not applied.
+func (p keyedPayment) leaveUnknown(t *testing.T, l *nonceLedger) {
+	l.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, rejection(ledger.CodeInsufficientBalance) })
+	_, err := p.pay(t, dial(t, l.fakeNode))
+	wants(t, err, "insufficientBalance")
+	l.on(sync_, l.commit)
+}
+
+func TestAnAttemptWaitsForAnotherPendingOneUntilThatFails(t *testing.T) {
+	setOptionalWait(t, time.Hour)
+	l, p := newNonceLedger(t), newKeyedPayment(t)
+	p.leaveUnknown(t, l)
+	c, body := dial(t, l.fakeNode), p.record(t).Tx
+	body.Nonce++
+	other, _ := c.SignPayment(t.Context(), body, p.signers...)
+	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentPending, Raw: other.Raw})
+	_, err := p.pay(t, c)
+	if e := wants(t, err, NameIdempotencyPending); e.Outcome != wire.OutcomeUnknown || *e.Submitted != other.Hash {
+		t.Errorf("%#v", e)
+	}
+	l.wantPayments(t, 0)
+	l.lock.Lock()
+	l.spent[other.Nonce] = receiptOf(other, ledger.CodeInsufficientBalance)
+	l.lock.Unlock()
+	if r := p.mustPay(t, c); r.Adopted || r.Nonce != 0 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestASilentLookupDoesNotHideAnAttemptsReceipt(t *testing.T) {
+	l, p := newNonceLedger(t), newKeyedPayment(t)
+	p.leaveUnknown(t, l)
+	c := dial(t, l.fakeNode)
+	if _, err := c.SubmitAndWait(t.Context(), p.record(t).Raw); err != nil {
+		t.Fatal(err)
+	}
+	l.hangs(t, findPayment, func() {})
+	if r := p.mustPay(t, c); r.Adopted || p.record(t).Outcome != wire.OutcomePaid {
+		t.Errorf("%+v", r)
+	}
+}
