@@ -4,7 +4,7 @@ import { copyOf, findMisplaced, startNow } from "./arguments.js";
 import { toHex } from "./bytes.js";
 import { type DepositBatch, type DepositOptions, followDeposits } from "./deposits.js";
 import type { Draft } from "./draft.js";
-import { invalidArgument, NodeError, PaymentError, TallystickError } from "./errors.js";
+import { invalidArgument, NodeError, PaymentError, rpcCodes, TallystickError } from "./errors.js";
 import { checkKey, hasTag, type IdempotencyStore, Journal, MemoryStore } from "./idempotency.js";
 import { stringifyJson } from "./json.js";
 import { asNodeError, Nodes } from "./nodes.js";
@@ -106,8 +106,7 @@ export class Client {
    * it waits. An idle network makes one at every heartbeat.
    */
   async receiptProof(hash: string, options: SendOptions = {}): Promise<string> {
-    const result = await withTimeout(timeoutOf(options), options.signal, (signal) => this.#awaitProof(hash, signal));
-    const proof = found(result, `the transaction ${hash}`);
+    const proof = await withTimeout(timeoutOf(options), options.signal, (signal) => this.#awaitProof(hash, signal));
     // Another transaction's proof would pass verification.
     if (proof.receipt?.hash !== hash.toLowerCase()) {
       throw new TallystickError("invalidProof", `the node's receipt proof is not for the transaction ${hash}`);
@@ -196,10 +195,15 @@ export class Client {
   }
 
   // awaitProof keeps asking the node that has the receipt, because another node may not have the transaction yet.
-  #awaitProof(hash: string, signal: AbortSignal): Promise<Result<"ledger_getFullReceiptProof">> {
+  #awaitProof(hash: string, signal: AbortSignal): Promise<NonNullable<Result<"ledger_getFullReceiptProof">>> {
     return this.#nodes.ask(async (endpoint) => {
       for (const backoff = new Backoff(); ; ) {
         const result = await endpoint.call("ledger_getFullReceiptProof", [hash], signal).catch(asNodeError);
+        if (result === null) {
+          // An error leads to the next node, which may have more history.
+          const message = `the transaction ${hash} was not found in the blocks that node ${endpoint.url} retains`;
+          throw new NodeError("notFound", message, { node: endpoint.url, rpcCode: rpcCodes.notFound });
+        }
         if (!(result instanceof NodeError)) return result;
         if (result.code === "notYetProvable") await backoff.pause(signal);
         if (result.code !== "notYetProvable" || signal.aborted) throw result;

@@ -27,7 +27,10 @@ export interface Deposit {
   reference: string;
   /** The ID of the hold, if the type is `holdCaptured`. */
   hold?: string;
-  /** The reference that the hold was created with. Only `client.deposits` sets it, unless the nodes have pruned that block. */
+  /**
+   * The reference that the hold was created with. Only `client.deposits` sets it. It is undefined, and not empty, if the nodes
+   * have pruned that block or a gateway does not offer the hold's history.
+   */
   holdReference?: string;
   /** The transaction's hash. */
   hash: string;
@@ -171,7 +174,7 @@ class Follower {
     private position: Position | undefined, // every deposit up to here has been yielded
     private readonly signal: AbortSignal | undefined,
   ) {
-    this.#holds = new HoldReferences(nodes, signal);
+    this.#holds = new HoldReferences(nodes, accounts, signal);
   }
 
   get cursor(): string | undefined {
@@ -204,9 +207,7 @@ class Follower {
         checked = true;
       }
       const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
-      for (const deposit of deposits) {
-        if (deposit.hold) deposit.holdReference = await this.#holds.find(deposit.hold, deposit.height);
-      }
+      if (isNew && receipt) await this.#holds.complete(receipt, deposits);
       const isDue = deposits.length > 0 || performance.now() - this.#reportedAt >= progressIntervalMs;
       if (isNew && receipt) this.position = { ...cursor, hash: shortHash(receipt.blockHash) };
       else if (isNew && isDue) this.position = { ...cursor, hash: await hashAt(socket, cursor.height) };

@@ -13,6 +13,7 @@ export type ErrorCode =
   | "idempotencyKey"
   | "idempotencyConflict"
   | "idempotencyStore"
+  | "idempotencyPending" // the key has a pending transaction other than the stored one
   | "cursorPruned"
   | "historyChanged" // a recovery has replaced the block of a stored receipt or cursor
   | "invalidProof"
@@ -79,7 +80,7 @@ export class PaymentError extends TallystickError {
   constructor(
     /**
      * `failed`: nothing was paid, and you may try again. `unknown`: the payment may have been made, or may be made later;
-     * repeat the call with the same idempotency key, or pass `transaction` to `send`.
+     * repeat the call with the same idempotency key or, without a key, pass `transaction` to `send`.
      */
     readonly outcome: "failed" | "unknown",
     code: ErrorCode,

@@ -1,61 +1,152 @@
 // Finds the reference of a hold, which the event of its capture lacks.
 import { NodeError, rpcCodes } from "./errors.js";
-import { asNodeError, type Nodes } from "./nodes.js";
+import { asNodeError, type Nodes, readRounds, retryAfterMs } from "./nodes.js";
+import type { Receipt } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
-import type { Endpoint } from "./transport.js";
+import { type Endpoint, isNotOffered, type Method, type Params, type Result } from "./transport.js";
+import { Backoff } from "./waiting.js";
 
-const maxCached = 1024;
+const maxCached = 65_536; // many times the number of holds in one transaction
+
+type Place = Pick<Receipt, "height" | "index">;
+
+interface Capture extends Place {
+  hold: string;
+  to: string;
+}
+
+/** A hold's reference, or the reason why a node can never return it. */
+type Answer = { reference: string } | "pruned" | "notOffered";
 
 export class HoldReferences {
-  readonly #cache = new Map<string, string | undefined>(); // a hold can be captured in many parts
+  // Each hold's reference or, failing that, its earliest known capture. A search starts before that capture, so that a
+  // receipt with many holds is downloaded once.
+  readonly #known = new Map<string, string | Place>();
+  // These last until a receipt is complete, so that a retry continues the work and the next receipt asks again.
+  readonly #missing = new Set<string>();
+  readonly #notOffered = new Set<string>();
 
   constructor(
     private readonly nodes: Nodes,
+    private readonly accounts: Set<string>,
     private readonly signal: AbortSignal | undefined,
   ) {}
 
-  /** Returns undefined if no node retains the hold's creation. It throws a NodeError if a later call may find it. */
-  async find(hold: string, captureHeight: number): Promise<string | undefined> {
-    if (this.#cache.has(hold)) return this.#cache.get(hold);
-    const reference = await this.#ask(hold, captureHeight);
-    if (this.#cache.size === maxCached) this.#cache.clear();
-    this.#cache.set(hold, reference);
-    return reference;
+  /**
+   * Sets `holdReference` in a receipt's deposits. It stays undefined only if the nodes have pruned the hold's creation, or
+   * do not offer the methods. Any other failure is a NodeError.
+   */
+  async complete(receipt: Receipt, deposits: { hold?: string; to: string; holdReference?: string }[]): Promise<void> {
+    const place = { height: receipt.height, index: receipt.index };
+    this.#learn(receipt.events, place);
+    for (const deposit of deposits) {
+      const { hold, to } = deposit;
+      if (!hold) continue;
+      deposit.holdReference = this.#missing.has(hold) ? undefined : await this.#find({ ...place, hold, to });
+      if (deposit.holdReference === undefined) this.#missing.add(hold);
+      else this.#known.set(hold, deposit.holdReference);
+    }
+    this.#missing.clear();
+    this.#notOffered.clear();
   }
 
-  // If a node has pruned the hold's creation, the deposits do not wait for other nodes that are down or lagging.
-  async #ask(hold: string, captureHeight: number): Promise<string | undefined> {
-    const latestErrors = new Map<Endpoint, NodeError>();
-    const question = (endpoint: Endpoint) =>
-      this.#findOn(endpoint, hold, captureHeight).catch((error) => {
-        latestErrors.set(endpoint, asNodeError(error));
-        throw error;
-      });
-    const result = await this.nodes.ask(question, this.signal).catch(asNodeError);
-    if (typeof result === "string") return result;
-    this.signal?.throwIfAborted();
-    const errors = [...latestErrors.values()];
-    if (errors.some(isOverload) || errors.every(({ temporary }) => temporary)) throw errors.find(isOverload) ?? result;
+  #learn(events: Receipt["events"], place?: Place): void {
+    if (this.#known.size > maxCached) {
+      for (const oldest of [...this.#known.keys()].slice(0, maxCached / 2)) this.#known.delete(oldest);
+    }
+    for (const event of events) {
+      if ((event.type !== "holdCreated" && event.type !== "holdCaptured") || !this.accounts.has(event.to)) continue;
+      const known = this.#known.get(event.hold);
+      if (event.type === "holdCreated") this.#known.set(event.hold, event.reference);
+      else if (place && typeof known !== "string" && (!known || isBefore(place, known))) this.#known.set(event.hold, place);
+    }
+  }
+
+  async #find(capture: Capture): Promise<string | undefined> {
+    const known = this.#known.get(capture.hold);
+    if (typeof known === "string") return known;
+    for (let round = 1, backoff = new Backoff(); ; round++) {
+      const errors: NodeError[] = [];
+      const answers: Answer[] = [];
+      for await (const endpoint of this.nodes.readers(errors, this.signal)) {
+        const answer = await this.#findOn(endpoint, capture).catch(asNodeError);
+        if (answer instanceof NodeError) errors.push(answer);
+        else if (typeof answer === "string") answers.push(answer);
+        else return answer.reference;
+      }
+      this.signal?.throwIfAborted();
+      const obstacle = obstacleIn(errors, answers);
+      if (!obstacle) return undefined;
+      if (!obstacle.temporary || round === readRounds) throw obstacle;
+      await backoff.pause(this.signal, retryAfterMs(errors));
+    }
+  }
+
+  async #findOn(endpoint: Endpoint, capture: Capture): Promise<Answer> {
+    let { height } = await this.nodes.recentStatus(endpoint, this.signal);
+    if (height < capture.height) ({ height } = await this.nodes.status(endpoint, this.signal));
+    const open = await this.#callIfOffered(endpoint, "ledger_getHold", [capture.hold]);
+    if (open) return open;
+    const answer = await this.#search(endpoint, capture).catch(async (error): Promise<Answer> => {
+      const { code, rpcCode } = asNodeError(error);
+      if (code === "unknownHeight") throw lagging(endpoint, capture);
+      // A bound API key gets notPermitted for a hold that the node does not know, but also if the key has lost the account.
+      if (code === "notPermitted") await endpoint.call("ledger_getAuthority", [capture.to], this.signal);
+      else if (rpcCode !== rpcCodes.notFound) throw error;
+      return "pruned";
+    });
+    if (answer === "pruned" && height < capture.height) throw lagging(endpoint, capture);
+    return answer;
+  }
+
+  async #search(endpoint: Endpoint, capture: Capture): Promise<Answer> {
+    const known = this.#known.get(capture.hold);
+    const { height, index } = typeof known === "object" ? known : capture;
+    // This is the cursor of a page that ends with that transaction.
+    for (let cursor: string | null = `${height}.${index + 1}`; cursor !== null; ) {
+      const params: Params<"ledger_getHistory"> = [capture.hold, { cursor }];
+      const page = await this.#callIfOffered(endpoint, "ledger_getHistory", params);
+      if (!page) return "notOffered";
+      for (const { events, receipt } of page.items) {
+        if (receipt) this.#learn(receipt.events, { height: receipt.height, index: receipt.index });
+        else this.#learn(events);
+        const reference = this.#known.get(capture.hold);
+        if (typeof reference === "string") return { reference };
+      }
+      if (page.next === cursor) throw endpoint.invalidAnswer("it returned the same cursor twice");
+      cursor = page.next;
+    }
+    return "pruned";
+  }
+
+  // A gateway can answer alike during an outage, so a refusal counts only if it is repeated after another call has passed.
+  async #callIfOffered<M extends Method>(endpoint: Endpoint, method: M, params: Params<M>): Promise<Result<M> | undefined> {
+    const name = `${method} ${endpoint.url}`;
+    for (let isRepeat = false; !this.#notOffered.has(name); isRepeat = true) {
+      try {
+        return await endpoint.call(method, params, this.signal);
+      } catch (error) {
+        if (!isNotOffered(asNodeError(error))) throw error;
+      }
+      if (isRepeat) this.#notOffered.add(name);
+      else await this.nodes.status(endpoint, this.signal);
+    }
     return undefined;
   }
+}
 
-  async #findOn(endpoint: Endpoint, hold: string, captureHeight: number): Promise<string> {
-    const { height } = await this.nodes.recentStatus(endpoint, this.signal);
-    const open = await endpoint.call("ledger_getHold", [hold], this.signal);
-    if (open) return open.reference;
-    let cursor: string | undefined;
-    do {
-      const { items, next } = await endpoint.call("ledger_getHistory", [hold, { cursor }], this.signal).catch((error) => {
-        if (asNodeError(error).temporary) throw error;
-        return { items: [], next: null }; // for a bound API key, a hold that the node does not know is notPermitted
-      });
-      for (const event of items.flatMap(({ events, receipt }) => [...events, ...(receipt?.events ?? [])])) {
-        if (event.type === "holdCreated" && event.hold === hold) return event.reference;
-      }
-      cursor = next ?? undefined;
-    } while (cursor !== undefined);
-    const message = `node ${endpoint.url} does not have the creation of the hold ${hold}`;
-    if (height < captureHeight) throw new NodeError("catchingUp", message, { node: endpoint.url, rpcCode: rpcCodes.unavailable });
-    throw new NodeError("notKept", message, { node: endpoint.url, rpcCode: rpcCodes.notFound });
-  }
+const isBefore = (a: Place, b: Place) => (a.height - b.height || a.index - b.index) < 0;
+
+function lagging({ url }: Endpoint, { hold }: Capture): NodeError {
+  const message = `node ${url} has not reached the capture of the hold ${hold}`;
+  return new NodeError("catchingUp", message, { node: url, rpcCode: rpcCodes.unavailable });
+}
+
+// obstacleIn returns the error of a node that may have the reference. A gateway's list of methods affects every capture, so
+// deposits then do not wait for a node that is down: they would depend on all nodes at once.
+function obstacleIn(errors: NodeError[], answers: Answer[]): NodeError | undefined {
+  const isIgnored = (error: NodeError) =>
+    error.temporary ? answers.includes("notOffered") && !isOverload(error) : error.code === "network" && answers.length > 0;
+  const obstacles = errors.filter((error) => !isIgnored(error));
+  return obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
 }

@@ -2,14 +2,14 @@
 import { fromHex, keccak, toHex } from "./bytes.js";
 import { type NodeError, rpcCodes, TallystickError } from "./errors.js";
 import { withTiming } from "./idempotency.js";
-import { asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
+import { alternativeTimeoutMs, asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
 import type { FoundPayment, Receipt, UnsignedTransaction } from "./openrpc.js";
 import type { SignedTransaction } from "./signed-transaction.js";
 import { spendsNonceOf } from "./submit.js";
 import { bodyHash, encodes, timingOf } from "./transaction.js";
 import type { Endpoint } from "./transport.js";
 import type { Network } from "./typed-data.js";
-import { alongside, Backoff } from "./waiting.js";
+import { alongside, Backoff, withTimeout } from "./waiting.js";
 
 /** A transaction that is pending if it has no receipt, and otherwise applied. */
 export interface Found {
@@ -18,29 +18,70 @@ export interface Found {
 }
 
 /**
- * Returns the sender's transaction with the request's contents. It returns undefined if a node has none, or if the nodes lack
- * the method. After an error, the payment may exist.
+ * Returns the sender's transaction with the request's contents. It returns undefined if neither the first node that answers nor
+ * one with more history has it, or if the nodes lack the method. After an error, the payment may exist.
  */
-export async function findPayment(nodes: Nodes, request: UnsignedTransaction, signal: AbortSignal): Promise<Found | undefined> {
+export function findPayment(
+  nodes: Nodes,
+  request: UnsignedTransaction,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Found | undefined> {
+  const waitMs = Math.min(alternativeTimeoutMs, timeoutMs / 3);
+  return withTimeout(timeoutMs, signal, async (signal) => {
+    const first = await firstAnswer(nodes, request, signal);
+    if (!first || first.found?.receipt || nodes.endpoints.length === 1) return first?.found;
+    const older = await findOlder(nodes, first.endpoint, request, waitMs, signal);
+    const found = older.find((found) => found?.receipt) ?? first.found ?? older.find(Boolean);
+    if (!found && signal.aborted)
+      throw new TallystickError("timeout", "the lookup of the key ended before all nodes had answered");
+    return found;
+  });
+}
+
+// findOlder asks the nodes that may retain older blocks than the one that was asked. It ignores those that do not answer
+// promptly, because one dead node must not stop all payments.
+async function findOlder(nodes: Nodes, asked: Endpoint, request: UnsignedTransaction, waitMs: number, signal: AbortSignal) {
+  const searchedFrom = await withTimeout(waitMs, signal, (signal) => nodes.earliestHeight(asked, signal));
+  if (searchedFrom === 1) return [];
+  const limit = searchedFrom === "silent" || searchedFrom === 0 ? Number.POSITIVE_INFINITY : searchedFrom;
+  const ask = (endpoint: Endpoint) =>
+    withTimeout(waitMs, signal, async (signal) => {
+      const earliest = await nodes.earliestHeight(endpoint, signal);
+      if (earliest === "silent" || earliest >= limit) return undefined;
+      const find = () => findOn(nodes, endpoint, request, signal);
+      const found = await find().catch(find).catch(asNodeError); // one lost response must not cause a second payment
+      return found instanceof Error ? undefined : found;
+    });
+  return Promise.all(nodes.endpoints.filter((endpoint) => endpoint !== asked).map(ask));
+}
+
+async function findOn(nodes: Nodes, endpoint: Endpoint, request: UnsignedTransaction, signal: AbortSignal) {
   const contentHash = bodyHash(nodes.network, withTiming(request, { nonce: 0, validUntil: 0, expiry: 0 }));
+  const answer = await alongside(
+    nodes.identify(endpoint, signal),
+    endpoint.call("ledger_findPayment", [request.sender, contentHash], signal),
+  );
+  return verify(nodes.network, endpoint, request, answer);
+}
+
+// firstAnswer returns undefined if the reachable nodes lack the method.
+async function firstAnswer(nodes: Nodes, request: UnsignedTransaction, signal: AbortSignal) {
   const backoff = new Backoff();
   for (;;) {
     const errors: NodeError[] = [];
     for (const endpoint of nodes.endpoints) {
       try {
-        const answer = await alongside(
-          nodes.identify(endpoint, signal),
-          endpoint.call("ledger_findPayment", [request.sender, contentHash], signal),
-        );
-        const found = verify(nodes.network, endpoint, request, answer);
+        const found = await findOn(nodes, endpoint, request, signal);
         nodes.prefer(endpoint);
-        return found;
+        return { endpoint, found };
       } catch (error) {
         errors.push(asNodeError(error));
       }
     }
     const failures = errors.filter(({ rpcCode }) => rpcCode !== rpcCodes.methodNotFound);
-    if (failures.length < errors.length && failures.every(({ code }) => code === "unreachable")) return undefined;
+    const isDown = ({ code }: NodeError) => code === "unreachable" && !signal.aborted; // an abort has the same code
+    if (failures.length < errors.length && failures.every(isDown)) return undefined;
     const cause = clearest(failures);
     if (!failures.some(({ temporary }) => temporary)) throw cause;
     await backoff.pause(signal, retryAfterMs(failures));

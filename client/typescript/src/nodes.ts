@@ -4,16 +4,18 @@ import type { Status } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
 import { Endpoint, type Method, type Params, type Result } from "./transport.js";
 import { type Network, sameNetwork } from "./typed-data.js";
-import { Backoff, withTimeout } from "./waiting.js";
+import { aborted, Backoff, withTimeout } from "./waiting.js";
 
-const readRounds = 3;
+export const readRounds = 3;
 const maxRetryAfterMs = 5_000;
 const statusLifetimeMs = 1_000;
-const alternativeTimeoutMs = 3_000; // how long a read waits for another node if one that is behind could answer
+/** How long a call waits for another node if it can continue without that node's answer. */
+export const alternativeTimeoutMs = 3_000;
 
 export class Nodes {
   #endpoints: Endpoint[]; // the node that answered last comes first
   readonly #statuses = new Map<Endpoint, { status: Status; at: number }>(); // of the nodes that belong to the network
+  readonly #probes = new Map<Endpoint, { height: Promise<number>; at: number }>(); // the running calls of earliestHeight
 
   private constructor(
     endpoints: Endpoint[],
@@ -100,6 +102,24 @@ export class Nodes {
   async recentStatus(endpoint: Endpoint, signal?: AbortSignal): Promise<Status> {
     const known = this.#statuses.get(endpoint);
     return known && performance.now() - known.at < statusLifetimeMs ? known.status : this.status(endpoint, signal);
+  }
+
+  /**
+   * Returns the first block that a node retains according to its recent status, or 0 if that is unknown. The call is shared and
+   * outlives its callers, whose wait counts from its start, so a silent node does not delay each of them.
+   */
+  earliestHeight(endpoint: Endpoint, signal: AbortSignal): Promise<number | "silent"> {
+    const probe = this.#probes.get(endpoint) ?? {
+      at: performance.now(),
+      height: this.recentStatus(endpoint)
+        .then(({ earliestHeight }) => earliestHeight ?? 0)
+        .catch(() => 0)
+        .finally(() => this.#probes.delete(endpoint)),
+    };
+    this.#probes.set(endpoint, probe);
+    return withTimeout(Math.max(probe.at + alternativeTimeoutMs - performance.now(), 0), signal, (ended) =>
+      Promise.race([probe.height, aborted(ended).then(() => "silent" as const)]),
+    );
   }
 
   /** Returns a node's status, after checking its network. */

@@ -1,19 +1,20 @@
 // Makes one payment at most once. A signed transaction is stored before it is sent, and another is signed only after the
 // stored one has failed. Callers that share a key never lock it: the store lets only one of them create each version.
-// A store can be lost or outdated, so the ledger is searched before signing, and before reporting an earlier attempt's failure.
+// A store can be lost or outdated, so the ledger is searched before signing, and before resending an earlier attempt or
+// reporting its failure.
 import { parseAddress } from "./address.js";
 import { IdempotencyConflictError, invalidArgument, messageOf, PaymentError, TallystickError } from "./errors.js";
 import { checkReceipt } from "./history-check.js";
 import { type Attempt, isSamePayment, type Journal, taggedMemo } from "./idempotency.js";
 import { type Found, findPayment } from "./lookup.js";
 import { toMessage } from "./message.js";
-import type { Nodes } from "./nodes.js";
+import { alternativeTimeoutMs, type Nodes } from "./nodes.js";
 import type { Operation, Receipt, UnsignedTransaction } from "./openrpc.js";
 import { type ExecuteOptions, expiryOf, timeoutOf } from "./options.js";
 import { isLostNonce, NonceSkip, type Preparer } from "./prepare.js";
 import type { SignedTransaction } from "./signed-transaction.js";
 import { type AccountSigner, resolveSigner, signWith } from "./signer.js";
-import { submit } from "./submit.js";
+import { outcomeOf, submit } from "./submit.js";
 import { encodeTransaction } from "./transaction.js";
 import { typedData } from "./typed-data.js";
 import { withTimeout } from "./waiting.js";
@@ -36,6 +37,7 @@ interface Failure {
 export class Payment {
   readonly #skip = new NonceSkip();
   readonly #failedBodies = new Set<string>(); // a mempool can still hold these transactions
+  #adoptedBody: string | undefined; // this call's lookup has found it, so sending it needs no other
 
   constructor(
     private readonly nodes: Nodes,
@@ -78,10 +80,7 @@ export class Payment {
     failure?: Failure,
   ): Promise<Receipt | Failure | undefined> {
     if (failure && !failure.needsLookup) throw failure.error;
-    if (attempt?.outcome === "unknown") {
-      const result = await this.#settle(request, version, attempt.transaction, attempt.adopted);
-      return result && "error" in result ? { ...result, needsLookup: true } : result;
-    }
+    if (attempt?.outcome === "unknown") return this.#resume(request, version, attempt.transaction, attempt.adopted);
     const found = await this.#lookUp(request);
     if (found) return this.#adopt(version, found);
     if (failure) return { ...failure, needsLookup: false };
@@ -97,6 +96,46 @@ export class Payment {
     return undefined;
   }
 
+  // resume sends a stored attempt, unless a caller with another store has paid the key or is paying it.
+  async #resume(request: Request, version: number, transaction: SignedTransaction, adopted = false) {
+    let found: Found | undefined;
+    try {
+      if (this.#looksUp && transaction.bodyHash !== this.#adoptedBody)
+        found = await this.#lookUpWithOutcome(request, transaction);
+    } catch (error) {
+      return { error: withOutcome("unknown", error, transaction), version };
+    }
+    if (found?.transaction.bodyHash === transaction.bodyHash) {
+      if (found.receipt) return this.#storeReceipt(version, found.transaction, found.receipt, adopted);
+    } else if (found?.receipt) {
+      return this.#adopt(version, found);
+    } else if (found && !(await this.#hasFailed(request, found.transaction))) {
+      // The record stays, because its attempt can still be paid if the pending one fails.
+      const message = `another transaction with this idempotency key, ${found.transaction.hash}, is pending, so nothing was sent`;
+      return { error: new PaymentError("unknown", "idempotencyPending", message, found), version };
+    }
+    const result = await this.#settle(request, version, transaction, adopted);
+    return result && "error" in result ? { ...result, needsLookup: true } : result;
+  }
+
+  // The attempt's own receipt makes the lookup unnecessary. Both are requested at once, so neither uses up the other's time.
+  #lookUpWithOutcome({ tx, timeoutMs }: Request, transaction: SignedTransaction): Promise<Found | undefined> {
+    return withTimeout(timeoutMs, this.options.signal, async (signal, cancel) => {
+      const lookup = findPayment(this.nodes, tx, timeoutMs, signal);
+      lookup.then(cancel, () => {});
+      const receipt = await outcomeOf(this.nodes, transaction, signal);
+      if (typeof receipt === "string") return lookup;
+      cancel();
+      return { transaction, receipt };
+    });
+  }
+
+  // A mempool can still hold an attempt that has failed.
+  async #hasFailed({ timeoutMs }: Request, transaction: SignedTransaction): Promise<boolean> {
+    const waitMs = Math.min(timeoutMs, alternativeTimeoutMs);
+    return (await withTimeout(waitMs, this.options.signal, (signal) => outcomeOf(this.nodes, transaction, signal))) === "failed";
+  }
+
   get #looksUp(): boolean {
     return this.options.idempotencyKey !== undefined && this.options.skipLookup !== true;
   }
@@ -104,7 +143,7 @@ export class Payment {
   async #lookUp({ tx, timeoutMs }: Request): Promise<Found | undefined> {
     if (!this.#looksUp) return undefined;
     try {
-      const found = await withTimeout(timeoutMs, this.options.signal, (signal) => findPayment(this.nodes, tx, signal));
+      const found = await findPayment(this.nodes, tx, timeoutMs, this.options.signal);
       return found && (found.receipt || !this.#failedBodies.has(found.transaction.bodyHash)) ? found : undefined;
     } catch (error) {
       throw withOutcome("unknown", error);
@@ -113,6 +152,7 @@ export class Payment {
 
   // adopt returns undefined if the transaction is pending, or if another caller was first. The store then has the next step.
   async #adopt(version: number, { transaction, receipt: original }: Found): Promise<Receipt | undefined> {
+    this.#adoptedBody = transaction.bodyHash;
     const receipt = original && { ...original, adopted: true };
     const attempt: Attempt = receipt
       ? { transaction, outcome: "paid", receipt }
@@ -132,6 +172,10 @@ export class Payment {
       this.#skip.widen();
       return undefined;
     }
+    return this.#storeReceipt(version, transaction, receipt, adopted);
+  }
+
+  async #storeReceipt(version: number, transaction: SignedTransaction, receipt: Receipt, adopted: boolean): Promise<Receipt> {
     if (adopted) receipt.adopted = true;
     // If this write fails, the next call finds the same receipt on a node.
     await this.journal.create(version + 1, { transaction, outcome: "paid", receipt }).catch(() => false);

@@ -65,6 +65,19 @@ export function spendsNonceOf({ tx }: SignedTransaction, receipt: Receipt): bool
   );
 }
 
+/** Returns a transaction's receipt if it was applied, and otherwise its outcome. It sends nothing. */
+export async function outcomeOf(
+  nodes: Nodes,
+  transaction: SignedTransaction,
+  signal: AbortSignal,
+): Promise<Receipt | "failed" | "unknown"> {
+  try {
+    return (await findOutcome(nodes, transaction, signal)) ?? "unknown";
+  } catch (error) {
+    return error instanceof PaymentError ? error.outcome : "unknown";
+  }
+}
+
 // findOutcome asks each node. It returns the receipt if the transaction was applied, and undefined while the outcome is open.
 async function findOutcome(nodes: Nodes, transaction: SignedTransaction, signal: AbortSignal): Promise<Receipt | undefined> {
   for (const endpoint of nodes.endpoints) {

@@ -1,6 +1,6 @@
 // JSON-RPC over HTTP with one node.
 import { concat } from "./bytes.js";
-import { invalidArgument, messageOf, NodeError } from "./errors.js";
+import { invalidArgument, messageOf, NodeError, rpcCodes } from "./errors.js";
 import { isObject, parseJson, stringifyJson } from "./json.js";
 import { type Methods, type NoticeError, resultShapes } from "./openrpc.js";
 import { Pacer } from "./pacer.js";
@@ -15,6 +15,21 @@ export const maxResponseBytes = 64 << 20;
 
 // The calls that each payment makes. Under a rate limit, a program's other calls do not wait for them.
 const bulkMethods = ["ledger_findPayment", "ledger_getAccountInfo", "ledger_simulate", "ledger_sendRawTransactionSync"];
+
+// The HTTP statuses below 500, and the JSON-RPC codes, with which a gateway reports a timeout, a limit or an outage.
+const transientCodes = [408, 425, 429, -32002, -32005, -32603];
+
+class GatewayRefusal extends NodeError {}
+
+/** Reports whether a node lacks a method, or a gateway has declined the call without indicating an outage. */
+export const isNotOffered = (error: NodeError) => error.rpcCode === rpcCodes.methodNotFound || error instanceof GatewayRefusal;
+
+function isRefusal(status: number, error: unknown): boolean {
+  const code = isObject(error) ? Number(error.code) : undefined;
+  if (code === rpcCodes.methodNotFound || status === 501) return true;
+  if (status === 200) return code !== undefined && !transientCodes.includes(code);
+  return status >= 400 && status < 500 && !transientCodes.includes(status);
+}
 
 export class Endpoint {
   /** The node's URL, without its API key. */
@@ -64,10 +79,16 @@ export class Endpoint {
 
   async #exchange(method: string, params: unknown[], signal?: AbortSignal): Promise<unknown> {
     const { status, text } = await this.#post(stringifyJson({ jsonrpc: "2.0", id: 1, method, params }), signal);
-    const reply = this.parse(text, `HTTP status ${status}`);
-    if (isObject(reply.error)) throw this.errorOf(reply.error);
-    if (status !== 200 || reply.result === undefined) throw this.invalidAnswer(`HTTP status ${status}, without a result`);
-    return reply.result;
+    let reply: Record<string, unknown> = {};
+    try {
+      reply = this.parse(text, `HTTP status ${status}`);
+      if (isObject(reply.error)) throw this.errorOf(reply.error);
+      if (status !== 200 || reply.result === undefined) throw this.invalidAnswer(`HTTP status ${status}, without a result`);
+      return reply.result;
+    } catch (error) {
+      if (!(error instanceof NodeError) || error.code !== "answer" || !isRefusal(status, reply.error)) throw error;
+      throw new GatewayRefusal("answer", error.message, { node: this.url, cause: error.cause });
+    }
   }
 
   parse(text: string, context: string): Record<string, unknown> {

@@ -1,10 +1,10 @@
 // Timeouts, pauses and queues that an AbortSignal can end.
 
-/** Runs a task with a signal that aborts after a timeout, or when the parent signal does. */
+/** Runs a task with a signal that aborts after a timeout, when the parent signal does, or when the task calls `cancel`. */
 export async function withTimeout<T>(
   ms: number,
   parent: AbortSignal | undefined,
-  task: (signal: AbortSignal) => Promise<T>,
+  task: (signal: AbortSignal, cancel: () => void) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
   const abort = () => controller.abort(parent?.reason);
@@ -16,7 +16,7 @@ export async function withTimeout<T>(
   if (parent?.aborted) abort();
   parent?.addEventListener("abort", abort);
   try {
-    return await task(controller.signal);
+    return await task(controller.signal, abort);
   } finally {
     clearTimeout(timer);
     parent?.removeEventListener("abort", abort);
@@ -25,9 +25,12 @@ export async function withTimeout<T>(
 
 /** Resolves after a delay, or as soon as the signal aborts. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  return withTimeout(ms, signal, async (ended) => {
-    if (!ended.aborted) await new Promise((resolve) => ended.addEventListener("abort", resolve));
-  });
+  return withTimeout(ms, signal, aborted);
+}
+
+/** Resolves when the signal aborts. */
+export async function aborted(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
 }
 
 /** Randomised pauses between retries, which double up to two seconds. */

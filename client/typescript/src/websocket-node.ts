@@ -11,7 +11,10 @@ const finalBit = 0x80;
 const maskBit = 0x80;
 
 export function openWebSocket(url: string, apiKey: string | undefined): WebSocket {
-  return new NodeWebSocket(url, apiKey) as unknown as WebSocket;
+  if (!process.versions.bun) return new NodeWebSocket(url, apiKey) as unknown as WebSocket;
+  // Bun's node:http cannot upgrade a connection, but its own WebSocket accepts headers.
+  const BunWebSocket = WebSocket as unknown as new (url: string, options: { headers: object }) => WebSocket;
+  return new BunWebSocket(url.replace(/^http/, "ws"), { headers: apiKey ? { authorization: `Bearer ${apiKey}` } : {} });
 }
 
 // NodeWebSocket has the members of WebSocket that subscriptions use.

@@ -44,7 +44,7 @@ export function healthyNode() {
 
 /**
  * Serves nodes, given by their host names, and returns their URLs and the list of calls. A node's method returns the result
- * or throws the JSON-RPC error. Its optional method `admit` runs before each call.
+ * or a Response, or throws the JSON-RPC error. Its optional method `admit` runs before each call.
  */
 export function serve(t, nodes) {
   const calls = [];
@@ -56,6 +56,7 @@ export function serve(t, nodes) {
     try {
       await nodes[host].admit?.(signal);
       const result = await nodes[host][method](...params);
+      if (result instanceof Response) return result;
       return new Response(stringifyJson({ result: result && complete(method, result) }));
     } catch (error) {
       if (!error.data) throw error;

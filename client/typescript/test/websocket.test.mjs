@@ -66,3 +66,15 @@ test("a refusal, a wrong handshake and invalid frames end the connection with an
     assert.deepEqual(messages, []);
   }
 });
+
+test("under Bun, it uses the runtime's WebSocket, with the API key in a header", (t) => {
+  const original = globalThis.WebSocket;
+  t.after(() => {
+    globalThis.WebSocket = original;
+    delete process.versions.bun;
+  });
+  process.versions.bun = "1.3.0";
+  globalThis.WebSocket = Array; // returns its arguments
+  const expected = ["wss://node.invalid/", { headers: { authorization: "Bearer secret" } }];
+  assert.deepEqual(openWebSocket("https://node.invalid/", "secret"), expected);
+});

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SigningKey } from "ethers";
 import { MemoryStore, bodyHash, encodeTransaction } from "../../../client/typescript/dist/index.js";
-import { patience } from "../devnet.mjs";
+import { patience, until } from "../devnet.mjs";
 import { disconnect, editResult, rpcError, startGateway } from "../gateway.mjs";
 import { asset, balance, client, keyed, keys, neverSigns, node, nodes, open, payment, through, wallets } from "./network.mjs";
 
@@ -144,4 +144,26 @@ test("a stored receipt is an error only if a node of its network has another blo
     assert.equal((await (await through(t, handlers, { store })).pay(request)).blockHash, blockHash);
   }
   assert.equal(await balance(request.to), 1n);
+});
+
+test("a stored attempt waits while another is pending, unless that one has failed", async (t) => {
+  const [store, request] = [new MemoryStore(), keyed()];
+  const own = await unsent(t, store, request);
+  const other = await unsent(t, new MemoryStore(), { ...request, validForMs: 1_200_000 });
+  const pending = { [find]: answer({ status: "pending", height: 1, raw: other.raw }) };
+  const error = await (await through(t, pending, { store })).pay(request).catch((e) => e);
+  assert.deepEqual([error.outcome, error.code, error.transaction.hash], ["unknown", "idempotencyPending", other.hash]);
+  const ledger_getOutcome = (forward, [, hash]) => (hash === other.bodyHash ? reportExpiry(forward) : forward());
+  const payer = await through(t, { ...pending, ledger_getOutcome }, { store });
+  const receipt = await until("the attempt is sent", () => payer.pay(request).catch((e) => assert.equal(e.outcome, "unknown")));
+  assert.equal(receipt.hash, own.hash);
+});
+
+test("a receipt proof comes from the node that has the transaction", async (t) => {
+  const { hash } = await client.pay(payment());
+  await client.pay(payment()); // makes the next block
+  const joined = await startGateway(t, node, { ledger_getFullReceiptProof: answer(null) });
+  await assert.rejects((await open({ nodes: [joined] })).receiptProof(hash), { code: "notFound" });
+  const proof = await (await open({ nodes: [joined, node] })).receiptProof(hash, { timeoutMs: patience });
+  assert.equal(JSON.parse(proof).receipt.hash, hash);
 });

@@ -20,9 +20,9 @@ const [hotWallet, port] = [wallets[8], basePort + 50];
 const books = () => (existsSync(inProject("books.json")) ? JSON.parse(readFileSync(inProject("books.json"), "utf8")) : undefined);
 const deposit = (amount) => client.pay(payment({ to: hotWallet.address, amount, reference: "alice" }));
 
-function startServer(t) {
+function startServer(t, ...flags) {
   const env = { ...process.env, NODES: node, PRIVATE_KEY: hotWallet.privateKey, PORT: port };
-  const child = spawn("node", ["server.mjs"], { cwd: project, env, stdio: "inherit" });
+  const child = spawn("node", [...flags, "server.mjs"], { cwd: project, env, stdio: "inherit" });
   const exited = once(child, "exit");
   const kill = () => (child.kill("SIGKILL"), exited);
   t.after(kill);
@@ -76,6 +76,22 @@ test("the README's back end credits deposits and pays withdrawals once, across a
   assert.equal((await withdraw({ ...request, id: "2" })).outcome, "paid");
   assert.deepEqual(books().credits.map(({ amount }) => amount), ["2000", "500"]);
   assert.equal(await balance(request.to), 2468n);
+});
+
+test("behind a gateway's list of methods, the README's back end sets a captured hold aside, and continues", async (t) => {
+  const expiry = Math.floor(Date.now() / 1000) + 3600;
+  const createHold = { from: wallets[1].address, to: hotWallet.address, asset, amount: 7n, expiry, reference: "alice" };
+  const { events, height, index } = await client.execute({ createHold }, { signer: wallets[1], timeoutMs: patience });
+  const { hold } = events.find((event) => event.hold);
+  await client.execute({ captureHold: { hold, amount: 7n, reference: "bob" } }, { signer: hotWallet, timeoutMs: patience });
+  await deposit(1n);
+  const cursor = `${client.network.networkId}:${height}:${index}`; // the server does not see the hold's creation
+  writeFileSync(inProject("books.json"), JSON.stringify({ credits: [], debits: [], cursor }));
+  writeFileSync(inProject("gateway.mjs"), `const forward = fetch;
+    const isListed = ({ body }) => !/ledger_get(Hold|History)/.test(body);
+    globalThis.fetch = async (url, request) => (isListed(request) ? forward(url, request) : new Response("", { status: 403 }));`);
+  await startServer(t, "--import=./gateway.mjs").until("the later deposit", () => books().credits.length > 0);
+  assert.deepEqual([books().credits.map(({ amount }) => amount), books().unassigned.map((d) => d.hold)], [["1"], [hold]]);
 });
 
 test("a CommonJS program finds the types, and runs", async () => {
