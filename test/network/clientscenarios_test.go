@@ -58,6 +58,94 @@ var clientScenarios = []struct {
 		s.elsewhere(other)
 		s.expectSame(resultAdopted, s.elsewhere(s.call))
 	}},
+	{"joined and pruned nodes do not hide a payment, in any order", 1, func(s *scenario) {
+		first := s.elsewhere(s.call)
+		joined, pruned := s.gateway(noFunds, s.retaining(s.paidAt()+9)), s.gateway(noFunds, s.retaining(s.paidAt()+1))
+		keeper := s.gateway(noFunds, s.retaining(s.paidAt()))
+		for i, nodes := range [][]string{{joined, pruned, keeper}, {joined, keeper, pruned}, {pruned, joined, keeper},
+			{pruned, keeper, joined}, {keeper, joined, pruned}, {keeper, pruned, joined}} {
+			if answer := s.payWithLostStore(func() []string { return nodes }); answer != receiptAnswer(first.hash, true) {
+				s.t.Errorf("order %d: %+v", i, answer)
+			}
+		}
+	}},
+	{"dead and failing nodes with more history do not stop a payment", 1, func(s *scenario) {
+		indexing := replyTo(findPayment, errorReply(jsonrpc.KindIndexing.Code, jsonrpc.KindIndexing.Name))
+		s.call.nodes = []string{s.gateway(s.retaining(2)), "http://" + devnettest.FreeAddress(s.t), s.gateway(indexing)}
+		s.expect(resultPaid, s.call)
+	}},
+	{"a job that returns to its first store adopts the second store's payment", 1, func(s *scenario) {
+		s.record(1, s.sign(7, time.Hour), wire.OutcomeUnknown, nil)
+		second := s.call
+		second.store = client.DirectoryStore(s.t.TempDir())
+		paid := s.expect(resultPaid, second)
+		s.expectSame(resultAdopted, paid)
+		s.expectSame(resultAdopted, paid)
+	}},
+	{"an attempt is withheld while another is pending, and not while it is pending itself", 1, func(s *scenario) {
+		pending := func(tx *ledger.Tx) *response {
+			return resultReply(wire.FoundPayment{Status: wire.PaymentPending, Height: 1, Raw: tx.Raw})
+		}
+		own := s.sign(7, time.Hour)
+		s.record(1, own, wire.OutcomeUnknown, nil)
+		s.call.nodes = []string{s.gateway(s.neverSent, replyTo(findPayment, pending(s.sign(0, time.Hour))))}
+		s.expect(wire.OutcomeUnknown, s.call)
+		s.intercept(findPayment, pending(own))
+		s.expectSame(resultPaid, clientAnswer{hash: own.Hash})
+	}},
+	{"a failed lookup withholds an attempt, unless the lookup is skipped", 1, func(s *scenario) {
+		s.record(1, s.sign(7, time.Hour), wire.OutcomeUnknown, nil)
+		s.intercept(findPayment, errorReply(jsonrpc.KindBound.Code, jsonrpc.KindBound.Name))
+		s.expect(wire.OutcomeUnknown, s.call)
+		s.expectPayments(0)
+		s.call.skipLookup = true
+		s.expect(resultPaid, s.call)
+	}},
+	{"an attempt's own receipt is not adopted, nor hidden by a failed call", 1, func(s *scenario) {
+		own := s.sign(7, time.Hour)
+		if _, err := s.direct.SubmitAndWait(s.t.Context(), own.Raw); err != nil {
+			s.t.Fatal(err)
+		}
+		for _, method := range []string{findPayment, "ledger_getOutcome"} {
+			s.loseStore()
+			s.record(1, own, wire.OutcomeUnknown, nil)
+			s.intercept(method, errorReply(jsonrpc.KindInternal.Code, jsonrpc.KindInternal.Name))
+			s.expectSame(resultPaid, clientAnswer{hash: own.Hash})
+		}
+	}},
+	{"each call of a new payment fails in turn", 1, func(s *scenario) {
+		s.failEachCall(func(newFault func() gatewayScript) {
+			s.loseStore()
+			s.call.leg.To[0]++
+			s.call.nodes = []string{s.gateway(newFault())}
+			result := s.client.pay(s.t, s.call).result
+			if result == wire.OutcomeFailed {
+				s.expectPayments(0)
+			}
+			if result != resultPaid {
+				s.expect(resultPaid, s.call)
+			}
+			s.expectPayments(1)
+		})
+	}},
+	{"each call of a returning job fails in turn", 1, func(s *scenario) {
+		paid := s.elsewhere(s.call)
+		s.failEachCall(func(newFault func() gatewayScript) {
+			s.loseStore()
+			s.record(1, s.sign(7, time.Hour), wire.OutcomeUnknown, nil)
+			s.call.nodes = []string{s.gateway(s.neverSent, newFault())}
+			s.expectAdoptedOrUnknown(s.client.pay(s.t, s.call), paid)
+		})
+	}},
+	{"each call to a joined and a full node fails in turn", 1, func(s *scenario) {
+		paid := s.elsewhere(s.call)
+		s.failEachCall(func(newFault func() gatewayScript) {
+			s.expectAdoptedOrUnknown(s.payWithLostStore(func() []string {
+				fault := newFault()
+				return []string{s.gateway(noFunds, fault, s.retaining(s.paidAt()+1)), s.gateway(noFunds, fault)}
+			}), paid)
+		})
+	}},
 	{"another sender's copy of the tag does not count", 2, func(s *scenario) {
 		copied := s.call
 		copied.payer = s.neighbour

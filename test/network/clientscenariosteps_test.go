@@ -142,12 +142,7 @@ func (s *scenario) recordLostPayment(height uint64) clientAnswer {
 
 // intercept puts a gateway in front of the node, which answers one method itself.
 func (s *scenario) intercept(method string, reply *response) {
-	s.call.nodes = []string{newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
-		if call.Method == method {
-			return reply
-		}
-		return nil
-	})}
+	s.call.nodes = []string{s.gateway(replyTo(method, reply))}
 }
 
 // expectUnknownAfter answers every lookup with the reply. The client must neither fail nor sign.
