@@ -86,6 +86,7 @@ func unknownTx(ctx context.Context, node *client.Client, hash crypto.Hash) error
 			f.name, f.hint = e.Name, "the transaction may be in an earlier block: use --rpc to ask a node that retains all blocks"
 			message += fmt.Sprintf("; %s is pruned (%s)", url, e.Message)
 		case failed:
+			f.name = cmp.Or(f.name, client.NameNotFound)
 			message += fmt.Sprintf("; %s could not be searched", url)
 		case err == nil && first.Partial:
 			f.name = cmp.Or(f.name, client.NameNotFound)

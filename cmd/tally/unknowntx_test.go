@@ -48,5 +48,15 @@ func TestUnknownTransactionOfOldBlocks(t *testing.T) {
 		if f := asFailure(err); f.code != exitNotFound || !strings.Contains(f.Error(), want) || f.payment.Outcome != wire.OutcomeUnknown {
 			t.Errorf("all blocks are kept: %t, and it says %v; %s", kept, err, f.hint)
 		}
+
+		down := httptest.NewServer(http.NotFoundHandler())
+		defer down.Close()
+		if node, err = client.Dial(t.Context(), server.URL, down.URL); err != nil {
+			t.Fatal(err)
+		}
+		_, err = awaitProof(t.Context(), node, crypto.Hash{1}, node.ReceiptProofNow)
+		if f := asFailure(err); f.code != exitNotFound || !strings.Contains(f.Error(), "could not be searched") {
+			t.Errorf("a proof with one node down: %v", err)
+		}
 	}
 }
