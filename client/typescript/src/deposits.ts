@@ -29,7 +29,7 @@ export interface Deposit {
   hold?: string;
   /**
    * The reference that the hold was created with. Only `client.deposits` sets it. It is undefined, and not empty, if the nodes
-   * have pruned that block or a gateway does not offer the hold's history.
+   * that answer have pruned that block or a gateway does not offer the hold's history.
    */
   holdReference?: string;
   /** The transaction's hash. */

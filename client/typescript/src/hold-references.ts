@@ -7,6 +7,8 @@ import { type Endpoint, isNotOffered, type Method, type Params, type Result } fr
 import { Backoff } from "./waiting.js";
 
 const maxCached = 65_536; // many times the number of holds in one transaction
+const maxOutageMs = 60_000; // how long deposits wait for a node, if another has pruned the hold's creation
+const outageMemoryMs = 600_000; // failures that are further apart belong to separate outages
 
 type Place = Pick<Receipt, "height" | "index">;
 
@@ -25,6 +27,7 @@ export class HoldReferences {
   // These last until a receipt is complete, so that a retry continues the work and the next receipt asks again.
   readonly #missing = new Set<string>();
   readonly #notOffered = new Set<string>();
+  readonly #outages = new Map<string, { first: number; last: number }>(); // the times of each node's failures, by its URL
 
   constructor(
     private readonly nodes: Nodes,
@@ -33,8 +36,8 @@ export class HoldReferences {
   ) {}
 
   /**
-   * Sets `holdReference` in a receipt's deposits. It stays undefined only if the nodes have pruned the hold's creation, or
-   * do not offer the methods. Any other failure is a NodeError.
+   * Sets `holdReference` in a receipt's deposits. It stays undefined only if the nodes that answer have pruned the hold's
+   * creation, or do not offer the methods. Any other failure is a NodeError.
    */
   async complete(receipt: Receipt, deposits: { hold?: string; to: string; holdReference?: string }[]): Promise<void> {
     const place = { height: receipt.height, index: receipt.index };
@@ -70,16 +73,35 @@ export class HoldReferences {
       const answers: Answer[] = [];
       for await (const endpoint of this.nodes.readers(errors, this.signal)) {
         const answer = await this.#findOn(endpoint, capture).catch(asNodeError);
-        if (answer instanceof NodeError) errors.push(answer);
-        else if (typeof answer === "string") answers.push(answer);
-        else return answer.reference;
+        if (answer instanceof NodeError) {
+          errors.push(answer);
+          continue;
+        }
+        this.#outages.delete(endpoint.url);
+        if (typeof answer !== "string") return answer.reference;
+        answers.push(answer);
       }
       this.signal?.throwIfAborted();
-      const obstacle = obstacleIn(errors, answers);
+      const obstacles = errors.filter((error) => this.#isObstacle(error, answers));
+      const obstacle = obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
       if (!obstacle) return undefined;
       if (!obstacle.temporary || round === readRounds) throw obstacle;
       await backoff.pause(this.signal, retryAfterMs(errors));
     }
+  }
+
+  // isObstacle reports whether a node's error withholds the deposit. One dead node must not stop all deposits, so they wait
+  // for it only for a limited time, and not at all behind a gateway's list of methods, which affects every capture.
+  #isObstacle(error: NodeError, answers: Answer[]): boolean {
+    const { temporary, code, node } = error;
+    if (answers.length === 0 || isOverload(error)) return true;
+    if (!temporary) return code !== "network";
+    if (answers.includes("notOffered")) return false;
+    const now = performance.now();
+    const outage = this.#outages.get(node);
+    const first = outage && now - outage.last < outageMemoryMs ? outage.first : now;
+    this.#outages.set(node, { first, last: now });
+    return now - first < maxOutageMs;
   }
 
   async #findOn(endpoint: Endpoint, capture: Capture): Promise<Answer> {
@@ -140,13 +162,4 @@ const isBefore = (a: Place, b: Place) => (a.height - b.height || a.index - b.ind
 function lagging({ url }: Endpoint, { hold }: Capture): NodeError {
   const message = `node ${url} has not reached the capture of the hold ${hold}`;
   return new NodeError("catchingUp", message, { node: url, rpcCode: rpcCodes.unavailable });
-}
-
-// obstacleIn returns the error of a node that may have the reference. A gateway's list of methods affects every capture, so
-// deposits then do not wait for a node that is down: they would depend on all nodes at once.
-function obstacleIn(errors: NodeError[], answers: Answer[]): NodeError | undefined {
-  const isIgnored = (error: NodeError) =>
-    error.temporary ? answers.includes("notOffered") && !isOverload(error) : error.code === "network" && answers.length > 0;
-  const obstacles = errors.filter((error) => !isIgnored(error));
-  return obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
 }

@@ -71,6 +71,27 @@ test("a gateway that starts to refuse every method has an outage", async (t) => 
   await assert.rejects(referencesOf(t, { flaky }, ["alice"]), { temporary: true });
 });
 
+test("a pruned hold waits for one minute of each outage of another node", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const served = { pruned: kinds.pruned, other: kinds.down };
+  const references = new HoldReferences(await Nodes.connect(serve(t, served).nodes, undefined, network), new Set([to]));
+  for (const [seconds, other, expected] of [
+    [0, "down", "unreachable"],
+    [59, "down", "unreachable"],
+    [61, "down", undefined],
+    [63, "down", undefined],
+    [65, "pruned", undefined],
+    [67, "down", "unreachable"],
+    [3600, "down", "unreachable"],
+  ]) {
+    now = seconds * 1000;
+    served.other = kinds[other];
+    const completed = references.complete(receiptOf("holdCaptured", 9, 0, ["alice"]), [{ hold: "alice", to }]);
+    assert.equal(await completed.catch(({ code }) => code), expected, `after ${seconds} s`);
+  }
+});
+
 const holds = Array.from({ length: 40 }, (_, i) => `order ${i}`);
 for (const [name, creations] of [
   ["together", [receiptOf("holdCreated", 2, 0, holds)]],
