@@ -33,6 +33,8 @@ type checkedColumn struct {
 	results bool   // the header is that of the status in the results of a run
 	label   bool   // it is not a column, but a line above the header
 
+	hintsAsset, hintsPayee bool // what an unknown header suggests
+
 	warning  string // about the first doubtful cell
 	warnings int
 
@@ -76,7 +78,9 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 	c.isOpen = meaningByHeader[csvfile.Fold(base)] == columnOpenBalance || paymentAmounts.has(csvfile.Fold(base))
 	var checked, texts []string
 	for i, unread := range table.Unread {
-		column := &checkedColumn{Unread: unread, index: i, results: csvfile.Fold(unread.Header) == "status"}
+		folded := csvfile.Fold(unread.Header)
+		column := &checkedColumn{Unread: unread, index: i, results: folded == "status",
+			hintsAsset: assetHint.MatchString(folded), hintsPayee: payeeHint.MatchString(folded)}
 		column.meaning, column.unit = r.meaningOf(cmp.Or(unread.Mapped, unread.Header))
 		if column.Required {
 			checked = append(checked, column.Header)

@@ -59,6 +59,7 @@ func TestCheckedColumns(t *testing.T) {
 		{"Paid on", "2001-01-01", "already paid"},
 		{"Approval Status", "Rejected", "must not be paid"},
 		{"Approval Status", "Pending (on hold)", "must not be paid"},
+		{"Link", "ethereum:" + alice, "confirm the payee's account"},
 		{"Coin", "BTC", "never converted"},
 		{"address|Payee wallet", bob + "|" + alice, "confirm the payee's account"},
 		{"Payee wallet", alice[:41], "confirm the payee's account"},
@@ -113,6 +114,10 @@ func TestWeakEvidenceOnlyWarns(t *testing.T) {
 		withColumn("Approval Status", "Submitted"), withColumn("Billed in", "JPY;see mail"),
 		withColumn("Billed in|Currency", "JPY|EUR"), withColumn("Billed in|Payment currency", "EUR|EUR;PHP|EUR"),
 		withColumn("Billed in|Currency", "EUR|EUR;EUR|USD"), withColumn("Billed in|Currency", "CASH|EUR"),
+		withColumn("Invoice currency", "Yen"), withColumn("Payout token|Currency", "BTC|EUR"),
+		withColumn("address|Changed details", bob+"|"+alice), withColumn("iban|Changed details", bobIBAN+"|"+aliceIBAN),
+		withColumn("Notes", "new IBAN GB29NWBK60161331926819."), withColumn("Notes", "wallet="+alice),
+		withColumn("Final payee", "Alice"),
 		"name,amount,Released by\nBob,1," + alice + "\nUs,1," + alice, "Acme Ltd,2026\nname,amount\nBob,1",
 	} {
 		if f, err := readText(text, o); err != nil || f.Problems != nil || !strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
@@ -125,6 +130,9 @@ func TestOrdinaryValuesNeitherStopNorWarn(t *testing.T) {
 	texts := []string{
 		withColumn("Status", "Pending"), withColumn("Approval Status", "Approved"), withColumn("Payment date", "31/Dec/2025"),
 		withColumn("Billed in|Currency", "€|EUR;"+usdAddress+"|USD"), withColumn("Team|Currency", "ALL|EUR;Sales|EUR"),
+		withColumn("Currency rate|Foreign currency|Recurrence", "1.1|No|Monthly"), withColumn("Note to recipient", "Thanks;Bob"),
+		withColumn("address|Bank details", bob+"|GB29NWBK60161331926819"), withColumn("address|Settles to", bob+"|"+bobIBAN),
+		withColumn("address|Document", bob+"|0x"+strings.Repeat("ab", 32)),
 	}
 	for _, header := range []string{"Payment date", "Disbursement Date", "Paid on", "Paid"} {
 		texts = append(texts, withColumn(header, "-;–;—;1900-01-01;0001-01-01;01.01.1900;0001-01-01T00:00:00;1/1/0001 12:00:00 AM"))

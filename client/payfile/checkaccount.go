@@ -3,6 +3,7 @@ package payfile
 import (
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/crypto"
@@ -65,22 +66,17 @@ func (r *rowCheck) freeText(at cell) {
 	if len(at.text) < shortestAccount || r.row.To.IsZero() {
 		return
 	}
-	isIBAN := addressbook.IsIssuedIBAN(at.text)
-	if !isIBAN && !strings.Contains(at.text, "0x") && !strings.HasPrefix(at.text, "0X") || !r.byName() {
+	text := accountIn(at.text)
+	if text == "" {
 		return
-	}
-	text := at.text
-	if !isIBAN {
-		words := strings.Fields(text)
-		i := slices.IndexFunc(words, addressbook.ResemblesAddress)
-		if i < 0 {
-			return
-		}
-		text = words[i]
 	}
 	accounts, err := r.accounts(text)
 	switch e := &at.column.accounts; {
 	case err == nil && slices.ContainsFunc(accounts, r.isParty):
+	case !r.byName():
+		if len(accounts) > 0 { // a payee can also have a bank account that the address book lacks
+			at.warn(maybeOther)
+		}
 	case err != nil, text != at.text, len(accounts) == 0 && !r.Book.HasIBAN(r.row.To):
 		at.warn(maybeOther)
 	default:
@@ -89,6 +85,25 @@ func (r *rowCheck) freeText(at cell) {
 		}
 		e.shared = e.shared || e.payee != r.row.To
 	}
+}
+
+// accountIn returns text if it is an IBAN, or else a word of it that is an IBAN or resembles an address, or "".
+func accountIn(text string) string {
+	if addressbook.IsIssuedIBAN(text) {
+		return text
+	}
+	if strings.Contains(text, "0x") || strings.HasPrefix(text, "0X") {
+		words := strings.Fields(text) // keeps a link whole
+		if i := slices.IndexFunc(words, addressbook.ResemblesAddress); i >= 0 {
+			return words[i]
+		}
+	}
+	for word := range strings.FieldsFuncSeq(text, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
+		if strings.HasPrefix(word, "0x") && addressbook.ResemblesAddress(word) || addressbook.IsIssuedIBAN(word) {
+			return word
+		}
+	}
+	return ""
 }
 
 func (r *rowCheck) isParty(account crypto.Address) bool {

@@ -118,6 +118,7 @@ type codeCell struct {
 // unknown collects evidence from a column whose header is not in the table.
 func (r *rowCheck) unknown(at cell) {
 	r.freeText(at)
+	r.otherName(at)
 	if at.text == "-" || strings.EqualFold(at.text, "n/a") {
 		return
 	}
@@ -126,7 +127,7 @@ func (r *rowCheck) unknown(at cell) {
 		e = &at.column.statedCodes
 	}
 	r.classifyCode(e, at)
-	if (!e.mixed || tender()[at.text]) && r.row.Asset != (Asset{}) && at.text != r.row.Asset.Symbol {
+	if (!e.mixed || tender()[at.text] || at.mayNameAsset()) && r.row.Asset != (Asset{}) && at.text != r.row.Asset.Symbol {
 		e.doubts = append(e.doubts, codeCell{at, r.row.Asset})
 	}
 }
@@ -165,11 +166,12 @@ func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 	return stopped
 }
 
-// warnOfCodes reports the contradictions that do not stop the run. Among other text, only a currency code counts.
+// warnOfCodes reports the contradictions that do not stop the run. Among other text, only a currency code counts,
+// unless the header suggests currencies.
 func (c *checker) warnOfCodes(e codeEvidence) {
 	onlyCodes := len(e.doubts) > 0 && !e.mixed && c.areSymbols(e)
 	for _, at := range e.doubts {
-		if !onlyCodes && !tender()[at.text] || c.assets.agrees(strings.ToUpper(at.text), at.asset) {
+		if !onlyCodes && !tender()[at.text] && !at.mayNameAsset() || c.assets.agrees(strings.ToUpper(at.text), at.asset) {
 			continue
 		}
 		if address, err := crypto.ParseAddress(at.text); err != nil || address != at.asset.Address {

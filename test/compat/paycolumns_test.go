@@ -20,7 +20,7 @@ const (
 	contradictory        // a row must not be paid to that payee, in that asset, today, or again
 	notOwed              // a row's amount is not owed
 	overlooked           // contradictory, under a header that 0.5.0 did not know
-	doubtful             // a row may be in another currency, so the command must warn
+	doubtful             // a row may be in another currency or for another account, so the command must warn
 	unapproved           // a row may lack its approval, so the command must warn
 	unknownDate          // a future execution date under an unknown header, which cannot be told from a due date
 	oddDate              // harmless: an execution date that has come, in a rare layout, or a dash for none
@@ -99,6 +99,8 @@ var allExtraColumns = []extraColumns{
 	{overlooked, "Disbursement Date", "{past}", "{future}", nil},
 	{doubtful, "Billed in", "{asset}", "JPY", withCurrency},
 	{doubtful, "Invoice currency", "JPY", "see mail", withoutCurrency},
+	{doubtful, "Billing currency", "{asset}", "Yen", withoutCurrency},
+	{doubtful, "New details", "", "{stranger}", payeeByAddress},
 	{unapproved, "Approval Status", "Approved", "Pending", nil},
 	{unknownDate, "Release date", "{past}", "{future}", nil},
 	{oddDate, "Payment date", "31/Dec/2020", "-", nil},

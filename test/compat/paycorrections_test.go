@@ -88,7 +88,7 @@ var payCorrections = []*payCorrection{
 		run:      func(s payStep) bool { return s.file.has(overlooked) },
 	}, {
 		releases: []string{"0.4.0"},
-		wrong:    "stopped at currencies and dates in unknown columns, which may or may not concern the payment",
+		wrong:    "stopped at currencies, accounts and dates in unknown columns, which may or may not concern the payment",
 		run:      func(s payStep) bool { return s.file.has(doubtful) || s.file.has(unknownDate) },
 		exit:     exitRejected,
 	}, {
