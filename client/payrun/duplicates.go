@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
@@ -268,7 +267,7 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 			if s.own[item.Hash] {
 				continue
 			}
-			found, err := s.node.Transaction(ctx, item.Hash)
+			found, err := s.pendingTransaction(ctx, item.Hash)
 			if err != nil && !pruned(err) {
 				return err
 			}
@@ -316,7 +315,7 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 	for page := (wire.Page{Limit: pageSize}); ; {
 		history, err := read(page)
 		if pruned(err) {
-			return s.notePruning(ctx)
+			return s.notePruning(ctx, err)
 		} else if err != nil {
 			return err
 		}
@@ -335,22 +334,6 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 			s.options.Progress("Checking for duplicates; reached " + describe.UTC(history.Items[len(history.Items)-1].BlockTime) + ".")
 		}
 	}
-}
-
-// notePruning records whether the blocks that the node lacks are inside the period.
-func (s *search) notePruning(ctx context.Context) error {
-	status, err := s.node.Status(ctx)
-	if err != nil {
-		return err
-	}
-	earliest := int64(status.EarliestBlockTime)
-	if status.EarliestHeight == 1 && status.Predecessor == nil { // this is not the node that lacks the blocks
-		earliest = 0
-	}
-	if s.review.Pruned = earliest == 0 || earliest >= s.review.Since.Unix(); earliest != 0 {
-		s.review.RetainedSince = time.Unix(earliest, 0)
-	}
-	return nil
 }
 
 func transfersOf(receipt *wire.Receipt) (legs []ledger.Leg) {

@@ -1,0 +1,68 @@
+package payrun
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// compareOn returns the error of a duplicate check for payments in the assets {0} and {1}.
+func compareOn(t *testing.T, node Node) error {
+	payer := crypto.Address{9}
+	legs := []ledger.Leg{{From: payer, To: supplier}, {From: payer, To: supplier, Asset: crypto.Address{1}}}
+	_, err := Compare(t.Context(), node, &ledger.Body{Sender: payer, Op: &ledger.Transfer{Legs: legs}},
+		CompareOptions{Period: time.Hour, Checks: func(crypto.Address) bool { return true }})
+	return err
+}
+
+// unevenNodes answers the search for each asset from a node with its own earliest block.
+type unevenNodes struct {
+	*office
+	from [2]ledger.Height
+}
+
+func (n unevenNodes) Debits(_ context.Context, _, asset crypto.Address, _ ledger.UnixTime, _ wire.Page) (*wire.HistoryPage, error) {
+	return nil, &client.Error{Name: "notKept", Message: (&native.NotKeptError{From: n.from[asset[0]]}).Error()}
+}
+
+func TestTheShortestHistoryLimitsTheCheck(t *testing.T) {
+	o := &office{Client: devnetNode, prunedAt: 1} // the status has block 2, from before the period
+	for from, complete := range map[[2]ledger.Height]bool{{2, 2}: true, {2, 90}: false, {90, 2}: false} {
+		if err := compareOn(t, unevenNodes{o, from}); (err == nil) != complete {
+			t.Errorf("with the blocks from %v: %v", from, err)
+		}
+	}
+}
+
+// vanishing lists a pending transaction that no working node has.
+type vanishing struct{ *client.Client }
+
+func (vanishing) Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error) {
+	return &wire.PendingPage{Items: []wire.PendingItem{{Hash: crypto.Hash{1}}}}, nil
+}
+
+func (vanishing) Debits(context.Context, crypto.Address, crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+	return &wire.HistoryPage{}, nil
+}
+
+func TestAPendingTransactionIsNotDroppedBecauseItsNodeFails(t *testing.T) {
+	if err := compareOn(t, vanishing{devnetNode}); err != nil {
+		t.Errorf("a dropped transaction: %v", err)
+	}
+	down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	defer down.Close()
+	both := must(client.DialWith(t.Context(), client.Options{Network: devnetNode.Network()}, devnetNode.URLs()[0], down.URL))
+	defer both.Close()
+	if err := compareOn(t, vanishing{both}); err == nil || !strings.Contains(err.Error(), "may be a duplicate") {
+		t.Errorf("got %v, want an incomplete check", err)
+	}
+}
