@@ -228,10 +228,10 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 	if err := f.book.load(); err != nil {
 		return err
 	}
-	var unanswered error
+	var unanswered, unlisted error
 	symbols := sync.OnceValues(func() (set map[string]bool, complete bool) {
 		page, err := p.node.Assets(ctx, wire.Page{}) // only one page, because any issuer can lengthen the list
-		if err != nil {
+		if unlisted = err; err != nil {
 			return nil, false // the reader then treats every symbol as possible
 		}
 		set = map[string]bool{}
@@ -255,6 +255,10 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 			return asset, err
 		},
 	})
+	if unlisted != nil && err == nil {
+		p.file.Notes = append(p.file.Notes, fmt.Sprintf("Check that no unknown column names another asset, "+
+			"because the node did not list the assets: %v.", unlisted))
+	}
 	return cmp.Or(unanswered, exitError(exitConfig, err, ""))
 }
 

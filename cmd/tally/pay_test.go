@@ -2,9 +2,15 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/client/payrun"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // An identical file that arrives weeks after an interrupted run may be new payments, so the user must decide.
@@ -77,5 +84,54 @@ func TestEveryAssetNeedsItsExpectedTotal(t *testing.T) {
 	}
 	if compareTotals([]payrun.Total{{Overflow: true}}, []payrun.Total{{}}) == nil {
 		t.Error("a total that overflows equals zero")
+	}
+}
+
+func TestAnIncompleteDuplicateCheckIsNotSummarisedAsNone(t *testing.T) {
+	for i, review := range []payrun.Review{{}, {Pruned: true}, {Predecessor: "old-1"}, {SpenderOnly: true}} {
+		if text := new(payCommand).duplicatesText(&review); strings.Contains(text, "INCOMPLETE") != (i > 0) {
+			t.Errorf("%+v: %s", review, text)
+		}
+	}
+}
+
+func TestAFailedAssetListHidesNoContradiction(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var call struct {
+			ID     json.RawMessage
+			Method string
+			Params []string
+		}
+		if json.NewDecoder(r.Body).Decode(&call) != nil || call.Method == "ledger_listAssets" {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		var result any = wire.Status{NetworkID: "test-1", ChainID: 7}
+		if call.Method == "ledger_getAsset" {
+			result = wire.Asset{Asset: crypto.Address{call.Params[0][0]}, Symbol: call.Params[0]}
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"jsonrpc": "2.0", "id": call.ID, "result": result})
+	}))
+	defer server.Close()
+	network, err := ledger.NewNetwork("test-1", 7, crypto.Address{}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := client.DialWith(t.Context(), client.Options{Network: network}, server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	for cells, want := range map[[2]string]string{
+		{"USD", "BOND"}: "never converted", {"BOND", "BOND"}: "Check line 2", {"bond", "bond"}: "did not list the assets",
+	} {
+		p := &payCommand{flags: &payFlags{asset: "USD", book: &bookFlag{}}, node: node, name: filepath.Join(t.TempDir(), "pay.csv")}
+		text := fmt.Appendf(nil, "to,amount,extra\n%s,1,%s\n%[1]s,2,%[3]s\n", crypto.Address{1}, cells[0], cells[1])
+		if err := cmp.Or(os.WriteFile(p.name, text, 0o600), p.read(t.Context(), crypto.Address{2}, crypto.Address{})); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(p.file.Problems, p.file.Notes); !strings.Contains(got, want) {
+			t.Errorf("%v: %s", cells, got)
+		}
 	}
 }
