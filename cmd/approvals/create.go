@@ -141,10 +141,10 @@ func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err 
 		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s%s", o.Outcome, o.Message, s.spenderAdvice(ctx, f, o))
 	}
 	if d = (draft{File: f}); keys.Sufficient(f.Signers()) {
-		d.request(s.now())
+		d.request(s.now(), nil)
 	}
 	if d, err = s.add(ctx, d, nil); err != nil || d.File == f {
 		return d, err
 	}
-	return s.merge(ctx, d, f, fromFile)
+	return s.merge(ctx, d, f, fromFile, nil)
 }

@@ -107,6 +107,7 @@ type fixture struct {
 	pruned          atomic.Bool            // the node no longer has the blocks that could prove an outcome
 	noHistory       atomic.Bool            // the node answers ledger_listDebits with an error
 	heldTransaction atomic.Pointer[[]byte] // the latest submission that the proxy did not forward
+	failing         atomic.Pointer[string] // the proxy fails the calls that contain this text
 	submissions     atomic.Int64           // counts the attempts to send a transaction
 	manual          bool                   // the service starts without its sender, so that the test decides when each draft is advanced
 }
@@ -161,7 +162,7 @@ func (f *fixture) startProxy() string {
 		if held {
 			f.heldTransaction.Store(&body)
 		}
-		if held || f.offline.Load() {
+		if text := f.failing.Load(); held || f.offline.Load() || text != nil && bytes.Contains(body, []byte(*text)) {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}

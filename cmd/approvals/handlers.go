@@ -122,9 +122,9 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	signed := &txfile.File{Network: d.File.Network, Body: d.File.Body}
 	signed.Add(ledger.SchemeTypedData, signature, signer)
 	if d.active() && s.unseenWarning(r, d) != "" {
-		return s.merge(r.Context(), d, signed, fromStalePage)
+		return s.merge(r.Context(), d, signed, fromStalePage, nil)
 	}
-	return s.merge(r.Context(), d, signed, fromPage)
+	return s.merge(r.Context(), d, signed, fromPage, shownBy(r))
 }
 
 // postVote returns the draft of a member's vote. Directors who make the same choice get the same draft.

@@ -30,7 +30,8 @@ type sendRequest struct {
 }
 
 // request starts a request to send the draft, and makes the draft due.
-func (d *draft) request(now time.Time) {
+func (d *draft) request(now time.Time, shown *shownCheck) {
+	d.shown = shown
 	d.Request, d.Rejection = sendRequest{At: now}, ""
 	d.due, d.pause, d.failure = time.Time{}, 0, nil
 }
@@ -63,7 +64,7 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 		case r.PostForm.Has("declines") && r.PostForm.Get("declines") != strconv.Itoa(len(d.Declines)):
 			return reject(http.StatusConflict, "your request to send the draft was not carried out, because someone has declined it since you opened its page")
 		case unseen == "":
-			d.request(s.now())
+			d.request(s.now(), shownBy(r))
 		case !s.requested(*d): // otherwise the error would deny a request that is being carried out
 			return reject(http.StatusConflict, "your request to send the draft was not carried out, because %s; "+
 				"go back and review the draft", unseen)
@@ -107,7 +108,13 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	if err != nil {
 		return err
 	}
-	if !progress.Complete {
+	unseen := false
+	if d.failure != nil && d.shown != nil { // a failure invites paying the invoice in another way
+		if unseen, err = s.recheck(ctx, d, d.shown); err != nil && !unseen {
+			return err
+		}
+	}
+	if !progress.Complete || unseen {
 		_, err := s.underRequest(d, func(d *draft) { d.Request = sendRequest{} })
 		return err
 	}

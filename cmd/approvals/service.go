@@ -114,8 +114,8 @@ const (
 )
 
 // merge adds the signatures of a copy of a draft, and may request to send the draft unless it was declined. It ignores
-// keys that have already signed.
-func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from source) (draft, error) {
+// keys that have already signed. shown is nil unless from is fromPage.
+func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from source, shown *shownCheck) (draft, error) {
 	d, err := s.refresh(ctx, d)
 	if err != nil {
 		return d, err
@@ -138,7 +138,7 @@ func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from 
 			asks = fullySigned || from != fromStalePage && !wasComplete && keys.Sufficient(d.File.Signers())
 		}
 		if asks && d.active() && len(d.Declines) == 0 {
-			d.request(s.now())
+			d.request(s.now(), shown)
 		}
 		return nil
 	})

@@ -102,7 +102,7 @@ func TestWithdrawalStopsAnAttemptThatHasNotBegun(t *testing.T) {
 	page := f.create("1")
 	check(t, f.stop())
 	f.holds.Store(true)
-	seen := must(f.service.merge(t.Context(), f.service.store.list()[0], signed(f.file(page), f.keys[:2]...), fromFile))
+	seen := must(f.service.merge(t.Context(), f.service.store.list()[0], signed(f.file(page), f.keys[:2]...), fromFile, nil))
 	must(f.service.withdraw(nil, seen))
 	check(t, f.service.advance(t.Context(), seen))
 	if f.heldTransaction.Load() != nil || f.service.store.list()[0].Sent {

@@ -140,3 +140,17 @@ func TestPagesSayWhetherACancellationCameInTime(t *testing.T) {
 		})
 	}
 }
+
+func TestRetryEndsWhenTheInvoiceIsPaidInAnotherWay(t *testing.T) {
+	f := newFixture(t)
+	f.holds.Store(true)
+	draft := f.create("1")
+	f.sign(draft, f.keys[:2]...)
+	eventually(t, "the service retries", func() bool { return f.submissions.Load() > 1 })
+	f.payOutside(f.draftFile(50, "100"))
+	eventually(t, "the request ends", func() bool { return !f.isRequested() })
+	f.holds.Store(false)
+	fresh := formOf(f.expect(f.request("GET", draft, ""), http.StatusOK, `id="duplicates"`).text)
+	f.expect(f.request("POST", draft+"/send", fresh), http.StatusSeeOther, "")
+	f.waitFor(draft, inState("paid"))
+}

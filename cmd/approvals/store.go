@@ -60,6 +60,7 @@ type draft struct {
 	due     time.Time
 	pause   time.Duration
 	failure error
+	shown   *shownCheck // on the page that made the request; nil for a file, and after a restart
 }
 
 // active reports whether the service collects signatures for the draft, or sends it.
