@@ -27,6 +27,7 @@ export class HoldReferences {
   // These last until a receipt is complete, so that a retry continues the work and the next receipt asks again.
   readonly #missing = new Set<string>();
   readonly #notOffered = new Set<string>();
+  readonly #abandoned = new Set<string>(); // the URLs of failed nodes that no longer withhold a deposit
   readonly #outages = new Map<string, { first: number; last: number }>(); // the times of each node's failures, by its URL
 
   constructor(
@@ -40,6 +41,7 @@ export class HoldReferences {
    * creation, or do not offer the methods. Any other failure is a NodeError.
    */
   async complete(receipt: Receipt, deposits: { hold?: string; to: string; holdReference?: string }[]): Promise<void> {
+    this.#abandoned.clear(); // a retry may need those nodes
     const place = { height: receipt.height, index: receipt.index };
     this.#learn(receipt.events, place);
     for (const deposit of deposits) {
@@ -71,7 +73,7 @@ export class HoldReferences {
     for (let round = 1, backoff = new Backoff(); ; round++) {
       const errors: NodeError[] = [];
       const answers: Answer[] = [];
-      for await (const endpoint of this.nodes.readers(errors, this.signal)) {
+      for await (const endpoint of this.nodes.readers(errors, this.signal, this.#abandoned)) {
         const answer = await this.#findOn(endpoint, capture).catch(asNodeError);
         if (answer instanceof NodeError) {
           errors.push(answer);
@@ -84,7 +86,10 @@ export class HoldReferences {
       this.signal?.throwIfAborted();
       const obstacles = errors.filter((error) => this.#isObstacle(error, answers));
       const obstacle = obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
-      if (!obstacle) return undefined;
+      if (!obstacle) {
+        for (const { node } of errors) this.#abandoned.add(node); // a silent node would cost a timeout for each hold
+        return undefined;
+      }
       if (!obstacle.temporary || round === readRounds) throw obstacle;
       await backoff.pause(this.signal, retryAfterMs(errors));
     }

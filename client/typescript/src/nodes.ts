@@ -74,10 +74,11 @@ export class Nodes {
    * Yields the nodes to read from. Those that report being behind come last, and are omitted if `errors` shows that another
    * node is only overloaded. If a node's status is unavailable, the error is added to `errors`.
    */
-  async *readers(errors: NodeError[], signal?: AbortSignal): AsyncGenerator<Endpoint, void> {
+  async *readers(errors: NodeError[], signal?: AbortSignal, skippedUrls?: Set<string>): AsyncGenerator<Endpoint, void> {
     if (this.#endpoints.length === 1) return yield* this.#endpoints;
     const behind: { endpoint: Endpoint; height: number }[] = [];
     for (const endpoint of this.#endpoints) {
+      if (skippedUrls?.has(endpoint.url)) continue;
       const timeoutMs = behind.length > 0 ? alternativeTimeoutMs : Number.POSITIVE_INFINITY;
       const status = await withTimeout(timeoutMs, signal, (signal) => this.recentStatus(endpoint, signal)).catch(asNodeError);
       if (status instanceof NodeError) errors.push(status);

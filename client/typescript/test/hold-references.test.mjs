@@ -92,6 +92,21 @@ test("a pruned hold waits for one minute of each outage of another node", async 
   }
 });
 
+test("a node that no longer withholds deposits is asked once per receipt", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const nodes = await Nodes.connect(serve(t, { pruned: kinds.pruned, other: kinds.down }).nodes, undefined, network);
+  const references = new HoldReferences(nodes, new Set([to]));
+  const names = ["alice", "bob", "carol"];
+  const deposits = names.map((hold) => ({ hold, to }));
+  const complete = () => references.complete(receiptOf("holdCaptured", 9, 0, names), deposits);
+  await assert.rejects(complete(), { code: "unreachable" });
+  now = 61_000;
+  const { mock } = t.mock.method(nodes, "recentStatus");
+  await complete();
+  assert.equal(mock.calls.filter((call) => call.arguments[0].url.includes("other")).length, 1);
+});
+
 const holds = Array.from({ length: 40 }, (_, i) => `order ${i}`);
 for (const [name, creations] of [
   ["together", [receiptOf("holdCreated", 2, 0, holds)]],
