@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -27,6 +28,17 @@ type Resemblance struct {
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
 	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
+}
+
+// LimitError means that Compare has read all that the node can offer, which is less than the period's payments.
+type LimitError string
+
+func (e LimitError) Error() string { return string(e) }
+
+// IsLimit reports whether an error is a LimitError.
+func IsLimit(err error) bool {
+	_, is := errors.AsType[LimitError](err)
+	return is
 }
 
 // CompareOptions configure Compare.
@@ -58,7 +70,7 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 			review := &Review{Since: time.Now().Add(-o.Period)}
 			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
 			s.compared, s.knownBodies = &id, knownBodies
-			if err := s.readRecent(ctx); failure == nil {
+			if err := s.readRecent(ctx); failure == nil || err != nil && IsLimit(failure) {
 				failure = err
 			}
 			for _, part := range drafted[payer] { // last, because the node has the exact time of a payment
@@ -162,15 +174,18 @@ func (s *search) readRecent(ctx context.Context) (err error) {
 	if err := s.readNode(ctx); err != nil {
 		return err
 	}
+	if err := checkCurrent(s.status); err != nil {
+		return err
+	}
 	switch predecessor := s.status.Predecessor; {
 	case predecessor != nil && s.review.Since.Unix() <= int64(predecessor.BlockTime):
-		return fmt.Errorf("the node lacks the payments of the earlier network %s", predecessor.NetworkID)
+		return LimitError("the node lacks the payments of the earlier network " + predecessor.NetworkID)
 	case s.review.Pruned:
-		return fmt.Errorf("the node has pruned blocks after %s", describe.UTC(uint64(s.review.Since.Unix())))
+		return LimitError("the node has pruned blocks after " + describe.UTC(uint64(s.review.Since.Unix())))
 	case s.review.SpenderOnly:
-		return fmt.Errorf("the API key cannot read the payments of %s", s.Payer)
+		return LimitError("the API key cannot read the payments of " + s.Payer.String())
 	}
-	return checkCurrent(s.status)
+	return nil
 }
 
 // draftPart is one payer's part of a draft.

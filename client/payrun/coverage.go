@@ -27,14 +27,15 @@ func (s *search) pendingTransaction(ctx context.Context, hash crypto.Hash) (*wir
 	if found != nil || err != nil && !pruned(err) || !isList || len(nodes.URLs()) == 1 {
 		return found, err
 	}
+	var failure error
 	for i := range nodes.URLs() {
 		if found, err := nodes.At(i).Transaction(ctx, hash); found != nil {
 			return found, nil
 		} else if err != nil && !pruned(err) {
-			return nil, fmt.Errorf("read the pending transaction %s, which may be a duplicate: %w", hash, err)
+			failure = fmt.Errorf("read the pending transaction %s, which may be a duplicate: %w", hash, err)
 		}
 	}
-	return nil, nil
+	return nil, failure
 }
 
 // retainedFrom finds a node's earliest block in its error notKept, which has no field for it.

@@ -28,8 +28,9 @@ type review struct {
 	Captures []describe.Sentence // the first Rows, which Overview does not cover
 
 	Duplicates, Suspects repeats
-	DuplicatesUnchecked  string // why the duplicate check is incomplete
-	DuplicatesDigest     string // see digestDuplicates
+	Coverage             coverage // of the duplicate check
+	DuplicatesUnchecked  string   // why the duplicate check is incomplete
+	DuplicatesDigest     string   // see digestDuplicates
 
 	Rivals    []*summary // the other open drafts with the same nonce
 	Completes []*summary // the open drafts that would have enough signatures after this key change
@@ -87,6 +88,7 @@ func (p *page) review(d draft) (v review, err error) {
 	}
 	found, unchecked := p.findDuplicates(p.Request.Context(), d)
 	v.DuplicatesDigest = digestDuplicates(found)
+	v.Coverage = coverageOf(unchecked)
 	if unchecked != nil {
 		v.DuplicatesUnchecked = asRejection(unchecked).message
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/tallystick/tallystick/client/payrun"
 )
@@ -30,21 +31,41 @@ func digestDuplicates(found []payrun.Resemblance) string {
 	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
+// coverage says how much a duplicate check has read.
+type coverage int
+
+const (
+	checkFailed  coverage = iota
+	checkLimited          // it has read all that the node offers, such as a pruned history
+	checkComplete
+)
+
+func coverageOf(failure error) coverage {
+	switch {
+	case failure == nil:
+		return checkComplete
+	case payrun.IsLimit(failure):
+		return checkLimited
+	}
+	return checkFailed
+}
+
 // shownCheck is the result of the duplicate check on a page.
 type shownCheck struct {
 	digest   string
-	complete bool
+	coverage coverage
 }
 
 func shownBy(r *http.Request) *shownCheck {
-	return &shownCheck{r.PostForm.Get("duplicates"), r.PostForm.Get("checked") == "true"}
+	checked, _ := strconv.Atoi(r.PostForm.Get("checked")) // the forms of earlier releases have no such field
+	return &shownCheck{r.PostForm.Get("duplicates"), coverage(checked)}
 }
 
 // recheck reports whether a draft has a duplicate that its page did not show. An incomplete check is an error only if
-// the page's check was complete, because a pruned node would otherwise stop all payments.
+// the page's check read more, because a pruned node would otherwise stop all payments.
 func (s *Service) recheck(ctx context.Context, d draft, shown *shownCheck) (unseen bool, err error) {
 	found, err := s.findDuplicates(ctx, d)
-	if !shown.complete {
+	if coverageOf(err) >= shown.coverage {
 		err = nil
 	}
 	digest := digestDuplicates(found)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/payrun"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -63,6 +64,16 @@ func TestStalePageKeepsTheSignatureButDoesNotSend(t *testing.T) {
 				t.Error("a page that shows the warning cannot send the draft")
 			}
 		})
+	}
+}
+
+func TestFailedRecheckIsAnErrorOnAPrunedNodeToo(t *testing.T) {
+	f := newManualFixture(t)
+	f.create("1")
+	f.noHistory.Store(true)
+	shown := &shownCheck{coverage: coverageOf(payrun.LimitError("the node has pruned blocks"))}
+	if _, err := f.service.recheck(t.Context(), f.service.store.list()[0], shown); err == nil {
+		t.Error("a failed check counts as one that found no duplicate")
 	}
 }
 
