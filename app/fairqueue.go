@@ -18,6 +18,9 @@ import (
 // cannot crowd out a member with few, and a busy account cannot crowd out its member's other accounts. Accounts
 // without a sponsor are treated as one member.
 //
+// One transaction can fill a block, so members also take turns across blocks: see groupHeap. The list includes every
+// member's first transaction, even beyond the limits, because the proposer may have to skip the ones before it.
+//
 // candidates visits only the transactions that it lists, plus one sender per member.
 func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint64) []*pendingTx {
 	p.mu.Lock()
@@ -25,12 +28,32 @@ func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint6
 	t := p.fairQueue(params)
 	listed := make([]*pendingTx, 0, min(uint64(len(p.hashes)), signatures))
 	var size, signed uint64
-	for len(t.groups) > 0 && size < bytes && signed < signatures {
+	for len(t.groups) > 0 && (size < bytes && signed < signatures || t.groups[0].weight == 0) {
 		e := t.next()
 		size, signed = size+uint64(len(e.tx.Raw)), signed+uint64(e.tx.SignatureCount())
 		listed = append(listed, e)
 	}
 	return listed
+}
+
+// recordTurns records which members have transactions in the block that led to the state `now`. Every node sees the
+// same blocks, so the turns continue when the proposer changes. The caller must hold mu.
+func (p *pendingTable) recordTurns(txs []*ledger.Tx, now *committed) error {
+	if len(p.groups) == 0 { // nobody is waiting, as during block sync
+		return nil
+	}
+	for _, tx := range txs {
+		if s := p.senders[tx.Sender]; s != nil {
+			p.served[s.group.member] = now.height
+			continue
+		}
+		member, err := now.memberOf(tx.Sender)
+		if err != nil {
+			return err
+		}
+		p.served[member] = now.height
+	}
+	return nil
 }
 
 // hasHeavierMember reports whether the pending transactions of any member exceed the given weight. It ignores
@@ -73,6 +96,8 @@ type fairQueue struct {
 // memberQueue is the iteration state for one member.
 type memberQueue struct {
 	weight uint64        // total weight listed so far
+	served ledger.Height // the member's last turn, or 0
+	load   uint64        // weight of all its pending transactions
 	first  uint64        // seq of the first transaction to be listed
 	fresh  *list.Element // the first sender that has not had a turn, or nil
 	round  []senderQueue // senders still due a turn in this round
@@ -92,7 +117,7 @@ func (p *pendingTable) fairQueue(params *ledger.Params) *fairQueue {
 	for _, g := range p.groups {
 		fresh := g.senders.Front()
 		first := fresh.Value.(*senderPending).arrived.Front().Value.(*pendingTx)
-		t.groups = append(t.groups, &memberQueue{fresh: fresh, first: first.seq})
+		t.groups = append(t.groups, &memberQueue{fresh: fresh, served: p.served[g.member], load: g.weight, first: first.seq})
 	}
 	heap.Init(&t.groups)
 	return t
@@ -143,12 +168,17 @@ func (g *memberQueue) nextSender() (s senderQueue) {
 }
 
 // groupHeap is a min-heap of members, ordered by the total weight of the transactions that the queue has
-// returned for each member. Ties go to the member whose first transaction arrived earliest.
+// returned for each member. Ties go to the member that has been absent from blocks for longest, then to the one with
+// the least pending weight, and then to the earliest arrival.
 type groupHeap []*memberQueue
 
 func (h groupHeap) Len() int { return len(h) }
 func (h groupHeap) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(h[i].weight, h[j].weight), cmp.Compare(h[i].first, h[j].first)) < 0
+	x, y := h[i], h[j]
+	if x.weight != y.weight {
+		return x.weight < y.weight
+	}
+	return cmp.Or(cmp.Compare(x.served, y.served), cmp.Compare(x.load, y.load), cmp.Compare(x.first, y.first)) < 0
 }
 func (h groupHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 

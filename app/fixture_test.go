@@ -266,7 +266,7 @@ func (c *chain) propose(maxBytes int64, raws ...[]byte) [][]byte {
 	var from []*pendingTx
 	for i, raw := range raws {
 		if tx := c.Decode(raw); tx.RecoverSigners() == ledger.Applied {
-			from = append(from, &pendingTx{tx: tx, seq: uint64(i)})
+			from = append(from, &pendingTx{tx: tx, seq: uint64(i), sender: &senderPending{}})
 		}
 	}
 	got, err := c.pick(now, ledger.UnixTime(c.time+1), &blockSpace{params: &params, wire: maxBytes}, from)

@@ -30,6 +30,7 @@ type pendingTable struct {
 	pacer      *blockPacer
 	hashes     map[crypto.Hash]*pendingTx        // guarded by mu
 	groups     map[crypto.Address]*group         // by member; no group is empty; guarded by mu
+	served     map[crypto.Address]ledger.Height  // by member, the last block with its transactions; guarded by mu
 	senders    map[crypto.Address]*senderPending // no entry is empty; guarded by mu
 	shared     map[*pendingTx]struct{}           // entries that may depend on other accounts; guarded by mu
 	expiring   *prque.Prque[int64, *pendingTx]   // entries with a validUntil, earliest first; guarded by mu
@@ -85,6 +86,7 @@ func newPendingTable(limits pendingLimits, pace *blockPacer) *pendingTable {
 		limits: limits, pacer: pace, added: make(chan struct{}, 1), payments: pendingPayments{},
 		hashes: make(map[crypto.Hash]*pendingTx), senders: make(map[crypto.Address]*senderPending),
 		groups: make(map[crypto.Address]*group), shared: make(map[*pendingTx]struct{}),
+		served:   make(map[crypto.Address]ledger.Height),
 		expiring: prque.New[int64](func(e *pendingTx, at int) { e.at = at }),
 	}
 }

@@ -80,7 +80,8 @@ func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([]
 	}
 	bytes, signatures := params.MaxBlockBytes, params.MaxBlockSignatures
 	if limit := space.maxWeight; limit > 0 {
-		bytes, signatures = min(bytes, limit), min(signatures, max(limit/space.weights.signature, 1))
+		bytes = min(bytes, limit+ledger.MaxTxBytes) // one transaction may exceed the limit
+		signatures = min(signatures, limit/space.weights.signature+ledger.MaxSignatures)
 	}
 	at, present := blockTime(req.Time), req.Time.Add(a.timeGuard.age(now, req.Time))
 	candidates := withoutExpired(a.pending.candidates(&params, 2*bytes, 2*signatures), now)
@@ -109,9 +110,17 @@ func (a *Application) pick(c *committed, at ledger.UnixTime, space *blockSpace, 
 	space.check = check
 	orderByNonce(from)
 	chosen := make([]*pendingTx, 0, len(from))
+	// If other members leave no space for a member's first transaction, that member waits for the next block. Its
+	// smaller transactions would use up its turn, and the large one might never be included.
+	included, deferred := map[*group]bool{}, map[*group]bool{}
 	for _, e := range from {
 		if space.full() {
 			break
+		}
+		member := e.sender.group // only a commit changes it
+		if deferred[member] || space.tooHeavy(e.tx) {
+			deferred[member] = true
+			continue
 		}
 		code, err := space.take(e.tx)
 		if err != nil {
@@ -119,8 +128,9 @@ func (a *Application) pick(c *committed, at ledger.UnixTime, space *blockSpace, 
 		}
 		switch code {
 		case ledger.Applied:
-			chosen = append(chosen, e)
+			chosen, included[member] = append(chosen, e), true
 		case ledger.CodeBlockLimit:
+			deferred[member] = len(chosen) > 0 && !included[member]
 		default:
 			a.pending.markForRecheck(e.tx)
 		}
@@ -164,8 +174,9 @@ type blockSpace struct {
 	params     *ledger.Params
 	wire       int64 // bytes of the block's protobuf message still available for transactions
 	weights    weights
-	maxWeight  uint64 // weight at which the block is full; 0 for no limit
-	weight     uint64
+	maxWeight  uint64 // the paced or congested size; 0 for no limit
+	weight     uint64 // excludes the one transaction that reached maxWeight
+	exceeded   bool   // the block has that transaction
 	bytes      uint64
 	signatures uint64
 	legs       uint64
@@ -173,8 +184,14 @@ type blockSpace struct {
 
 // full reports whether no further transaction can fit.
 func (r *blockSpace) full() bool {
-	return r.maxWeight > 0 && r.weight >= r.maxWeight || r.wire < minTxBytes || r.bytes+minTxBytes > r.params.MaxBlockBytes ||
+	return r.wire < minTxBytes || r.bytes+minTxBytes > r.params.MaxBlockBytes ||
 		r.signatures >= r.params.MaxBlockSignatures || r.legs >= r.params.MaxBlockLegs
+}
+
+// tooHeavy reports whether tx would be the second transaction to reach maxWeight. The first does not end the block,
+// or a member with small payments would get only one of them into each block of another member's payroll.
+func (r *blockSpace) tooHeavy(tx *ledger.Tx) bool {
+	return r.exceeded && r.weight+r.weights.of(tx) >= r.maxWeight
 }
 
 // take adds tx to the block if tx is includable and fits. Otherwise take returns the
@@ -189,7 +206,11 @@ func (r *blockSpace) take(tx *ledger.Tx) (ledger.Code, error) {
 		return code, err
 	}
 	r.wire -= size
-	r.weight += r.weights.of(tx)
+	if weight := r.weight + r.weights.of(tx); r.maxWeight > 0 && weight >= r.maxWeight {
+		r.exceeded = true
+	} else {
+		r.weight = weight
+	}
 	r.bytes += uint64(len(tx.Raw))
 	r.signatures += uint64(tx.SignatureCount())
 	r.legs += uint64(tx.Legs())

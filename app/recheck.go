@@ -30,6 +30,9 @@ func (a *Application) updatePool(e *execution, before, now *committed) error {
 	defer p.mu.Unlock()
 	a.latest.Store(now)
 	p.setState(now)
+	if err := p.recordTurns(e.block.Txs, now); err != nil {
+		return fmt.Errorf("update the mempool: %w", err)
+	}
 	waited := p.measureLatency(e.block.Txs, time.Now())
 	a.dropped(droppedSpent, p.spend(e.block.Txs, e.result.Results))
 	a.pacer.committed(waited)

@@ -1,0 +1,103 @@
+package app
+
+import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// payroll returns a signed transfer with many legs. 300 legs exceed minPacedWeight.
+func (c *chain) payroll(from string, nonce uint64, legs int) []byte {
+	body := c.transfer(from, nonce, "bob", 1)
+	body.Op = &ledger.Transfer{Legs: slices.Repeat(body.Op.(*ledger.Transfer).Legs, legs)}
+	return c.sign(body, ledger.SchemeBodyHash, from)
+}
+
+// prepareLimited proposes a block of the smallest size, and checks that it exceeds that by at most one transaction.
+func (c *chain) prepareLimited() [][]byte {
+	c.t.Helper()
+	c.congestion.limit = minPacedWeight
+	block := c.prepare()
+	var total, largest uint64
+	for _, raw := range block {
+		weight := c.pending.weights.of(c.Decode(raw))
+		total, largest = total+weight, max(largest, weight)
+	}
+	if total-largest >= minPacedWeight {
+		c.t.Errorf("the block weighs %d, and its largest transaction %d", total, largest)
+	}
+	return block
+}
+
+func TestPayrollDoesNotDelaySmallPayments(t *testing.T) {
+	for _, payer := range []string{"bob 0", "alice 1"} {
+		c := newBanks(t, Options{}, "alice 0", payer)
+		for nonce := range uint64(12) {
+			wantCode(t, "payroll", c.check(c.payroll("alice 0", nonce, 1000)), ledger.Applied)
+		}
+		for round := range uint64(3) {
+			for i := range uint64(10) {
+				wantCode(t, "payment", c.check(c.pay(payer, 10*round+i, "bob", 1)), ledger.Applied)
+			}
+			block := c.prepareLimited()
+			if count := c.sendersOf(block); count[address(payer)] != 10 || count[address("alice 0")] != 1 {
+				t.Fatalf("block %d has %d transactions, %d of them from %s", round, len(block), count[address(payer)], payer)
+			}
+			c.block(block...)
+		}
+	}
+}
+
+// Each proposer has other transactions of the first member, so it learns of that member's turns only from the blocks.
+func TestTurnsContinueWithTheNextProposer(t *testing.T) {
+	var nodes []*chain
+	for _, own := range customers("alice", 4) {
+		c := newBanks(t, Options{}, append(customers("alice", 4), "bob 0", "carol 0")...)
+		for _, from := range []string{own, "bob 0", "carol 0"} {
+			for nonce := range uint64(3) {
+				wantCode(t, from, c.check(c.payroll(from, nonce, 300)), ledger.Applied)
+			}
+		}
+		nodes = append(nodes, c)
+	}
+	for i, want := range []string{"alice 0", "bob 0", "carol 0", "alice 3", "bob 0", "carol 0"} {
+		proposer := nodes[i%len(nodes)]
+		block := proposer.prepareLimited()
+		if proposer.sendersOf(block)[address(want)] != 1 {
+			t.Fatalf("block %d has no transaction of %s", i, want)
+		}
+		for _, c := range nodes {
+			c.block(block...)
+		}
+	}
+}
+
+func TestTransactionThatNeedsAWholeBlockIsNotStarved(t *testing.T) {
+	c := openChain(t, t.TempDir(), Options{})
+	c.initChain(banks(func(g *ledger.Genesis) { g.Params.MaxBlockLegs = ledger.MaxLegs }, "alice 0", "alice 1", "bob 0"))
+	c.block()
+	wantCode(t, "payroll", c.check(c.payroll("alice 0", 0, ledger.MaxLegs)), ledger.Applied)
+	for nonce := range uint64(2) {
+		for _, from := range []string{"alice 1", "bob 0"} {
+			wantCode(t, from, c.check(c.pay(from, nonce, "bob", 1)), ledger.Applied)
+		}
+		c.block(c.prepare()...)
+	}
+	if c.balance("alice 0") == funds {
+		t.Error("the payroll is still pending")
+	}
+}
+
+func TestCloseLogsDroppedTransactions(t *testing.T) {
+	var log bytes.Buffer
+	c := newBanks(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, "alice 0")
+	c.flood("alice", 1, 0, 3)
+	c.reopen().Close() // the second application has none
+	if text := log.String(); strings.Count(text, "dropping pending") != 1 || !strings.Contains(text, "count=3") {
+		t.Error(text)
+	}
+}
