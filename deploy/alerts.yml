@@ -250,13 +250,32 @@ groups:
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#reloading-settings
 
       - alert: TallystickWebhookLate
-        expr: tallystick_webhook_lag_blocks > 100
+        expr: |
+          tallystick_webhook_lag_blocks > 100
+          unless ignoring (reason) tallystick_webhook_stuck{reason=~"pruned|history_changed"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The webhook {{ $labels.webhook }} of {{ $labels.instance }} is {{ $value }} blocks behind"
           description: "The log shows whether the receiver is down, slow or rejecting deliveries. Nothing is lost: delivery resumes when the receiver recovers."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#managing-webhooks
+
+      - alert: TallystickWebhookStopped
+        expr: tallystick_webhook_stuck{reason=~"pruned|history_changed"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The webhook {{ $labels.webhook }} of {{ $labels.instance }} has stopped: {{ $labels.reason }}"
+          description: "Delivery does not resume automatically. `tally doctor` and the node's log give the remedy."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#stuck-webhooks
+
+      - alert: TallystickExplorerBehind
+        expr: tallystick_node_explorer_height < tallystick_node_index_height offset 5m
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The explorer of {{ $labels.instance }} is more than 5 minutes behind its node"
+          description: "Pages and statements lack recent payments. The log shows whether the database is unavailable, full or being rebuilt."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/EXPLORER.md#troubleshooting
 
       - alert: TallystickExplorerWrong
         expr: tally_explorer_differences > 0

@@ -100,6 +100,25 @@ tests:
     promql_expr_test:
       - {expr: ALERTS, eval_time: 1d, exp_samples: []}
 
+  # A stopped webhook is not also late. An explorer is behind if it is slow or has no database, but not if blocks are fast.
+  - interval: 1m
+    input_series:
+      - {series: 'tallystick_webhook_lag_blocks{instance="pruned", webhook="erp"}', values: 500x30}
+      - {series: 'tallystick_webhook_stuck{instance="pruned", webhook="erp", reason="pruned"}', values: 1x30}
+      - {series: 'tallystick_webhook_stuck{instance="retrying", webhook="erp", reason="failing"}', values: 1x30}
+      - {series: 'tallystick_node_index_height{instance="closed"}', values: 10+6x30}
+      - {series: 'tallystick_node_explorer_height{instance="closed"}', values: 0x30}
+      - {series: 'tallystick_node_explorer_height{instance="slow"}', values: 10+1x30}
+      - {series: 'tallystick_node_index_height{instance="slow"}', values: 10+6x30}
+      - {series: 'tallystick_node_index_height{instance="fast"}', values: 200+6000x30}
+      - {series: 'tallystick_node_explorer_height{instance="fast"}', values: 0+6000x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TallystickWebhookStopped"}', value: 1}
+          - {labels: '{alertname="TallystickExplorerBehind"}', value: 2}
+
   # The alerts on the state name the member responsible. A healthy node, or one whose memory is unknown, has none.
   - interval: 1m
     input_series:

@@ -146,8 +146,8 @@ func TestMetricsOfAlerts(t *testing.T) {
 		// These begin with the first transaction, call, error and message of a peer.
 		"tallystick_app_results_total": true, "tallystick_rpc_calls_total": true, "tallystick_rpc_errors_total": true,
 		"cometbft_p2p_message_send_bytes_total": true, "cometbft_p2p_message_receive_bytes_total": true,
-		"tallystick_webhook_lag_blocks": true,                                     // with a webhook
-		"tallystick_archive_height":     true, "tallystick_archive_failing": true, // with an archive
+		"tallystick_webhook_lag_blocks": true, "tallystick_webhook_stuck": true, // with a webhook
+		"tallystick_archive_height": true, "tallystick_archive_failing": true, // with an archive
 		"tallystick_node_peer_faults_total":                  true, // see faultyPeer.faults
 		"tallystick_backup_last_success_timestamp_seconds":   true, // after a backup
 		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingRecoveryIsReported

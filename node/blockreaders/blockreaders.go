@@ -48,6 +48,10 @@ func (s *Services) Start(spawn func(func(context.Context) error)) (err error) {
 		if s.explorer, err = explorerhost.Listen(s.options); err != nil {
 			return err
 		}
+		// The explorer's own metrics are absent while it cannot open its database.
+		s.options.Registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "tallystick_node_explorer_height", Help: "The last block in the explorer's index; 0 until its database is open.",
+		}, func() float64 { return float64(s.explorer.Height()) }))
 		spawn(func(ctx context.Context) error {
 			s.explorer.Run(ctx)
 			return nil

@@ -197,10 +197,16 @@ func (h *Host) Needs() (r prune.Reader, ok bool) {
 	// Without an archive, the explorer could never index a pruned block, so blocks are kept for as
 	// long as there is disk space.
 	r.Always = h.o.Config.Storage.Archive == "" && disk.CheckSpare(h.o.Home.DataDir(), "", "") == nil
-	if db := h.db.Load(); db != nil { // until the database is open, every block may be needed
-		r.Above, _ = db.Height()
-	}
+	r.Above = h.Height()
 	return r, !h.stranded.Load()
+}
+
+// Height returns the last indexed block, or 0 until the database is open.
+func (h *Host) Height() (height ledger.Height) {
+	if db := h.db.Load(); db != nil {
+		height, _ = db.Height()
+	}
+	return height
 }
 
 // awaitDatabase retries opening the database, and answers requests with status 503 meanwhile. It

@@ -29,7 +29,7 @@ func (s *Sender) registerMetrics(r prometheus.Registerer) {
 	for _, w := range s.hooks {
 		f.NewGaugeFunc(prometheus.GaugeOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "lag_blocks",
-			Help: "Number of blocks after a webhook's cursor.", ConstLabels: prometheus.Labels{"webhook": w.Name},
+			Help: "Number of blocks that a webhook has yet to process.", ConstLabels: prometheus.Labels{"webhook": w.Name},
 		}, w.lag)
 	}
 	s.attempts = f.NewCounterVec(prometheus.CounterOpts{
@@ -41,10 +41,10 @@ func (s *Sender) registerMetrics(r prometheus.Registerer) {
 	}, []string{"webhook", "reason"})
 }
 
-// lag returns the number of blocks after the cursor. If no blocks match the webhook's filter, the cursor
-// advances only every few seconds.
+// lag returns the number of blocks that the webhook has yet to scan or deliver. The cursor alone would overstate it,
+// because it advances only every few seconds if no blocks match the webhook's filter.
 func (w *hookSender) lag() float64 {
-	return max(float64(w.options.Feed.Height())-float64(w.height.Load()), 0)
+	return max(float64(w.options.Feed.Height())-float64(max(w.height.Load(), w.scanned.Load())), 0)
 }
 
 // setStuck publishes why the webhook is stuck. An empty reason clears it.

@@ -2,7 +2,9 @@ package webhook
 
 import (
 	"testing"
+	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -46,4 +48,16 @@ func TestLongSearchKeepsNothingBack(t *testing.T) {
 	})
 	close(s.release)
 	stop()
+}
+
+func TestWebhookWithNothingToDeliverDoesNotLag(t *testing.T) {
+	hook := newReceiver(t, func(int) int { return 200 }).hook("quiet")
+	hook.From, hook.Filter = from(0), feed.Filter{Account: &crypto.Address{0xee}}
+	sender := newRig(t, 30).sender(t, hook)
+	sender.timing.idleSave = 24 * time.Hour
+	defer start(t, sender)()
+	eventually(t, "the lag is 0", func() bool { return sender.hooks[0].lag() == 0 })
+	if needs := sender.Needs()["quiet"]; needs != 0 {
+		t.Errorf("blocks up to %d may be pruned, although the stored cursor is before them", needs)
+	}
 }

@@ -68,11 +68,12 @@ type hookSender struct {
 	Hook
 	*Sender
 	file     cursorFile
-	acked    wire.Cursor // the last acknowledged cursor, as stored in file
-	loaded   passedBlock // the block in file at startup
-	height   atomic.Uint64
-	items    []feed.Item // the current block's unsent notices
-	end      wire.Cursor // the end of the current block
+	acked    wire.Cursor   // the last acknowledged cursor, as stored in file
+	loaded   passedBlock   // the block in file at startup
+	height   atomic.Uint64 // of acked
+	scanned  atomic.Uint64 // the last block after which nothing was left to deliver
+	items    []feed.Item   // the current block's unsent notices
+	end      wire.Cursor   // the end of the current block
 	log      *slog.Logger
 	limit    sizeLimit
 	failures int    // consecutive failed attempts
@@ -175,6 +176,7 @@ func (w *hookSender) run(ctx context.Context) error {
 		case time.Since(written) >= w.timing.idleSave:
 			err = w.advance(d.upTo)
 		default:
+			w.scanned.Store(d.upTo.Height)
 			continue
 		}
 		if err != nil {
