@@ -153,7 +153,7 @@ func (b *Body) UnmarshalJSON(data []byte) error {
 		}
 		count++
 		op = s.empty()
-		if err := jsonfile.Unmarshal(raw, op); err != nil {
+		if err := jsonfile.UnmarshalChecked(raw, op); err != nil {
 			return jsonfile.At(data, s.name, err)
 		}
 	}

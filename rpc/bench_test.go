@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,5 +87,30 @@ func BenchmarkWebSocket(b *testing.B) {
 			b.Fatal(err)
 		}
 		got++
+	}
+}
+
+// BenchmarkBatch is a batch of calls, and a transfer with many legs in both encodings, without a network.
+func BenchmarkBatch(b *testing.B) {
+	s, call := benchServer(b)
+	h := newHarness(b, jsonrpc.Options{})
+	h.Server = s
+	body := h.payment(1, 1)
+	body.Op = &ledger.Transfer{Legs: slices.Repeat(body.Op.(*ledger.Transfer).Legs, 1000)}
+	signed := validParams(b, h)["ledger_sendTransaction"][0].(map[string]any)
+	for _, c := range [][2]string{
+		{"100 calls", "[" + strings.Repeat(call+",", 99) + call + "]"},
+		{"1000 raw legs", request("ledger_sendRawTransaction", hexOf(h.signed(b, body).Raw))},
+		{"1 JSON leg", request("ledger_sendTransaction", signed)},
+		{"1000 JSON legs", request("ledger_sendTransaction", map[string]any{"tx": body, "signatures": signed["signatures"]})},
+	} {
+		b.Run(c[0], func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if got := h.post(c[1]).Body.String(); strings.Contains(got, `"error"`) {
+					b.Fatal(got)
+				}
+			}
+		})
 	}
 }

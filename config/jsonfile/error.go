@@ -71,19 +71,23 @@ type child struct {
 // children yields the values directly inside a JSON value, in document order.
 func children(data []byte) iter.Seq[child] {
 	return func(yield func(child) bool) {
-		d := json.NewDecoder(bytes.NewReader(data))
-		open, _ := d.Token()
-		for i := 0; (open == json.Delim('{') || open == json.Delim('[')) && d.More(); i++ {
-			c := child{name: index(i), isItem: open == json.Delim('[')}
-			if !c.isItem {
-				key, _ := d.Token() // after an error, Decode fails too
-				c.name, _ = key.(string)
+		if !json.Valid(data) {
+			return
+		}
+		switch data[skipBlanks(data, 0)] {
+		case '{':
+			for key, value := range Members(data) {
+				if !yield(child{string(Unquote(key)), false, value, Offset(data, value)}) {
+					return
+				}
 			}
-			if d.Decode(&c.data) != nil {
-				return
-			}
-			if c.offset = int(d.InputOffset()) - len(c.data); !yield(c) {
-				return
+		case '[':
+			i := 0
+			for value := range Elements(data) {
+				if !yield(child{index(i), true, value, Offset(data, value)}) {
+					return
+				}
+				i++
 			}
 		}
 	}

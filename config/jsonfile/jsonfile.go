@@ -42,7 +42,7 @@ func UnmarshalWith(unmarshal func([]byte, any) error, data []byte, v any) error 
 // time. Decoders report no position for errors from a type's own methods.
 func narrow(unmarshal func([]byte, any) error, data []byte, t reflect.Type, err error) error {
 	t = indirect(t)
-	if !decodesItself(t) {
+	if hasChildren(t, data) {
 		for c := range children(data) {
 			if inner := childType(t, c); inner != nil {
 				if err := unmarshal(c.data, reflect.New(inner).Interface()); err != nil {
@@ -65,6 +65,14 @@ func narrow(unmarshal func([]byte, any) error, data []byte, t reflect.Type, err 
 	return e
 }
 
+// hasChildren reports whether the values inside data are decoded separately if data is decoded into a t.
+func hasChildren(t reflect.Type, data []byte) bool {
+	isList := t.Kind() == reflect.Slice || t.Kind() == reflect.Array
+	isObject := t.Kind() == reflect.Struct || t.Kind() == reflect.Map
+	first := data[skipBlanks(data, 0)]
+	return !decodesItself(t) && (isList && first == '[' || isObject && first == '{')
+}
+
 // childType returns the type that c is decoded into when its parent has type t, or nil if there is none.
 func childType(t reflect.Type, c child) reflect.Type {
 	switch kind := t.Kind(); {
@@ -84,6 +92,7 @@ func childType(t reflect.Type, c child) reflect.Type {
 type structField struct {
 	name, options string
 	typ           reflect.Type
+	index         []int
 }
 
 func structFields(t reflect.Type) (fields []structField) {
@@ -93,7 +102,7 @@ func structFields(t reflect.Type) (fields []structField) {
 			name = f.Name
 		}
 		if f.IsExported() && name != "" && name != "-" {
-			fields = append(fields, structField{name, options, f.Type})
+			fields = append(fields, structField{name, options, f.Type, f.Index})
 		}
 	}
 	return fields

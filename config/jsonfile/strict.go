@@ -1,8 +1,7 @@
 package jsonfile
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -75,94 +74,97 @@ func schemaOf(t reflect.Type) (s Schema) {
 // repeated, missing, null or spelled in the wrong letter case. encoding/json would ignore the
 // case, keep the last value of a repeated field, and read a missing or null field as zero.
 func UnmarshalStrict(data []byte, schema Schema, v any) error {
+	if err := Check(data, schema); err != nil {
+		return err
+	}
+	return Unmarshal(data, v)
+}
+
+// Check makes the additional checks of UnmarshalStrict, without decoding any value.
+func Check(data []byte, schema Schema) error {
 	if err := CheckSyntax(data); err != nil {
 		return err
 	}
 	if err := checkUnicode(data); err != nil {
 		return err
 	}
-	c := checker{data: data, decoder: json.NewDecoder(bytes.NewReader(data))}
-	c.decoder.UseNumber()
+	c := checker{data: data, at: skipBlanks(data, 0)}
 	if err := c.value(Field{Fields: schema}); err != nil {
-		return err
-	}
-	return Unmarshal(data, v)
-}
-
-// checker compares syntactically valid JSON with a schema.
-type checker struct {
-	data    []byte
-	decoder *json.Decoder
-	path    []string // of the current value
-}
-
-func (c *checker) errorAt(offset int64, format string, arguments ...any) error {
-	return &Error{lineAt(c.data, int(offset)), join(c.path...), fmt.Errorf(format, arguments...)}
-}
-
-func (c *checker) value(f Field) error {
-	if next := bytes.TrimLeft(c.data[c.decoder.InputOffset():], whitespace+":,"); f.Fields == nil && next[0] == '{' {
-		return c.decoder.Decode(new(json.RawMessage))
-	}
-	switch token, err := c.decoder.Token(); {
-	case err != nil:
-		return err
-	case token == nil && !f.Nullable && f.Optional:
-		return c.errorAt(c.decoder.InputOffset(), "the value is null: give a value or omit the field")
-	case token == nil && !f.Nullable:
-		return c.errorAt(c.decoder.InputOffset(), "the value is null")
-	case token == json.Delim('{'):
-		return c.object(f.Fields)
-	case token == json.Delim('['):
-		return c.array(f.Fields)
+		slices.Reverse(c.path)
+		return &Error{lineAt(data, c.at), join(c.path...), err}
 	}
 	return nil
 }
 
-func (c *checker) child(f Field) error {
-	c.path = append(c.path, f.Name)
-	err := c.value(f)
-	c.path = c.path[:len(c.path)-1]
-	return err
+// checker compares syntactically valid JSON with a schema, in one pass.
+type checker struct {
+	data []byte
+	at   int      // offset of the next value, or of the error
+	path []string // of the error, innermost name first
+}
+
+func (c *checker) value(f Field) error {
+	switch first := c.data[c.at]; {
+	case first == 'n' && !f.Nullable && f.Optional:
+		return errors.New("the value is null: give a value or omit the field")
+	case first == 'n' && !f.Nullable:
+		return errors.New("the value is null")
+	case first == '{' && f.Fields != nil:
+		return c.object(f.Fields)
+	case first == '[':
+		return c.array(f.Fields)
+	}
+	c.at = valueEnd(c.data, c.at)
+	return nil
+}
+
+// more moves to the next item or field. If there is none, it moves past the closing bracket and returns false.
+func (c *checker) more(closing byte) bool {
+	if c.at = skip(c.data, c.at); c.data[c.at] != closing {
+		return true
+	}
+	c.at++
+	return false
 }
 
 func (c *checker) array(schema Schema) error {
-	for i := 0; c.decoder.More(); i++ {
-		if err := c.child(Field{Name: index(i), Fields: schema}); err != nil {
+	c.at++
+	for i := 0; c.more(']'); i++ {
+		if err := c.value(Field{Fields: schema}); err != nil {
+			c.path = append(c.path, index(i))
 			return err
 		}
 	}
-	_, err := c.decoder.Token() // the closing bracket
-	return err
+	return nil
 }
 
 func (c *checker) object(schema Schema) error {
-	start, seen := c.decoder.InputOffset(), make([]bool, len(schema))
-	for c.decoder.More() {
-		token, err := c.decoder.Token()
-		if err != nil {
-			return err
-		}
-		name, _ := token.(string)
-		i := schema.Index(name)
+	start, seen := c.at, make([]bool, len(schema))
+	for c.at++; c.more('}'); {
+		end := stringEnd(c.data, c.at)
+		name := Unquote(c.data[c.at:end])
+		i := schema.Index(string(name))
 		switch {
 		case i < 0:
-			return c.errorAt(c.decoder.InputOffset(), "unknown field %q%s", clip(name), schema.suggest(name))
+			unknown := clip(string(name))
+			return fmt.Errorf("unknown field %q%s", unknown, schema.suggest(unknown))
 		case seen[i]:
-			return c.errorAt(c.decoder.InputOffset(), "field %q is given twice", name)
+			return fmt.Errorf("field %q is given twice", name)
 		}
 		seen[i] = true
-		if err := c.child(schema[i]); err != nil {
+		c.at = skipBlanks(c.data, skipBlanks(c.data, end)+1) // after the colon
+		if err := c.value(schema[i]); err != nil {
+			c.path = append(c.path, schema[i].Name)
 			return err
 		}
 	}
 	for i, f := range schema {
 		if !seen[i] && !f.Optional {
-			return c.errorAt(start, "field %q is missing", f.Name)
+			c.at = start
+			return fmt.Errorf("field %q is missing", f.Name)
 		}
 	}
-	_, err := c.decoder.Token() // the closing brace
-	return err
+	return nil
 }
 
 // suggest returns a short hint for an unknown field name, or "".

@@ -185,6 +185,7 @@ func forward[I, O any](f func(context.Context, *I) (*O, error)) registration {
 // converts errors to problem+json responses.
 func register[I, O any](a huma.API, s *server, op huma.Operation, scope func(context.Context, func(context.Context) error) error, f func(context.Context, *I) (*O, error)) {
 	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusServiceUnavailable)
+	op.Middlewares = append(op.Middlewares, limitQueryNames(a))
 	addFieldsParam[O](a, &op)
 	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {
 		var at query.AsOf

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config"
@@ -68,4 +69,43 @@ func TestIdleConnectionsDoNotLockOutStaff(t *testing.T) {
 		ask(dial(), "POST /key/staff", http.StatusOK)
 	}
 	ask(staff, "POST /key/staff", http.StatusOK)
+}
+
+func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
+	c := config.Default()
+	c.RPC.Listen, c.Metrics.Listen = "127.0.0.1:0", ""
+	c.RPC.MaxConnections = 4
+	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.RPC = new(rpc.Server)
+	if s.RPC.Server, err = jsonrpc.NewServer(jsonrpc.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Listen(); err != nil {
+		t.Fatal(err)
+	}
+	s.Serve(nil, func(err error) { t.Error(err) })
+	defer s.Shutdown(t.Context())
+
+	dialer, client := websocket.Dialer{HandshakeTimeout: 5 * time.Minute}, http.Client{Timeout: 5 * time.Minute}
+	for range c.RPC.MaxConnections {
+		conn, _, err := dialer.Dial("ws://"+s.RPCAddress(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+	}
+	for range 5 { // more than the headroom
+		_, response, err := dialer.Dial("ws://"+s.RPCAddress(), nil)
+		if response == nil || response.StatusCode != http.StatusServiceUnavailable {
+			t.Fatalf("handshake: %+v, %v", response, err)
+		}
+		response, err = client.Post("http://"+s.RPCAddress(), "application/json", nil)
+		if err != nil || response.StatusCode != http.StatusOK || !response.Close {
+			t.Fatalf("POST: %+v, %v", response, err)
+		}
+		response.Body.Close()
+	}
 }

@@ -108,7 +108,8 @@ func (s *Server) SetBackend(b rpc.Backend) (err error) {
 // Listen opens the configured ports.
 func (s *Server) Listen() error {
 	c := s.o.Config
-	if err := s.calls.listen("rpc.listen", c.RPC.Listen, ratelimit.Listener, ratelimit.Connections(c.RPC.MaxConnections)); err != nil {
+	connections := ratelimit.Connections(c.RPC.MaxConnections)
+	if err := s.calls.listen("rpc.listen", c.RPC.Listen, ratelimit.ListenerWithHeadroom, connections); err != nil {
 		return err
 	}
 	if s.calls.listener != nil && s.certificate.Load() != nil {

@@ -60,17 +60,17 @@ func (a *API) takePolledFilter(req *jsonrpc.Request) *polledFilter {
 	return filter
 }
 
-// getFilterChanges returns the results since the last poll, and advances the filter past them.
-func (a *API) getFilterChanges(ctx context.Context, _ *jsonrpc.Request, f *polledFilter) (any, error) {
+// getFilterChanges returns the results since the last poll, and advances the filter past them if they are
+// accepted for sending.
+func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *polledFilter) (any, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.pending {
-		hashes, upTo := a.node.Admitted(f.number, pendingBatch)
-		texts, err := a.pendingTexts(hashes, f.full)
-		if err == nil {
-			f.number = upTo
+		texts, upTo, err := a.pendingTexts(f.number, f.full)
+		if err != nil {
+			return nil, err
 		}
-		return texts, err
+		return advance(ctx, req, texts, &f.number, upTo)
 	}
 	hashes, logs, height := []crypto.Hash{}, []*Log{}, f.height
 	for top, first := a.node.Height(), height; height <= top && height < first+FilterBlocks && len(logs) <= maxLogs; height++ {
@@ -94,11 +94,20 @@ func (a *API) getFilterChanges(ctx context.Context, _ *jsonrpc.Request, f *polle
 			logs = append(logs, all.logs[i])
 		}
 	}
-	f.height = height
 	if f.logs == nil {
-		return hashes, nil
+		return advance(ctx, req, hashes, &f.height, height)
 	}
-	return logs, nil
+	return advance(ctx, req, logs, &f.height, height)
+}
+
+// advance ends a poll. It moves the filter's position only if the changes are accepted for sending. The caller holds
+// the filter's lock, so that a concurrent poll cannot repeat them.
+func advance[P any](ctx context.Context, req *jsonrpc.Request, changes any, position *P, next P) (any, error) {
+	result, err := req.Accept(ctx, changes)
+	if err == nil {
+		*position = next
+	}
+	return result, err
 }
 
 // takeLogFilter is like takePolledFilter, but requires a log filter and returns its criteria.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
@@ -187,6 +186,7 @@ func above(f *Filter, height ledger.Height) bool {
 const (
 	pendingPause = 50 * time.Millisecond
 	pendingBatch = 1000
+	pendingBytes = 16 << 20 // a batch of whole transactions ends at this size
 )
 
 // notifyPending sends a notification for each transaction that this node admits to its mempool after the given
@@ -199,9 +199,7 @@ func (a *API) notifyPending(ctx context.Context, number uint64, full bool, to *j
 		if err := a.node.AwaitAdmission(ctx, number); err != nil {
 			return err
 		}
-		var hashes []crypto.Hash
-		hashes, number = a.node.Admitted(number, pendingBatch)
-		texts, err := a.pendingTexts(hashes, full)
+		texts, upTo, err := a.pendingTexts(number, full)
 		if err != nil {
 			return err
 		}
@@ -211,9 +209,10 @@ func (a *API) notifyPending(ctx context.Context, number uint64, full bool, to *j
 			}
 		}
 		pause := max(pendingPause, to.Pause())
-		if len(hashes) == pendingBatch { // use the shortest pause, or the subscription would fall behind
+		if upTo-number >= pendingBatch { // use the shortest pause, or the subscription would fall behind
 			pause = pendingPause
 		}
+		number = upTo
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -222,15 +221,20 @@ func (a *API) notifyPending(ctx context.Context, number uint64, full bool, to *j
 	}
 }
 
-// pendingTexts encodes the hashes as JSON, or encodes the whole transactions if `full` is true.
-func (a *API) pendingTexts(hashes []crypto.Hash, full bool) ([]json.RawMessage, error) {
-	out := make([]json.RawMessage, 0, len(hashes))
-	for _, hash := range hashes {
+// pendingTexts encodes the next batch of admissions after a sequence number, as hashes or, if `full` is true, as whole
+// transactions. It also returns the sequence number of the batch's last admission.
+func (a *API) pendingTexts(after uint64, full bool) ([]json.RawMessage, uint64, error) {
+	hashes, upTo := a.node.Admitted(after, pendingBatch)
+	out, size := make([]json.RawMessage, 0, len(hashes)), 0
+	for i, hash := range hashes {
+		if size >= pendingBytes {
+			return out, upTo - uint64(len(hashes)-i), nil
+		}
 		var what any = hash
 		if full {
 			found, err := a.node.Transaction(hash)
 			if err != nil {
-				return nil, err
+				return nil, 0, err
 			}
 			if found == nil {
 				continue // it left the mempool and will never be included
@@ -239,9 +243,9 @@ func (a *API) pendingTexts(hashes []crypto.Hash, full bool) ([]json.RawMessage, 
 		}
 		text, err := json.Marshal(what)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
-		out = append(out, text)
+		out, size = append(out, text), size+len(text)
 	}
-	return out, nil
+	return out, upTo, nil
 }

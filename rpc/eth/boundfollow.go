@@ -57,8 +57,8 @@ func (a *API) getOwnFilterChanges(ctx context.Context, req *jsonrpc.Request, f *
 		return []*Log{}, nil
 	}
 	logs, last, err := a.ownLogs(ctx, req.Binding(), f.logs, f.height, to)
-	if err == nil {
-		f.height = last + 1
+	if err != nil {
+		return nil, err
 	}
-	return logs, err
+	return advance(ctx, req, logs, &f.height, last+1)
 }

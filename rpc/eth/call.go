@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/holiman/uint256"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -29,17 +30,17 @@ type Call struct {
 // not support. Its error messages have no subject, so the caller must prepend one, such as "the call".
 func ParseCall(raw []byte, chainID uint64) (*Call, error) {
 	var given struct {
-		From     *json.RawMessage  `json:"from"`
-		To       *json.RawMessage  `json:"to"`
-		Value    *json.RawMessage  `json:"value"`
-		Data     *hexutil.Bytes    `json:"data"`
-		Input    *hexutil.Bytes    `json:"input"`
-		ChainID  *hexutil.Big      `json:"chainId"`
-		Blobs    []json.RawMessage `json:"blobVersionedHashes"`
-		SetCode  []json.RawMessage `json:"authorizationList"`
-		GasPrice *hexutil.Big      `json:"gasPrice"`
-		FeeCap   *hexutil.Big      `json:"maxFeePerGas"`
-		Tip      *hexutil.Big      `json:"maxPriorityFeePerGas"`
+		From     *json.RawMessage `json:"from"`
+		To       *json.RawMessage `json:"to"`
+		Value    *json.RawMessage `json:"value"`
+		Data     *hexutil.Bytes   `json:"data"`
+		Input    *hexutil.Bytes   `json:"input"`
+		ChainID  *hexutil.Big     `json:"chainId"`
+		Blobs    jsonList         `json:"blobVersionedHashes"`
+		SetCode  jsonList         `json:"authorizationList"`
+		GasPrice *hexutil.Big     `json:"gasPrice"`
+		FeeCap   *hexutil.Big     `json:"maxFeePerGas"`
+		Tip      *hexutil.Big     `json:"maxPriorityFeePerGas"`
 	}
 	if len(raw) == 0 || raw[0] != '{' {
 		return nil, errors.New("is not an object")
@@ -52,7 +53,7 @@ func ParseCall(raw []byte, chainID uint64) (*Call, error) {
 		return nil, errors.New("has different values for data and input")
 	case given.ChainID != nil && (!given.ChainID.ToInt().IsUint64() || given.ChainID.ToInt().Uint64() != chainID):
 		return nil, fmt.Errorf("is for chain %s, but this is chain %d", given.ChainID.ToInt(), chainID)
-	case len(given.Blobs) > 0 || len(given.SetCode) > 0:
+	case jsonfile.Count(given.Blobs) > 0 || jsonfile.Count(given.SetCode) > 0:
 		return nil, errors.New("has blobs or authorizations, which this ledger does not support")
 	case given.GasPrice != nil && (given.FeeCap != nil || given.Tip != nil):
 		return nil, errors.New("has both gasPrice and maxFeePerGas or maxPriorityFeePerGas")

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
@@ -31,11 +32,11 @@ type Filter struct {
 // logs subscription. Its error messages have no subject, so the caller must prepend one, such as "the filter".
 func ParseFilter(raw []byte) (*Filter, error) {
 	var given struct {
-		BlockHash *json.RawMessage   `json:"blockHash"`
-		From      *json.RawMessage   `json:"fromBlock"`
-		To        *json.RawMessage   `json:"toBlock"`
-		Address   *json.RawMessage   `json:"address"`
-		Topics    []*json.RawMessage `json:"topics"`
+		BlockHash *json.RawMessage `json:"blockHash"`
+		From      *json.RawMessage `json:"fromBlock"`
+		To        *json.RawMessage `json:"toBlock"`
+		Address   *json.RawMessage `json:"address"`
+		Topics    jsonList         `json:"topics"`
 	}
 	if len(raw) == 0 || raw[0] != '{' {
 		return nil, errors.New("is not an object")
@@ -123,14 +124,14 @@ func (f *Filter) parseAddresses(raw *json.RawMessage) error {
 	return nil
 }
 
-func (f *Filter) parseTopics(given []*json.RawMessage) error {
-	if len(given) > maxTopics {
-		return fmt.Errorf("has %d topics, more than %d", len(given), maxTopics)
+func (f *Filter) parseTopics(given jsonList) error {
+	if n := jsonfile.Count(given); n > maxTopics {
+		return fmt.Errorf("has %d topics, more than %d", n, maxTopics)
 	}
-	for at, raw := range given {
+	for at, raw := range slices.Collect(jsonfile.Elements(given)) {
 		var topics []common.Hash
-		if raw != nil {
-			list, err := oneOrMany(*raw)
+		if string(raw) != "null" {
+			list, err := oneOrMany(raw)
 			if err != nil {
 				return fmt.Errorf("has a topic at index %d that %w", at, err)
 			}
@@ -153,17 +154,14 @@ func (f *Filter) parseTopics(given []*json.RawMessage) error {
 }
 
 // oneOrMany parses a list, or a single value as a list of one.
-func oneOrMany(raw []byte) (list []json.RawMessage, err error) {
+func oneOrMany(raw []byte) ([][]byte, error) {
 	if raw[0] != '[' {
-		return []json.RawMessage{raw}, nil
+		return [][]byte{raw}, nil
 	}
-	if err := json.Unmarshal(raw, &list); err != nil {
-		return nil, errors.New("cannot be read")
+	if n := jsonfile.Count(raw); n > maxAlternatives {
+		return nil, fmt.Errorf("is a list of %d items, more than %d", n, maxAlternatives)
 	}
-	if len(list) > maxAlternatives {
-		return nil, fmt.Errorf("is a list of %d items, more than %d", len(list), maxAlternatives)
-	}
-	return list, nil
+	return slices.Collect(jsonfile.Elements(raw)), nil
 }
 
 // ParseAddress parses a JSON address: 0x and 40 hex digits in any case, because Ethereum nodes do not verify

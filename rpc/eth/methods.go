@@ -168,14 +168,14 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{jsonrpc.Required("id", formID)}, WebSocketOnly: true,
 			Bound: jsonrpc.Allow,
 		}, {
-			Name: "eth_newFilter", Handle: jsonrpc.With1(takeLiveFilter, a.newFilter),
+			Name: "eth_newFilter", Writes: true, Handle: jsonrpc.With1(takeLiveFilter, a.newFilter),
 			Params: []jsonrpc.Param{jsonrpc.Required("filter", formFilter)},
 			Bound:  jsonrpc.Allow,
 		}, {
-			Name: "eth_newBlockFilter", Handle: a.newBlockFilter,
+			Name: "eth_newBlockFilter", Writes: true, Handle: a.newBlockFilter,
 			Bound: jsonrpc.Allow,
 		}, {
-			Name: "eth_newPendingTransactionFilter", Handle: jsonrpc.With1(takeFlag, a.newPendingTransactionFilter),
+			Name: "eth_newPendingTransactionFilter", Writes: true, Handle: jsonrpc.With1(takeFlag, a.newPendingTransactionFilter),
 			Params: []jsonrpc.Param{paramFull},
 			Bound:  jsonrpc.Deny,
 		}, {
@@ -188,7 +188,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Heavy:  true,
 			Bound:  jsonrpc.Filter(jsonrpc.With1(a.takeLogFilter, a.getOwnLogs)),
 		}, {
-			Name: "eth_uninstallFilter", Handle: jsonrpc.With1(native.TakeID, a.uninstallFilter),
+			Name: "eth_uninstallFilter", Writes: true, Handle: jsonrpc.With1(native.TakeID, a.uninstallFilter),
 			Params: []jsonrpc.Param{jsonrpc.Required("id", formID)}, Bound: jsonrpc.Allow,
 		},
 	}

@@ -1,8 +1,10 @@
 package eth
 
 import (
+	"bytes"
 	"encoding/json"
 	"math"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
@@ -43,6 +46,21 @@ var (
 		return crypto.Address(a), err
 	})
 )
+
+// jsonList is the text of a JSON array, so that its items can be counted before they are decoded. It is empty for null.
+type jsonList []byte
+
+func (l *jsonList) UnmarshalJSON(data []byte) error {
+	switch data[0] {
+	case 'n':
+		*l = nil
+	case '[':
+		*l = bytes.Clone(data)
+	default:
+		return &json.UnmarshalTypeError{Value: jsonrpc.TypeName(data), Type: reflect.TypeFor[jsonList]()}
+	}
+	return nil
+}
 
 func takeNumberedBlock(req *jsonrpc.Request) BlockID {
 	id := takeBlockID(req)
@@ -102,10 +120,9 @@ func takeNoOverrides(req *jsonrpc.Request) {
 	if raw == nil {
 		return
 	}
-	var given map[string]json.RawMessage
-	if json.Unmarshal(raw, &given) != nil {
+	if raw[0] != '{' {
 		req.Fail("is %s", jsonrpc.TypeName(raw))
-	} else if len(given) > 0 {
+	} else if len(bytes.TrimSpace(raw[1:len(raw)-1])) > 0 {
 		req.Fail("has overrides, which this node does not support")
 	}
 }
@@ -136,11 +153,10 @@ func takePercentiles(req *jsonrpc.Request) (list []float64) {
 	if raw == nil {
 		return nil
 	}
-	if json.Unmarshal(raw, &list) != nil {
+	if raw[0] == '[' && jsonfile.Count(raw) > MaxPercentiles {
+		req.Fail("has %d percentiles, more than %d", jsonfile.Count(raw), MaxPercentiles)
+	} else if json.Unmarshal(raw, &list) != nil {
 		req.Fail("is not a list of numbers")
-	}
-	if len(list) > MaxPercentiles {
-		req.Fail("has %d percentiles, more than %d", len(list), MaxPercentiles)
 	}
 	for i, v := range list {
 		if v < 0 || v > 100 || i > 0 && v <= list[i-1] {

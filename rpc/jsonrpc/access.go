@@ -50,7 +50,12 @@ type keyHolder struct {
 	apikey.Key
 	limit *rate.Limiter // nil: calls count against the address's limit
 	legs  *rate.Limiter // nil: no leg rate
+
+	running *Semaphore // nil: no connection limit
 }
+
+// minKeyCalls is the number of calls that a key can run concurrently, however low its connection limit is.
+const minKeyCalls = 16
 
 // SetAccess replaces the access rules, starting with the next call. If a client has lost a permission or its
 // key's accounts or operations have changed, its WebSockets are closed (status 1008) and its running calls return no result.
@@ -82,7 +87,13 @@ func newHolder(k apikey.Key, before *access) *keyHolder {
 	if before != nil && before.keys[k.Hash] != nil {
 		was = *before.keys[k.Hash]
 	}
-	return &keyHolder{Key: k, limit: renewLimiter(was.limit, k.Rate, k.Burst), legs: renewLimiter(was.legs, k.LegRate, k.LegRate)}
+	h := &keyHolder{Key: k, limit: renewLimiter(was.limit, k.Rate, k.Burst), legs: renewLimiter(was.legs, k.LegRate, k.LegRate)}
+	if k.MaxConnections == was.MaxConnections {
+		h.running = was.running
+	} else if k.MaxConnections > 0 {
+		h.running = new(NewSemaphore(max(k.MaxConnections, minKeyCalls)))
+	}
+	return h
 }
 
 // renewLimiter returns the old limiter if it has the given settings, and nil if perSecond is 0.
@@ -151,7 +162,8 @@ func (a *access) admit(id sender) (caller, *Error) {
 		e.Data.Hint = "ask the node's operator for a new key"
 		return caller{}, e
 	}
-	who.key, who.limit, who.legs = &h.Key, h.limit, h.legs
+	who.key, who.running = &h.Key, h.running
+	who.limit, who.legs = h.limit, h.legs
 	if h.limit != nil || h.Scopes.Has(apikey.Admin) {
 		who.shared = nil
 	}

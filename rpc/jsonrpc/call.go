@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -17,49 +18,30 @@ import (
 // is empty if all calls are notifications or the call is suspended. Call release after sending a response.
 func (s *Server) answer(ctx context.Context, m *message) []byte {
 	m.began, m.bytesLeft = time.Now(), MaxBatchResponse
-	if !m.batch {
-		return s.appendAnswer(ctx, nil, m, &m.calls[0])
+	if len(m.calls) == 0 {
+		return m.response
 	}
-	out := []byte{'['}
+	if !m.batch {
+		c := &m.calls[0]
+		result, e := s.call(ctx, m, c)
+		if c.id == nil || m.suspended != nil {
+			return nil
+		}
+		return c.response(result, e).encode()
+	}
+	responses := make([]response, 0, len(m.calls))
 	for i := range m.calls {
+		c := &m.calls[i]
 		// The caller has disconnected or lost access. A caller that only
 		// half-closed its connection is still reading, so it gets a response.
-		if c := &m.calls[i]; ctx.Err() != nil && c.refused == nil {
+		if ctx.Err() != nil && c.refused == nil {
 			c.refuse(KindCancelled.Plain())
 		}
-		before := len(out)
-		if before > 1 {
-			out = append(out, ',')
-		}
-		after := len(out)
-		if out = s.appendAnswer(ctx, out, m, &m.calls[i]); len(out) == after {
-			out = out[:before] // a notification
+		if result, e := s.call(ctx, m, c); c.id != nil {
+			responses = append(responses, c.response(result, e))
 		}
 	}
-	if len(out) == 1 {
-		return nil
-	}
-	return append(out, ']')
-}
-
-// appendAnswer runs a call and appends its response, unless it is a notification or is suspended.
-func (s *Server) appendAnswer(ctx context.Context, out []byte, m *message, c *call) []byte {
-	result, e := s.call(ctx, m, c)
-	if c.id == nil || m.suspended != nil {
-		return out
-	}
-	return appendResponse(out, c.id, result, e)
-}
-
-// appendResponse appends a response that contains e or, if e is nil, the result.
-func appendResponse(out []byte, id, result json.RawMessage, e *Error) []byte {
-	member := `,"result":`
-	if e != nil {
-		member, result = `,"error":`, e.json()
-	}
-	out = slices.Grow(out, len(`{"jsonrpc":"2.0","id":}]`)+len(id)+len(member)+len(result))
-	out = append(append(out, `{"jsonrpc":"2.0","id":`...), id...)
-	return append(append(append(out, member...), result...), '}')
+	return joinResponses(slices.Values(responses))
 }
 
 // call acquires a concurrency slot, runs the method's handler, and returns its result or an *Error. If the
@@ -70,6 +52,9 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage
 		return nil, c.refused
 	}
 	started := time.Now()
+	if m.bytesLeft < 0 && c.method.onlyReads() { // the result would be discarded
+		return nil, s.observe(c.method, started, KindResponse.Plain())
+	}
 	if !s.calls.begin() {
 		return nil, s.observe(c.method, started, KindShuttingDown.Plain())
 	}
@@ -110,20 +95,55 @@ func (s *Server) produce(m *message, method *Method, run func() (any, error)) (r
 	if m.suspended, _ = value.(*suspendedCall); m.suspended != nil {
 		return nil, nil
 	}
-	if err == nil {
-		result, err = render(value)
-	}
 	if err != nil {
 		return nil, s.explain(method.Name, err)
 	}
-	if m.bytesLeft -= int64(len(result)); m.batch && m.bytesLeft < 0 {
-		return nil, KindResponse.Plain()
+	if result, ok := value.(acceptedResult); ok {
+		return json.RawMessage(result), nil
 	}
-	if e := s.countUnsent(m, len(result)); e != nil {
+	if result, err = render(value); err != nil {
+		return nil, s.explain(method.Name, err)
+	}
+	if e := s.accept(m, method, len(result)); e != nil {
 		return nil, e
 	}
 	return result, nil
 }
+
+// accept counts a result against the limits on responses. It never refuses the small result of a call that has
+// changed something, such as a transaction's hash or a filter's id.
+func (s *Server) accept(m *message, method *Method, bytes int) *Error {
+	m.bytesLeft -= int64(bytes)
+	if m.batch && m.bytesLeft < 0 && (method.onlyReads() || bytes > alwaysSentBytes) {
+		return KindResponse.Plain()
+	}
+	return s.countUnsent(m, bytes)
+}
+
+// acceptedResult is an encoded result that has passed Server.accept.
+type acceptedResult []byte
+
+// Accept accepts a result for sending, or returns the error that the client gets instead. It is for a handler that
+// consumes its result, and may do so only if Accept succeeds. The handler must return what Accept returns.
+func (req *Request) Accept(ctx context.Context, value any) (any, error) {
+	result, err := render(value)
+	switch {
+	case err != nil:
+		return nil, err
+	case req.server.ended(&req.message.grant):
+		return nil, grantEnded()
+	case ctx.Err() != nil || req.call.id == nil: // nobody would receive the result
+		return nil, KindCancelled.Plain()
+	}
+	// A retry cannot have a smaller result, so the result must not count for more than the buffer can ever hold.
+	if e := req.server.accept(req.message, req.method, min(len(result), maxUnsentBytes/2)); e != nil {
+		return nil, e
+	}
+	return acceptedResult(result), nil
+}
+
+// Submitted records that the node has accepted the call's transaction.
+func (req *Request) Submitted(hash crypto.Hash) { req.call.submitted = &hash }
 
 // handle runs a call's handler, provided that the sender's grant is still valid. It checks the grant after
 // the handler, which may have waited for a receipt. In a batch, whose earlier calls can take long, it also checks first.
@@ -132,11 +152,13 @@ func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
 		return nil, grantEnded()
 	}
 	key := m.grant.key
-	value, err := c.method.handlerFor(key.Binding)(ctx, &Request{server: s, message: m, method: c.method, caller: key, args: c.args})
+	req := &Request{server: s, message: m, call: c, method: c.method, caller: key, args: c.args}
+	value, err := c.method.handlerFor(key.Binding)(ctx, req)
 	// The result of a plain submission is kept, because a wallet would report an error as a failed payment.
 	submitted := c.method.Scope == apikey.Submit && !c.method.Waits
 	_, suspended := value.(*suspendedCall) // Server.resume checks its grant
-	if !submitted && !suspended && s.ended(&m.grant) {
+	_, accepted := value.(acceptedResult)  // Accept has checked its grant
+	if !submitted && !accepted && !suspended && s.ended(&m.grant) {
 		return nil, grantEnded()
 	}
 	return value, err
@@ -176,8 +198,29 @@ func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave
 	case method.Heavy:
 		return s.acquireSearch(ctx, key)
 	default:
-		return acquireSlot(ctx, s.RunningCalls, s.options.Timeouts.Queue, s.runningQuota, key, 0, KindBusy.Meaning)
+		return s.acquireRunning(ctx, &m.grant)
 	}
+}
+
+// acquireRunning acquires a slot for an ordinary call. A result uses memory before it counts as unsent, and one
+// WebSocket can carry many calls, so the calls of a key with a connection limit first wait for that key's slots.
+func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e *Error) {
+	own := g.running
+	if own != nil && !own.Acquire(ctx) {
+		return nil, KindCancelled.Plain()
+	}
+	release, e := acquireSlot(ctx, s.RunningCalls, s.options.Timeouts.Queue, s.runningQuota, g.key, 0, KindBusy.Meaning)
+	switch {
+	case own == nil:
+		return release, e
+	case e != nil:
+		own.Release()
+		return nil, e
+	}
+	return func() {
+		release()
+		own.Release()
+	}, nil
 }
 
 // acquireSlot acquires a slot of a pool within the key's quota. `full` is the error message if the pool stays full.

@@ -6,7 +6,7 @@
 // # How a message is answered
 //
 //  1. The transport (http.go, websocket.go) reads a whole message within its
-//     size limit and deadline.
+//     size limit, its deadline and the sender's share of memory (received.go).
 //  2. Access control (access.go) identifies the sender by key and address, and
 //     finds its permissions. A request that lacks a required key ends here.
 //  3. The envelope is validated (message.go): UTF-8, syntax, batch length, version,

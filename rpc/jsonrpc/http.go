@@ -1,7 +1,6 @@
 package jsonrpc
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"mime"
@@ -28,6 +27,9 @@ The method rpc.discover returns the description of every method (OpenRPC).
 // ServeHTTP serves one request. POST carries JSON-RPC, a WebSocket handshake
 // opens a connection, and GET returns a short usage text.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if ratelimit.InHeadroom(r.Context()) {
+		w.Header().Set("Connection", "close")
+	}
 	if !served(r.URL.Path) {
 		s.refuseHTTP(w, r, http.StatusNotFound, KindRequest.With("JSON-RPC is served only on the path /, or /key/KEY with an API key"))
 		return
@@ -96,7 +98,8 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, who caller) {
 		return
 	}
 	defer s.requests.Release()
-	body, problem := s.readBody(w, r)
+	in := s.newReceiver(who.key, r.Body)
+	body, problem := s.readBody(w, r, in)
 	if problem != nil {
 		w.Header().Set("Connection", "close")
 		s.refuseHTTP(w, r, http.StatusOK, problem)
@@ -105,12 +108,13 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, who caller) {
 	// The sender may have lost permissions while the body was being read.
 	who, problem = s.access.Load().admit(who.peer)
 	if problem != nil {
+		in.release()
 		s.refuseKey(w, r, problem)
 		return
 	}
-	m := s.parse(body, who)
-	answer := s.answer(r.Context(), m)
+	m := s.parse(body, who, &in.reservation)
 	defer s.release(m)
+	answer := s.answer(r.Context(), m)
 	status := http.StatusOK
 	if m.rateLimited && len(answer) > 0 {
 		// Retry-After is omitted, because ethers 6 misreads the header's value as milliseconds instead of
@@ -137,42 +141,33 @@ func checkMediaType(h http.Header) *Error {
 // readBody reads the body within its size limit and deadline. It discards the
 // rest of an oversized body, up to a bound, so that the client has finished
 // writing when the response arrives.
-func (s *Server) readBody(w http.ResponseWriter, r *http.Request) ([]byte, *Error) {
+func (s *Server) readBody(w http.ResponseWriter, r *http.Request, in *receiver) ([]byte, *Error) {
 	limit := int64(s.options.MaxBodyBytes)
-	tooLarge := KindTooLarge.With("the body exceeds this node's limit of %d bytes", limit)
+	tooLarge := func() *Error { return KindTooLarge.With("the body exceeds this node's limit of %d bytes", limit) }
 	if r.ContentLength > DrainFactor*limit {
-		return nil, tooLarge
+		return nil, tooLarge()
 	}
 	control := http.NewResponseController(w)
 	// The ResponseWriter of a test or proxy may not support deadlines. The body is then read without a
 	// deadline.
 	_ = control.SetReadDeadline(time.Now().Add(s.options.ReadTimeout))
-	buffer := bytes.NewBuffer(make([]byte, 0, bodyCapacity(r.ContentLength)))
-	_, err := buffer.ReadFrom(io.LimitReader(r.Body, limit+1))
-	if err == nil && int64(buffer.Len()) > limit {
+	body, err := in.receive()
+	if err == nil && in.tooLarge() {
 		_, err = io.CopyN(io.Discard, r.Body, DrainFactor*limit)
 		if err == nil || errors.Is(err, io.EOF) {
-			return nil, tooLarge
+			return nil, tooLarge()
 		}
 	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, KindBodyTimeout.With("the body did not arrive within %s", s.options.ReadTimeout)
 	case err != nil:
-		return nil, KindRequest.With("the body was cut off after %d bytes", buffer.Len())
+		return nil, KindRequest.With("the body was cut off after %d bytes", limit+1-in.source.N)
 	}
 	// Clear the deadline only on success. If the body was not fully read, http.Server drains it after sending
 	// the response, and still needs the deadline.
 	_ = control.SetReadDeadline(time.Time{})
-	return buffer.Bytes(), nil
-}
-
-// bodyCapacity returns the initial buffer size for a declared Content-Length,
-// which is -1 if absent. The size is capped, because thousands of clients could otherwise exhaust memory by
-// declaring large bodies and sending nothing.
-func bodyCapacity(declared int64) int64 {
-	const least, most = 512, 64 << 10
-	return min(max(declared, least), most) + bytes.MinRead
+	return body, nil
 }
 
 func (s *Server) refuseHTTP(w http.ResponseWriter, r *http.Request, status int, problem *Error) {

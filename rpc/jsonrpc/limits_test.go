@@ -1,7 +1,6 @@
 package jsonrpc
 
 import (
-	"bytes"
 	"context"
 	"testing"
 	"time"
@@ -40,17 +39,6 @@ func TestConcurrentCallsAreBounded(t *testing.T) {
 	g.Release()
 	if !g.AcquireWithin(context.Background(), time.Hour) {
 		t.Error("not let in when there is room")
-	}
-}
-
-// Memory is for bytes that came, not for those that were announced.
-func TestBodyCapacity(t *testing.T) {
-	for declared, want := range map[int64]int64{
-		-1: 512, 0: 512, 1000: 1000, 64 << 10: 64 << 10, 5 << 20: 64 << 10, 1 << 62: 64 << 10,
-	} {
-		if got := bodyCapacity(declared) - bytes.MinRead; got != want {
-			t.Errorf("a promise of %d bytes sets %d aside, want %d", declared, got, want)
-		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -18,6 +19,9 @@ type message struct {
 	calls       []call
 	batch       bool
 	rateLimited bool // the whole message is an Ethereum request over the rate limit; the HTTP status is 429
+
+	received reservation // its share of the memory for requests
+	response []byte      // replaces calls if refuseBatch has answered the message
 
 	grant     grant      // the sender's permissions; unset if every call is refused
 	conn      *webSocket // the connection that it arrived on; nil for HTTP
@@ -40,13 +44,25 @@ type call struct {
 	params  json.RawMessage
 	args    [][]byte // one per parameter of the method; nil if omitted or null
 	refused *Error   // if not nil, the call is not run
+
+	submitted *crypto.Hash // the transaction that the mempool accepted from this call, or nil
 }
 
 var null = json.RawMessage("null")
 
 // parse parses a message's envelope and checks the caller's permissions and
-// rate limit. It scans raw three times.
-func (s *Server) parse(raw []byte, who caller) *message {
+// rate limit. The message takes over the reservation.
+func (s *Server) parse(raw []byte, who caller, r *reservation) (m *message) {
+	if r.refused != nil {
+		m = s.refuseOutline(raw, who, r.refused)
+	} else {
+		m = s.parseText(raw, who, r)
+	}
+	m.received = *r
+	return m
+}
+
+func (s *Server) parseText(raw []byte, who caller, r *reservation) *message {
 	raw = bytes.TrimSpace(raw)
 	switch {
 	case len(raw) == 0:
@@ -56,7 +72,7 @@ func (s *Server) parse(raw []byte, who caller) *message {
 	case !json.Valid(raw):
 		return who.refuse(KindParse.With("the message is not valid JSON: %s", jsonfile.CheckSyntax(raw)))
 	case raw[0] == '[':
-		return s.parseBatch(raw, who)
+		return s.parseBatch(raw, who, r)
 	}
 	m := &message{calls: []call{s.parseCall(raw)}, grant: who.grant}
 	c := &m.calls[0]
@@ -72,16 +88,20 @@ func (s *Server) parse(raw []byte, who caller) *message {
 	return m
 }
 
-func (s *Server) parseBatch(raw []byte, who caller) *message {
-	elements := slices.Collect(elements(raw))
-	if len(elements) == 0 {
+func (s *Server) parseBatch(raw []byte, who caller, r *reservation) *message {
+	count := jsonfile.Count(raw)
+	switch {
+	case count == 0:
 		return who.refuse(KindRequest.With("the batch is empty"))
+	case count > s.options.MaxBatch:
+		return s.refuseLargeBatch(raw, count, who, r)
+	case !r.add(count * callBytes):
+		return s.refuseOutline(outlineOf(raw).text, who, r.refused)
 	}
-	if len(elements) > s.options.MaxBatch {
-		return s.refuseLargeBatch(elements, who)
+	m := &message{calls: make([]call, 0, count), batch: true, grant: who.grant}
+	for element := range jsonfile.Elements(raw) {
+		m.calls = append(m.calls, s.parseCall(element))
 	}
-	m := s.newBatch(elements)
-	m.grant = who.grant
 	if who.limited() && !slices.ContainsFunc(m.calls, func(c call) bool { return !IsEthereum(c.name) }) {
 		// Ethereum libraries batch unrelated calls and retry the whole batch, so the rate limit accepts or
 		// rejects the batch as a whole.
@@ -101,30 +121,6 @@ func (s *Server) parseBatch(raw []byte, who caller) *message {
 			c.check(who, &waits)
 		}
 	}
-	return m
-}
-
-func (s *Server) newBatch(elements [][]byte) *message {
-	m := &message{calls: make([]call, len(elements)), batch: true}
-	for i, element := range elements {
-		m.calls[i] = s.parseCall(element)
-	}
-	return m
-}
-
-// refuseLargeBatch returns an error for each call of an oversized batch,
-// because clients expect an array of responses. If that array would exceed the
-// message size limit, it returns a single error instead.
-func (s *Server) refuseLargeBatch(elements [][]byte, who caller) *message {
-	e := KindBatchTooLarge.With("the batch has %d calls; this node allows at most %d", len(elements), s.options.MaxBatch)
-	if len(elements)*len(e.json()) > s.options.MaxBodyBytes {
-		return who.refuse(e)
-	}
-	if rateErr := who.charge(1); rateErr != nil {
-		return refusal(rateErr)
-	}
-	m := s.newBatch(elements)
-	m.refuse(e)
 	return m
 }
 
@@ -148,22 +144,28 @@ func (c *call) refuse(e *Error) {
 // parseCall parses the envelope of a call. If the envelope is invalid, parseCall sets the call's refused field,
 // and still fills in the fields that it could parse.
 func (s *Server) parseCall(raw []byte) call {
+	if raw[0] != '{' {
+		return call{id: null, refused: KindRequest.With("a call must be a JSON object, not %s", TypeName(raw))}
+	}
 	c, problem := readEnvelope(raw)
-	if c.refused = problem; problem != nil && c.id == nil {
-		c.id = null // an invalid call cannot be assumed to be a notification
+	if problem != "" {
+		c.refused = KindRequest.With("%s", problem)
 	}
 	c.method = s.methods[c.name]
 	return c
 }
 
-func readEnvelope(raw []byte) (c call, problem *Error) {
-	if raw[0] != '{' {
-		return c, KindRequest.With("a call must be a JSON object, not %s", TypeName(raw))
-	}
+// readEnvelope reads a JSON object. An invalid call always gets an id, because it cannot be assumed to be a notification.
+func readEnvelope(raw []byte) (c call, problem string) {
+	defer func() {
+		if problem != "" && c.id == nil {
+			c.id = null
+		}
+	}()
 	var version, method json.RawMessage
-	for key, value := range members(raw) {
+	for key, value := range jsonfile.Members(raw) {
 		var field *json.RawMessage
-		switch string(unquote(key)) {
+		switch string(jsonfile.Unquote(key)) {
 		case "id":
 			field = &c.id
 		case "jsonrpc":
@@ -176,23 +178,23 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 			continue
 		}
 		if *field != nil {
-			return call{}, KindRequest.With("the call has the field %q twice", unquote(key))
+			return call{}, `the call has the field "` + string(jsonfile.Unquote(key)) + `" twice`
 		}
 		*field = value
 	}
 	switch {
 	case c.id != nil && bytes.IndexByte([]byte("{[tf"), c.id[0]) >= 0:
 		c.id = nil
-		return c, KindRequest.With("id must be a string, a number or null")
+		return c, "id must be a string, a number or null"
 	case string(version) != `"2.0"`:
-		return c, KindRequest.With(`the field "jsonrpc" must be "2.0"`)
+		return c, `the field "jsonrpc" must be "2.0"`
 	case method == nil:
-		return c, KindRequest.With(`the field "method" is missing`)
+		return c, `the field "method" is missing`
 	case method[0] != '"' || string(method) == `""`:
-		return c, KindRequest.With(`the field "method" must be a method's name`)
+		return c, `the field "method" must be a method's name`
 	}
-	c.name = string(unquote(method))
-	return c, nil
+	c.name = string(jsonfile.Unquote(method))
+	return c, ""
 }
 
 // check validates the method, the caller's scope and the number of parameters.
@@ -235,7 +237,7 @@ func (c *call) readArgs() *Error {
 		return KindParams.With("%s: params must be an array, in the order %s; it is %s", m.Name, m.Signature(), TypeName(c.params))
 	}
 	given := 0
-	for raw := range elements(c.params) {
+	for raw := range jsonfile.Elements(c.params) {
 		if given < len(c.args) && string(raw) != "null" {
 			c.args[given] = raw
 		}
@@ -250,8 +252,7 @@ func (c *call) readArgs() *Error {
 // submits reports whether the message is a single call that submits a
 // transaction.
 func (m *message) submits() bool {
-	c := &m.calls[0]
-	return !m.batch && c.refused == nil && c.method.Scope.Has(apikey.Submit)
+	return !m.batch && m.calls[0].refused == nil && m.calls[0].method.Scope.Has(apikey.Submit)
 }
 
 // Quote quotes and truncates untrusted text for an error message.

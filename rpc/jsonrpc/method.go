@@ -15,6 +15,7 @@ type Method struct {
 	Params        []Param
 	Waits         bool          // waits for a receipt
 	Heavy         bool          // may read thousands of blocks or receipts
+	Writes        bool          // creates or removes a filter; implied by the scope Submit
 	Scope         apikey.Scopes // the scope that a key needs; zero means Read
 	WebSocketOnly bool          // not available over HTTP or in a batch
 	NoErrorData   bool          // errors omit the data object
@@ -93,6 +94,9 @@ func MethodIndex(table []*Method) map[string]*Method {
 
 // NeededScope returns the scope that a key needs to call the method.
 func (m *Method) NeededScope() apikey.Scopes { return cmp.Or(m.Scope, apikey.Read) }
+
+// onlyReads reports whether a call has no effect unless its result is accepted for sending.
+func (m *Method) onlyReads() bool { return !m.Writes && !m.Scope.Has(apikey.Submit) }
 
 // Signature formats the parameter names for error messages.
 func (m *Method) Signature() string {

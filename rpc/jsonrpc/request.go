@@ -20,6 +20,7 @@ import (
 type Request struct {
 	server  *Server
 	message *message
+	call    *call
 	method  *Method
 	caller  *apikey.Key
 	args    [][]byte // one per parameter of the method; nil if omitted
@@ -73,7 +74,7 @@ func (req *Request) contentOf(raw []byte) (text []byte, ok bool) {
 	if !req.is("a string", raw) {
 		return nil, false
 	}
-	return unquote(raw), true
+	return jsonfile.Unquote(raw), true
 }
 
 // maxInteger is the largest integer that all JSON parsers read exactly.
@@ -170,12 +171,16 @@ func (req *Request) OneOf(words ...string) string {
 }
 
 // Object decodes a JSON object into a struct. It rejects unknown and duplicate fields, and field names are
-// case-sensitive. jsonfile.SchemaOf defines which fields are required.
+// case-sensitive. jsonfile.SchemaOf defines which fields are required. If the struct has lists, the caller must
+// bound their length first.
 func (req *Request) Object(raw []byte, into any) bool {
 	if !req.is("an object", raw) {
 		return false
 	}
-	err := jsonfile.UnmarshalStrict(raw, jsonfile.SchemaOf(into), into)
+	err := jsonfile.Check(raw, jsonfile.SchemaOf(into))
+	if err == nil {
+		err = jsonfile.UnmarshalChecked(raw, into)
+	}
 	if e, ok := errors.AsType[*jsonfile.Error](err); ok {
 		e.Line = 0 // the line is relative to the parameter, not the request
 	}

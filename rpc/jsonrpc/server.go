@@ -118,7 +118,8 @@ type Server struct {
 	requests      Semaphore // HTTP requests, from their headers to their response
 
 	// The keys' shares of those limits.
-	connectionQuota, requestQuota, waitingQuota, runningQuota, searchQuota, subscriptionQuota, unsentQuota *apikey.Quota
+	connectionQuota, requestQuota, waitingQuota, runningQuota, searchQuota, subscriptionQuota *apikey.Quota
+	receivedQuota, unsentQuota                                                                *apikey.Quota
 
 	options       Options
 	methods       map[string]*Method
@@ -127,6 +128,7 @@ type Server struct {
 	accessVersion atomic.Uint64 // counts the calls of SetAccess
 	upgrader      websocket.Upgrader
 
+	received atomic.Int64  // bytes of requests in progress, except small ones
 	unsent   atomic.Int64  // bytes of unsent results
 	admitted atomic.Uint64 // counts admissions; see admissionsPerYield
 
@@ -165,6 +167,7 @@ func NewServer(o Options) (*Server, error) {
 	s.runningQuota = apikey.NewQuota("concurrent calls", (1+queueFactor)*o.MaxConcurrent)
 	s.searchQuota = apikey.NewQuota("history searches", (1+queueFactor)*cap(s.Searches.slots))
 	s.subscriptionQuota = apikey.NewQuota("subscriptions", o.MaxSubscriptions)
+	s.receivedQuota = apikey.NewQuota("bytes of requests in progress", receivedShares*receivedShare(o))
 	s.unsentQuota = apikey.NewQuota("bytes of unread results", maxUnsentBytes)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.SetAccess(o.Access)

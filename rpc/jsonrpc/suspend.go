@@ -151,5 +151,5 @@ func (s *Server) resume(call *suspendedCall) []byte {
 	call.result = nil // only the encoded result counts towards the limit on unsent responses
 	m.leave()
 	s.calls.end()
-	return appendResponse(nil, c.id, result, s.observe(c.method, m.began, e))
+	return c.response(result, s.observe(c.method, m.began, e)).encode()
 }

@@ -35,8 +35,9 @@ func (s *Server) countUnsent(m *message, bytes int) *Error {
 	return nil
 }
 
-// release removes a message's results from the unsent total.
+// release removes a message and its results from the received and unsent totals.
 func (s *Server) release(m *message) {
+	m.received.release()
 	s.unsent.Add(-m.unsent)
 	for _, release := range m.releases {
 		release()

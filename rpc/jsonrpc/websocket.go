@@ -1,6 +1,7 @@
 package jsonrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 // webSocket is one WebSocket connection. Its messages are read in order and
@@ -50,6 +53,10 @@ func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, who call
 		s.refuseHTTP(w, r, http.StatusTooManyRequests, rateErr)
 		return
 	}
+	if ratelimit.InHeadroom(r.Context()) {
+		s.refuseHTTP(w, r, http.StatusServiceUnavailable, KindBusy.With("the node has too many open connections"))
+		return
+	}
 	if !s.WebSockets.TryAcquire() {
 		s.refuseHTTP(w, r, http.StatusServiceUnavailable, KindBusy.With("the node has too many open WebSockets"))
 		return
@@ -77,7 +84,7 @@ func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, who call
 func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, g grant) *webSocket {
 	c := &webSocket{
 		server: s, socket: socket, buffer: under, grant: g,
-		unanswered: NewSemaphore(s.options.MaxWaiting + s.options.MaxConcurrent), exclusive: NewSemaphore(1), subscribers: map[string]*Subscriber{},
+		unanswered: NewSemaphore(s.backlogOf(g.key)), exclusive: NewSemaphore(1), subscribers: map[string]*Subscriber{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.suspended.parked = map[*suspendedCall]struct{}{}
@@ -99,11 +106,11 @@ func (c *webSocket) serve() {
 	defer context.AfterFunc(c.ctx, c.cancelSuspended)()
 	defer context.AfterFunc(c.server.stopping, c.cancelSuspended)()
 	for {
-		raw, err := c.next()
+		raw, in, err := c.next()
 		if err != nil {
 			break
 		}
-		c.take(raw)
+		c.take(raw, in)
 	}
 	if !c.ending() { // the peer is gone, so cancel its running calls
 		c.cancel()
@@ -111,10 +118,11 @@ func (c *webSocket) serve() {
 	c.running.Wait()
 }
 
-// take dispatches a message; raw is nil for an oversized one. It blocks until a
+// take dispatches a message. It blocks until a
 // slot is free, which stops further reads from the client.
-func (c *webSocket) take(raw []byte) {
+func (c *webSocket) take(raw []byte, in *receiver) {
 	if !c.unanswered.Acquire(c.ctx) {
+		in.release()
 		return
 	}
 	s := c.server
@@ -123,20 +131,26 @@ func (c *webSocket) take(raw []byte) {
 	who.socket = true
 	switch {
 	case problem != nil:
+		in.release()
 		m = refusal(problem)
-	case raw == nil:
+	case in.tooLarge():
 		m = who.refuse(KindTooLarge.With("the message exceeds this node's limit of %d bytes", s.options.MaxBodyBytes))
 	default:
-		m = s.parse(raw, who)
+		m = s.parse(raw, who, &in.reservation)
 	}
 	m.conn = c
 	if m.submits() {
 		if m.admitting = s.Admissions.Acquire(c.ctx); !m.admitting {
+			s.release(m)
 			c.unanswered.Release()
 			return
 		}
 	}
 	c.running.Add(1)
+	if in.refused != nil { // no limit covers this response, so send it before reading more
+		c.answer(m)
+		return
+	}
 	s.workers.run(func() { c.answer(m) })
 }
 
@@ -175,22 +189,22 @@ func (c *webSocket) respond(m *message, answer []byte, more bool) {
 	c.running.Done()
 }
 
-// next reads a message. It returns nil for an oversized one.
-func (c *webSocket) next() ([]byte, error) {
+// next reads a message, and discards an oversized one.
+func (c *webSocket) next() ([]byte, *receiver, error) {
 	if err := c.expectMore(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	_, reader, err := c.socket.NextReader()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	limit := int64(c.server.options.MaxBodyBytes)
-	raw, err := io.ReadAll(io.LimitReader(reader, limit+1))
-	if err != nil || int64(len(raw)) <= limit {
-		return raw, err
+	key := cmp.Or(c.grant.current(c.server.access.Load()), c.grant.key) // a reload may have changed its limits
+	in := c.server.newReceiver(key, reader)
+	raw, err := in.receive()
+	if err == nil && in.tooLarge() {
+		_, err = io.Copy(io.Discard, reader)
 	}
-	_, err = io.Copy(io.Discard, reader)
-	return nil, err
+	return raw, in, err
 }
 
 var errEnding = errors.New("the connection is ending")

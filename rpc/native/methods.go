@@ -48,7 +48,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Name: "ledger_status", Handle: func(ctx context.Context, _ *jsonrpc.Request) (any, error) { return a.node.Status(ctx) },
 			Bound: jsonrpc.Allow,
 		}, {
-			Name: "ledger_typedData", Handle: jsonrpc.With1(takeBody, a.typedData),
+			Name: "ledger_typedData", Handle: jsonrpc.With1(a.takeBody, a.typedData),
 			Params: []jsonrpc.Param{jsonrpc.Required("tx", formBody)},
 			Bound:  jsonrpc.Allow,
 		}, {
@@ -80,9 +80,9 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{jsonrpc.Required("sender", formAddress), jsonrpc.Required("nonce", formNonce)},
 			Bound:  jsonrpc.Check(jsonrpc.Answer2(takeOwnAccount, takeNonce, a.node.ReceiptByNonce)),
 		}, {
-			Name: "ledger_getOutcome", Handle: jsonrpc.Answer2(takeBody, (*jsonrpc.Request).Hash, a.getOutcome),
+			Name: "ledger_getOutcome", Handle: jsonrpc.Answer2(a.takeBody, (*jsonrpc.Request).Hash, a.getOutcome),
 			Params: []jsonrpc.Param{jsonrpc.Required("tx", formBody), jsonrpc.Optional("bodyHash", FormHash)},
-			Bound:  jsonrpc.Filter(jsonrpc.With2(takeBody, (*jsonrpc.Request).Hash, a.boundOutcome)),
+			Bound:  jsonrpc.Filter(jsonrpc.With2(a.takeBody, (*jsonrpc.Request).Hash, a.boundOutcome)),
 		}, {
 			Name: "ledger_findPayment", Handle: jsonrpc.With2((*jsonrpc.Request).Address, (*jsonrpc.Request).Hash, a.findPayment),
 			Params: []jsonrpc.Param{jsonrpc.Required("sender", formAddress), jsonrpc.Required("contentHash", FormHash)},
@@ -209,9 +209,9 @@ func (a *API) Methods() []*jsonrpc.Method {
 
 		// Simulation.
 		{
-			Name: "ledger_simulate", Handle: jsonrpc.With2(takeBody, takeHeight, a.simulate),
+			Name: "ledger_simulate", Handle: jsonrpc.With2(a.takeBody, takeHeight, a.simulate),
 			Params: []jsonrpc.Param{jsonrpc.Required("tx", formBody), paramHeight},
-			Bound:  jsonrpc.Check(jsonrpc.With2(takeBody, takeHeight, a.simulate)),
+			Bound:  jsonrpc.Check(jsonrpc.With2(a.takeBody, takeHeight, a.simulate)),
 		},
 
 		// Subscriptions.

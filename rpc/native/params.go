@@ -144,8 +144,11 @@ func takeProposal(req *jsonrpc.Request) ledger.ProposalID {
 }
 
 // takeBody takes an unsigned transaction without validating it.
-func takeBody(req *jsonrpc.Request) (b ledger.Body) {
-	req.Object(req.Take(), &b)
+func (a *API) takeBody(req *jsonrpc.Request) (b ledger.Body) {
+	raw, shortened := shorten(req.Take())
+	if req.Object(raw, &b) && shortened {
+		a.requireInvalid(req, &b)
+	}
 	return b
 }
 
@@ -160,9 +163,10 @@ type sentSignature struct {
 	Signature *wire.Bytes `json:"signature"`
 }
 
-func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignature) {
+func (a *API) takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignature) {
 	var given sentTransaction
-	if !req.Object(req.Take(), &given) {
+	raw, shortened := shorten(req.Take())
+	if !req.Object(raw, &given) {
 		return body, nil
 	}
 	if given.Tx == nil || given.Signatures == nil {
@@ -178,6 +182,9 @@ func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignat
 		case len(*s.Signature) != crypto.SignatureSize:
 			req.Fail("has signatures[%d].signature of %d bytes instead of %d", i, len(*s.Signature), crypto.SignatureSize)
 		}
+	}
+	if shortened && len(given.Signatures) <= ledger.MaxSignatures {
+		a.requireInvalid(req, given.Tx)
 	}
 	return *given.Tx, given.Signatures
 }

@@ -43,7 +43,7 @@ func (a *API) signable(ctx context.Context, body *ledger.Body) error {
 }
 
 func (a *API) sendTransaction(ctx context.Context, req *jsonrpc.Request) (any, error) {
-	body, signatures := takeSigned(req)
+	body, signatures := a.takeSigned(req)
 	if req.Err != nil {
 		return nil, req.Err
 	}
@@ -116,6 +116,9 @@ func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verd
 		}
 		return err
 	})
+	if err == nil && verdict.Accepted() {
+		req.Submitted(verdict.Hash)
+	}
 	return verdict, err
 }
 

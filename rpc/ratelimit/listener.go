@@ -14,27 +14,53 @@ const (
 	gracePeriod = time.Second
 	// fullRetry is how often a full listener checks for a free slot.
 	fullRetry = 10 * time.Millisecond
+	// maxHeadroom is the most connections that ListenerWithHeadroom accepts beyond its limit.
+	maxHeadroom = 64
 )
 
 // Listener limits the open connections of an HTTP server, which must use ConnContext. A client's key is unknown
 // until its connection is accepted, so a full listener does not wait for idle clients to leave: it evicts the least
 // recently used connection that no request has pinned.
 func Listener(inner net.Listener, limit int) net.Listener {
-	return &listener{Listener: inner, limit: limit, open: map[*connection]bool{}}
+	return &listener{Listener: inner, regular: newPool(limit)}
+}
+
+// ListenerWithHeadroom is like Listener, but accepts a few more connections while all others are pinned, so that their
+// clients get an answer. The server must close such a connection after one request; see InHeadroom.
+func ListenerWithHeadroom(inner net.Listener, limit int) net.Listener {
+	return &listener{Listener: inner, regular: newPool(limit), headroom: newPool(min(limit/4+1, maxHeadroom))}
 }
 
 type listener struct {
 	net.Listener
-	limit  int
 	closed atomic.Bool
 
-	mu   sync.Mutex // guards open
-	open map[*connection]bool
+	mu                sync.Mutex // guards the pools
+	regular, headroom pool
+}
+
+// pool is a limited set of connections.
+type pool struct {
+	limit int
+	open  map[*connection]bool
+}
+
+func newPool(limit int) pool { return pool{limit, map[*connection]bool{}} }
+
+// idlest returns the least recently used connection that is not pinned, or nil.
+func (p *pool) idlest() (idlest *connection) {
+	for c := range p.open {
+		if c.pins == 0 && (idlest == nil || c.used.Before(idlest.used)) {
+			idlest = c
+		}
+	}
+	return idlest
 }
 
 type connection struct {
 	net.Conn
 	listener *listener
+	pool     *pool
 	accepted time.Time
 	used     time.Time // guarded by listener.mu
 	pins     int64     // guarded by listener.mu
@@ -59,22 +85,23 @@ func (l *listener) add(inner net.Conn) *connection {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	if len(l.open) >= l.limit {
-		var idlest *connection
-		for c := range l.open {
-			if c.pins == 0 && (idlest == nil || c.used.Before(idlest.used)) {
-				idlest = c
+	for _, p := range []*pool{&l.regular, &l.headroom} {
+		if len(p.open) >= p.limit {
+			idlest := p.idlest()
+			if idlest == nil {
+				continue
 			}
+			if now.Sub(idlest.accepted) < gracePeriod {
+				return nil
+			}
+			idlest.Conn.Close()
+			delete(p.open, idlest)
 		}
-		if idlest == nil || now.Sub(idlest.accepted) < gracePeriod {
-			return nil
-		}
-		idlest.Conn.Close()
-		delete(l.open, idlest)
+		c := &connection{Conn: inner, listener: l, pool: p, accepted: now, used: now}
+		p.open[c] = true
+		return c
 	}
-	c := &connection{Conn: inner, listener: l, accepted: now, used: now}
-	l.open[c] = true
-	return c
+	return nil
 }
 
 func (l *listener) Close() error {
@@ -84,7 +111,7 @@ func (l *listener) Close() error {
 
 func (c *connection) Close() error {
 	c.listener.mu.Lock()
-	delete(c.listener.open, c)
+	delete(c.pool.open, c)
 	c.listener.mu.Unlock()
 	return c.Conn.Close()
 }
@@ -97,6 +124,12 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 		c = secured.NetConn()
 	}
 	return context.WithValue(ctx, connectionKey{}, c)
+}
+
+// InHeadroom reports whether a request's connection exceeds the limit of a ListenerWithHeadroom.
+func InHeadroom(request context.Context) bool {
+	c, ok := request.Value(connectionKey{}).(*connection)
+	return ok && c.pool == &c.listener.headroom
 }
 
 // Pin protects a request's connection from eviction, until a matching call of Unpin if there is one.

@@ -1,4 +1,4 @@
-package jsonrpc
+package jsonfile
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 // them. They require UTF-8 input that json.Valid accepts, and yield subslices
 // of it. Unlike encoding/json, they let the caller detect duplicate fields and match names exactly.
 
-// unquote returns the content of a JSON string. The result is a subslice of raw if nothing is escaped.
-func unquote(raw []byte) []byte {
+// Unquote returns the content of a JSON string. The result is a subslice of raw if nothing is escaped.
+func Unquote(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return raw[1 : len(raw)-1]
 	}
@@ -22,8 +22,8 @@ func unquote(raw []byte) []byte {
 	return []byte(s)
 }
 
-// members yields the keys and values of the object in raw. A key is as written, including the quotes.
-func members(raw []byte) iter.Seq2[[]byte, []byte] {
+// Members yields the keys and values of the object in raw. A key is as written, including the quotes.
+func Members(raw []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		i := skip(raw, skipBlanks(raw, 0)+1)
 		for i < len(raw) && raw[i] == '"' {
@@ -38,8 +38,8 @@ func members(raw []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// elements yields the elements of the array in raw.
-func elements(raw []byte) iter.Seq[[]byte] {
+// Elements yields the elements of the array in raw.
+func Elements(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		i := skip(raw, skipBlanks(raw, 0)+1)
 		for i < len(raw) && raw[i] != ']' {
@@ -51,6 +51,17 @@ func elements(raw []byte) iter.Seq[[]byte] {
 		}
 	}
 }
+
+// Count returns the number of elements of the array in raw.
+func Count(raw []byte) (n int) {
+	for range Elements(raw) {
+		n++
+	}
+	return n
+}
+
+// Offset returns the position in raw of a value that Members or Elements has yielded, at any depth.
+func Offset(raw, value []byte) int { return cap(raw) - cap(value) }
 
 func isBlank(c byte) bool { return c == ' ' || c == '\t' || c == '\n' || c == '\r' }
 

@@ -1,4 +1,4 @@
-package jsonrpc
+package jsonfile
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ func FuzzScan(tf *testing.F) {
 				t.Fatal(err)
 			}
 			n := 0
-			for got := range elements(raw) {
+			for got := range Elements(raw) {
 				if n >= len(want) || !bytes.Equal(got, want[n]) {
 					t.Fatalf("element %d is %q in %q", n, got, raw)
 				}
@@ -49,7 +49,7 @@ func compareMembers(t *testing.T, raw []byte) {
 	if _, err := d.Token(); err != nil {
 		t.Fatal(err)
 	}
-	for gotKey, gotValue := range members(raw) {
+	for gotKey, gotValue := range Members(raw) {
 		key, err := d.Token()
 		if err != nil {
 			t.Fatal(err)
@@ -58,7 +58,7 @@ func compareMembers(t *testing.T, raw []byte) {
 		if err := d.Decode(&want); err != nil {
 			t.Fatal(err)
 		}
-		if key != string(unquote(gotKey)) || !bytes.Equal(want, gotValue) {
+		if key != string(Unquote(gotKey)) || !bytes.Equal(want, gotValue) {
 			t.Fatalf("member %q: %q in %q", gotKey, gotValue, raw)
 		}
 	}

@@ -1,0 +1,17 @@
+package ratelimit
+
+import "testing"
+
+func TestHeadroomIsBounded(t *testing.T) {
+	const limit = 400
+	l := ListenerWithHeadroom(nil, limit).(*listener)
+	for i := range limit + maxHeadroom {
+		request := ConnContext(t.Context(), l.add(nil))
+		if Pin(request); InHeadroom(request) != (i >= limit) {
+			t.Fatalf("connection %d is in the wrong pool", i)
+		}
+	}
+	if l.add(nil) != nil {
+		t.Error("a connection was accepted beyond the headroom")
+	}
+}
