@@ -21,7 +21,8 @@ const (
 	// WholeStateHeapPercent is the GOGC value for a large heap, and while a whole state passes through memory.
 	// The state tree has no pointers, so its size adds little to the cost of a collection.
 	WholeStateHeapPercent = 25
-	heapInterval          = 2 * time.Second
+	// heapInterval is short, because a burst of requests can multiply a small heap while maxHeapPercent still applies.
+	heapInterval = 250 * time.Millisecond
 )
 
 // TuneHeap adjusts the process's garbage collection target until ctx ends, unless GOGC is set. Between
@@ -30,8 +31,12 @@ func TuneHeap(ctx context.Context, headroom uint64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
+	current := 0
 	for wait := time.Duration(0); awake.Sleep(ctx, wait); wait = heapInterval {
-		debug.SetGCPercent(heapPercent(liveHeap(), headroom))
+		if percent := heapPercent(liveHeap(), headroom); percent != current {
+			debug.SetGCPercent(percent) // stops the world
+			current = percent
+		}
 	}
 }
 
