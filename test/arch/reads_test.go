@@ -45,6 +45,7 @@ var reviewedReads = map[string]string{
 	"node/tools/recovery.ImportSnapshot":   "it streams entries through readEntry",
 	"node/tools/successor.transactions":    "it reads from memory",
 	"rpc/apikey.tryEdit":                   "it opens the file to identify it and to append",
+	"rpc/jsonrpc.receive":                  "its source is an io.LimitedReader",
 }
 
 // unlimitedReads returns the calls in a declaration that read without a limit.
