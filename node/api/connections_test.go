@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,10 +73,10 @@ func TestIdleConnectionsDoNotLockOutStaff(t *testing.T) {
 	ask(staff, "POST /key/staff", http.StatusOK)
 }
 
-func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
+func serveWithoutMethods(t *testing.T, connections int) *Server {
 	c := config.Default()
 	c.RPC.Listen, c.Metrics.Listen = "127.0.0.1:0", ""
-	c.RPC.MaxConnections = 4
+	c.RPC.MaxConnections = connections
 	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -87,10 +89,15 @@ func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Serve(nil, func(err error) { t.Error(err) })
-	defer s.Shutdown(t.Context())
+	t.Cleanup(func() { s.Shutdown(context.Background()) })
+	return s
+}
 
+func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
+	const connections = 4
+	s := serveWithoutMethods(t, connections)
 	dialer, client := websocket.Dialer{HandshakeTimeout: 5 * time.Minute}, http.Client{Timeout: 5 * time.Minute}
-	for range c.RPC.MaxConnections {
+	for range connections {
 		conn, _, err := dialer.Dial("ws://"+s.RPCAddress(), nil)
 		if err != nil {
 			t.Fatal(err)
@@ -107,5 +114,26 @@ func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
 			t.Fatalf("POST: %+v, %v", response, err)
 		}
 		response.Body.Close()
+	}
+}
+
+func TestLargeHeadersAreServedButDoNotAccumulate(t *testing.T) {
+	s := serveWithoutMethods(t, 100)
+	dialer, header := websocket.Dialer{HandshakeTimeout: 5 * time.Minute}, http.Header{}
+	var sockets []*websocket.Conn
+	for range 20 { // only the first has small headers
+		conn, _, err := dialer.Dial("ws://"+s.RPCAddress(), header)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		sockets = append(sockets, conn)
+		header.Set("Cookie", strings.Repeat("x", 1_000_000))
+	}
+	for i, open := range map[int]bool{0: true, 1: false, 19: true} {
+		sockets[i].WriteMessage(websocket.TextMessage, []byte("{}"))
+		if _, _, err := sockets[i].ReadMessage(); (err == nil) != open {
+			t.Errorf("WebSocket %d: %v", i, err)
+		}
 	}
 }

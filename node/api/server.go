@@ -148,6 +148,7 @@ func (s *Server) Serve(operator http.Handler, fail func(error)) {
 		e.http = &http.Server{
 			Handler: handler, ReadHeaderTimeout: headerTimeout, IdleTimeout: s.o.Config.RPC.IdleTimeout,
 			ErrorLog: slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug), ConnContext: ratelimit.ConnContext,
+			ConnState: ratelimit.ConnState,
 		}
 		go func() {
 			if err := e.http.Serve(e.listener); !errors.Is(err, http.ErrServerClosed) {

@@ -1,6 +1,7 @@
 package ratelimit
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"net"
@@ -35,8 +36,9 @@ type listener struct {
 	net.Listener
 	closed atomic.Bool
 
-	mu                sync.Mutex // guards the pools
+	mu                sync.Mutex // guards the fields below
 	regular, headroom pool
+	headers           headerBudget
 }
 
 // pool is a limited set of connections.
@@ -64,6 +66,10 @@ type connection struct {
 	accepted time.Time
 	used     time.Time // guarded by listener.mu
 	pins     int64     // guarded by listener.mu
+
+	inHeaders   atomic.Bool   // the server is waiting for a request's headers
+	headerBytes int           // of the current request; guarded by listener.mu
+	holder      *list.Element // in listener.headers, or nil if headerBytes is not counted; guarded by listener.mu
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -112,6 +118,7 @@ func (l *listener) Close() error {
 func (c *connection) Close() error {
 	c.listener.mu.Lock()
 	delete(c.pool.open, c)
+	c.forgetHeaders()
 	c.listener.mu.Unlock()
 	return c.Conn.Close()
 }
@@ -120,10 +127,14 @@ type connectionKey struct{}
 
 // ConnContext is the http.Server hook that lets Pin find a request's connection.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connectionKey{}, withoutTLS(c))
+}
+
+func withoutTLS(c net.Conn) net.Conn {
 	if secured, ok := c.(*tls.Conn); ok {
-		c = secured.NetConn()
+		return secured.NetConn()
 	}
-	return context.WithValue(ctx, connectionKey{}, c)
+	return c
 }
 
 // InHeadroom reports whether a request's connection exceeds the limit of a ListenerWithHeadroom.
@@ -143,5 +154,10 @@ func addPins(request context.Context, n int64) {
 		c.listener.mu.Lock()
 		defer c.listener.mu.Unlock()
 		c.pins, c.used = c.pins+n, time.Now()
+		if n < 0 { // the server keeps the request while it waits for an unread body
+			c.countHeaders(0)
+		} else if c.headerBytes <= pinnedHeaderBytes {
+			c.exemptHeaders()
+		}
 	}
 }

@@ -1,0 +1,52 @@
+package ratelimit
+
+import (
+	"net"
+	"net/http"
+	"testing"
+)
+
+// endlessConn fills every read.
+type endlessConn struct {
+	net.Conn
+	closed bool
+}
+
+func (*endlessConn) Read(p []byte) (int, error) { return len(p), nil }
+
+func (c *endlessConn) Close() error {
+	c.closed = true
+	return nil
+}
+
+func TestOldestHeadersAreEvicted(t *testing.T) {
+	l, buffer := Listener(nil, 100).(*listener), make([]byte, 1<<20)
+	open := func(bytes int, state http.ConnState, pins ...int64) *connection {
+		c := l.add(new(endlessConn))
+		ConnState(c, http.StateNew)
+		c.Read(buffer[:bytes])
+		ConnState(c, state)
+		for _, n := range pins {
+			addPins(ConnContext(t.Context(), c), n)
+		}
+		return c
+	}
+	running := open(100, http.StateActive, 1)
+	running.Read(buffer) // its body
+	kept := []*connection{running, open(len(buffer), http.StateIdle)}
+	evicted := []*connection{
+		open(100, http.StateNew), open(100, http.StateActive), open(100, http.StateActive, 1, -1), open(len(buffer), http.StateActive, 1),
+	}
+	for range maxHeaderBytes / len(buffer) {
+		kept = append(kept, open(len(buffer), http.StateNew))
+	}
+	for i, c := range append(evicted, kept...) {
+		if closed := c.Conn.(*endlessConn).closed; closed != (i < len(evicted)) {
+			t.Errorf("connection %d: closed is %t", i, closed)
+		}
+		c.Close()
+	}
+	if l.headers.bytes != 0 || l.headers.holders.Len() != 0 {
+		t.Errorf("%d bytes are still counted", l.headers.bytes)
+	}
+}
