@@ -218,3 +218,19 @@ func TestOversizedEnvelopesAreRefusedCheaply(t *testing.T) {
 		}
 	}
 }
+
+// An item that cannot be decoded takes precedence over the length of its list.
+func TestOversizedListsReportMalformedItems(t *testing.T) {
+	h, address := newHarness(t, jsonrpc.Options{}), `"`+alice.String()+`"`
+	leg := `{"from":` + address + `,"to":` + address + `,"asset":` + address + `,"amount":"1"}`
+	request := `{"jsonrpc":"2.0","id":1,"method":"ledger_typedData","params":[{"sender":` + address +
+		`,"nonce":0,"transfer":{"legs":` + slot + `}}]}`
+	n := max(5000, *oversizedBytes/(len(leg)+1))
+	malformed := fmt.Sprintf("legs[%d]", n-1)
+	for last, want := range map[string]string{leg: "its length limit", "1": malformed, strings.Replace(leg, `"1"`, `"x"`, 1): malformed} {
+		if got := h.refusedCheaply(t, request, listOf(leg, n, last)); !strings.Contains(got, want) {
+			t.Errorf("with %s last: %s", last, got)
+		}
+	}
+	h.refusedCheaply(t, request, overlongList(address))
+}

@@ -15,15 +15,20 @@ const (
 	keptTextBytes   = 2048              // exceeds the limit of every string
 	longTextBytes   = 7 * keptTextBytes // an escape sequence takes at most six bytes per byte
 	maxNesting      = 8                 // exceeds the depth of every list and object
+	addressBytes    = 42                // an item that contains an address or a signature is longer
 )
 
-// maxItems returns an upper bound on the length of a valid list under a quoted key.
-func maxItems(key []byte) int {
+// maxItems returns an upper bound on the length of a valid list under a quoted key. If hasLongItems is true,
+// a well-formed item takes little more memory than its text. Such a list is cut only after an item that is too short
+// to be well formed, so that the cut never hides the only malformed item.
+func maxItems(key []byte) (n int, hasLongItems bool) {
 	switch string(jsonfile.Unquote(key)) {
 	case "legs", "captures", "holds":
-		return ledger.MaxLegs
+		return ledger.MaxLegs, true
+	case "payees", "signatures":
+		return ledger.MaxSignatures, true
 	}
-	return ledger.MaxSignatures
+	return ledger.MaxSignatures, false
 }
 
 // shorten cuts the overlong values in a transaction's JSON, and reports whether there were any.
@@ -72,10 +77,11 @@ func (s *shortener) visit(key, value []byte, depth int) {
 			s.visit(key, inner, depth+1)
 		}
 	default:
-		left := maxItems(key)
+		left, keep := maxItems(key)
 		for item := range jsonfile.Elements(value) {
 			s.visit(noKey, item, depth+1)
-			if left--; left < 0 {
+			keep = keep && len(item) >= addressBytes
+			if left--; left < 0 && !keep {
 				s.replace(jsonfile.Offset(s.raw, item)+len(item), end-1, nil)
 				break
 			}
