@@ -3,6 +3,7 @@ package ledger
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
@@ -209,7 +210,10 @@ func (v *visitor) actions(l *ActionList, last ActionKind) {
 		l.sign(v.m)
 	case modeValidate:
 		v.refuse(len(*l) == 0, CodeInvalidField)
-		v.refuse(len(*l) > MaxActions, CodeLimitExceeded)
+		if len(*l) > MaxActions {
+			v.refuse(true, CodeLimitExceeded) // no action's code takes precedence
+			return
+		}
 		for _, a := range *l {
 			if a == nil || a.ActionKind() > last {
 				v.refuse(true, CodeInvalidField)
@@ -233,7 +237,9 @@ func (l ActionList) encode(w *encoder) {
 }
 
 func (d *decoder) actions(last ActionKind) (actions ActionList) {
-	l := d.list()
+	const minActionBytes = 3 // a kind and no fields
+	l, v := d.list(), new(visitor)
+	actions = slices.Grow(actions, l.capacity(minActionBytes))
 	for len(l.rest) > 0 && !l.bad {
 		item := l.list()
 		a := NewAction(ActionKind(item.uintUpTo(uint64(last))))
@@ -241,7 +247,7 @@ func (d *decoder) actions(last ActionKind) (actions ActionList) {
 			d.fail()
 			return nil
 		}
-		item.fields(a)
+		item.fieldsWith(v, a)
 		l.close(item)
 		actions = append(actions, a)
 	}

@@ -198,6 +198,24 @@ func (d *decoder) bytes() []byte {
 	return content
 }
 
+// shortListBytes is the size up to which growing a slice is cheaper than counting a list's items first.
+const shortListBytes = 1024
+
+// capacity returns how many items of a long list to allocate in advance. It stops counting at an item that is shorter than
+// minBytes, so that malformed input cannot reserve much memory. It never affects the result of decoding.
+func (d *decoder) capacity(minBytes int) (n int) {
+	if len(d.rest) <= shortListBytes {
+		return 0
+	}
+	for rest := d.rest; ; n++ {
+		_, _, after, err := rlp.Split(rest)
+		if err != nil || len(rest)-len(after) < minBytes {
+			return n + 1 // decoding also allocates the item that fails
+		}
+		rest = after
+	}
+}
+
 // fixed reads a string of exactly len(dst) bytes.
 func (d *decoder) fixed(dst []byte) {
 	b := d.bytes()

@@ -103,7 +103,7 @@ func (tx *Tx) decodeNative() Code {
 
 func decodeSignatures(d *decoder) []Signature {
 	list := d.list()
-	var out []Signature
+	out := slices.Grow([]Signature(nil), list.capacity(len(crypto.Signature{})))
 	for len(list.rest) > 0 && !list.bad {
 		item := list.list()
 		var s Signature

@@ -11,7 +11,9 @@ type SetParameterAction struct {
 func (a *SetParameterAction) fields(v *visitor) {
 	v.string("name", &a.Name)
 	v.uint("value", &a.Value)
-	v.refuse(new(Params).parameter(a.Name) == nil && a.Name != ParameterMaxNewRecords, CodeInvalidField)
+	if v.mode == modeValidate { // the lookup allocates
+		v.refuse(new(Params).parameter(a.Name) == nil && a.Name != ParameterMaxNewRecords, CodeInvalidField)
+	}
 }
 
 // SetThresholdAction sets the voting threshold for a kind of action. Such actions then need the votes of more

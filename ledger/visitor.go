@@ -57,10 +57,13 @@ func (w *encoder) visit(x fielded, record bool) {
 }
 
 // fields reads a list into the fields of x, which must be empty.
-func (d *decoder) fields(x fielded) {
-	v := visitor{mode: modeDecode, d: *d}
+func (d *decoder) fields(x fielded) { d.fieldsWith(new(visitor), x) }
+
+// fieldsWith is like fields, but overwrites a visitor instead of allocating one.
+func (d *decoder) fieldsWith(v *visitor, x fielded) {
+	*v = visitor{mode: modeDecode, d: *d}
 	n := v.enter()
-	x.fields(&v)
+	x.fields(v)
 	v.leave(n)
 	*d = v.d
 }
@@ -312,6 +315,7 @@ func each[T any](v *visitor, all *[]T, visit func(*T)) {
 		}
 		return
 	}
+	*all = slices.Grow(*all, v.d.capacity(len(crypto.Address{})))
 	for len(v.d.rest) > 0 && !v.d.bad {
 		*all = append(*all, *new(T))
 		visit(&(*all)[len(*all)-1])
