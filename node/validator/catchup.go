@@ -126,6 +126,9 @@ func (v *Validator) controlSync() {
 	if hasPeers || v.signer.AwaitsFirstBlock() && v.hasConsent() {
 		v.engine.RequireSync()
 	}
+	if v.signer.AwaitsFirstBlock() && !v.o.NewChainUntil.IsZero() && !v.hasConsent() {
+		v.log.Info("--new-chain-until has expired, so this founder waits for its peers", "deadline", v.o.NewChainUntil)
+	}
 	wait := cmp.Or(v.o.PeersWait, defaultPeersWait)
 	consent := consentWait{wait: wait}
 	v.engine.EndSyncWhen(func(state sm.State, caughtUp bool, idle time.Duration) bool {

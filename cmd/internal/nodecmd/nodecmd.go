@@ -66,7 +66,8 @@ func Run(c *cobra.Command, home string, o node.Options, prepare func() (config.C
 	if _, err := nodehome.ReadIdentity(dir); errors.Is(err, nodehome.ErrMoved) {
 		return HomeFailure(err, home, "start that signer, and set signer.listen, signer.key and signer.id in this node's config.toml; do not copy the key back")
 	} else if err != nil {
-		return HomeFailure(err, home, "`tally init` generates a node's keys only once, and backups do not contain them; restore your own copy, or create a new node in another --home")
+		return HomeFailure(err, home, "`tally init` generates a node's keys only once, and backups do not contain them; restore your own copy, or create a new node in another --home; "+
+			"if only node_key.json is lost, see \"Replacing a node key\" in docs/KEYS.md")
 	}
 	if _, err := genesis.Read(dir.GenesisFile()); err != nil {
 		return HomeFailure(err, home, "get genesis.json from another member and install it with `tally genesis install`")
