@@ -28,6 +28,7 @@ export class HoldReferences {
   readonly #missing = new Set<string>();
   readonly #notOffered = new Set<string>();
   readonly #abandoned = new Set<string>(); // the URLs of failed nodes that no longer withhold a deposit
+  readonly #failedOnce = new Set<string>(); // the URLs of nodes that failed for the previous hold
   readonly #outages = new Map<string, { first: number; last: number }>(); // the times of each node's failures, by its URL
 
   constructor(
@@ -80,6 +81,7 @@ export class HoldReferences {
           continue;
         }
         this.#outages.delete(endpoint.url);
+        this.#failedOnce.delete(endpoint.url);
         if (typeof answer !== "string") return answer.reference;
         answers.push(answer);
       }
@@ -87,7 +89,8 @@ export class HoldReferences {
       const obstacles = errors.filter((error) => this.#isObstacle(error, answers));
       const obstacle = obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
       if (!obstacle) {
-        for (const { node } of errors) this.#abandoned.add(node); // a silent node would cost a timeout for each hold
+        // A silent node would cost a timeout for each hold, but one failure may be transient.
+        for (const { node } of errors) (this.#failedOnce.has(node) ? this.#abandoned : this.#failedOnce).add(node);
         return undefined;
       }
       if (!obstacle.temporary || round === readRounds) throw obstacle;

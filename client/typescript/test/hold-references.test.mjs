@@ -92,7 +92,7 @@ test("a pruned hold waits for one minute of each outage of another node", async 
   }
 });
 
-test("a node that no longer withholds deposits is asked once per receipt", async (t) => {
+test("a node that no longer withholds deposits is asked at most twice per receipt", async (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
   const nodes = await Nodes.connect(serve(t, { pruned: kinds.pruned, other: kinds.down }).nodes, undefined, network);
@@ -104,7 +104,7 @@ test("a node that no longer withholds deposits is asked once per receipt", async
   now = 61_000;
   const { mock } = t.mock.method(nodes, "recentStatus");
   await complete();
-  assert.equal(mock.calls.filter((call) => call.arguments[0].url.includes("other")).length, 1);
+  assert.equal(mock.calls.filter((call) => call.arguments[0].url.includes("other")).length, 2);
 });
 
 const holds = Array.from({ length: 40 }, (_, i) => `order ${i}`);
