@@ -8,7 +8,7 @@ import (
 
 // A request's headers arrive before its key is known, and many short ones take about twenty times their size in memory.
 const (
-	// maxHeaderBytes limits the headers of all requests in progress. Beyond it, the oldest lose their connections.
+	// maxHeaderBytes limits the headers of all requests in progress. Beyond it, the largest lose their connections.
 	maxHeaderBytes = 16 << 20
 	// pinnedHeaderBytes is the size up to which a pinned request is exempt. It allows for TLS, which reads ahead.
 	pinnedHeaderBytes = 128 << 10
@@ -56,10 +56,20 @@ func (c *connection) countHeaders(more int) {
 	}
 	c.headerBytes, b.bytes = c.headerBytes+more, b.bytes+more
 	for b.bytes > maxHeaderBytes {
-		oldest := b.holders.Front().Value.(*connection)
-		oldest.Conn.Close()
-		oldest.forgetHeaders()
+		largest := b.largest()
+		largest.Conn.Close()
+		largest.forgetHeaders()
 	}
+}
+
+// largest returns the oldest of the holders with the most bytes.
+func (b *headerBudget) largest() (found *connection) {
+	for e := b.holders.Front(); e != nil; e = e.Next() {
+		if c := e.Value.(*connection); found == nil || c.headerBytes > found.headerBytes {
+			found = c
+		}
+	}
+	return found
 }
 
 // exemptHeaders reverses countHeaders.

@@ -19,7 +19,7 @@ func (c *endlessConn) Close() error {
 	return nil
 }
 
-func TestOldestHeadersAreEvicted(t *testing.T) {
+func TestLargestHeadersAreEvicted(t *testing.T) {
 	l, buffer := Listener(nil, 100).(*listener), make([]byte, 1<<20)
 	open := func(bytes int, state http.ConnState, pins ...int64) *connection {
 		c := l.add(new(endlessConn))
@@ -33,11 +33,9 @@ func TestOldestHeadersAreEvicted(t *testing.T) {
 	}
 	running := open(100, http.StateActive, 1)
 	running.Read(buffer) // its body
-	kept := []*connection{running, open(len(buffer), http.StateIdle)}
-	evicted := []*connection{
-		open(100, http.StateNew), open(100, http.StateActive), open(100, http.StateActive, 1, -1), open(len(buffer), http.StateActive, 1),
-	}
-	for range maxHeaderBytes / len(buffer) {
+	kept := []*connection{running, open(len(buffer), http.StateIdle), open(100, http.StateNew), open(100, http.StateActive, 1, -1)}
+	evicted := []*connection{open(len(buffer), http.StateNew), open(len(buffer), http.StateActive), open(len(buffer), http.StateActive, 1)}
+	for range maxHeaderBytes/len(buffer) - 1 {
 		kept = append(kept, open(len(buffer), http.StateNew))
 	}
 	for i, c := range append(evicted, kept...) {
