@@ -58,6 +58,7 @@ type lifetime struct {
 	founders  int
 	members   []int // the current validators, oldest first
 	backups   [organisations][]string
+	rotated   [organisations]bool
 	proposals int
 	upgradeAt uint64 // the height of the protocol upgrade
 	payments  *trickle
@@ -91,6 +92,7 @@ func (l *lifetime) carryOut(s step) {
 		l.remove(s.who)
 	case rotateConsensus:
 		l.rotate(s.who)
+		l.rotated[s.who] = true
 	case installRelease:
 		l.replaceBinary(s.who)
 	case upgradeProtocol:

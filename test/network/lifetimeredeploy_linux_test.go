@@ -88,8 +88,19 @@ func (l *lifetime) redeploySoleFounder(late time.Duration) (forked bool) {
 	operator := newClient(address, nil)
 	l.configure(founder, func(c *config.Config) { c.RPC.Listen = address })
 	defer l.configure(founder, func(c *config.Config) { c.RPC.Listen = l.validators[founder].rpc })
-	top := l.Height()
-	l.whileSilent(allBut(l.members, founder), 2*late, func() { l.Start(founder) }) // often longer than the founder waits
+	top, image := l.Height(), l.storedHeight(founder)
+	l.whileSilent(allBut(l.members, founder), late, func() {
+		if l.Start(founder); late == 0 || l.rotated[founder] { // a new key has no power in the old data
+			return
+		}
+		l.await("the founder has stopped waiting for its late peers", func() error {
+			s, err := operator.Status(l.t.Context())
+			if err == nil && s.Height < image+2 {
+				return fmt.Errorf("it is at block %d", s.Height)
+			}
+			return err
+		})
+	})
 	l.await("the founder has caught up, or has evidence of its fork", func() error {
 		conflicts, err := fork.ReadConflicts(l.Home(founder).ConflictsDir())
 		if forked = len(conflicts) > 0; forked {
