@@ -32,8 +32,7 @@ type checkedColumn struct {
 	flag    string // the cached result of Table.Flag
 	results bool   // the header is that of the status in the results of a run
 	label   bool   // it is not a column, but a line above the header
-
-	hintsAsset, hintsPayee bool // what an unknown header suggests
+	hints   hints
 
 	warning  string // about the first doubtful cell
 	warnings int
@@ -79,8 +78,7 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 	var checked, texts []string
 	for i, unread := range table.Unread {
 		folded := csvfile.Fold(unread.Header)
-		column := &checkedColumn{Unread: unread, index: i, results: folded == "status",
-			hintsAsset: assetHint.MatchString(folded), hintsPayee: payeeHint.MatchString(folded)}
+		column := &checkedColumn{Unread: unread, index: i, results: folded == "status", hints: hintsOf(folded)}
 		column.meaning, column.unit = r.meaningOf(cmp.Or(unread.Mapped, unread.Header))
 		if column.Required {
 			checked = append(checked, column.Header)

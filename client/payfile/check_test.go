@@ -117,7 +117,9 @@ func TestWeakEvidenceOnlyWarns(t *testing.T) {
 		withColumn("Invoice currency", "Yen"), withColumn("Payout token|Currency", "BTC|EUR"),
 		withColumn("address|Changed details", bob+"|"+alice), withColumn("iban|Changed details", bobIBAN+"|"+aliceIBAN),
 		withColumn("Notes", "new IBAN GB29NWBK60161331926819."), withColumn("Notes", "wallet="+alice),
-		withColumn("Final payee", "Alice"),
+		withColumn("Final payee", "Alice"), withColumn("Final payee", "Carol"), withColumn("Alternative payee", "Carol"),
+		withColumn("Konto-Nr.", "12345678"), withColumn("New bank details", "40-47-84 70872490"), withColumn("Asset type", "BTC"),
+		"Invoice currency:,JPY\nname,amount\nBob,1",
 		"name,amount,Released by\nBob,1," + alice + "\nUs,1," + alice, "Acme Ltd,2026\nname,amount\nBob,1",
 	} {
 		if f, err := readText(text, o); err != nil || f.Problems != nil || !strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
@@ -132,6 +134,9 @@ func TestOrdinaryValuesNeitherStopNorWarn(t *testing.T) {
 		withColumn("Billed in|Currency", "€|EUR;"+usdAddress+"|USD"), withColumn("Team|Currency", "ALL|EUR;Sales|EUR"),
 		withColumn("Currency rate|Foreign currency|Recurrence", "1.1|No|Monthly"), withColumn("Note to recipient", "Thanks;Bob"),
 		withColumn("address|Bank details", bob+"|GB29NWBK60161331926819"), withColumn("address|Settles to", bob+"|"+bobIBAN),
+		withColumn("Final payee", "Bob;-;n/a"), withColumn("address|Final payee|Konto-Nr.", bob+"|Robert|12345678"),
+		withColumn("Debit acct no|GL account|IBAN verified", "12345678|4000|Yes"), withColumn("Bank details", bobIBAN),
+		"Invoice currency:,EUR\nname,amount\nBob,1",
 		withColumn("address|Document", bob+"|0x"+strings.Repeat("ab", 32)),
 	}
 	for _, header := range []string{"Payment date", "Disbursement Date", "Paid on", "Paid"} {

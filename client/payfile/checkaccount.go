@@ -12,6 +12,7 @@ import (
 const (
 	shortestAccount = 15 // the length of a Norwegian IBAN
 	maybeOther      = "which may be another account than the payee's"
+	unconfirmed     = "which the address book cannot confirm"
 )
 
 // account checks a known column for the payee. Text that identifies no account, such as a postal address, is harmless.
@@ -30,7 +31,9 @@ func (r *rowCheck) account(at cell) {
 	case isAddress, len(accounts) > 0, r.byName() && addressbook.IsIssuedIBAN(at.text) && r.Book.HasIBAN(r.row.To):
 		r.stopAccount(at)
 	case r.byName() && addressbook.KindOf(at.text) == addressbook.KindIBAN:
-		at.warn("which the address book cannot confirm")
+		at.warn(unconfirmed)
+	case at.column.hints.payee:
+		r.otherPayee(at)
 	}
 }
 

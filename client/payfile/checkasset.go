@@ -118,8 +118,8 @@ type codeCell struct {
 // unknown collects evidence from a column whose header is not in the table.
 func (r *rowCheck) unknown(at cell) {
 	r.freeText(at)
-	r.otherName(at)
-	if at.text == "-" || strings.EqualFold(at.text, "n/a") {
+	r.otherPayee(at)
+	if at.isPlaceholder() {
 		return
 	}
 	e := &at.column.codes

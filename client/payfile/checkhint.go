@@ -6,24 +6,51 @@ import (
 	"strings"
 )
 
-// Release 0.4.0 stopped at a contradiction under an unknown header that suggests a currency or a payee. It was sometimes
-// right, so such a cell causes a warning. These patterns match folded headers.
+// Release 0.4.0 stopped at a contradiction under an unknown header that suggests a currency, a payee or an account. It was
+// sometimes right, so such a cell causes a warning. These patterns match folded headers.
 var (
-	assetHint = regexp.MustCompile(`currency|ccy|wahrung|devise|moneda|token|crypto|^coin|^asset(code|name)`)
-	payeeHint = regexp.MustCompile(`(payee|beneficiary|recipient|receiver|creditor|empfanger)(name)?\d?$`)
+	assetHint   = regexp.MustCompile(`currenc[yi]|ccy|wahrung|devise|moneda|token|crypto|^coin|^asset(id|code|name|type)`)
+	payeeHint   = regexp.MustCompile(`(payee|beneficiary|recipient|receiver|creditor|empfanger)(name)?\d?$`)
+	messageHint = regexp.MustCompile(`note|message|memo|mail|nachricht`) // as in "Note to recipient"
+	payerHint   = regexp.MustCompile(`debtor|payer|debit|sender|source|^from|auftraggeber`)
+	accountHint = regexp.MustCompile(`iban|wallet|bank(account|details)|^(acct|konto|acn[or])|acc(t|ount)?(number|no|nr)$|` +
+		`(payee|beneficiary|recipient|creditor)acc`)
 )
+
+// hints are what a header suggests about its column.
+type hints struct{ asset, payee, account bool }
+
+func hintsOf(folded string) hints {
+	return hints{
+		asset:   assetHint.MatchString(folded),
+		payee:   payeeHint.MatchString(folded) && !messageHint.MatchString(folded),
+		account: accountHint.MatchString(folded) && !payerHint.MatchString(folded),
+	}
+}
+
+func (at cell) hasDigit() bool { return strings.ContainsAny(at.text, "0123456789") }
+
+func (at cell) isFlag() bool { return yesWords.has(at.word()) || noWords.has(at.word()) }
+
+func (at cell) isPlaceholder() bool { return at.text == "-" || strings.EqualFold(at.text, "n/a") }
 
 // mayNameAsset reports whether a cell may be a name such as Yen or BTC. Rates, amounts and flags are not.
 func (at cell) mayNameAsset() bool {
-	return at.column.hintsAsset && !strings.ContainsAny(at.text, "0123456789") && !yesWords.has(at.word()) && !noWords.has(at.word())
+	return at.column.hints.asset && !at.hasDigit() && !at.isFlag()
 }
 
-// otherName warns of the name of another entry in the address book.
-func (r *rowCheck) otherName(at cell) {
-	if !at.column.hintsPayee || !onlyNames([]string{at.text}) {
+// otherPayee warns of another name from the address book. If the row gives only a name, it also warns of a name or an
+// account that the book lacks. freeText checks addresses and IBANs.
+func (r *rowCheck) otherPayee(at cell) {
+	suggested := at.column.hints.payee || at.column.hints.account
+	if !suggested || at.isFlag() || at.isPlaceholder() || accountIn(at.text) != "" {
 		return
 	}
-	if accounts := r.Book.Lookup(at.text); len(accounts) > 0 && !slices.ContainsFunc(accounts, r.isParty) {
+	switch accounts := r.Book.Lookup(at.text); {
+	case slices.ContainsFunc(accounts, r.isParty):
+	case len(accounts) > 0:
 		at.warn(maybeOther)
+	case r.byName():
+		at.warn(unconfirmed)
 	}
 }

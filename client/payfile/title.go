@@ -36,12 +36,17 @@ func (c *checker) checkLabels() {
 			continue
 		}
 		at := cell{&checkedColumn{Unread: csvfile.Unread{Header: line.Cells[0]}, label: true}, line.Line, line.Cells[1]}
+		at.column.hints = hintsOf(csvfile.Fold(line.Cells[0]))
 		r := &rowCheck{checker: c, row: Row{Asset: c.assets.fallback}}
 		switch meaning, _ := c.meaningOf(line.Cells[0]); {
 		case lackAsset && c.unit == "" && (meaning == columnAsset || meaning == columnCurrency || meaning == columnTargetCurrency):
 			r.currency(at)
 		case lackDate && (meaning == columnDate || csvfile.Fold(line.Cells[0]) == "valuedate"):
 			r.date(at)
+		case lackAsset && c.unit == "" && meaning == columnUnknown && at.mayNameAsset() && !at.isPlaceholder():
+			if r.row.Asset != (Asset{}) && !c.assets.agrees(strings.ToUpper(at.text), r.row.Asset) {
+				at.warn("but the rows are paid in " + r.row.Asset.Symbol)
+			}
 		}
 		c.noteWarnings(at.column)
 	}
