@@ -31,11 +31,14 @@ func ConnState(conn net.Conn, state http.ConnState) {
 		c.listener.mu.Lock()
 		defer c.listener.mu.Unlock()
 		c.forgetHeaders()
+		c.ahead.endRequest(conn != net.Conn(c))
 	}
 }
 
 func (c *connection) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+	c.countReadAhead()
+	n, err := c.Conn.Read(p[:min(len(p), maxReadBytes)])
+	c.ahead.received.Add(int64(n))
 	if n > 0 && c.inHeaders.Load() {
 		c.listener.mu.Lock()
 		defer c.listener.mu.Unlock()
@@ -84,4 +87,5 @@ func (c *connection) exemptHeaders() {
 func (c *connection) forgetHeaders() {
 	c.exemptHeaders()
 	c.headerBytes = 0
+	c.ahead.uncounted.Store(0)
 }

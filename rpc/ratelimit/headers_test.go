@@ -1,6 +1,7 @@
 package ratelimit
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"testing"
@@ -24,7 +25,7 @@ func TestLargestHeadersAreEvicted(t *testing.T) {
 	open := func(bytes int, state http.ConnState, pins ...int64) *connection {
 		c := l.add(new(endlessConn))
 		ConnState(c, http.StateNew)
-		c.Read(buffer[:bytes])
+		io.ReadFull(c, buffer[:bytes])
 		ConnState(c, state)
 		for _, n := range pins {
 			addPins(ConnContext(t.Context(), c), n)
@@ -32,7 +33,7 @@ func TestLargestHeadersAreEvicted(t *testing.T) {
 		return c
 	}
 	running := open(100, http.StateActive, 1)
-	running.Read(buffer) // its body
+	io.ReadFull(running, buffer) // its body
 	kept := []*connection{running, open(len(buffer), http.StateIdle), open(100, http.StateNew), open(100, http.StateActive, 1, -1)}
 	evicted := []*connection{open(len(buffer), http.StateNew), open(len(buffer), http.StateActive), open(len(buffer), http.StateActive, 1)}
 	for range maxHeaderBytes/len(buffer) - 1 {

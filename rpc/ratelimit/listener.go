@@ -67,7 +67,8 @@ type connection struct {
 	used     time.Time // guarded by listener.mu
 	pins     int64     // guarded by listener.mu
 
-	inHeaders   atomic.Bool   // the server is waiting for a request's headers
+	inHeaders   atomic.Bool // the server is waiting for a request's headers
+	ahead       readAhead
 	headerBytes int           // of the current request; guarded by listener.mu
 	holder      *list.Element // in listener.headers, or nil if headerBytes is not counted; guarded by listener.mu
 }
@@ -154,6 +155,9 @@ func addPins(request context.Context, n int64) {
 		c.listener.mu.Lock()
 		defer c.listener.mu.Unlock()
 		c.pins, c.used = c.pins+n, time.Now()
+		if c.headerBytes > 0 { // an ordinary authenticated request, as opposed to one that was already buffered
+			c.ahead.uncounted.Store(0)
+		}
 		if n < 0 { // the server keeps the request while it waits for an unread body
 			c.countHeaders(0)
 		} else if c.headerBytes <= pinnedHeaderBytes {
