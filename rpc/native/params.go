@@ -145,8 +145,7 @@ func takeProposal(req *jsonrpc.Request) ledger.ProposalID {
 
 // takeBody takes an unsigned transaction without validating it.
 func (a *API) takeBody(req *jsonrpc.Request) (b ledger.Body) {
-	raw, shortened := shorten(req.Take())
-	if req.Object(raw, &b) && shortened {
+	if shortened, ok := takeShortened(req, &b); ok && shortened {
 		a.requireInvalid(req, &b)
 	}
 	return b
@@ -165,8 +164,8 @@ type sentSignature struct {
 
 func (a *API) takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignature) {
 	var given sentTransaction
-	raw, shortened := shorten(req.Take())
-	if !req.Object(raw, &given) {
+	shortened, ok := takeShortened(req, &given)
+	if !ok {
 		return body, nil
 	}
 	if given.Tx == nil || given.Signatures == nil {
