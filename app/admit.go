@@ -68,22 +68,32 @@ type Admission struct {
 // concurrent use. The error is ErrNotReady, ErrPoolFull, ErrAccountQuota, ErrMemberQuota or an environment
 // failure.
 func (a *Application) Admit(raw []byte) (Admission, error) {
-	return a.admit(raw, "", func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
-		result, err := ledger.Simulate(c.net, c.time, c.reader, tx)
-		if err != nil || result.Code != ledger.Applied {
-			return result.Code, err
-		}
-		// Check the recipients last, so that resubmitting a committed transaction reports a spent nonce, not a bad
-		// recipient.
-		code, _, err := ledger.CheckRecipients(c.net, c.reader, &tx.Body, a.options.HoldHistory)
-		return code, err
-	})
+	return a.admit(raw, Admission{Hash: crypto.Keccak256(raw)}, "", a.checkFromClient)
+}
+
+// AdmitDecoded is like Admit, for the results of ledger.Decode. The mempool may keep tx.
+func (a *Application) AdmitDecoded(tx *ledger.Tx, code ledger.Code) (Admission, error) {
+	if tx.Recovered() { // the order of the checks and the metrics must not depend on the caller's work
+		return a.Admit(tx.Raw)
+	}
+	return a.admit(tx.Raw, Admission{Hash: tx.Hash, Tx: tx, Code: code}, "", a.checkFromClient)
+}
+
+func (a *Application) checkFromClient(c *committed, tx *ledger.Tx) (ledger.Code, error) {
+	result, err := ledger.Simulate(c.net, c.time, c.reader, tx)
+	if err != nil || result.Code != ledger.Applied {
+		return result.Code, err
+	}
+	// Check the recipients last, so that resubmitting a committed transaction reports a spent nonce, not a bad
+	// recipient.
+	code, _, err := ledger.CheckRecipients(c.net, c.reader, &tx.Body, a.options.HoldHistory)
+	return code, err
 }
 
 // Offer is like Admit, but handles a transaction from a peer, and skips the simulation and the recipient
 // check. The peer has already accepted the transaction, so its sender expects a receipt.
 func (a *Application) Offer(raw []byte, peer string) (Admission, error) {
-	return a.admit(raw, peer, func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
+	return a.admit(raw, Admission{Hash: crypto.Keccak256(raw)}, peer, func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
 		return ledger.Includable(c.net, c.time, c.reader, tx)
 	})
 }
@@ -91,9 +101,10 @@ func (a *Application) Offer(raw []byte, peer string) (Admission, error) {
 // checkFunc validates a transaction against a state.
 type checkFunc func(*committed, *ledger.Tx) (ledger.Code, error)
 
-// admit validates a new transaction, cheapest checks first, and adds it to the mempool.
-func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission, error) {
-	v := Admission{Hash: crypto.Keccak256(raw)}
+// admit validates a new transaction, cheapest checks first, and adds it to the mempool. `known` has its hash, and
+// optionally the results of decoding it.
+func (a *Application) admit(raw []byte, known Admission, from string, check checkFunc) (Admission, error) {
+	v := Admission{Hash: known.Hash}
 	net := a.Network()
 	switch {
 	case net == nil:
@@ -106,6 +117,9 @@ func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission
 		return v, nil
 	}
 	if v.Tx = a.cache.get(v.Hash); v.Tx == nil {
+		v = known
+	}
+	if v.Tx == nil {
 		v.Tx, v.Code = ledger.DecodeHashed(net, raw, v.Hash)
 	}
 	c := a.latest.Load()

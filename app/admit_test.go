@@ -35,6 +35,17 @@ func TestAdmits(t *testing.T) {
 	wantCode(t, "committed before", c.check(raw), ledger.CodeNonceSpent)
 }
 
+func TestAdmitDecodedDoesNotDecodeAgain(t *testing.T) {
+	c := newChain(t, Options{}, nil)
+	raw := c.pay("alice", 0, "bob", 5)
+	for want, raw := range map[ledger.Code][]byte{ledger.Applied: raw, ledger.CodeMalformed: raw[:len(raw)-1]} {
+		tx, code := ledger.Decode(c.Network(), raw)
+		if got, err := c.AdmitDecoded(tx, code); err != nil || got != (Admission{Hash: tx.Hash, Tx: tx, Code: want}) {
+			t.Errorf("want %s for the same transaction, got %+v, %v", want, got, err)
+		}
+	}
+}
+
 func TestAdmitRefuses(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()

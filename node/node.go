@@ -54,7 +54,6 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/node/validator/signer"
-	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
@@ -439,7 +438,7 @@ func (n *Node) Height() ledger.Height { return n.data.Index.Height() }
 func (n *Node) CatchingUp() bool { return n.sync.CatchingUp() }
 
 // Backend returns the interface behind JSON-RPC, for programs in the same process.
-func (n *Node) Backend() rpc.Backend { return n.backend }
+func (n *Node) Backend() backend.Local { return n.backend }
 
 // RPCAddress returns the host:port of JSON-RPC, after Start.
 func (n *Node) RPCAddress() string { return n.api.RPCAddress() }

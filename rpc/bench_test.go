@@ -20,7 +20,7 @@ import (
 // trivial admits everything at no cost, so that the server's own is measured.
 type trivial struct{ *memory }
 
-func (trivial) Submit(context.Context, []byte) (native.Verdict, error) {
+func (trivial) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
 	return native.Verdict{Hash: crypto.Hash{1}, Code: ledger.Applied}, nil
 }
 

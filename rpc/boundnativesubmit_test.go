@@ -218,7 +218,7 @@ func TestCoSignersOutcomeIgnoresTheSendersNonces(t *testing.T) {
 // overQuota is a node on which every sender has too many pending transactions.
 type overQuota struct{ *memory }
 
-func (overQuota) Submit(context.Context, []byte) (native.Verdict, error) {
+func (overQuota) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
 	return native.Verdict{}, native.ErrAccountQuota
 }
 
@@ -243,7 +243,7 @@ type paidTwin struct {
 	bodyHash crypto.Hash
 }
 
-func (n paidTwin) Submit(context.Context, []byte) (native.Verdict, error) {
+func (n paidTwin) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
 	return native.Verdict{Code: ledger.CodeSenderInactive, HolderHash: &crypto.Hash{1}, HolderBodyHash: &n.bodyHash}, nil
 }
 
@@ -259,7 +259,7 @@ func TestCoSignerLearnsThatItsBodyWasCommitted(t *testing.T) {
 // refusing is a node that, like the real mempool, reports a refusal before a nonce conflict.
 type refusing struct{ *memory }
 
-func (refusing) Submit(context.Context, []byte) (native.Verdict, error) {
+func (refusing) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
 	return native.Verdict{Code: ledger.CodeInsufficientBalance}, nil
 }
 

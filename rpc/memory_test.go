@@ -201,13 +201,17 @@ func (m *memory) Status(context.Context) (*wire.Status, error) {
 	}, nil
 }
 
-func (m *memory) Submit(_ context.Context, raw []byte) (native.Verdict, error) {
+func (m *memory) Submit(ctx context.Context, raw []byte) (native.Verdict, error) {
+	tx, code := ledger.Decode(m.net, raw)
+	return m.Admit(ctx, tx, code)
+}
+
+func (m *memory) Admit(_ context.Context, tx *ledger.Tx, code ledger.Code) (native.Verdict, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fail != nil {
 		return native.Verdict{}, m.fail
 	}
-	tx, code := ledger.Decode(m.net, raw)
 	v := native.Verdict{Hash: tx.Hash, Code: code}
 	if code != ledger.Applied || m.raws[tx.Hash] != nil {
 		return v, nil

@@ -63,14 +63,14 @@ func (s *successor) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*
 	return nil, nil
 }
 
-func (s *successor) Submit(ctx context.Context, raw []byte) (native.Verdict, error) {
-	if tx, code := ledger.Decode(s.net, raw); code == ledger.Applied && tx.RecoverSigners() == ledger.Applied {
+func (s *successor) Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (native.Verdict, error) {
+	if code == ledger.Applied && tx.RecoverSigners() == ledger.Applied {
 		account, _ := ledger.DecodeAccount(s.top()[string(ledger.KeyAccount(tx.Sender))])
 		if _, err := s.ReceiptByNonce(tx.Sender, tx.Nonce); err != nil && account.Window.Usable(tx.Nonce) == ledger.CodeNonceSpent {
 			return native.Verdict{}, err
 		}
 	}
-	return s.memory.Submit(ctx, raw)
+	return s.memory.Admit(ctx, tx, code)
 }
 
 // spend commits one payment of alice for each nonce.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 )
@@ -24,17 +25,17 @@ type slow struct {
 	order []string
 }
 
-func (s *slow) Submit(ctx context.Context, raw []byte) (native.Verdict, error) {
+func (s *slow) Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (native.Verdict, error) {
 	now := s.now.Add(1)
 	defer s.now.Add(-1)
 	for most := s.most.Load(); now > most && !s.most.CompareAndSwap(most, now); {
 		most = s.most.Load()
 	}
 	s.mu.Lock()
-	s.order = append(s.order, fmt.Sprintf("0x%x", raw))
+	s.order = append(s.order, fmt.Sprintf("0x%x", tx.Raw))
 	s.mu.Unlock()
 	<-s.open
-	return s.memory.Submit(ctx, raw)
+	return s.memory.Admit(ctx, tx, code)
 }
 
 // However many transactions come, and over however many ways, few are admitted
@@ -129,7 +130,9 @@ func TestTurnsComeBack(t *testing.T) {
 // crashing is a node that panics when it is to admit.
 type crashing struct{ *memory }
 
-func (crashing) Submit(context.Context, []byte) (native.Verdict, error) { panic("no verdict") }
+func (crashing) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
+	panic("no verdict")
+}
 
 // A call that crashes is answered, and its turn comes back: there may be but one.
 func TestTurnComesBackFromACrash(t *testing.T) {

@@ -55,8 +55,8 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) erro
 	if verdict.Accepted() {
 		return nil
 	}
-	net := a.node.Network()
-	tx, next, err := a.decodeRejected(verdict, raw)
+	net, tx := a.node.Network(), verdict.Tx
+	next, err := a.recoverRejected(verdict)
 	if err != nil {
 		return err
 	}
@@ -90,24 +90,24 @@ func (a *API) walletBalanceCovers(tx *ledger.Tx) (bool, error) {
 	return sum.Cmp(t.Legs[0].Amount) >= 0, err
 }
 
-// decodeRejected decodes as much of a rejected transaction as its error message needs.
+// recoverRejected recovers the sender of a rejected transaction if its error message needs that.
 // For nonce errors it also returns the sender's next nonce.
-func (a *API) decodeRejected(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, err error) {
-	tx, _ = ledger.DecodeHashed(a.node.Network(), raw, v.Hash)
+func (a *API) recoverRejected(v native.Verdict) (next uint64, err error) {
 	switch v.Code {
 	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow, ledger.CodeNonceTooHigh:
-		tx.RecoverSigners() // cannot fail: a nonce error implies valid signatures
-		next, err = a.nextNonce(tx.Sender, a.node.Height(), Latest)
+		v.Tx.RecoverSigners() // cannot fail: a nonce error implies valid signatures
+		next, err = a.nextNonce(v.Tx.Sender, a.node.Height(), Latest)
 	case ledger.CodeInsufficientBalance:
-		tx.RecoverSigners()
+		v.Tx.RecoverSigners()
 	}
-	return tx, next, err
+	return next, err
 }
 
 // alreadyCommitted returns the error for a resubmitted transaction that is already in a block.
 func (a *API) alreadyCommitted(hash crypto.Hash, raw []byte, height ledger.Height) error {
-	v := native.Verdict{Hash: hash, Code: ledger.CodeNonceSpent, HolderHash: &hash}
-	tx, next, err := a.decodeRejected(v, raw)
+	tx, _ := ledger.DecodeHashed(a.node.Network(), raw, hash)
+	v := native.Verdict{Hash: hash, Tx: tx, Code: ledger.CodeNonceSpent, HolderHash: &hash}
+	next, err := a.recoverRejected(v)
 	if err != nil {
 		return err
 	}

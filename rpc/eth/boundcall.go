@@ -58,11 +58,13 @@ func accountsRead(data []byte) (accounts []crypto.Address) {
 // sendOwnTransaction is sendRawTransaction for a bound key. Only the sender is told that a transaction is already
 // known, because that error contains the sender's next nonce. native.API.Admit decides what the key may submit.
 func (a *API) sendOwnTransaction(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) (any, error) {
-	tx := a.decode(raw)
-	if tx != nil && req.Binding().Allows(tx.Sender) {
-		return a.sendRawTransaction(ctx, req, raw)
+	hash := crypto.Keccak256(raw)
+	if known, err := a.node.Transaction(hash); known != nil || err != nil { // only Admit decodes a new transaction
+		if tx := a.decode(raw); tx != nil && req.Binding().Allows(tx.Sender) {
+			return a.sendRawTransaction(ctx, req, raw)
+		}
 	}
-	return crypto.Keccak256(raw), a.submit(ctx, req, raw)
+	return hash, a.submit(ctx, req, raw)
 }
 
 func (a *API) sendOwnTransactionSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (*Receipt, error) {

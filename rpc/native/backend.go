@@ -100,10 +100,10 @@ type Backend interface {
 
 	// Predecessor returns the network that this network continues, or nil if there is none.
 	Predecessor() *ledger.Predecessor
-	// Submit offers a raw transaction to the mempool, and returns once it is accepted or rejected. Verdict.Code
+	// Admit offers the results of ledger.Decode to the mempool, and returns once it is accepted or rejected. Verdict.Code
 	// is Applied if the transaction entered the mempool, was already pending, or was already committed. Errors:
 	// ErrPoolFull, ErrAccountQuota, ErrMemberQuota, ErrCatchingUp, *HaltedError.
-	Submit(ctx context.Context, raw []byte) (Verdict, error)
+	Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (Verdict, error)
 	// WaitReceipt waits for the receipt, or until ctx ends.
 	WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error)
 	// WatchReceipt calls found as soon as the receipt exists. If it already exists, WatchReceipt calls found before
@@ -176,6 +176,8 @@ type Verdict struct {
 	// already uses the nonce, if that transaction is known.
 	HolderHash, HolderBodyHash *crypto.Hash
 
+	// Tx is the transaction as far as it could be decoded. It must not be modified if it was accepted. API.Admit sets it.
+	Tx *ledger.Tx
 	// Location is the leg and address that caused a rejection. API.Admit sets it.
 	Location ledger.Location
 	// UpgradeHint is the result of the function UpgradeHint if the protocol version caused a rejection, and otherwise

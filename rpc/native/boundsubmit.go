@@ -15,13 +15,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// boundOffer is like offer, for a bound key. One of the key's accounts must be among the transaction's
-// authorisers, but need not be its sender.
-func (a *API) boundOffer(ctx context.Context, b *apikey.Binding, raw []byte) (Verdict, error) {
-	tx, code := ledger.Decode(a.node.Network(), raw)
-	if code != ledger.Applied {
-		return a.offer(ctx, raw) // rejected regardless of state
-	}
+// boundOffer is like offer, for a bound key and a valid transaction. One of the key's accounts must be among the
+// transaction's authorisers, but need not be its sender.
+func (a *API) boundOffer(ctx context.Context, b *apikey.Binding, tx *ledger.Tx) (Verdict, error) {
 	if tx.Envelope != ledger.EnvelopeNative {
 		if code := tx.RecoverSigners(); code != ledger.Applied {
 			return Verdict{Hash: tx.Hash, Code: code}, nil
@@ -36,7 +32,7 @@ func (a *API) boundOffer(ctx context.Context, b *apikey.Binding, raw []byte) (Ve
 	if err := a.checkSpender(b, &tx.Body); err != nil {
 		return Verdict{}, err
 	}
-	v, err := a.offer(ctx, raw)
+	v, err := a.offer(ctx, tx, ledger.Applied)
 	if err != nil || !isRefusal(v.Code) {
 		return v, err // the checks for inclusion read only the authorisers
 	}
@@ -102,10 +98,10 @@ func (a *API) offerCoSigned(ctx context.Context, b *apikey.Binding, tx *ledger.T
 		}
 		return Verdict{}, unsigned
 	}
-	v, err := a.node.Submit(ctx, tx.Raw)
+	v, err := a.node.Admit(ctx, tx, ledger.Applied)
 	ownSender := b.Allows(tx.Sender)
 	if ownSender || v.Code != ledger.CodeNonceTooLow { // that code is withheld from co-signers
-		if unknown := a.mayBePaidEarlier(tx.Raw, v, err); unknown != nil {
+		if unknown := a.mayBePaidEarlier(tx, v, err); unknown != nil {
 			return Verdict{}, unknown
 		}
 	}

@@ -8,14 +8,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// locate finds the transfer leg and the address that caused the mempool to reject a raw transaction. It does so
+// locate finds the transfer leg and the address that caused the mempool to reject a transaction. It does so
 // by checking the rejected transaction again, so that accepted transactions incur no cost for diagnostics. The
 // result is empty if the state is unavailable or a newer block has removed the cause; the rejection is reported
 // either way.
-func (a *API) locate(ctx context.Context, raw []byte, v Verdict) ledger.Location {
+func (a *API) locate(ctx context.Context, tx *ledger.Tx, decoded ledger.Code, v Verdict) ledger.Location {
 	net := a.node.Network()
-	tx, code := ledger.DecodeHashed(net, raw, v.Hash)
-	if code != ledger.Applied {
+	if decoded != ledger.Applied {
 		return ledger.LocateInvalid(&tx.Body, v.Code)
 	}
 	if !v.Code.SpendsNonce() && v.Code != ledger.CodeUnauthorized && v.Code != ledger.CodeKeylessRecipient {

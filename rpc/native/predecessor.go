@@ -61,24 +61,26 @@ func expiredEarlier(p *ledger.Predecessor) string {
 	return fmt.Sprintf("the transaction expired before this network began, and may have been paid on its predecessor, %q", p.NetworkID)
 }
 
-// mayBePaidEarlier returns the error that replaces the result of Submit if the transaction may have been paid on the
+// mayBePaidEarlier returns the error that replaces the result of Admit if the transaction may have been paid on the
 // predecessor, and otherwise nil. Clients of releases up to 0.2.0 take a rejection as proof that nothing was paid.
-func (a *API) mayBePaidEarlier(raw []byte, v Verdict, failure error) *jsonrpc.Error {
+func (a *API) mayBePaidEarlier(tx *ledger.Tx, v Verdict, failure error) *jsonrpc.Error {
 	p := a.node.Predecessor()
 	if p == nil {
 		return nil
 	}
 	switch {
 	case v.Code == ledger.CodeWrongNetwork:
-		if _, earlier := wire.DecodeEarlier(p, raw); earlier != nil {
+		if len(tx.Signatures) > ledger.MaxSignatures || ledger.CheckBody(a.node.Network(), &tx.Body) == ledger.CodeLimitExceeded {
+			return nil // invalid on every network, and expensive to decode for each
+		}
+		if _, earlier := wire.DecodeEarlier(p, tx.Raw); earlier != nil {
 			return outcomeUnknown(wire.SignedEarlier(earlier))
 		}
 	case v.Code == ledger.CodeExpired:
-		if tx, _ := ledger.Decode(a.node.Network(), raw); expiredBeforeGenesis(p, &tx.Body) {
+		if expiredBeforeGenesis(p, &tx.Body) {
 			return outcomeUnknown(expiredEarlier(p))
 		}
 	case v.Code == ledger.CodeNonceTooLow && v.HolderHash == nil:
-		tx, _ := ledger.Decode(a.node.Network(), raw)
 		tx.RecoverSigners() // an Ethereum transaction's sender is its signer
 		_, failure = a.node.ReceiptByNonce(tx.Sender, tx.Nonce)
 	}

@@ -55,13 +55,13 @@ func (a *API) checkProtocol(body *ledger.Body, height ledger.Height) error {
 	return nil
 }
 
-// explainProtocol returns the upgrade hint for a raw transaction that the mempool has rejected. The result is
+// explainProtocol returns the upgrade hint for a transaction that the mempool has rejected. The result is
 // "" if the protocol version is not the cause or the state is unavailable.
-func (a *API) explainProtocol(raw []byte, v Verdict) string {
+func (a *API) explainProtocol(tx *ledger.Tx, v Verdict) string {
 	if v.Code != ledger.CodeMalformed && v.Code != ledger.CodeUnsupportedCall && v.Code != ledger.CodeInvalidField {
 		return ""
 	}
-	tx, _ := ledger.DecodeHashed(a.node.Network(), raw, v.Hash) // the operation's kind is known even if its fields are invalid
+	// The operation's kind is known even if its fields are invalid.
 	hint, _ := a.upgradeHintAt(a.node.Height(), tx.Protocol())
 	return hint
 }

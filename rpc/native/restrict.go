@@ -6,15 +6,11 @@ import (
 	"github.com/tallystick/tallystick/rpc/visible"
 )
 
-// checkRestrictions applies the key's list of operations and its leg rate to a transaction in any envelope.
-func (a *API) checkRestrictions(req *jsonrpc.Request, raw []byte) error {
+// checkRestrictions applies the key's list of operations and its leg rate to a valid transaction in any envelope.
+func (a *API) checkRestrictions(req *jsonrpc.Request, tx *ledger.Tx) error {
 	key := req.Key()
 	if key.Operations == 0 && key.LegRate == 0 {
 		return nil
-	}
-	tx, code := ledger.Decode(a.node.Network(), raw)
-	if code != ledger.Applied {
-		return nil // the mempool rejects it
 	}
 	if err := checkOperation(req, tx.Op); err != nil || key.LegRate == 0 {
 		return err

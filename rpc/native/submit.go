@@ -106,14 +106,19 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) 
 // involves another account is returned as an error, so the caller can describe any verdict in full.
 func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verdict Verdict, err error) {
 	err = req.Admit(ctx, func() (err error) {
-		if err := a.checkRestrictions(req, raw); err != nil {
-			return err
+		tx, code := ledger.Decode(a.node.Network(), raw) // only once: an overlong list takes many times its size
+		valid := code == ledger.Applied                  // otherwise it is rejected regardless of the key and the state
+		if valid {
+			if err := a.checkRestrictions(req, tx); err != nil {
+				return err
+			}
 		}
-		if b := req.Binding(); b != nil {
-			verdict, err = a.boundOffer(ctx, b, raw)
+		if b := req.Binding(); b != nil && valid {
+			verdict, err = a.boundOffer(ctx, b, tx)
 		} else {
-			verdict, err = a.offer(ctx, raw)
+			verdict, err = a.offer(ctx, tx, code)
 		}
+		verdict.Tx = tx
 		return err
 	})
 	if err == nil && verdict.Accepted() {
@@ -122,14 +127,14 @@ func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verd
 	return verdict, err
 }
 
-// offer offers a raw transaction to the mempool, and locates the cause of a rejection.
-func (a *API) offer(ctx context.Context, raw []byte) (Verdict, error) {
-	verdict, err := a.node.Submit(ctx, raw)
-	if unknown := a.mayBePaidEarlier(raw, verdict, err); unknown != nil {
+// offer offers the results of ledger.Decode to the mempool, and locates the cause of a rejection.
+func (a *API) offer(ctx context.Context, tx *ledger.Tx, code ledger.Code) (Verdict, error) {
+	verdict, err := a.node.Admit(ctx, tx, code)
+	if unknown := a.mayBePaidEarlier(tx, verdict, err); unknown != nil {
 		return Verdict{}, unknown
 	}
 	if err == nil && verdict.Code != ledger.Applied {
-		verdict.Location, verdict.UpgradeHint = a.locate(ctx, raw, verdict), a.explainProtocol(raw, verdict)
+		verdict.Location, verdict.UpgradeHint = a.locate(ctx, tx, code, verdict), a.explainProtocol(tx, verdict)
 	}
 	return verdict, err
 }

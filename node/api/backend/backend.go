@@ -49,7 +49,12 @@ type Backend struct {
 	Validator    []byte // consensus address
 }
 
-var _ rpc.Backend = (*Backend)(nil)
+// Local is a Backend as callers in the node's process see it.
+type Local interface {
+	rpc.Backend
+	// Submit is like Admit, for a raw transaction.
+	Submit(ctx context.Context, raw []byte) (native.Verdict, error)
+}
 
 func (b *Backend) Network() *ledger.Network { return b.Net }
 
@@ -94,17 +99,22 @@ func (b *Backend) halted() string {
 
 // Submit offers a transaction to the application's mempool.
 func (b *Backend) Submit(ctx context.Context, raw []byte) (native.Verdict, error) {
+	tx, code := ledger.Decode(b.Net, raw)
+	return b.Admit(ctx, tx, code)
+}
+
+// Admit implements rpc.Backend.
+func (b *Backend) Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (native.Verdict, error) {
 	if reason := b.halted(); reason != "" {
-		return b.unlessCommitted(crypto.Keccak256(raw), &native.HaltedError{Reason: reason})
+		return b.unlessCommitted(tx.Hash, &native.HaltedError{Reason: reason})
 	}
 	if b.Behind() {
-		hash := crypto.Keccak256(raw)
-		if _, pending := b.App.Pending(hash); pending {
-			return native.Verdict{Hash: hash}, nil
+		if _, pending := b.App.Pending(tx.Hash); pending {
+			return native.Verdict{Hash: tx.Hash}, nil
 		}
-		return b.unlessCommitted(hash, native.ErrCatchingUp)
+		return b.unlessCommitted(tx.Hash, native.ErrCatchingUp)
 	}
-	v, err := b.App.Admit(raw)
+	v, err := b.App.AdmitDecoded(tx, code)
 	switch {
 	case errors.Is(err, app.ErrPoolFull):
 		return b.unlessCommitted(v.Hash, native.ErrPoolFull)
