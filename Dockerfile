@@ -1,4 +1,4 @@
-# Tallystick as two static binaries, tally and tally-node, in an otherwise empty image.
+# Tallystick as two static binaries, tally and tally-node, and the manual, in an otherwise empty image.
 # See docs/DEPLOYMENT.md#docker for how to run it.
 
 # scripts/release uses the same Go version. `scripts/check-kit toolchain` reports a newer patch release.
@@ -21,6 +21,8 @@ RUN mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
 COPY LICENSE NOTICE /
+COPY README.md CHANGELOG.md /usr/share/doc/tallystick/
+COPY docs /usr/share/doc/tallystick/docs
 COPY --from=build /out/tally /out/tally-node /
 # Any user can write to /tmp. COPY preserves that mode only for a subdirectory of its source.
 COPY --from=build /out/root/ /

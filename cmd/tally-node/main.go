@@ -19,9 +19,10 @@ func main() { program.Run(newRoot(), strictflags.Rules{AllowRepeat: []string{"st
 func newRoot() *cobra.Command {
 	build := program.ReadBuild(version)
 	root := &cobra.Command{
-		Use:     "tally-node",
-		Short:   "Run a Tallystick validator or replica",
-		Long:    "Run a Tallystick validator or replica, without the explorer and webhooks. Use `tally` to create, inspect, back up and recover the node.",
+		Use:   "tally-node",
+		Short: "Run a Tallystick validator or replica",
+		Long: "Run a Tallystick validator or replica, without the explorer and webhooks. " +
+			"Use `tally` to create, inspect, back up and recover the node.\n\n" + program.ManualHelp,
 		Version: build.Version,
 	}
 	root.AddCommand(nodecmd.Start("tally-node", node.Options{Version: build.Version}), build.Command("tally-node"))

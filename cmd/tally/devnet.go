@@ -25,7 +25,8 @@ func newDevnet() *cobra.Command {
 			"Each validator is a member, named Devnet 1, Devnet 2 and so on. Their admin keys are derived from the same mnemonic, starting at index 100, and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
 			"Web pages served from this machine may call the API. Use --allow-origin to allow other pages.\n\n" +
 			"With --json, standard output is one line with all accounts and their keys, printed when the network is ready.",
-		Example: "  tally devnet --protocol latest\n  tally devnet --protocol latest --demo\n  tally devnet --validators 1 --dir ./chain --base-port 18545 --json",
+		Example: "  tally devnet --protocol latest\n  tally devnet --protocol latest --demo\n" +
+			"  tally devnet --protocol latest --validators 1 --dir ./chain --base-port 18545 --json",
 	}
 	o := devnet.Options{}
 	c.Flags().IntVar(&o.Validators, "validators", 0, fmt.Sprintf("the `NUMBER` of validators, from 1 to %d; defaults to 4 for a new devnet", layout.MaxValidators))

@@ -65,6 +65,35 @@ func TestNamedCommandsExist(t *testing.T) {
 	}
 }
 
+// A devnet without --protocol starts with a security warning.
+func TestHelpSuggestsDevnetsWithTheLatestProtocol(t *testing.T) {
+	root := newRoot()
+	check := func(c *cobra.Command) {
+		help := c.Long + c.Example
+		if strings.Count(help, "tally devnet") != strings.Count(help, "tally devnet --protocol latest") {
+			t.Errorf("the help of `%s` suggests a devnet without --protocol latest", c.CommandPath())
+		}
+	}
+	check(root)
+	eachCommand(root, check)
+}
+
+func TestHelpSaysWhereTheManualIsInstalled(t *testing.T) {
+	for file, pattern := range map[string]string{
+		"deploy/packages/nfpm.yaml": `src: docs, dst: (\S+)/docs,`,
+		"Dockerfile":                `COPY docs (\S+)/docs\n`,
+	} {
+		text, err := os.ReadFile("../../" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		match := regexp.MustCompile(pattern).FindStringSubmatch(string(text))
+		if match == nil || !strings.Contains(newRoot().Long, " "+match[1]+".") {
+			t.Errorf("%s does not install the manual where the help says: %q", file, match)
+		}
+	}
+}
+
 // eachCommand visits the commands that have none beneath them.
 func eachCommand(c *cobra.Command, visit func(*cobra.Command)) {
 	if !c.HasSubCommands() {

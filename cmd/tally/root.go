@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,11 +58,20 @@ func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
 func suggest(root *cobra.Command, arguments []string) string {
 	found, rest, _ := root.Find(arguments) // the caller is already reporting this error
 	if len(rest) > 0 {
+		if found.HasSubCommands() && (rest[0] == "balance" || rest[0] == "balances") {
+			return "`tally account show ADDRESS` shows an account's balances"
+		}
 		if near := found.SuggestionsFor(rest[0]); len(near) > 0 {
 			return fmt.Sprintf("did you mean `%s %s`?", found.CommandPath(), near[0])
 		}
 	}
 	return fmt.Sprintf("see `%s --help`", found.CommandPath())
+}
+
+// meansTransfer reports whether a flag error comes from using `tally pay` for a single payment.
+func meansTransfer(c *cobra.Command, err error) bool {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	return ok && c.CommandPath() == "tally pay" && slices.Contains([]string{"to", "amount"}, unknown.GetSpecifiedName())
 }
 
 // nearestFlag returns the flag that an unknown flag is probably a misspelling of, or "".
@@ -89,7 +99,8 @@ func newRoot() *cobra.Command {
 		Use:   "tally",
 		Short: "Run and use a Tallystick blockchain node",
 		Long: "Tallystick is a permissioned blockchain for assets. Every member of a consortium keeps a full, signed copy of the same ledger.\n\n" +
-			"To try it, run `tally devnet`, which starts a complete network on this machine.",
+			"To try it, run `tally devnet --protocol latest`, which starts a complete network on this machine.\n\n" +
+			program.ManualHelp,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		// The suggest function gives a one-line hint instead of cobra's suggestions.
@@ -107,6 +118,9 @@ func newRoot() *cobra.Command {
 	}
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		if meansTransfer(c, err) {
+			return exitError(exitUsage, err, "`tally pay` pays a file; for one payment, use `tally transfer`")
+		}
 		if near := nearestFlag(c, err); near != "" {
 			return exitError(exitUsage, err, "did you mean --"+near+"?")
 		}

@@ -20,6 +20,13 @@ contents:
   - {src: LICENSE, dst: /usr/share/doc/tallystick/copyright}
   - {src: NOTICE, dst: /usr/share/doc/tallystick/NOTICE}
   - {src: licences, dst: /usr/share/doc/tallystick/licences, type: tree}
+  # The manual and the files that it links to keep their relative paths.
+  - {src: docs, dst: /usr/share/doc/tallystick/docs, type: tree}
+  - {src: deploy, dst: /usr/share/doc/tallystick/deploy, type: tree}
+  - {src: client, dst: /usr/share/doc/tallystick/client, type: tree}
+  - {src: README.md, dst: /usr/share/doc/tallystick/README.md}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/tallystick/CHANGELOG.md}
+  - {src: LICENSE, dst: /usr/share/doc/tallystick/LICENSE}
 scripts: {postinstall: postinstall.sh, preremove: preremove.sh}
 overrides: # tally and tally-node are static; only tally-signer needs libc
   deb: {depends: [passwd], recommends: ["libc6 (>= 2.34)"]}
