@@ -34,6 +34,8 @@ var reviewedReads = map[string]string{
 	"node/comet/wal.openFile":              "its readers hold at most windowBytes of the file",
 	"node/control.withAddress":             "it opens a directory",
 	"node/setup/genesis.copyState":         "it streams a regular file",
+	"node/storage/archive.blockFiles":      "it opens a directory",
+	"node/storage/archive.readManifest":    "it streams values of at most maxValueBytes, and keeps only valid, consecutive ranges",
 	"node/storage/archive.read":            "it streams messages of at most maxMessageBytes",
 	"node/storage/backup.hashFile":         "it streams a regular file",
 	"node/storage/backupcheck.checkFooter": "it reads a footer of fixed size",

@@ -16,21 +16,15 @@
 // and the same manifest. The manifest has the SHA-256 of each uncompressed file, because compression
 // may vary. Each ValidatorSet is stored with its proposer priorities reset.
 //
-// The manifest is rewritten after each new block file, so a crash or an incremental copy can leave the newest
-// files unlisted. Open therefore also uses the files that follow the last listed range. A listed block file is
-// rewritten only to repair it, with the same blocks.
+// The manifest is rewritten after new block files, in batches if the archive is long (see filesPerUnlisted). That, a
+// crash or an incremental copy can leave the newest files unlisted. Open therefore also uses the files that follow the
+// last listed range. A listed block file is rewritten only to repair it, with the same blocks.
 package archive
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"path/filepath"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -41,8 +35,9 @@ const Format = 1
 // RangeBlocks is the maximum number of blocks in a range. A range ends at each multiple of this number.
 const RangeBlocks = 1000
 
-// maxManifestBytes limits a manifest's size. The manifest of a billion blocks takes 200 MB.
-const maxManifestBytes = 256 << 20
+// filesPerUnlisted is the number of files in an archive for each file that Writer.Extend may leave unlisted. On average,
+// Extend therefore rewrites at most this many manifest entries per new file, however long the archive is.
+const filesPerUnlisted = 10_000
 
 const (
 	manifestName = "manifest.json"
@@ -97,50 +92,7 @@ func Open(dir string) (*Archive, error) {
 }
 
 // OpenManifest reads only the manifest of the archive in dir. The manifest may be outdated.
-func OpenManifest(dir string) (*Archive, error) {
-	path := filepath.Join(dir, manifestName)
-	text, err := textfile.Read(path, maxManifestBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w in %s: it has no %s", ErrNone, dir, manifestName)
-	}
-	if err != nil {
-		return nil, err
-	}
-	m, err := parseManifest(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return &Archive{Manifest: *m, Dir: dir}, nil
-}
-
-func parseManifest(text []byte) (*Manifest, error) {
-	var m Manifest
-	if err := jsonfile.Unmarshal(text, &m); err != nil {
-		return nil, fmt.Errorf("it is truncated or corrupt (%w): copy it again, or move it away to use the block files without a manifest", err)
-	}
-	if m.Format > Format {
-		return nil, fmt.Errorf("the archive has format %d, but this release supports format %d: use a newer tally", m.Format, Format)
-	}
-	if m.Format < 1 || m.Genesis == (crypto.Hash{}) {
-		return nil, errors.New("it is not an archive manifest")
-	}
-	for i, r := range m.Ranges {
-		if !r.validHeights() || r.Bytes < 1 {
-			return nil, fmt.Errorf("it lists an invalid range: blocks %d to %d in %d bytes", r.First, r.Last, r.Bytes)
-		}
-		if i > 0 && r.First != m.Ranges[i-1].Last+1 {
-			return nil, fmt.Errorf("block %d is followed by block %d: ranges are missing", m.Ranges[i-1].Last, r.First)
-		}
-	}
-	return &m, nil
-}
-
-// text encodes m with one range per line.
-func (m *Manifest) text() ([]byte, error) {
-	text, err := json.Marshal(m)
-	text = bytes.ReplaceAll(text, []byte(`{"first"`), []byte("\n"+`{"first"`)) // cannot occur inside a JSON string
-	return append(text, '\n'), err
-}
+func OpenManifest(dir string) (*Archive, error) { return readManifest(dir, func() {}) }
 
 // First returns the first height, or 0 if there are no blocks.
 func (m *Manifest) First() ledger.Height {
@@ -157,6 +109,17 @@ func (m *Manifest) Last() ledger.Height {
 	}
 	return m.Ranges[len(m.Ranges)-1].Last
 }
+
+// Containing returns the range that contains height.
+func (m *Manifest) Containing(height ledger.Height) (r Range, found bool) {
+	if i := m.rangeOf(height); i < len(m.Ranges) && m.Ranges[i].First <= height {
+		return m.Ranges[i], true
+	}
+	return Range{}, false
+}
+
+// Outdated reports whether manifest.json omits more files than a running node leaves unlisted.
+func (a *Archive) Outdated() bool { return a.Unlisted > len(a.Ranges)/filesPerUnlisted }
 
 // GenesisFile returns the path of the network's genesis document.
 func (a *Archive) GenesisFile() string { return filepath.Join(a.Dir, genesisName) }

@@ -1,53 +1,54 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
 )
 
 const blockFileFormat = "blocks-%012d-%012d.gz"
 
-// LastHeight returns the highest block that the archive in dir is known to have held: the end of
-// its manifest, or of a later block file that an outdated manifest does not list. It reads no
-// block file, so it does not prove that the blocks are intact.
-//
-// An error means that the height is unknown. The error wraps ErrNone if dir is missing or has no manifest, as
-// with an unmounted volume. The height is 0 only for an archive without blocks.
-func LastHeight(dir string) (ledger.Height, error) {
-	a, err := OpenManifest(dir)
+// blockFiles lists the block files in dir that end above the given height, in ascending order. In each returned Range,
+// only First and Last are set. It calls `progress` after each read of the directory.
+func blockFiles(dir string, above ledger.Height, progress func()) (files []Range, err error) {
+	directory, err := os.Open(dir)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	files, err := blockFiles(dir)
-	if err != nil {
-		return 0, err
-	}
-	last := a.Last()
-	for _, r := range files {
-		last = max(last, r.Last)
-	}
-	return last, nil
-}
-
-// blockFiles lists the block files in dir in ascending order. In each returned Range, only First and Last are set.
-func blockFiles(dir string) ([]Range, error) {
-	entries, err := os.ReadDir(dir)
-	var files []Range
-	for _, entry := range entries {
-		if r, ok := parseFileName(entry.Name()); ok {
-			files = append(files, r)
+	defer directory.Close()
+	for {
+		names, err := directory.Readdirnames(1000)
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		progress()
+		for _, name := range names {
+			if r, ok := parseFileName(name); ok && r.Last > above {
+				files = append(files, r)
+			}
 		}
 	}
-	return files, err
+	slices.SortFunc(files, func(a, b Range) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Last, b.Last)) })
+	return files, nil
 }
 
 // parseFileName accepts only names that a Writer produces.
 func parseFileName(name string) (r Range, ok bool) {
-	_, err := fmt.Sscanf(name, blockFileFormat, &r.First, &r.Last)
-	return r, err == nil && name == r.fileName() && r.validHeights()
+	from, to, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "blocks-"), ".gz"), "-")
+	first, _ := strconv.ParseUint(from, 10, 63) // after an error, the names differ
+	last, _ := strconv.ParseUint(to, 10, 63)
+	r = Range{First: ledger.Height(first), Last: ledger.Height(last)}
+	return r, r.validHeights() && name == r.fileName()
 }
 
 func (r Range) fileName() string { return fmt.Sprintf(blockFileFormat, r.First, r.Last) }

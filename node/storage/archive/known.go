@@ -73,7 +73,7 @@ func Exists(dir string) (bool, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err == nil, err
 	}
-	files, err := blockFiles(dir)
+	files, err := blockFiles(dir, 0, func() {})
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

@@ -134,10 +134,7 @@ func readValidators(messages protoio.Reader) (*types.ValidatorSet, error) {
 func Find(archives []*Archive, height ledger.Height) (*Archive, Range, error) {
 	var damaged error
 	for _, a := range archives {
-		for _, r := range a.Ranges {
-			if height < r.First || r.Last < height {
-				continue
-			}
+		if r, found := a.Containing(height); found {
 			err := a.Check(r)
 			if err == nil {
 				return a, r, nil

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -75,37 +76,56 @@ func (w *Writer) readBack(a *Archive, r Range) error {
 	return nil
 }
 
-// unchanged reports whether two results of os.Stat describe the same, unmodified file.
-func unchanged(before, now os.FileInfo) bool {
-	return before != nil && now != nil && os.SameFile(before, now) && before.Size() == now.Size() && before.ModTime().Equal(now.ModTime())
+// sweepFiles is the number of files whose existence Extend checks if the archive appears unchanged.
+const sweepFiles = 1000
+
+// sweep is a pass over all block files, which may take many calls of Extend.
+type sweep struct {
+	next     int   // the index of the next range
+	count    int   // of the files that this pass could not repair
+	first    error // describes the first of them
+	previous error // the result of the previous pass
 }
 
-// repairAll repairs missing block files. If `checksums` is true, it also repairs damaged files. If some files
-// cannot be repaired, the `unrepaired` error describes the first and says how many there are.
-func (w *Writer) repairAll(a *Archive, checksums bool) (unrepaired, err error) {
-	count := 0
-	for i, r := range a.Ranges {
-		began := time.Now()
+func (s *sweep) result() error {
+	if s.count > 1 {
+		return fmt.Errorf("%d files are missing or damaged; the first: %w", s.count, s.first)
+	}
+	return s.first
+}
+
+// repairFiles repairs missing block files: all of them if the archive has just been read, and otherwise those among the next
+// sweepFiles. If `checksums` is true, it also repairs damaged files. If some files cannot be repaired, the `unrepaired`
+// error describes the first and says how many there are.
+func (w *Writer) repairFiles(a *Archive, checksums bool) (unrepaired, err error) {
+	s, end := &w.cache.sweep, len(a.Ranges)
+	if w.cache.checked {
+		end = min(end, s.next+sweepFiles)
+	}
+	for s.next < end {
+		began, r := time.Now(), a.Ranges[s.next]
 		var damage error
-		if _, missing := os.Stat(a.File(r)); checksums || missing != nil {
+		if checksums || stat(a.File(r)) == nil {
 			damage = a.Check(r)
 		}
 		if damage != nil {
-			damage = w.repair(a, i, damage)
+			damage = w.repair(a, s.next, damage)
 		}
 		if damage != nil {
-			if count++; count == 1 {
-				unrepaired = damage
+			if s.count++; s.count == 1 {
+				s.first = damage
 			}
 		}
+		s.next++
 		if err := w.Step(time.Since(began)); err != nil {
 			return nil, err
 		}
 	}
-	if count > 1 {
-		unrepaired = fmt.Errorf("%d files are missing or damaged; the first: %w", count, unrepaired)
+	if s.next == len(a.Ranges) {
+		*s = sweep{previous: s.result()}
+		w.cache.checked = true
 	}
-	return unrepaired, nil
+	return cmp.Or(s.previous, s.result()), nil
 }
 
 // repair rewrites the file of range i from the node's blocks, if they match the archived block hash.
@@ -143,9 +163,13 @@ func (w *Writer) writeGenesis(a *Archive) error {
 	return w.CopyStateFile(a.Dir)
 }
 
-// repairMetadata restores the genesis files, and brings a missing or outdated manifest up to date.
+// repairMetadata restores the genesis files. If the archive has just been read, it also removes temporary files, and brings
+// a missing or outdated manifest up to date.
 func (w *Writer) repairMetadata(a *Archive) error {
-	if err := w.writeGenesis(a); err != nil {
+	if w.cache.checked {
+		return w.writeGenesis(a)
+	}
+	if err := errors.Join(removeLeftovers(w.Dir), w.writeGenesis(a)); err != nil {
 		return err
 	}
 	if a.Unlisted == 0 {

@@ -57,7 +57,7 @@ func (s *scanned) add(b *Block) error {
 // openWithoutManifest returns an archive with an empty manifest for the block files in dir. If there are no block
 // files, it returns the error in the `none` argument.
 func openWithoutManifest(dir string, none error) (*Archive, error) {
-	if files, _ := blockFiles(dir); len(files) == 0 {
+	if files, _ := blockFiles(dir, 0, func() {}); len(files) == 0 {
 		return nil, none
 	}
 	a := &Archive{Manifest: Manifest{Format: Format}, Dir: dir, NoManifest: true}
@@ -71,7 +71,7 @@ func openWithoutManifest(dir string, none error) (*Archive, error) {
 
 // addUnlisted appends the ranges of the block files that follow the manifest's last range.
 func (a *Archive) addUnlisted() error {
-	files, err := blockFiles(a.Dir)
+	files, err := blockFiles(a.Dir, a.Last(), func() {})
 	if err != nil {
 		return err
 	}

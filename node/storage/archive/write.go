@@ -50,19 +50,23 @@ type Writer struct {
 
 	last      atomic.Uint64
 	confirmed confirmation
+	cache     cache
 }
 
 // ErrBusy means that another writer has locked the archive.
 var ErrBusy = errors.New("another process is writing to the archive")
 
 // Extend writes (seals) the complete ranges up to height `to`, and repairs missing files. The node must have
-// the commit of that block. Extend returns the height up to which the node's blocks are archived, even if it also returns an
+// the commit of that block. Extend returns the height up to which the node's blocks are listed, even if it also returns an
 // error. Call Confirm before pruning those blocks. Extend is safe to run again after a crash at any point.
 func (w *Writer) Extend(to ledger.Height) (ledger.Height, error) { return w.extend(to, false) }
 
 // ExtendAll is like Extend, but also verifies the checksum of every file, and seals the remaining
-// blocks as a shorter range.
-func (w *Writer) ExtendAll(to ledger.Height) (ledger.Height, error) { return w.extend(to, true) }
+// blocks as a shorter range. It leaves no file unlisted.
+func (w *Writer) ExtendAll(to ledger.Height) (ledger.Height, error) {
+	w.cache = cache{}
+	return w.extend(to, true)
+}
 
 func (w *Writer) extend(to ledger.Height, all bool) (sealed ledger.Height, err error) {
 	if err := w.startIfAllowed(); err != nil {
@@ -76,14 +80,17 @@ func (w *Writer) extend(to ledger.Height, all bool) (sealed ledger.Height, err e
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(removeLeftovers(w.Dir), w.repairMetadata(a)); err != nil {
+		if err := w.repairMetadata(a); err != nil {
 			return err
 		}
-		unrepaired, err := w.repairAll(a, all) // an old gap must not keep new blocks out of the archive
+		unrepaired, err := w.repairFiles(a, all) // an old gap must not keep new blocks out of the archive
 		if err != nil {
 			return err
 		}
 		sealed, err = w.seal(a, first, to, all)
+		if a.Unlisted > 0 { // the loss of an unlisted file can go unnoticed, so the node must keep its blocks
+			sealed = min(sealed, a.Ranges[len(a.Ranges)-a.Unlisted].First-1)
+		}
 		return errors.Join(unrepaired, err)
 	})
 	return sealed, err
@@ -161,7 +168,7 @@ func (w *Writer) locked(work func(*Archive) error) error {
 
 // open opens the archive, which must belong to the node's network.
 func (w *Writer) open() (*Archive, error) {
-	a, err := Open(w.Dir)
+	a, err := w.cache.load(w.Dir)
 	switch {
 	case errors.Is(err, ErrNone):
 		return nil, Missing(w.Dir)
@@ -187,7 +194,7 @@ func (w *Writer) next(a *Archive, to ledger.Height) (ledger.Height, error) {
 		return 0, fmt.Errorf("the archive %s begins with block %d, but the node's blocks start earlier, at %d: use another directory", w.Dir, a.First(), base)
 	case a.Last()+1 < base:
 		return 0, fmt.Errorf("the archive %s ends with block %d, but the node's first block is %d: extend it from a node that has the blocks in between, "+
-			"or use another directory", w.Dir, a.Last(), base)
+			`or use another directory (see "Closing a gap" in docs/PRUNING.md)`, w.Dir, a.Last(), base)
 	}
 	common := min(to, a.Last())
 	if common < a.First() {
@@ -211,14 +218,17 @@ func (w *Writer) seal(a *Archive, first, to ledger.Height, all bool) (ledger.Hei
 		if r.Last < w.end(first) && !all {
 			break
 		}
-		err := w.write(a, &r)
-		if err == nil {
-			a.Ranges = append(a.Ranges, r)
-			err = w.writeManifest(a)
-		}
-		if err != nil {
+		if err := w.write(a, &r); err != nil {
 			return first - 1, err
 		}
+		a.Ranges = append(a.Ranges, r)
+		a.Unlisted++
+		if a.Outdated() || all && r.Last == to {
+			if err := w.writeManifest(a); err != nil {
+				return first - 1, err
+			}
+		}
+		w.last.Store(uint64(r.Last))
 		first = r.Last + 1
 	}
 	return first - 1, nil
@@ -226,22 +236,20 @@ func (w *Writer) seal(a *Archive, first, to ledger.Height, all bool) (ledger.Hei
 
 // writeManifest replaces the manifest. The block files that the new manifest lists must already exist.
 func (w *Writer) writeManifest(a *Archive) error {
-	text, err := a.text()
-	if err == nil {
-		err = w.replace(a, filepath.Join(w.Dir, manifestName), atomicfile.Bytes(text))
+	if err := w.replace(a, filepath.Join(w.Dir, manifestName), a.encode); err != nil {
+		return err
 	}
-	if err == nil {
-		w.last.Store(uint64(a.Last()))
-	}
-	return err
+	a.Unlisted = 0
+	return nil
 }
 
 // replace writes a file, unless the archive's volume has disappeared since the archive was opened.
 func (w *Writer) replace(a *Archive, path string, content func(io.Writer) error) error {
 	if _, err := os.Stat(a.GenesisFile()); errors.Is(err, fs.ErrNotExist) {
+		w.cache.manifest = nil
 		return Missing(w.Dir)
 	}
-	return atomicfile.Write(path, 0o640, content)
+	return w.cache.ownWrite(path, func() error { return atomicfile.Write(path, 0o640, content) })
 }
 
 // write writes the file of a range, and sets the fields of r other than First and Last.

@@ -21,10 +21,8 @@ type part struct {
 // The `containing` method returns every archive range that contains the block at height.
 func (s Archives) containing(height ledger.Height) (parts []part) {
 	for _, a := range s {
-		for _, r := range a.Ranges {
-			if r.First <= height && height <= r.Last {
-				parts = append(parts, part{a, r})
-			}
+		if r, found := a.Containing(height); found {
+			parts = append(parts, part{a, r})
 		}
 	}
 	return parts
