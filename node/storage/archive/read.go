@@ -59,7 +59,7 @@ func (a *Archive) read(r Range, use func(io.Reader) error) error {
 		return err
 	}
 	defer file.Close()
-	unpacked, err := gzip.NewReader(bufio.NewReaderSize(file, 1<<20))
+	unpacked, err := gzip.NewReader(bufio.NewReaderSize(file, 64<<10))
 	if err == nil {
 		err = use(unpacked)
 	}

@@ -132,6 +132,17 @@ func (f Fault) Apply(t testing.TB, block *types.Block) *types.PartSet {
 // NewFaulty is like NewPlanned, but the validators also commit the given faults, by height.
 func NewFaulty(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64, faults map[int64]Fault) *Chain {
 	t.Helper()
+	return build(t, r, 1, height, plan, faults)
+}
+
+// NewFrom builds blocks `first` to `last` of a chain that starts at `first`, and whose validators never change.
+func NewFrom(t testing.TB, r *rand.Rand, first, last int64) *Chain {
+	t.Helper()
+	return build(t, r, first, last, map[int64]int64{}, nil)
+}
+
+func build(t testing.TB, r *rand.Rand, first, height int64, plan map[int64]int64, faults map[int64]Fault) *Chain {
+	t.Helper()
 	c := &Chain{States: cometdb.NewMemDB(), keys: map[string]types.PrivValidator{}, After: map[int64]sm.State{}}
 	c.BlockStore, c.Store = cometstore.NewBlockStore(cometdb.NewMemDB()), sm.NewStore(c.States, sm.StoreOptions{})
 	app := &council{r: r, powers: map[string]int64{}, plan: plan}
@@ -140,7 +151,7 @@ func NewFaulty(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64, f
 		c.keys[string(key.PubKey().Address())] = types.NewMockPVWithParams(key, false, false)
 		return key.PubKey().(ed25519.PubKey)
 	}
-	c.Genesis = &types.GenesisDoc{ChainID: ID, GenesisTime: time.Unix(1_700_000_000, 0)}
+	c.Genesis = &types.GenesisDoc{ChainID: ID, InitialHeight: first, GenesisTime: time.Unix(1_700_000_000, 0)}
 	for range 3 {
 		key, power := app.more(), 1+r.Int64N(1000)
 		if plan != nil {
@@ -168,7 +179,7 @@ func NewFaulty(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64, f
 	}
 	c.After[0] = state
 	commit := &types.Commit{}
-	for h := int64(1); h <= height; h++ {
+	for h := first; h <= height; h++ {
 		proposer, _ := state.Validators.GetByAddress(state.Validators.GetProposer().Address)
 		if faults[h].OtherProposer {
 			proposer = (proposer + 1) % int32(state.Validators.Size())
