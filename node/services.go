@@ -97,11 +97,10 @@ func (n *Node) startControl() {
 
 func (n *Node) openSnapshots() (err error) {
 	c, g, chain := n.data.Config, n.data.Genesis, n.engine.Chain
-	keep, _ := config.ParseKeep(c.Storage.Keep) // validated
 	n.snapshots, err = snapshot.NewKeeper(snapshot.Options{
 		Dir: n.home.SnapshotsDir(), Interval: c.Snapshot.Interval, Network: n.Network(), Store: n.data.Ledger,
 		Base:      func() ledger.Height { return ledger.Height(chain.Base()) },
-		Retention: snapshot.Retention{Keep: keep, Headers: chainproof.HeadersFor(g.Doc.ConsensusParams.Evidence)},
+		Retention: snapshot.RetentionOf(c.Storage, g),
 		Prove: func(ctx context.Context, height ledger.Height) (*chainproof.Proof, error) {
 			if err := n.data.Index.WaitHeight(ctx, height+2); err != nil {
 				return nil, err

@@ -142,7 +142,7 @@ func firstBlock(m *backup.Manifest) ledger.Height {
 	return max(1, snapshotHeight(m))
 }
 
-// snapshotHeight returns the height of the snapshot in a backup, or 0 if there is none.
+// snapshotHeight returns the height of the first snapshot in a backup, or 0 if there is none.
 func snapshotHeight(m *backup.Manifest) ledger.Height {
 	for _, f := range m.Files {
 		if rest, found := strings.CutPrefix(f.Path, "data/snapshots/"); found {

@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
@@ -74,6 +76,42 @@ func AddBaseSnapshot(from, to nodehome.Dir, base int64) error {
 		}
 	}
 	return err
+}
+
+// AddPruningSnapshots adds the snapshots through which pruning advances to a checkpoint of blocks `base` to `last`. Without
+// them, a restored node could not prune for a whole retention period. The node can run without them, so any that is damaged,
+// or that the node is removing, is omitted.
+func AddPruningSnapshots(from, to nodehome.Dir, base, last ledger.Height) error {
+	settings, err := config.Load(to.ConfigFile())
+	if err != nil {
+		return err
+	}
+	g, err := genesis.Read(to.GenesisFile())
+	if err != nil {
+		return err
+	}
+	all, err := snapshot.List(from.SnapshotsDir())
+	for _, s := range snapshot.RetentionOf(settings.Storage, g).Steps(all, base) {
+		name := snapshot.DirectoryName(s.Height)
+		target := filepath.Join(to.SnapshotsDir(), name)
+		// Copying the base snapshot again would truncate its hard-linked files. A proof needs two more blocks.
+		if _, err := os.Lstat(target); !errors.Is(err, fs.ErrNotExist) || s.Height+2 > last {
+			continue
+		}
+		if copyFiles(from, to, "data/snapshots/"+name+"/*") != nil || !intactSnapshot(target, g) {
+			err = errors.Join(err, os.RemoveAll(target))
+		}
+	}
+	return err
+}
+
+func intactSnapshot(dir string, g *genesis.Document) bool {
+	s, err := snapshot.Open(dir)
+	if err != nil || !s.Intact() {
+		return false
+	}
+	_, err = s.Prove(g)
+	return err == nil
 }
 
 // makeDirs is os.MkdirAll, except that directories created by root get their parent's owner. The node

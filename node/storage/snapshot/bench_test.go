@@ -182,7 +182,7 @@ func restore(b *testing.B, dir string) {
 func BenchmarkBeside(b *testing.B) {
 	m := newMillion(b)
 	defer m.Close()
-	k := &Keeper{Options: Options{CheckSpace: func() error { return nil }}}
+	k := &Keeper{rest: restFactor, Options: Options{CheckSpace: func() error { return nil }}}
 	number := 0
 	var beside, alone, taken []float64 // seconds a block, and a snapshot
 	for b.Loop() {

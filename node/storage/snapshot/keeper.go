@@ -57,6 +57,7 @@ type Options struct {
 // take their snapshots at the same heights: at the first block of each interval.
 type Keeper struct {
 	Options
+	rest   time.Duration      // restFactor, or 0 in a stopped node
 	pinned chan *store.Pinned // capacity 1
 	chunks atomic.Int64       // written for the snapshot in progress
 
@@ -73,7 +74,7 @@ type Keeper struct {
 
 // NewKeeper lists the snapshots in the directory, and removes any incomplete snapshot left by a killed node.
 func NewKeeper(o Options) (*Keeper, error) {
-	k := &Keeper{Options: o, pinned: make(chan *store.Pinned, 1), last: o.Store.Time()}
+	k := &Keeper{Options: o, rest: restFactor, pinned: make(chan *store.Pinned, 1), last: o.Store.Time()}
 	if err := Remove(filepath.Join(o.Dir, partialName)); err != nil {
 		return nil, err
 	}
@@ -212,8 +213,8 @@ func (k *Keeper) close() {
 	}
 }
 
-// take writes the snapshot of the pinned state, closes p, and removes obsolete snapshots.
-func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
+// save writes the snapshot of the pinned state durably, and closes p.
+func (k *Keeper) save(ctx context.Context, p *store.Pinned) (*Snapshot, error) {
 	began := time.Now()
 	dir := filepath.Join(k.Dir, partialName)
 	final := filepath.Join(k.Dir, DirectoryName(p.Height()))
@@ -223,13 +224,22 @@ func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
 		err = errors.Join(atomicfile.Rename(dir, final), atomicfile.SyncDir(filepath.Dir(k.Dir)))
 	}
 	if err != nil {
-		return errors.Join(err, Remove(dir))
+		return nil, errors.Join(err, Remove(dir))
 	}
 	s, err := Open(final)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	k.Log.Info("took a snapshot", "height", s.Height, "keys", s.Keys, "bytes", s.Bytes, "took", time.Since(began).Round(time.Millisecond))
+	return s, nil
+}
+
+// take saves the snapshot of the pinned state, and removes obsolete snapshots.
+func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
+	s, err := k.save(ctx, p)
+	if err != nil {
+		return err
+	}
 	k.mu.Lock()
 	var old []*Snapshot
 	k.all, old = k.Retention.partition(append(k.all[:len(k.all):len(k.all)], s), k.Base())
@@ -258,7 +268,7 @@ func (k *Keeper) afterChunk(ctx context.Context) func(took time.Duration) error 
 		if err := k.CheckSpace(); err != nil {
 			return err
 		}
-		awake.Sleep(ctx, restFactor*took)
+		awake.Sleep(ctx, k.rest*took)
 		return ctx.Err()
 	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
 const (
@@ -25,6 +27,12 @@ type Retention struct {
 	Headers int64
 }
 
+// RetentionOf returns the retention of a node with validated settings, on the network g.
+func RetentionOf(c config.Storage, g *genesis.Document) Retention {
+	keep, _ := config.ParseKeep(c.Keep)
+	return Retention{Keep: keep, Headers: chainproof.HeadersFor(g.Doc.ConsensusParams.Evidence)}
+}
+
 func (r Retention) prunes() bool { return r.Keep != config.Keep{} }
 
 func (r Retention) blocks() ledger.Height {
@@ -42,8 +50,7 @@ func (r Retention) partition(all []*Snapshot, base ledger.Height) (keep, obsolet
 		case len(keep) == 0: // a node that has block 1 can rebuild lost data from genesis
 			needed = s.Height >= base && (base > 1 || r.prunes())
 		case r.prunes() && len(keep) < maxOlder:
-			previous := keep[len(keep)-1]
-			needed = s.Height-previous.Height >= r.blocks()/pruneSteps && s.blockTime().Sub(previous.blockTime()) >= r.Keep.Period/pruneSteps
+			needed = r.stepApart(keep[len(keep)-1].Manifest, s.Manifest)
 		}
 		if needed {
 			keep = append(keep, s)
@@ -52,6 +59,23 @@ func (r Retention) partition(all []*Snapshot, base ledger.Height) (keep, obsolet
 		}
 	}
 	return keep, obsolete
+}
+
+// stepApart reports whether `next` follows `previous` by at least one step of the retention.
+func (r Retention) stepApart(previous, next *Manifest) bool {
+	return next.Height >= previous.Height+r.blocks()/pruneSteps &&
+		next.blockTime().Sub(previous.blockTime()) >= r.Keep.Period/pruneSteps
+}
+
+// Steps returns the snapshots through which pruning advances on a node whose first block is base. It omits those that the
+// node keeps only because they are recent.
+func (r Retention) Steps(all []*Snapshot, base ledger.Height) (steps []*Snapshot) {
+	for _, s := range all {
+		if r.prunes() && s.Height >= base && (len(steps) == 0 || r.stepApart(steps[len(steps)-1].Manifest, s.Manifest)) {
+			steps = append(steps, s)
+		}
+	}
+	return steps
 }
 
 func (m *Manifest) blockTime() time.Time { return time.Unix(int64(m.Time), 0).UTC() }

@@ -105,6 +105,9 @@ func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, n
 	if err := checkReplaces(home, source, w.Current); err != nil {
 		return nil, 0, err
 	}
+	if err := checkpoint.AddPruningSnapshots(home, source, next.Base, next.Height); err != nil {
+		return nil, 0, err
+	}
 	// The backup's files have the same hashes as the checkpoint's, so verifying the checkpoint also
 	// verifies the backup.
 	verify := func() error {

@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
@@ -33,7 +34,9 @@ func RestoreArchives(ctx context.Context, c config.Config, home string, archives
 		if err := a.Of(g); err != nil {
 			return nil, err
 		}
-		r.last = max(r.last, a.Last())
+		if a.Last() > r.last {
+			r.last, r.lastTime = a.Last(), a.Ranges[len(a.Ranges)-1].Time
+		}
 	}
 	if err := withOffline(c, home, o, func(n *offline) error { return r.run(ctx, n) }); err != nil {
 		return nil, err
@@ -44,6 +47,7 @@ func RestoreArchives(ctx context.Context, c config.Config, home string, archives
 type archiveRestore struct {
 	archives []*archive.Archive
 	last     ledger.Height // the highest archived block
+	lastTime ledger.UnixTime
 	progress func(now, last ledger.Height)
 
 	dataDir  string
@@ -69,6 +73,11 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 	if err := signer.PauseRestored(n.Home.ValidatorPauseFile()); err != nil {
 		return err
 	}
+	snapshots, err := snapshot.NewReplay(n.snapshotOptions(), r.last, r.lastTime)
+	if err != nil {
+		return err
+	}
+	defer snapshots.Close()
 	for b, err := range archive.Walk(r.archives, ledger.Height(r.state.LastBlockHeight)+1) {
 		if err != nil {
 			return err
@@ -76,12 +85,26 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 		if err := r.apply(ctx, b.Block); err != nil {
 			return fmt.Errorf("archive %s: %w", b.Archive.Dir, err)
 		}
+		snapshots.Committed(ctx)
 	}
 	if last := ledger.Height(r.state.LastBlockHeight); last < r.last {
 		return fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
 			"or start from a snapshot (`tally join`, `tally snapshot import`)", last, last+1)
 	}
 	return r.checkHistory() // several archives may contradict each other
+}
+
+func (n *offline) snapshotOptions() snapshot.Options {
+	return snapshot.Options{
+		Dir: n.Home.SnapshotsDir(), Network: n.Genesis.Network, Store: n.Ledger, Log: n.Log,
+		Base:      func() ledger.Height { return ledger.Height(n.engine.Chain.Base()) },
+		Retention: snapshot.RetentionOf(n.Config.Storage, n.Genesis),
+		Prove: func(_ context.Context, height ledger.Height) (*chainproof.Proof, error) {
+			proof, _, err := snapshot.ProveHeight(n.Genesis, chainproof.Links(n.Home.LinksDir()), n.engine.Chain, int64(height))
+			return proof, err
+		},
+		CheckSpace: func() error { return disk.CheckSpare(n.Home.DataDir(), "snapshots", "free some space") },
+	}
 }
 
 // checkHistory checks that each archive has the same history as the node. It compares one block: the highest
