@@ -39,7 +39,7 @@ func (n *testnet) lively() {
 func (n *testnet) join(i int) (*recovery.Block, error) {
 	n.t.Helper()
 	log := func(text string) { n.t.Log("validator", i, text) }
-	return recovery.Join(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), n.log,
+	return recovery.Join(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), false, n.log,
 		recovery.JoinReporter{Reporter: control.Reporter{Progress: log, Notify: log}, Chunks: func(_, _ int) {}})
 }
 

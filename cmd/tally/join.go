@@ -25,6 +25,7 @@ func newJoin() *cobra.Command {
 		Long: "Fetch a snapshot of the ledger from peers, verify it against the genesis document, and run the node in --home from that state until Ctrl-C. Afterwards, use `tally start`.\n\n" +
 			"Use this command for a new node, or for a node that has lost data/. If --home has no node, one is created. If no peer has a snapshot, the node replays all blocks from genesis instead.\n\n" +
 			"If the peers prove conflicting histories, nothing is restored, and the error has a command for joining each side.\n\n" +
+			"If storage.archive is set, the command prefers a snapshot that leaves no gap in the archive, and otherwise warns.\n\n" +
 			"The command fails if no peer is connected and no snapshot data has arrived for ten minutes. If it is interrupted, run it again to resume.",
 		Example: "  tally join --home /srv/tally --genesis genesis.json --peers 8c1f…@node.bank-a.example:26656\n" +
 			"  tally join --home /srv/tally",
@@ -33,6 +34,7 @@ func newJoin() *cobra.Command {
 	document := c.Flags().String("genesis", "", "`FILE` with the network's genesis document; defaults to the one in --home")
 	peers := c.Flags().StringSlice("peers", nil, "comma-separated `ID@HOST:PORT` of nodes to fetch from, in addition to p2p.peers and the member cards in the genesis document")
 	only := c.Flags().Bool("only", false, "fetch the snapshot only from --peers, and fail if they have none")
+	newest := c.Flags().Bool("newest", false, "do not prefer an older snapshot that continues storage.archive; implied by --only")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		if *only && len(*peers) == 0 {
 			return noPeerFailure()
@@ -46,7 +48,7 @@ func newJoin() *cobra.Command {
 			if *only {
 				fetch.P2P.Peers = *peers
 			}
-			return settings, join(c, fetch, *home, *only)
+			return settings, join(c, fetch, *home, *only, *newest)
 		})
 	})
 }
@@ -105,8 +107,8 @@ func noPeerFailure() error {
 }
 
 // join restores a snapshot from peers, unless the node already has blocks. If `only` is set, the operator has chosen these
-// peers' history, so the node must not replay the blocks of its other peers instead.
-func join(c *cobra.Command, settings config.Config, home string, only bool) error {
+// peers' history, so the node must not replay the blocks of its other peers instead, or start before the fork.
+func join(c *cobra.Command, settings config.Config, home string, only, newest bool) error {
 	log := node.NewLogger(c.ErrOrStderr(), settings.Log)
 	identity, err := nodehome.ReadIdentity(nodehome.Dir(home))
 	if err != nil {
@@ -114,7 +116,8 @@ func join(c *cobra.Command, settings config.Config, home string, only bool) erro
 	}
 	p := newProgress(c)
 	p.notify(fmt.Sprintf("Asking %d peers for a snapshot. This node's ID is %s: on a network with members, a member must list this ID among its nodes.", len(settings.P2P.Peers), identity.NodeID))
-	joined, err := recovery.Join(c.Context(), settings, home, log, recovery.JoinReporter{Reporter: p.reporter(), Chunks: counter[int](p, "Downloaded chunk %d of %d")})
+	report := recovery.JoinReporter{Reporter: p.reporter(), Chunks: counter[int](p, "Downloaded chunk %d of %d")}
+	joined, err := recovery.Join(c.Context(), settings, home, newest || only, log, report)
 	if conflict, is := errors.AsType[*recovery.ConflictError](err); is {
 		return exitError(exitFailed, err, chooseSideText(conflict, settings.P2P.Peers, home))
 	}

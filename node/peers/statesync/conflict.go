@@ -49,7 +49,7 @@ func (f *fetcher) recordProof(s *snapshot.Snapshot) error {
 
 // compareChosen compares the chosen snapshot's valid proof with the others, because the survey may not have seen it.
 func (f *fetcher) compareChosen() error {
-	if len(f.Peers) < 2 || f.proofs[f.chosen.Hash] != nil {
+	if !f.compares() || f.proofs[f.chosen.Hash] != nil {
 		return nil
 	}
 	if err := f.recordProof(f.chosen.Snapshot); err != nil {

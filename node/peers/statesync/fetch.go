@@ -22,6 +22,7 @@ import (
 	ssproto "github.com/cometbft/cometbft/proto/tendermint/statesync"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
@@ -61,6 +62,10 @@ type Options struct {
 	Peers []p2p.ID
 	// History verifies a snapshot's proof for that comparison.
 	History func(*snapshot.Snapshot) (*chainproof.History, error)
+	// ContinuesArchive, if set, reports whether a snapshot's height leaves no gap in the node's archive. Unless Newest is
+	// set, Fetch prefers such a snapshot if that is safe (archive.go).
+	ContinuesArchive func(ledger.Height) bool
+	Newest           bool
 	// Prove verifies a snapshot's proof, before its state has been downloaded.
 	Prove func(*snapshot.Snapshot) error
 	// Restore loads the complete snapshot.
@@ -78,7 +83,7 @@ type Options struct {
 	offerTimeout, chunkTimeout time.Duration // override the defaults in tests
 }
 
-// Fetch downloads and restores the newest valid snapshot that peers offer. Peers may connect and
+// Fetch downloads and restores the newest valid snapshot that peers offer, or a favoured one. Peers may connect and
 // disconnect meanwhile. Fetch returns ErrNoSnapshot if peers are connected but none has a snapshot, and a
 // *ConflictError if their valid proofs conflict. Fetch must be called only once.
 func (r *Reactor) Fetch(ctx context.Context, o Options) error {
@@ -371,7 +376,7 @@ func (f *fetcher) choose() error {
 }
 
 // bestOffer returns the preferred offer, or nil if there is none. It prefers an offer that is not oversized, then
-// the fewest overruns, then a partly downloaded snapshot, and then the newest.
+// the fewest overruns, then a favoured one, then a partly downloaded snapshot, and then the newest.
 func (f *fetcher) bestOffer() (best *offer) {
 	for _, o := range f.offers {
 		if len(o.peers) > 0 && (best == nil || f.prefers(o, best)) {
@@ -428,8 +433,10 @@ func (f *fetcher) prefers(o, other *offer) bool {
 	if here, there := f.overrunsOf(o), f.overrunsOf(other); here != there {
 		return here < there
 	}
-	here, there := o.begun(), other.begun()
-	if here != there {
+	if here, there := f.favoured(o), f.favoured(other); here != there {
+		return here
+	}
+	if here, there := f.resumable(o), f.resumable(other); here != there {
 		return here
 	}
 	if o.Height != other.Height {

@@ -51,10 +51,13 @@ type proofSource struct {
 // proofsDir is separate from the downloads of snapshots, because Fetch prefers a partly downloaded snapshot.
 func (f *fetcher) proofsDir() string { return filepath.Join(f.Dir, "proofs") }
 
+// compares reports whether there may be several proofs to compare: those of several peers, or of an older and a newer snapshot.
+func (f *fetcher) compares() bool { return len(f.Peers) > 1 || f.favoursArchive() }
+
 // surveying advances the survey, and reports whether Fetch must wait for it.
 func (f *fetcher) surveying() (waits bool, err error) {
 	s := &f.survey
-	if len(f.Peers) < 2 || s.ended || !s.started && len(f.offers) == 0 {
+	if !f.compares() || s.ended || !s.started && len(f.offers) == 0 {
 		return false, nil
 	}
 	if !s.started {

@@ -46,6 +46,11 @@ func (h *History) Conflicts(other *History) bool {
 	return h.Blocks[end] != other.Blocks[end] && h.setAt(end) != other.setAt(end)
 }
 
+// ValidatorsChangeAfter reports whether the proof shows that a later block has other validators than the block at height.
+func (h *History) ValidatorsChangeAfter(height int64) bool {
+	return slices.ContainsFunc(h.Sets, func(s SetSpan) bool { return s.Last >= height && s.Hash != h.Sets[len(h.Sets)-1].Hash })
+}
+
 func (h *History) end() int64 { return h.Sets[len(h.Sets)-1].Last }
 
 func (h *History) setAt(height int64) crypto.Hash {

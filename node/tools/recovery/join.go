@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/peers"
+	"github.com/tallystick/tallystick/node/peers/retention"
 	"github.com/tallystick/tallystick/node/peers/statesync"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
@@ -50,13 +51,17 @@ type JoinReporter struct {
 // document, and restores it. Join resumes after an interruption. A validator then pauses voting, unless its key has
 // never signed: the chain may be waiting for a new validator, and the peers would report an old one's votes.
 //
+// Unless `newest` is set, Join prefers a snapshot that leaves no gap in the configured archive. It warns of a gap before it
+// restores anything.
+//
 // If the node has blocks, Join returns ErrHasChain, and the last block if it is readable. An interrupted call may have
 // restored them without returning the hash that the operator must compare.
-func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, report JoinReporter) (*Block, error) {
+func Join(ctx context.Context, c config.Config, home string, newest bool, log *slog.Logger, report JoinReporter) (*Block, error) {
 	last, err := restoreInto(c, home, func(h *emptyHome) (*Block, error) {
 		var proven *snapshot.Proven
+		archived := h.readArchive(report.Notify)
 		o := statesync.Options{
-			Dir: filepath.Join(h.home.JoinDir(), "fetched"), Log: log,
+			Dir: filepath.Join(h.home.JoinDir(), "fetched"), Log: log, Newest: newest,
 			History: func(s *snapshot.Snapshot) (*chainproof.History, error) {
 				p, err := s.Prove(h.genesis)
 				if err != nil {
@@ -67,6 +72,9 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 			Prove: func(s *snapshot.Snapshot) (err error) {
 				if proven, err = s.Prove(h.genesis); err == nil {
 					report.Notify(fmt.Sprintf("Snapshot of height %d: its proof is valid. Downloading the state.", s.Height))
+					if !archived.continuesAt(s.Height) {
+						report.Notify(archived.gapWarning(s.Height))
+					}
 				}
 				return err
 			},
@@ -84,6 +92,9 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 			Progress:     func(s *snapshot.Snapshot, downloaded int) { report.Chunks(downloaded, s.Chunks()) },
 			Disconnected: report.disconnected,
 			CheckSpace:   func() error { return disk.CheckFree(h.home.DataDir()) },
+		}
+		if archived.Last > 0 {
+			o.ContinuesArchive = archived.continuesAt
 		}
 		if err := h.fetchSnapshot(ctx, o); err != nil {
 			return nil, err
@@ -129,8 +140,8 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 	for _, id := range peers.Configured(h.config.P2P, key.ID()) {
 		o.Peers = append(o.Peers, p2p.ID(id))
 	}
-	reactor := statesync.NewReactor()
-	for _, channel := range reactor.GetChannels() {
+	reactor, ranges := statesync.NewReactor(), retention.NewListener()
+	for _, channel := range append(reactor.GetChannels(), ranges.GetChannels()...) {
 		info.Channels = append(info.Channels, channel.ID)
 	}
 	transport := p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings.P2P))
@@ -139,6 +150,7 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 	sw.SetNodeInfo(info)
 	sw.SetNodeKey(key)
 	sw.AddReactor("STATESYNC", reactor)
+	sw.AddReactor("RETENTION", ranges)
 	if err := sw.Start(); err != nil {
 		return fmt.Errorf("connect to peers: %w", err)
 	}
