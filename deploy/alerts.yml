@@ -113,7 +113,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has evidence of a validly signed conflicting history"
           description: "The chain has forked. Stop accepting payments, keep the evidence that `tally doctor` names, and contact the other operators."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/RECOVERY.md#conflicting-histories
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/FORKS.md#resolving-a-fork
 
       - alert: TallystickFaultyMember
         expr: tallystick_node_peer_faults_total unless (tallystick_node_peer_faults_total == tallystick_node_peer_faults_total offset 1h)
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has disconnected {{ $value }} peers that have a different history"
           description: "The node's log names them. Compare block hashes with their operators before changing any data."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/RECOVERY.md#conflicting-histories
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/FORKS.md#resolving-a-fork
 
       - alert: TallystickUpgradeUnsupported
         expr: tallystick_node_unsupported_upgrade_height > 0

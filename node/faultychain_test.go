@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-// A node that has committed a faulty block can follow docs/RECOVERY.md, section "Faulty blocks".
+// A node that has committed a faulty block can follow docs/OLDER-RELEASES.md#faulty-blocks.
 func TestRecoveryFromFaultyBlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw     archive.Flaw

@@ -14,7 +14,7 @@ import (
 
 // The expected results come from the manual's table.
 func TestEveryCellOfTheDuplicateTable(t *testing.T) {
-	manual := string(must(os.ReadFile("../../docs/BULK-PAYMENTS.md")))
+	manual := string(must(os.ReadFile("../../docs/PAYMENT-RUNS.md")))
 	for conditions, examples := range map[string][]string{ // each side is a message ID, a reference and an invoice text
 		"Equal, or both empty | Equal, or one is unknown": {"m:1:a m:01:a", "m:1:a n:1:", ":1: :1:a", "::a ::a", "::a ::", ":: ::"},
 		"Equal | Different":                             {"m:1:a m:1:b", ":INV-1:a :inv01:b"},

@@ -7,7 +7,7 @@ import "slices"
 // exitRejected is the exit code of `tally pay` if the file has a problem.
 const exitRejected = 3
 
-// A relation is a line of the duplicates table in docs/BULK-PAYMENTS.md. Rows are paired with payments in this order.
+// A relation is a line of the duplicates table in docs/PAYMENT-RUNS.md. Rows are paired with payments in this order.
 type relation int
 
 const (

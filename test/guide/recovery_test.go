@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// TestRecovery runs every command of docs/RECOVERY.md with the real program. The page's code
+// TestRecovery runs every command of docs/RECOVERY.md and docs/STARTUP.md with the real program. Their code
 // blocks become the shell functions of the scenario in testdata/recovery.sh.
 func TestRecovery(t *testing.T) {
 	t.Parallel()
-	names := []string{"find_latest", "restore", "check_status", "resume", "reset_signer", "reindex", "look_up", "consent", "start_over"}
-	blocks := commands(t, "../../docs/RECOVERY.md")
+	names := []string{"find_latest", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer", "consent", "start_over"}
+	blocks := append(commands(t, "../../docs/RECOVERY.md"), commands(t, "../../docs/STARTUP.md")...)
 	if len(blocks) != len(names) {
-		t.Fatalf("the page has %d code blocks, and the scenario runs %d", len(blocks), len(names))
+		t.Fatalf("the pages have %d code blocks, and the scenario runs %d", len(blocks), len(names))
 	}
 	examples := strings.NewReplacer(
 		"/srv/", "srv/", "/mnt/", "mnt/", "NODEID@10.0.0.2:26659", "$NODE@127.0.0.1:26659",

@@ -21,7 +21,7 @@ import (
 const deliveryTime = 3 * time.Second
 
 // loseAndRecover destroys a validator's data. It then follows "Restoring a backup" or "Recovering from peers" in
-// BACKUP.md, or "Empty volumes" in RECOVERY.md.
+// BACKUP.md, or "Empty volumes" in STARTUP.md.
 func (l *lifetime) loseAndRecover(s step) {
 	home, peers := l.Home(s.who), allBut(l.members, s.who)
 	l.stopRedundant(s.who)

@@ -58,7 +58,7 @@ func (l *lifetime) emptyVolumes(s step) {
 	l.waitRecovered(false, s.several...)
 }
 
-// redeploy starts a validator with the data of its first day. "When a validator signs" in RECOVERY.md says that only a
+// redeploy starts a validator with the data of its first day. "When a validator signs" in STARTUP.md says that only a
 // sole founder can then fork the chain, and that it detects this.
 func (l *lifetime) redeploy(s step) {
 	l.stopRedundant(s.who)

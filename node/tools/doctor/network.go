@@ -30,7 +30,7 @@ const (
 
 	// compareHistory precedes advice that relies on the members' lists, which differ on the two sides of a fork.
 	compareHistory = "compare a recent block's hash (`tally block show HEIGHT`) with other members; " +
-		"if it differs, see \"Conflicting histories\" in docs/RECOVERY.md"
+		"if it differs, see docs/FORKS.md"
 )
 
 // unresponsiveServers finds servers of a running node that do not respond.
@@ -145,7 +145,7 @@ func pausedVoting(e *evidence) []Finding {
 	problem := "this validator has paused voting: "
 	if reason == signer.FirstBlockReason && (e.status == nil || e.status.Height == 0) {
 		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
-			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see \"Missing data directory\" in docs/RECOVERY.md"}}
+			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see docs/STARTUP.md#empty-volumes"}}
 	}
 	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
 		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up

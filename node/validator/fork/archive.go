@@ -17,5 +17,5 @@ func ArchiveFloor(dir string, g *genesis.Document, height int64) (Floor, error) 
 		return Floor{}, err
 	}
 	return Floor{last, fmt.Errorf("%w: the archive %s ends at block %d and this node at block %d, so continuing would fork the chain and void receipts; "+
-		"load the blocks into the stopped node with `tally archive restore`; %s", ErrBlocksMissing, dir, last, height, runbook)}, nil
+		"load the blocks into the stopped node with `tally archive restore`; %s", ErrBlocksMissing, dir, last, height, lossRunbook)}, nil
 }

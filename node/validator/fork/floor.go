@@ -27,7 +27,7 @@ type Floor struct {
 func LostData(m Marker) Floor {
 	return Floor{1, fmt.Errorf("%w: this node has run before (see %s), but its data directory has no blocks, and it will not start a new history; "+
 		"mount the data volume, or recover the blocks from peers, with `tally restore` or with `tally archive restore`; to start over instead, %s",
-		ErrBlocksMissing, m.file, runbook)}
+		ErrBlocksMissing, m.file, lossRunbook)}
 }
 
 // Check returns the reason why nothing may be signed at a height, or nil.

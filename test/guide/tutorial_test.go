@@ -1,0 +1,88 @@
+//go:build long && unix
+
+package guide
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/layout"
+)
+
+// patientCurl makes curl wait until the explorer has indexed the node's latest block. A reader types too slowly to
+// need this.
+const patientCurl = `curl() {
+	latest=$(tally status | awk '$1 == "height" { print $2 + 0 }')
+	until command curl --noproxy '*' -fs "http://127.0.0.1:8845/api/v1/blocks/$latest" > /dev/null; do sleep 0.2; done
+	command curl --noproxy '*' "$@"
+}
+`
+
+// TestTutorialAndRecipesPrintWhatTheyShow runs each page's sh blocks in one shell, on other ports. A text block shows
+// some of the lines that the preceding sh block must print.
+func TestTutorialAndRecipesPrintWhatTheyShow(t *testing.T) {
+	t.Parallel()
+	const separator = "== next block"
+	for _, page := range []string{"TUTORIAL.md", "ASSETS.md", "HOLDS.md"} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			examples := readExamples(t, "../../docs/"+page)
+			script := "set -eu\ncommand -v curl\n" + patientCurl
+			for _, e := range examples {
+				script += fmt.Sprintf("%secho '%s'\n", e.commands, separator)
+			}
+			base := devnettest.FreePorts(t, 4)
+			ports := strings.NewReplacer("8545", strconv.Itoa(base), "8845", strconv.Itoa(base+layout.ExplorerPort))
+			outputs := strings.Split(run(t, ports.Replace(script)), separator)
+			for i, e := range examples {
+				if line := firstMissingLine(e.shown, outputs[i]); line != "" {
+					t.Errorf("%s\ndoes not print %q, but:\n%s", e.commands, line, outputs[i])
+				}
+			}
+		})
+	}
+}
+
+// An example is a block of commands, and the output that its page shows, if any.
+type example struct{ commands, shown string }
+
+func readExamples(t *testing.T, path string) (examples []example) {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, block := range regexp.MustCompile("(?s)```(sh|text)\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		switch {
+		case block[1] == "sh":
+			examples = append(examples, example{commands: block[2]})
+		case len(examples) == 0:
+			t.Fatalf("%s shows output before its first command", path)
+		default:
+			examples[len(examples)-1].shown += block[2]
+		}
+	}
+	if len(examples) == 0 {
+		t.Fatalf("%s has no commands", path)
+	}
+	return examples
+}
+
+// firstMissingLine returns "" if the output has all the shown lines, in order. It may have other lines too, and
+// "…" matches any text within a line.
+func firstMissingLine(shown, output string) string {
+	for line := range strings.Lines(shown) {
+		pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSuffix(line, "\n")), "…", ".*")
+		match := regexp.MustCompile("(?m)^" + pattern + "$").FindStringIndex(output)
+		if match == nil {
+			return line
+		}
+		output = output[match[1]:]
+	}
+	return ""
+}
