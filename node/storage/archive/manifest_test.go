@@ -8,8 +8,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestManifestIsParsedLikeAnyJSON(t *testing.T) {
@@ -50,7 +51,7 @@ func TestManifestHasNoSizeLimit(t *testing.T) {
 }
 
 func TestOnlyASilentVolumeTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
 		for pause, fails := range map[time.Duration]bool{silenceTimeout / 3: false, 3 * silenceTimeout: true} {
 			e, err := whileResponding("volume", func(progress func()) (Extent, error) {
 				for range 20 {
