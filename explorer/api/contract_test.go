@@ -79,6 +79,7 @@ func harnessOf(t *testing.T, q *query.Reader, known indextest.Known) *harness {
 	if err != nil {
 		t.Fatal(err)
 	}
+	closeObjects(whole)
 	h.compiler = jsonschema.NewCompiler() // of draft 2020-12, which OpenAPI 3.1 uses
 	if err := h.compiler.AddResource("https://document.test/", whole); err != nil {
 		t.Fatal(err)

@@ -28,8 +28,9 @@ func addFieldsParam[O any](a huma.API, op *huma.Operation) {
 	longest := len(strings.Join(known, ","))
 	op.Parameters = append(op.Parameters, &huma.Param{
 		Name: fieldsParam, In: "query",
-		Description: "Comma-separated names of the fields to return. For a list, the selection applies to each item",
-		Schema:      &huma.Schema{Type: huma.TypeString, MaxLength: &longest},
+		Description: "Comma-separated names of the fields to return. For a list, the selection applies to each item. " +
+			"The response omits the other fields, even those that its schema lists as required",
+		Schema: &huma.Schema{Type: huma.TypeString, MaxLength: &longest},
 	})
 	op.Middlewares = append(op.Middlewares, func(c huma.Context, next func(huma.Context)) {
 		u := c.URL()

@@ -99,6 +99,7 @@ func describeEvents(a huma.API, _ *server, op huma.Operation) {
 
 const description = "A read-only API over an index of the ledger's committed blocks; submit transactions to a node's JSON-RPC API. " +
 	"Amounts are decimal strings in the asset's smallest unit, accompanied by the asset's decimals. Times are Unix seconds, and addresses use EIP-55. " +
+	"Later releases can add fields to any response. Required fields are always present, unless the `fields` parameter omits them. " +
 	"Lists are paginated: pass each response's `next` field as the `cursor` parameter of the following request, until `next` is null. " +
 	"The Tally-Height header and the asOf field state the last block that a response reflects; all pages of a list of " +
 	"balances or payments reflect the same block. A request for a past time that the index has not reached returns 503. " +

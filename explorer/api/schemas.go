@@ -90,10 +90,13 @@ func registerAliases(r huma.Registry) {
 	r.RegisterTypeAlias(reflect.TypeFor[ledger.NodeIDs](), reflect.TypeFor[nodesJSON]())
 }
 
-// completeSchemas corrects the nullability that huma derives: every pointer can be null, and lists
-// are never null.
+// completeSchemas corrects the schemas that huma derives: a later release can add fields to any object, every
+// pointer can be null, and lists are never null.
 func completeSchemas(r huma.Registry) {
 	for name, schema := range r.Map() {
+		if schema.AdditionalProperties == false {
+			schema.AdditionalProperties = nil
+		}
 		t := r.TypeFromRef("#/components/schemas/" + name)
 		if t == nil || t.Kind() != reflect.Struct || !strings.HasPrefix(t.PkgPath(), "github.com/tallystick/") {
 			continue
