@@ -3,6 +3,7 @@ package explorertest
 import (
 	"context"
 	"crypto/rand"
+	"database/sql"
 	"encoding/hex"
 	"fmt"
 	"net/url"
@@ -43,6 +44,26 @@ func (d Database) Open(t testing.TB) *store.Store {
 	})
 	return s
 }
+
+// Exec runs SQL as another program would, without the write lock and whatever the schema.
+func (d Database) Exec(t testing.TB, statement string) {
+	t.Helper()
+	if d.Kind == "postgres" {
+		execute(t, d.Where, statement)
+		return
+	}
+	db, err := sql.Open("sqlite", d.Where+"?_pragma=busy_timeout(600000)")
+	if err == nil {
+		_, err = db.ExecContext(t.Context(), statement)
+		db.Close()
+	}
+	if err != nil {
+		t.Fatalf("%s: %v", statement, err)
+	}
+}
+
+// LaterMigration is the statement with which a later release records its migration.
+const LaterMigration = "INSERT INTO goose_db_version (version_id, is_applied) VALUES (900, true)"
 
 // SQLite returns a new SQLite database.
 func SQLite(t testing.TB) Database {

@@ -53,7 +53,7 @@ func TestAllowancesAreIndexedAfterAMigration(t *testing.T) {
 				s.Close()
 				t.Fatal("the migration did not fail")
 			}
-			alter(t, db, func(w *store.Writer) error { return w.Exec(t.Context(), "DROP INDEX allowances_spender") })
+			d.Exec(t, "DROP INDEX allowances_spender")
 			db = d.Open(t)
 			run(t, db, chain.Source(), chain.Top(), Options{})
 			same(t, dump(t, db), want)

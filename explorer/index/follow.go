@@ -132,8 +132,8 @@ func (x *Index) Err() error {
 // maxBackoff is the longest retry delay, as a multiple of Options.Retry.
 const maxBackoff = 30
 
-// Run follows the chain. It returns nil when ctx ends, or a permanent error: store.ErrBusy, ErrOtherNetwork or
-// explorer.ErrPruned. However, if Run has held the write lock before, it retries after ErrBusy: PostgreSQL may
+// Run follows the chain. It returns nil when ctx ends, or a permanent error: store.ErrBusy, store.ErrSchemaChanged,
+// ErrOtherNetwork or explorer.ErrPruned. If Run has held the write lock before, it retries after ErrBusy: PostgreSQL may
 // not yet have closed the broken connection that held the lock. After any other error, Run restarts from the
 // cursor, backing off while it makes no progress.
 func (x *Index) Run(ctx context.Context) error {
@@ -172,7 +172,8 @@ func recovered(do func() error) (err error) {
 }
 
 func fatal(err error) bool {
-	return errors.Is(err, store.ErrBusy) || errors.Is(err, ErrOtherNetwork) || errors.Is(err, explorer.ErrPruned)
+	return errors.Is(err, store.ErrBusy) || errors.Is(err, store.ErrSchemaChanged) ||
+		errors.Is(err, ErrOtherNetwork) || errors.Is(err, explorer.ErrPruned)
 }
 
 // follow indexes blocks until an error occurs or ctx ends.

@@ -83,6 +83,7 @@ func (x *Index) Problem() string {
 		explorer.ErrPruned:  "its node has pruned the next block, so it needs an archive that contains the block",
 		explorer.ErrArchive: "the archive that has the next block cannot be read",
 		store.ErrBusy:       "another process is writing to its database",
+		store.ErrReadOnly:   "its database is read-only",
 		errInconsistent:     "the next block is inconsistent with the previous blocks",
 	} {
 		if errors.Is(err, cause) {

@@ -19,6 +19,16 @@ func (s *Store) JoinMovement() string {
 	return "CROSS JOIN movements m ON m.position = d.position AND m.n = d.n"
 }
 
+// JoinEntries returns the SQL that joins each row h, which has the columns account and asset, to its entries that
+// satisfy a condition. Like JoinMovement, it always searches the primary key once per row.
+func (s *Store) JoinEntries(condition string) string {
+	on := "e.account = h.account AND e.asset = h.asset AND " + condition
+	if s.d == &postgres {
+		return "CROSS JOIN LATERAL (SELECT * FROM entries e WHERE " + on + " OFFSET 0) e"
+	}
+	return "CROSS JOIN entries e ON " + on
+}
+
 // Merge returns the union of queries whose indexes are all sorted as the orderBy clause says. If the caller appends
 // that clause and a LIMIT of at most `limit` rows, the database merges the indexes and stops early. SQLite does that
 // only for a plain compound query, and PostgreSQL only for subqueries that are sorted and limited.

@@ -95,6 +95,12 @@ func (s *Store) migrate(ctx context.Context, o MigrationOptions) (err error) {
 	if err != nil {
 		return err
 	}
+	s.version = int64(len(steps))
+	stop, err := s.reportLockWaits(ctx, o.Logger)
+	if err != nil {
+		return err
+	}
+	defer stop()
 	kind := goose.DialectSQLite3
 	if s.d == &postgres {
 		kind = goose.DialectPostgres
@@ -108,10 +114,10 @@ func (s *Store) migrate(ctx context.Context, o MigrationOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	if version > int64(len(steps)) {
+	if version > s.version {
 		return fmt.Errorf("%w: its schema version is %d, but this release supports up to %d; use the newer release or another database", ErrNewer, version, len(steps))
 	}
-	if version == int64(len(steps)) {
+	if version == s.version {
 		return nil
 	}
 	if version == 0 {
@@ -135,7 +141,7 @@ func (s *Store) migrate(ctx context.Context, o MigrationOptions) (err error) {
 // upgrade migrates an existing database.
 func (s *Store) upgrade(ctx context.Context, provider *goose.Provider, logger *slog.Logger, from int64, to int) (err error) {
 	// Take the write lock, so that an older release cannot add rows that the migration would miss.
-	w, err := s.Writer(ctx)
+	w, err := s.lock(ctx)
 	if err != nil {
 		return err
 	}

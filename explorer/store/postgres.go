@@ -34,6 +34,12 @@ const (
 // dedicated session for its lock, temporary tables and settings.
 var ErrSharedSession = errors.New("a connection pooler shares database sessions between clients, so the write lock cannot keep a second indexer out")
 
+// ErrReadOnly means that the writer has reached a standby, as it can during a failover.
+var ErrReadOnly = errors.New("the PostgreSQL server is read-only: the database's address must lead to the primary")
+
+// readerLifetime limits how long a reader stays with a server after a failover has moved the database's address.
+const readerLifetime = 30 * time.Second
+
 // settings are PostgreSQL parameters by name. They are set after connecting, because
 // PgBouncer rejects them as startup parameters.
 type settings map[string]string
@@ -79,6 +85,25 @@ func (s *Store) openPostgres(ctx context.Context, where string) error {
 	s.write = openPool(config, 1, commonSettings, writerSettings, fromURL)
 	s.steps = openPool(config, 1, commonSettings, writerSettings, fromURL)
 	s.read = openPool(config, readers, commonSettings, readerSettings, fromURL)
+	s.read.SetConnMaxLifetime(readerLifetime)
+	return nil
+}
+
+// lockPrimary takes the advisory lock. The writer's connection is new, and may have reached another server than the
+// readers, so lockPrimary also closes the idle readers.
+func (w *Writer) lockPrimary(ctx context.Context) error {
+	const query = "SELECT current_setting('transaction_read_only') = 'on', pg_try_advisory_lock(?, hashtext(current_schema()))"
+	var readOnly, locked bool
+	switch err := w.QueryRow(ctx, query, int32(lockKey)).Scan(&readOnly, &locked); {
+	case err != nil:
+		return err
+	case readOnly:
+		return ErrReadOnly
+	case !locked:
+		return ErrBusy
+	}
+	w.s.read.SetMaxIdleConns(0)
+	w.s.read.SetMaxIdleConns(readers)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -30,10 +31,21 @@ func (s *Store) QueryRow(ctx context.Context, query string, args ...any) *sql.Ro
 }
 
 // View calls the `read` function in a read-only transaction, so that all of its queries see the same snapshot.
+// The caller must not use the results unless View returns nil, because it can still fail with ErrSchemaChanged.
 func (s *Store) View(ctx context.Context, read func(Read) error) error {
+	err := s.inSnapshot(ctx, read)
+	if errors.Is(err, errBegin) {
+		return err // the check would wait for an unreachable server again
+	}
+	return cmp.Or(s.CheckSchema(ctx), err)
+}
+
+var errBegin = errors.New("begin read transaction")
+
+func (s *Store) inSnapshot(ctx context.Context, read func(Read) error) error {
 	tx, err := s.read.BeginTx(ctx, &sql.TxOptions{Isolation: s.d.snapshot, ReadOnly: true})
 	if err != nil {
-		return fmt.Errorf("begin read transaction: %w", err)
+		return fmt.Errorf("%w: %w", errBegin, err)
 	}
 	defer tx.Rollback()
 	return read(view{s.d, tx})

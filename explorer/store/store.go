@@ -40,6 +40,8 @@ type Store struct {
 	file  string // the SQLite file; empty for PostgreSQL
 	name  string // for display; contains no password
 
+	version int64 // of this release's schema
+
 	mu       sync.Mutex
 	height   ledger.Height // the cursor as known to this process; guarded by mu
 	indexed  bool          // at least genesis is indexed; guarded by mu

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"os"
@@ -37,8 +38,21 @@ type Writer struct {
 // in ASCII) and a hash of the schema name.
 const lockKey = 0x74616c6c
 
-// Writer acquires the write lock. It returns ErrBusy if another Writer, in any process, holds it.
+// Writer acquires the write lock. It returns ErrBusy if another Writer, in any process, holds it. It can also return
+// ErrReadOnly or ErrSchemaChanged.
 func (s *Store) Writer(ctx context.Context) (*Writer, error) {
+	w, err := s.lock(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkVersion(w.QueryRow(ctx, versionQuery)); err != nil {
+		return nil, errors.Join(err, w.Close())
+	}
+	return w, nil
+}
+
+// lock is like Writer, but accepts any schema.
+func (s *Store) lock(ctx context.Context) (*Writer, error) {
 	w := &Writer{s: s, stmts: map[string]*sql.Stmt{}, incoming: map[*Table]bool{}, longLog: longLog, nextLog: longLog}
 	if s.file != "" {
 		w.lock = flock.New(s.file + ".lock")
@@ -55,12 +69,7 @@ func (s *Store) Writer(ctx context.Context) (*Writer, error) {
 		return nil, errors.Join(fmt.Errorf("connect: %w", err), w.Close())
 	}
 	if s.d == &postgres {
-		var locked bool
-		err := w.QueryRow(ctx, "SELECT pg_try_advisory_lock(?, hashtext(current_schema()))", int32(lockKey)).Scan(&locked)
-		if err == nil && !locked {
-			err = ErrBusy
-		}
-		if err != nil {
+		if err := w.lockPrimary(ctx); err != nil {
 			return nil, errors.Join(err, w.Close())
 		}
 	}
@@ -84,6 +93,9 @@ func (w *Writer) Close() error {
 		}
 		for _, stmt := range w.stmts {
 			stmt.Close()
+		}
+		if w.s.d == &postgres { // discard the connection, because its server may no longer be the primary
+			w.conn.Raw(func(any) error { return driver.ErrBadConn })
 		}
 		if err := w.conn.Close(); err != nil && !errors.Is(err, sql.ErrConnDone) {
 			errs = append(errs, err)
