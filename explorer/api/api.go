@@ -224,6 +224,9 @@ func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, 
 	switch {
 	case errors.As(err, &status):
 		return err // keeps its headers
+	case errors.Is(err, query.ErrSchemaChanged):
+		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(query.ErrSchemaChanged.Error()+"; its operator must upgrade or restart it"),
+			http.Header{"Retry-After": {RetryNotIndexed}, "Cache-Control": {"no-store"}})
 	case errors.Is(err, query.ErrNotFound):
 		successor, _ := s.q.IsSuccessor(ctx) // the response is a 404 even if this query fails
 		return notFound(tip, successor)

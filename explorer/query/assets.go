@@ -89,6 +89,9 @@ func (r *Reader) Asset(ctx context.Context, asset crypto.Address) (*Asset, error
 
 // AssetRef returns an asset's symbol and decimals, which are cached.
 func (r *Reader) AssetRef(ctx context.Context, asset crypto.Address) (AssetRef, error) {
+	if ref, ok := r.assets.Get(asset); ok {
+		return ref, nil
+	}
 	return peek(ctx, r, func(q *reading) AssetRef { return q.known(asset) })
 }
 

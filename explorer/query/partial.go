@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -29,7 +30,7 @@ func (r *Reader) Provable(ctx context.Context, hash crypto.Hash) (*TransactionDe
 
 // partialView is what a key sees of a transaction that it cannot see in full.
 type partialView struct {
-	events    []Event
+	ownPart
 	keepsMemo bool
 }
 
@@ -47,49 +48,52 @@ func partialViews[T interface{ position() int64 }](q *reading, items []T) map[in
 	if q.binding() == nil {
 		return nil
 	}
-	var positions []any
-	for _, item := range items {
-		positions = append(positions, item.position())
-	}
 	views := map[int64]partialView{}
-	for part := range slices.Chunk(slices.Compact(positions), batchSize) {
-		others, counts := q.sentByOthers(part)
-		own := q.ownEvents(others)
-		var candidates []any // the key may see every leg, so their bodies decide
-		for position, count := range counts {
-			if views[position] = (partialView{events: own[position]}); len(own[position]) >= count.movements {
-				candidates = append(candidates, position)
-			}
-		}
-		for position, body := range q.bodies(candidates) {
-			switch {
-			case body == nil:
-			case len(own[position]) == counts[position].events && visible.Whole(q.binding(), body, wireEvents(own[position])):
-				delete(views, position)
-			default:
-				views[position] = partialView{own[position], visible.SeesEveryUse(q.binding(), body)}
-			}
-		}
+	for part := range slices.Chunk(distinctPositions(items), batchSize) {
+		from := q.sentByOthers(part)
+		others := all(q, "transactions' sizes", func(scan store.Scanner) (t outline, err error) {
+			err = scan(t.into()...)
+			return t, err
+		}, "SELECT "+outlineColumns+" "+from.text, from.args...)
+		maps.Copy(views, q.viewsOf(others))
 	}
 	return views
 }
 
-// eventCounts holds the number of a transaction's events, and how many of them are movements.
-type eventCounts struct{ events, movements int }
+// distinctPositions returns the positions of items that are sorted by position.
+func distinctPositions[T interface{ position() int64 }](items []T) (positions []any) {
+	for _, item := range items {
+		positions = append(positions, item.position())
+	}
+	return slices.Compact(positions)
+}
 
-// sentByOthers returns the positions of the transactions that the key's accounts did not send, and their counts.
-func (q *reading) sentByOthers(positions []any) (others []any, counts map[int64]eventCounts) {
-	counts = map[int64]eventCounts{}
-	var position int64
-	var sender crypto.Address
-	var count eventCounts
-	for range q.rows("transactions' senders", "SELECT position, sender, events, movements FROM transactions WHERE position IN ("+store.Marks(len(positions))+")",
-		positions, &position, store.Bytes(sender[:]), &count.events, &count.movements) {
-		if !visible.Any(q.binding(), sender) {
-			others, counts[position] = append(others, position), count
+// sentByOthers returns the clauses that select the transactions t at the positions that the key's accounts did not send.
+func (q *reading) sentByOthers(positions []any) fragment {
+	own := oneOf("t.sender", slices.DeleteFunc(slices.Clone(q.binding().Accounts()), crypto.Address.IsZero)) // as in visible.Any
+	return atPositions(positions).inside("FROM transactions t WHERE t.", " AND NOT ("+own.text+")", own.args...)
+}
+
+// viewsOf is partialViews for at most batchSize transactions that others sent.
+func (q *reading) viewsOf(txs []outline) map[int64]partialView {
+	views, own := map[int64]partialView{}, q.ownParts(txs)
+	var candidates []any // the key may see every leg, so their bodies decide
+	for _, t := range txs {
+		if own[t.position].count() >= t.movements {
+			candidates = append(candidates, t.position)
 		}
 	}
-	return others, counts
+	bodies := q.bodies(candidates)
+	for _, t := range txs {
+		switch part, body := own[t.position], bodies[t.position]; {
+		case body == nil:
+			views[t.position] = partialView{ownPart: part}
+		case part.count() == t.events && visible.Whole(q.binding(), body, wireEvents(part.events)):
+		default:
+			views[t.position] = partialView{part, visible.SeesEveryUse(q.binding(), body)}
+		}
+	}
+	return views
 }
 
 // bodies decodes the transactions at the positions. A malformed transaction has a nil body.
@@ -116,34 +120,6 @@ func wireEvents(events []Event) []wire.Event {
 	return out
 }
 
-// ownEvents returns the events that name one of the key's accounts, in order, for each transaction's position.
-func (q *reading) ownEvents(positions []any) map[int64][]Event {
-	if len(positions) == 0 {
-		return nil
-	}
-	own, at := map[int64][]Event{}, sqlOf("m.position IN ("+store.Marks(len(positions))+")", positions...)
-	var position int64
-	var e Event
-	for range q.rows("events", "SELECT m.position, m.n, m.body FROM events m WHERE "+at.text, at.args, &position, &e.Order, store.Record(&e.Event)) {
-		if visible.Event(q.binding(), &e.Event.Event) {
-			own[position] = append(own[position], e)
-		}
-	}
-
-	// This condition is visible.Event in SQL, so that the other legs of a batch are not transferred and decoded.
-	named := anyOf([]fragment{oneOf("m.payer", q.binding().Accounts()), oneOf("m.payee", q.binding().Accounts())})
-	query := joinSQL([]fragment{at, sqlOf(derivedEvents), named}, " AND ")
-	q.each("movements", func(scan store.Scanner) error {
-		e, err := scanDerivedEvent(func(into ...any) error { return scan(append(into, &position)...) })
-		own[position] = append(own[position], e)
-		return err
-	}, "SELECT "+firstColumns+", m.position FROM movements m WHERE "+query.text, query.args...)
-	for _, events := range own {
-		slices.SortFunc(events, byOrder)
-	}
-	return own
-}
-
 // placed sets the place and hash of a transaction's events.
 func (t *Transaction) placed(events []Event) []Event {
 	out := make([]Event, len(events))
@@ -163,7 +139,7 @@ func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView
 		if !ok {
 			continue
 		}
-		t.Partial, t.Memo, t.SizeBytes, t.Events, t.Movements, t.First = true, seen.memo(t.Memo), 0, uint64(len(seen.events)), 0, nil
+		t.Partial, t.Memo, t.SizeBytes, t.Events, t.Movements, t.First = true, seen.memo(t.Memo), 0, uint64(seen.count()), 0, nil
 		for _, e := range seen.events {
 			if e.PaymentID() == "" {
 				continue
@@ -190,7 +166,8 @@ func (q *reading) restrictDetail(d *TransactionDetail) {
 		q.fail(ErrNotFound)
 	}
 	*d = TransactionDetail{Transaction: summary[0], BlockHash: d.BlockHash, Signers: []crypto.Address{}, Raw: wire.Bytes{}}
-	d.EventList = d.placed(seen.events[:min(len(seen.events), MaxEvents)])
+	events := q.ownEvents(d.position(), seen.ownPart)
+	d.EventList = d.placed(events[:min(len(events), MaxEvents)])
 }
 
 // restrictPayment removes what a payment says about a transaction that the key cannot see in full. It fails with
@@ -205,15 +182,5 @@ func (q *reading) restrictPayment(p *Payment) {
 	}
 	if !shown {
 		q.fail(ErrNotFound)
-	}
-}
-
-// hideMemos removes the memos that the key may not see, and marks their lines as partial.
-func (q *reading) hideMemos(lines []StatementLine) {
-	views := partialViews(q, lines)
-	for i := range lines {
-		if seen, partial := views[lines[i].position()]; partial && !seen.keepsMemo {
-			lines[i].Partial, lines[i].Memo = true, ""
-		}
 	}
 }

@@ -35,7 +35,7 @@ func visibleTransactionsOnly(t *testing.T, ctx context.Context, r *Reader, chain
 		}
 		want, _ := visible.Events(b, x.tx.Sender, events)
 		body, partial := visible.Body(b, &x.tx.Body, events)
-		if !slices.Equal(wireEvents(d.EventList), want) || d.Partial != partial || d.Memo != body.Memo {
+		if !slices.Equal(wireEvents(d.EventList), want) || d.Events != uint64(len(want)) || d.Partial != partial || d.Memo != body.Memo {
 			t.Fatalf("got %+v\nwant the events %+v", d, want)
 		}
 		if visible.Named(b, x.tx.Sender, events) {

@@ -44,10 +44,12 @@ type database interface {
 	store.Read
 	View(ctx context.Context, read func(store.Read) error) error
 	Wait(ctx context.Context, height ledger.Height) error
+	CheckSchema(ctx context.Context) error
 	EverySegment(t *store.Table) string
 	HashPositions(condition string) string
 	IndexedBy(index string) string
 	LeastKeys(index, columns, condition string, limit int) string
+	JoinEntries(condition string) string
 	JoinMovement() string
 	Merge(queries []string, orderBy string, limit int) string
 	Memos() string
@@ -99,6 +101,9 @@ func (q *reading) network() *ledger.Network {
 	q.cachedNetwork.Store(net)
 	return net
 }
+
+// ErrSchemaChanged means that this process can no longer read the index. Its own text is safe to show to users.
+var ErrSchemaChanged = store.ErrSchemaChanged
 
 // errCorrupt reports a row that the indexer cannot have written.
 var errCorrupt = errors.New("the index contains a corrupt row: reindex with --from 0")

@@ -44,7 +44,11 @@ func peek[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T,
 		s = &snapshot{v: r.db}
 	}
 	q := &reading{Reader: r, snapshot: s, ctx: ctx}
-	if result := build(q); q.err == nil {
+	result := build(q)
+	if !ok {
+		q.err = cmp.Or(r.db.CheckSchema(ctx), q.err)
+	}
+	if q.err == nil {
 		out = result
 	}
 	return out, q.err

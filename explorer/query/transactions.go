@@ -272,7 +272,8 @@ func (r *Reader) AllEvents(ctx context.Context, t *TransactionDetail) ([]Event, 
 	}
 	return view(ctx, r, func(q *reading) (events []Event) {
 		if t.Partial {
-			return t.placed(q.ownEvents([]any{t.position()})[t.position()])
+			seen := partialViews(q, []Place{t.Place})[t.position()]
+			return t.placed(q.ownEvents(t.position(), seen.ownPart))
 		}
 		for p := (Page{Limit: MaxLimit}); ; {
 			part := q.eventsAt(store.Position(t.position()), p)
