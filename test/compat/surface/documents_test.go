@@ -127,7 +127,7 @@ func TestRESTStays(t *testing.T) {
 }
 
 func compareOpenAPI(old, now object) []string {
-	// The document closes every object, which says what is sent now: readers of the API
+	// The documents up to 0.5.0 close every object, but readers of the API
 	// have to pass over fields that they do not know (docs/COMPATIBILITY.md).
 	c := &comparison{old: old, now: now, strict: strictly, found: map[string][]string{}}
 	var changes []string
