@@ -38,6 +38,7 @@ type Source interface {
 	// must verify it. Error: ErrNoProof.
 	Proof(ctx context.Context, key []byte) (*Proof, error)
 	Prover
+	Mempool
 }
 
 // ErrPruned means that the source no longer retains the block.

@@ -214,7 +214,8 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 				"restart it with --keys-file or, to open the ledger to everyone, once with --no-keys")
 		}
 		fmt.Fprintf(c.OutOrStdout(), "serving http://%s%s\n", listener.Addr(), s.server.BasePath)
-		s.server.Queries, s.server.Proofs, s.server.Log = query.New(db, follower), source, s.index.Logger
+		s.server.Queries, s.server.Log = query.New(db, follower), s.index.Logger
+		s.server.Proofs, s.server.Mempool = source, source
 		pages := server.New(s.server)
 		group.Go(func() error { return pages.Serve(ctx, listener) })
 	}

@@ -45,6 +45,8 @@ type Options struct {
 	Queries *query.Reader
 	// Proofs supplies receipt proofs. If it is nil, no proofs are available.
 	Proofs explorer.Prover
+	// Mempool supplies pending transactions. If it is nil, the node counts as unavailable.
+	Mempool explorer.Mempool
 	// Events handles Prefix + "/events".
 	Events http.Handler
 	// Version is the release number to show in the OpenAPI document.
@@ -64,9 +66,10 @@ type API struct {
 
 // server implements the operations.
 type server struct {
-	q      *query.Reader
-	proofs explorer.Prover
-	log    *slog.Logger
+	q       *query.Reader
+	proofs  explorer.Prover
+	mempool explorer.Mempool
+	log     *slog.Logger
 }
 
 // New returns an API with all operations registered.
@@ -95,7 +98,7 @@ func New(o Options) *API {
 	}
 	mux := http.NewServeMux()
 	a := &API{mux: mux, huma: humago.New(mux, config), policies: map[string]apikey.Policy{"GET " + DocumentPath: apikey.Allowed}}
-	s := &server{q: o.Queries, proofs: o.Proofs, log: o.Log}
+	s := &server{q: o.Queries, proofs: o.Proofs, mempool: o.Mempool, log: o.Log}
 	for _, group := range s.routes() {
 		config.Tags = append(config.Tags, &huma.Tag{Name: group.name, Description: group.description})
 		for _, r := range group.routes {
@@ -234,6 +237,9 @@ func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, 
 		return huma.Error403Forbidden(err.Error())
 	case errors.As(err, &behind):
 		return notIndexed(behind)
+	case errors.Is(err, query.ErrNodeUnavailable):
+		s.log.Debug("explorer: failed to read the node's mempool", "err", err)
+		return huma.Error502BadGateway(query.ErrNodeUnavailable.Error() + "; try again later")
 	case errors.As(err, &invalid):
 		return invalidParam(invalid.Field, "", invalid.Reason)
 	case ctx.Err() != nil:

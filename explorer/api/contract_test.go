@@ -53,6 +53,7 @@ type parameter struct {
 // answers by.
 type harness struct {
 	*API
+	mempool  explorertest.Mempool
 	known    indextest.Known
 	node     *prover
 	document document
@@ -71,7 +72,8 @@ func eachHarness(t *testing.T, test func(*testing.T, *harness)) {
 
 func harnessOf(t *testing.T, q *query.Reader, known indextest.Known) *harness {
 	h := &harness{known: known, node: &prover{}}
-	h.API = New(Options{Queries: q, Proofs: h.node, Version: "test", Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	log := slog.New(slog.NewTextHandler(t.Output(), nil))
+	h.API = New(Options{Queries: q, Proofs: h.node, Mempool: &h.mempool, Version: "test", Log: log})
 	if err := json.Unmarshal(h.Document(), &h.document); err != nil {
 		t.Fatal(err)
 	}

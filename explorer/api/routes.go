@@ -62,6 +62,8 @@ func (s *server) routes() []routeGroup {
 				Description: "With several filters, a page can be short or empty without being the last. Continue until the `next` field is null."}},
 			{"/transactions/{hash}", filtered, read(s.transaction), huma.Operation{OperationID: "getTransaction", Summary: "Get a transaction",
 				Description: "Returns the decoded and raw transaction, its signers and its first 100 events."}},
+			{"/transactions/{hash}/status", filtered, forward(s.transactionStatus), huma.Operation{OperationID: "getTransactionStatus",
+				Summary: "Get a transaction's status, even if it is pending", Description: statusDoc, Errors: []int{http.StatusBadGateway}}},
 			// Denied, because the receipt has the events that the key can see.
 			{"/transactions/{hash}/events", denied, read(s.transactionEvents), huma.Operation{OperationID: "listTransactionEvents", Summary: "List a transaction's events"}},
 			{"/transactions/{hash}/legs.csv", filtered, read(s.legsCSV), huma.Operation{OperationID: "exportLegs", Summary: "Export a transaction's legs as CSV",
@@ -90,6 +92,8 @@ func (s *server) routes() []routeGroup {
 			{"/accounts/{account}/balances", checked, read(s.balances), huma.Operation{OperationID: "listBalances", Summary: "List an account's balances",
 				Description: "Returns the current balances, or those at a past height or time."}},
 			{"/accounts/{account}/transactions", checked, read(s.accountTransactions), huma.Operation{OperationID: "listAccountTransactions", Summary: "List transactions that an account sent or that affected it"}},
+			{"/accounts/{account}/pending", checked, forward(s.pending), huma.Operation{OperationID: "listPendingTransactions",
+				Summary: "List pending transactions that an account sent", Description: pendingDoc, Errors: []int{http.StatusBadGateway}}},
 			{"/accounts/{account}/holds", checked, read(s.accountHolds), huma.Operation{OperationID: "listAccountHolds", Summary: "List holds with an account as payer or payee"}},
 			{"/accounts/{account}/statement", checked, read(s.statement), huma.Operation{OperationID: "getStatement", Summary: "Get an account statement",
 				Description: "Every page has the opening and closing balances and the totals of the whole period. " +

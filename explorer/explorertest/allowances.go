@@ -57,7 +57,7 @@ func (c *Chain) allowanceOperation() (string, ledger.Operation) {
 	}
 	return by, pick[ledger.Operation](c,
 		&ledger.RevokeAllowance{Spender: other, Purpose: ledger.PurposePay, Asset: coin}, &ledger.RevokeAllAllowances{},
-		&ledger.IssueFor{Owner: ledgertest.Address("issuer"), Asset: c.assetOf("BOND"), To: other, Amount: amount},
+		&ledger.IssueFor{Owner: ledgertest.Address("issuer"), Asset: c.AssetOf("BOND"), To: other, Amount: amount},
 		&ledger.AdmitFor{Owner: ledgertest.Address("m0"), Account: c.stranger()},
 	)
 }
@@ -70,7 +70,7 @@ func (c *Chain) grant(by string, spender crypto.Address) (string, ledger.Operati
 	}
 	switch c.random.IntN(8) {
 	case 0:
-		by, op.Purpose, op.Asset = "issuer", ledger.PurposeIssue, c.assetOf("BOND")
+		by, op.Purpose, op.Asset = "issuer", ledger.PurposeIssue, c.AssetOf("BOND")
 	case 1:
 		by, op.Purpose, op.Asset = "m0", ledger.PurposeAdmit, crypto.Address{}
 	case 2:

@@ -242,10 +242,13 @@ func (c *Chain) WaitHeight(ctx context.Context, h ledger.Height) error {
 
 // source implements explorer.Source. Chain cannot implement that interface, because Chain.Block adds a block
 // instead of returning one.
-type source struct{ *Chain }
+type source struct {
+	*Chain
+	*Mempool // empty
+}
 
 // Source returns the chain as an explorer.Source.
-func (c *Chain) Source() explorer.Source { return source{c} }
+func (c *Chain) Source() explorer.Source { return source{c, new(Mempool)} }
 
 func (s source) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
 	if err := ctx.Err(); err != nil {

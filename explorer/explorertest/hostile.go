@@ -28,7 +28,7 @@ func Hostile(t testing.TB, seed uint64, blocks int) *Chain {
 		g.Assets[len(g.Assets)-1].Name = HostileName
 		g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: "HUGE", Name: "As much as there can be", Issuer: ledgertest.Address("issuer"), Decimals: 18})
 	})
-	alice, huge := ledgertest.Address("alice"), c.assetOf("HUGE")
+	alice, huge := ledgertest.Address("alice"), c.AssetOf("HUGE")
 	c.Block(
 		c.Sign("issuer", &ledger.Issue{Asset: huge, To: alice, Amount: ledger.MaxAmount, Reference: HostileReference}, ""),
 		c.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: ledgertest.Address("bob"), Asset: huge, Amount: ledger.MaxAmount, Reference: HostileReference}}}, "<img src=x onerror=alert(1)>\n' OR 1=1; --"),
@@ -39,7 +39,8 @@ func Hostile(t testing.TB, seed uint64, blocks int) *Chain {
 	return c
 }
 
-func (c *Chain) assetOf(symbol string) (found crypto.Address) {
+// AssetOf returns the address of the asset with a symbol.
+func (c *Chain) AssetOf(symbol string) (found crypto.Address) {
 	for _, key := range under(c.state(), "asset/") {
 		a, err := ledger.DecodeAsset(c.state()["asset/"+key])
 		if err != nil {

@@ -25,7 +25,7 @@ func NewMandates(t testing.TB) *Mandates {
 	t.Helper()
 	alice, bob, carol, dave := ledgertest.Address("alice"), ledgertest.Address("bob"), ledgertest.Address("carol"), ledgertest.Address("dave")
 	m := &Mandates{Chain: NewOf(t, 29, withEuros)}
-	eur, expiry, cents := m.assetOf("EUR"), m.At(0).Time+365*24*3600, ledger.NewAmount
+	eur, expiry, cents := m.AssetOf("EUR"), m.At(0).Time+365*24*3600, ledger.NewAmount
 	m.Grant = m.Sign("alice", &ledger.GrantAllowance{Spender: bob, Purpose: ledger.PurposePay, Asset: eur, Amount: cents(100_00),
 		Monthly: true, Payees: []crypto.Address{bob}, Expiry: expiry}, "")
 	m.Apply(m.Grant,

@@ -24,7 +24,7 @@ func ManyAssets(t testing.TB, seed uint64, blocks int) *Chain {
 		}
 	})
 	collector := func() string { return Collectors[c.random.IntN(len(Collectors))] }
-	asset := func() crypto.Address { return c.assetOf(fmt.Sprint("MANY", c.random.IntN(assets))) }
+	asset := func() crypto.Address { return c.AssetOf(fmt.Sprint("MANY", c.random.IntN(assets))) }
 	for range blocks {
 		txs, payer, batch := c.transactions(), collector(), &ledger.Transfer{}
 		from := ledgertest.Address(payer)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
@@ -184,4 +185,12 @@ func (c *Chain) action() ledger.Action {
 		&ledger.ResolutionAction{Text: "We resolve\nto go on.", Hash: crypto.Keccak256([]byte("minutes"))},
 		&ledger.ScheduleUpgradeAction{Version: 2, Height: uint64(c.Top()) + 1000, Name: "v2"}, &ledger.CancelUpgradeAction{Version: 2},
 	)
+}
+
+// Decide adds a block in which m1, m2 and m3 vote for an action, which takes effect at once.
+func (c *Chain) Decide(action ledger.Action) *explorer.Block {
+	c.t.Helper()
+	yes := &ledger.CastVote{Proposal: uint64(len(under(c.state(), "proposal/"))) + 1, Choice: ledger.ChoiceYes}
+	propose := &ledger.Propose{Actions: ledger.ActionList{action}, VotingPeriod: 3600}
+	return c.Block(c.Sign("m1", propose, ""), c.Sign("m2", yes, ""), c.Sign("m3", yes, ""))
 }

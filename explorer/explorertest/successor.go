@@ -99,17 +99,17 @@ func NewSuccessor(t testing.TB) *Chain {
 	for _, symbol := range []string{"PAUSED", "VOTED", "BOTH", "RETIRED", "GONE"} {
 		do("m0", &ledger.CreateAsset{Symbol: symbol, Name: symbol, Cap: amount(1000), Flags: ledger.FlagRestricted})
 	}
-	do("m0", &ledger.ApproveHolder{Asset: c.assetOf("PAUSED"), Account: address("bob")}, &ledger.Issue{Asset: c.assetOf("PAUSED"), To: address("bob"), Amount: amount(5)},
-		&ledger.PauseAsset{Asset: c.assetOf("PAUSED")}, &ledger.PauseAsset{Asset: c.assetOf("BOTH")},
-		&ledger.RetireAsset{Asset: c.assetOf("RETIRED")}, &ledger.RetireAsset{Asset: c.assetOf("GONE")})
+	do("m0", &ledger.ApproveHolder{Asset: c.AssetOf("PAUSED"), Account: address("bob")}, &ledger.Issue{Asset: c.AssetOf("PAUSED"), To: address("bob"), Amount: amount(5)},
+		&ledger.PauseAsset{Asset: c.AssetOf("PAUSED")}, &ledger.PauseAsset{Asset: c.AssetOf("BOTH")},
+		&ledger.RetireAsset{Asset: c.AssetOf("RETIRED")}, &ledger.RetireAsset{Asset: c.AssetOf("GONE")})
 	yes := &ledger.CastVote{Proposal: uint64(len(under(c.state(), "proposal/"))) + 1, Choice: ledger.ChoiceYes}
 	do("m0", &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
 		&ledger.FreezeAccountAction{Account: address("frozen by network")}, &ledger.FreezeAccountAction{Account: address("frozen by both")},
-		&ledger.PauseAssetAction{Asset: c.assetOf("VOTED")}, &ledger.PauseAssetAction{Asset: c.assetOf("BOTH")}, &ledger.PauseAssetAction{Asset: c.assetOf("GONE")},
+		&ledger.PauseAssetAction{Asset: c.AssetOf("VOTED")}, &ledger.PauseAssetAction{Asset: c.AssetOf("BOTH")}, &ledger.PauseAssetAction{Asset: c.AssetOf("GONE")},
 	}})
 	do("m2", yes)
 	do("m3", yes)
-	bond := c.assetOf("BOND")
+	bond := c.AssetOf("BOND")
 	do("issuer", &ledger.FreezeHolder{Asset: bond, Account: address("bob")}, &ledger.FreezeBalance{Asset: bond, Account: address("bob"), Amount: amount(7)},
 		&ledger.SetMetadata{Asset: bond, URI: "https://example.org/terms", Hash: crypto.Hash{1}})
 	keys := []ledger.Key{{Address: address("dave"), Weight: 2}, {Address: address("second key"), Weight: 1}}

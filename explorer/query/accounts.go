@@ -33,6 +33,8 @@ type Account struct {
 	Holds      uint64          `json:"holds"`    // currently open holds, as payer or payee
 	IsMember   bool            `json:"isMember"` // the account is a member's admin account
 	Issues     uint64          `json:"issues"`   // number of assets that the account currently issues
+
+	Restrictions []Restriction `json:"restrictions" doc:"Why the account cannot pay, even if its status is active; empty if it can"`
 }
 
 // AccountChange is an account's record after a block that changed it.
@@ -52,6 +54,10 @@ type Balance struct {
 	Held      ledger.Amount `json:"held"`
 	Total     ledger.Amount `json:"total"`
 	Since     uint64        `json:"since"` // height of the last change
+
+	Spendable    ledger.Amount `json:"spendable" doc:"The part of the available balance that the account can transfer"`
+	FrozenAmount ledger.Amount `json:"frozenAmount" doc:"The amount that the issuer has frozen, which can exceed the balance"`
+	Restrictions []Restriction `json:"restrictions" doc:"Why the rest of the available balance cannot be spent"`
 }
 
 // BalancePoint is a balance at a time.
@@ -80,23 +86,28 @@ const accountColumns = "d.account, d.record, b.time_ms, coalesce((SELECT name FR
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payer = d.account AND x.status = 1 LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payee = d.account AND x.status = 1 LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM assets x WHERE x.issuer = d.account LIMIT 1000) y)," +
-	" (SELECT count(*) FROM members x WHERE x.member = d.account)"
+	" (SELECT count(*) FROM members x WHERE x.member = d.account)," +
+	" coalesce((SELECT record FROM members WHERE member = d.member), '{}')"
 
 const accountJoins = "JOIN blocks b ON b.height = (d.created >> 20)"
 
 var zeroAmount = store.AmountBytes(ledger.Amount{})
 
-func scanAccount(scan store.Scanner) (Account, error) {
+func (q *reading) scanAccount(scan store.Scanner) (Account, error) {
 	var a Account
 	var r store.AccountRecord
+	var sponsor store.MemberRecord
 	var ms int64
 	var payer, payee, member uint64
-	if err := scan(store.Bytes(a.Address[:]), store.Record(&r), &ms, &a.MemberName, &a.Assets, &payer, &payee, &a.Issues, &member); err != nil {
+	err := scan(store.Bytes(a.Address[:]), store.Record(&r), &ms, &a.MemberName, &a.Assets, &payer, &payee, &a.Issues, &member,
+		store.Record(&sponsor))
+	if err != nil {
 		return a, err
 	}
 	a.Holds, a.IsMember = payer+payee, member > 0
 	a.Created = placeOf(int64(r.Created), ms)
 	a.set(&r)
+	a.Restrictions = q.restrictionsOf(r.Status, sponsor.Status)
 	return a, nil
 }
 
@@ -122,7 +133,7 @@ func (r *Reader) Accounts(ctx context.Context, f AccountFilter, p Page) (*List[A
 				l.where, l.args = "status = ?", []any{s}
 			}
 		}
-		return page(q, l, p, scanAccount)
+		return page(q, l, p, q.scanAccount)
 	})
 }
 
@@ -132,8 +143,9 @@ func (r *Reader) Account(ctx context.Context, account crypto.Address, at Moment)
 		q.requireOwn(account)
 		end := q.before(at)
 		past, _ := versionBefore[store.AccountRecord](q, store.KindAccount, account[:], end)
-		a := one(q, "account", scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", account[:])
+		a := one(q, "account", q.scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", account[:])
 		a.set(past)
+		a.Restrictions = q.restrictionsBefore(past, end)
 		a.Stamp, a.MemberName = q.stamp(end), ""
 		if a.Member != nil {
 			q.find("member", "SELECT name FROM members WHERE member = ?", []any{a.Member[:]}, &a.MemberName)
@@ -202,14 +214,17 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 			q.fail(&NotIndexedError{tip})
 		}
 		end := min(q.before(at), q.end())
-		l := &list{letter: 'B', what: "balances", from: "holdings", where: "account = ? AND extra = 0", or: "account = ? AND extra = 1", args: []any{account[:]},
-			texts: []string{"asset"}, columns: "d.asset, " + balanceColumns + ", coalesce((SELECT e.position" + lastEntry + "), 0)", before: append(balanceArgs(end), end)}
+		l := holdingsOf(account, "d.asset, "+balanceColumns+", coalesce((SELECT e.position"+lastEntry+"), 0), "+assetColumn)
+		l.before = append(balanceArgs(end), end, int64(store.KindAsset), int64(store.Position(end-1).Height()))
+		assets := map[crypto.Address]store.AssetRecord{}
 		if end == math.MaxInt64 {
 			l.only("d.funded = 1")
 		}
 		out := page(q, l, p, func(scan store.Scanner) (b Balance, err error) {
 			var position store.Position
-			err = scan(store.Bytes(b.Asset[:]), store.Amount(&b.Available), store.Amount(&b.Held), &position)
+			var asset store.AssetRecord
+			err = scan(store.Bytes(b.Asset[:]), store.Amount(&b.Available), store.Amount(&b.Held), &position, store.Record(&asset))
+			assets[b.Asset] = asset
 			b.Total, _ = b.Available.Add(b.Held)
 			b.Since = uint64(position.Height())
 			return b, err
@@ -217,8 +232,31 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 		out.Items = slices.DeleteFunc(out.Items, func(b Balance) bool { return b.Total.IsZero() })
 		out.Stamp = q.stamp(end)
 		nameAssets(q, out.Items, func(b *Balance) *AssetRef { return &b.AssetRef })
+		q.addSpendable(account, out.Items, assets, end)
 		return out
 	})
+}
+
+// EmptiedAssets lists the assets that an account has held, and of which it now has none.
+func (r *Reader) EmptiedAssets(ctx context.Context, account crypto.Address, p Page) (*List[AssetRef], error) {
+	p.Ascending = true
+	return view(ctx, r, func(q *reading) *List[AssetRef] {
+		q.requireOwn(account)
+		l := holdingsOf(account, "d.asset")
+		l.only("d.funded = 0")
+		out := page(q, l, p, func(scan store.Scanner) (a AssetRef, err error) {
+			err = scan(store.Bytes(a.Asset[:]))
+			return a, err
+		})
+		nameAssets(q, out.Items, func(a *AssetRef) *AssetRef { return a })
+		return out
+	})
+}
+
+// holdingsOf returns the list of an account's rows in holdings, by asset.
+func holdingsOf(account crypto.Address, columns string) *list {
+	return &list{letter: 'B', what: "balances", from: "holdings", where: "account = ? AND extra = 0", or: "account = ? AND extra = 1",
+		args: []any{account[:]}, texts: []string{"asset"}, columns: columns}
 }
 
 // balanceColumns selects the available and held amounts of a row d of holdings. balanceArgs gives its arguments.

@@ -43,3 +43,13 @@ func hexIn(text string) (list []partialHex) {
 	}
 	return list
 }
+
+// HashIn returns the first complete hash in pasted text.
+func HashIn(text string) (hash crypto.Hash, ok bool) {
+	for _, n := range hexIn(text) {
+		if hash, err := crypto.ParseHash("0x" + n.begins); err == nil {
+			return hash, true
+		}
+	}
+	return hash, false
+}

@@ -191,6 +191,9 @@ func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 		for _, f := range []TransactionFilter{{}, {Sender: &alice, Kind: "transfer", Refused: new(true)}} {
 			check(r.Transactions(ctx, f, Page{}))
 		}
+		check(r.Transactions(ctx, TransactionFilter{Account: &bob}, Page{}))
+		check(r.Balances(ctx, bob, Moment{}, Page{}))
+		check(r.EmptiedAssets(ctx, bob, Page{}))
 		check(r.Holds(ctx, HoldFilter{Asset: &coin}, Page{}))
 		check(r.Holds(ctx, HoldFilter{Status: "open"}, Page{}))
 		check(r.Allowances(ctx, AllowanceFilter{}, Page{}))

@@ -72,6 +72,8 @@ type Reader struct {
 	rewindLimit int // maxRewind, except in tests
 	scanLimit   int // MaxPaymentScan, except in tests
 
+	nodeCalls chan struct{} // a semaphore; see askNode
+
 	assets *lru.Cache[crypto.Address, AssetRef] // symbols and decimals never change
 
 	cachedOrigin     atomic.Pointer[origin]         // nil until genesis is indexed
@@ -88,7 +90,10 @@ func New(db *store.Store, follower Follower) *Reader {
 	if err != nil {
 		panic("query: " + err.Error())
 	}
-	return &Reader{db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, scanLimit: MaxPaymentScan, assets: assets}
+	return &Reader{
+		db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, scanLimit: MaxPaymentScan, assets: assets,
+		nodeCalls: make(chan struct{}, maxNodeCalls),
+	}
 }
 
 // network returns the network's identity, which is needed to decode transactions.

@@ -44,6 +44,9 @@ type Transaction struct {
 	// First is the transaction's first movement. Transaction lists show it as a summary.
 	First   *Movement `json:"first"`
 	Partial bool      `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction. The events, their counts and 'first' then cover only the key's accounts, and the size, raw bytes, body, body hash, signers and validUntil are empty or 0. The memo is empty unless the key sees every leg of a payment under an allowance"`
+
+	FirstOfAccount *Movement  `json:"firstOfAccount,omitempty" doc:"In a list for one account, the first movement of its funds"`
+	Requested      *Requested `json:"requested,omitempty" doc:"What a refused transaction asked for"`
 }
 
 // TransactionDetail is a transaction with its signers, raw bytes and events.
@@ -127,13 +130,20 @@ func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) 
 			out = page(q, l, p, scanTransaction)
 		}
 		q.restrictTransactions(out.Items)
+		q.addRequested(out.Items)
 		nameAssets(q, out.Items, (*Transaction).asset)
+		if f.Account != nil {
+			q.addFirstOfAccount(out.Items, *f.Account)
+		}
 		return out
 	})
 }
 
-// asset returns the asset of the first movement, or nil if there is no movement.
+// asset returns the asset of the first movement or requested payment, or nil if there is neither.
 func (t *Transaction) asset() *AssetRef {
+	if t.Requested != nil {
+		return &t.Requested.AssetRef
+	}
 	if t.First == nil {
 		return nil
 	}
@@ -211,6 +221,9 @@ func (r *Reader) Transaction(ctx context.Context, hash crypto.Hash) (*Transactio
 		if q.restrictDetail(d); !d.Partial {
 			d.EventList = q.eventsAt(position, Page{Limit: MaxEvents, Ascending: true}).Items
 		}
+		if d.Code != 0 {
+			d.Requested = q.requested(d.Body)
+		}
 		return d
 	})
 }
@@ -257,6 +270,9 @@ func decodeBody(net *ledger.Network, sender crypto.Address, raw []byte) *ledger.
 	}
 	body := tx.Body
 	body.Sender = sender
+	if transfer, ok := body.Op.(*ledger.Transfer); ok && tx.Envelope != ledger.EnvelopeNative {
+		transfer.Legs[0].From = sender // the bytes do not name the payer either
+	}
 	return &body
 }
 

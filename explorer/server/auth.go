@@ -158,7 +158,7 @@ func bearerOf(r *http.Request) string {
 
 // isBackground reports whether an open page requests the path automatically, which does not count as activity.
 func isBackground(path string) bool {
-	return strings.HasSuffix(path, "/overview") || path == eventsPath || path == api.Prefix+"/status"
+	return strings.HasSuffix(path, "/overview") || path == eventsPath || strings.HasSuffix(path, "/status")
 }
 
 // caller.context returns the context for a request. It carries the key, and ends when the caller loses access,

@@ -36,7 +36,9 @@ type Options struct {
 	Queries *query.Reader
 	// Proofs supplies receipt proofs. If it is nil, no proofs are available.
 	Proofs explorer.Prover
-	Limits Limits
+	// Mempool supplies pending transactions. If it is nil, the node counts as unavailable.
+	Mempool explorer.Mempool
+	Limits  Limits
 	// TrustedProxies returns the networks whose X-Forwarded-For header is trusted; nil trusts none. It
 	// is called concurrently, and its result can change over time.
 	TrustedProxies func() []netip.Prefix
@@ -134,8 +136,13 @@ func New(o Options) *Server {
 		Queries: o.Queries, MaxStreams: o.Limits.Streams, MaxPerAddress: o.Limits.AddressStreams,
 		Address: s.addressOf, Refuse: api.Problem, Log: o.Log,
 	})
-	s.api = api.New(api.Options{Queries: o.Queries, Proofs: o.Proofs, Events: s.hub, Version: o.Version, BasePath: o.BasePath, Log: o.Log})
-	pages := web.Options{Queries: o.Queries, Proofs: o.Proofs, OpenAPI: s.api.OpenAPI(), BasePath: o.BasePath, OperatorName: o.OperatorName, Log: o.Log}
+	s.api = api.New(api.Options{
+		Queries: o.Queries, Proofs: o.Proofs, Mempool: o.Mempool, Events: s.hub, Version: o.Version, BasePath: o.BasePath, Log: o.Log,
+	})
+	pages := web.Options{
+		Queries: o.Queries, Proofs: o.Proofs, Mempool: o.Mempool, OpenAPI: s.api.OpenAPI(),
+		BasePath: o.BasePath, OperatorName: o.OperatorName, Log: o.Log,
+	}
 	if o.AddressBook != "" {
 		s.book = &bookFile{path: o.AddressBook, log: o.Log}
 		s.book.reload()

@@ -143,7 +143,8 @@ func TestSessionLifetime(t *testing.T) {
 		active, idle, start := p.signInAs("staff"), p.signInAs("staff"), time.Now()
 		time.Sleep(sessionIdle - time.Second)
 		p.expect(http.StatusOK, "/overview", idle...) // background requests are not activity
-		if !isBackground(statusPath) || !isBackground(eventsPath) || !isBackground("/accounts/"+alice+"/overview") {
+		if !isBackground(statusPath) || !isBackground(eventsPath) || !isBackground("/accounts/"+alice+"/overview") ||
+			!isBackground("/api/v1/transactions/0x01/status") {
 			t.Error("live updates count as activity")
 		}
 		for time.Since(start) < sessionLifetime {

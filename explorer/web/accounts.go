@@ -30,6 +30,7 @@ func (s *site) accounts(r *http.Request) (*view, error) {
 type accountData struct {
 	*query.Account
 	Balances  *query.List[query.Balance]
+	Emptied   *query.List[query.AssetRef]
 	Payments  *query.List[query.Movement] // the latest, in any asset
 	Selected  *query.AssetRef             // the statement's asset; nil if the account has no balance
 	Statement *statementView
@@ -111,6 +112,9 @@ func (s *site) accountUpdate(r *http.Request) (*view, error) {
 	if d.Balances, err = s.q.Balances(ctx, address, query.Moment{}, firstRows(ctx, accountBalances)); err != nil {
 		return nil, err
 	}
+	if d.Emptied, err = s.q.EmptiedAssets(ctx, address, firstRows(ctx, accountBalances)); err != nil {
+		return nil, err
+	}
 	if d.Payments, err = s.latestPayments(ctx, &address, accountPayments); err != nil {
 		return nil, err
 	}
@@ -135,13 +139,14 @@ func (s *site) accountFailure(r *http.Request, address crypto.Address, err error
 // accountLists fills in the lists that do not depend on the page's parameters.
 func (s *site) accountLists(ctx context.Context, d *accountData) (err error) {
 	page := firstRows(ctx, accountRows)
-	var paymentsErr, holdsErr, grantedErr, receivedErr error
+	var emptiedErr, paymentsErr, holdsErr, grantedErr, receivedErr error
+	d.Emptied, emptiedErr = s.q.EmptiedAssets(ctx, d.Address, firstRows(ctx, accountBalances))
 	d.Payments, paymentsErr = s.latestPayments(ctx, &d.Address, accountPayments)
 	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page)
 	d.Granted, grantedErr = s.q.Allowances(ctx, query.AllowanceFilter{Owner: &d.Address}, page)
 	d.Received, receivedErr = s.q.Allowances(ctx, query.AllowanceFilter{Spender: &d.Address}, page)
 	d.History, err = s.q.AccountHistory(ctx, d.Address, page)
-	if err := cmp.Or(paymentsErr, holdsErr, grantedErr, receivedErr, err); err != nil || !d.IsMember {
+	if err := cmp.Or(emptiedErr, paymentsErr, holdsErr, grantedErr, receivedErr, err); err != nil || !d.IsMember {
 		return err
 	}
 	d.Recoveries, err = s.q.Recoveries(ctx)

@@ -227,7 +227,7 @@ func (b *bank) testStrangers(t *testing.T, bob http.Handler) {
 		}
 	}
 	expect(t, bob, "/accounts/"+accounts[0], http.StatusForbidden)
-	expect(t, bob, "/transactions/"+hashes[0], http.StatusNotFound, "does not prove that a payment failed")
+	expect(t, bob, "/transactions/"+hashes[0], http.StatusNotFound, "does not prove that nothing was paid")
 }
 
 // The names in sentences are looked up while the page is rendered, after the page's own queries.
@@ -263,7 +263,9 @@ func (b *bank) testSearch(t *testing.T, bob http.Handler) {
 	}
 	expect(t, bob, "/search?q=1.200", http.StatusOK, "This amount is ambiguous")
 	for _, text := range hostile {
-		if w := get(bob, withQuery("/search", "q", text)); w.Code != http.StatusOK && w.Code != http.StatusBadRequest {
+		w := get(bob, withQuery("/search", "q", text))
+		isHash := w.Header().Get("Location") == "/transactions/"+text
+		if !isHash && w.Code != http.StatusOK && w.Code != http.StatusBadRequest {
 			t.Errorf("a search for %.50q: status %d", text, w.Code)
 		}
 	}

@@ -62,6 +62,7 @@ func (s *site) functions() template.FuncMap {
 		"label":    func(account string) string { return "" }, // see labelledPages
 		"lower":    strings.ToLower,
 		"seconds":  seconds,
+		"waited":   func(ms uint64) string { return describe.Lasting(max(1, ms/1000)) },
 		"bytes":    humanize.IBytes,
 		"spaced":   describe.Spaced,
 		"past":     func(at uint64) bool { return int64(at) < time.Now().Unix() },

@@ -41,7 +41,7 @@ func TestPagesOfLaggingIndex(t *testing.T) {
 	}
 	check("/transactions/"+hash, http.StatusNotFound, coverage, "does not prove")
 	check("/transactions/"+hash+"/proof", http.StatusNotFound, coverage, "does not prove")
-	check("/search?q="+hash, http.StatusOK, "up to block 3", "does not prove")
+	check("/search?q=nothinglikethis", http.StatusOK, "up to block 3", "does not prove")
 	check("/transactions?reference=unknown", http.StatusOK, "up to block 3")
 
 	first, err := reader.Transactions(t.Context(), query.TransactionFilter{}, query.Page{Limit: 1})

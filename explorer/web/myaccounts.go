@@ -38,6 +38,8 @@ type myAccount struct {
 	Status   string // empty if the account is not in the index
 	Balances []query.Balance
 	More     bool // the account has further balances
+
+	Restrictions []query.Restriction
 }
 
 // myAccounts renders a customer's home page: the balances of its accounts, and the lists of myLists.
@@ -94,16 +96,16 @@ func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount
 	if err != nil {
 		return a, err
 	}
-	a.Status, a.Balances, a.More = account.Status, balances.Items, balances.Next != nil
-	if len(a.Balances) > 0 {
-		return a, nil
+	emptied, err := s.q.EmptiedAssets(ctx, address, firstRows(ctx, myBalances))
+	if err != nil {
+		return a, err
 	}
-	// An emptied account shows a zero balance of the asset that it used last, so that its statement remains linked.
-	last, err := s.latestPayments(ctx, &address, 1)
-	if err == nil && len(last.Items) > 0 {
-		a.Balances = []query.Balance{{AssetRef: last.Items[0].AssetRef}}
+	a.Status, a.Restrictions = account.Status, account.Restrictions
+	a.Balances, a.More = balances.Items, balances.Next != nil || emptied.Next != nil
+	for _, asset := range emptied.Items { // a zero balance keeps its statement linked
+		a.Balances = append(a.Balances, query.Balance{AssetRef: asset})
 	}
-	return a, err
+	return a, nil
 }
 
 // Statement returns the account's whole statement of an asset, without its lines, for links to the downloads.

@@ -67,8 +67,7 @@ func (s *site) identified(ctx context.Context, text string) (path string, err er
 		return "/holds/" + address.String(), err
 	}
 	if hash, err := pasted.Hash(text); err == nil {
-		_, err = s.q.Transaction(ctx, hash)
-		return "/transactions/" + hash.String(), err
+		return "/transactions/" + hash.String(), nil // that page also explains a pending or unknown hash
 	}
 	payment, err := s.q.Payment(ctx, text)
 	if _, malformed := errors.AsType[*query.InvalidError](err); malformed {

@@ -26,7 +26,7 @@ func (s *site) routes() []route {
 		{"GET /payments", filtered, indexed(s.payments)},
 		{"GET /payments/{id}", filtered, indexed(s.payment)},
 		{"GET /transactions", filtered, indexed(s.transactions)},
-		{"GET /transactions/{hash}", filtered, indexed(s.transaction)},
+		{"GET /transactions/{hash}", filtered, s.page(s.anyTransaction)},
 		{"GET /transactions/{hash}/proof", denied, s.page(s.proof)}, // a full proof contains the genesis balances
 		{"GET /holds", filtered, indexed(s.holds)},
 		{"GET /holds/{hold}", filtered, indexed(s.hold)},
@@ -35,6 +35,7 @@ func (s *site) routes() []route {
 		{"GET /accounts", denied, indexed(s.accounts)},
 		{"GET /accounts/{account}", checked, indexed(s.account)},
 		{"GET /accounts/{account}/overview", checked, indexed(s.accountUpdate)},
+		{"GET /accounts/{account}/pending", checked, s.page(s.pending)},
 		{"GET /accounts/{account}/statement", checked, indexed(s.statement)},
 
 		{"GET /assets", filtered, indexed(s.assets)},

@@ -92,6 +92,9 @@ func (s *site) search(r *http.Request) (*view, error) {
 			d.Payments = withQuery("/payments", "reference", text)
 		}
 	}
+	if hash, ok := query.HashIn(text); ok && len(d.Hits) == 0 { // the transaction may be pending
+		return &view{location: "/transactions/" + hash.String()}, nil
+	}
 	d.More = found.More
 	if path, ok := redirectTarget(d.Hits); ok {
 		return &view{location: path}, nil

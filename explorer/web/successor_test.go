@@ -31,7 +31,7 @@ func TestSuccessorNamesItsPredecessor(t *testing.T) {
 		api.Prefix + "/status":                  identity,
 		"/transactions/" + missing:              notListed,
 		api.Prefix + "/transactions/" + missing: notListed,
-		"/search?q=" + missing:                  notListed,
+		"/search?q=nothinglikethis":             notListed,
 		"/payments":                             notListed,
 		"/transactions?reference=PAID":          notListed,
 		alice + "/statement?asset=COIN":         notListed,

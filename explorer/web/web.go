@@ -42,6 +42,8 @@ type Options struct {
 	Queries *query.Reader
 	// Proofs supplies receipt proofs. If it is nil, no proofs are available.
 	Proofs explorer.Prover
+	// Mempool supplies pending transactions. If it is nil, the node counts as unavailable.
+	Mempool explorer.Mempool
 	// OpenAPI is the document that the reference page displays.
 	OpenAPI *huma.OpenAPI
 	// BasePath is the path under which a reverse proxy publishes the pages, such as /ledger. It is empty by default.
@@ -62,6 +64,7 @@ type site struct {
 	files    *files
 	openAPI  *huma.OpenAPI
 	proofs   explorer.Prover
+	mempool  explorer.Mempool
 	root     string // Options.BasePath
 	operator string // Options.OperatorName
 	log      *slog.Logger
@@ -86,7 +89,7 @@ func newSite(o Options) *site {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &site{
 		q: o.Queries, names: &names{q: o.Queries}, files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
-		root: o.BasePath, operator: o.OperatorName, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
+		root: o.BasePath, operator: o.OperatorName, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames, mempool: o.Mempool,
 	}
 	s.pages = parsePages(s.functions())
 	s.unusedPages = sync.OnceValue(func() pageSet { return parsePages(s.functions()) })
@@ -246,10 +249,14 @@ type notFoundError struct{ status *query.Status }
 
 func (*notFoundError) Error() string { return query.ErrNotFound.Error() }
 
+func (e *notFoundError) coverage() string {
+	return query.AsOf{Height: e.status.Height, Time: e.status.BlockTime}.Coverage()
+}
+
 // notFoundError.reason returns the text of the 404 page. It never claims that the object does not exist,
 // because the index may be lagging.
 func (e *notFoundError) reason(r *http.Request) string {
-	coverage := query.AsOf{Height: e.status.Height, Time: e.status.BlockTime}.Coverage()
+	coverage := e.coverage()
 	if isCustomer(r) {
 		return "Nothing in your accounts matches this link: " + coverage + ". The item may be pending or in a later block, " +
 			"may concern only other accounts, or may not exist. This does not prove that a payment failed, " +
@@ -257,7 +264,7 @@ func (e *notFoundError) reason(r *http.Request) string {
 	}
 	if strings.HasPrefix(r.URL.Path, "/transactions/") {
 		return "This transaction is not in the index: " + coverage + ". It may be pending or in a later block. " +
-			"This does not prove that a payment failed, so check its outcome with a node before you pay again."
+			"This does not prove that nothing was paid, so check its outcome with a node before you pay again."
 	}
 	return "The requested item is not in the index: " + coverage + ". It may be in a later block, or may not exist on this network."
 }

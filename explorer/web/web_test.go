@@ -216,7 +216,7 @@ func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
 				t.Errorf("%s: it stands there as it was written", target)
 			case w.Code >= 400:
 				refused++
-				if !strings.Contains(page, "class=\"lead\"") {
+				if !strings.Contains(page, `class="lead"`) && !strings.Contains(page, `class="verdict note"`) {
 					t.Errorf("%s: %d without a reason", target, w.Code)
 				}
 			}

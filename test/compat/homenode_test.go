@@ -163,12 +163,24 @@ var corrected = map[string]map[string]string{
 	"0.2.0": {
 		`ledger_getAsset["EUR"]`: uncountedHolds,
 		`ledger_listAssets[]`:    uncountedHolds,
+
+		"/api/v1/transactions/0x2ec0fbf995efd60bbb5794b5c22d609d0a194f11c86c5aae81317d07afd06364": zeroPayer,
 	},
 	"0.3.0": {
 		`ledger_getAsset["EUR"]`: uncountedHolds,
 		`ledger_listAssets[]`:    uncountedHolds,
+
+		"/api/v1/transactions/0x595ff3469c778d815e1c54f17466a452b2450edf44aaaf45f0a33d8e5c95eef4": zeroPayer,
+	},
+	"0.4.0": {
+		"/api/v1/transactions/0xdb203d4dcec1517e6570bd5327f060e4e6826e9e59acb8cbd2d4844e2aeaac43": zeroPayer,
+	},
+	"0.5.0": {
+		"/api/v1/transactions/0x9e2c12be9ac87b32760b73a37166193f82523a8de0f0a3af712ef4016d98cf03": zeroPayer,
 	},
 }
+
+const zeroPayer = "the body of a wallet's transfer had the zero address as its payer"
 
 const uncountedHolds = "an asset that was listed or found by its symbol always had 0 open holds"
 

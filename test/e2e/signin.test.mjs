@@ -128,7 +128,10 @@ test("a missing account's page reloads after a first payment that arrived while 
   await signIn(page, staffKey);
   await shows(page, "Not found in the index");
   await pay({ address, amount: "3", reference: "FIRST" });
-  await page.evaluate(() => (document.hidden = false));
+  await page.evaluate(() => {
+    document.hidden = false;
+    document.dispatchEvent(new Event("visibilitychange"));
+  });
   await shows(page, "FIRST");
   await page.context().close();
 });

@@ -242,7 +242,7 @@ func fieldsOf(document string) map[string]any {
 func (s *survey) checkPartial(t *testing.T) {
 	for tx, want := range map[*ledger.Tx]bool{s.largeBatch: true, s.exchange: true, s.shared[0]: false} {
 		path := api.Prefix + "/transactions/" + tx.Hash.String()
-		texts := []string{path, path + "/receipt", api.Prefix + "/payments/" + s.paidBy(tx).payment}
+		texts := []string{path, path + "/receipt", path + "/status", api.Prefix + "/payments/" + s.paidBy(tx).payment}
 		for _, method := range []string{
 			"ledger_getReceipt", "ledger_waitReceipt", "ledger_getTransaction", "eth_getTransactionReceipt", "eth_getTransactionByHash",
 		} {

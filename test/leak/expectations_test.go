@@ -51,7 +51,7 @@ var showsPayments = []string{
 	"ledger_getReceipt", "ledger_getTransaction", "ledger_getHistory", "ledger_listDebits", "ledger_getHold", "ledger_subscribe receipts", liveStream,
 	"GET /api/v1/payments", "GET /api/v1/payments.csv", "GET /api/v1/accounts/{account}/statement.xml", "GET /api/v1/holds",
 	"GET /{$}", "GET /payments", "GET /transactions/{hash}", "GET /accounts/{account}/statement",
-	"GET /api/v1/transactions/{hash}/legs.csv",
+	"GET /api/v1/transactions/{hash}/legs.csv", "GET /api/v1/transactions/{hash}/status",
 }
 
 // showsOwnName lists entries that must show the customer's name from the address book.

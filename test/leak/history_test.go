@@ -60,6 +60,8 @@ func (c *chain) pendingTransactions() {
 		c.ownPending,
 		c.partial(transfer(c.secretLeg(employer, stranger, c.eur), leg(employer, customer, c.eur, 1300)), employer),
 		c.secret(transfer(c.secretLeg(supplier, merchant, c.eur)), supplier),
+		c.secret(transfer(c.secretLeg(supplier, customer, c.eur)), supplier), // a payee is not a party yet
+		c.partial(transfer(c.secretLeg(supplier, merchant, c.eur), leg(customer, supplier, c.eur, 1350)), supplier, customer),
 	)
 }
 
@@ -91,6 +93,9 @@ func (c *chain) paymentsBlock() {
 		c.whole(transfer(leg(customer, savings, c.eur, 1600), leg(customer, supplier, c.eur, 1700)), customer),
 		c.exchange,
 		c.failing(c.partial(transfer(overdraft(customer, supplier), c.secretLeg(supplier, merchant, c.eur)), supplier, customer)),
+		c.failing(c.partial(transfer(c.secretLeg(supplier, merchant, c.eur), overdraft(customer, supplier)), supplier, customer)),
+		c.failing(c.secret(transfer(c.secretLeg(supplier, customer, c.eur), overdraft(supplier, customer)), supplier)),
+		c.failing(c.hide(c.fromWallet(supplier, overdraft(supplier, customer)))),
 		c.failing(c.whole(transfer(overdraft(customer, supplier)), customer)),
 		c.failing(c.secret(transfer(c.secretLeg(stranger, rival, c.eur), overdraft(stranger, merchant)), stranger)),
 		c.failing(c.partial(transfer(leg(employer, customer, c.eur, 2000), c.secretLeg(employer, rival, c.eur),

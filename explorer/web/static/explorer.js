@@ -123,12 +123,13 @@ async function refreshBanners() {
 // follow calls onBlock with the height and event of each new block, and onConnection when the stream opens or
 // breaks. Browsers reconnect and resume automatically, but give up if the server is down or the response is
 // not a stream. In that case, follow opens a new stream from the newest block, unless the session has ended.
-// `filter` is appended to the stream's query string. follow returns a function that suspends or resumes the stream.
+// `filter` is appended to the stream's query string.
+// A hidden tab has no stream, because over HTTP/1.1 six streams would use all of the browser's connections.
 function follow(onBlock, onConnection = () => {}, filter = "") {
-  let source, suspended = false, newest = 0;
+  let source, newest = 0;
   const connect = () => {
     source?.close();
-    if (suspended) return;
+    if (document.hidden) return;
     newest = Math.max(newest, Number(document.body.dataset.height));
     source = new EventSource(`${ROOT}/api/v1/events?after=${newest}${filter}`);
     source.addEventListener("open", () => onConnection(true));
@@ -142,13 +143,9 @@ function follow(onBlock, onConnection = () => {}, filter = "") {
     });
   };
   connect();
-  addEventListener("pagehide", () => source.close());
+  addEventListener("pagehide", () => source?.close());
   addEventListener("pageshow", (event) => event.persisted && location.reload());
-  return (suspend) => {
-    if (suspend === suspended) return;
-    suspended = suspend;
-    connect();
-  };
+  document.addEventListener("visibilitychange", connect);
 }
 
 // offerNewer shows a link above a list when new blocks arrive. The list itself does not change.
@@ -197,7 +194,7 @@ function keepCurrent(bar) {
   // Notifications are not replayed: after a gap, the first one reports a change, and the page is fetched again.
   const filter = shared ? "" : `&notify=true${account ? `&account=${account}` : ""}`;
   const concernsPage = (event) => shared || JSON.parse(event.data).changed;
-  const suspend = follow((height, event) => concernsPage(event) && (newest = height), (open) => {
+  follow((height, event) => concernsPage(event) && (newest = height), (open) => {
     connected = open;
     bar.hidden &&= !open;
   }, filter);
@@ -220,8 +217,6 @@ function keepCurrent(bar) {
   };
   setInterval(async () => {
     const height = Number(document.body.dataset.height), held = paused || inUse();
-    // Over HTTP/1.1, the streams of six tabs would use all of the browser's connections.
-    if (account) suspend(document.hidden);
     const live = shared ? `Live, block ${whole.format(height)}` : "Live";
     const text = held ? "Paused" : connected ? live : "Reconnecting…";
     if (status.textContent !== text) status.textContent = text;
@@ -239,7 +234,29 @@ function keepCurrent(bar) {
   });
 }
 
+// awaitTransaction reloads the page of a transaction that is not indexed, when its status changes. It polls, because
+// no event announces that a transaction has entered or left the mempool.
+function awaitTransaction({ hash, status }) {
+  const notice = document.getElementById("watching"), watching = "This page updates automatically.";
+  const read = async () => {
+    const response = await request(`/api/v1/transactions/${hash}/status?fields=status`);
+    const body = await response.json(); // a proxy's own 502 is not JSON
+    return response.ok ? body.status : body.status === 502 ? "unavailable" : null;
+  };
+  const poll = async (delay) => {
+    if (document.hidden) return document.addEventListener("visibilitychange", () => poll(REFRESH_MS), { once: true });
+    const latest = await read().catch(() => null);
+    if (latest && latest !== status) return location.reload();
+    notice.textContent = latest ? watching : "The explorer is not responding, so this page may be out of date.";
+    setTimeout(poll, delay, Math.min(IDLE_REFRESH_MS, delay * 1.2));
+  };
+  notice.textContent = watching;
+  setTimeout(poll, REFRESH_MS / 2, REFRESH_MS);
+}
+
 function live() {
+  const awaited = document.getElementById("awaited");
+  if (awaited) return awaitTransaction(awaited.dataset);
   if (!("live" in document.body.dataset) || !window.EventSource) return;
   const bar = document.querySelector(".livebar"), notice = document.getElementById("newer");
   if (bar) keepCurrent(bar);

@@ -143,7 +143,7 @@ func (h *Host) serverOptions(queries *query.Reader) server.Options {
 	o := server.Options{
 		Queries: queries, Proofs: h.o.Source, TrustedProxies: h.o.TrustedProxies, Version: h.o.Version, Log: h.o.Log,
 		KeysFile: config.In(string(h.o.Home), c.KeysFile), AddressBook: config.In(string(h.o.Home), c.AddressBook),
-		OperatorName: c.OperatorName, KeysRequired: h.keysRequired,
+		OperatorName: c.OperatorName, KeysRequired: h.keysRequired, Mempool: h.o.Source,
 	}
 	o.BasePath, _ = config.ParseBasePath(c.BasePath)
 	for _, text := range c.AddressBookViewers {

@@ -1,0 +1,111 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// This file repeats the ledger's checks of a payer. TestSpendableIsWhatTheLedgerAccepts compares the two.
+
+// Restriction is a reason why an account cannot spend all of its available balance.
+type Restriction struct {
+	Reason  string `json:"reason" doc:"A stable name, which docs/EXPLORER.md lists"`
+	Message string `json:"message" doc:"The reason in plain words"`
+}
+
+var (
+	accountRestrictions = map[ledger.AccountStatus]Restriction{
+		ledger.StatusFrozen:          {"accountFrozen", "the account's sponsoring member has frozen it"},
+		ledger.StatusFrozenByNetwork: {"accountFrozen", "the network's members have frozen the account by vote"},
+		ledger.StatusFrozenByBoth:    {"accountFrozen", "both its sponsoring member and the network's members have frozen the account"},
+		ledger.StatusClosed:          {"accountClosed", "the account is permanently closed"},
+	}
+	memberRestrictions = map[ledger.MemberStatus]Restriction{
+		ledger.MemberSuspended: {"memberSuspended", "the account's sponsoring member is suspended"},
+		ledger.MemberRemoved:   {"memberRemoved", "the account's sponsoring member has been removed from the network"},
+	}
+	assetRestrictions = map[ledger.AssetStatus]Restriction{
+		ledger.AssetPaused:           {"assetPaused", "the issuer has paused the asset for all holders"},
+		ledger.AssetPausedByNetwork:  {"assetPaused", "the network's members have paused the asset for all holders"},
+		ledger.AssetPausedByBoth:     {"assetPaused", "both the issuer and the network's members have paused the asset"},
+		ledger.AssetRetired:          {"assetRetired", "the asset is retired, and can only be redeemed"},
+		ledger.AssetRetiredAndPaused: {"assetRetired", "the asset is retired, and the network's members have paused its redemption"},
+	}
+	// A bound key cannot read members. It learns this much from the rejection of its payments.
+	memberInactive = Restriction{"memberInactive", "the account's sponsoring member is suspended or has been removed"}
+	holderFrozen   = Restriction{"holderFrozen", "the issuer has frozen this account's whole balance"}
+)
+
+// restrictionsOf returns the reasons why an account cannot pay in any asset. member is 0 if it has no sponsor.
+func (q *reading) restrictionsOf(account ledger.AccountStatus, member ledger.MemberStatus) []Restriction {
+	list := []Restriction{}
+	if r, ok := accountRestrictions[account]; ok {
+		list = append(list, r)
+	}
+	if r, ok := memberRestrictions[member]; ok {
+		if q.binding() != nil {
+			r = memberInactive
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// restrictionsBefore is like restrictionsOf, with the status that the account's member had before a position.
+func (q *reading) restrictionsBefore(account *store.AccountRecord, end int64) []Restriction {
+	member := recordBefore[store.MemberRecord](q, store.KindMember, account.Member[:], end)
+	return q.restrictionsOf(account.Status, member.Status)
+}
+
+// recordBefore is like versionBefore, but returns an empty record if there is none.
+func recordBefore[T any](q *reading, kind store.RecordKind, key []byte, end int64) *T {
+	record := new(T)
+	q.find("record", "SELECT record FROM versions WHERE kind = ? AND key = ? AND height <= ? ORDER BY height DESC LIMIT 1",
+		[]any{int64(kind), key, int64(store.Position(end - 1).Height())}, store.Record(record))
+	return record
+}
+
+// assetColumn selects a version of the asset of a row d of holdings. Its arguments are store.KindAsset and a height.
+const assetColumn = "coalesce((SELECT v.record FROM versions v WHERE v.kind = ? AND v.key = d.asset AND v.height <= ?" +
+	" ORDER BY v.height DESC LIMIT 1), '{}')"
+
+// addSpendable completes an account's balances before a position, given the records that their assets had then.
+func (q *reading) addSpendable(account crypto.Address, balances []Balance, assets map[crypto.Address]store.AssetRecord, end int64) {
+	general := q.restrictionsBefore(recordBefore[store.AccountRecord](q, store.KindAccount, account[:], end), end)
+	for i := range balances {
+		b := &balances[i]
+		asset, holder := assets[b.Asset], new(store.HolderRecord)
+		retired := asset.Status == ledger.AssetRetired || asset.Status == ledger.AssetRetiredAndPaused
+		if asset.Flags&ledger.FlagFreezable != 0 && !retired {
+			holder = recordBefore[store.HolderRecord](q, store.KindHolder, slices.Concat(b.Asset[:], account[:]), end)
+		}
+		b.restrict(general, asset.Status, holder)
+	}
+}
+
+func (b *Balance) restrict(general []Restriction, asset ledger.AssetStatus, holder *store.HolderRecord) {
+	b.Restrictions, b.FrozenAmount = slices.Clone(general), holder.FrozenAmount
+	if r, ok := assetRestrictions[asset]; ok {
+		b.Restrictions = append(b.Restrictions, r)
+	}
+	if holder.Frozen {
+		b.Restrictions = append(b.Restrictions, holderFrozen)
+	}
+	if rest, ok := b.Available.Sub(b.FrozenAmount); ok && len(b.Restrictions) == 0 {
+		b.Spendable = rest
+	}
+	if !b.FrozenAmount.IsZero() {
+		amount := describe.Decimal(b.FrozenAmount, b.Decimals) + " " + b.Symbol
+		b.Restrictions = append(b.Restrictions, Restriction{"balanceFrozen", "the issuer has frozen " + amount})
+	}
+}
+
+// Blocked returns the part of the available balance that cannot be spent.
+func (b *Balance) Blocked() ledger.Amount {
+	blocked, _ := b.Available.Sub(b.Spendable)
+	return blocked
+}
