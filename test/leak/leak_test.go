@@ -131,14 +131,31 @@ func (s *survey) askIndirectly(direct []*answer) []*answer {
 	overview := call{entry: "GET /overview", text: "/overview"} // the staff's rendering is cached only briefly
 	s.staff.send(overview)
 	answers = append(answers, s.customer.send(overview))
+	submitted := s.ownSubmissions()
 	const depth = 2
 	for range depth {
 		var links []call
 		for _, a := range direct {
 			links = append(links, s.linksOf(a)...)
 		}
+		for i := range links {
+			links[i].implied += " " + submitted[links[i].text]
+		}
 		direct = s.ask(distinct(links, s.bound))
 		answers = append(answers, direct...)
 	}
 	return answers
+}
+
+// ownSubmissions returns what the customer knows about each transaction that it submitted from its own accounts, by
+// the path of the transaction's page. Its probes pay strangers, and its list of pending transactions links to them.
+func (s *survey) ownSubmissions() map[string]string {
+	known, own := map[string]string{}, []string{address(customer).String(), address(savings).String()}
+	for _, c := range s.all {
+		values := strings.Fields(c.implied) // the hash, the body hash, the sender and more; see impliedBy
+		if s.submits(c) && len(values) > 2 && slices.Contains(own, values[2]) {
+			known["/transactions/"+values[0]] = c.implied
+		}
+	}
+	return known
 }
