@@ -110,7 +110,7 @@ func everyOperation(t *testing.T, base string) {
 		notTimed := name == "/events" || // a stream
 			name == "/assets/{asset}/holders.csv" || // streams every holder
 			name == "/allowances" || // the generated chain has none
-			strings.HasSuffix(name, "proof") // made by a node, of which there is none here
+			strings.HasSuffix(name, "proof") || strings.HasSuffix(name, "/pending") // made by a node, of which there is none here
 		if operations[name] == nil && !notTimed {
 			t.Errorf("nobody asks for %s", path)
 		}

@@ -85,6 +85,7 @@ var operations = map[string]func(*asker) string{
 	"/transactions/{hash}":          func(a *asker) string { return "/transactions/" + a.tx() },
 	"/transactions/{hash}/events":   func(a *asker) string { return "/transactions/" + a.tx() + "/events" },
 	"/transactions/{hash}/legs.csv": func(a *asker) string { return "/transactions/" + a.tx() + "/legs.csv" },
+	"/transactions/{hash}/status":   func(a *asker) string { return "/transactions/" + a.tx() + "/status" },
 	"/transactions/{hash}/receipt":  func(a *asker) string { return "/transactions/" + a.tx() + "/receipt" },
 	"/members":                      func(*asker) string { return "/members" },
 	"/members/{member}":             func(a *asker) string { return "/members/" + a.member() },

@@ -100,8 +100,10 @@ test("a wallet's link follows a payment from no record, through pending, to its 
   refused = await call(rpc, "eth_sendRawTransaction", await sign(1, 7000)); // the balance covers only one of them
   await shows(page, "Pending transaction");
   for (const site of [standalone, embedded]) {
-    await openPendingOfPayer(site);
-    await shows(page, "has been pending for");
+    await until("the payment is listed", async () => { // on a stalled machine, the explorer's call to its node can time out
+      await openPendingOfPayer(site);
+      return (await page.locator("#pending").textContent()).includes("has been pending for");
+    });
     if (site === embedded) await inspect("pending-list");
     await page.locator(`#pending a[href$="${hash}"]`).click();
     await shows(page, new RegExp(`A request for 60.00 USD from .*${payer.address}.* to .*${payee.address}`, "s"));
