@@ -96,7 +96,9 @@ func TestLaggingIndex(t *testing.T) {
 				}
 			}
 		}
-		if strings.Contains(path, "{hash}") {
+		if strings.HasSuffix(path, "{hash}/status") {
+			wantHeight(t, base, h.get(base), http.StatusOK, 1) // "unknown" is a status
+		} else if strings.Contains(path, "{hash}") {
 			w := h.get(base)
 			wantHeight(t, base, w, http.StatusNotFound, 1)
 			if !strings.Contains(w.Body.String(), "does not prove that a payment failed") {
