@@ -126,6 +126,7 @@ type sample struct {
 	usage                  // until the nodes are idle again
 	elapsed  time.Duration // until the explorer has indexed the last transfer
 	blocks   uint64
+	traffic  traffic
 	recovery time.Duration // the mean CPU time of a signature recovery during the load
 }
 
@@ -161,6 +162,10 @@ func (r *run) observe(ctx context.Context, generate func() (*bench.Result, error
 	if err != nil {
 		return s, err
 	}
+	earlier, err := r.net.traffic(ctx, nil)
+	if err != nil {
+		return s, err
+	}
 	profiled := func() error { return nil }
 	if r.profiles != "" {
 		profiled = r.net.profile(ctx, r.profiles, r.name)
@@ -174,6 +179,9 @@ func (r *run) observe(ctx context.Context, generate func() (*bench.Result, error
 	}
 	s.elapsed, s.blocks, s.recovery = time.Since(began), last-first, timer.stop()
 	if err != nil {
+		return s, err
+	}
+	if s.traffic, err = r.net.traffic(ctx, earlier); err != nil {
 		return s, err
 	}
 	s.usage, err = r.net.awaitIdle(ctx)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tallystick/tallystick/client/bench"
 )
@@ -66,13 +67,13 @@ func (r *run) saturate(ctx context.Context, transfers int) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append([]figure{
+	return slices.Concat([]figure{
 		{"Transfers/s", s.rate()},
 		{"Transfers/s, without waiting for the explorer", s.TransfersPerSecond},
 		{"Transfers per block", float64(transfers) / float64(s.blocks)},
 		{"p50, ms", s.LatencyMs.P50}, {"p99, ms", s.LatencyMs.P99},
 		{"Peak memory of a process, MiB", float64(s.peak >> 20)},
-	}, s.costs("transfer", transfers)...), nil
+	}, s.costs("transfer", transfers), s.traffic.figures(transfers)), nil
 }
 
 // throttled runs a load while the nodes are limited to a third of the CPU.
