@@ -17,6 +17,7 @@ import (
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cometcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/evidence"
+	"github.com/cometbft/cometbft/libs/bits"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/conn"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
@@ -91,7 +92,10 @@ type peerReactor struct {
 func (r *peerReactor) Receive(e p2p.Envelope) {
 	switch m := e.Message.(type) {
 	case *cmtcons.NewValidBlock:
-		r.f.sent.Delete(string(m.BlockPartSetHeader.Hash))
+		var has bits.BitArray
+		if has.FromProto(m.BlockParts); !has.IsFull() { // otherwise it is an acknowledgement
+			r.f.sent.Delete(string(m.BlockPartSetHeader.Hash))
+		}
 	case *bcproto.BlockRequest:
 		r.f.requested.Store(true)
 		if r.f.serve != nil {

@@ -15,7 +15,7 @@ func (e *Engine) installAmendments(o Options, txs mempool.Mempool) {
 		ChainID: o.Genesis.ChainID, WALFile: e.Config.Consensus.WalFile(), Metrics: e.metrics.consensus, Registry: o.Registry,
 		Executor: e.newExecutor(txs, e.screen.ConsensusPool()), Validate: e.Executor().ValidateBlockSkipLastCommit,
 		AcceptsParts: e.screen.AcceptsParts, VoteAdded: e.screen.RenewAllowances, OwnBlock: e.legacyMedianBlock,
-		Absent: e.presence.Absent, Proposing: e.Reactor.StartRound, Panicked: e.recordPanic,
+		Absent: e.presence.Absent, Proposing: e.Reactor.StartRound, PartAdded: e.Reactor.PartAdded, Panicked: e.recordPanic,
 	})
 }
 

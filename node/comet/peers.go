@@ -44,6 +44,9 @@ func (e *Engine) Peers() []p2p.Peer { return e.node.Switch().Peers().Copy() }
 // ValidatorOf returns the consensus address with which a peer claims to vote, or nil.
 func (e *Engine) ValidatorOf(id p2p.ID) []byte { return e.presence.ValidatorOf(id) }
 
+// Meshed reports whether a peer and this node are both connected directly to every reachable validator.
+func (e *Engine) Meshed(id p2p.ID) bool { return e.presence.Meshed(id) }
+
 // Relay sends this validator's votes and proposals to its peers, and controls gossip, until ctx ends.
 func (e *Engine) Relay(ctx context.Context) {
 	e.Reactor.Run(ctx, e.node.EventBus())

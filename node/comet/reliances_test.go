@@ -90,6 +90,11 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"relay.Reactor.AddPeer, backend.peerOf", "consensus/reactor.go", `peer.Set(types.PeerStateKey, peerState)`},
 	{"relay.session", "consensus/reactor.go", `go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(peer, peerState)
 		… gossipDataRoutine( … !peer.IsRunning() … gossipVotesRoutine( … !peer.IsRunning() … queryMaj23Routine( … !peer.IsRunning()`},
+	{"relay.recipient", "consensus/reactor.go", `peerState := NewPeerState(peer) … if ps.SendPartSetHasPart(part, prs) || continueLoop {
+		… func (ps *PeerState) SendPartSetHasPart( … if ps.peer.Send( … Height: prs.Height, … }) { ps.SetHasProposalBlockPart(`},
+	{"relay.Reactor.PartAdded", "consensus/reactor.go", `case *NewValidBlockMessage: ps.ApplyNewValidBlockMessage(msg) case
+		… if ps.PRS.Round != msg.Round && !msg.IsCommit { return }
+		ps.PRS.ProposalBlockPartSetHeader = msg.BlockPartSetHeader ps.PRS.ProposalBlockParts = msg.BlockParts }`},
 	{"relay.broadcaster", "consensus/reactor.go", `conR.Switch.BroadcastAsync(p2p.Envelope{ ChannelID: StateChannel, Message: nrsMsg,
 		… msg := &cmtcons.HasVote{ … conR.Switch.TryBroadcast(`},
 	{"reactor.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},

@@ -52,7 +52,7 @@ func Heights(e *comet.Engine) map[string]ledger.Height {
 // InstallReactors adds transaction gossip, keepalives, header exchange and the tracking of pruned
 // peers to an engine that has not started. The `height` function returns the committed height.
 func InstallReactors(e *comet.Engine, a *app.Application, height func() ledger.Height, r *prometheus.Registry) {
-	txs := gossip.New(a, e.Syncing, r)
+	txs := gossip.New(e.Switch().NodeInfo().ID(), e, a, e.Syncing, r)
 	txs.SetLogger(e.Log)
 	e.SetReactor(comet.MempoolReactor, txs)
 	e.SetReactor("KEEPALIVE", keepalive.New(height))

@@ -29,6 +29,23 @@ func TestRatioIsTheMedianOfThePairs(t *testing.T) {
 	}
 }
 
+func TestTrafficSumsTheReceivedBytesOfAllNodes(t *testing.T) {
+	const metrics = `# TYPE cometbft_p2p_message_receive_bytes_total counter
+cometbft_p2p_message_receive_bytes_total{chain_id="a",message_type="consensus_BlockPart"} 1.5e+06
+cometbft_p2p_message_receive_bytes_total{chain_id="a",message_type="consensus_HasVote"} 500000
+cometbft_p2p_message_send_bytes_total{chain_id="a",message_type="consensus_BlockPart"} 7
+`
+	sum := traffic{}
+	for range 2 {
+		if err := sum.add(metrics); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := sum.figures(1000); got[0].value != 4 || got[2].value != 3 {
+		t.Errorf("got %v, want 4 KB, of which 3 are block parts", got)
+	}
+}
+
 func TestFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 saturated-16 batches-4 new-payees-1 light-4 down-4 light-16",

@@ -40,6 +40,8 @@ type Options struct {
 	Validate func(sm.State, *types.Block) error
 	// AcceptsParts reports whether consensus may keep the parts of a proposed block, and decode them once they are complete.
 	AcceptsParts func(*types.PartSet) bool
+	// PartAdded is called after AcceptsParts, if consensus keeps the parts. It must not block or change the state.
+	PartAdded func(*cstypes.RoundState)
 	// OwnBlock returns a new block to propose, or nil if consensus should build the block itself.
 	OwnBlock func() (*types.Block, *types.PartSet)
 	// Absent reports whether a validator is known to be unable to propose.

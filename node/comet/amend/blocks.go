@@ -48,7 +48,9 @@ func (c *Consensus) partAdded() {
 	if !c.o.AcceptsParts(parts) || outvoted {
 		c.emptied = types.NewPartSetFromHeader(parts.Header())
 		rs.ProposalBlockParts = c.emptied
+		return
 	}
+	c.o.PartAdded(rs)
 }
 
 // isVariant reports whether a block has the hash in an ID, but other parts. The block may be nil, and the ID zero.

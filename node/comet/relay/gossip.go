@@ -16,8 +16,6 @@ const (
 	lateAfter = 500 * time.Millisecond
 	// gossipFor is how long gossip continues after it was last needed, so that it does not restart for each block.
 	gossipFor = 250 * time.Millisecond
-	// reviewInterval is how often the need for gossip is checked between this validator's votes.
-	reviewInterval = 100 * time.Millisecond
 )
 
 // SetProposeTimeout makes gossip resume after half of the given timeout_propose, if that is less than the default of
@@ -26,6 +24,16 @@ func (r *Reactor) SetProposeTimeout(timeout time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lateAfter = min(lateAfter, timeout/2)
+}
+
+// late returns how long a height may take before all connections gossip. The caller must hold mu.
+func (r *Reactor) late() time.Duration { return cmp.Or(r.lateAfter, lateAfter) }
+
+// reviewInterval returns how often the need for gossip is checked between this validator's votes.
+func (r *Reactor) reviewInterval() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return max(r.late()/5, retryInterval)
 }
 
 // progress is this node's position in consensus.
@@ -75,7 +83,7 @@ func (r *Reactor) review(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, l := range r.links {
-		if !r.peers.Meshed(id) || r.progress.needsGossip(l.state.GetHeight(), now, cmp.Or(r.lateAfter, lateAfter)) {
+		if !r.peers.Meshed(id) || r.progress.needsGossip(l.state.GetHeight(), now, r.late()) {
 			l.needed = now
 		}
 		switch wanted := now.Sub(l.needed) < gossipFor; {

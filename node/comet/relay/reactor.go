@@ -6,6 +6,7 @@
 //
 //   - A validator pushes its own votes and small proposals to each peer as soon as the peer is ready (push.go).
 //   - CometBFT's gossip runs on a connection only while pushing is not enough (gossip.go).
+//   - A node acknowledges a block, and gives its proposer a head start before relaying it (parts.go).
 //   - A node that knows the decided block but lacks it tells its peers, which gossip omits (decision.go).
 //   - A peer in an earlier round gets the votes that let it skip to the current round (rounds.go).
 //   - A locked node sends its peers the majority that releases their earlier locks (lock.go).
@@ -38,9 +39,10 @@ type Reactor struct {
 	mu       sync.Mutex // guards the fields below, and the links' fields
 	links    map[p2p.ID]*link
 	progress progress
-	skipped  map[p2p.ID]position // the latest distant round that each peer of an earlier release was sent
-	turn     position            // the latest round in which this validator was the proposer
-	own      []ownMessage        // the latest messages, oldest first
+	skipped  map[p2p.ID]position   // the latest distant round that each peer of an earlier release was sent
+	turn     position              // the latest round in which this validator was the proposer
+	own      []ownMessage          // the latest messages, oldest first
+	arrivals map[position]*arrival // of the last two heights
 
 	lateAfter time.Duration // overrides the constant unless it is 0
 }
@@ -49,6 +51,7 @@ type Reactor struct {
 type link struct {
 	peer   p2p.Peer
 	state  *consensus.PeerState
+	round  peerRound
 	pushed uint64    // the number of the last own message that was sent or skipped
 	gossip *session  // nil while gossip is stopped
 	needed time.Time // when gossip was last needed
@@ -70,7 +73,7 @@ type Peers struct {
 func New(r *consensus.Reactor, state *consensus.State, address types.Address, peers Peers) *Reactor {
 	return &Reactor{
 		Reactor: r, consensus: state, address: address, peers: peers, startGossip: r.AddPeer,
-		links: map[p2p.ID]*link{}, skipped: map[p2p.ID]position{},
+		links: map[p2p.ID]*link{}, skipped: map[p2p.ID]position{}, arrivals: map[position]*arrival{},
 	}
 }
 
@@ -92,7 +95,7 @@ func (r *Reactor) Run(ctx context.Context, bus *types.EventBus) {
 
 // follow returns when ctx ends, or when CometBFT cancels the subscription because it is read too slowly.
 func (r *Reactor) follow(ctx context.Context, votes types.Subscription) {
-	for tick := time.Tick(reviewInterval); ; {
+	for tick := time.Tick(r.reviewInterval()); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -150,6 +153,7 @@ func (r *Reactor) received(e p2p.Envelope) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if l := r.links[e.Src.ID()]; l != nil {
+			l.round.update(l.state.GetRoundState(), time.Now())
 			l.push(r.own)
 		}
 	case *cmtcons.Proposal:

@@ -8,6 +8,8 @@
 //   - A node does not forward a transaction that came from a peer. If the transaction stays pending,
 //     the node announces its hash, and peers that lack the transaction request it.
 //     This covers gaps in the mesh.
+//   - If a busy member's transaction came from a peer that is connected to every validator, only a few
+//     validators get its hash promptly. The others get it later, if it is still pending (announce.go).
 //   - A node sends a greeting when it connects or finishes block sync. The peer responds with the
 //     hashes of all its pending transactions, and the node requests the missing ones.
 //

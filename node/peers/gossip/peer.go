@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// relayAfter delays the announcement of a transaction that came from a peer. By then, most
-	// transactions are committed or have reached the other peers directly.
-	relayAfter = 250 * time.Millisecond
 	// greetInterval is the minimum time between greetings to a peer, and announceAllInterval the minimum
 	// time between responses to its greetings.
 	greetInterval       = 2 * time.Second
@@ -49,10 +46,11 @@ type peer struct {
 	sent             uint64    // sequence number up to which clients' transactions were sent
 	backlog          *backlog  // nil unless the connection is congested
 	answerNext       bool      // the next message is reserved for its requests
-	announced        uint64    // sequence number up to which hashes were announced
-	joined           uint64    // sequence number at its last greeting; earlier hashes are announced without delay
 	lastGreeted      time.Time // when this node last greeted it
 	lastAnnouncedAll time.Time // when this node last answered its greeting
+
+	told         announcements
+	postponement time.Duration // the age at which postponed hashes are announced to it; 0 if none are postponed
 }
 
 // newPeer returns the state of a new peer, with a greeting scheduled.
@@ -153,6 +151,7 @@ func (r *Reactor) serveAll(now time.Time) {
 	r.mu.Lock()
 	peers := slices.Collect(maps.Values(r.peers))
 	r.mu.Unlock()
+	r.schedule(peers)
 	for _, p := range peers {
 		r.greet(p, now)
 		r.serve(p, now)
@@ -180,9 +179,9 @@ func (r *Reactor) greet(p *peer, now time.Time) {
 func (r *Reactor) serve(p *peer, now time.Time) {
 	if p.greeted.Load() && now.Sub(p.lastAnnouncedAll) >= announceAllInterval {
 		p.greeted.Store(false)
-		p.ready, p.lastAnnouncedAll, p.announced = true, now, 0
+		p.ready, p.lastAnnouncedAll = true, now
 		p.sent = r.pool.WaitingAfter(math.MaxUint64, nil)
-		p.joined = p.sent
+		p.told = announcements{joined: p.sent}
 		p.backlog = nil
 	}
 	if p.ready && r.sendTxs(p) {
@@ -270,28 +269,4 @@ func (r *Reactor) batch(after uint64) (*Message, uint64) {
 		return nil, next
 	}
 	return newTxs(txs), next
-}
-
-// announce sends a peer the hashes of two kinds of transactions: those that came from other peers and have
-// been pending for relayAfter, and all that were pending at this peer's last greeting.
-func (r *Reactor) announce(p *peer, now time.Time) {
-	for {
-		var hashes []crypto.Hash
-		next := r.pool.WaitingAfter(p.announced, func(w app.Waiting) bool {
-			old := w.Seq <= p.joined
-			if !old && now.Sub(w.Since) < r.relayAfter || len(hashes) == maxHashes {
-				return false
-			}
-			if w.Peer != string(p.id) && (old || w.Peer != "") {
-				hashes = append(hashes, w.Tx.Hash)
-			}
-			return true
-		})
-		if len(hashes) > 0 && !p.try(newHashes(kindHave, hashes)) {
-			return
-		}
-		if p.announced = next; len(hashes) < maxHashes {
-			return
-		}
-	}
 }

@@ -51,6 +51,8 @@ const (
 // Reactor gossips one node's transactions. Create it with New.
 type Reactor struct {
 	reactor.Base
+	self    p2p.ID
+	mesh    Mesh
 	pool    Pool
 	syncing func() bool
 	queue   *queue
@@ -64,11 +66,11 @@ type Reactor struct {
 	peers map[p2p.ID]*peer // guarded by mu
 }
 
-// New returns a reactor for pool. The `syncing` function reports whether the node is in block sync, during
-// which the reactor drops peers' transactions.
-func New(pool Pool, syncing func() bool, metrics prometheus.Registerer) *Reactor {
+// New returns a reactor for the node with the ID `self`. The `syncing` function reports whether the node is in block
+// sync, during which the reactor drops peers' transactions.
+func New(self p2p.ID, mesh Mesh, pool Pool, syncing func() bool, metrics prometheus.Registerer) *Reactor {
 	r := &Reactor{
-		pool: pool, syncing: syncing, queue: newQueue(), wake: make(chan struct{}, 1),
+		self: self, mesh: mesh, pool: pool, syncing: syncing, queue: newQueue(), wake: make(chan struct{}, 1),
 		peers: make(map[p2p.ID]*peer), relayAfter: relayAfter, workers: runtime.GOMAXPROCS(0),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tallystick_node_gossip_dropped_total",

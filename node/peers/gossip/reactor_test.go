@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"net"
@@ -172,7 +173,7 @@ func newPatientMember(t *testing.T, relay time.Duration) *member {
 
 func newMemberWith(t *testing.T, configure func(*Reactor)) *member {
 	m := &member{pool: newListPool()}
-	m.Reactor = New(m.pool, m.syncing.Load, prometheus.NewRegistry())
+	m.Reactor = New("", meshView{}, m.pool, m.syncing.Load, prometheus.NewRegistry())
 	m.workers = max(m.workers, 2) // the race detector needs several, although it runs on one processor
 	configure(m.Reactor)
 	if err := m.Start(); err != nil {
@@ -191,7 +192,12 @@ type link struct {
 	room atomic.Int64 // messages that it takes before it is busy; 0: any number
 	txs  atomic.Int64 // that were sent on it
 	asks atomic.Int64 // messages about hashes that were sent on it
+
+	hashes atomic.Int64 // in those messages
 }
+
+// ID implements p2p.Peer. It is random unless the other end has an ID.
+func (l *link) ID() p2p.ID { return cmp.Or(l.to.self, l.Peer.ID()) }
 
 // TrySend implements p2p.Peer.
 func (l *link) TrySend(e p2p.Envelope) bool {
@@ -209,6 +215,7 @@ func (l *link) TrySend(e p2p.Envelope) bool {
 	l.txs.Add(int64(len(m.txs)))
 	if len(m.hashes) > 0 {
 		l.asks.Add(1)
+		l.hashes.Add(int64(len(m.hashes)))
 	}
 	l.to.Receive(p2p.Envelope{Src: l.back, ChannelID: e.ChannelID, Message: m})
 	if l.room.Load() > 0 && l.room.Add(-1) == 0 {

@@ -15,13 +15,14 @@ const (
 	Refusal    Kind = "refusal"
 	Pause      Kind = "pause"
 	Lag        Kind = "lag"
+	Relay      Kind = "relay"
 	Halt       Kind = "halt"
 	Livelock   Kind = "livelock"
 	Crash      Kind = "crash"
 )
 
 // Kinds lists every kind of failure.
-var Kinds = []Kind{DoubleSign, Lock, NoMajority, Fork, Refusal, Pause, Lag, Halt, Livelock, Crash}
+var Kinds = []Kind{DoubleSign, Lock, NoMajority, Fork, Refusal, Pause, Lag, Relay, Halt, Livelock, Crash}
 
 // Failure is a violation of safety or liveness.
 type Failure struct {

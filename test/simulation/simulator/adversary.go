@@ -30,6 +30,7 @@ type offer string
 
 const (
 	withheld   offer = "withheld"
+	omitted    offer = "omitted"     // nothing, but honest nodes may relay the block
 	fresh      offer = "fresh"       // a new block
 	rival      offer = "rival"       // another new block
 	variant    offer = "variant"     // the fresh block's header with other parts

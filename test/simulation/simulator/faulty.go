@@ -168,7 +168,7 @@ func (a *adversary) pull(r *round, to *member, t tactic) {
 // propose sends a proposal and its block, if a faulty member is the round's proposer.
 func (a *adversary) propose(r *round, to *member, o offer) {
 	from := a.faultyMember(r.proposer(0))
-	if from == nil || o == withheld {
+	if from == nil || o == withheld || o == omitted {
 		return
 	}
 	c := a.once(from, to, r, cmtproto.ProposalType, "")

@@ -41,7 +41,7 @@ func (w *world) maintainLinks() {
 
 func (w *world) reachable(honest, other *member) bool {
 	switch {
-	case honest.process == nil:
+	case honest.process == nil || w.cut[[2]*member{honest, other}]:
 		return false
 	case slices.Contains(w.faulty, other):
 		return !other.stayDown

@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/test/simulation/checker"
 )
 
-// scenario generates a period of faults. It asserts nothing, and may miss its aim: the same checks apply to every episode.
+// scenario generates a period of faults. It may miss its aim, and the same checks apply to every episode. Only
+// selectiveProposer adds a check.
 type scenario struct {
 	name   string
 	weight int // its share of the episodes
@@ -32,6 +33,7 @@ var scenarios = []scenario{
 	{"skipped-majority", 6, (*world).skippedMajority},
 	{"rival-locks", 6, (*world).rivalLocks},
 	{"hidden-decision", 8, (*world).hiddenDecision},
+	{"selective-proposer", 4, (*world).selectiveProposer},
 }
 
 // chooseScenario returns the named scenario, or a random one if the name is empty.

@@ -77,7 +77,8 @@ type world struct {
 	honest, faulty []*member
 	twins          []*member // empty, or two nodes that replace the first faulty member
 	links          map[[2]*member]*link
-	adversary      *adversary // nil while the faulty members are silent
+	cut            map[[2]*member]bool // pairs that cannot connect, with the same keys as links
+	adversary      *adversary          // nil while the faulty members are silent
 	tinyWAL        bool
 	lastMove       time.Time // when an honest validator last changed its step
 }
@@ -110,6 +111,7 @@ func newWorld(o options, log *journal) *world {
 	w := &world{
 		observers: observers{log, checker.New(), &censor{}, roster{}}, dice: dice{rand.New(rand.NewPCG(o.seed, 0))},
 		profile: profileOf(o.seed), dir: o.dir, links: map[[2]*member]*link{}, accounts: layout.DeriveKeys(0, 3),
+		cut: map[[2]*member]bool{},
 	}
 	network := layout.Network{
 		Validators: w.profile.honest + w.profile.faulty, Protocol: ledger.Protocol, Dir: filepath.Join(o.dir, "founders"),

@@ -1,0 +1,162 @@
+package relay
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/libs/log"
+	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/internal/clocktest"
+)
+
+// These tests connect reactors and CometBFT's peer states in one round in which every connection gossips. The proposer is not
+// among the nodes. test/simulation runs whole nodes, but has no sentries or older releases.
+
+const latency, gossipSleep = 10 * time.Millisecond, 25 * time.Millisecond
+
+type site struct {
+	*Reactor
+	id     p2p.ID
+	older  bool // like release 0.5.0, it neither acknowledges nor delays a block
+	meshed bool
+	block  *cstypes.RoundState
+	copies atomic.Int32 // of the block that it has received
+	wires  []*wire
+}
+
+func (s *site) receiveBlock() {
+	if !s.older {
+		s.PartAdded(s.block)
+	}
+	s.copies.Add(1)
+}
+
+// wire is a node's end of a connection.
+type wire struct {
+	p2p.Peer // nil; only the methods below are used
+	to       *site
+	back     *wire
+	state    *consensus.PeerState
+}
+
+func (w *wire) ID() p2p.ID                  { return w.to.id }
+func (w *wire) IsRunning() bool             { return true }
+func (w *wire) Get(string) any              { return w.state }
+func (w *wire) Set(_ string, state any)     { w.state = state.(*consensus.PeerState) }
+func (w *wire) TrySend(e p2p.Envelope) bool { return w.Send(e) }
+
+func (w *wire) Send(e p2p.Envelope) bool {
+	decoded, err := consensus.MsgFromProto(e.Message)
+	if err != nil {
+		panic(err)
+	}
+	time.AfterFunc(latency, func() {
+		if m, ok := decoded.(*consensus.NewValidBlockMessage); ok {
+			w.back.state.ApplyNewValidBlockMessage(m)
+		} else {
+			w.to.receiveBlock()
+		}
+	})
+	return true
+}
+
+type topology []*site
+
+// add adds a node that is connected to the given ones.
+func (nodes *topology) add(meshed bool, peers ...*site) {
+	s := &site{id: p2p.ID(fmt.Sprint(len(*nodes))), meshed: meshed, block: proposed(100)}
+	inner := &consensus.Reactor{}
+	inner.Logger = log.NewNopLogger()
+	s.Reactor = New(inner, nil, types.Address(s.id), Peers{Meshed: func(id p2p.ID) bool {
+		return s.meshed && slices.ContainsFunc(s.wires, func(w *wire) bool { return w.to.id == id && w.to.meshed })
+	}})
+	s.startGossip = func(p2p.Peer) {}
+	for _, peer := range peers {
+		out, in := &wire{to: peer}, &wire{to: s}
+		out.back, in.back = in, out
+		s.connect(out)
+		peer.connect(in)
+	}
+	*nodes = append(*nodes, s)
+}
+
+func (s *site) connect(w *wire) {
+	s.wires = append(s.wires, w)
+	s.AddPeer(s.InitPeer(w))
+	w.state.ApplyNewRoundStepMessage(&consensus.NewRoundStepMessage{Height: 7, Step: cstypes.RoundStepPropose})
+	w.state.SetHasProposal(s.block.Proposal)
+	s.received(p2p.Envelope{Src: w, Message: &cmtcons.NewRoundStep{}})
+}
+
+// gossipFor runs the loop of CometBFT's gossipDataRoutine on every connection.
+func (nodes topology) gossipFor(d time.Duration) {
+	var routines sync.WaitGroup
+	defer routines.Wait()
+	for _, s := range nodes {
+		for _, w := range s.wires {
+			routines.Go(func() {
+				for end := time.Now().Add(d); time.Now().Before(end); {
+					if peer := w.state.GetRoundState(); s.copies.Load() > 0 && !peer.ProposalBlockParts.IsFull() {
+						w.state.SendPartSetHasPart(s.block.ProposalBlockParts.GetPart(0), peer)
+					} else {
+						time.Sleep(gossipSleep)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestEachValidatorOfALateMeshReceivesABlockOnce(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
+		var nodes topology
+		for i := range 15 {
+			nodes.add(true, nodes...)
+			time.AfterFunc(lateAfter+time.Duration(i+1)*latency, nodes[i].receiveBlock)
+		}
+		nodes.gossipFor(4 * lateAfter)
+		for _, s := range nodes {
+			if n := s.copies.Load(); n != 1 {
+				t.Errorf("node %s received the block %d times", s.id, n)
+			}
+		}
+	})
+}
+
+func TestSelectivelySentBlockSpreadsInGeneratedTopologies(t *testing.T) {
+	for seed := range uint64(60) {
+		clocktest.Run(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			var nodes topology
+			public, sentries := 3+random.IntN(13), seed%3 == 0
+			for range public {
+				nodes.add(!sentries || random.IntN(2) == 0, nodes...) // false reports can make sentries seem meshed
+			}
+			for _, s := range nodes[:public] {
+				s.older = seed%2 == 1 && random.IntN(4) == 0
+				if sentries || random.IntN(5) == 0 {
+					nodes.add(false, s) // a validator behind its sentry, or a replica
+				}
+			}
+			for _, i := range random.Perm(public)[:1+random.IntN(2)] {
+				time.AfterFunc(time.Duration(random.Int64N(int64(lateAfter))), nodes[i].receiveBlock)
+			}
+			nodes.gossipFor(lateAfter + 2*(gossipSleep+latency))
+			for _, s := range nodes {
+				if s.copies.Load() == 0 {
+					t.Errorf("seed %d: node %s lacks the block", seed, s.id)
+				}
+			}
+		})
+	}
+}
