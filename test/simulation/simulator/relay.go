@@ -45,7 +45,8 @@ func (w *world) selectiveProposer() {
 		return len(a.rounds) > 1 && w.faultyMember(a.current().proposer(0)) != nil && slices.ContainsFunc(w.honest, started)
 	}
 	delivered := func() bool {
-		return favoured.observed.ProposalBlock != nil && !slices.ContainsFunc(w.honest, func(m *member) bool { return !started(m) })
+		return faultyTurn() && favoured.observed.ProposalBlock != nil &&
+			!slices.ContainsFunc(w.honest, func(m *member) bool { return !started(m) })
 	}
 	if a.until(len(w.roster)+1, faultyTurn) && w.await(w.timeouts.TimeoutPropose/5, delivered) {
 		w.checkRelay(a.current().position, topology)
@@ -79,13 +80,15 @@ func (w *world) reportFaultyPresent() {
 func (w *world) checkRelay(at position, topology string) {
 	t := w.timeouts
 	limit := t.TimeoutPropose/2 + t.TimeoutPropose/10 + t.PeerGossipSleepDuration + 2*maxLatency
-	lacks := func(m *member) bool { return m.observed.ProposalBlock == nil }
+	lacks := func(m *member) bool { return m.observed.Height == at.height && m.observed.ProposalBlock == nil }
 	ended := func() bool { return at.before(positionOf(w.leader())) }
+	if !slices.ContainsFunc(w.honest, lacks) {
+		return
+	}
 	switch {
-	case !slices.ContainsFunc(w.honest, lacks):
 	case !w.await(limit, func() bool { return ended() || !slices.ContainsFunc(w.honest, lacks) }):
 		w.log.fail(report.Failf(report.Relay, "the block of %s has not reached every validator in %s within %s", at, topology, limit))
-	case !ended():
+	case !slices.ContainsFunc(w.honest, lacks):
 		w.log.count("blocks relayed in time in " + topology)
 	}
 }
