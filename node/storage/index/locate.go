@@ -34,9 +34,9 @@ func (w *writer) locate(b *ledger.ExecutedBlock, i int, at []byte) {
 	if w.first[hash] < i {
 		return
 	}
-	known, err := w.db.Has(k)
+	stored, err := w.db.Get(k)
 	w.err = cmp.Or(w.err, err)
-	if !known {
+	if stored == nil || bytes.HasPrefix(stored, height8(b.Height)) { // Undo finds the place that this block wrote
 		w.set(k, at)
 	}
 }

@@ -44,7 +44,7 @@ const (
 // Height 0 is the genesis. An index that starts later (see Start) has the state at its base and the history
 // after it. The value after a block is the last entry at or below that block's height. Dishonest validators
 // could include a transaction again if it did not spend its nonce. Its t key then points to the inclusion that
-// spent the nonce or, if none did, to the first inclusion. testdata/format.golden shows a complete index.
+// spent the nonce or, if none did, to the first inclusion (but see Undo). testdata/format.golden shows a complete index.
 // opening.go lists the additional keys of a successor network, and supplement.go those of payments and debits.
 var keyMeta = []byte{'m'}
 

@@ -150,7 +150,7 @@ func changeBlocks(t *testing.T, x *Index, c *chain) (added []*ledger.Tx) {
 		_, err := x.prune()
 		check(t, err)
 		return nil
-	case choice <= 2 && top > max(x.Base(), 1) && x.unspent == 0:
+	case choice <= 2 && top > max(x.Base(), 1):
 		check(t, x.Undo(c.blocks[top-1]))
 		c.blocks, c.states = c.blocks[:top-1], c.states[:top]
 	}

@@ -34,12 +34,13 @@ func Doubt(dir string) error {
 // The Run method must not be active.
 //
 // To find the keys to delete, Undo indexes the block again on the previous state.
+//
+// If b spent the nonce of a transaction that an earlier block included without spending it, b has overwritten that
+// transaction's place, and only a search of the history could restore it. Undo deletes the place instead. That is safe
+// because b is always indexed again with the same transactions, which records their places whatever their results are.
 func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	if b.Height != x.Height() || b.Height <= x.Base() {
 		return fmt.Errorf("receipt index: it is at block %d and cannot roll back block %d", x.Height(), b.Height)
-	}
-	if x.unspent > 0 { // the block may have overwritten an earlier block's key
-		return fmt.Errorf("receipt index: cannot roll back a block; delete %s to rebuild the index from the blocks", x.dir)
 	}
 	before := b.Height - 1
 	x.writes.reset()
@@ -54,6 +55,7 @@ func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	for _, s := range spaces {
 		x.counts[s.letter] -= w.counts[s.letter]
 	}
+	x.unspent -= min(w.unspent, x.unspent)
 	batch := x.db.NewBatch()
 	defer batch.Close()
 	supplement, err := x.supplementWithout(batch, b.Height, min(x.supplement.Height, before))
@@ -62,7 +64,7 @@ func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	}
 	err = x.writes.deleteFrom(batch)
 	x.writes.reset()
-	w.put(keyMeta, &metaRecord{formatVersion, x.net.Hash, uint64(before), x.counts.list(), 0, x.base.Load()})
+	w.put(keyMeta, &metaRecord{formatVersion, x.net.Hash, uint64(before), x.counts.list(), x.unspent, x.base.Load()})
 	if err = errors.Join(err, w.err, x.writes.into(batch)); err == nil {
 		err = batch.WriteSync()
 	}

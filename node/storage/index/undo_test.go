@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // Each block that is taken back leaves the index as it was before, byte for byte; and a
@@ -59,5 +61,50 @@ func TestUndo(t *testing.T) {
 	defer db.Close()
 	if !sameTable(dump(t, db), before[len(before)-1]) {
 		t.Errorf("the checkpoint in %s has something else", filepath.Join(copied, databaseName))
+	}
+}
+
+func TestUndoWithUnspentNonces(t *testing.T) {
+	c, failed := newChain(t, 1), ledger.TxResult{Code: ledger.CodeUnauthorized}
+	blocks := []*ledger.ExecutedBlock{c.payments(1, 3), c.payments(2, 0), c.payments(3, 3), c.payments(4, 3)}
+	blocks[0].Results[0] = failed
+	last := blocks[3] // repeats an earlier failure, and has a new one twice
+	last.Txs[0], last.Txs[2] = blocks[0].Txs[0], last.Txs[1]
+	last.Results = []ledger.TxResult{failed, failed, failed}
+	x := indexOf(t, t.TempDir(), c)
+	defer x.Close()
+	for _, b := range blocks {
+		before := dump(t, x.db)
+		check(t, x.write(b))
+		after := dump(t, x.db)
+		if check(t, x.Undo(b)); !sameTable(dump(t, x.db), before) {
+			t.Errorf("undoing block %d does not restore the index", b.Height)
+		}
+		if check(t, x.write(b)); !sameTable(dump(t, x.db), after) {
+			t.Errorf("block %d is indexed differently the second time", b.Height)
+		}
+	}
+}
+
+func TestUndoOfARepeatedInclusionLosesNoReceipt(t *testing.T) {
+	c, failed := newChain(t, 1), ledger.TxResult{Code: ledger.CodeUnauthorized}
+	for _, corrected := range []ledger.TxResult{{Code: ledger.Applied}, failed} {
+		first, second := c.payments(1, 1), c.payments(2, 1)
+		first.Results[0], second.Txs[0] = failed, first.Txs[0]
+		dir := t.TempDir()
+		x := indexOf(t, dir, c, first, second)
+		check(t, x.Undo(second))
+		check(t, x.Close())
+		second.Results[0] = corrected
+		x = indexOf(t, dir, c, second)
+		if r, err := x.Receipt(first.Txs[0].Hash); err != nil || r == nil || r.Height != 2 || r.Code != corrected.Code {
+			t.Errorf("receipt %+v, want %v in block 2: %v", r, corrected.Code, err)
+		}
+		if r, err := x.readReceipt(ledger.Place{Height: 1}); err != nil || r.Code != failed.Code {
+			t.Errorf("the first receipt is %+v: %v", r, err)
+		}
+		check(t, x.Close())
+		check(t, Doubt(dir))
+		mustNotWarn(t, dir, c)
 	}
 }

@@ -52,7 +52,7 @@ type writer struct {
 	writes  *sortedBatch
 	height  ledger.Height
 	state   *blockState
-	db      dbm.DB // does not include this block yet
+	db      dbm.DB // includes this block only during Undo
 	counts  keyCounts
 	unspent uint64
 	first   map[crypto.Hash]int // each transaction's first index in the block; nil until locate needs it
