@@ -12,31 +12,46 @@ import (
 
 // load reads the head and history, rebuilds the tree and verifies its root.
 func (s *Store) load() error {
-	raw, err := s.db.Get([]byte{diskHead})
+	h, err := s.loadHistory()
 	if err != nil {
-		return fmt.Errorf("read the head record: %w: %s", err, remedy)
-	}
-	h := head{}
-	if raw == nil {
-		if err := s.checkNoData(); err != nil {
-			return err
-		}
-	} else if h, err = decodeHead(raw); err != nil {
 		return err
 	}
-	records, err := s.loadRecords(h)
-	if err != nil {
-		return fmt.Errorf("height %d: %w", h.height, err)
-	}
-	s.history.Store(&history{head: h, records: records})
 	s.live = newLiveKeys()
 	if s.tree, err = s.rebuild(h.height); err != nil {
 		return fmt.Errorf("height %d: %w: %s", h.height, err, remedy)
 	}
-	if got := s.tree.Root(); got != h.root {
-		return fmt.Errorf("height %d: the table has the root %x, but %x was committed: the table is damaged: %s", h.height, got, h.root, remedy)
-	}
 	s.live.publish()
+	return h.checkRoot(s.tree.Root())
+}
+
+// loadHistory reads and checks the head and the retained roots.
+func (s *Store) loadHistory() (h head, err error) {
+	raw, err := s.db.Get([]byte{diskHead})
+	if err != nil {
+		return h, fmt.Errorf("read the head record: %w: %s", err, remedy)
+	}
+	if raw == nil {
+		err = s.checkNoData()
+	} else {
+		h, err = decodeHead(raw)
+	}
+	if err != nil {
+		return h, err
+	}
+	records, err := s.loadRecords(h)
+	if err != nil {
+		return h, fmt.Errorf("height %d: %w", h.height, err)
+	}
+	s.history.Store(&history{head: h, records: records})
+	return h, nil
+}
+
+// checkRoot compares the root that was computed from the table with the committed root.
+func (h *head) checkRoot(computed [rootBytes]byte) error {
+	if computed != h.root {
+		return fmt.Errorf("height %d: the table has the root %x, but %x was committed: the table is damaged: %s",
+			h.height, computed, h.root, remedy)
+	}
 	return nil
 }
 

@@ -38,14 +38,15 @@ func openPebble(dir string, bufferBytes int64) (db dbm.DB, err error) {
 // without changing anything, if dir is not a store, is damaged, has another format, or does not
 // match its committed root.
 func Open(dir string, o Options) (*Store, error) {
-	s, err := open(dir, o.withDefaults())
+	s, err := open(dir, o.withDefaults(), (*Store).load)
 	if err != nil {
 		return nil, fmt.Errorf("open store %s: %w", dir, err)
 	}
 	return s, nil
 }
 
-func open(dir string, o Options) (*Store, error) {
+// open locks and opens the database, and calls `load` to read it.
+func open(dir string, o Options, load func(*Store) error) (*Store, error) {
 	if o.CacheBytes < 0 || o.ProvableHeights < 0 || o.ProvablePeriod < 0 {
 		return nil, errors.New("options must not be negative")
 	}
@@ -63,7 +64,7 @@ func open(dir string, o Options) (*Store, error) {
 	if s.db, err = o.openDB(dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("database: %w: %s", err, remedy), unlock())
 	}
-	if err := s.load(); err != nil {
+	if err := load(s); err != nil {
 		return nil, errors.Join(err, s.db.Close(), unlock())
 	}
 	if db, ok := s.db.(*pebbledb.DB); ok && o.Failed != nil {

@@ -61,7 +61,7 @@ func edit(tb testing.TB, dir string, do func(db dbm.DB) error) {
 	}
 }
 
-// refused checks that a store cannot be opened, and why; and that trying does
+// refused checks that a store cannot be opened or verified, and why; and that trying does
 // not keep it locked.
 func refused(t *testing.T, dir string, want ...string) {
 	t.Helper()
@@ -72,7 +72,11 @@ func refused(t *testing.T, dir string, want ...string) {
 			t.Errorf("opened, want refusal with %q", want)
 			return
 		}
+		_, _, verifyErr := Verify(dir, Options{}, t.TempDir())
 		for _, w := range append(want, dir) {
+			if verifyErr == nil || !strings.Contains(verifyErr.Error(), w) {
+				t.Errorf("Verify returned %v, which lacks %q", verifyErr, w)
+			}
 			if !strings.Contains(err.Error(), w) {
 				t.Errorf("refused with %q, which lacks %q", err, w)
 			}
@@ -121,6 +125,7 @@ func TestOpenRefusesDamage(t *testing.T) {
 		"key missing":       {func(db dbm.DB) error { return db.DeleteSync([]byte("ta")) }, []string{"height 3", "table is damaged"}},
 		"key too many":      {func(db dbm.DB) error { return db.SetSync([]byte("tc"), []byte("9")) }, []string{"height 3", "table is damaged"}},
 		"empty value":       {func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte{}) }, []string{"height 3", "empty"}},
+		"empty key":         {func(db dbm.DB) error { return db.SetSync([]byte("t"), []byte("9")) }, []string{"key of 0 bytes"}},
 		"root missing":      {func(db dbm.DB) error { return db.DeleteSync(heightKey(diskRoot, 2)) }, []string{"height 3", "root of height 2 is missing"}},
 		"newest root gone":  {func(db dbm.DB) error { return db.DeleteSync(root3) }, []string{"newest entry is height 2"}},
 		"root changed":      {func(db dbm.DB) error { return db.SetSync(root3, make([]byte, 32)) }, []string{"height 3", "head record has the root"}},

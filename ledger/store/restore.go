@@ -11,7 +11,7 @@ import (
 const restoreBatchBytes = 1 << 20
 
 // Restore creates a store at height h in dir. If dir already exists, it must be empty. The `fill` callback must
-// pass each key and value to its `set` argument, which may retain them. The next Open verifies the restored
+// pass each key and value to its `set` argument, which may retain them. Open and Verify check the restored
 // state against the given root. If Restore is interrupted, the directory is unusable and must be removed.
 func Restore(dir string, o Options, h ledger.Height, t ledger.UnixTime, root [32]byte, fill func(set func(key, value []byte) error) error) error {
 	s, err := Open(dir, o)

@@ -33,7 +33,7 @@ func (s *Store) Checkpoint(dir string) error {
 
 // Rollback reverts the store in dir to a retained height. t is the block time of that height. The store must
 // not be open. Rollback undoes each height in one synced batch and is idempotent, so it can be repeated after a
-// crash. The next Open verifies the result against the root.
+// crash. Open and Verify check the result against the root.
 func Rollback(dir string, o Options, to ledger.Height, t ledger.UnixTime) error {
 	unlock, err := Lock(dir)
 	if err != nil {

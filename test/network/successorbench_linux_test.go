@@ -29,7 +29,7 @@ func BenchmarkSuccessor(b *testing.B) {
 	defaults := func(_ int, c *config.Config) { c.State, c.Snapshot.Interval = config.Default().State, 0 }
 	old := New(b, 1, Options{Config: defaults})
 	old.StartAll()
-	nonce := old.openAccounts(count)
+	nonce := old.openAccounts(0, 0, count)
 	old.Stop(0)
 	for b.Loop() {
 		n, dir := New(b, 1, Options{Config: defaults}), b.TempDir()
@@ -78,11 +78,11 @@ func numberedAccount(i int) crypto.Address {
 	return crypto.Address(hash[:crypto.AddressSize])
 }
 
-// openAccounts pays one unit to each of `count` new accounts, and returns the payer's next nonce.
-func (n *Network) openAccounts(count int) (nonce ledger.Nonce) {
-	for opened := 0; opened < count; nonce++ {
+// openAccounts pays one unit to each numbered account in [first, end), and returns the payer's next nonce.
+func (n *Network) openAccounts(nonce ledger.Nonce, first, end int) ledger.Nonce {
+	for opened := first; opened < end; nonce++ {
 		var transfer ledger.Transfer
-		for ; len(transfer.Legs) < ledger.MaxLegs && opened < count; opened++ {
+		for ; len(transfer.Legs) < ledger.MaxLegs && opened < end; opened++ {
 			transfer.Legs = append(transfer.Legs, ledger.Leg{From: address(0), To: numberedAccount(opened), Asset: n.Ledger.Settlement, Amount: ledger.NewAmount(1)})
 		}
 		tx, code := ledger.Sign(n.Ledger, ledger.Body{Sender: address(0), Nonce: nonce, Op: &transfer}, ledger.SchemeBodyHash, key(0))

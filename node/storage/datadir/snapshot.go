@@ -43,7 +43,7 @@ func StageSnapshot(home nodehome.Dir, s *snapshot.Proven, c config.State) error 
 }
 
 // stageLedger writes the committed state. A snapshot's size is unknown until it has been read, so its entries
-// go straight to disk. The store is opened only after the state root of those entries has been verified.
+// go straight to disk. Their root is verified as they are written, and again from the disk.
 func stageLedger(staged nodehome.Dir, s *snapshot.Proven, c config.State) error {
 	options := store.Options{CacheBytes: c.CacheBytes, BufferBytes: c.BufferBytes}
 	written := 0
@@ -61,11 +61,8 @@ func stageLedger(staged nodehome.Dir, s *snapshot.Proven, c config.State) error 
 	if err != nil {
 		return err
 	}
-	restored, err := store.Open(staged.LedgerDir(), options) // verifies the root
-	if err != nil {
-		return err
-	}
-	return restored.Close()
+	_, _, err = store.Verify(staged.LedgerDir(), options, staged.DataDir())
+	return err
 }
 
 // stageChain writes CometBFT's stores, and the validator set links that later proofs need.

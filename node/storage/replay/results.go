@@ -66,11 +66,12 @@ func (r *Results) open(height ledger.Height) error {
 	}
 	c := r.Data.Config.State
 	o := store.Options{CacheBytes: c.CacheBytes, BufferBytes: c.BufferBytes}
-	s, err := store.Open(r.dir(), o)
-	if err != nil || s.Height() == 0 || s.Height() > height {
-		if err == nil {
-			_ = s.Close() // it is deleted next
-		}
+	var s *store.Store
+	var err error
+	if r.canResume(height) {
+		s, _ = store.Open(r.dir(), o) // a damaged state is replaced
+	}
+	if s == nil {
 		if err := errors.Join(os.RemoveAll(r.dir()), r.restore(height, o)); err != nil {
 			return err
 		}
@@ -81,6 +82,16 @@ func (r *Results) open(height ledger.Height) error {
 	r.App.Logger = r.Data.Log.With("module", "rerun")
 	r.state, err = NewState(s, r.App, r.Data.Genesis)
 	return err
+}
+
+// canResume reports whether there is a scratch state at or below height, without building its tree.
+func (r *Results) canResume(height ledger.Height) bool {
+	stored, err := store.OpenCopy(r.dir())
+	if err != nil {
+		return false
+	}
+	defer stored.Close() // read-only
+	return stored.Height() <= height
 }
 
 // restore fills the scratch state from the newest snapshot at or below height. Without such a snapshot, the

@@ -28,6 +28,7 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
 )
 
 // Format is the format version that this release writes.
@@ -94,7 +95,9 @@ func (m *Manifest) Chunks() int { return len(m.ProofChunks) + len(m.StateChunks)
 // Footprint measures the data that restoring the snapshot processes, in units of ChunkBytes: the uncompressed chunks,
 // and the hashes that ProvenState writes for the keys. A false manifest cannot understate it, because Unpack limits
 // each chunk and State reads only the declared number of keys.
-func (m *Manifest) Footprint() uint64 { return uint64(m.Chunks()) + m.Keys/(ChunkBytes/leafBytes) }
+func (m *Manifest) Footprint() uint64 {
+	return uint64(m.Chunks()) + m.Keys/(ChunkBytes/store.LeafBytes)
+}
 
 // chunkName returns the name of chunk i's file.
 func (m *Manifest) chunkName(i int) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/smt"
+	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
@@ -146,35 +147,19 @@ func (s *Snapshot) Verify(scratch string) error {
 // itself is verified by Prove. ProvenState needs up to about 100 MiB of memory. For a large state, it also
 // writes temporary files to the directory `scratch`, at 64 bytes per key.
 func (s *Snapshot) ProvenState(scratch string, set func(key, value []byte) error) error {
-	r := &rootHasher{dir: scratch, maxLeaves: maxLeavesInMemory}
-	err := s.hashState(r, set)
-	if err := errors.Join(err, r.close()); err != nil {
-		return fmt.Errorf("snapshot %s: %w", s.Dir, err)
-	}
-	return nil
-}
-
-func (s *Snapshot) hashState(r *rootHasher, set func(key, value []byte) error) error {
-	var last []byte
-	err := s.State(func(key, value []byte) error {
-		if bytes.Compare(last, key) >= 0 {
-			return fmt.Errorf("key %x is out of order after %x", key, last)
-		}
-		last = append(last[:0], key...)
-		if err := r.add(smt.LeafOf(key, value)); err != nil {
-			return err
-		}
-		return set(key, value)
+	root, err := store.StreamRoot(scratch, func(add func(key, value []byte) error) error {
+		return s.State(func(key, value []byte) error {
+			if err := add(key, value); err != nil {
+				return err
+			}
+			return set(key, value)
+		})
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("snapshot %s: %w", s.Dir, err)
 	}
-	tree, err := r.sum()
-	if err != nil {
-		return err
-	}
-	if root := crypto.Hash(tree.Hash); root != s.Root {
-		return fmt.Errorf("the state has root %s, but the manifest has %s", root, s.Root)
+	if root != s.Root {
+		return fmt.Errorf("snapshot %s: the state has root %s, but the manifest has %s", s.Dir, crypto.Hash(root), s.Root)
 	}
 	return nil
 }

@@ -178,35 +178,11 @@ func TestExtractOther(t *testing.T) {
 	}
 }
 
-// The root of a state is the same whether its leaves fit into memory or not.
-func TestRootInFiles(t *testing.T) {
-	for n, most := range map[int]int{100: 1, 2000: 100, 2001: 4000} { // the first has files within files
-		want := write(t, n, "proof").Root
-		dir := t.TempDir()
-		r := &rootHasher{dir: dir, maxLeaves: most}
-		for key, value := range rows(n) {
-			if err := r.add(smt.LeafOf(key, value)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		got, err := r.sum()
-		if err := errors.Join(err, r.close()); err != nil {
-			t.Fatal(err)
-		}
-		if got.Hash != want {
-			t.Errorf("%d keys with %d in memory: the root is %x, and not %s", n, most, got.Hash, want)
-		}
-		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-			t.Errorf("left: %v, %v", left, err)
-		}
-	}
-}
-
 // Whatever a snapshot says of its size, its state is refused before it takes the memory for that.
 func TestStateLies(t *testing.T) {
 	endless := func(yield func(key, value []byte) bool) { // keys that take nothing once they are compressed
 		var key [5]byte
-		for i := range uint32(2 * maxLeavesInMemory) {
+		for i := range uint32(1 << 19) { // twice the number that store.StreamRoot hashes in memory
 			if binary.BigEndian.PutUint32(key[1:], i); !yield(key[:], []byte{1}) {
 				return
 			}

@@ -81,7 +81,7 @@ func verifyCopy(ctx context.Context, home nodehome.Dir, m *backup.Manifest, prog
 		return nil, err
 	}
 	progress("Verifying the state.")
-	height, _, err := ledgerHead(home)
+	height, _, err := store.Verify(home.LedgerDir(), store.Options{}, home.DataDir())
 	if err != nil {
 		return nil, err
 	}
@@ -97,8 +97,8 @@ func verifyCopy(ctx context.Context, home nodehome.Dir, m *backup.Manifest, prog
 	if err := store.Rollback(home.LedgerDir(), store.Options{}, signed.Height, ledger.UnixTime(state.LastBlockTime.Unix())); err != nil {
 		return nil, err
 	}
-	_, root, err := ledgerHead(home)
-	if err == nil && !bytes.Equal(root, state.AppHash) {
+	_, root, err := store.Verify(home.LedgerDir(), store.Options{}, home.DataDir())
+	if err == nil && !bytes.Equal(root[:], state.AppHash) {
 		err = fmt.Errorf("the state after block %d has root %x, but the validators signed %x", signed.Height, root, state.AppHash)
 	}
 	return signed, err
@@ -115,17 +115,6 @@ func verifyFiles(ctx context.Context, home nodehome.Dir, progress backup.Progres
 		_, err := VerifySnapshot(home.GenesisFile(), s, home.DataDir())
 		return err
 	}, progress)
-}
-
-// ledgerHead returns the height and root of the committed state. Opening the store recomputes the
-// root from every entry.
-func ledgerHead(home nodehome.Dir) (ledger.Height, []byte, error) {
-	s, err := store.Open(home.LedgerDir(), store.Options{})
-	if err != nil {
-		return 0, nil, err
-	}
-	height, root := s.Height(), s.Root()
-	return height, root[:], s.Close()
 }
 
 // verifyChain checks every block in home, whose ledger is at the height `executed`. It then takes the newest

@@ -1,8 +1,10 @@
-package snapshot
+package store
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
@@ -12,14 +14,21 @@ import (
 const (
 	// maxLeavesInMemory is the largest number of leaves that are hashed in memory. That many leaves take 16 MiB.
 	maxLeavesInMemory = 1 << 18
-	leafBytes         = 64
+	// LeafBytes is the scratch space that StreamRoot needs for each key.
+	LeafBytes = 64
 	// branches is the number of files among which the state tree's leaves are divided if there are more than
 	// maxLeavesInMemory leaves. The next byte of a leaf's path in the tree selects its file.
 	branches = 256
 )
 
-// rootHasher computes the root of a state in bounded memory, because a forged snapshot may contain any
-// number of keys. Leaves that do not fit are spilled to files.
+// StreamRoot computes the root of a state of any size in bounded memory. The `fill` callback must pass each key and value
+// to `add`, in ascending key order; `add` rejects the same rows as smt.Build. A large state needs temporary files in the
+// directory `scratch`.
+func StreamRoot(scratch string, fill func(add func(key, value []byte) error) error) ([32]byte, error) {
+	return (&rootHasher{dir: scratch, maxLeaves: maxLeavesInMemory}).root(fill)
+}
+
+// rootHasher computes the hash of a subtree. Leaves that do not fit in memory are spilled to files.
 type rootHasher struct {
 	dir       string // for the spill files
 	maxLeaves int    // in memory
@@ -32,6 +41,28 @@ type rootHasher struct {
 type part struct {
 	*bufio.Writer
 	file *os.File
+}
+
+func (r *rootHasher) root(fill func(add func(key, value []byte) error) error) (root [32]byte, err error) {
+	defer func() { err = errors.Join(err, r.close()) }()
+	var last []byte
+	err = fill(func(key, value []byte) error {
+		switch {
+		case len(key) == 0 || len(key) > smt.MaxKeyLength:
+			return fmt.Errorf("key of %d bytes: %w", len(key), smt.ErrKeyLength)
+		case len(value) == 0:
+			return fmt.Errorf("key %x: %w", key, smt.ErrEmptyValue)
+		case bytes.Compare(last, key) >= 0:
+			return fmt.Errorf("key %x is out of order after %x", key, last)
+		}
+		last = append(last[:0], key...)
+		return r.add(smt.LeafOf(key, value))
+	})
+	if err != nil {
+		return root, err
+	}
+	tree, err := r.sum()
+	return tree.Hash, err
 }
 
 func (r *rootHasher) add(leaf smt.Leaf) error {
@@ -104,7 +135,7 @@ func (r *rootHasher) read(p *part) error {
 		return err
 	}
 	from := bufio.NewReader(p.file)
-	var record [leafBytes]byte
+	var record [LeafBytes]byte
 	for {
 		if _, err := io.ReadFull(from, record[:]); errors.Is(err, io.EOF) {
 			return nil
