@@ -1,4 +1,5 @@
 # Prometheus alert rules. Each description gives the first steps, and runbook_url has the details.
+# `tally doctor` checks the same conditions, except TallystickDown and TallystickStateGrowsFast.
 #
 #   rule_files: [alerts.yml]
 #   scrape_configs:

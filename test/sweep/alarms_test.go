@@ -87,7 +87,8 @@ func (n *testnet) examine(ctx context.Context, i int) error {
 	}
 	for _, f := range report.Findings {
 		deserved := f.Severity == doctor.Warning && strings.Contains(f.Problem, memberName(faulty)) && !n.namesHonest(f.Problem)
-		if !deserved && f.Check != "disk" {
+		diverged := f.Severity == doctor.Warning && f.Check == "history" // names no peer; checkRecords finds an honest one in the log
+		if !deserved && !diverged && f.Check != "disk" {
 			return fmt.Errorf("the doctor finds at %s: %s", memberName(i), f.Problem)
 		}
 	}

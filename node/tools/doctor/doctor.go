@@ -6,7 +6,8 @@
 // opens databases read-only, and does not open them while a node is running. A node can be started at any time
 // during an examination.
 //
-// A check reports only definite problems, so a healthy node has no findings.
+// A check reports only definite problems, so a healthy node has no findings. Each alert in deploy/alerts.yml has a check,
+// unless alerts_test.go states why it cannot.
 package doctor
 
 import (
@@ -72,6 +73,8 @@ type Report struct {
 	Support *upgrade.Support  `json:"support,omitempty"` // omitted unless the node is running and responds
 	State   *StateSize        `json:"state,omitempty"`   // omitted unless the node is running and serves metrics
 	Pruning *snapshot.Pruning `json:"pruning,omitempty"` // the next removal of old blocks; omitted if none is known
+
+	metricsDisabled bool
 }
 
 // Options configure Examine. The zero value is valid.
@@ -110,6 +113,8 @@ var checks = []struct {
 	find func(*evidence) []Finding
 }{
 	{"configuration", configuration},
+	{"configuration", refusedReload},
+	{"configuration", servedCertificate},
 	{"genesis", genesisDocument},
 	{"genesis", differentGenesis},
 	{"genesis", predecessorState},
@@ -121,13 +126,18 @@ var checks = []struct {
 	{"stores", damagedStores},
 	{"history", missingData},
 	{"history", conflictingHistories},
+	{"history", divergedPeers},
 	{"archive", configuredArchive},
+	{"archive", stalledArchive},
+	{"pruning", missingSnapshots},
+	{"backup", oldBackup},
 	{"answers", unresponsiveServers},
 	{"chain", halted},
 	{"chain", lastingHalt},
 	{"votes", rotatedKey},
 	{"votes", pausedVoting},
 	{"votes", unregisteredKey},
+	{"votes", missingOwnVotes},
 	{"members", missingValidators},
 	{"members", missingPeers},
 	{"members", noListedPeer},
@@ -138,6 +148,9 @@ var checks = []struct {
 	{"versions", versions},
 	{"versions", upgradeSupport},
 	{"webhooks", stuckWebhooks},
+	{"webhooks", lateWebhooks},
+	{"explorer", lateExplorer},
+	{"explorer", wrongExplorer},
 	{"readiness", readiness},
 }
 
@@ -159,23 +172,30 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	space, known := disk.SpaceOf(home.DataDir())
 	e.spareBytes, e.spareKnown = space.Spare(), known
 	e.pruning = e.nextPruning()
-	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}, Support: e.support, State: e.stateSize(), Pruning: e.pruning}
+	r := &Report{Home: string(home), Running: e.running, Findings: e.findings(), Support: e.support, State: e.stateSize(), Pruning: e.pruning}
+	r.metricsDisabled = e.running && e.configErr == nil && e.settings.Metrics.Listen == ""
 	if e.status != nil {
 		r.Height = e.status.Height
 	}
 	if days, known := e.diskDays(); known {
 		r.DiskDays = &days
 	}
+	return r, nil
+}
+
+// findings runs all checks, and returns the most severe findings first.
+func (e *evidence) findings() []Finding {
+	out := []Finding{}
 	for _, check := range checks {
 		for _, f := range check.find(e) {
 			f.Check = check.name
-			r.Findings = append(r.Findings, f)
+			out = append(out, f)
 		}
 	}
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
+	slices.SortStableFunc(out, func(a, b Finding) int {
 		return slices.Index(severities, a.Severity) - slices.Index(severities, b.Severity)
 	})
-	return r, nil
+	return out
 }
 
 // inspectData determines whether the node is running, and reads the node's databases if the node is stopped.
@@ -214,6 +234,9 @@ func (r *Report) Text() string {
 	}
 	if r.Running {
 		fmt.Fprintf(&t, "Memory: %s.\n", r.State.text())
+	}
+	if r.metricsDisabled {
+		t.WriteString("metrics.listen is not set, so some checks were skipped, including those of backups, webhooks and the explorer.\n")
 	}
 	if r.Support != nil {
 		t.WriteString(r.Support.Text())

@@ -128,3 +128,15 @@ func conflictingHistories(e *evidence) (out []Finding) {
 	}
 	return out
 }
+
+// divergedPeers finds peers that claim a different history. Their claim needs no valid signatures.
+func divergedPeers(e *evidence) []Finding {
+	peers := sample(e.metrics, "tallystick_diverged_peers")
+	if peers == 0 {
+		return nil
+	}
+	return []Finding{{Severity: Warning,
+		Problem: fmt.Sprintf("in the last five minutes, this node has disconnected %.0f of its peers for a different history", peers),
+		Cost:    "either those peers or this node cannot follow the network",
+		Remedy:  "find the peers in the node's log. Before changing any data, " + compareHistory}}
+}

@@ -47,6 +47,7 @@ type responses struct {
 	support        *upgrade.Support
 	signed         map[uint64]time.Time // by height, for the last block that each missing validator signed
 	voters         map[string]bool      // addresses of the validators longWindow blocks ago; loaded only if a validator is not signing
+	blockTimes     map[uint64]time.Time // by height, for the first block beyond each backlog's limit
 	serverErrors   []serverError
 }
 
@@ -65,9 +66,13 @@ func (e *evidence) query(ctx context.Context, o Options) {
 	if listen := e.settings.Metrics.Listen; listen != "" {
 		metrics.Go(func() error { return e.queryMetrics(ctx, api.LocalURL("http", listen)) })
 	}
-	err := e.queryRPC(ctx, o.Client, cmp.Or(o.RPC, RPCURL(e.settings.RPC)))
+	url := cmp.Or(o.RPC, RPCURL(e.settings.RPC))
+	err := e.queryRPC(ctx, o.Client, url)
 	if err := metrics.Wait(); err != nil {
 		e.serverErrors = append(e.serverErrors, serverError{"metrics", err})
+	}
+	if len(e.serverErrors) == 0 && err == nil {
+		err = e.queryBacklogs(ctx, o.Client, url)
 	}
 	if err != nil {
 		e.serverErrors = append(e.serverErrors, serverError{"JSON-RPC", err})

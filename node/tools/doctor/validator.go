@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
@@ -30,6 +31,21 @@ func rotatedKey(e *evidence) []Finding {
 		f.Severity, f.Cost = Warning, "unless another of the member's nodes has the current key, "+notVoting
 	}
 	return []Finding{f}
+}
+
+// missingOwnVotes finds that blocks lack this validator's votes, unless another check reports a cause.
+func missingOwnVotes(e *evidence) []Finding {
+	if e.status != nil && e.status.Reason != "" || e.pauseReason() != "" {
+		return nil
+	}
+	for labels, missed := range byLastLabel(e.metrics, "tallystick_validator_missed_blocks{member") {
+		if missed >= longWindow && strings.Contains(labels, `",own="true",`) {
+			return []Finding{{Severity: Failure, Cost: notVoting,
+				Problem: fmt.Sprintf("this validator has not signed the last %.0f blocks", missed),
+				Remedy:  "read the logs of the node and any signer; see docs/TROUBLESHOOTING.md#validator-not-signing"}}
+		}
+	}
+	return nil
 }
 
 // exposedPowers finds voting powers that are exposed to CometBFT's median-time advisory. From protocol 3, the ledger

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tallystick/tallystick/node/api/webhook"
 )
@@ -23,12 +24,48 @@ var stuckReasons = []struct{ label, problem, remedy string }{
 // stuckWebhooks reports the webhooks of a running node that make no progress.
 func stuckWebhooks(e *evidence) (out []Finding) {
 	for _, reason := range stuckReasons {
-		stuck := byLastLabel(e.metrics, fmt.Sprintf("%s{reason=%q,webhook", webhook.StuckMetric, reason.label))
+		stuck := e.stuckBecause(reason.label)
 		for _, name := range slices.Sorted(maps.Keys(stuck)) {
 			out = append(out, Finding{
 				Severity: Warning, Problem: fmt.Sprintf("webhook %s is stuck: %s", name, reason.problem),
 				Cost: "the receiver is not notified of later transactions", Remedy: reason.remedy,
 			})
+		}
+	}
+	return out
+}
+
+// stuckBecause returns the webhooks that are stuck for a reason, by name.
+func (e *evidence) stuckBecause(reason string) map[string]float64 {
+	return byLastLabel(e.metrics, fmt.Sprintf("%s{reason=%q,webhook", webhook.StuckMetric, reason))
+}
+
+// webhookBacklogs returns the backlogs of the webhooks that are not stuck, by name.
+func (e *evidence) webhookBacklogs() map[string]backlog {
+	if e.status == nil {
+		return nil
+	}
+	out, height := map[string]backlog{}, e.status.Height
+	for name, lag := range byLastLabel(e.metrics, "tallystick_webhook_lag_blocks{webhook") {
+		out[name] = backlog{processed: height - min(height, uint64(lag)), maxBlocks: 100, maxTime: 15 * time.Minute}
+	}
+	for _, reason := range stuckReasons {
+		for name := range e.stuckBecause(reason.label) {
+			delete(out, name)
+		}
+	}
+	return out
+}
+
+// lateWebhooks finds webhooks that make progress, but are far behind.
+func lateWebhooks(e *evidence) (out []Finding) {
+	backlogs := e.webhookBacklogs()
+	for _, name := range slices.Sorted(maps.Keys(backlogs)) {
+		if b := backlogs[name]; e.overdue(b) {
+			out = append(out, Finding{Severity: Warning,
+				Problem: fmt.Sprintf("webhook %s is %d blocks behind", name, e.status.Height-b.processed),
+				Cost:    "the receiver is notified late, and any pruning is delayed",
+				Remedy:  "wait if the number is falling; otherwise check the node's log and the receiver's response time"})
 		}
 	}
 	return out
