@@ -9,6 +9,8 @@ import (
 // Settle performs delivery versus payment. Either party can pay from an existing hold or create a new hold. The
 // operation atomically applies captures, then legs, then new holds. Each item sees the effects of the earlier
 // ones. There must be 1 to MaxLegs items in total.
+//
+// Holds secure an exchange only if they have an arbiter. Otherwise, each payee can capture its hold without delivering.
 type Settle struct {
 	Captures []Capture `json:"captures,omitempty"`
 	Legs     []Leg     `json:"legs,omitempty"`

@@ -34,6 +34,18 @@ func SimulateBody(net *Network, time UnixTime, r Reader, body *Body, signers []c
 	return s.simulate(tx, signers)
 }
 
+// SimulateActions returns the result that a stored proposal's actions would have if they took effect in a block with
+// the given height and time, and the index of the action that would fail. It changes nothing.
+func SimulateActions(net *Network, height Height, time UnixTime, r Reader, list ActionList) (code Code, failed int, err error) {
+	s, err := newState(net, time, r)
+	if err != nil {
+		return 0, 0, err
+	}
+	s.height = height
+	code, failed = s.perform(list)
+	return code, failed, s.err
+}
+
 // simulate runs a transaction as if signers had signed it.
 func (s *state) simulate(tx *Tx, signers []crypto.Address) (TxResult, error) {
 	tx.BodyHash = tx.net.BodyHash(&tx.Body)

@@ -72,11 +72,22 @@ func (a *API) getAllowance(id ledger.AllowanceID) (*wire.Allowance, error) {
 	if err != nil {
 		return nil, err
 	}
+	return readAllowance(state, id, time)
+}
+
+// readAllowance returns an allowance, or nil if it does not exist or has expired.
+func readAllowance(state ledger.Reader, id ledger.AllowanceID, time ledger.UnixTime) (*wire.Allowance, error) {
 	allowance, ok, err := ledger.ReadAllowance(state, id, time)
 	if err != nil || !ok {
 		return nil, err
 	}
-	return new(wire.AllowanceOf(allowance)), nil
+	out := wire.AllowanceOf(allowance)
+	if id.Purpose != ledger.PurposeIssue {
+		return &out, nil
+	}
+	asset, err := readRecord(state, ledger.KeyAsset(id.Asset), ledger.DecodeAsset)
+	out.Dormant = asset.Issuer != id.Owner
+	return &out, err
 }
 
 // listAllowances counts expired records towards the page's limit, so that the work of one call is bounded even if
@@ -95,12 +106,12 @@ func (a *API) listAllowances(f wire.AllowanceFilter, p page[[]byte]) (*wire.Allo
 		ids, out.Next = ids[:p.limit], new(allowanceCursor(ids[p.limit-1]))
 	}
 	for _, id := range ids {
-		allowance, ok, err := ledger.ReadAllowance(state, id, time)
+		allowance, err := readAllowance(state, id, time)
 		if err != nil {
 			return nil, err
 		}
-		if ok {
-			out.Items = append(out.Items, wire.AllowanceOf(allowance))
+		if allowance != nil {
+			out.Items = append(out.Items, *allowance)
 		}
 	}
 	return out, nil

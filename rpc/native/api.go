@@ -110,12 +110,26 @@ func (a *API) view(asked *ledger.Height) (View, error) {
 	return a.node.View(height)
 }
 
-func (a *API) getAccount(address crypto.Address, height *ledger.Height) (*wire.Account, error) {
-	view, err := a.view(height)
+// readAccount returns an account, or nil, and the view that it was read from. If a height is given, it omits whether the
+// account can act, so that the answer does not depend on which states the node retains.
+func (a *API) readAccount(address crypto.Address, asked *ledger.Height) (*wire.AccountInfo, View, error) {
+	height, err := a.reached(asked)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	view, err := a.node.View(height)
+	if err != nil {
+		return nil, nil, err
 	}
 	account, err := view.Account(address)
+	if err == nil && account != nil && asked == nil {
+		account, err = a.withCanAct(*account, height)
+	}
+	return account, view, err
+}
+
+func (a *API) getAccount(address crypto.Address, height *ledger.Height) (*wire.Account, error) {
+	account, view, err := a.readAccount(address, height)
 	if err != nil || account == nil {
 		return nil, err
 	}
@@ -127,11 +141,8 @@ func (a *API) getAccount(address crypto.Address, height *ledger.Height) (*wire.A
 }
 
 func (a *API) getAccountInfo(address crypto.Address, height *ledger.Height) (*wire.AccountInfo, error) {
-	view, err := a.view(height)
-	if err != nil {
-		return nil, err
-	}
-	return view.Account(address)
+	account, _, err := a.readAccount(address, height)
+	return account, err
 }
 
 func (a *API) listBalances(address crypto.Address, p page[crypto.Address], height *ledger.Height) (*wire.BalancePage, error) {

@@ -152,8 +152,22 @@ func listOpenProposals(r ledger.Reader, _ none) (*wire.ProposalPage, error) {
 	return out, nil
 }
 
-func getProposal(r ledger.Reader, id ledger.ProposalID) (*wire.Proposal, error) {
-	return readProposal(r, ledger.NewStandings(r), id)
+// getProposal adds a dry run to a pending proposal. The lists omit it, because one call could then run 1,024 actions.
+func (a *API) getProposal(r ledger.Reader, id ledger.ProposalID) (*wire.Proposal, error) {
+	out, err := readProposal(r, ledger.NewStandings(r), id)
+	if err != nil || out == nil || out.Status != ledger.ProposalOpen.String() && out.Status != ledger.ProposalWaiting.String() {
+		return out, err
+	}
+	// No action's result depends on the time, so the due time serves as the next block's.
+	code, failed, err := ledger.SimulateActions(a.node.Network(), a.node.Height()+1, ledger.UnixTime(out.Due), r, out.Actions)
+	if err != nil {
+		return nil, err
+	}
+	out.DryRun = &wire.ProposalDryRun{Code: uint32(code), Failed: uint64(failed)}
+	if code != ledger.Applied {
+		out.DryRun.Message = code.Info().Meaning
+	}
+	return out, nil
 }
 
 // choiceNames maps vote choices to their names.

@@ -175,7 +175,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Name: "ledger_listOpenProposals", Handle: reading(a, takeNone, listOpenProposals),
 			Bound: jsonrpc.Deny,
 		}, {
-			Name: "ledger_getProposal", Handle: reading(a, takeProposal, getProposal),
+			Name: "ledger_getProposal", Handle: reading(a, takeProposal, a.getProposal),
 			Params: []jsonrpc.Param{jsonrpc.Required("proposal", formProposal)},
 			Bound:  jsonrpc.Deny,
 		}, {

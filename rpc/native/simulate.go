@@ -41,10 +41,14 @@ func (a *API) simulate(_ context.Context, req *jsonrpc.Request, body ledger.Body
 		return nil, err
 	}
 	out := simulationOf(b, height, result, at)
-	if valid { // an invalid body has no hash or authorisers to report
-		out.BodyHash = net.BodyHash(&body)
-		out.Authorisers, err = authorisersOf(state, &body)
+	if !valid { // an invalid body has no hash, authorisers or payees to report
+		return out, nil
 	}
+	out.BodyHash = net.BodyHash(&body)
+	if out.Authorisers, err = authorisersOf(state, &body); err != nil {
+		return nil, err
+	}
+	out.InactivePayees, err = inactivePayees(b, state, payeesOf(body.Op, result.Events))
 	return out, err
 }
 
@@ -52,7 +56,7 @@ func (a *API) simulate(_ context.Context, req *jsonrpc.Request, body ledger.Body
 func simulationOf(b *apikey.Binding, height ledger.Height, result ledger.TxResult, at ledger.Location) *wire.Simulation {
 	out := &wire.Simulation{
 		Height: uint64(height), Code: uint32(result.Code), Status: statusOf(result.Code), Events: []wire.Event{},
-		Authorisers: []wire.Authority{},
+		Authorisers: []wire.Authority{}, InactivePayees: []wire.InactivePayee{},
 	}
 	if result.Code != ledger.Applied {
 		out.Message, out.Leg, out.Address = describeRejection(result.Code, at)

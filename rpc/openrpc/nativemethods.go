@@ -106,16 +106,19 @@ var nativeDocs = map[string]methodDoc{
 	},
 	"ledger_getAccount": {
 		summary:     "Get an account with all its balances.",
-		description: "The result has no size limit, and any issuer can add balances to it. Prefer ledger_getAccountInfo and ledger_listBalances.",
+		description: "The result has no size limit, and any issuer can add balances to it. Prefer ledger_getAccountInfo, which has the same other fields, and ledger_listBalances.",
 		params:      []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
 		result:      returnsOrNull("account", "there is no account at this address", schemaOf[wire.Account]()),
 		errors:      []int{wire.CodeNotFound},
 	},
 	"ledger_getAccountInfo": {
 		summary: "Get an account's status, next nonce and sponsor.",
-		params:  []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
-		result:  returnsOrNull("account", "there is no account at this address", schemaOf[wire.AccountInfo]()),
-		errors:  []int{wire.CodeNotFound},
+		description: "`canAct` says whether the account can send transactions and pay. If it is false, `inactiveReason` is the status, " +
+			"or `memberSuspended` or `memberRemoved` if the status is `active`. Both fields are omitted, which means unknown, " +
+			"if `height` is a number, and can be omitted while the node is catching up.",
+		params: []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
+		result: returnsOrNull("account", "there is no account at this address", schemaOf[wire.AccountInfo]()),
+		errors: []int{wire.CodeNotFound},
 	},
 	"ledger_listBalances": {
 		summary:     "List an account's nonzero balances, sorted by asset.",
@@ -218,9 +221,10 @@ var nativeDocs = map[string]methodDoc{
 		result:      returns("page", schemaOf[wire.ProposalPage]()),
 	},
 	"ledger_getProposal": {
-		summary: "Get a proposal with its votes.",
-		params:  []paramDoc{{"proposal", schemaNamed("ProposalNumber"), "The proposal's number."}},
-		result:  returnsOrNull("proposal", "there is no proposal with this number", schemaOf[wire.Proposal]()),
+		summary:     "Get a proposal with its votes.",
+		description: "For an open or waiting proposal, `dryRun` says whether its actions would fail now. Lists of proposals omit this field.",
+		params:      []paramDoc{{"proposal", schemaNamed("ProposalNumber"), "The proposal's number."}},
+		result:      returnsOrNull("proposal", "there is no proposal with this number", schemaOf[wire.Proposal]()),
 	},
 	"ledger_getParams": {
 		summary: "Get the network parameters, voting thresholds and protocol version.",
@@ -271,11 +275,13 @@ var nativeDocs = map[string]methodDoc{
 
 	// Simulation.
 	"ledger_simulate": {
-		summary:     "Simulate an unsigned transaction as if it had all required signatures.",
-		description: "Runs the transaction as if it were alone in the next block, ignoring pending transactions and scheduled items such as hold expiries. The `authorisers` field lists the accounts that must sign, starting with the sender.",
-		params:      []paramDoc{{"tx", schemaOf[ledger.Body](), "The unsigned transaction."}, paramHeight},
-		result:      returns("simulation", schemaOf[wire.Simulation]()),
-		errors:      []int{wire.CodeNotFound},
+		summary: "Simulate an unsigned transaction as if it had all required signatures.",
+		description: "Runs the transaction as if it were alone in the next block, ignoring pending transactions and scheduled items such as hold expiries. The `authorisers` field lists the accounts that must sign, starting with the sender. " +
+			"`inactivePayees` lists the payees that could not spend or return the funds, because their member is suspended or removed; " +
+			"a bound API key gets only its own accounts.",
+		params: []paramDoc{{"tx", schemaOf[ledger.Body](), "The unsigned transaction."}, paramHeight},
+		result: returns("simulation", schemaOf[wire.Simulation]()),
+		errors: []int{wire.CodeNotFound},
 	},
 
 	// Subscriptions.

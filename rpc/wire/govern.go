@@ -88,6 +88,16 @@ type Proposal struct {
 	Code      uint32            `json:"code"`         // if failed: the reason; otherwise 0
 	Message   string            `json:"message"`      // the code's meaning; empty for 0
 	Failed    uint64            `json:"failedAction"` // if failed: the zero-based index of the action
+
+	// DryRun is set only by ledger_getProposal, for an open or waiting proposal. Releases up to 0.5.0 omit it.
+	DryRun *ProposalDryRun `json:"dryRun,omitempty"`
+}
+
+// ProposalDryRun is the result that a proposal's actions would have in the next block.
+type ProposalDryRun struct {
+	Code    uint32 `json:"code"`         // 0 if they would be applied
+	Message string `json:"message"`      // the code's meaning; empty for 0
+	Failed  uint64 `json:"failedAction"` // the zero-based index of the action that would fail
 }
 
 // ProposalVote is one member's vote.

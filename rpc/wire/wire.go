@@ -170,7 +170,19 @@ type Account struct {
 	NextNonce uint64          `json:"nextNonce"`
 	Balances  []AssetBalance  `json:"balances"` // ascending by asset
 	Member    *crypto.Address `json:"member"`   // the sponsoring member; null if none
+
+	// CanAct reports whether the account can send transactions and pay. It is nil if that is unknown: the call named a
+	// height, the node is catching up, or its release is 0.5.0 or earlier.
+	CanAct *bool `json:"canAct,omitempty"`
+	// InactiveReason is set if CanAct is false: Status unless that is "active", or else MemberSuspended or MemberRemoved.
+	InactiveReason string `json:"inactiveReason,omitempty"`
 }
+
+// The reasons why an account whose own status is "active" cannot act. Such an account can still receive funds.
+const (
+	MemberSuspended = "memberSuspended"
+	MemberRemoved   = "memberRemoved"
+)
 
 // AccountInfo is the result of ledger_getAccountInfo: an Account without its balances.
 type AccountInfo struct {
@@ -178,11 +190,17 @@ type AccountInfo struct {
 	Status    string          `json:"status"`
 	NextNonce uint64          `json:"nextNonce"`
 	Member    *crypto.Address `json:"member"`
+
+	CanAct         *bool  `json:"canAct,omitempty"`
+	InactiveReason string `json:"inactiveReason,omitempty"`
 }
 
 // WithBalances returns the account with the given balances.
 func (a *AccountInfo) WithBalances(balances []AssetBalance) *Account {
-	return &Account{Address: a.Address, Status: a.Status, NextNonce: a.NextNonce, Balances: balances, Member: a.Member}
+	return &Account{
+		Address: a.Address, Status: a.Status, NextNonce: a.NextNonce, Balances: balances, Member: a.Member,
+		CanAct: a.CanAct, InactiveReason: a.InactiveReason,
+	}
 }
 
 // BalancePage is the result of ledger_listBalances, ascending by asset.

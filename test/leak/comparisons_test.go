@@ -131,6 +131,20 @@ func (s *survey) checkHoldAsPayee(t *testing.T) {
 	}
 }
 
+// checkInactivePayee simulates a payment to the admin account of a suspended member.
+func (s *survey) checkInactivePayee(t *testing.T) {
+	const suspended = "suspended"
+	s.block(s.secret(&ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
+		&ledger.AdmitMemberAction{Admin: address(suspended), Name: "Second"}, &ledger.SuspendMemberAction{Member: address(suspended)},
+	}}, member))
+	simulate := call{text: request("ledger_simulate", s.body(probe{sender: customer, op: transfer(leg(customer, suspended, s.eur, 1))}))}
+	for key, want := range map[*client]string{s.staff: wire.MemberSuspended, s.customer: `"inactivePayees":[]`} {
+		if a := key.send(simulate); !strings.Contains(a.body, want) {
+			t.Errorf("want %s, got %s", want, a.body)
+		}
+	}
+}
+
 // checkSizes compares the answers about a large and a small batch, and about a busy and an empty block.
 func (s *survey) checkSizes(t *testing.T) {
 	large, small, busy, empty := s.paidBy(s.largeBatch), s.paidBy(s.smallBatch), s.own[1], s.own[1]

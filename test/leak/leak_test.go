@@ -46,6 +46,7 @@ func TestBoundKeyRevealsNothingAboutOthers(t *testing.T) {
 	s.staff.awaitIndex()
 	t.Run("a long list of own legs reveals no other leg", func(t *testing.T) { s.checkNoMarkers(t, s.ask(s.calls(s.paidBy(batch)))) })
 	t.Run("a simulation does not recognise a stranger's hold", s.checkHoldAsPayee)
+	t.Run("a simulation does not reveal that a payee's member is suspended", s.checkInactivePayee)
 
 	t.Run("the customer gets its own data, and nothing that is denied", s.checkServed)
 	t.Run("an unbound key gets the markers", s.checkDetector)

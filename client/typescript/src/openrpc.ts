@@ -7,6 +7,8 @@ export type Account = {
   nextNonce: number;
   balances: Array<AssetBalance>;
   member: Address | null;
+  canAct?: boolean;
+  inactiveReason?: string;
 };
 
 /** An account without its balances. */
@@ -15,6 +17,8 @@ export type AccountInfo = {
   status: "active" | "frozen" | "frozenByNetwork" | "frozenByBoth" | "closed";
   nextNonce: number;
   member: Address | null;
+  canAct?: boolean;
+  inactiveReason?: string;
 };
 
 export type ActionList = Array<{
@@ -76,7 +80,7 @@ export type AdmitMemberAction = {
   nodeIds: NodeIDs;
 };
 
-/** A bounded right that an owner has granted to a spender, as of the latest block's time. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null. */
+/** A bounded right that an owner has granted to a spender, as of the latest block's time. `dormant` is present, and true, if the purpose is `issue` and the owner is no longer the issuer: the allowance is unusable unless the asset is handed back. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null. */
 export type Allowance = {
   owner: Address;
   spender: Address;
@@ -92,6 +96,7 @@ export type Allowance = {
   spent: Amount;
   remaining: Amount;
   renews: number | null;
+  dormant?: boolean;
 };
 
 /** Selects allowances by owner, by spender, or by both. At least one is required. */
@@ -847,6 +852,12 @@ export type Holder = {
   frozenAmount: Amount;
 };
 
+/** A payee that can receive funds, but cannot spend or return them. `reason` is `memberSuspended` or `memberRemoved`. */
+export type InactivePayee = {
+  account: Address;
+  reason: string;
+};
+
 /** Creates an amount of an asset; the sender must be its issuer. */
 export type Issue = {
   asset: Address;
@@ -1156,6 +1167,14 @@ export type Proposal = {
   code: number;
   message: string;
   failedAction: number;
+  dryRun?: ProposalDryRun;
+};
+
+/** The result that a proposal's actions would have in the next block. Unless `code` is 0, the action at the index `failedAction` would fail, so none would take effect. */
+export type ProposalDryRun = {
+  code: number;
+  message: string;
+  failedAction: number;
 };
 
 export type ProposalNumber = number;
@@ -1423,6 +1442,7 @@ export type Simulation = {
   authorisers: Array<Authority>;
   leg?: number;
   address?: Address;
+  inactivePayees?: Array<InactivePayee>;
 };
 
 /** One part of what depends on a member. `accounts` counts the accounts that it sponsors, except closed accounts and its admin account. `assets` lists the assets, except retired ones, whose issuer it sponsors. `next` is the cursor of the following part, or null on the last part. */
