@@ -29,6 +29,12 @@ func (c *Client) Check(ctx context.Context, body ledger.Body, signers ...Signer)
 			return err
 		}
 	}
+	return SimulatedRejection(s)
+}
+
+// SimulatedRejection returns the rejection that a simulation predicts as an *Error, or nil if there is none.
+func SimulatedRejection(s *wire.Simulation) error {
+	code := ledger.Code(s.Code)
 	if code == ledger.Applied {
 		return nil
 	}

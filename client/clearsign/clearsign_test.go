@@ -184,6 +184,7 @@ total       0x000000000000000000000000000000000000000A pays 13 USD and receives 
 total       0x000000000000000000000000000000000000000b pays 7 units of asset 0x0000000000000000000000000000000000000002 and receives 13 USD
 asset       USD is 0x0000000000000000000000000000000000000001, "US Dollar", with 2 decimals, issued by 0x0000000000000000000000000000000000000009
 unknown     asset 0x0000000000000000000000000000000000000002: its name and decimals are unavailable, so amounts are in its smallest unit
+permanent   the payer cannot reverse a payment
 `
 	if got := informed.Statement(network, &body, now); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)

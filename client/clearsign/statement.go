@@ -39,6 +39,9 @@ func (d Describer) Statement(network *ledger.Network, body *ledger.Body, now tim
 			fmt.Fprintf(&t, "unknown     asset %s: its name and decimals are unavailable, so amounts are in its smallest unit\n", address)
 		}
 	}
+	for _, sentence := range d.Permanent(body.Op) {
+		t.WriteString("permanent   " + sentence + "\n")
+	}
 	return t.String()
 }
 

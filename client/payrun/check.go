@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/client/payfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // maxProbe is the number of payees that one simulation checks.
@@ -60,6 +61,9 @@ type Check struct {
 	Problems []string
 	// NewAccounts is the number of payees that have no account, on a network where a payment creates one.
 	NewAccounts int
+	// InactivePayees can be paid, but cannot spend. They are in the order of the rows. The list is nil if a node's
+	// release does not report them.
+	InactivePayees []wire.InactivePayee
 }
 
 // OK reports whether the ledger would accept every row.
@@ -69,6 +73,7 @@ func (c Check) OK() bool { return len(c.BadRows) == 0 && len(c.Problems) == 0 }
 // one unit to each payee, and compares each asset's total with the payer's balance and the spender's allowance.
 func CheckRows(ctx context.Context, node Node, plan Plan, rows []int, progress func(string)) (Check, error) {
 	c := &checker{node: node, Plan: plan, progress: progress, rejected: map[ledger.Leg]string{}, created: map[crypto.Address]bool{}}
+	c.inactive = map[crypto.Address]wire.InactivePayee{}
 	probe := func(row int) ledger.Leg {
 		return ledger.Leg{From: plan.Payer, To: plan.Rows[row].To, Asset: plan.Rows[row].Asset.Address, Amount: ledger.NewAmount(1)}
 	}
@@ -84,9 +89,16 @@ func CheckRows(ctx context.Context, node Node, plan Plan, rows []int, progress f
 		}
 	}
 	check := Check{BadRows: map[int]string{}, Problems: c.problems, NewAccounts: len(c.created)}
+	if !c.olderNode {
+		check.InactivePayees = []wire.InactivePayee{}
+	}
 	for _, row := range rows {
 		if cause, bad := c.rejected[probe(row)]; bad {
 			check.BadRows[row] = cause
+		}
+		if payee, found := c.inactive[plan.Rows[row].To]; found && !c.olderNode {
+			check.InactivePayees = append(check.InactivePayees, payee)
+			delete(c.inactive, payee.Account)
 		}
 	}
 	return check, nil
@@ -99,9 +111,11 @@ type checker struct {
 	progress func(string)
 	nonce    ledger.Nonce // an unspent nonce for simulations; 0 until it is needed
 
-	rejected map[ledger.Leg]string
-	created  map[crypto.Address]bool
-	problems []string
+	rejected  map[ledger.Leg]string
+	created   map[crypto.Address]bool
+	problems  []string
+	inactive  map[crypto.Address]wire.InactivePayee
+	olderNode bool // a simulation did not report inactive payees
 }
 
 // checkAsset checks the rows of one asset. probes has one leg for each of their payees.
@@ -192,6 +206,10 @@ func (c *checker) simulate(ctx context.Context, legs []ledger.Leg) (ledger.Code,
 		s, err := c.node.Simulate(ctx, ledger.Body{Sender: c.Sender(), Nonce: c.nonce, Op: c.operation(legs)})
 		if err != nil {
 			return 0, "", err
+		}
+		c.olderNode = c.olderNode || s.InactivePayees == nil
+		for _, payee := range s.InactivePayees {
+			c.inactive[payee.Account] = payee
 		}
 		for _, e := range s.Events {
 			if e.Type == ledger.EventAccountCreated {

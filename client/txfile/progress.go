@@ -82,6 +82,12 @@ func (p *Progress) Lists(key crypto.Address) bool {
 	return slices.ContainsFunc(p.Accounts, func(a AccountProgress) bool { return a.weightOf(key) > 0 })
 }
 
+// SenderOnly reports whether key is a key of the sender, and of no other account. It is false if that is unknown.
+func (p *Progress) SenderOnly(key crypto.Address) bool {
+	mayList := func(a AccountProgress) bool { return a.Threshold == 0 || a.weightOf(key) > 0 }
+	return p.Accounts[0].weightOf(key) > 0 && !slices.ContainsFunc(p.Accounts[1:], mayList)
+}
+
 func (f *File) accountProgress(account crypto.Address, authority *wire.Authority) AccountProgress {
 	a := AccountProgress{Account: account, Threshold: authority.Threshold, Signed: []ledger.Key{}, Missing: []ledger.Key{}}
 	for _, k := range authority.Keys {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/crypto"
@@ -24,8 +25,9 @@ type details struct {
 
 	Obstacle                     string // the error of the latest check or attempt, which decides nothing
 	Statement, Fields, TypedData string
-	Network                      string // the parameter of wallet_addEthereumChain, in JSON; empty if the service has no URL for wallets
-	Effects                      string // the result of Service.Warnings
+	Network                      string   // the parameter of wallet_addEthereumChain, in JSON; empty if the service has no URL for wallets
+	Effects                      string   // the results of Service.Warnings and package consequence
+	Permanent                    []string // what cannot be undone
 	DomainHash, MessageHash      crypto.Hash
 	CanSign, CanSend, CanCancel  bool
 	Pending                      bool   // the page waits for the outcome
@@ -55,7 +57,9 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	view.CanSend = problem == nil && view.Held
 	view.Pending = d.active() && !view.CanSign && !view.CanSend
 	if view.CanSign || view.CanSend {
-		d.failure, view.Effects = s.Node.Check(ctx, *body), s.Warnings(ctx, body)
+		simulated := consequence.Simulate(ctx, s.Node, body)
+		d.failure = simulated.Rejection()
+		view.Effects = s.Warnings(ctx, body) + simulated.Check(ctx, s.Node).Text()
 	} else if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}
@@ -83,7 +87,8 @@ func (p *page) describeForWallet(view *summary) error {
 	network, body := view.File.Network, &view.File.Body
 	typed := network.TypedData(body)
 	view.Fields = fieldsText(typed.Types, typed.PrimaryType, typed.Message, "")
-	view.Statement = clearsign.Online(p.Request.Context(), p.Node).Statement(network, body, time.Now())
+	describer := clearsign.Online(p.Request.Context(), p.Node)
+	view.Statement, view.Permanent = describer.Statement(network, body, time.Now()), describer.Permanent(body.Op)
 	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
 	data, err := json.Marshal(typed)
 	if view.TypedData = string(data); err != nil || p.WalletRPC == "" {

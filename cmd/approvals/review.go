@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/payrun"
 	"github.com/tallystick/tallystick/client/safetext"
@@ -204,6 +205,9 @@ func (p *page) fileWarnings(d draft, isNew bool) (warnings []string) {
 	v, err := p.review(d)
 	if err = cmp.Or(unread, err, p.loadError); err != nil {
 		warn("the draft is stored, but could not be checked, so read its page: %s", asRejection(err).message)
+	}
+	if ctx := p.Request.Context(); d.active() {
+		warnings = append(warnings, consequence.Simulate(ctx, p.Node, &d.File.Body).Check(ctx, p.Node)...)
 	}
 	for _, found := range []repeats{v.Duplicates, v.Suspects} {
 		for _, r := range found.Rows {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -84,6 +85,7 @@ func newAccountShow() *cobra.Command {
 			if document.Frozen, err = readFreezes(ctx, node, address, assets); err != nil {
 				return err
 			}
+			document.canAct = canActText(ctx, node, document.Account)
 		}
 		return show(c, document, document.text(assets))
 	})
@@ -102,6 +104,28 @@ type accountDocument struct {
 	Authority *wire.Authority `json:"authority,omitempty"`
 	Frozen    []wire.Holder   `json:"frozen,omitempty"`
 	Next      *string         `json:"next,omitempty"` // the cursor of the remaining balances
+
+	canAct string // empty for an earlier height
+}
+
+// canActText says whether an account can act now, and why not. If the node does not say, it reads the sponsor.
+func canActText(ctx context.Context, node *client.Client, a *wire.Account) string {
+	reason := a.InactiveReason
+	switch {
+	case a.CanAct != nil:
+	case a.Status != ledger.StatusActive.String():
+		reason = a.Status
+	case a.Member != nil:
+		member, err := node.Member(ctx, *a.Member)
+		if err != nil {
+			return "unknown: its member's status could not be read"
+		}
+		reason = map[string]string{"suspended": wire.MemberSuspended, "removed": wire.MemberRemoved}[member.Status]
+	}
+	if reason == "" {
+		return "yes"
+	}
+	return "no: " + consequence.InactiveText(reason)
 }
 
 // readAccountPage returns an account with one page of its balances.
@@ -138,7 +162,11 @@ func readFreezes(ctx context.Context, node *client.Client, account crypto.Addres
 // text formats the account. assets[i] is the asset of a.Balances[i].
 func (a accountDocument) text(assets []*wire.Asset) string {
 	var t strings.Builder
-	fmt.Fprintf(&t, "address     %s\nstatus      %s\nnext nonce  %d\n", a.Address, a.Status, a.NextNonce)
+	fmt.Fprintf(&t, "address     %s\nstatus      %s\n", a.Address, a.Status)
+	if a.canAct != "" {
+		fmt.Fprintf(&t, "can act     %s\n", a.canAct)
+	}
+	fmt.Fprintf(&t, "next nonce  %d\n", a.NextNonce)
 	if a.Member != nil {
 		fmt.Fprintf(&t, "member      %s\n", a.Member)
 	}
@@ -150,6 +178,9 @@ func (a accountDocument) text(assets []*wire.Asset) string {
 		fmt.Fprintf(&t, "%-12s%s%s", b.Symbol, client.FormatDecimal(b.Available, assets[i].Decimals), a.frozenText(b, assets[i].Decimals))
 		if !b.Held.IsZero() {
 			fmt.Fprintf(&t, ", held %s", client.FormatDecimal(b.Held, assets[i].Decimals))
+			if slices.ContainsFunc(a.Frozen, func(h wire.Holder) bool { return h.Asset == b.Asset && !h.Frozen }) {
+				t.WriteString(" (not frozen: only `tally asset freeze` stops captures)")
+			}
 		}
 		t.WriteString("\n")
 	}
@@ -164,8 +195,10 @@ func (a accountDocument) frozenText(b wire.AssetBalance, decimals uint8) string 
 	for _, h := range a.Frozen {
 		switch {
 		case h.Asset != b.Asset:
-		case h.Frozen || h.FrozenAmount.Cmp(b.Available) >= 0:
+		case h.Frozen || h.FrozenAmount.Cmp(b.Available) >= 0 && b.Held.IsZero():
 			return ", all of it frozen"
+		case h.FrozenAmount.Cmp(b.Available) >= 0:
+			return ", all of the available balance frozen"
 		default:
 			return fmt.Sprintf(", of which %s frozen", client.FormatDecimal(h.FrozenAmount, decimals))
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/admission"
+	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -33,6 +34,9 @@ func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admi
 	}
 	if f.memo != "" {
 		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(f.memo))
+	}
+	for _, sentence := range clearsign.Offline.Permanent(&ledger.AdmitAccount{}) {
+		fmt.Fprintf(&t, "permanent   %s\n", sentence)
 	}
 	for _, note := range list.Notes {
 		fmt.Fprintf(&t, "note        %s\n", note)

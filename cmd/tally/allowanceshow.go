@@ -48,7 +48,10 @@ func newAllowanceList() *cobra.Command {
 			return err
 		}
 		d := clearsign.Online(ctx, node)
-		text := joinItems(list, "\n", func(a wire.Allowance) string { return allowanceText(d, f.book, a.Record()) })
+		for i := range list {
+			list[i].Dormant = d.Dormant(&list[i])
+		}
+		text := joinItems(list, "\n", func(a wire.Allowance) string { return allowanceText(d, f.book, &a) })
 		return show(c, append([]wire.Allowance{}, list...), cmp.Or(text, "no allowances\n"))
 	})
 }
@@ -84,16 +87,23 @@ func newAllowanceShow() *cobra.Command {
 			}
 			return withHint(err, client.NameNotFound, hint)
 		}
-		return show(c, a, allowanceText(clearsign.Online(ctx, node), f.book, a.Record()))
+		d := clearsign.Online(ctx, node)
+		a.Dormant = d.Dormant(a)
+		return show(c, a, allowanceText(d, f.book, a))
 	})
 }
 
-func allowanceText(d clearsign.Describer, book *addressbook.Book, a ledger.Allowance) string {
+func allowanceText(d clearsign.Describer, book *addressbook.Book, found *wire.Allowance) string {
+	a := found.Record()
 	var t strings.Builder
 	line := func(label, value string) { fmt.Fprintf(&t, "%-10s%s\n", label, value) }
 	line("owner", namedAccount(book, a.Owner))
 	line("spender", namedAccount(book, a.Spender))
 	line("purpose", string(a.Purpose))
+	if found.Dormant {
+		line("state", "dormant: the owner is no longer the issuer. It is usable again if the asset is handed back,")
+		line("", "so the owner should end it with `tally allowance revoke --purpose issue`")
+	}
 	line("limit", d.Quantity(a.Amount, a.Asset)+" "+describe.Renewal(&a.AllowanceTerms))
 	line("spent", d.Quantity(a.Spent, a.Asset))
 	line("remaining", d.Quantity(a.Remaining(), a.Asset))

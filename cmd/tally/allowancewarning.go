@@ -93,7 +93,11 @@ func grantedAllowances(ctx context.Context, node *client.Client, owner crypto.Ad
 	d := clearsign.Online(ctx, node)
 	for i := range list {
 		a := list[i].Record()
-		lines = append(lines, fmt.Sprintf("  %s can %s\n", a.Spender, d.AllowanceTerms(&a.AllowanceTerms)))
+		terms := d.AllowanceTerms(&a.AllowanceTerms)
+		if d.Dormant(&list[i]) {
+			terms += " (dormant unless the asset is handed back)"
+		}
+		lines = append(lines, fmt.Sprintf("  %s can %s\n", a.Spender, terms))
 	}
 	return lines, err
 }

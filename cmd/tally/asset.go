@@ -203,7 +203,7 @@ func parseAssetFlags(names []string) (flags uint32, err error) {
 
 func newAssetRetire() *cobra.Command {
 	const long = "Retire an asset permanently. Afterwards it cannot be issued, transferred, put on hold or changed. The asset must not be paused or have open holds.\n\n" +
-		"Holders keep their balances but cannot redeem them alone: the issuer must send each redemption and the holder must sign it (`tally asset redeem --holder`), unless the asset allows clawback. Redeem as much as possible first, and keep the issuer's key."
+		"Holders keep their balances but cannot redeem them alone: the issuer must send each redemption and the holder must sign it (`tally asset redeem --holder`), unless the asset allows clawback. Redeem as much as possible first, and keep the issuer's key and account until the supply is zero."
 	return newAssetCommand("retire", "Retire an asset permanently", long, func(a crypto.Address) ledger.Operation { return &ledger.RetireAsset{Asset: a} })
 }
 
@@ -268,8 +268,10 @@ func sendCommandWithReference(c *cobra.Command, build func(o *operationBuilder, 
 
 func newAssetFreezeBalance() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "freeze-balance ASSET ACCOUNT",
-		Short:   "Freeze part of an account's balance of a freezable asset",
+		Use:   "freeze-balance ASSET ACCOUNT",
+		Short: "Freeze part of an account's balance of a freezable asset",
+		Long: "Freeze an amount of an account's available balance. Funds that are already on hold can still be captured; " +
+			"`tally asset freeze` stops captures too.",
 		Example: "  tally asset freeze-balance GOLD 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --amount 5 --reference case-17",
 	}
 	amount := c.Flags().String("amount", "", "`AMOUNT` that the account cannot spend; replaces the previous amount, and 0 removes the freeze")
@@ -283,9 +285,11 @@ func newAssetFreezeBalance() *cobra.Command {
 
 func newAssetClawback() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "clawback",
-		Short:   "Claw back an amount of an asset from an account",
-		Long:    "Move an amount from a holder's account to another account, even if the holder or the amount is frozen. The asset must have the clawback flag.",
+		Use:   "clawback",
+		Short: "Claw back an amount of an asset from an account",
+		Long: "Move an amount from a holder's account to another account, even if the holder or the amount is frozen. The asset must have the clawback flag.\n\n" +
+			"Held funds cannot be clawed back, so first end each hold with `tally hold release`. " +
+			"The explorer lists them at /api/v1/accounts/ADDRESS/holds?status=open.",
 		Example: "  tally asset clawback --asset GOLD --amount 5 --holder 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --reason 3 --reference 'order 17'",
 	}
 	m := addMoneyFlags(c)

@@ -235,6 +235,11 @@ func newGenesisInstall() *cobra.Command {
 		if errors.Is(err, genesis.ErrNotFounder) {
 			return exitError(exitConfig, err, "to join an existing network, add --join")
 		}
+		if errors.Is(err, genesis.ErrSecondNode) {
+			return exitError(exitConfig, err, "only one node can use a consensus key; for a second node, create a replica with "+
+				"`tally init` in a new directory, without the --signer flags, and install the document there with --join. "+
+				"To move the validator to it later, see docs/KEYS.md#moving-a-validator-to-a-replica")
+		}
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}

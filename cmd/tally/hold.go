@@ -24,6 +24,7 @@ func newHoldCreate() *cobra.Command {
 		Use:   "create",
 		Short: "Reserve an amount for a payee",
 		Long: "Reserve an amount of an asset for a payee until an expiry time, at most 366 days ahead. At expiry, any uncaptured amount returns to the payer, even if a pause of the asset prevented the capture. The receipt shows the hold's address.\n\n" +
+			"Without --arbiter, the payee can capture the hold alone, so two such holds do not secure an exchange.\n\n" +
 			cosignHelp("A payer other than the sender"),
 		Example: "  tally hold create --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 100 --expires-in 72h",
 	}
@@ -186,29 +187,6 @@ func holdEndText(events []wire.Event, id crypto.Address) string {
 		}
 	}
 	return ""
-}
-
-func newHoldSettle() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "settle",
-		Short: "Capture holds, make payments and create holds atomically",
-		Long: "Apply captures, then legs, then new holds in one atomic transaction. The file contains the operation in JSON, with amounts in the assets' smallest units:\n\n" +
-			`  {"captures": [{"hold": "0x…", "by": "0x…", "amount": "100"}],` + "\n" +
-			`   "legs": [{"from": "0x…", "to": "0x…", "asset": "0x…", "amount": "100"}],` + "\n" +
-			`   "holds": [{"from": "0x…", "to": "0x…", "asset": "0x…", "amount": "100",` + "\n" +
-			`              "expiry": 1800000000}]}` + "\n\n" +
-			cosignHelp("Every other account that captures or pays"),
-		Example: "  tally hold settle --file settle.json --build deal.json",
-	}
-	file := c.Flags().String("file", "", "read the settlement from `FILE`, or - for standard input")
-	required(c, "file")
-	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
-		op, err := parseInput(c, *file, "settlement in "+*file, "see `tally hold settle --help` for the format", func(data []byte) (ledger.Operation, error) {
-			return parseOperation(`"settle":%s`, "settle", data)
-		})
-		o.fail(err)
-		return op
-	})
 }
 
 func newHoldShow() *cobra.Command {

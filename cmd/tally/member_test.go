@@ -169,6 +169,10 @@ func TestAllowances(t *testing.T) {
 	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
 }
 
+func TestConsequencesAreShownBeforeSigning(t *testing.T) {
+	runBoundScripts(t, "testdata/consequence", "--protocol", "latest")
+}
+
 func TestGrowthLimitCommands(t *testing.T) {
 	runBoundScripts(t, "testdata/growth", "--protocol", "latest")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/internal/program"
@@ -63,12 +64,12 @@ func warn(c *cobra.Command, format string, args ...any) {
 	fmt.Fprintln(c.ErrOrStderr(), safetext.Escape("tally: warning: "+fmt.Sprintf(format, args...)))
 }
 
-// predictRejection returns the reason for which the ledger would reject body now. It
-// returns nil if the ledger would accept body, or if no up-to-date node answers. It
+// predictRejection returns the reason for which the ledger would reject t now. It
+// returns nil if the ledger would accept t, or if no up-to-date node answers. It
 // ignores a spent nonce, because this very transaction may have spent it. If the API key may not simulate
-// body, predictRejection returns that denial.
-func predictRejection(ctx context.Context, node *client.Client, body ledger.Body) *client.Error {
-	e, failed := errors.AsType[*client.Error](node.Check(ctx, body))
+// t, predictRejection returns that denial.
+func predictRejection(ctx context.Context, node *client.Client, t consequence.Transaction) *client.Error {
+	e, failed := errors.AsType[*client.Error](t.Rejection())
 	if client.IsNotPermitted(e) {
 		return e
 	}

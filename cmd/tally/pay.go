@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/payfile"
 	"github.com/tallystick/tallystick/client/payrun"
 	"github.com/tallystick/tallystick/client/safetext"
@@ -144,6 +145,7 @@ type payCommand struct {
 	run      *payrun.Run
 
 	mayCreateAccounts bool // a payment may create its payee's account, and the review could not check that
+	payeeWarnings     consequence.Warnings
 }
 
 func (p *payCommand) execute(ctx context.Context) error {
@@ -187,6 +189,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 		return errNothingToResume
 	}
 	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted
+	p.payeeWarnings = consequence.Payees(ctx, p.node, review.InactivePayees)
 	p.printSummary(review)
 	if obstacle := p.obstacle(review); obstacle != nil || p.flags.dryRun {
 		if err := p.printResults(review); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/payrun"
 	"github.com/tallystick/tallystick/client/safetext"
@@ -56,6 +57,9 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	if run.Atomic {
 		line("atomic", "one transaction pays all rows or none, and a payee sees all of them unless its API key is bound to accounts")
 	}
+	if len(rows) > 0 {
+		line("permanent", "%s", clearsign.PaymentIsFinal)
+	}
 	line("duplicates", "%s since %s", p.duplicatesText(review), describe.UTC(uint64(review.Since.Unix())))
 	for _, suspect := range review.Suspects[:min(len(review.Suspects), maxRowsShown)] {
 		line("SUSPECT", "line %d: %s", run.Rows[suspect.Row].Line, suspect.Reason)
@@ -69,6 +73,7 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	for _, warning := range p.olderWarnings(review) {
 		line("WARNING", "%s", warning)
 	}
+	t.WriteString(p.payeeWarnings.Text())
 	fmt.Fprint(p.c.ErrOrStderr(), safetext.Escape(t.String()+p.duplicateRows(review)+p.rowsWith(payrun.Invalid, len(run.Rows))))
 }
 
@@ -227,7 +232,8 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		repeated := mapItems(p.repeated, func(r payrun.RepeatedRow) map[string]any {
 			return map[string]any{"line": rows[r.Row].Line, "earlierLine": rows[r.Earlier].Line}
 		})
-		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(p.notes(review), p.olderWarnings(review)...),
+		notes := append(p.notes(review), p.olderWarnings(review)...)
+		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(notes, p.payeeWarnings...),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
 				"suspects": suspects, "repeated": repeated,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/client/upgrade"
@@ -25,6 +26,7 @@ func newProposalCreate() *cobra.Command {
 		Use:   "create",
 		Short: "Create a proposal and vote yes on it",
 		Long: "Propose 1 to 16 actions, which are applied atomically in the order of the flags. The sender must be a member's admin account, and proposing counts as its yes vote. MEMBER is the address of a member's admin account.\n\n" +
+			"Propose a suspension or removal on its own, because the member may be able to make another action fail.\n\n" +
 			"Use --file for actions that have no flag, such as a resolution with a document's hash. The file is a JSON list such as [{\"setPower\": {…}}, …]; see docs/FORMATS.md#governance.\n\n" +
 			"--recover-admin proposes new keys for a member that has lost the keys of its admin account. It needs protocol 3, and must be the proposal's only action; see docs/ADMIN-RECOVERY.md.",
 		Example: "  tally proposal create --set-power 0x7099…=2000000 --set-threshold removeMember=3/4 --voting-period 7d\n" +
@@ -135,6 +137,7 @@ func newProposalShow() *cobra.Command {
 				return err
 			}
 			warning += validatorChange{op: &ledger.Propose{Actions: p.Actions}}.warning(ctx, node)
+			warning += consequence.Proposal(ctx, node, p).Text()
 		}
 		return show(c, p, proposalText(clearsign.Online(ctx, node), p)+warning)
 	})

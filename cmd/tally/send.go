@@ -12,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
@@ -99,7 +100,7 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	warnOfQuorum(o.ctx, c, o.node, &body, o.proven)
 	switch {
 	case f.out != "":
-		warnOfRejection(c, predictRejection(o.ctx, o.node, body))
+		warnOfDraft(o.ctx, c, o.node, &body)
 		return writeDraft(c, f.out, o.node.Network(), &body, c.Flags().Changed("nonce"))
 	case c.Flags().Changed("nonce"):
 		return withKindHint(op.Kind(), f.sendWithNonce(o, body))
@@ -188,7 +189,10 @@ func (f *sendFlags) authorise(o *operationBuilder, body ledger.Body) (confirmedT
 		return confirmedTx{}, nil, err
 	}
 	d := clearsign.Online(o.ctx, o.node)
-	if e := predictRejection(o.ctx, o.node, body); e != nil {
+	simulated := consequence.Simulate(o.ctx, o.node, &body)
+	e := predictRejection(o.ctx, o.node, simulated)
+	warnOfConsequences(o.ctx, o.c, o.node, simulated)
+	if e != nil {
 		printStatement(o.c, d, o.node.Network(), body, f.yes)
 		return confirmedTx{}, nil, withPolicyHint(o.ctx, o.node, e)
 	}

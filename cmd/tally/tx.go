@@ -82,7 +82,7 @@ func (f *buildFlags) build(c *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		warnOfRejection(c, predictRejection(ctx, node, body))
+		warnOfDraft(ctx, c, node, &body)
 		return writeDraft(c, f.out, node.Network(), &body, f.body != "" || c.Flags().Changed("nonce"))
 	})
 }

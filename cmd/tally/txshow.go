@@ -12,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
@@ -64,14 +65,19 @@ func newTxShow() *cobra.Command {
 		}
 		return f.withOptional(c.Context(), func(ctx context.Context, node *client.Client) error {
 			if node == nil {
-				return show(c, v, statement(clearsign.Offline)+hashes+signersText(t))
+				warnings := consequence.Transaction{Body: &t.Body}.Check(ctx, nil)
+				return show(c, v, statement(clearsign.Offline)+warnings.Text()+hashes+signersText(t))
 			}
 			status, err := readTxStatus(ctx, node, t, arguments[0])
 			if err != nil {
 				return err
 			}
 			v["progress"], v["outcome"] = status.progress, status.outcome
-			return show(c, v, statement(clearsign.Online(ctx, node))+hashes+status.text(arguments[0]))
+			text := statement(clearsign.Online(ctx, node))
+			if status.outcome.Outcome == wire.OutcomeUnknown && status.outcome.Reason != wire.ReasonPredecessor && !asJSON(c) {
+				text += status.simulated.Check(ctx, node).Text()
+			}
+			return show(c, v, text+hashes+status.text(arguments[0]))
 		})
 	})
 }
@@ -99,7 +105,8 @@ type txStatus struct {
 	signers   []crypto.Address
 	progress  *txfile.Progress
 	outcome   *wire.Outcome
-	rejection *client.Error // why the ledger would reject the transaction now, or the denial of that check; otherwise nil
+	rejection *client.Error           // why the ledger would reject the transaction now, or the denial of that check; otherwise nil
+	simulated consequence.Transaction // has no simulation if the file belongs to a predecessor network
 }
 
 func readTxStatus(ctx context.Context, node *client.Client, t *txfile.File, name string) (*txStatus, error) {
@@ -112,13 +119,14 @@ func readTxStatus(ctx context.Context, node *client.Client, t *txfile.File, name
 		return nil, err
 	}
 	if earlier != nil {
-		return &txStatus{t.Signers(), progress, earlier, nil}, nil
+		return &txStatus{t.Signers(), progress, earlier, nil, consequence.Transaction{Body: &t.Body}}, nil
 	}
 	outcome, err := readOutcome(ctx, node, t)
 	if err != nil {
 		outcome = &wire.Outcome{Outcome: wire.OutcomeUnknown, Message: err.Error(), BodyHash: node.Network().BodyHash(&t.Body)}
 	}
-	return &txStatus{t.Signers(), progress, outcome, predictRejection(ctx, node, t.Body)}, nil
+	simulated := consequence.Simulate(ctx, node, &t.Body)
+	return &txStatus{t.Signers(), progress, outcome, predictRejection(ctx, node, simulated), simulated}, nil
 }
 
 func readOutcome(ctx context.Context, node *client.Client, t *txfile.File) (*wire.Outcome, error) {

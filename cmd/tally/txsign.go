@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/signerprogram"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
@@ -115,6 +116,7 @@ const unneededSignerHint = "nothing was signed; `tally tx show` with --rpc lists
 
 // checkBeforeSigning rejects a key whose signature cannot be added. If node is not nil, it also rejects a key that cannot
 // authorise the transaction, and warns if the signature is not needed or the transaction cannot be applied now.
+// It then warns of the transaction's consequences.
 func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string, key crypto.Address) error {
 	switch {
 	case t.SignedBy(key):
@@ -122,6 +124,7 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	case len(t.Signatures) >= ledger.MaxSignatures:
 		return exitError(exitFailed, fmt.Errorf("%s already has the maximum of %d signatures", name, ledger.MaxSignatures), "")
 	case node == nil:
+		warnOfConsequences(ctx, c, nil, consequence.Transaction{Body: &t.Body, SenderOnly: key == t.Body.Sender})
 		return nil
 	}
 	status, err := readTxStatus(ctx, node, t, name)
@@ -145,6 +148,8 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	if status.outcome.Reason == wire.ReasonOpen || client.IsNotPermitted(status.rejection) {
 		warnOfRejection(c, status.rejection)
 	}
+	status.simulated.SenderOnly = status.progress.SenderOnly(key)
+	warnOfConsequences(ctx, c, node, status.simulated)
 	return nil
 }
 

@@ -150,6 +150,9 @@ func cardsIn(path string) ([]*card.Card, error) {
 // ErrNotFounder means that the document has no card for this node.
 var ErrNotFounder = errors.New("this node does not belong to a founder: no card in the document has its keys")
 
+// ErrSecondNode means that a founder's card names another node for this node's consensus key.
+var ErrSecondNode = errors.New("this node's consensus key but a different node key")
+
 // cardOf returns the card that has the node's keys.
 func (g *Document) cardOf(id nodehome.Identity) (*card.Card, error) {
 	if len(g.Cards) == 0 {
@@ -162,7 +165,7 @@ func (g *Document) cardOf(id nodehome.Identity) (*card.Card, error) {
 		case key && node:
 			return c, nil
 		case key:
-			return nil, fmt.Errorf("the card of %s has this node's consensus key but a different node key: it was created from another home directory", c)
+			return nil, fmt.Errorf("the card of %s has %w: it was created from another home directory", c, ErrSecondNode)
 		case node:
 			return nil, fmt.Errorf("the card of %s has this node's node key but a different consensus key: it was created from another home directory", c)
 		}

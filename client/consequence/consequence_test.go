@@ -1,0 +1,224 @@
+package consequence
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+var (
+	alice = crypto.Address{1}
+	bob   = crypto.Address{2}
+	euro  = crypto.Address{3}
+)
+
+// answers maps a method, without its prefix, to its result.
+type answers map[string]any
+
+// dial returns a client of a node that fails every other method with the named error, and a count of the calls.
+func (a answers) dial(t *testing.T, otherwise string) (*client.Client, *atomic.Int64) {
+	var calls atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var call struct {
+			ID     json.RawMessage
+			Method string
+		}
+		if err := json.NewDecoder(r.Body).Decode(&call); err != nil {
+			t.Error(err)
+		}
+		reply := answers{"jsonrpc": "2.0", "id": call.ID}
+		if call.Method == "ledger_status" {
+			reply["result"] = answers{"networkId": "test", "chainId": 7077}
+		} else if result, known := a[strings.TrimPrefix(call.Method, "ledger_")]; known {
+			calls.Add(1)
+			reply["result"] = result
+		} else {
+			reply["error"] = answers{"code": wire.CodeInvalidInput, "message": "no", "data": answers{"name": otherwise}}
+		}
+		_ = json.NewEncoder(w).Encode(reply)
+	}))
+	t.Cleanup(server.Close)
+	node, err := client.Dial(t.Context(), server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(node.Close)
+	return node, &calls
+}
+
+// simulated returns Alice's transaction, whose payees can all act.
+func simulated(op ledger.Operation, validFor time.Duration) Transaction {
+	body := &ledger.Body{Sender: alice, Op: op}
+	if validFor > 0 {
+		body.ValidUntil = ledger.UnixTime(time.Now().Add(validFor).Unix())
+	}
+	return Transaction{Body: body, Simulation: &wire.Simulation{InactivePayees: []wire.InactivePayee{}}}
+}
+
+// expect requires a warning that contains want, or no warning if want is empty.
+func expect(t *testing.T, got Warnings, want string) {
+	t.Helper()
+	if !strings.Contains(got.Text(), want) || want == "" && len(got) > 0 {
+		t.Errorf("want %q, got:\n%s", want, got.Text())
+	}
+}
+
+// expect also requires that a failure is reported, and that a denial is not.
+func (a answers) expect(t *testing.T, op ledger.Operation, want string) {
+	t.Helper()
+	tx := simulated(op, time.Hour)
+	tx.SenderOnly = true
+	node, calls := a.dial(t, "internal")
+	expect(t, tx.Check(t.Context(), node), want)
+	if calls.Load() > 3 {
+		t.Errorf("%d calls", calls.Load())
+	}
+	failing, _ := answers{}.dial(t, "internal")
+	bound, _ := answers{}.dial(t, client.NameNotPermitted)
+	expect(t, tx.Check(t.Context(), failing), "it is unknown whether")
+	expect(t, tx.Check(t.Context(), nil), "add --rpc")
+	expect(t, tx.Check(t.Context(), bound), "")
+}
+
+func TestClosingAnIssuerNamesItsAssets(t *testing.T) {
+	closing := &ledger.CloseAccount{Account: bob}
+	issues := func(status string, supply uint64, n int) answers {
+		asset := wire.Asset{Symbol: "EUR", Decimals: 2, Issuer: bob, Status: status, Supply: ledger.NewAmount(supply)}
+		return answers{"listAssets": wire.AssetPage{Items: slices.Repeat([]wire.Asset{asset}, n)}}
+	}
+	for _, status := range []string{"retired", "retiredAndPaused", "paused", "pausedByBoth"} {
+		issues(status, 150, 1).expect(t, closing, "can never move or be redeemed")
+	}
+	issues("active", 150, 1).expect(t, closing, "supply 1.5: its units can never be redeemed")
+	issues("pausedByNetwork", 150, 1).expect(t, closing, "supply 1.5: its units can never be redeemed")
+	issues("active", 0, 1).expect(t, closing, "can never be issued again")
+	issues("active", 1, maxAssets).expect(t, closing, "and 990 more")
+	issues("retired", 0, 1).expect(t, closing, "")
+	issues("retired", 150, 1).expect(t, &ledger.CloseAccount{Account: alice}, "")
+	answers{"listAssets": wire.AssetPage{Next: new("more")}}.expect(t, closing, "only the first")
+}
+
+func TestHeldFundsEscapeAFreezeAndAClawback(t *testing.T) {
+	five := ledger.NewAmount(5)
+	holds := func(held uint64, frozen bool) answers {
+		return answers{"getBalance": wire.Balance{Available: five, Held: ledger.NewAmount(held)}, "getHolder": wire.Holder{Frozen: frozen}}
+	}
+	holds(9, false).expect(t, &ledger.FreezeBalance{Asset: euro, Amount: five}, "does not cover the 9 units")
+	holds(9, true).expect(t, &ledger.FreezeBalance{Asset: euro, Amount: five}, "")
+	holds(0, false).expect(t, &ledger.FreezeBalance{Asset: euro, Amount: five}, "")
+	expect(t, simulated(&ledger.FreezeBalance{Asset: euro}, 0).Check(t.Context(), nil), "")
+	holds(9, true).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "cannot take the 9 units")
+	holds(9, true).expect(t, &ledger.Clawback{Asset: euro, Amount: ledger.NewAmount(4)}, "")
+	holds(0, true).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "")
+}
+
+func TestSpendingCanUseUpANewAllowance(t *testing.T) {
+	grant := func(amount uint64, monthly bool) ledger.Operation {
+		return &ledger.GrantAllowance{Spender: bob, Purpose: ledger.PurposePay, Asset: euro, Amount: ledger.NewAmount(amount), Monthly: monthly}
+	}
+	periodic := answers{"getAllowance": wire.Allowance{Spent: ledger.NewAmount(40), Renews: new(uint64(1))}}
+	periodic.expect(t, grant(40, false), "ends at once")
+	periodic.expect(t, grant(40, true), "nothing left until it renews")
+	periodic.expect(t, grant(41, false), "")
+	answers{"getAllowance": wire.Allowance{Spent: ledger.NewAmount(40)}}.expect(t, grant(40, false), "")
+	answers{"getAllowance": nil}.expect(t, grant(40, false), "")
+}
+
+func TestHandoverNamesOnlyAllowancesToIssueTheAsset(t *testing.T) {
+	granted := func(purpose ledger.Purpose, asset crypto.Address) answers {
+		return answers{"listAllowances": wire.AllowancePage{Items: []wire.Allowance{{Purpose: purpose, Asset: &asset}}}}
+	}
+	handover := &ledger.ChangeIssuer{Asset: euro, To: bob}
+	granted(ledger.PurposeIssue, euro).expect(t, handover, "will be dormant")
+	granted(ledger.PurposeIssue, crypto.Address{9}).expect(t, handover, "")
+	granted(ledger.PurposePay, euro).expect(t, handover, "")
+}
+
+// council has members with the given statuses, and a threshold of 2/3.
+func council(statuses string) answers {
+	var members wire.MemberPage
+	for i, status := range strings.Fields(statuses) {
+		members.Items = append(members.Items, wire.Member{Member: crypto.Address{byte(i)}, Status: status})
+	}
+	thresholds := []wire.ParameterThreshold{{Action: "resolution", Numerator: 2, Denominator: 3}}
+	return answers{"listMembers": members, "getParams": wire.Params{Thresholds: thresholds}}
+}
+
+func TestThresholdThatLetsAMemberBlockItsSuspension(t *testing.T) {
+	percent := func(n uint64) ledger.Action {
+		return &ledger.SetThresholdAction{Action: "resolution", Numerator: n, Denominator: 100}
+	}
+	propose := func(actions ...ledger.Action) ledger.Operation { return &ledger.Propose{Actions: actions} }
+	four := council("suspended active active active active")
+	four.expect(t, propose(percent(75)), "all 4 active members")
+	four.expect(t, propose(percent(74)), "")
+	four.expect(t, propose(percent(75), percent(74)), "")
+	four.expect(t, propose(percent(75), &ledger.ReinstateMemberAction{}), "")
+	four.expect(t, propose(percent(74), &ledger.RemoveMemberAction{Member: bob}), "all 3 active members")
+	council("active active active").expect(t, propose(percent(75)), "") // every vote is needed already
+	four["getProposal"] = wire.Proposal{Status: "open", Actions: ledger.ActionList{percent(75)}, DryRun: &wire.ProposalDryRun{}}
+	four.expect(t, &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}, "all 4 active members")
+}
+
+func TestVoterLearnsThatAProposalWouldFail(t *testing.T) {
+	vote := &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}
+	proposal := func(status string, dryRun *wire.ProposalDryRun) answers {
+		return answers{"getProposal": answers{"status": status, "dryRun": dryRun}}
+	}
+	proposal("waiting", &wire.ProposalDryRun{Code: 1, Failed: 1, Message: "closed"}).expect(t, vote, "at action 2: closed")
+	proposal("open", &wire.ProposalDryRun{}).expect(t, vote, "")
+	proposal("open", nil).expect(t, vote, "later release")
+	proposal("executed", nil).expect(t, vote, "")
+}
+
+func TestCoSignerIsWarnedOfALongLifetime(t *testing.T) {
+	const day = 24 * time.Hour
+	node, _ := answers{"getParams": wire.Params{Parameters: []wire.Parameter{{Name: "maxMultiPartyLifetime", Value: 86400}}}}.dial(t, "")
+	failing, _ := answers{}.dial(t, "internal")
+	for _, c := range []struct {
+		node     *client.Client
+		validFor time.Duration
+		want     string
+	}{
+		{node, 0, "never expires"}, {node, 2 * day, "(1 day)"}, {node, day, ""}, {failing, day, "it is unknown"},
+		{nil, 0, "never expires"}, {nil, 8 * day, "7 days by default"}, {nil, 7 * day, ""},
+	} {
+		tx := simulated(&ledger.Redeem{From: bob}, c.validFor)
+		expect(t, tx.Check(t.Context(), c.node), c.want)
+		tx.SenderOnly = true
+		expect(t, tx.Check(t.Context(), c.node), "")
+		expect(t, simulated(&ledger.Redeem{From: alice}, c.validFor).Check(t.Context(), c.node), "")
+	}
+}
+
+func TestPayeesNeedACallOnlyOnAnOlderNode(t *testing.T) {
+	node, calls := council("active removed").dial(t, "internal")
+	tx := simulated(&ledger.Transfer{}, 0)
+	expect(t, tx.Check(t.Context(), node), "")
+	tx.Simulation.InactivePayees = []wire.InactivePayee{{Account: bob, Reason: wire.MemberRemoved}}
+	expect(t, tx.Check(t.Context(), node), bob.String()+": its member was removed")
+	if calls.Load() != 0 {
+		t.Errorf("%d calls", calls.Load())
+	}
+
+	tx.Simulation.InactivePayees = nil
+	healthy, _ := council("active active").dial(t, "internal")
+	bound, _ := answers{}.dial(t, client.NameNotPermitted)
+	expect(t, tx.Check(t.Context(), node), "later release")
+	expect(t, tx.Check(t.Context(), healthy), "")
+	expect(t, tx.Check(t.Context(), bound), "")
+
+	tx.Simulation, tx.SimulationError = nil, errors.New("timeout")
+	expect(t, tx.Check(t.Context(), node), "what they receive: timeout")
+}

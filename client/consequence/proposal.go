@@ -1,0 +1,102 @@
+package consequence
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const proposalFails = "the proposal's actions would fail now"
+
+// Proposal returns the warnings for a result of ledger_getProposal.
+func Proposal(ctx context.Context, node *client.Client, p *wire.Proposal) Warnings {
+	c := &checker{ctx: ctx, node: node}
+	c.check(proposalFails, func() error { return c.proposal(p) })
+	return c.warnings
+}
+
+func (c *checker) vote(op *ledger.CastVote) error {
+	p, err := c.node.Proposal(c.ctx, ledger.ProposalID(op.Proposal))
+	if err != nil {
+		return err
+	}
+	return c.proposal(p)
+}
+
+func (c *checker) proposal(p *wire.Proposal) error {
+	if p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String() {
+		return nil
+	}
+	c.thresholds(p.Actions)
+	if p.DryRun == nil {
+		return errOlderNode
+	}
+	if ledger.Code(p.DryRun.Code) != ledger.Applied {
+		c.warn("proposal %d would fail now, at action %d: %s.\n"+
+			"Unless that changes, none of its actions takes effect, even if it passes. Propose those that are still needed again.",
+			p.Proposal, p.DryRun.Failed+1, p.DryRun.Message)
+	}
+	return nil
+}
+
+// thresholds warns if the actions set a threshold that lets a member block its own suspension.
+func (c *checker) thresholds(actions ledger.ActionList) {
+	if !slices.ContainsFunc(actions, func(a ledger.Action) bool { return a.ActionKind() == ledger.ActionSetThreshold }) {
+		return
+	}
+	c.check("the new threshold makes a suspension need every vote", func() error {
+		params, err := c.node.Params(c.ctx)
+		if err != nil {
+			return err
+		}
+		members, err := c.node.AllMembers(c.ctx)
+		if err != nil {
+			return err
+		}
+		n := activeAfter(members, actions)
+		if needsAll(params, actions, n) && (!needsAll(params, nil, n) || !needsAll(params, nil, activeAfter(members, nil))) {
+			c.warn("after this proposal, a suspension needs the votes of all %d active members, including the one to be suspended.\n"+
+				"The highest threshold of any action also applies to suspending, removing, admitting and recovering a member.", n)
+		}
+		return nil
+	})
+}
+
+// needsAll reports whether, after the actions, any threshold needs the votes of all n members.
+func needsAll(params *wire.Params, actions ledger.ActionList, n uint64) bool {
+	return slices.ContainsFunc(params.Thresholds, func(t wire.ParameterThreshold) bool {
+		for _, action := range actions {
+			if a, ok := action.(*ledger.SetThresholdAction); ok && a.Action == t.Action {
+				t.Numerator, t.Denominator = a.Numerator, a.Denominator
+			}
+		}
+		return n > 0 && (n-1)*t.Denominator <= t.Numerator*n
+	})
+}
+
+// activeAfter counts the members that are active after the actions.
+func activeAfter(members []wire.Member, actions ledger.ActionList) uint64 {
+	active := map[crypto.Address]bool{}
+	for _, m := range members {
+		if m.Status == ledger.MemberActive.String() {
+			active[m.Member] = true
+		}
+	}
+	for _, action := range actions {
+		switch a := action.(type) {
+		case *ledger.AdmitMemberAction:
+			active[a.Admin] = true
+		case *ledger.ReinstateMemberAction:
+			active[a.Member] = true
+		case *ledger.SuspendMemberAction:
+			delete(active, a.Member)
+		case *ledger.RemoveMemberAction:
+			delete(active, a.Member)
+		}
+	}
+	return uint64(len(active))
+}
