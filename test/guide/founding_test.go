@@ -41,7 +41,8 @@ func TestFounding(t *testing.T) {
 		{"network     eu-clearing-1 ", 4 + 3}, // create twice, verify, and status on all four
 		{", up to date", 4},
 		{fmt.Sprintf("protocol    %d", ledger.Protocol), 3},
-		{"applied  issue", 2}, // the second by two officers
+		{"applied  setKeys", 1},
+		{"applied  issue", 1}, // by two officers
 		{"applied  transfer", 1},
 		{"12.34", 1},
 		{"bank-e is now a node of eu-clearing-1", 1},
