@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,6 @@ func newHoldSettle() *cobra.Command {
 	file := c.Flags().String("file", "", "read the settlement from `FILE`, or - for standard input")
 	captures := c.Flags().StringArray("capture", nil, "capture the remainder of `HOLD`, or a decimal amount with HOLD=AMOUNT; can be repeated")
 	legs := c.Flags().StringArray("leg", nil, "add a payment `LEG`, written as FROM:TO:ASSET:AMOUNT[:REFERENCE]; can be repeated")
-	c.MarkFlagsOneRequired("file", "capture", "leg")
 	c.MarkFlagsMutuallyExclusive("file", "capture")
 	c.MarkFlagsMutuallyExclusive("file", "leg")
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
@@ -46,6 +46,9 @@ func newHoldSettle() *cobra.Command {
 
 // settlement builds a settlement from the values of --capture and --leg.
 func (o *operationBuilder) settlement(captures, legs []string) *ledger.Settle {
+	if len(captures)+len(legs) == 0 {
+		o.fail(exitError(exitUsage, errors.New("give --capture, --leg or --file"), "run `tally hold settle --help`"))
+	}
 	op := &ledger.Settle{}
 	for _, text := range captures {
 		op.Captures = append(op.Captures, o.capture(text))
