@@ -142,7 +142,8 @@ func TestRestoredNodeContinuesToPrune(t *testing.T) {
 		return heights
 	}
 	n.grow(30)
-	last, err := n.rebuild(n.replica, n.archived(0, t.TempDir()))
+	archived := n.archived(0, t.TempDir())
+	last, err := n.rebuild(n.replica, archived)
 	noErrors(t, err)
 	top := last.Height
 	steps := []ledger.Height{top - 25, top - 20, top - 15, top - 10, top - 5}
@@ -153,6 +154,12 @@ func TestRestoredNodeContinuesToPrune(t *testing.T) {
 	n.start(n.replica)
 	n.prunesTo(steps[1])
 	n.stop(n.replica)
+
+	// A pruned node's lost links must be restored before any new snapshot is proved.
+	noErrors(t, os.RemoveAll(home.LinksDir()))
+	_, err = n.rebuild(n.replica, archived)
+	_, missing := os.Stat(home.LinksDir())
+	noErrors(t, err, missing)
 
 	// A damaged snapshot must not prevent the backup.
 	put(t, filepath.Join(home.SnapshotsDir(), snapshot.DirectoryName(steps[2])), "state-000000.gz", nil, 0o600)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 // Replay takes snapshots while a stopped node executes old blocks. Pruning advances only to a snapshot, so without them
@@ -29,6 +30,12 @@ func NewReplay(o Options, last ledger.Height, at ledger.UnixTime) (*Replay, erro
 		r.previous = steps[len(steps)-1].Manifest
 	}
 	return r, nil
+}
+
+// RestoreLinks calls Keeper.RestoreLinks, and must precede Committed. Otherwise a proof could recreate a lost directory with
+// only the new links, and the node would never restore the earlier ones.
+func (r *Replay) RestoreLinks(g *genesis.Document, dir string) error {
+	return r.keeper.RestoreLinks(g, dir)
 }
 
 // Committed must be called after each block. It only logs a failure, because the blocks matter more than the snapshots.

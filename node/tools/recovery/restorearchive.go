@@ -78,6 +78,9 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 		return err
 	}
 	defer snapshots.Close()
+	if err := snapshots.RestoreLinks(n.Genesis, n.Home.LinksDir()); err != nil {
+		return err
+	}
 	for b, err := range archive.Walk(r.archives, ledger.Height(r.state.LastBlockHeight)+1) {
 		if err != nil {
 			return err
