@@ -19,10 +19,10 @@ type Restriction struct {
 
 var (
 	accountRestrictions = map[ledger.AccountStatus]Restriction{
-		ledger.StatusFrozen:          {"accountFrozen", "the account's sponsoring member has frozen it"},
-		ledger.StatusFrozenByNetwork: {"accountFrozen", "the network's members have frozen the account by vote"},
-		ledger.StatusFrozenByBoth:    {"accountFrozen", "both its sponsoring member and the network's members have frozen the account"},
-		ledger.StatusClosed:          {"accountClosed", "the account is permanently closed"},
+		ledger.StatusFrozen:          {"frozen", "the account's sponsoring member has frozen it"},
+		ledger.StatusFrozenByNetwork: {"frozenByNetwork", "the network's members have frozen the account by vote"},
+		ledger.StatusFrozenByBoth:    {"frozenByBoth", "both its sponsoring member and the network's members have frozen the account"},
+		ledger.StatusClosed:          {"closed", "the account is permanently closed"},
 	}
 	memberRestrictions = map[ledger.MemberStatus]Restriction{
 		ledger.MemberSuspended: {"memberSuspended", "the account's sponsoring member is suspended"},
@@ -35,21 +35,17 @@ var (
 		ledger.AssetRetired:          {"assetRetired", "the asset is retired, and can only be redeemed"},
 		ledger.AssetRetiredAndPaused: {"assetRetired", "the asset is retired, and the network's members have paused its redemption"},
 	}
-	// A bound key cannot read members. It learns this much from the rejection of its payments.
-	memberInactive = Restriction{"memberInactive", "the account's sponsoring member is suspended or has been removed"}
-	holderFrozen   = Restriction{"holderFrozen", "the issuer has frozen this account's whole balance"}
+	holderFrozen = Restriction{"holderFrozen", "the issuer has frozen this account's whole balance"}
 )
 
 // restrictionsOf returns the reasons why an account cannot pay in any asset. member is 0 if it has no sponsor.
+// As in JSON-RPC, a bound key learns the member's status only if the account itself is active.
 func (q *reading) restrictionsOf(account ledger.AccountStatus, member ledger.MemberStatus) []Restriction {
 	list := []Restriction{}
 	if r, ok := accountRestrictions[account]; ok {
 		list = append(list, r)
 	}
-	if r, ok := memberRestrictions[member]; ok {
-		if q.binding() != nil {
-			r = memberInactive
-		}
+	if r, ok := memberRestrictions[member]; ok && (account == ledger.StatusActive || q.binding() == nil) {
 		list = append(list, r)
 	}
 	return list

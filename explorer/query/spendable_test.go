@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +37,7 @@ func TestSpendableIsWhatTheLedgerAccepts(t *testing.T) {
 	act("issuer", &ledger.UnfreezeHolder{Asset: bond, Account: alice}, "")
 	act("issuer", &ledger.PauseAsset{Asset: bond}, "assetPaused")
 	act("issuer", &ledger.ResumeAsset{Asset: bond}, "")
-	act("m0", &ledger.FreezeAccount{Account: alice}, "accountFrozen")
+	act("m0", &ledger.FreezeAccount{Account: alice}, "frozen")
 	act("m0", &ledger.UnfreezeAccount{Account: alice}, "")
 	vote(&ledger.SuspendMemberAction{Member: sponsor}, "memberSuspended")
 	vote(&ledger.ReinstateMemberAction{Member: sponsor}, "")
@@ -75,10 +76,25 @@ func TestSpendableIsWhatTheLedgerAccepts(t *testing.T) {
 		if err != nil || len(list.Items) == 0 || slices.ContainsFunc(list.Items, unmarked) {
 			t.Errorf("the removed member's accounts: %+v, %v", list, err)
 		}
-		for at, reasons := range map[Moment]string{{}: "memberInactive", {Height: new(ledger.Height(1))}: ""} {
+		for at, reasons := range map[Moment]string{{}: "memberRemoved", {Height: new(ledger.Height(1))}: ""} {
 			if a, err := r.Account(boundTo(t, "alice"), alice, at); err != nil || reasonsOf(a.Restrictions) != reasons {
 				t.Errorf("a bound key got %+v, %v, want %q", a, err, reasons)
 			}
 		}
 	})
+}
+
+func TestBoundKeyOfAFrozenAccountDoesNotLearnItsMembersStatus(t *testing.T) {
+	chain, alice := explorertest.New(t, 78), ledgertest.Address("alice")
+	chain.Apply(chain.Sign("m0", &ledger.FreezeAccount{Account: alice}, ""))
+	chain.Decide(&ledger.SuspendMemberAction{Member: ledgertest.Address("m0")})
+	r, _ := indexed(t, explorertest.SQLite(t), chain)
+	for want, ctx := range map[string]context.Context{"frozen memberSuspended": t.Context(), "frozen": boundTo(t, "alice")} {
+		if a, err := r.Account(ctx, alice, Moment{}); err != nil || reasonsOf(a.Restrictions) != want {
+			t.Errorf("the account: got %+v, %v, want %q", a, err, want)
+		}
+		if list, err := r.Balances(ctx, alice, Moment{}, Page{}); err != nil || reasonsOf(list.Items[0].Restrictions) != want {
+			t.Errorf("the balances: got %+v, %v, want %q", list, err, want)
+		}
+	}
 }

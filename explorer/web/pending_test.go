@@ -118,7 +118,7 @@ func TestAccountsOfASuspendedMemberAreNotShownAsActive(t *testing.T) {
 			expect(t, h.staff, path, http.StatusOK, ">member suspended<", "!chip-active")
 		}
 		for _, path := range []string{"/", account, account + "/overview"} {
-			expect(t, asCustomer(h.staff, "alice"), path, http.StatusOK, "cannot pay", "suspended or has been removed", "!chip-active")
+			expect(t, asCustomer(h.staff, "alice"), path, http.StatusOK, "cannot pay", "member is suspended", "!chip-active")
 		}
 	})
 }
