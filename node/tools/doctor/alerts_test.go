@@ -159,7 +159,14 @@ func TestStallsAreDistinguishedFromNormalLag(t *testing.T) {
 			e.responses, e.stored.base = responses{}, base
 		}
 	}
+	explorerClosedFor := func(uptime time.Duration) func(*evidence) {
+		return func(e *evidence) {
+			e.metrics = fmt.Sprintln("tallystick_node_explorer_height 0\nprocess_start_time_seconds", e.now.Add(-uptime).Unix())
+		}
+	}
 	for name, c := range map[string]condition{
+		"a lag after a start":  {cause: explorerClosedFor(time.Minute)},
+		"a lag that persists":  {"explorer", "only 0 of", explorerClosedFor(6 * time.Minute)},
 		"a brief archive lag":  {cause: archiveAt(2000)},
 		"a brief webhook lag":  {cause: metric(`tallystick_webhook_lag_blocks{webhook="erp"} 1001`)},
 		"a brief explorer lag": {cause: metric("tallystick_node_explorer_height 4700")},

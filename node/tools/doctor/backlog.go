@@ -27,11 +27,16 @@ func (e *evidence) exceededAt(b backlog) uint64 {
 	return 0
 }
 
-// overdue reports whether a backlog has exceeded its limit for too long.
+// overdue reports whether a backlog has exceeded its limit for too long. The time before the node's start does not count:
+// the explorer's height is 0 until its database is open, and every service must first process the blocks that it missed.
 func (e *evidence) overdue(b backlog) bool {
 	since, exceeded := e.blockTimes[e.exceededAt(b)]
+	since = time.Unix(max(since.Unix(), e.startTime()), 0)
 	return exceeded && time.Unix(int64(e.status.BlockTime), 0).Sub(since) > b.maxTime
 }
+
+// startTime returns the Unix time at which the node started, or 0 if that is unknown.
+func (e *evidence) startTime() int64 { return int64(sample(e.metrics, "process_start_time_seconds")) }
 
 // queryBacklogs reads the block times that overdue needs.
 func (e *evidence) queryBacklogs(ctx context.Context, o client.Options, url string) error {

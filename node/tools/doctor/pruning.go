@@ -54,7 +54,7 @@ const maxSnapshotTime = time.Hour
 // webhooks can also stall pruning, and have their own checks.
 func missingSnapshots(e *evidence) []Finding {
 	keep, _ := config.ParseKeep(e.settings.Storage.Keep)
-	since := int64(sample(e.metrics, "process_start_time_seconds"))
+	since := e.startTime()
 	if keep == (config.Keep{}) || since == 0 || e.status == nil || e.status.CatchingUp {
 		return nil
 	}
