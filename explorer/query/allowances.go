@@ -82,7 +82,30 @@ func (q *reading) showAllowances(records []store.AllowanceRecord) []Allowance {
 			out = append(out, Allowance{wire.AllowanceOf(a), refs[a.Asset].Symbol, refs[a.Asset].Decimals, at[r.Granted]})
 		}
 	}
+	q.markDormant(out)
 	return out
+}
+
+// markDormant marks the allowances to issue whose owner is no longer the issuer.
+func (q *reading) markDormant(list []Allowance) {
+	var assets []any
+	for _, a := range list {
+		if a.Purpose == ledger.PurposeIssue {
+			assets = append(assets, a.Asset[:])
+		}
+	}
+	issuers := map[crypto.Address]crypto.Address{}
+	for part := range slices.Chunk(assets, batchSize) {
+		var asset crypto.Address
+		var r store.AssetRecord
+		statement := "SELECT asset, record FROM assets WHERE asset IN (" + store.Marks(len(part)) + ")"
+		for range q.rows("assets", statement, part, store.Bytes(asset[:]), store.Record(&r)) {
+			issuers[asset] = r.Issuer
+		}
+	}
+	for i, a := range list {
+		list[i].Dormant = a.Purpose == ledger.PurposeIssue && issuers[*a.Asset] != a.Owner
+	}
 }
 
 // spenderColumn selects the sender of a transaction t that moves funds under an allowance, and otherwise NULL.

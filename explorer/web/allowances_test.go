@@ -10,6 +10,8 @@ import (
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
 func TestMandatePages(t *testing.T) {
@@ -30,12 +32,27 @@ func TestMandatePages(t *testing.T) {
 	})
 }
 
+func TestOldIssuersAllowanceIsShownAsDormant(t *testing.T) {
+	m := explorertest.NewMandates(t)
+	body := ledger.Body{Sender: ledgertest.Address("issuer"), Nonce: 100, ValidUntil: m.At(m.Top()).Time + 3600,
+		Op: &ledger.ChangeIssuer{Asset: m.Issue.Op.(*ledger.IssueFor).Asset, To: ledgertest.Address("carol")}}
+	handover, code := ledger.Sign(m.Network(), body, ledger.SchemeBodyHash, ledgertest.Key("issuer"), ledgertest.Key("carol"))
+	if code != ledger.Applied {
+		t.Fatal(code)
+	}
+	m.Apply(handover)
+	pages := pagesAndAPI(indextest.Indexed(t, explorertest.SQLite(t), m.Chain))
+	expect(t, pages, "/allowances?owner="+addressOf("issuer"), http.StatusOK, "dormant")
+	expect(t, pages, "/allowances?owner="+addressOf("alice"), http.StatusOK, "70.00 EUR", "!dormant")
+	expect(t, asCustomer(pages, "dave"), "/allowances", http.StatusOK, "dormant")
+}
+
 func testAllowancePages(t *testing.T, pages http.Handler, m *explorertest.Mandates) {
 	for path, texts := range map[string][]string{
 		"/accounts/" + addressOf("alice"): {"Allowances granted", "!Allowances received", "70.00 EUR", "per calendar month", "2027-02-01",
 			"every 7 days", "pay only",
 			"(direct debit)", "under an allowance)"},
-		"/accounts/" + addressOf("dave"):           {"Allowances received", "!Allowances granted", "19 accounts", "991.00 EUR", "in total"},
+		"/accounts/" + addressOf("dave"):           {"Allowances received", "!Allowances granted", "19 accounts", "991.00 EUR", "in total", "!dormant"},
 		"/accounts/" + addressOf("carol"):          {"!Allowances granted"},
 		"/allowances?spender=" + addressOf("bob"):  {"70.00 EUR", "!45.00 EUR", `value="` + addressOf("bob")},
 		"/payments/P2-1-1":                         {"Payment · direct debit", "Sent by"},

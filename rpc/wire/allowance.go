@@ -22,8 +22,8 @@ type Allowance struct {
 	Renews    *uint64          `json:"renews"`    // block time at which the next period starts; null if it never renews
 
 	// Dormant marks an allowance to issue whose owner is no longer the asset's issuer. It cannot be used, whatever
-	// remains, unless the asset is handed back. The hidden tag omits it from the schema of the explorer, which does not set it.
-	Dormant bool `json:"dormant,omitempty" hidden:"true"`
+	// remains, unless the asset is handed back.
+	Dormant bool `json:"dormant,omitempty"`
 }
 
 // AllowanceOf returns the JSON form of an allowance that ledger.Allowance.At has brought up to date.
