@@ -212,6 +212,8 @@ func TestPayeesNeedACallOnlyOnAnOlderNode(t *testing.T) {
 		t.Errorf("%d calls", calls.Load())
 	}
 
+	expect(t, tx.Check(t.Context(), nil), "what they receive: no node was asked")
+
 	tx.Simulation.InactivePayees = nil
 	healthy, _ := council("active active").dial(t, "internal")
 	bound, _ := answers{}.dial(t, client.NameNotPermitted)

@@ -22,13 +22,12 @@ func Payees(ctx context.Context, node *client.Client, inactive []wire.InactivePa
 	return c.warnings
 }
 
-// simulatedPayees is silent offline, because a warning on every offline payment would teach signers to ignore warnings.
 func (c *checker) simulatedPayees(t Transaction) {
 	paying := []ledger.Kind{
 		ledger.KindTransfer, ledger.KindTransferFrom, ledger.KindSettle, ledger.KindCreateHold, ledger.KindCaptureHold,
 		ledger.KindIssue, ledger.KindIssueFor, ledger.KindClawback,
 	}
-	if c.node == nil || !slices.Contains(paying, t.Body.Op.Kind()) {
+	if !slices.Contains(paying, t.Body.Op.Kind()) {
 		return
 	}
 	c.check(payeesAct, func() error {

@@ -24,7 +24,8 @@ func newMemberSponsored() *cobra.Command {
 	return lookupCommand(&cobra.Command{
 		Use:   "sponsored MEMBER",
 		Short: "Count a member's customers, and list its assets",
-		Long: "Count a member's customer accounts, and list the assets that its accounts issue. Removing the member would strand them. " +
+		Long: "Count a member's customer accounts, and list the assets that its accounts issue, except retired ones. " +
+			"Removing the member would strand them. " +
 			"The node reads every account and asset, so a large ledger needs a longer --timeout.",
 		Example: "  tally member sponsored 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 --timeout 5m",
 	}, parseAddress, (*client.Client).Sponsored, func(s *wire.Sponsored) string {
@@ -53,6 +54,7 @@ func removalWarning(ctx context.Context, node *client.Client, actions ledger.Act
 
 func strandedText(ctx context.Context, node *client.Client, member crypto.Address) string {
 	const unknown = "warning     it is unknown which assets and how many customers the removal of %s strands: %s\n"
+	const retired = "            Retired assets are not counted. Their remaining units cannot be redeemed while their issuer cannot act.\n"
 	if node == nil {
 		return fmt.Sprintf(unknown, member, "add --rpc to ask a node")
 	}
@@ -61,7 +63,7 @@ func strandedText(ctx context.Context, node *client.Client, member crypto.Addres
 	case err != nil:
 		return fmt.Sprintf(unknown, member, unknownReason(err))
 	case complete && sponsored.Accounts == 0 && len(sponsored.Assets) == 0:
-		return fmt.Sprintf("removal     of %s strands no customer accounts and no assets\n", member)
+		return fmt.Sprintf("removal     of %s strands no customer accounts and no assets\n", member) + retired
 	}
 	counts := sponsoredCounts(sponsored)
 	if !complete {
@@ -78,7 +80,7 @@ func strandedText(ctx context.Context, node *client.Client, member crypto.Addres
 	if !complete || len(sponsored.Assets) > maxStrandedNames {
 		text += fmt.Sprintf("            For the totals and all assets, run: tally member sponsored %s\n", member)
 	}
-	return text + "            The member's accounts cannot pay, or issue and manage assets, until another registrar adopts them.\n" +
+	return text + "            The member's accounts cannot pay, or issue and manage assets, until another registrar adopts them.\n" + retired +
 		"            If the member has only lost its admin key, use --recover-admin instead: see docs/ADMIN-RECOVERY.md\n"
 }
 
