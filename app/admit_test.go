@@ -112,9 +112,13 @@ func TestOnePendingPerNonce(t *testing.T) {
 // Many goroutines admit and query while blocks are committed. The
 // race detector watches.
 func TestParallelAdmissionWhileCommitting(t *testing.T) {
-	senders, each, blocks := 8, 40, 12
+	senders := 8
+	each := 40
+	blocks := 12
 	if testing.Short() {
-		senders, each, blocks = 4, 10, 4
+		senders = 4
+		each = 10
+		blocks = 4
 	}
 	var people []string
 	for i := range senders {

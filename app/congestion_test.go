@@ -12,7 +12,9 @@ const blockMost = 4 << 20
 func TestCongestionFindsWhatLinesCarry(t *testing.T) {
 	const line, round = 100_000, time.Second
 	var c congestion
-	now, waiting, last := time.Unix(1_800_000_000, 0), uint64(blockMost), int32(0)
+	now := time.Unix(1_800_000_000, 0)
+	waiting := uint64(blockMost)
+	last := int32(0)
 	for height := range 200 {
 		began := now
 		for rounds := int32(0); ; rounds++ {

@@ -198,7 +198,9 @@ func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.Respon
 	if err := a.store.Commit(e.block.Height, e.block.Time, e.staged); err != nil {
 		return nil, a.fail(fmt.Errorf("commit block %d: %w", e.block.Height, err))
 	}
-	a.running, a.decided, a.genesis = nil, nil, nil
+	a.running = nil
+	a.decided = nil
+	a.genesis = nil
 	now, err := a.load()
 	if err != nil {
 		return nil, a.fail(fmt.Errorf("read back block %d: %w", e.block.Height, err))

@@ -40,7 +40,9 @@ func counter(t testing.TB, r *prometheus.Registry, name, label string) float64 {
 
 func wantExecutions(t testing.TB, r *prometheus.Registry, joined, late, dropped float64) {
 	t.Helper()
-	j, l, d := executions(t, r, "joined"), executions(t, r, "late"), executions(t, r, "dropped")
+	j := executions(t, r, "joined")
+	l := executions(t, r, "late")
+	d := executions(t, r, "dropped")
 	if j != joined || l != late || d != dropped {
 		t.Errorf("executions joined %v, late %v, dropped %v; want %v, %v, %v", j, l, d, joined, late, dropped)
 	}

@@ -139,7 +139,9 @@ func tableTx(member byte, nonce uint64, size, signatures int) *ledger.Tx {
 // keep others from, though they are few bytes, and so do large transactions.
 func TestShareIsByWeight(t *testing.T) {
 	params := ledger.DefaultParams()
-	params.MaxBlockBytes, params.MaxBlockSignatures, params.MaxBlockLegs = 64_000, 64, 64_000
+	params.MaxBlockBytes = 64_000
+	params.MaxBlockSignatures = 64
+	params.MaxBlockLegs = 64_000
 	p := newPendingTable(roomy(1000), newBlockPacer(0))
 	for n := range uint64(40) {
 		p.add(tableTx(1, n, 100, 4), crypto.Address{1}, 0, "")
@@ -159,7 +161,9 @@ func TestShareIsByWeight(t *testing.T) {
 // Within a member too: an account with large transactions has fewer.
 func TestTurnsAreByWeight(t *testing.T) {
 	params := ledger.DefaultParams()
-	params.MaxBlockBytes, params.MaxBlockSignatures, params.MaxBlockLegs = 64_000, 64, 64_000
+	params.MaxBlockBytes = 64_000
+	params.MaxBlockSignatures = 64
+	params.MaxBlockLegs = 64_000
 	p := newPendingTable(roomy(1000), newBlockPacer(0))
 	for n := range uint64(40) {
 		p.add(tableTx(1, n, 5000, 1), crypto.Address{}, 0, "")

@@ -22,7 +22,9 @@ type lingerPolicy struct {
 
 // recordCommit records a committed block.
 func (p *lingerPolicy) recordCommit(changed bool, txs int) {
-	p.stateChanged, p.recentTxs, p.committedAt = changed, [3]int{txs, p.recentTxs[0], p.recentTxs[1]}, time.Now()
+	p.stateChanged = changed
+	p.recentTxs = [3]int{txs, p.recentTxs[0], p.recentTxs[1]}
+	p.committedAt = time.Now()
 }
 
 // secondTxTimeout returns how long a lone pending transaction should wait for a second one. The timeout is

@@ -10,7 +10,9 @@ import (
 func TestLinger(t *testing.T) {
 	c := newChain(t, Options{Linger: time.Hour}, nil)
 	c.block(c.pay("bob", 0, "alice", 1))
-	first, second, proposed := c.pay("dave", 0, "bob", 1), c.pay("carol", 0, "bob", 1), make(chan [][]byte)
+	first := c.pay("dave", 0, "bob", 1)
+	second := c.pay("carol", 0, "bob", 1)
+	proposed := make(chan [][]byte)
 	go func() { proposed <- c.prepare() }()
 	c.offer(first)
 	c.offer(second)

@@ -28,7 +28,9 @@ func TestCommitDropsTheDead(t *testing.T) {
 	short := c.transfer("bob", 0, "carol", 5)
 	short.ValidUntil = ledger.UnixTime(c.time + 1)
 	expiring := c.sign(short, ledger.SchemeBodyHash, "bob")
-	poor, loser, kept := c.pay("alice", 1, "bob", funds), c.pay("carol", 0, "bob", 5), c.pay("carol", 1, "bob", 5)
+	poor := c.pay("alice", 1, "bob", funds)
+	loser := c.pay("carol", 0, "bob", 5)
+	kept := c.pay("carol", 1, "bob", 5)
 	for _, raw := range [][]byte{expiring, poor, loser, kept} {
 		wantCode(t, "new", c.check(raw), ledger.Applied)
 	}
@@ -153,7 +155,9 @@ func TestPendingIsBounded(t *testing.T) {
 	for name, o := range map[string]Options{"number": {PendingTxs: 2}, "bytes": {PendingBytes: 5000}} {
 		c := newChain(t, o, nil)
 		c.block()
-		first, second, third := c.pay("alice", 0, "bob", 1), c.pay("alice", 1, "bob", 1), c.pay("alice", 2, "bob", 1)
+		first := c.pay("alice", 0, "bob", 1)
+		second := c.pay("alice", 1, "bob", 1)
+		third := c.pay("alice", 2, "bob", 1)
 		wantCode(t, name, c.check(first), ledger.Applied)
 		wantCode(t, name, c.check(second), ledger.Applied)
 		if _, err := c.Admit(third); !errors.Is(err, ErrPoolFull) {

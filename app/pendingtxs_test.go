@@ -143,7 +143,9 @@ func TestWhatCannotStandIsDoubted(t *testing.T) {
 // While blocks are paced, what would fit an unpaced one is said to wait for that.
 func TestPacedIsSaid(t *testing.T) {
 	params := ledger.DefaultParams()
-	params.MaxBlockBytes, params.MaxBlockSignatures, params.MaxBlockLegs = 64_000, 64, 64_000
+	params.MaxBlockBytes = 64_000
+	params.MaxBlockSignatures = 64
+	params.MaxBlockLegs = 64_000
 	p := newPendingTable(roomy(1000), newBlockPacer(0))
 	p.weights = weightsOf(&params)
 	for n := range uint64(100) {

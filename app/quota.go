@@ -172,7 +172,9 @@ func (p *pendingTable) join(s *senderPending, member crypto.Address) {
 		p.groups[member] = g
 	}
 	s.group, s.place = g, g.senders.PushBack(s)
-	g.txs, g.bytes, g.weight = g.txs+len(s.nonces), g.bytes+s.bytes, g.weight+s.weight
+	g.txs = g.txs + len(s.nonces)
+	g.bytes = g.bytes + s.bytes
+	g.weight = g.weight + s.weight
 }
 
 // leave removes a sender and its pending transactions from its group. The caller must
@@ -180,7 +182,9 @@ func (p *pendingTable) join(s *senderPending, member crypto.Address) {
 func (p *pendingTable) leave(s *senderPending) {
 	g := s.group
 	g.senders.Remove(s.place)
-	g.txs, g.bytes, g.weight = g.txs-len(s.nonces), g.bytes-s.bytes, g.weight-s.weight
+	g.txs = g.txs - len(s.nonces)
+	g.bytes = g.bytes - s.bytes
+	g.weight = g.weight - s.weight
 	p.releaseQuota(g)
 	if g.senders.Len() == 0 {
 		delete(p.groups, g.member)

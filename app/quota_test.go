@@ -68,7 +68,9 @@ func TestAccountQuota(t *testing.T) {
 	for name, o := range map[string]Options{"number": {AccountTxs: 2}, "bytes": {AccountBytes: 5000, MaxTxBytes: 400}} {
 		c := newChain(t, o, nil)
 		c.block()
-		first, second, third := c.pay("alice", 0, "bob", 1), c.pay("alice", 1, "bob", 1), c.pay("alice", 2, "bob", 1)
+		first := c.pay("alice", 0, "bob", 1)
+		second := c.pay("alice", 1, "bob", 1)
+		third := c.pay("alice", 2, "bob", 1)
 		wantCode(t, name, c.check(first), ledger.Applied)
 		wantCode(t, name, c.check(second), ledger.Applied)
 		c.wantQuota(name, third, ErrAccountQuota)

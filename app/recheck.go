@@ -65,7 +65,9 @@ func (a *Application) dropped(why string, n int) {
 // setState sets the state against which pending transactions are validated. The caller
 // must hold mu.
 func (p *pendingTable) setState(now *committed) {
-	p.height, p.hasMembers, p.weights = now.height, now.hasMembers, now.weights
+	p.height = now.height
+	p.hasMembers = now.hasMembers
+	p.weights = now.weights
 }
 
 // measureLatency measures how long a block's transactions were pending. The caller must

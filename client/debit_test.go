@@ -27,7 +27,9 @@ func ExampleClient_Allowance() {
 	ctx := context.Background()
 	c := must(client.Dial(ctx, urls...))
 	defer c.Close()
-	customer, shop, usd := devnetSigner(0), devnetSigner(1), must(c.Asset(ctx, "USD"))
+	customer := devnetSigner(0)
+	shop := devnetSigner(1)
+	usd := must(c.Asset(ctx, "USD"))
 
 	must(c.Pay(ctx, customer.Address(), &ledger.GrantAllowance{
 		Spender: shop.Address(), Purpose: ledger.PurposePay, Asset: usd.Asset, Amount: must(client.ParseDecimal("50", usd.Decimals)),

@@ -247,7 +247,10 @@ func fromNode(url string, called rpc.Error) *Error {
 	}
 	e.Name = cmp.Or(data.Name, nameUnknown)
 	e.RetryAfter = time.Duration(min(data.RetryAfterMs, 1<<31)) * time.Millisecond
-	e.Hint, e.LedgerCode, e.Hash, e.BodyHash = data.Hint, ledger.Code(data.Code), data.Hash, data.BodyHash
+	e.Hint = data.Hint
+	e.LedgerCode = ledger.Code(data.Code)
+	e.Hash = data.Hash
+	e.BodyHash = data.BodyHash
 	e.Leg, e.Address = data.Leg, data.Address
 	return e
 }

@@ -113,7 +113,9 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 		if f.options.Cursor != before { // each yielded notice replaces the pointer
-			tried, refused, delay = 0, 0, minRetryDelay
+			tried = 0
+			refused = 0
+			delay = minRetryDelay
 			continue // retry the same node: the others may be lagging
 		}
 		if e, is := errors.AsType[*Error](err); is && !e.Temporary() {
@@ -130,7 +132,9 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 		awake.Sleep(ctx, delay/2+rand.N(delay)) // the next round reports a cancelled context
-		tried, refused, delay = 0, 0, min(2*delay, maxRetryDelay)
+		tried = 0
+		refused = 0
+		delay = min(2*delay, maxRetryDelay)
 	}
 }
 

@@ -82,7 +82,9 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 		case failure != nil && version == failedAt:
 			return refusal, failure
 		}
-		refusal, failure, failedAt = nil, nil, version
+		refusal = nil
+		failure = nil
+		failedAt = version
 		if r.Outcome == wire.OutcomeUnknown {
 			receipt, e := p.checkResend(ctx, r, version+1)
 			if e != nil && e.Name != NameTimeout { // a store may reject an ended context, which would hide the error

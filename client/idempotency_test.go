@@ -328,7 +328,9 @@ func TestOnlyOneOfTwoRetriesAfterAFailureIsSent(t *testing.T) {
 }
 
 func TestARejectionCausedByAConcurrentRepeatIsNotAFailure(t *testing.T) {
-	slow, fast, p := newNonceLedger(t), newNonceLedger(t), newKeyedPayment(t)
+	slow := newNonceLedger(t)
+	fast := newNonceLedger(t)
+	p := newKeyedPayment(t)
 	other := dial(t, fast.fakeNode)
 	slow.on("ledger_simulate", func([]json.RawMessage) (any, *fakeError) {
 		_, _ = p.pay(t, other)

@@ -83,7 +83,9 @@ func TestAFailedLookupLeavesTheOutcomeUnknown(t *testing.T) {
 		"null":            func(l *nonceLedger) { l.returns(findPayment, nil) },
 		"another payment": func(l *nonceLedger) { l.returns(findPayment, other) },
 	} {
-		older, l, p := newNonceLedger(t), newNonceLedger(t), newKeyedPayment(t)
+		older := newNonceLedger(t)
+		l := newNonceLedger(t)
+		p := newKeyedPayment(t)
 		answer(l)
 		p.options.ValidUntil = 1 // Pay waits for a node only until the expiry
 		_, err := p.pay(t, dial(t, older.fakeNode, l.fakeNode))

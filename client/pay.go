@@ -144,7 +144,9 @@ func paymentResult(receipt *wire.Receipt, e *Error) (*wire.Receipt, *Error) {
 		return receipt, e
 	}
 	e = Rejected(ledger.Code(receipt.Code))
-	e.Hash, e.Submitted, e.Outcome = &receipt.Hash, &receipt.Hash, wire.OutcomeFailed
+	e.Hash = &receipt.Hash
+	e.Submitted = &receipt.Hash
+	e.Outcome = wire.OutcomeFailed
 	return receipt, e
 }
 

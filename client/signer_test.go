@@ -114,7 +114,9 @@ func TestSignersAgree(t *testing.T) {
 
 // Several signers may be of different kinds, and come in any order.
 func TestSignersOfSeveralKinds(t *testing.T) {
-	c, one, two := dial(t, newFake(t, "net-a")), testKey(t, 1), testKey(t, 2)
+	c := dial(t, newFake(t, "net-a"))
+	one := testKey(t, 1)
+	two := testKey(t, 2)
 	body := payment(one)
 	transfer := body.Op.(*ledger.Transfer)
 	transfer.Legs = append(transfer.Legs, ledger.Leg{From: two.Address(), To: one.Address(), Asset: settlement, Amount: ledger.NewAmount(2)})
@@ -145,7 +147,9 @@ var errModule = errors.New("slot 3: no token")
 
 // Whatever a signer does wrong, nothing is signed, and the error says who.
 func TestSignRefusesWrongSigners(t *testing.T) {
-	c, key, other := dial(t, newFake(t, "net-a")), testKey(t, 1), testKey(t, 2)
+	c := dial(t, newFake(t, "net-a"))
+	key := testKey(t, 1)
+	other := testKey(t, 2)
 	wrong := func(answer func(crypto.Hash) crypto.Signature) Signer {
 		return wrongSigner{key.Address(), answer}
 	}

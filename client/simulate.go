@@ -39,7 +39,9 @@ func SimulatedRejection(s *wire.Simulation) error {
 		return nil
 	}
 	e := Rejected(code)
-	e.Message, e.Leg, e.Address = s.Message, s.Leg, s.Address
+	e.Message = s.Message
+	e.Leg = s.Leg
+	e.Address = s.Address
 	return e
 }
 

@@ -199,7 +199,9 @@ func failureOf(o *wire.Outcome, node string) *Error {
 // report returns a copy of e that names the transaction and its outcome.
 func (s *submission) report(e *Error, outcome string) *Error {
 	out := *e
-	out.Submitted, out.Outcome, out.Pending = &s.hash, outcome, s.inDoubt && outcome == wire.OutcomeUnknown
+	out.Submitted = &s.hash
+	out.Outcome = outcome
+	out.Pending = s.inDoubt && outcome == wire.OutcomeUnknown
 	if out.Hash == nil {
 		out.Hash = &s.hash
 	}

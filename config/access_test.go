@@ -8,7 +8,9 @@ import (
 
 func TestGoodAccess(t *testing.T) {
 	c := Default()
-	c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile = "tls/cert.pem", "/etc/tls/key.pem", "keys.toml"
+	c.RPC.TLSCert = "tls/cert.pem"
+	c.RPC.TLSKey = "/etc/tls/key.pem"
+	c.RPC.KeysFile = "keys.toml"
 	c.RPC.AllowedOrigins = []string{"*", "https://app.example", "http://localhost:3000", "http://[::1]:8080", "capacitor://localhost"}
 	c.RPC.Rate, c.RPC.Burst = 100, 20
 	c.RPC.TrustedProxies = []string{"10.0.0.0/8", "192.0.2.7", "fd00::/8", "::1"}

@@ -160,7 +160,9 @@ func TestRefusedValues(t *testing.T) {
 func TestAcceptedValues(t *testing.T) {
 	cases := []func(*Config){
 		func(c *Config) {
-			c.RPC.Listen, c.Metrics.Listen, c.P2P.Listen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+			c.RPC.Listen = "127.0.0.1:0"
+			c.Metrics.Listen = "127.0.0.1:0"
+			c.P2P.Listen = "127.0.0.1:0"
 		},
 		func(c *Config) { c.RPC.Listen, c.Metrics.Listen = "127.0.0.1:1", "127.0.0.2:1" },
 		func(c *Config) { c.RPC.Listen = "[::1]:65535" },

@@ -47,11 +47,17 @@ func full() Config {
 	c.Metrics.Listen = ""
 	c.RPC.IdleTimeout = time.Hour
 	c.Consensus.SkipUpgrades = []uint64{120_000, 9}
-	c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile = "tls/cert.pem", "/etc/tls/key.pem", "apikeys.toml"
+	c.RPC.TLSCert = "tls/cert.pem"
+	c.RPC.TLSKey = "/etc/tls/key.pem"
+	c.RPC.KeysFile = "apikeys.toml"
 	c.RPC.AllowedOrigins = []string{"https://app.example", "http://localhost:3000"}
-	c.RPC.Rate, c.RPC.Burst, c.RPC.TrustedProxies = 100, 300, []string{"10.0.0.0/8"}
+	c.RPC.Rate = 100
+	c.RPC.Burst = 300
+	c.RPC.TrustedProxies = []string{"10.0.0.0/8"}
 	c.Explorer.OperatorName = "Bank Zürich"
-	c.Explorer.BasePath, c.Explorer.AddressBook, c.Explorer.AddressBookViewers = "/ledger", "names.csv", []string{"10.1.0.0/16"}
+	c.Explorer.BasePath = "/ledger"
+	c.Explorer.AddressBook = "names.csv"
+	c.Explorer.AddressBookViewers = []string{"10.1.0.0/16"}
 	c.Explorer.KeysFile = "customers.toml"
 	c.Comet = map[string]any{
 		"filter_peers": true,

@@ -107,7 +107,9 @@ func reducedR(key []byte, digest Hash, r, s *big.Int) bool {
 // valid signature recovers its public key for one v, an invalid one for none.
 // A valid one with s above n/2 is refused and its low twin recovers the key.
 func TestWycheproofP1363(t *testing.T) {
-	valid, high, reduced := 0, 0, 0
+	valid := 0
+	high := 0
+	reduced := 0
 	path := "testdata/wycheproof_ecdsa_secp256k1_sha256_p1363.json"
 	eachWycheproof(t, path, func(t *testing.T, test wycheproofTest, key []byte, digest Hash) {
 		sig := unhex(t, test.Sig)

@@ -51,7 +51,9 @@ func FromContents(net *ledger.Network, c *wire.BlockContents) (*Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.Txs, out.Results, out.Events = make([]*ledger.Tx, len(c.Transactions)), make([]ledger.TxResult, len(c.Transactions)), FromEvents(c.Events)
+	out.Txs = make([]*ledger.Tx, len(c.Transactions))
+	out.Results = make([]ledger.TxResult, len(c.Transactions))
+	out.Events = FromEvents(c.Events)
 	for i, tx := range c.Transactions {
 		out.Txs[i], _ = ledger.Decode(net, tx.Raw) // a block can contain malformed transactions
 		out.Results[i] = ledger.TxResult{Code: ledger.Code(tx.Code), BodyHash: tx.BodyHash, Events: FromEvents(tx.Events)}

@@ -64,7 +64,9 @@ func TestFreezesCombine(t *testing.T) {
 		func(s *state) Code { return (&FreezeAccountAction{aliceAddress, "r"}).perform(s) },
 		func(s *state) Code { return (&UnfreezeAccountAction{aliceAddress, "r"}).perform(s) },
 	}
-	frozen, not, closed := CodeAccountFrozen, CodeAccountNotFrozen, CodeAccountClosed
+	frozen := CodeAccountFrozen
+	not := CodeAccountNotFrozen
+	closed := CodeAccountClosed
 	for from, want := range map[AccountStatus][4]result{
 		StatusActive:          {deed(0, StatusFrozen), deed(not, 0), deed(0, StatusFrozenByNetwork), deed(not, 0)},
 		StatusFrozen:          {deed(frozen, 0), deed(0, StatusActive), deed(0, StatusFrozenByBoth), deed(not, 0)},
@@ -126,7 +128,9 @@ func TestRegistrarPrecedence(t *testing.T) {
 		return func(a *Account) { a.Balances, a.Holds = 1, 1; change(a) }
 	}
 	nothing := func(*Account) {}
-	freeze, unfreeze, end := &FreezeAccount{Account: aliceAddress}, &UnfreezeAccount{Account: aliceAddress}, &CloseAccount{Account: aliceAddress}
+	freeze := &FreezeAccount{Account: aliceAddress}
+	unfreeze := &UnfreezeAccount{Account: aliceAddress}
+	end := &CloseAccount{Account: aliceAddress}
 	for _, one := range []struct {
 		name   string
 		op     Operation

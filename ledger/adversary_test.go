@@ -42,7 +42,9 @@ func TestNobodyElseSpends(t *testing.T) {
 
 // victimTx is a transaction of alice and bob, or of alice alone.
 func victimTx(rt *rapid.T, c *ledgertest.Chain) *ledger.Tx {
-	alice, bob, gold := ledgertest.Address("alice"), ledgertest.Address("bob"), c.Asset("GOLD")
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	gold := c.Asset("GOLD")
 	leg := ledger.Leg{From: alice, To: bob, Asset: gold, Amount: ledger.NewAmount(7)}
 	keys := []*crypto.PrivateKey{ledgertest.Key("alice")}
 	switch rapid.IntRange(0, 2).Draw(rt, "victim") {

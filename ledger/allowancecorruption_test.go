@@ -95,7 +95,9 @@ func grantCorruptions() []corruption {
 }
 
 func useCorruptions() []corruption {
-	m, invalid, unknown := ledger.CodeMalformed, ledger.CodeInvalidField, ledger.CodeUnknownAllowance
+	m := ledger.CodeMalformed
+	invalid := ledger.CodeInvalidField
+	unknown := ledger.CodeUnknownAllowance
 	leg := list{bobBytes, aliceBytes, goldAsset, uint(1), ""}
 	return []corruption{
 		{"approve", ledger.Applied, true, operation(33, goldAsset, bobBytes, uint(9))},
@@ -152,7 +154,10 @@ type allowanceCall struct {
 }
 
 func allowanceCalls() []allowanceCall {
-	alice, bob, nine, unsupported := addr("alice"), addr("bob"), big.NewInt(9), ledger.CodeUnsupportedCall
+	alice := addr("alice")
+	bob := addr("bob")
+	nine := big.NewInt(9)
+	unsupported := ledger.CodeUnsupportedCall
 	approve, debit := ledgertest.ApproveCall(bob, nine), ledgertest.TransferFromCall(bob, alice, nine)
 	flip := func(data []byte, at int) []byte { data = slices.Clone(data); data[at] ^= 1; return data }
 	maxWord := new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 256), big.NewInt(1))

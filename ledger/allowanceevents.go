@@ -72,8 +72,13 @@ func allowanceEvent(kind EventType, id AllowanceID) Event {
 // allowanceGranted returns the event that fully describes a new or changed allowance.
 func allowanceGranted(a *Allowance) Event {
 	e := allowanceEvent(EventAllowanceGranted, a.ID())
-	e.Amount, e.Flags, e.Keys, e.Until = a.Amount, uint32(a.Period), payeesText(a.Payees), a.Expiry
-	e.Spent, e.Remaining, e.Number = a.Spent, a.Remaining(), uint64(a.Renews)
+	e.Amount = a.Amount
+	e.Flags = uint32(a.Period)
+	e.Keys = payeesText(a.Payees)
+	e.Until = a.Expiry
+	e.Spent = a.Spent
+	e.Remaining = a.Remaining()
+	e.Number = uint64(a.Renews)
 	if a.Monthly {
 		e.Decimals = 1
 	}
@@ -82,7 +87,10 @@ func allowanceGranted(a *Allowance) Event {
 
 func allowanceUsed(a *Allowance, amount Amount) Event {
 	e := allowanceEvent(EventAllowanceUsed, a.ID())
-	e.Amount, e.Spent, e.Remaining, e.Number = amount, a.Spent, a.Remaining(), uint64(a.Renews)
+	e.Amount = amount
+	e.Spent = a.Spent
+	e.Remaining = a.Remaining()
+	e.Number = uint64(a.Renews)
 	return e
 }
 

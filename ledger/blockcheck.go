@@ -72,12 +72,17 @@ func (c *BlockCheck) Admit(tx *Tx) (Code, error) {
 		return CodeDuplicateNonce, nil
 	}
 	created := c.created + c.newAccounts(tx)
-	signatures, legs, bytes := c.signatures+uint64(tx.SignatureCount()), c.legs+uint64(tx.Legs()), c.bytes+uint64(len(tx.Raw))
+	signatures := c.signatures + uint64(tx.SignatureCount())
+	legs := c.legs + uint64(tx.Legs())
+	bytes := c.bytes + uint64(len(tx.Raw))
 	if p := &c.s.params; signatures > p.MaxBlockSignatures || legs > p.MaxBlockLegs || bytes > p.MaxBlockBytes || created > p.MaxNewAccounts {
 		return CodeBlockLimit, nil
 	}
 	c.seen[id] = struct{}{}
-	c.signatures, c.legs, c.bytes, c.created = signatures, legs, bytes, created
+	c.signatures = signatures
+	c.legs = legs
+	c.bytes = bytes
+	c.created = created
 	return c.s.verdict(Applied)
 }
 

@@ -92,7 +92,9 @@ func cancel(t testing.TB, c *ledgertest.Chain, name string, nonce ledger.Nonce) 
 // when the two are the same bytes; a refused one leaves no trace in the check.
 func TestBlockDuplicates(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob"))
-	a0, a1, b0 := cancel(t, c, "alice", 0), cancel(t, c, "alice", 1), cancel(t, c, "bob", 0)
+	a0 := cancel(t, c, "alice", 0)
+	a1 := cancel(t, c, "alice", 1)
+	b0 := cancel(t, c, "bob", 0)
 	check, err := ledger.NewBlockCheck(c.Net, c.Time+1, c.State)
 	if err != nil {
 		t.Fatal(err)

@@ -266,7 +266,9 @@ func malformations() []corruption {
 
 // corruptions of the content.
 func invalidities() []corruption {
-	limit, invalid, zero := ledger.CodeLimitExceeded, ledger.CodeInvalidField, ledger.CodeZeroAmount
+	limit := ledger.CodeLimitExceeded
+	invalid := ledger.CodeInvalidField
+	zero := ledger.CodeZeroAmount
 	legs := func(n int) any {
 		return slices.Repeat(list{list{bobBytes, bobBytes, bobBytes, uint64(1), []byte{}}}, n)
 	}

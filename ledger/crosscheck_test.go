@@ -80,7 +80,10 @@ func TestDistinctBodiesDistinctDigests(t *testing.T) {
 		a := ledgertest.AnyBody(rt, net)
 		b := ledgertest.AnyBody(rt, net)
 		if oneIn := rapid.Bool().Draw(rt, "same head"); oneIn {
-			b.Sender, b.Nonce, b.ValidUntil, b.Memo = a.Sender, a.Nonce, a.ValidUntil, a.Memo
+			b.Sender = a.Sender
+			b.Nonce = a.Nonce
+			b.ValidUntil = a.ValidUntil
+			b.Memo = a.Memo
 		}
 		if rapid.Bool().Draw(rt, "same operation") {
 			b.Op = a.Op

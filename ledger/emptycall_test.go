@@ -25,7 +25,9 @@ func TestEmptyCall(t *testing.T) {
 			}
 			asset := c.Asset(symbol)
 			raw := plain(func(_ *ledgertest.Chain, tx *types.DynamicFeeTx) {
-				tx.To, tx.Value, tx.Data = (*common.Address)(&asset), new(big.Int), ledgertest.TokenCall(bob, new(big.Int))
+				tx.To = (*common.Address)(&asset)
+				tx.Value = new(big.Int)
+				tx.Data = ledgertest.TokenCall(bob, new(big.Int))
 			})(c)
 			before := c.Balance(t, alice, symbol)
 			leg := ledger.Leg{From: alice, To: bob, Asset: asset}

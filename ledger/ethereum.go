@@ -52,7 +52,9 @@ func (tx *Tx) decodeLegacy() Code {
 	}
 	f.chainID = (f.v - eip155Base) / 2
 	signed := f // the signed form has the chain ID, 0 and 0 in place of the signature
-	signed.v, signed.r, signed.s = f.chainID, new(uint256.Int), new(uint256.Int)
+	signed.v = f.chainID
+	signed.r = new(uint256.Int)
+	signed.s = new(uint256.Int)
 	tx.ethDigest = crypto.Keccak256(signed.encode(nil, signed.writeLegacy))
 	return tx.fromEthereum(&f, byte((f.v-eip155Base)%2))
 }
@@ -80,7 +82,9 @@ func (tx *Tx) decodeDynamicFee() Code {
 	l := d.list()
 	f := ethFields{chainID: l.uint(), nonce: l.uint(), tip: l.big(), price: l.big(), gas: l.uint(), to: l.bytes(), value: l.big(), data: l.bytes()}
 	access := l.list()
-	f.v, f.r, f.s = l.uint(), l.big(), l.big()
+	f.v = l.uint()
+	f.r = l.big()
+	f.s = l.big()
 	d.close(l)
 	if !d.done() || !validRecipientLength(f.to) || f.v > 1 {
 		return CodeMalformed

@@ -5,7 +5,9 @@ import "github.com/tallystick/tallystick/crypto"
 // AssumeSigners makes tx as if its signers had been recovered, for benchmarks
 // that need many transactions.
 func (tx *Tx) AssumeSigners(signers ...crypto.Address) {
-	tx.Signers, tx.recovered, tx.sigFault = signers, true, Applied
+	tx.Signers = signers
+	tx.recovered = true
+	tx.sigFault = Applied
 }
 
 // KeyAllowanceSlot is the key of one of an owner's MaxAllowances slots.

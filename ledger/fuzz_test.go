@@ -170,7 +170,9 @@ func FuzzParseEvent(tf *testing.F) {
 		case EventMemberAdmitted:
 			e.Keys, e.Nodes = ConsensusKey{1}.String(), nodesText([]NodeID{{1}, {2}})
 		case EventAllowanceGranted, EventAllowanceUsed, EventAllowanceEnded:
-			e.Name, e.Symbol, e.Keys = string(PurposePay), string(AllowanceExpired), payeesText([]crypto.Address{{1}, {2}})
+			e.Name = string(PurposePay)
+			e.Symbol = string(AllowanceExpired)
+			e.Keys = payeesText([]crypto.Address{{1}, {2}})
 		case EventRecoveryEnded:
 			e.Symbol = string(RecoveryCompleted)
 		case EventHoldReleased:

@@ -101,7 +101,9 @@ type goldenBody struct {
 
 // goldenBodies holds every kind, plain, and with every field at its limit.
 func goldenBodies(net *ledger.Network) []goldenBody {
-	alice, bob, gold := ledgertest.Address("alice"), ledgertest.Address("bob"), net.AssetAddress(crypto.Address{}, 1)
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	gold := net.AssetAddress(crypto.Address{}, 1)
 	plain := func(nonce ledger.Nonce, op ledger.Operation) ledger.Body {
 		return ledger.Body{Sender: alice, Nonce: nonce, Op: op}
 	}
@@ -247,7 +249,9 @@ func (g *golden) addEthereum(t *testing.T, net *ledger.Network, name string, inn
 func TestGoldenOutcomes(t *testing.T) {
 	net := goldenNet(t)
 	bodies := goldenBodies(net)
-	alice, bob, gold := ledgertest.Address("alice"), ledgertest.Address("bob"), net.AssetAddress(crypto.Address{}, 1)
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	gold := net.AssetAddress(crypto.Address{}, 1)
 	events := []ledger.Event{
 		{Type: ledger.EventTransfer, From: alice, To: bob, Asset: gold, Amount: ledger.NewAmount(1250), Reference: "INV-2026-0042"},
 		{Type: ledger.EventIssue, Asset: gold, To: bob, Amount: ledger.NewAmount(500), Reference: "mint 7"},

@@ -13,7 +13,9 @@ import (
 // goldenHolds are terms as people agree on them, and with every field at its
 // limit.
 func goldenHolds(net *ledger.Network) (plain, full ledger.Hold) {
-	alice, bob, gold := ledgertest.Address("alice"), ledgertest.Address("bob"), net.AssetAddress(crypto.Address{}, 1)
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	gold := net.AssetAddress(crypto.Address{}, 1)
 	plain = ledger.Hold{From: alice, To: bob, Asset: gold, Amount: ledger.NewAmount(1250), Expiry: 1_800_086_400, Reference: "ORDER-7"}
 	full = ledger.Hold{
 		From: alice, To: bob, Arbiter: ledgertest.Address("carol"), Asset: gold, Amount: ledger.MaxAmount,
@@ -30,7 +32,9 @@ func goldenHoldBodies(net *ledger.Network) []goldenBody {
 		return ledger.Body{Sender: alice, Nonce: nonce, Op: op}
 	}
 	back := plain
-	back.From, back.To, back.Arbiter = bob, alice, ledgertest.Address("carol")
+	back.From = bob
+	back.To = alice
+	back.Arbiter = ledgertest.Address("carol")
 	settled := body(25, &ledger.Settle{
 		Captures: []ledger.Capture{{Hold: id, By: bob, Amount: ledger.NewAmount(1000)}},
 		Legs:     []ledger.Leg{{From: bob, To: alice, Asset: net.Settlement, Amount: ledger.NewAmount(77), Reference: "ORDER-7"}},

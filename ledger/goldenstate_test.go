@@ -76,7 +76,9 @@ func keyName(key []byte) string {
 // holders.
 func TestGoldenState(t *testing.T) {
 	c := ledgertest.NewChain(t, goldenGenesis())
-	alice, bob, dave := ledgertest.Address("alice"), ledgertest.Address("bob"), ledgertest.Address("dave")
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	dave := ledgertest.Address("dave")
 	tin, bond := c.Net.AssetAddress(alice, 3), c.Net.AssetAddress(alice, 20)
 	send := func(nonce ledger.Nonce, op ledger.Operation) *ledger.Tx {
 		tx, code := ledger.Sign(c.Net, ledger.Body{Sender: alice, Nonce: nonce, Op: op}, ledger.SchemeBodyHash, ledgertest.Key("alice"))

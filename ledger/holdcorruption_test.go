@@ -69,7 +69,9 @@ func holdMalformations() []corruption {
 }
 
 func holdInvalidities() []corruption {
-	limit, invalid, zero := ledger.CodeLimitExceeded, ledger.CodeInvalidField, ledger.CodeZeroAmount
+	limit := ledger.CodeLimitExceeded
+	invalid := ledger.CodeInvalidField
+	zero := ledger.CodeZeroAmount
 	many := func(n int, item list) any { return slices.Repeat(list{item}, n) }
 	capture, leg := list{carolBytes, aliceBytes, uint64(1)}, list{aliceBytes, bobBytes, carolBytes, uint64(1), []byte{}}
 	return []corruption{

@@ -177,7 +177,9 @@ func (s *state) setHeld(account, asset crypto.Address, amount Amount, change fun
 
 // countHold changes the hold counts of the payer, the payee and the asset by 1 or -1.
 func (s *state) countHold(h *Hold, by int64) {
-	from, to, asset := s.account(h.From), s.account(h.To), s.asset(h.Asset)
+	from := s.account(h.From)
+	to := s.account(h.To)
+	asset := s.asset(h.Asset)
 	if !from.present || !to.present || !asset.present {
 		s.fail(errHeld)
 	}

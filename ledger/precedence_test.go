@@ -60,7 +60,9 @@ func protocol3Ladders() []ladder {
 }
 
 func grantLadders() []ladder {
-	issue, admit, pay := granting(9, toIssue), granting(9, toAdmit), granting(9)
+	issue := granting(9, toIssue)
+	admit := granting(9, toAdmit)
+	pay := granting(9)
 	return []ladder{
 		{"grant to issue", "issuer", issue, send("issuer", &ledger.PauseAsset{Asset: goldAsset}), []rung{
 			{ledger.CodeExpiryPassed, func(s *scene) { issue.Expiry = s.Time + 1 }},
@@ -94,7 +96,9 @@ func (s *scene) retiredAssetOf(issuer string) crypto.Address {
 }
 
 func approveLadders() []ladder {
-	approve, zero, bound := approving(9), approving(0), approving(9)
+	approve := approving(9)
+	zero := approving(0)
+	bound := approving(9)
 	retire := send("issuer", &ledger.RetireAsset{Asset: goldAsset})
 	return []ladder{
 		{"approve", "alice", approve, nil, []rung{

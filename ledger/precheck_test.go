@@ -48,7 +48,9 @@ func TestReadsBeforeVerdict(t *testing.T) {
 	sign := func(body ledger.Body, name string) []ledger.Signature {
 		return []ledger.Signature{{Scheme: ledger.SchemeBodyHash, Signature: ledgertest.Key(name).Sign(net.BodyHash(&body))}}
 	}
-	many, three, one := drain(c, 500), drain(c, 3), drain(c, 1)
+	many := drain(c, 500)
+	three := drain(c, 3)
+	one := drain(c, 1)
 	for _, tc := range []struct {
 		name       string
 		body       ledger.Body

@@ -141,7 +141,9 @@ func proposeRefusals() []refusal {
 }
 
 func voteRefusals() []refusal {
-	yes, no, veto := ledger.ChoiceYes, ledger.ChoiceNo, ledger.ChoiceVeto
+	yes := ledger.ChoiceYes
+	no := ledger.ChoiceNo
+	veto := ledger.ChoiceVeto
 	one := proposed("m0", 1, 0)
 	waiting := inOrder(proposed("m0", 1, 60), voted(1, yes, "m1", "m2"))
 	ended := inOrder(one, voted(1, yes, "m1", "m2"))
@@ -207,7 +209,11 @@ func memberActionRefusals() []refusal {
 	coin := ledgertest.NewChain(discard{}, ledgertest.CouncilGenesis(million)).Asset("COIN")
 	keyless := passed(admit(func(a *ledger.AdmitMemberAction) { a.ConsensusKey, a.Power = ledger.ConsensusKey{}, 0 }))
 	nodeless := passed(admit(func(a *ledger.AdmitMemberAction) { a.NodeIDs, a.Power = nil, 0 }))
-	bare := passed(admit(func(a *ledger.AdmitMemberAction) { a.ConsensusKey, a.NodeIDs, a.Power = ledger.ConsensusKey{}, nil, 0 }))
+	bare := passed(admit(func(a *ledger.AdmitMemberAction) {
+		a.ConsensusKey = ledger.ConsensusKey{}
+		a.NodeIDs = nil
+		a.Power = 0
+	}))
 	alone := passed(powering("m1", 0), powering("m2", 0), powering("m3", 0))
 	return []refusal{
 		ask("a member again", ledger.CodeMemberExists, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Admin = ledgertest.Address("m0") })),

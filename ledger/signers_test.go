@@ -10,7 +10,10 @@ import (
 
 func TestNeededSigners(t *testing.T) {
 	type addresses = []crypto.Address
-	self, a, b, c := crypto.Address{9}, crypto.Address{1}, crypto.Address{2}, crypto.Address{3}
+	self := crypto.Address{9}
+	a := crypto.Address{1}
+	b := crypto.Address{2}
+	c := crypto.Address{3}
 	shared := ledger.Authority{Threshold: 3, Keys: []ledger.Key{{Address: a, Weight: 1}, {Address: b, Weight: 1}, {Address: c, Weight: 2}}}
 	for name, test := range map[string]struct {
 		authority     ledger.Authority

@@ -157,7 +157,11 @@ func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 		return nil, err
 	}
 	s := blankStates.Get().(*state)
-	s.reader, s.net, s.time, s.params, s.keptParams = r, net, time, params, params
+	s.reader = r
+	s.net = net
+	s.time = time
+	s.params = params
+	s.keptParams = params
 	return s, nil
 }
 
@@ -245,7 +249,9 @@ func (s *state) undo() {
 	for _, t := range s.used {
 		t.undo(0)
 	}
-	s.created, s.params, s.again = s.keptCreated, s.keptParams, false
+	s.created = s.keptCreated
+	s.params = s.keptParams
+	s.again = false
 	s.events, s.refunds = s.events[:0], s.refunds[:0]
 }
 
@@ -263,7 +269,10 @@ func (s *state) save() (p savepoint) {
 	for i, t := range s.all() {
 		p.marks[i] = t.mark()
 	}
-	p.created, p.events, p.params, p.again = s.created, len(s.events), s.params, s.again
+	p.created = s.created
+	p.events = len(s.events)
+	p.params = s.params
+	p.again = s.again
 	p.refunds = len(s.refunds)
 	return p
 }
@@ -273,7 +282,10 @@ func (s *state) restore(p savepoint) {
 	for i, t := range s.all() {
 		t.undo(p.marks[i])
 	}
-	s.created, s.events, s.params, s.again = p.created, s.events[:p.events], p.params, p.again
+	s.created = p.created
+	s.events = s.events[:p.events]
+	s.params = p.params
+	s.again = p.again
 	s.refunds = s.refunds[:p.refunds]
 }
 

@@ -31,6 +31,8 @@ func (m *step) resolve(r Reader) error {
 		return nil
 	}
 	h, _, err := ReadHold(r, m.hold)
-	m.from, m.to, m.asset = h.From, h.To, h.Asset
+	m.from = h.From
+	m.to = h.To
+	m.asset = h.Asset
 	return err
 }

@@ -109,7 +109,9 @@ func (t *cellTable[K, V]) reset() {
 	clear(t.cells)
 	clear(t.dirty)
 	clear(t.saved[:cap(t.saved)])
-	t.dirty, t.saved, t.net = t.dirty[:0], t.saved[:0], 0
+	t.dirty = t.dirty[:0]
+	t.saved = t.saved[:0]
+	t.net = 0
 }
 
 func (t *cellTable[K, V]) set(c *cell[K, V], v V) {

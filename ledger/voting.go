@@ -31,7 +31,10 @@ func (s *state) ended(c *cell[ProposalID, Proposal], status ProposalStatus, code
 	open := slices.DeleteFunc(slices.Clone(list.value.open), func(id ProposalID) bool { return id == c.id })
 	s.proposalListTable.set(list, proposalList{list.value.last, open})
 	p := s.proposalTable.edit(c)
-	p.Status, p.Due, p.Code, p.Failed = status, s.time, code, uint64(failed)
+	p.Status = status
+	p.Due = s.time
+	p.Code = code
+	p.Failed = uint64(failed)
 	s.emit(Event{Type: EventProposalEnded, Number: uint64(c.id), Name: status.String(), Flags: uint32(code), Until: UnixTime(failed)})
 	s.countOpen(p.Proposer, -1)
 }

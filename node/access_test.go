@@ -91,7 +91,9 @@ func TestAccessFiles(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			settings := config.Default()
-			settings.RPC.TLSCert, settings.RPC.TLSKey, settings.RPC.KeysFile = c.cert, c.key, c.keys
+			settings.RPC.TLSCert = c.cert
+			settings.RPC.TLSKey = c.key
+			settings.RPC.KeysFile = c.keys
 			var log bytes.Buffer
 			err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil)))
 			if (err == nil) != (c.want == nil) || !strings.Contains(log.String(), c.said) || c.said == "" && log.Len() > 0 {
@@ -122,7 +124,9 @@ func TestCheckFiles(t *testing.T) {
 			t.Errorf("%v does not say %q", err, want)
 		}
 	}
-	settings.RPC.KeysFile, settings.Comet, settings.Storage.Archive = "", nil, "made-later"
+	settings.RPC.KeysFile = ""
+	settings.Comet = nil
+	settings.Storage.Archive = "made-later"
 	put(t, dir, "erp.secret", []byte("0123456789abcdef \n"), 0o600)
 	noErrors(t, archiver.Check(settings.Storage, nodehome.Dir(dir)))
 	if err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil))); err != nil || !strings.Contains(log.String(), "webhook=erp") {
@@ -165,7 +169,9 @@ func newSecured(t *testing.T) *secured {
 	net := newTestnet(t, 1)
 	s := &secured{t: t, authority: testca.New(t), log: &logText{}, when: make(chan os.Signal, 1), level: new(slog.LevelVar)}
 	s.settings = net.o.Configuration(0, net.files.Identities)
-	s.settings.RPC.TLSCert, s.settings.RPC.TLSKey, s.settings.RPC.KeysFile = "cert.pem", "key.pem", "keys.toml"
+	s.settings.RPC.TLSCert = "cert.pem"
+	s.settings.RPC.TLSKey = "key.pem"
+	s.settings.RPC.KeysFile = "keys.toml"
 	home := net.files.Home(0)
 	s.authority.Install("first", filepath.Join(string(home), "cert.pem"), filepath.Join(string(home), "key.pem"))
 	put(t, string(home), "keys.toml", nil, 0o600)
@@ -288,7 +294,11 @@ func TestReload(t *testing.T) {
 	wants("wrong setting", http.StatusOK, "first")
 
 	put(t, home, "keys.toml", []byte(entry), 0o600)
-	s.change(func(c *config.Config) { c.RPC.Rate, c.RPC.Burst, c.Log.Level = 1, 1, "debug" }, taken)
+	s.change(func(c *config.Config) {
+		c.RPC.Rate = 1
+		c.RPC.Burst = 1
+		c.Log.Level = "debug"
+	}, taken)
 	wants("a new certificate", http.StatusOK, "second")
 	for deadline := time.Now().Add(devnettest.Patience); s.reloadFailed(); time.Sleep(5 * time.Millisecond) { // set after the log is written
 		if time.Now().After(deadline) {
@@ -309,7 +319,11 @@ func TestReload(t *testing.T) {
 
 	// What cannot change is said, and the rest is taken.
 	s.change(func(c *config.Config) {
-		c.RPC.Rate, c.RPC.Burst, c.RPC.MaxBatch, c.RPC.TLSCert, c.RPC.TLSKey = 0, 0, 7, "", ""
+		c.RPC.Rate = 0
+		c.RPC.Burst = 0
+		c.RPC.MaxBatch = 7
+		c.RPC.TLSCert = ""
+		c.RPC.TLSKey = ""
 	}, "take effect only after a restart")
 	wants("TLS stays", http.StatusOK, "second")
 	for _, want := range []string{"rpc.max_batch", "rpc.tls_cert"} {

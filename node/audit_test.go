@@ -58,8 +58,12 @@ func TestAuditRecordedHistory(t *testing.T) {
 		}
 		var sum audit.Period
 		for _, p := range report.Periods {
-			sum.Issues, sum.Redemptions, sum.Clawbacks = sum.Issues+p.Issues, sum.Redemptions+p.Redemptions, sum.Clawbacks+p.Clawbacks
-			sum.Freezes, sum.Votes, sum.PowerChanges = sum.Freezes+p.Freezes, sum.Votes+p.Votes, sum.PowerChanges+p.PowerChanges
+			sum.Issues = sum.Issues + p.Issues
+			sum.Redemptions = sum.Redemptions + p.Redemptions
+			sum.Clawbacks = sum.Clawbacks + p.Clawbacks
+			sum.Freezes = sum.Freezes + p.Freezes
+			sum.Votes = sum.Votes + p.Votes
+			sum.PowerChanges = sum.PowerChanges + p.PowerChanges
 		}
 		if sum.Issues == 0 || sum.Redemptions == 0 || sum.Clawbacks == 0 || sum.Freezes == 0 || sum.Votes == 0 || sum.PowerChanges == 0 || len(report.Assets) < 2 {
 			t.Errorf("%s: %+v in %+v", which, sum, report)

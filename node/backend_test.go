@@ -34,7 +34,9 @@ func testSubmitAgain(t *testing.T, refusal error, bound func(*config.Config)) {
 	net.commit(0, 0)
 	net.stop(1) // no more blocks: what waits goes on waiting
 	node := *net.nodes[0].backend
-	old, waits, fresh := net.transfer(node.Net, 0), net.transfer(node.Net, 1), net.transfer(node.Net, 2)
+	old := net.transfer(node.Net, 0)
+	waits := net.transfer(node.Net, 1)
+	fresh := net.transfer(node.Net, 2)
 	if v, err := node.Submit(t.Context(), waits.Raw); err != nil || v.Code != 0 {
 		t.Fatal(v, err)
 	}

@@ -60,7 +60,10 @@ func sameBlock(a, b *ledger.ExecutedBlock) bool {
 		return false
 	}
 	for i := range a.Txs {
-		x, y, r, s := a.Txs[i], b.Txs[i], &a.Results[i], &b.Results[i]
+		x := a.Txs[i]
+		y := b.Txs[i]
+		r := &a.Results[i]
+		s := &b.Results[i]
 		if x.Hash != y.Hash || !reflect.DeepEqual(x.Body, y.Body) || r.Code != s.Code || r.BodyHash != s.BodyHash || len(r.Events) != len(s.Events) {
 			return false
 		}

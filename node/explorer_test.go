@@ -102,7 +102,12 @@ func sameContents(t *testing.T, near, far *explorer.Block) {
 			t.Fatalf("block %d: event %d differs", a.Height, i)
 		}
 	}
-	a.Txs, b.Txs, a.Results, b.Results, a.Events, b.Events = nil, nil, nil, nil, nil, nil
+	a.Txs = nil
+	b.Txs = nil
+	a.Results = nil
+	b.Results = nil
+	a.Events = nil
+	b.Events = nil
 	if !reflect.DeepEqual(a, b) {
 		t.Fatalf("block %d is %+v and %+v", a.Height, a, b)
 	}

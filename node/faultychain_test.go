@@ -127,7 +127,9 @@ func (f *faultyPeer) commitFaultyBlock(misstate func(*types.Commit)) (want audit
 		misstate(block.LastCommit)
 		faulty = f.encode(block)
 	}
-	want.Height, want.Round, want.Proposers = ledger.Height(block.Height), f.round().Round, append(want.Proposers, proposer())
+	want.Height = ledger.Height(block.Height)
+	want.Round = f.round().Round
+	want.Proposers = append(want.Proposers, proposer())
 	f.wantRejected("a flaw", faulty)
 	f.decide(faulty)
 	return want

@@ -26,7 +26,11 @@ func TestExtremeTimesDoNotMoveBlockTime(t *testing.T) {
 		{}, time.Unix(0, math.MinInt64).Add(-1), time.Unix(0, math.MaxInt64).Add(1), time.Date(9999, 12, 31, 23, 59, 59, 999_999_999, time.UTC),
 	} {
 		f.takeTurn()
-		began, rs, b, faulty, honest := time.Now(), f.round(), f.encode(f.validBlock()), f.proposer(0), f.validators()[0]
+		began := time.Now()
+		rs := f.round()
+		b := f.encode(f.validBlock())
+		faulty := f.proposer(0)
+		honest := f.validators()[0]
 		if honest.Equals(faulty) {
 			honest = f.validators()[1]
 		}

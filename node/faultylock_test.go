@@ -80,7 +80,10 @@ func TestLockSurvivesAReplayThatDoesNotAssembleItsBlock(t *testing.T) {
 	for f.proposer(0) == nil || f.proposer(1) == nil {
 		f.failRound()
 	}
-	height, round, b, keys := f.round().Height, f.round().Round+1, f.encode(f.validBlock()), f.validators()
+	height := f.round().Height
+	round := f.round().Round + 1
+	b := f.encode(f.validBlock())
+	keys := f.validators()
 	vote := func(kind cmtproto.SignedMsgType, validator int, id types.BlockID) {
 		f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(keys[validator], kind, height, round, id).ToProto()})
 	}
@@ -148,7 +151,9 @@ func TestBlockSyncMarksTheWALWithAnExternalSigner(t *testing.T) {
 	for range 4 {
 		f.commitValidBlock()
 	}
-	chainID, address, configure := f.nodes[0].Network().ID, devnettest.FreeAddress(t), f.o.Configure
+	chainID := f.nodes[0].Network().ID
+	address := devnettest.FreeAddress(t)
+	configure := f.o.Configure
 	blocks := f.takeChain()
 	f.serve = func(_ int, height int64) proto.Message { return &blocksync.Block{Encoded: blocks[height]} }
 	f.o.Configure = func(i int, c *config.Config) {

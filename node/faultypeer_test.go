@@ -147,7 +147,9 @@ func (f *faultyPeer) dialNode(target, member int) p2p.Peer {
 		info.Channels = append(info.Channels, channel.ID)
 	}
 	settings := cometconfig.DefaultP2PConfig()
-	settings.MaxPacketMsgPayloadSize, settings.SendRate, settings.FlushThrottleTimeout = 64<<10, 1<<30, time.Millisecond
+	settings.MaxPacketMsgPayloadSize = 64 << 10
+	settings.SendRate = 1 << 30
+	settings.FlushThrottleTimeout = time.Millisecond
 	sw := p2p.NewSwitch(settings, p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings)))
 	sw.SetNodeInfo(info)
 	sw.SetNodeKey(key)

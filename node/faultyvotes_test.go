@@ -30,7 +30,9 @@ func (f *faultyPeer) awaitPrecommit(round int32) {
 func TestLockThatNeedsAConflictingVoteSurvivesARestart(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.takeTurn()
-	rs, b, keys := f.round(), f.encode(f.validBlock()), f.validators()
+	rs := f.round()
+	b := f.encode(f.validBlock())
+	keys := f.validators()
 	f.send(consensus.StateChannel, &cmtcons.VoteSetMaj23{Height: rs.Height, Round: rs.Round, Type: cmtproto.PrevoteType, BlockID: b.id.ToProto()})
 	f.drain()
 	f.propose(b)

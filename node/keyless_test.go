@@ -92,7 +92,9 @@ func (s *rpcSender) wantKeyless(op ledger.Operation, to crypto.Address) {
 // wantKeylessEthereum requires the Ethereum methods to reject payments to to.
 func (s *rpcSender) wantKeylessEthereum(to crypto.Address) {
 	s.t.Helper()
-	reason, from, coin := ledger.CodeKeylessRecipient.Info().Meaning, s.key.Address(), big.NewInt(1e18)
+	reason := ledger.CodeKeylessRecipient.Info().Meaning
+	from := s.key.Address()
+	coin := big.NewInt(1e18)
 	for _, method := range []string{"eth_estimateGas", "eth_call"} {
 		s.wantError(reason, method, map[string]any{"from": from, "to": to, "value": fmt.Sprintf("%#x", coin)})
 		s.wantError(reason, method, map[string]any{"from": from, "to": s.net.Settlement, "data": fmt.Sprintf("0xa9059cbb%064x%064x", to[:], 1)})
@@ -124,7 +126,10 @@ func TestKeylessRecipients(t *testing.T) {
 		t.Fatal(err)
 	}
 	registrar := newRPCSender(t, node, admin)
-	me, payee, arbiter, one := s.key.Address(), net.keys[1].Address(), crypto.Address{19: 7}, ledger.NewAmount(1)
+	me := s.key.Address()
+	payee := net.keys[1].Address()
+	arbiter := crypto.Address{19: 7}
+	one := ledger.NewAmount(1)
 	asset, own := s.net.AssetAddress(me, 0), s.net.VerifyingContract()
 	pay := func(to crypto.Address) *ledger.Transfer {
 		return &ledger.Transfer{Legs: []ledger.Leg{{From: me, To: payee, Asset: asset, Amount: one}, {From: me, To: to, Asset: asset, Amount: one}}}

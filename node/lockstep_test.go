@@ -45,7 +45,9 @@ func newLockstep(t *testing.T, protocol uint64, names []string, played int, conf
 	l := &lockstep{faultyPeer: f, names: names, protocol: protocol, links: make([]p2p.Peer, len(names))}
 	f.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
-		c.Explorer.Listen, c.P2P.Peers, c.Snapshot.Interval = "", nil, 0
+		c.Explorer.Listen = ""
+		c.P2P.Peers = nil
+		c.Snapshot.Interval = 0
 		c.Consensus.TimeoutPrecommit, c.Consensus.TimeoutPrecommitDelta = 10*time.Millisecond, time.Millisecond
 		c.Comet = map[string]any{"consensus": map[string]any{"timeout_propose": "1h", "timeout_prevote": "1h"}}
 		configure(i, c)

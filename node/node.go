@@ -190,10 +190,18 @@ func (n *Node) open(c config.Config) error {
 // appOptions configures the application. Its callbacks refer to components that are opened later.
 func (n *Node) appOptions() app.Options {
 	c, o := n.data.Config, n.data.ExecutionOptions(n.options.Application)
-	o.Metrics, o.Version, o.SignerCacheBytes = n.registry, n.options.Version, c.Admission.SignerCacheBytes
+	o.Metrics = n.registry
+	o.Version = n.options.Version
+	o.SignerCacheBytes = c.Admission.SignerCacheBytes
 	pool := c.Mempool
-	o.PendingTxs, o.PendingBytes, o.MaxTxBytes, o.Pace = pool.MaxTxs, pool.MaxBytes, pool.MaxTxBytes, pool.Pace
-	o.AccountTxs, o.AccountBytes, o.MemberTxs, o.MemberBytes = pool.AccountTxs, pool.AccountBytes, pool.MemberTxs, pool.MemberBytes
+	o.PendingTxs = pool.MaxTxs
+	o.PendingBytes = pool.MaxBytes
+	o.MaxTxBytes = pool.MaxTxBytes
+	o.Pace = pool.Pace
+	o.AccountTxs = pool.AccountTxs
+	o.AccountBytes = pool.AccountBytes
+	o.MemberTxs = pool.MemberTxs
+	o.MemberBytes = pool.MemberBytes
 	o.Linger = min(proposalLinger, c.Consensus.TimeoutPropose/4) // well within the other validators' timeout
 	o.MaxBlockTimeAge = c.Consensus.HeartbeatInterval + c.Consensus.TimeoutCommit + blockTimeMargin
 	o.Committed, o.StateGrew = n.committed, n.stateSize.Add

@@ -112,7 +112,9 @@ func TestRestartAfterAPanicKeepsTheLock(t *testing.T) {
 	f.failRound()
 	f.takeTurn()
 
-	rs, proposer, fatal := f.round(), f.proposingMember(), f.encode(f.blockOf(types.Txs{{1}}))
+	rs := f.round()
+	proposer := f.proposingMember()
+	fatal := f.encode(f.blockOf(types.Txs{{1}}))
 	bug.panicAt("received complete proposal block", fatal.id.Hash.String())
 	for range 2 { // the faulty member is still connected after the first restart
 		f.propose(fatal)
@@ -140,7 +142,10 @@ func TestRestartAfterAPanicContinuesTheRound(t *testing.T) {
 	bug := f.installFlaw()
 	f.connect()
 	f.takeTurn()
-	rs, proposer, valid, fatal := f.round(), f.proposingMember(), f.encode(f.validBlock()), f.encode(f.blockOf(types.Txs{{1}}))
+	rs := f.round()
+	proposer := f.proposingMember()
+	valid := f.encode(f.validBlock())
+	fatal := f.encode(f.blockOf(types.Txs{{1}}))
 	f.propose(fatal)
 	f.prevote()
 	f.stop()

@@ -38,7 +38,9 @@ func TestRestoresPauseVotingFirst(t *testing.T) {
 	const lost = 3
 	snapshots := net.nodes[lost].snapshots
 	net.stop(lost)
-	home, settings, backup := net.files.Home(lost), net.o.Configuration(lost, net.files.Identities), t.TempDir()
+	home := net.files.Home(lost)
+	settings := net.o.Configuration(lost, net.files.Identities)
+	backup := t.TempDir()
 	_, _, err := recovery.Backup(t.Context(), string(home), backup, quietly)
 	check(err)
 	archived := net.archived(lost, t.TempDir())

@@ -96,7 +96,9 @@ func (n *Node) startControl() {
 }
 
 func (n *Node) openSnapshots() (err error) {
-	c, g, chain := n.data.Config, n.data.Genesis, n.engine.Chain
+	c := n.data.Config
+	g := n.data.Genesis
+	chain := n.engine.Chain
 	n.snapshots, err = snapshot.NewKeeper(snapshot.Options{
 		Dir: n.home.SnapshotsDir(), Interval: c.Snapshot.Interval, Network: n.Network(), Store: n.data.Ledger,
 		Base:      func() ledger.Height { return ledger.Height(chain.Base()) },

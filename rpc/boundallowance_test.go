@@ -49,7 +49,9 @@ func TestBoundKeyGrantsUsesAndRevokes(t *testing.T) {
 	k := newBankWithAllowances(t)
 	asset, one := k.node.net.Settlement, ledger.NewAmount(1)
 	issue, admit := k.terms(k.shop, 5), k.terms(k.shop, 5)
-	issue.Purpose, admit.Purpose, admit.Asset = ledger.PurposeIssue, ledger.PurposeAdmit, crypto.Address{}
+	issue.Purpose = ledger.PurposeIssue
+	admit.Purpose = ledger.PurposeAdmit
+	admit.Asset = crypto.Address{}
 	k.do(founder, admit)
 	for _, step := range []struct {
 		sender crypto.Address

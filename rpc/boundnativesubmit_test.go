@@ -192,7 +192,9 @@ func TestRejectionsHideACoSignersState(t *testing.T) {
 func TestCoSignersOutcomeIgnoresTheSendersNonces(t *testing.T) {
 	k := newBank(t)
 	spent, unspent := k.swap(1, 1), k.swap(1, 1)
-	spent.ValidUntil, unspent.ValidUntil, unspent.Nonce = genesisTime+1, genesisTime+1, 5
+	spent.ValidUntil = genesisTime + 1
+	unspent.ValidUntil = genesisTime + 1
+	unspent.Nonce = 5
 	k.do(bob, transferOfLegs(k.leg(bob, alice, 1, "")))
 	for _, want := range []string{wire.ReasonOpen, wire.ReasonExpired} {
 		for _, body := range []ledger.Body{spent, unspent} {

@@ -49,7 +49,9 @@ func receive[T any](t testing.TB, from <-chan T) (v T) {
 func TestEthSubscribeWithEthclient(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dialEth(t, h)
-	heads, logs, past := make(chan *types.Header, 100), make(chan types.Log, 100), make(chan types.Log, 100)
+	heads := make(chan *types.Header, 100)
+	logs := make(chan types.Log, 100)
+	past := make(chan types.Log, 100)
 	carol := crypto.Address{19: 0xca}
 	toCarol := ethereum.FilterQuery{Addresses: []common.Address{common.Address(h.node.net.Settlement)}, Topics: [][]common.Hash{nil, nil, {common.BytesToHash(carol[:])}}}
 	if _, err := c.SubscribeNewHead(t.Context(), heads); err != nil {

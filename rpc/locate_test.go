@@ -15,7 +15,9 @@ import (
 
 func TestRejectionNamesLegAndAddress(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
-	asset, one, unknown := h.node.net.Settlement, ledger.NewAmount(1), crypto.Address{19: 7}
+	asset := h.node.net.Settlement
+	one := ledger.NewAmount(1)
+	unknown := crypto.Address{19: 7}
 	good := ledger.Leg{From: alice, To: bob, Asset: asset, Amount: one}
 	hold := ledger.Hold{From: alice, To: bob, Arbiter: unknown, Asset: asset, Amount: one, Expiry: genesisTime + 1000}
 	var receipt wire.Receipt

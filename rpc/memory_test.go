@@ -222,7 +222,9 @@ func (m *memory) Admit(_ context.Context, tx *ledger.Tx, code ledger.Code) (nati
 	for _, p := range m.pending {
 		if p.Sender == tx.Sender && p.Nonce == tx.Nonce {
 			if p.Hash != tx.Hash {
-				v.Code, v.HolderHash, v.HolderBodyHash = ledger.CodeDuplicateNonce, &p.Hash, &p.BodyHash
+				v.Code = ledger.CodeDuplicateNonce
+				v.HolderHash = &p.Hash
+				v.HolderBodyHash = &p.BodyHash
 			}
 			return v, nil
 		}
@@ -295,7 +297,9 @@ func (m *memory) BlockByHash(hash crypto.Hash) (*wire.Block, error) {
 func (m *memory) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
 	for {
 		m.mu.Lock()
-		receipt, changed, fail := m.receipts[hash], m.changed, m.fail
+		receipt := m.receipts[hash]
+		changed := m.changed
+		fail := m.fail
 		m.mu.Unlock()
 		if receipt != nil || fail != nil {
 			return receipt, fail
@@ -617,7 +621,9 @@ func (m *memory) repeatBlock() {
 	done, block := *m.done[last], *m.blocks[last-1]
 	done.Height++
 	block.Height++
-	m.done, m.blocks, m.states = append(m.done, &done), append(m.blocks, &block), append(m.states, m.states[last])
+	m.done = append(m.done, &done)
+	m.blocks = append(m.blocks, &block)
+	m.states = append(m.states, m.states[last])
 	close(m.changed)
 	m.changed = make(chan struct{})
 }

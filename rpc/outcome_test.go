@@ -25,7 +25,9 @@ func TestOutcomeOnFullAndPrunedNodes(t *testing.T) {
 		body.ValidUntil = genesisTime + lastBlock // block n has the time genesisTime + n
 		return body
 	}
-	old, recent, refused := payment(0, 1, 1), payment(5000, 1, 6), payment(5002, 1<<60, 7)
+	old := payment(0, 1, 1)
+	recent := payment(5000, 1, 6)
+	refused := payment(5002, 1<<60, 7)
 	for _, body := range []ledger.Body{old, payment(1000, 1, 9), payment(2000, 1, 9), payment(3000, 1, 9), payment(4000, 1, 9), recent, refused} {
 		full.node.pending = []*ledger.Tx{full.signed(t, body)}
 		full.node.commit(t)

@@ -36,7 +36,9 @@ func newSuccessor(t *testing.T, old *memory) *successor {
 	g := memoryGenesis()
 	g.NetworkID, g.ChainID = "rpc-test-2", 888_888
 	ledgertest.AddMember(g, "New Bank", ledger.MinFoundingPower, "validator")
-	g.Assets, g.Accounts, g.Balances = nil, nil, nil
+	g.Assets = nil
+	g.Accounts = nil
+	g.Balances = nil
 	g.Predecessor = &ledger.Predecessor{
 		Format: ledger.SuccessorFormat, NetworkIDs: ledger.NetworkIDs{NetworkID: old.net.ID, ChainID: old.net.ChainID},
 		Height: 9, BlockTime: genesisTime - 100, Outage: 100, Settlement: old.net.Settlement, SettlementDecimals: old.net.SettlementDecimals,

@@ -158,7 +158,10 @@ func chosenBy(t testing.TB, n *memory, height ledger.Height, options wire.Subscr
 	if err != nil {
 		t.Fatal(err)
 	}
-	account, asset, member, reference := options.Account == nil, options.Asset == nil, options.Member == nil, options.Reference == nil
+	account := options.Account == nil
+	asset := options.Asset == nil
+	member := options.Member == nil
+	reference := options.Reference == nil
 	see := func(a crypto.Address) {
 		of, err := view.Member(a)
 		if err != nil {
@@ -227,7 +230,9 @@ func TestSubscriptionsFromEveryCursor(t *testing.T) {
 	h.native.Progress = 0 // tell the cursor after every block
 	schema := noticeSchema(t)
 	tally, carol := h.node.net.Settlement, crypto.Address{19: 0xca}
-	one, holdText, none := "one", "hold", "none"
+	one := "one"
+	holdText := "hold"
+	none := "none"
 	end := wire.Cursor{Height: 7, Index: -1}
 	begins := []wire.Cursor{{Height: 0, Index: wire.IndexBlockBegin}, {Height: 3, Index: wire.IndexBlockEnd}, {Height: 5, Index: wire.IndexBlockBegin}, {Height: 6, Index: 900}}
 	begins = append(begins, expected(t, h.node, wire.SubscribeOptions{}, begins[0])...)
@@ -483,7 +488,9 @@ func TestFarBackReadsOnlyWhatFits(t *testing.T) {
 	for range 100 {
 		h.block(t)
 	}
-	begin, inv, tally := wire.Cursor{Height: 0, Index: wire.IndexBlockBegin}, "inv-1", h.node.net.Settlement
+	begin := wire.Cursor{Height: 0, Index: wire.IndexBlockBegin}
+	inv := "inv-1"
+	tally := h.node.net.Settlement
 	for _, c := range []struct {
 		options wire.SubscribeOptions
 		want    []uint64

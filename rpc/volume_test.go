@@ -67,7 +67,9 @@ func TestAHistoryOfLongReceiptsIsServedInShortAnswers(t *testing.T) {
 	block := h.node.done[3]
 	for i := range 9 {
 		receipt := *h.node.done[1].Receipts[0]
-		receipt.Height, receipt.Index, receipt.Events = 3, uint32(i), slices.Repeat([]wire.Event{event}, ledger.MaxLegs)
+		receipt.Height = 3
+		receipt.Index = uint32(i)
+		receipt.Events = slices.Repeat([]wire.Event{event}, ledger.MaxLegs)
 		block.Receipts = append(block.Receipts, &receipt)
 	}
 	pages, items := 0, 0
@@ -106,7 +108,9 @@ func TestEthLogsInParts(t *testing.T) {
 	} {
 		node := newMemory(t)
 		h := newHarnessOver(t, jsonrpc.Options{}, node, &long{node, c.top, c.logs})
-		total, next, parts := 0, ledger.Height(1), 0
+		total := 0
+		next := ledger.Height(1)
+		parts := 0
 		for next <= c.top {
 			to := c.top
 			for tries := 0; ; tries++ {

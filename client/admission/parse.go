@@ -46,7 +46,9 @@ func Parse(data []byte, mapping csvfile.Mapping) (*List, error) {
 		case account.IsZero():
 			row.Status, row.Reason = Invalid, "the zero address cannot be an account"
 		case firstLine[account] > 0: // an address book has one row for each IBAN of an account
-			row.Account, row.Status, row.Reason = &account, Skipped, fmt.Sprintf("line %d has the same address", firstLine[account])
+			row.Account = &account
+			row.Status = Skipped
+			row.Reason = fmt.Sprintf("line %d has the same address", firstLine[account])
 		default:
 			row.Account, firstLine[account] = &account, row.Line
 		}

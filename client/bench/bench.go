@@ -161,7 +161,9 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err != nil {
 		return result, fmt.Errorf("verify: %w", err)
 	}
-	result.Differences, result.Verified, result.VerifyHeight = differences, true, v.height
+	result.Differences = differences
+	result.Verified = true
+	result.VerifyHeight = v.height
 	return result, nil
 }
 

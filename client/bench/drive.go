@@ -257,7 +257,9 @@ func (e *engine) result() *Result {
 		r.Cores = e.cpu.Seconds() / e.elapsed.Seconds()
 	}
 	r.TransfersPerSecond = perSecond(r.Committed*uint64(e.plan.legs), r.Elapsed)
-	r.LatencyMs, r.SignedLate, r.Lost = percentiles(b.latency), e.late, uint64(len(e.inDoubt))
+	r.LatencyMs = percentiles(b.latency)
+	r.SignedLate = e.late
+	r.Lost = uint64(len(e.inDoubt))
 	for _, j := range e.inDoubt[:min(len(e.inDoubt), maxLost)] {
 		r.LostHashes = append(r.LostHashes, crypto.Keccak256(j.raw))
 	}

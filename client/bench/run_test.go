@@ -74,7 +74,9 @@ func TestRunEverySchemeAndShape(t *testing.T) {
 func TestRunInFlight(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, _, nodes := small(t)
-		cfg.Rate, cfg.Inflight, cfg.Duration = 0, 4, 100*time.Millisecond
+		cfg.Rate = 0
+		cfg.Inflight = 4
+		cfg.Duration = 100 * time.Millisecond
 		var now, most atomic.Int64
 		for _, n := range nodes {
 			n.hook = func(int, []byte) (ledger.Code, error) {

@@ -49,7 +49,10 @@ func TestStatementsOfAllowancesAndRecoveries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now, owner, other, member := time.Unix(1_700_000_000, 0), crypto.Address{19: 3}, crypto.Address{19: 4}, crypto.Address{19: 8}
+	now := time.Unix(1_700_000_000, 0)
+	owner := crypto.Address{19: 3}
+	other := crypto.Address{19: 4}
+	member := crypto.Address{19: 8}
 	expiry, amount := ledger.UnixTime(1_700_000_000+40*24*3600), ledger.NewAmount(1250)
 	huge, _ := ledger.MaxAmount.Sub(amount)
 	recovery := &ledger.ProposeRecovery{Member: member, Threshold: 1, Keys: []ledger.Key{{Address: other, Weight: 1}}, VotingPeriod: 60}

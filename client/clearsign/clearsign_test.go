@@ -285,7 +285,9 @@ func TestTextsCannotFoolTheReader(t *testing.T) {
 // Whoever signs a pause, be it by a vote, or a retirement reads what it does to others,
 // with numbers where a node knows them.
 func TestWarnings(t *testing.T) {
-	gold, bond, own := crypto.Address{19: 1}, crypto.Address{19: 2}, crypto.Address{19: 3}
+	gold := crypto.Address{19: 1}
+	bond := crypto.Address{19: 2}
+	own := crypto.Address{19: 3}
 	knows := Offline
 	knows.findAsset = func(a crypto.Address) *wire.Asset {
 		switch a {

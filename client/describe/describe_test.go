@@ -37,7 +37,9 @@ func TestEverythingIsSaid(t *testing.T) {
 		case *ledger.TransferFrom:
 			o.Legs = []ledger.Leg{{}}
 		case *ledger.Settle:
-			o.Captures, o.Legs, o.Holds = []ledger.Capture{{}}, []ledger.Leg{{}}, []ledger.Hold{{}}
+			o.Captures = []ledger.Capture{{}}
+			o.Legs = []ledger.Leg{{}}
+			o.Holds = []ledger.Hold{{}}
 		}
 		list, _ := describer.Operation(crypto.Address{}, op)
 		if text := list[0].String(); strings.HasSuffix(text, ": "+kind.String()) || text == "" {
@@ -58,7 +60,9 @@ func TestEverythingIsSaid(t *testing.T) {
 
 func TestSentences(t *testing.T) {
 	describer := Describer{known{}}
-	bank, other, usd := crypto.Address{19: 2}, crypto.Address{19: 3}, crypto.Address{19: 1}
+	bank := crypto.Address{19: 2}
+	other := crypto.Address{19: 3}
+	usd := crypto.Address{19: 1}
 	for want, event := range map[string]ledger.Event{
 		"First Bank paid 1,234.50 USD to " + other.String() + ", reference “<b>7</b>”": {
 			Type: ledger.EventTransfer, From: bank, To: other, Asset: usd, Amount: ledger.NewAmount(123450), Reference: "<b>7</b>"},
@@ -83,7 +87,9 @@ func TestSentences(t *testing.T) {
 
 // What a refused transaction asked for is told in the asset's own unit, of holds too.
 func TestCapturesAreAmountsOfTheirAsset(t *testing.T) {
-	amount, there, gone := ledger.NewAmount(123450), crypto.Address{19: 4}, crypto.Address{19: 5}
+	amount := ledger.NewAmount(123450)
+	there := crypto.Address{19: 4}
+	gone := crypto.Address{19: 5}
 	for want, op := range map[string]ledger.Operation{
 		"First Bank captures 1,234.50 USD of the hold " + there.String():          &ledger.CaptureHold{Hold: there, Amount: amount},
 		"First Bank captures 123,450 smallest units of the hold " + gone.String(): &ledger.Settle{Captures: []ledger.Capture{{Hold: gone, By: crypto.Address{19: 2}, Amount: amount}}},

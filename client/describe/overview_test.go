@@ -47,7 +47,9 @@ func TestOverview(t *testing.T) {
 }
 
 func TestOverviewIncludesHolds(t *testing.T) {
-	usd, bank, stranger := crypto.Address{19: 1}, crypto.Address{19: 2}, crypto.Address{0: 3}
+	usd := crypto.Address{19: 1}
+	bank := crypto.Address{19: 2}
+	stranger := crypto.Address{0: 3}
 	held := ledger.Hold{From: bank, To: stranger, Asset: usd, Amount: ledger.NewAmount(900)}
 	op := &ledger.Settle{Holds: []ledger.Hold{held}}
 	for range FewRows {

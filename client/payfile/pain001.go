@@ -99,7 +99,9 @@ func (m *message) readBatch() error {
 		return errTooManyPayments
 	}
 	m.batches, m.batch = m.batches+1, tally{}
-	line, rows, f := m.line(), len(m.file.Rows), newFields()
+	line := m.line()
+	rows := len(m.file.Rows)
+	f := newFields()
 	if err := m.children(f, "CdtTrfTxInf", m.readTransaction); err != nil {
 		return err
 	}
@@ -188,7 +190,9 @@ func (m *message) readAmount(f fields, row *Row) (err error) {
 
 // creditor returns the payee. It uses the creditor's name only if the account is neither an address nor an IBAN.
 func (m *message) creditor(f fields) (crypto.Address, error) {
-	iban, other, proxy := f.text["CdtrAcct/Id/IBAN"], f.text["CdtrAcct/Id/Othr/Id"], f.text["CdtrAcct/Prxy/Id"]
+	iban := f.text["CdtrAcct/Id/IBAN"]
+	other := f.text["CdtrAcct/Id/Othr/Id"]
+	proxy := f.text["CdtrAcct/Prxy/Id"]
 	name := f.text["Cdtr/Nm"]
 	if err := checkIBANField(iban); err != nil {
 		return crypto.Address{}, err

@@ -126,7 +126,9 @@ func TestNoMoreThanTheOpenBalanceIsPaid(t *testing.T) {
 
 func TestLineItemsPayNoMoreThanTheirBillsOpenBalance(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
-		a, b, open := 1+g.IntN(4), 1+g.IntN(4), 1+g.IntN(8)
+		a := 1 + g.IntN(4)
+		b := 1 + g.IntN(4)
+		open := 1 + g.IntN(8)
 		want := fmt.Sprintf("pays Bob %d00 EUR B-1, Bob %d00 EUR B-1", a, b)
 		if max(a, b) > open {
 			want = payBalance

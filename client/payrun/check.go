@@ -48,7 +48,9 @@ func (p Plan) Totals(rows []int) (totals []Total) {
 		}
 		t := &totals[at]
 		sum, ok := t.Amount.Add(r.Amount)
-		t.Rows, t.Amount, t.Overflow = t.Rows+1, sum, t.Overflow || !ok
+		t.Rows = t.Rows + 1
+		t.Amount = sum
+		t.Overflow = t.Overflow || !ok
 	}
 	return totals
 }

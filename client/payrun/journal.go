@@ -190,7 +190,9 @@ func readJournal(path string, network *ledger.Network, visit func(*contents, *en
 	}
 	defer file.Close()
 	limited := &io.LimitedReader{R: file}
-	c, open, lines := &contents{}, map[crypto.Hash]*attempt{}, bufio.NewReader(limited)
+	c := &contents{}
+	open := map[crypto.Hash]*attempt{}
+	lines := bufio.NewReader(limited)
 	for number := 1; ; number++ {
 		limited.N = maxLineBytes
 		line, err := lines.ReadBytes('\n')

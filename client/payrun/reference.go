@@ -45,7 +45,9 @@ func compact(reference string) string { return strings.TrimLeft(csvfile.Fold(ref
 // long number do not.
 func isGrouped(reference string) bool {
 	const longNumber = 10
-	groups, digits, inGroup := 0, 0, false
+	groups := 0
+	digits := 0
+	inGroup := false
 	for _, r := range reference {
 		isDigit := unicode.IsNumber(r)
 		if isDigit {

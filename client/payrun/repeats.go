@@ -26,7 +26,9 @@ func (p Plan) RepeatedRows() (repeated []RepeatedRow) {
 		reference := p.Rows[row].Reference
 		keyOf := func(text string, f form) key { return key{payment{Leg: p.payment(row).withReference(text)}, f} }
 		short := compact(reference)
-		spelled, grouped, ungrouped := keyOf(words(reference), asWords), keyOf(short, asGrouped), keyOf(short, asUngrouped)
+		spelled := keyOf(words(reference), asWords)
+		grouped := keyOf(short, asGrouped)
+		ungrouped := keyOf(short, asUngrouped)
 		own, equal := []key{spelled, ungrouped}, []key{spelled, ungrouped, grouped}
 		if isGrouped(reference) {
 			own, equal = []key{spelled, grouped}, []key{spelled, ungrouped}

@@ -204,8 +204,14 @@ func journalDir(root string, network *ledger.Network, payer crypto.Address) stri
 // reset sets the state of a run that has not begun.
 func (r *Run) reset() {
 	r.journal = &journal{path: filepath.Join(r.dir, r.id()+journalSuffix)}
-	r.opened, r.unresolved, r.lastPaid, r.skipped, r.resumed = time.Now(), nil, nil, nil, nil
-	r.Started, r.Resumed, r.OtherInvoices = r.opened, false, false
+	r.opened = time.Now()
+	r.unresolved = nil
+	r.lastPaid = nil
+	r.skipped = nil
+	r.resumed = nil
+	r.Started = r.opened
+	r.Resumed = false
+	r.OtherInvoices = false
 	r.Results = make([]Result, len(r.Rows))
 	for i := range r.Results {
 		r.Results[i].Status = Unsent
@@ -235,7 +241,11 @@ func (r *Run) load(network *ledger.Network) error {
 	} else if err != nil {
 		return err
 	}
-	r.Started, r.Resumed, r.unresolved, r.lastPaid, r.journal.size = read.Started, true, read.unresolved, read.lastPaid, read.size
+	r.Started = read.Started
+	r.Resumed = true
+	r.unresolved = read.unresolved
+	r.lastPaid = read.lastPaid
+	r.journal.size = read.size
 	r.resumed = &read.header
 	for i, row := range r.Rows {
 		earlier := read.invoice(i)

@@ -51,7 +51,9 @@ func keyOf(i int) ed25519.PrivKey {
 func newHistory(t testing.TB, validators, replaced int) *history {
 	t.Helper()
 	g := ledgertest.Genesis(ledger.PolicyOpen, "alice")
-	g.NetworkID, g.ChainID, g.Settlement = "proof-test", 777_777, "GOLD"
+	g.NetworkID = "proof-test"
+	g.ChainID = 777_777
+	g.Settlement = "GOLD"
 	for i := range validators {
 		name := fmt.Sprintf("Bank <%d> & Söhne", i)
 		ledgertest.AddMember(g, name, ledger.MinFoundingPower, "validator")
@@ -99,7 +101,9 @@ func withVotesOf(link wire.ProofLink, commit *types.Commit) wire.ProofLink {
 	for i, s := range commit.Signatures {
 		if s.BlockIDFlag == types.BlockIDFlagAbsent {
 			v := &link.Validators[i]
-			v.Vote, v.Time, v.Signature = "missing", "", wire.Bytes{}
+			v.Vote = "missing"
+			v.Time = ""
+			v.Signature = wire.Bytes{}
 		}
 	}
 	return link
@@ -139,8 +143,13 @@ func everyEvent(t testing.TB) (out []ledger.Event) {
 		case ledger.EventMemberAdmitted, ledger.EventValidatorKeyChanged:
 			e.Keys = key
 		case ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded:
-			e.Name, e.Symbol, e.Keys = string(ledger.PurposePay), string(ledger.AllowanceRevoked), "0x00000000000000000000000000000000000000aa"
-			e.Decimals, e.Flags, e.Spent, e.Remaining = 1, 0, ledger.NewAmount(6), ledger.NewAmount(1<<63-6)
+			e.Name = string(ledger.PurposePay)
+			e.Symbol = string(ledger.AllowanceRevoked)
+			e.Keys = "0x00000000000000000000000000000000000000aa"
+			e.Decimals = 1
+			e.Flags = 0
+			e.Spent = ledger.NewAmount(6)
+			e.Remaining = ledger.NewAmount(1<<63 - 6)
 		case ledger.EventRecoveryEnded:
 			e.Symbol = string(ledger.RecoveryCompleted)
 		}

@@ -144,7 +144,10 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if err := follow(p.ResultPath, next.LastResultsHash, resultLeaf(result)); err != nil {
 		return nil, fmt.Errorf("the outcome does not match the next block's results hash: %w", err)
 	}
-	out.Height, out.BlockHash, out.Time, out.NetworkID = ledger.Height(header.Height), crypto.Hash(header.Hash()), ledger.UnixTime(header.Time.Unix()), header.ChainID
+	out.Height = ledger.Height(header.Height)
+	out.BlockHash = crypto.Hash(header.Hash())
+	out.Time = ledger.UnixTime(header.Time.Unix())
+	out.NetworkID = header.ChainID
 	if err := out.read(p.Network); err != nil {
 		return nil, err
 	}

@@ -41,7 +41,11 @@ func TestVerify(t *testing.T) {
 func TestOutcomeOfAnother(t *testing.T) {
 	c := newChain(t, 5)
 	a, b := c.prove(t, 0), c.prove(t, 1)
-	a.ResultPath, a.Outcome, a.Code, a.Events, a.BodyHash = b.ResultPath, b.Outcome, b.Code, b.Events, b.BodyHash
+	a.ResultPath = b.ResultPath
+	a.Outcome = b.Outcome
+	a.Code = b.Code
+	a.Events = b.Events
+	a.BodyHash = b.BodyHash
 	if got, err := proof.Verify(a, c.trust()); err == nil {
 		t.Errorf("taken: %+v", got)
 	}

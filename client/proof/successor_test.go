@@ -16,14 +16,19 @@ import (
 // successorOf returns a network that continues h from a height. Its genesis refers to a state file that does not exist.
 func successorOf(t *testing.T, h *history, height uint64) *history {
 	g := ledgertest.Genesis(ledger.PolicyOpen, "alice")
-	g.NetworkID, g.ChainID, g.Settlement = "proof-test-2", 888_888, "GOLD"
+	g.NetworkID = "proof-test-2"
+	g.ChainID = 888_888
+	g.Settlement = "GOLD"
 	var keys []ed25519.PrivKey
 	for i := range 4 {
 		ledgertest.AddMember(g, fmt.Sprint("Bank ", i), ledger.MinFoundingPower, "validator")
 		keys = append(keys, keyOf(100+i))
 		g.Members[i].ConsensusKey = ledger.ConsensusKey(keys[i].PubKey().Bytes())
 	}
-	g.Assets, g.Accounts, g.Holders, g.Balances = nil, nil, nil, nil
+	g.Assets = nil
+	g.Accounts = nil
+	g.Holders = nil
+	g.Balances = nil
 	g.Predecessor = &ledger.Predecessor{
 		Format: ledger.SuccessorFormat, NetworkIDs: ledger.NetworkIDs{NetworkID: h.network.ID, ChainID: h.network.ChainID}, GenesisHash: h.hash(),
 		Height: height, Settlement: h.network.Settlement, SettlementDecimals: h.network.SettlementDecimals,

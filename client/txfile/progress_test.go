@@ -23,7 +23,9 @@ func anyOf(threshold uint64, keys ...crypto.Address) AccountProgress {
 }
 
 func TestSurplusPrefersEarlySignersAndTheSendersKeys(t *testing.T) {
-	a, b, c := crypto.Address{1}, crypto.Address{2}, crypto.Address{3}
+	a := crypto.Address{1}
+	b := crypto.Address{2}
+	c := crypto.Address{3}
 	for name, test := range map[string]struct {
 		accounts      []AccountProgress
 		signers, want []crypto.Address

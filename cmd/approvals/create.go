@@ -60,7 +60,9 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 	if err := checkOperation(ctx, body); err != nil {
 		return d, err
 	}
-	d.ID, d.Created, d.CreatedBy = d.File.Network.BodyHash(body), time.Now(), keyOf(ctx).Name
+	d.ID = d.File.Network.BodyHash(body)
+	d.Created = time.Now()
+	d.CreatedBy = keyOf(ctx).Name
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
 	open, holder := 0, draft{}

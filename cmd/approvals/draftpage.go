@@ -40,7 +40,9 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	ctx, p, body := r.Context(), s.newPage(r, "draft", "Draft "+shortID(d.ID)), &d.File.Body
+	ctx := r.Context()
+	p := s.newPage(r, "draft", "Draft "+shortID(d.ID))
+	body := &d.File.Body
 	d, unknown := s.refresh(ctx, d)
 	d.failure = cmp.Or(unknown, d.failure)
 	var more details

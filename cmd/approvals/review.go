@@ -61,7 +61,9 @@ func (r *repeats) add(found row) {
 // review examines a draft. An incomplete duplicate check is not an error, because it would stop all payments while the
 // node has less history than the period.
 func (p *page) review(d draft) (v review, err error) {
-	body, describer, lookups := &d.File.Body, describe.Describer{Names: p}, p.lookups(d)
+	body := &d.File.Body
+	describer := describe.Describer{Names: p}
+	lookups := p.lookups(d)
 	var rows []row
 	for i, sentence := range describer.Whole(body.Sender, body.Op) {
 		rows = append(rows, row{Row: describe.Row{Number: i + 1, Sentence: sentence}})

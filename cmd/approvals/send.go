@@ -33,7 +33,9 @@ type sendRequest struct {
 func (d *draft) request(now time.Time, shown *shownCheck) {
 	d.shown = shown
 	d.Request, d.Rejection = sendRequest{At: now}, ""
-	d.due, d.pause, d.failure = time.Time{}, 0, nil
+	d.due = time.Time{}
+	d.pause = 0
+	d.failure = nil
 }
 
 // requested reports whether the service may send the draft now.

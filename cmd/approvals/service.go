@@ -79,8 +79,12 @@ func (s *Service) refresh(ctx context.Context, d draft) (draft, error) {
 		}
 	}
 	return s.store.update(d, func(d *draft) error {
-		d.Outcome, d.Message, d.Finished = o.Outcome, o.Message, time.Now()
-		d.Request, d.Rejection, d.Replaced = sendRequest{}, "", cmp.Or(replaced, d.Replaced)
+		d.Outcome = o.Outcome
+		d.Message = o.Message
+		d.Finished = time.Now()
+		d.Request = sendRequest{}
+		d.Rejection = ""
+		d.Replaced = cmp.Or(replaced, d.Replaced)
 		if o.Receipt != nil {
 			d.Transaction = &o.Receipt.Hash
 		}

@@ -203,7 +203,10 @@ func TestKilled(t *testing.T) {
 	}
 	defer func() { stop() }()
 
-	random, kills, refusals, signed := network.Random(t), network.Rounds(t, 10, 40, 2000), 0, map[int64]byte{}
+	random := network.Random(t)
+	kills := network.Rounds(t, 10, 40, 2000)
+	refusals := 0
+	signed := map[int64]byte{}
 	height := int64(1)
 	ask := func(block byte) {
 		v := vote(height, block)

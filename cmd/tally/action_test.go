@@ -29,7 +29,9 @@ func TestParseAdmission(t *testing.T) {
 		{Roles: []string{"auditor"}},
 		{Roles: []string{"auditor"}, NetworkID: "clearing"},
 	} {
-		wish.Name, wish.Address, wish.Time = "Bank <E>", "bank-e.example:26656", 1767323045
+		wish.Name = "Bank <E>"
+		wish.Address = "bank-e.example:26656"
+		wish.Time = 1767323045
 		c, err := nodehome.SignCard(home, wish, admin)
 		if err != nil {
 			t.Fatal(err)

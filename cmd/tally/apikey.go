@@ -79,7 +79,9 @@ func newAPIKeyNew() *cobra.Command {
 			return exitError(exitUsage, err, "")
 		}
 		out := summarizeAPIKey(key)
-		out.Secret, out.Entry, out.File = secret, key.Entry(), *path
+		out.Secret = secret
+		out.Entry = key.Entry()
+		out.File = *path
 		text := fmt.Sprintf("key    %s\n\nThe key can access %s.\nIt is shown only once. Send it to its user over a secure channel.\n",
 			secret, out.accessText())
 		if *path == "" {

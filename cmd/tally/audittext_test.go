@@ -11,7 +11,9 @@ import (
 )
 
 func TestAuditReportShowsAllowancesAndRecoveries(t *testing.T) {
-	asset, member, key := crypto.Address{19: 1}, crypto.Address{19: 2}, crypto.Address{19: 3}
+	asset := crypto.Address{19: 1}
+	member := crypto.Address{19: 2}
+	key := crypto.Address{19: 3}
 	text := reportText(&audit.Report{
 		Assets: []audit.Asset{{Address: asset, Symbol: "EUR", Decimals: 2}},
 		Periods: []*audit.Period{{Month: "1970-01", AllowanceGrants: 1, AllowanceUses: 2, Amounts: map[crypto.Address]*audit.Amounts{

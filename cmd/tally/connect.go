@@ -221,7 +221,9 @@ func alias(c *cobra.Command, name string, others ...string) {
 // fillFlags derives an omitted --rpc or --keys from --home. Without --home, --rpc comes
 // from the environment.
 func fillFlags(c *cobra.Command) error {
-	rpc, keys, home := c.Flags().Lookup("rpc"), c.Flags().Lookup("keys"), c.Flags().Lookup("home")
+	rpc := c.Flags().Lookup("rpc")
+	keys := c.Flags().Lookup("keys")
+	home := c.Flags().Lookup("home")
 	// Only commands that manage a local node give --home a default, and they read that flag themselves.
 	fromHome := home != nil && home.Changed && home.DefValue == ""
 	if fromHome && keys != nil && !keys.Changed {

@@ -123,7 +123,10 @@ func TestAgainstANode(t *testing.T) {
 func TestDevnetSkipsUpgrade(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "x")
 	t.Setenv("HOME", t.TempDir())
-	dir, member, payer, words := filepath.Join(t.TempDir(), "devnet"), t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "words")
+	dir := filepath.Join(t.TempDir(), "devnet")
+	member := t.TempDir()
+	payer := t.TempDir()
+	words := filepath.Join(t.TempDir(), "words")
 	if err := os.WriteFile(words, []byte(layout.Mnemonic), 0o600); err != nil {
 		t.Fatal(err)
 	}

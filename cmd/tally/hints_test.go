@@ -23,7 +23,9 @@ func TestHintsNameCommands(t *testing.T) {
 	}
 	methods := regexp.MustCompile(`\b(ledger_|eth_|rpc\.|data\.)`)
 	for _, row := range rows {
-		name, meaning, hint := string(row[1]), row[2], string(row[3])
+		name := string(row[1])
+		meaning := row[2]
+		hint := string(row[3])
 		if regexp.MustCompile(`\beth_`).Match(append(meaning, hint...)) {
 			continue
 		}

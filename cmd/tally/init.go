@@ -146,7 +146,9 @@ func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {
 	if c.Flags().Changed("moniker") {
 		s.Moniker = f.moniker
 	}
-	s.RPC.Listen, s.Metrics.Listen, s.Signer = f.rpcListen, f.metrics, f.signer
+	s.RPC.Listen = f.rpcListen
+	s.Metrics.Listen = f.metrics
+	s.Signer = f.signer
 	if f.address != "" {
 		if err := config.CheckAddress(f.address); err != nil {
 			return s, exitError(exitUsage, fmt.Errorf("--address %w", err), "")

@@ -156,7 +156,10 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan.Rows, plan.Message, plan.Memo, plan.Atomic = p.file.Rows, p.file.Message, p.flags.memo, p.flags.atomic
+	plan.Rows = p.file.Rows
+	plan.Message = p.file.Message
+	plan.Memo = p.flags.memo
+	plan.Atomic = p.flags.atomic
 	p.repeated = plan.RepeatedRows()
 	if err := p.checkControls(ctx, plan); err != nil {
 		return err

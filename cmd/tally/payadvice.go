@@ -52,7 +52,9 @@ func (f *payFlags) toSkip(review *payrun.Review) string {
 func (f *payFlags) conflictHint(review *payrun.Review) string {
 	var sameReference, sameInvoice, pending bool
 	for _, c := range review.Conflicts {
-		sameReference, sameInvoice, pending = sameReference || !c.SameInvoice, sameInvoice || c.SameInvoice, pending || c.Pending
+		sameReference = sameReference || !c.SameInvoice
+		sameInvoice = sameInvoice || c.SameInvoice
+		pending = pending || c.Pending
 	}
 	hint := "check each row that has a conflict or is a suspect, and delete it if it has been paid"
 	if pending {

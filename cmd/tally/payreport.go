@@ -31,7 +31,9 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	line := func(label, format string, args ...any) {
 		fmt.Fprintf(&t, "%-12s%s\n", label, fmt.Sprintf(format, args...))
 	}
-	run, network, count := p.run, p.node.Network(), p.run.Count()
+	run := p.run
+	network := p.node.Network()
+	count := p.run.Count()
 	line("network", "%s (chain %d)", network.ID, network.ChainID)
 	line("payer", "%s", run.Payer)
 	if !run.Spender.IsZero() {

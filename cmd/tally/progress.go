@@ -50,7 +50,9 @@ func counter[N ~int | ~uint64](p *progress, format string) func(done, total N) {
 	var first, firstTotal N
 	return func(done, total N) {
 		if began.IsZero() || done < first || total != firstTotal {
-			began, first, firstTotal = p.now(), done, total
+			began = p.now()
+			first = done
+			firstTotal = total
 		}
 		line := fmt.Sprintf(format, done, total)
 		if first < done && done < total {

@@ -34,10 +34,14 @@ func newProposalCreate() *cobra.Command {
 			"  tally proposal create --file actions.json\n" +
 			"  tally proposal create --recover-admin 0x90F7… --threshold 2 --key 0x15d3…=1 --key 0x9965…=1 --key 0x976E…=1",
 	}
-	f, actions, recovery := addSendFlags(c), actionFlags{}, recoveryFlags{}
+	f := addSendFlags(c)
+	actions := actionFlags{}
+	recovery := recoveryFlags{}
 	actions.add(c)
 	recovery.add(c)
-	notice, period, delay := secondsFlag(24*time.Hour), secondsFlag(7*24*time.Hour), secondsFlag(0)
+	notice := secondsFlag(24 * time.Hour)
+	period := secondsFlag(7 * 24 * time.Hour)
+	delay := secondsFlag(0)
 	c.Flags().Var(&notice, "upgrade-notice", "minimum time from an upgrade's approval until its height is reached, at the current block rate; 0 disables this check")
 	c.Flags().Var(&period, "voting-period", "how long members may vote, from 60s to 90d")
 	c.Flags().Var(&delay, "delay", "the time between passing and taking effect, during which members may veto; up to 90d")

@@ -49,7 +49,9 @@ func onTerminal(t *testing.T, dir, answer string, redirect bool, arguments ...st
 	cmd.Args[0] = "tally" // testscript.Main runs the command of that name
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "HOME="+dir, "TALLY_PASSPHRASE=x")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
+	cmd.Stdin = terminal
+	cmd.Stdout = terminal
+	cmd.Stderr = terminal
 	if redirect {
 		if cmd.Stderr, err = os.Create(dir + "/stderr.txt"); err != nil {
 			t.Fatal(err)

@@ -93,7 +93,9 @@ func TestRootFollowsUsersLinksOnlyToTheirFiles(t *testing.T) {
 	needRoot(t)
 	users := []int{0, alice, bob}
 	for i := range 27 {
-		first, second, owner := users[i%3], users[i/3%3], users[i/9]
+		first := users[i%3]
+		second := users[i/3%3]
+		owner := users[i/9]
 		t.Run(fmt.Sprint(first, second, owner), func(t *testing.T) {
 			t.Chdir(t.TempDir())
 			target := oldFile(t, ".", owner, owner, 0o640)

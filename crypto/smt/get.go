@@ -36,7 +36,9 @@ func (t *Tree) search(key []byte) (value []byte, leaf hash) {
 	path := sha256.Sum256(key)
 	head := t.pinHead()
 	defer t.unpin(head)
-	nodes, keys, h := t.nodes.view(), t.keys.view(), head.root
+	nodes := t.nodes.view()
+	keys := t.keys.view()
+	h := head.root
 	for depth := 0; h != empty && !h.isLeaf(); depth++ {
 		h = handle(nodes.pair(h)[bit(&path, depth)])
 	}

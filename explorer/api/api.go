@@ -102,7 +102,9 @@ func New(o Options) *API {
 	for _, group := range s.routes() {
 		config.Tags = append(config.Tags, &huma.Tag{Name: group.name, Description: group.description})
 		for _, r := range group.routes {
-			r.Method, r.Path, r.Tags = http.MethodGet, Prefix+r.path, []string{group.name}
+			r.Method = http.MethodGet
+			r.Path = Prefix + r.path
+			r.Tags = []string{group.name}
 			a.policies["GET "+r.Path] = r.bound
 			r.register(a.huma, s, r.Operation)
 		}

@@ -126,7 +126,9 @@ func accountName(a crypto.Address) string { return "Account " + a.String() }
 
 func (c *camt) account(ctx context.Context) *camtAccount {
 	a := c.isoAccount(c.Account)
-	a.Currency, a.Name, a.Owner = c.currency, c.Account.String()+" "+c.Symbol, &camtParty{Name: c.partyName(ctx, &c.Account)}
+	a.Currency = c.currency
+	a.Name = c.Account.String() + " " + c.Symbol
+	a.Owner = &camtParty{Name: c.partyName(ctx, &c.Account)}
 	a.Servicer = &camtServicer{Name: c.network.NetworkID, ID: strconv.FormatUint(c.network.ChainID, 10)}
 	return a
 }
@@ -334,9 +336,14 @@ func transactionCode(b booking) camtCode {
 	debit, credit, subFamily := "ICDT", "RCDT", "BOOK" // issued and received credit transfers
 	switch {
 	case b.adjustment > 0:
-		debit, credit, subFamily, kind = "MDOP", "MCOP", "ADJT", "adjustment"
+		debit = "MDOP"
+		credit = "MCOP"
+		subFamily = "ADJT"
+		kind = "adjustment"
 	case l.Counterparty == nil || l.Type == ledger.EventClawback.Name():
-		debit, credit, subFamily = "MDOP", "MCOP", "OTHR"
+		debit = "MDOP"
+		credit = "MCOP"
+		subFamily = "OTHR"
 	case l.DirectDebit:
 		debit, credit, subFamily = "RDDT", "IDDT", "PMDD" // the payee issues a direct debit, and the payer receives it
 	}

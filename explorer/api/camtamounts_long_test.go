@@ -61,7 +61,9 @@ func TestCamtAddsUpAndChainsForAnyHistory(t *testing.T) {
 				if s.Balances[0].Amount != balance {
 					t.Fatalf("block %d opens with %v after %v", first, s.Balances[0].Amount, balance)
 				}
-				first, balance, entries = last+1, s.Balances[1].Amount, append(entries, s.Entries...)
+				first = last + 1
+				balance = s.Balances[1].Amount
+				entries = append(entries, s.Entries...)
 			}
 			if wholeDigits == 2 && (!reflect.DeepEqual(entries, all.Entries) || strings.Contains(fmt.Sprint(entries), "ADJT")) {
 				t.Error("with small balances, the entries depend on the period or include an adjustment")

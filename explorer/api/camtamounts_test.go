@@ -111,7 +111,9 @@ func (h *history) read(a camtAmount) *big.Int {
 
 // checkSums checks that the entries lead from the opening to the closing balance, and match the summary.
 func (h *history) checkSums(d camtDocument) {
-	s, sums, counts := d.Statement, map[string]*big.Int{"CRDT": {}, "DBIT": {}}, map[string]int{}
+	s := d.Statement
+	sums := map[string]*big.Int{"CRDT": {}, "DBIT": {}}
+	counts := map[string]int{}
 	ids := map[string]bool{}
 	for _, e := range s.Entries {
 		sums[e.Side].Add(sums[e.Side], h.read(e.Amount))

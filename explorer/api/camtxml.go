@@ -116,7 +116,9 @@ func (c *camt) write(ctx context.Context, w io.Writer, h camtHead, lines stateme
 	element := func(name string) xml.StartElement { return xml.StartElement{Name: xml.Name{Local: name}} }
 	put := func(name string, v any) error { return out.EncodeElement(v, element(name)) }
 	document := xml.StartElement{Name: xml.Name{Space: "urn:iso:std:iso:20022:tech:xsd:camt.053.001." + c.version, Local: "Document"}}
-	message, header, statement := element("BkToCstmrStmt"), element("GrpHdr"), element("Stmt")
+	message := element("BkToCstmrStmt")
+	header := element("GrpHdr")
+	statement := element("Stmt")
 
 	_, err := io.WriteString(w, xml.Header)
 	err = errors.Join(err, out.EncodeToken(document), out.EncodeToken(message),

@@ -94,7 +94,9 @@ func TestSpreadsheet(t *testing.T) {
 // greatest amounts and an enemy's references among them.
 func TestExportIsTheStatement(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
-		lines, escaped, captured := 0, 0, 0
+		lines := 0
+		escaped := 0
+		captured := 0
 		alice := ledgertest.Address("alice").String()
 		for _, asset := range []string{"HUGE", "GOLD", "COIN", "BOND"} {
 			base := Prefix + "/accounts/" + alice + "/statement"
@@ -159,7 +161,10 @@ func addUp(t *testing.T, asset string, rows [][]string) (captured int) {
 	}
 	available, held := units(rows[0][10]), units(rows[0][11])
 	for _, row := range rows[1:] {
-		in, out, aside, free := units(row[4]), units(row[5]), units(row[6]), units(row[7])
+		in := units(row[4])
+		out := units(row[5])
+		aside := units(row[6])
+		free := units(row[7])
 		available.Add(available, in).Sub(available, out).Sub(available, aside).Add(available, free)
 		held.Add(held, aside).Sub(held, free)
 		if available.Cmp(units(row[10])) != 0 || held.Cmp(units(row[11])) != 0 {

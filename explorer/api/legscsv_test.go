@@ -18,7 +18,9 @@ import (
 
 func TestLegsCSV(t *testing.T) {
 	chain := explorertest.NewMandates(t)
-	alice, bob, unknown := ledgertest.Address("alice"), ledgertest.Address("bob"), crypto.Address{1}
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	unknown := crypto.Address{1}
 	eur := chain.Debits.Op.(*ledger.TransferFrom).Legs[0].Asset
 	settle := chain.Sign("alice", &ledger.Settle{
 		Captures: []ledger.Capture{{By: alice, Hold: unknown, Amount: ledger.NewAmount(1)}},

@@ -33,7 +33,9 @@ func (paymentType) Schema(huma.Registry) *huma.Schema { return enumOf(query.Paym
 func (in PaymentParams) filter(p *parser) query.PaymentFilter {
 	f := query.PaymentFilter{Reference: in.Reference, Type: string(in.Type)}
 	f.From, f.To = in.times(p)
-	f.Payer, f.Payee, f.Account = p.address("payer", in.Payer), p.address("payee", in.Payee), p.address("account", in.Account)
+	f.Payer = p.address("payer", in.Payer)
+	f.Payee = p.address("payee", in.Payee)
+	f.Account = p.address("account", in.Account)
 	f.Asset = p.optionalAsset(in.Asset)
 	f.Min = p.amountBound("min", in.MinAmount, in.MinDecimal, f.Asset)
 	f.Max = p.amountBound("max", in.MaxAmount, in.MaxDecimal, f.Asset)

@@ -41,7 +41,9 @@ func (c *Chain) GrowAllowances(blocks int) {
 }
 
 func (c *Chain) allowanceOperation() (string, ledger.Operation) {
-	by, other, coin := c.person(), ledgertest.Address(c.person()), c.net.Settlement
+	by := c.person()
+	other := ledgertest.Address(c.person())
+	coin := c.net.Settlement
 	amount := ledger.NewAmount(10 * (1 + c.random.Uint64N(2)))
 	switch n := c.random.IntN(20); {
 	case n < 7:
@@ -70,11 +72,18 @@ func (c *Chain) grant(by string, spender crypto.Address) (string, ledger.Operati
 	}
 	switch c.random.IntN(8) {
 	case 0:
-		by, op.Purpose, op.Asset = "issuer", ledger.PurposeIssue, c.AssetOf("BOND")
+		by = "issuer"
+		op.Purpose = ledger.PurposeIssue
+		op.Asset = c.AssetOf("BOND")
 	case 1:
-		by, op.Purpose, op.Asset = "m0", ledger.PurposeAdmit, crypto.Address{}
+		by = "m0"
+		op.Purpose = ledger.PurposeAdmit
+		op.Asset = crypto.Address{}
 	case 2:
-		op.Period, op.Monthly, op.AnyPayee, op.Payees = 0, true, false, []crypto.Address{spender}
+		op.Period = 0
+		op.Monthly = true
+		op.AnyPayee = false
+		op.Payees = []crypto.Address{spender}
 	}
 	return by, op
 }

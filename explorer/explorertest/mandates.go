@@ -23,9 +23,14 @@ type Mandates struct {
 // NewMandates returns the chain.
 func NewMandates(t testing.TB) *Mandates {
 	t.Helper()
-	alice, bob, carol, dave := ledgertest.Address("alice"), ledgertest.Address("bob"), ledgertest.Address("carol"), ledgertest.Address("dave")
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	carol := ledgertest.Address("carol")
+	dave := ledgertest.Address("dave")
 	m := &Mandates{Chain: NewOf(t, 29, withEuros)}
-	eur, expiry, cents := m.AssetOf("EUR"), m.At(0).Time+365*24*3600, ledger.NewAmount
+	eur := m.AssetOf("EUR")
+	expiry := m.At(0).Time + 365*24*3600
+	cents := ledger.NewAmount
 	m.Grant = m.Sign("alice", &ledger.GrantAllowance{Spender: bob, Purpose: ledger.PurposePay, Asset: eur, Amount: cents(100_00),
 		Monthly: true, Payees: []crypto.Address{bob}, Expiry: expiry}, "")
 	m.Apply(m.Grant,

@@ -26,7 +26,9 @@ func ManyAssets(t testing.TB, seed uint64, blocks int) *Chain {
 	collector := func() string { return Collectors[c.random.IntN(len(Collectors))] }
 	asset := func() crypto.Address { return c.AssetOf(fmt.Sprint("MANY", c.random.IntN(assets))) }
 	for range blocks {
-		txs, payer, batch := c.transactions(), collector(), &ledger.Transfer{}
+		txs := c.transactions()
+		payer := collector()
+		batch := &ledger.Transfer{}
 		from := ledgertest.Address(payer)
 		for range 1 + c.random.IntN(3) {
 			issue := &ledger.Issue{Asset: asset(), To: from, Amount: ledger.NewAmount(2 + c.random.Uint64N(2))}

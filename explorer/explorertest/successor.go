@@ -82,7 +82,9 @@ func inParts(b explorer.Block) *explorer.Block {
 // member m2 sponsors the account "orphan".
 func NewSuccessor(t testing.TB) *Chain {
 	t.Helper()
-	c, address, amount := NewMandates(t).Chain, ledgertest.Address, ledger.NewAmount
+	c := NewMandates(t).Chain
+	address := ledgertest.Address
+	amount := ledger.NewAmount
 	do := func(by string, ops ...ledger.Operation) {
 		t.Helper()
 		var txs []*ledger.Tx

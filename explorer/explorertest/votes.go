@@ -29,7 +29,9 @@ func (c *Chain) RotateKey(member, key string, seconds ledger.UnixTime, absent ..
 }
 
 func (c *Chain) setVotes(b *explorer.Block, seconds ledger.UnixTime, absent []string) {
-	b.Time, b.Millis, b.Proposer = c.At(b.Height-1).Time+seconds, 0, ledgertest.ConsensusKey("m0").Address()
+	b.Time = c.At(b.Height-1).Time + seconds
+	b.Millis = 0
+	b.Proposer = ledgertest.ConsensusKey("m0").Address()
 	for i := range b.LastCommit {
 		v := &b.LastCommit[i]
 		v.Vote = explorer.VoteSigned

@@ -90,7 +90,10 @@ func (set *balanceSet) fetch(ctx context.Context, w *store.Writer, asset crypto.
 			return fmt.Errorf("corrupt balance %x of %s", amounts, account)
 		}
 		b := set.balances[balanceID{account, asset}]
-		b.Available, b.Held, b.stored, b.extra = available, held, true, extra.Valid
+		b.Available = available
+		b.Held = held
+		b.stored = true
+		b.extra = extra.Valid
 		b.written, err = b.total()
 		return err
 	})

@@ -85,7 +85,9 @@ func (h *blockIndexer) blockEvents(b *explorer.Block, after bool) error {
 }
 
 func (h *blockIndexer) transaction(i int, tx *ledger.Tx, result *ledger.TxResult) error {
-	h.position, h.movements, h.firstMovement = store.TxAt(h.height, i), 0, -1
+	h.position = store.TxAt(h.height, i)
+	h.movements = 0
+	h.firstMovement = -1
 	for n := range result.Events {
 		h.n = int64(n)
 		if err := h.apply(&result.Events[n]); err != nil {

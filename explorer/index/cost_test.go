@@ -154,7 +154,9 @@ func BenchmarkCost(b *testing.B) {
 	} {
 		b.Run(load.name, func(b *testing.B) {
 			m.perBlock, m.interval = load.perBlock, load.interval
-			transfers, cpu, written := float64(b.N*load.blocks*load.perBlock), cpuTime(b), writtenBytes()
+			transfers := float64(b.N * load.blocks * load.perBlock)
+			cpu := cpuTime(b)
+			written := writtenBytes()
 			elapsed := m.index(b, db, b.N*load.blocks)
 			b.ReportMetric(transfers/elapsed.Seconds(), "transfers/s")
 			b.ReportMetric(float64((cpuTime(b)-cpu).Microseconds())/transfers, "CPU-µs/transfer")
@@ -167,7 +169,9 @@ func BenchmarkCost(b *testing.B) {
 // until it has stopped writing.
 func (m *market) index(b *testing.B, db *store.Store, blocks int) time.Duration {
 	height, _ := db.Height()
-	m.first, m.top, m.began = height+1, height+ledger.Height(blocks), time.Now()
+	m.first = height + 1
+	m.top = height + ledger.Height(blocks)
+	m.began = time.Now()
 	ctx, cancel := context.WithCancel(b.Context())
 	ended := make(chan error, 1)
 	go func() {

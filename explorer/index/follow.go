@@ -325,7 +325,11 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	if err := s.w.Begin(ctx); err != nil {
 		return err
 	}
-	blocks, txs, total, size, full := 0, 0, 0, uint64(0), false
+	blocks := 0
+	txs := 0
+	total := 0
+	size := uint64(0)
+	full := false
 	var last *explorer.Block
 	for f != nil {
 		last = f.block
@@ -333,7 +337,10 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 			return err
 		}
 		prefetch.release(f)
-		blocks, txs, total, size = blocks+1, txs+len(last.Txs), total+work(last), size+last.SizeBytes
+		blocks = blocks + 1
+		txs = txs + len(last.Txs)
+		total = total + work(last)
+		size = size + last.SizeBytes
 		if full = blocks >= batchBlocks || size >= batchBytes || total >= maxWork; full {
 			break
 		}

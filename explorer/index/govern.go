@@ -150,7 +150,10 @@ func (h *blockIndexer) proposal(e *ledger.Event) error {
 			if !ok || p.Status > ledger.ProposalWaiting {
 				return false
 			}
-			p.Status, p.Due, p.Code, p.Failed = status, h.time, ledger.Code(e.Flags), uint64(e.Until)
+			p.Status = status
+			p.Due = h.time
+			p.Code = ledger.Code(e.Flags)
+			p.Failed = uint64(e.Until)
 			ended = p
 		}
 		return true

@@ -60,7 +60,9 @@ func TestPeriodsAfterRestartsAndRollbacks(t *testing.T) {
 // resume loads the indexer's state and indexes the blocks up to `last`, without the pauses of Index.Run.
 func resume(t *testing.T, db *store.Store, w *store.Writer, chain *explorertest.Chain, last ledger.Height) {
 	t.Helper()
-	ctx, x, s := t.Context(), New(db, chain.Source(), Options{}), newState(w)
+	ctx := t.Context()
+	x := New(db, chain.Source(), Options{})
+	s := newState(w)
 	height, _ := db.Height()
 	if err := s.load(ctx, height); err != nil {
 		t.Fatal(err)

@@ -226,4 +226,8 @@ func (w *window) received(weight int64) {
 }
 
 // window.failed records a failed request.
-func (w *window) failed() { w.now, w.small, w.growAfter = 1, 0, min(2*w.growAfter, maxGrowAfter) }
+func (w *window) failed() {
+	w.now = 1
+	w.small = 0
+	w.growAfter = min(2*w.growAfter, maxGrowAfter)
+}

@@ -212,7 +212,9 @@ func TestDeafViewer(t *testing.T) {
 func TestStreamsAreBounded(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		_, network := served(t, newLedger(5), Options{MaxStreams: 3, MaxPerAddress: 2})
-		a, b, c := network.Client("192.0.2.1"), network.Client("192.0.2.2"), network.Client("192.0.2.3")
+		a := network.Client("192.0.2.1")
+		b := network.Client("192.0.2.2")
+		c := network.Client("192.0.2.3")
 		first := view(t, a, events, "")
 		view(t, a, events, "")
 		refused := func(client *http.Client, url string, want int) {

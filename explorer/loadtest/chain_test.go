@@ -132,7 +132,9 @@ func (c *longChain) happens(n int, now ledger.UnixTime) (*ledger.Tx, ledger.TxRe
 	case n%50 == 0:
 		hold := ledger.Hold{From: leg.From, To: leg.To, Asset: leg.Asset, Amount: leg.Amount, Expiry: now + 1_000_000, Reference: leg.Reference}
 		body.Op = (*ledger.CreateHold)(&hold)
-		event.Type, event.Other, event.Until = ledger.EventHoldCreated, holdOf(n), hold.Expiry
+		event.Type = ledger.EventHoldCreated
+		event.Other = holdOf(n)
+		event.Until = hold.Expiry
 	default:
 		body.Op = &ledger.Transfer{Legs: []ledger.Leg{leg}}
 	}

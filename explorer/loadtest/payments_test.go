@@ -158,7 +158,9 @@ func (c skewedChain) measure(b *testing.B, pages http.Handler) {
 		took time.Duration
 	}
 	var samples []sample
-	random, next, bounded := rand.New(rand.NewPCG(seed, 0)), "", 0
+	random := rand.New(rand.NewPCG(seed, 0))
+	next := ""
+	bounded := 0
 	for b.Loop() {
 		path, first := next, next == ""
 		if first {

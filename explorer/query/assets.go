@@ -57,8 +57,16 @@ func (q *reading) scanAsset(scan store.Scanner) (a Asset, err error) {
 	if err := scan(store.Bytes(a.Asset[:]), store.Record(&r), &ms, &a.Holders, &a.Movements, store.Bytes(settlement[:])); err != nil {
 		return a, err
 	}
-	a.Symbol, a.Decimals, a.Name, a.Issuer, a.Cap, a.Supply = r.Symbol, r.Decimals, r.Name, r.Issuer, r.Cap, r.Supply
-	a.Status, a.URI, a.Flags, a.Settlement = r.Status.String(), r.URI, describe.FlagNames(r.Flags), settlement == a.Asset
+	a.Symbol = r.Symbol
+	a.Decimals = r.Decimals
+	a.Name = r.Name
+	a.Issuer = r.Issuer
+	a.Cap = r.Cap
+	a.Supply = r.Supply
+	a.Status = r.Status.String()
+	a.URI = r.URI
+	a.Flags = describe.FlagNames(r.Flags)
+	a.Settlement = settlement == a.Asset
 	a.Created = placeOf(int64(r.Created), ms)
 	if r.Hash != (crypto.Hash{}) {
 		a.DocumentHash = &r.Hash

@@ -82,7 +82,9 @@ func (r *Reader) Status(ctx context.Context) (*Status, error) {
 		var chain, ms int64
 		q.find("the cursor", "SELECT p.network_id, p.chain_id, p.height, b.time_ms FROM progress p JOIN blocks b ON b.height = p.height WHERE p.id = 1",
 			nil, &s.NetworkID, &chain, &s.Height, &ms)
-		s.ChainID, s.BlockTime, s.Source = uint64(chain), uint64(ms/1000), s.Height
+		s.ChainID = uint64(chain)
+		s.BlockTime = uint64(ms / 1000)
+		s.Source = s.Height
 		if q.find("the last comparison", "SELECT height, time, compared, differences, runs FROM reconciliation WHERE id = 1", nil,
 			&checked.Height, &checked.Time, &checked.Compared, &checked.Differences, &checked.TotalRuns) {
 			s.Checked = checked

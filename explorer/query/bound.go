@@ -101,7 +101,9 @@ func (q *reading) hideStrangersHold(h *holdRow) {
 // hideActivity removes the counts that describe other customers from an asset.
 func (q *reading) hideActivity(a *Asset) {
 	if q.binding() != nil {
-		a.Holders, a.Movements, a.Partial = 0, 0, true
+		a.Holders = 0
+		a.Movements = 0
+		a.Partial = true
 	}
 }
 

@@ -178,7 +178,9 @@ func strangersAreForbidden(t *testing.T, r *Reader, coin crypto.Address) {
 // twinChains returns two chains that differ only in strangers' transactions, which the second chain has in addition.
 // They resemble the customer's in counterparty, amount and reference, so that they match the same filters.
 func twinChains(t *testing.T) (quiet, busy *explorertest.Chain) {
-	signer, quiet, busy := explorertest.New(t, 7), explorertest.New(t, 7), explorertest.New(t, 7)
+	signer := explorertest.New(t, 7)
+	quiet = explorertest.New(t, 7)
+	busy = explorertest.New(t, 7)
 	coin := signer.Network().Settlement
 	pay := func(from, to string) []*ledger.Tx {
 		leg := ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: coin, Amount: ledger.NewAmount(5), Reference: "INV-1"}

@@ -31,7 +31,9 @@ func (e Event) PaymentID() string {
 // are reconstructed from movements.
 func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	l := &list{letter: 'e', numbers: []string{"n"}}
-	limit, after, from := q.limit(p), q.after(l, p), int64(0)
+	limit := q.limit(p)
+	after := q.after(l, p)
+	from := int64(0)
 	if after != nil {
 		from = after[0].(int64) + 1
 	}

@@ -25,7 +25,9 @@ type Holder struct {
 }
 
 func (h *Holder) set(r store.HolderRecord) {
-	h.Approved, h.Frozen, h.FrozenAmount = r.Approved, r.Frozen, r.FrozenAmount
+	h.Approved = r.Approved
+	h.Frozen = r.Frozen
+	h.FrozenAmount = r.FrozenAmount
 }
 
 // Holders lists the accounts that hold an asset, largest balance first.

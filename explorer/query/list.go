@@ -111,7 +111,9 @@ func (l *list) rows(after []any, p Page, scanLimit int) (string, []any) {
 
 // list.beyond returns the conditions that select the rows in the span that follow the previous page.
 func (l *list) beyond(after []any, p Page) fragment {
-	keys, op, span := l.keys(""), "<", l.span
+	keys := l.keys("")
+	op := "<"
+	span := l.span
 	if p.Ascending {
 		op = ">"
 	}

@@ -39,7 +39,10 @@ func TestBlocks(t *testing.T) {
 			f, l := chain.At(from).Time, chain.At(to).Time
 			return BlockFilter{From: &f, To: &l}
 		}
-		proposer, pause, greatest, zero := chain.At(7).Proposer, chain.At(pausedAfter).Time+9, ^ledger.UnixTime(0), ledger.UnixTime(0)
+		proposer := chain.At(7).Proposer
+		pause := chain.At(pausedAfter).Time + 9
+		greatest := ^ledger.UnixTime(0)
+		zero := ledger.UnixTime(0)
 		end := pause + 100
 		for _, f := range []BlockFilter{{}, {NonEmpty: true}, {Proposer: &proposer}, {Proposer: &proposer, NonEmpty: true}, {Proposer: &ledger.ConsensusAddress{1}}, times(5, 20), times(0, 0), times(20, 5),
 			{From: &pause, To: &end}, {From: &greatest}, {To: &greatest}, {To: &zero}, {From: &zero}, {From: &pause, NonEmpty: true}} {

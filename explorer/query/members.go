@@ -64,9 +64,15 @@ func (q *reading) members(where string, args ...any) []Member {
 }
 
 func (m *Member) show(r *store.MemberRecord) {
-	m.Name, m.Status, m.Roles, m.Power, m.Target = r.Name, r.Status.String(), r.Roles.Names(), r.Power, r.Target
+	m.Name = r.Name
+	m.Status = r.Status.String()
+	m.Roles = r.Roles.Names()
+	m.Power = r.Power
+	m.Target = r.Target
 	m.ConsensusKey, m.ConsensusAddress = consensus(r.Key)
-	m.NodeIDs, m.RotatedAt, m.OpenProposals = r.Nodes, uint64(r.RotatedAt), r.Open
+	m.NodeIDs = r.Nodes
+	m.RotatedAt = uint64(r.RotatedAt)
+	m.OpenProposals = r.Open
 	m.Recovery = recoveryOf(r)
 	if m.NodeIDs == nil {
 		m.NodeIDs = ledger.NodeIDs{}

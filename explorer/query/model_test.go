@@ -62,7 +62,9 @@ func newBook(t *testing.T, chain *explorertest.Chain) *book {
 func (b *book) enter(t *testing.T, at moved, events []ledger.Event) {
 	t.Helper()
 	for n, e := range events {
-		at.Event, at.n, at.holdReference = e, n, ""
+		at.Event = e
+		at.n = n
+		at.holdReference = ""
 		switch e.Type {
 		case ledger.EventTransfer, ledger.EventClawback:
 			b.line(t, at, e.From, "out", e.To)
@@ -218,7 +220,10 @@ func eachBook(t *testing.T, seed uint64, test func(*testing.T, *Reader, *book)) 
 // showsEnough fails for a chain that would prove too little.
 func (b *book) showsEnough(t *testing.T) {
 	t.Helper()
-	seen, most, greatest, genesis := map[string]int{}, map[purse]int{}, false, false
+	seen := map[string]int{}
+	most := map[purse]int{}
+	greatest := false
+	genesis := false
 	for i := range b.moved {
 		m := &b.moved[i]
 		seen[m.Type.Name()]++

@@ -91,7 +91,9 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 		reference := store.ReferenceKey(f.Reference)
 		switch {
 		case f.Account != nil && f.Asset != nil:
-			l.from, l.where, l.args = "entries", "account = ? AND asset = ?"+selfPaymentOnce, []any{f.Account[:], f.Asset[:]}
+			l.from = "entries"
+			l.where = "account = ? AND asset = ?" + selfPaymentOnce
+			l.args = []any{f.Account[:], f.Asset[:]}
 		case f.Asset != nil:
 			l.where, l.args = "asset = ?", []any{f.Asset[:]}
 		case f.Account == nil && reference != nil:
@@ -99,7 +101,9 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 			l.from, l.where = "movements"+q.db.IndexedBy("movements_reference"), every+" AND reference_key = ?"
 			l.orFrom = "movements" + q.db.IndexedBy("movements_hold_reference")
 			l.or = every + " AND hold_reference_key = ? AND (reference_key IS NULL OR reference_key <> hold_reference_key)"
-			l.segmented, l.args, reference = true, []any{reference}, nil
+			l.segmented = true
+			l.args = []any{reference}
+			reference = nil
 		}
 		if reference != nil {
 			l.only("(m.reference_key = ? OR m.hold_reference_key = ?)", reference, reference)

@@ -173,7 +173,9 @@ func (p uptimePeriod) outage(scan store.Scanner) (Outage, error) {
 		o.Kind, o.ConsensusAddress = "validator", new(wire.Bytes(key))
 	}
 	if endMs == nil || endClock == nil {
-		o.Status, endMs, endClock = "ongoing", &p.toMs, &p.toClock
+		o.Status = "ongoing"
+		endMs = &p.toMs
+		endClock = &p.toClock
 	} else {
 		o.End = new(uint64(*endMs / 1000))
 	}
@@ -181,7 +183,9 @@ func (p uptimePeriod) outage(scan store.Scanner) (Outage, error) {
 		o.Status = "left"
 	}
 	downMs := *endClock - startClock
-	o.Start, o.DownSeconds, o.UnknownSeconds = uint64(startMs/1000), uint64(downMs/1000), uint64((*endMs-startMs-downMs)/1000)
+	o.Start = uint64(startMs / 1000)
+	o.DownSeconds = uint64(downMs / 1000)
+	o.UnknownSeconds = uint64((*endMs - startMs - downMs) / 1000)
 	return o, err
 }
 

@@ -139,7 +139,12 @@ func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView
 		if !ok {
 			continue
 		}
-		t.Partial, t.Memo, t.SizeBytes, t.Events, t.Movements, t.First = true, seen.memo(t.Memo), 0, uint64(seen.count()), 0, nil
+		t.Partial = true
+		t.Memo = seen.memo(t.Memo)
+		t.SizeBytes = 0
+		t.Events = uint64(seen.count())
+		t.Movements = 0
+		t.First = nil
 		for _, e := range seen.events {
 			if e.PaymentID() == "" {
 				continue
@@ -177,7 +182,9 @@ func (q *reading) restrictPayment(p *Payment) {
 	if p.Hash == nil { // a block-level movement
 		shown = visible.Event(q.binding(), new(p.event(0)))
 	} else if seen, partial := partialViews(q, []Place{p.Place})[p.position()]; partial {
-		p.Partial, p.Memo, p.Movements = true, seen.memo(p.Memo), 0
+		p.Partial = true
+		p.Memo = seen.memo(p.Memo)
+		p.Movements = 0
 		shown = slices.ContainsFunc(seen.events, func(e Event) bool { return e.Order == p.Order })
 	}
 	if !shown {

@@ -116,7 +116,9 @@ func (b *paymentModel) inAndOut(f PaymentFilter, asset crypto.Address) (string, 
 func (b *paymentModel) check(t *testing.T, r *Reader, f PaymentFilter, p Page) (first PaymentTotals) {
 	t.Helper()
 	what := fmt.Sprintf("%+v, %+v, scan limit %d", f, p, r.scanLimit)
-	want, got, sums := []string{}, []string{}, map[crypto.Address]*big.Int{}
+	want := []string{}
+	got := []string{}
+	sums := map[crypto.Address]*big.Int{}
 	for i, m := range b.moved {
 		if b.matches(f, i) {
 			if want = append(want, m.String()); sums[m.Asset] == nil {

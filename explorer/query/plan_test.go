@@ -66,7 +66,9 @@ func askEverything(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	asset, height, from := gold.Asset, ledger.Height(9), chain.At(3).Time
+	asset := gold.Asset
+	height := ledger.Height(9)
+	from := chain.At(3).Time
 	tx := everyTx(chain)[0].tx.Hash
 	key := ledgertest.ConsensusKey("m0").Address()
 	askLists(t, r, asset, from, height, key)
@@ -104,7 +106,11 @@ func askEverything(t *testing.T, r *Reader, chain *explorertest.Chain) {
 // askLists asks for every list, by every filter.
 func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTime, height ledger.Height, key ledger.ConsensusAddress) {
 	t.Helper()
-	ctx, alice, member, yes, no := t.Context(), ledgertest.Address("alice"), ledgertest.Address("m0"), true, false
+	ctx := t.Context()
+	alice := ledgertest.Address("alice")
+	member := ledgertest.Address("m0")
+	yes := true
+	no := false
 	for _, ascending := range []bool{true, false} {
 		for _, f := range []TransactionFilter{{}, {Height: &height}, {Account: &alice}, {Sender: &alice}, {Kind: "transfer"}, {Refused: &yes}, {Refused: &no}, {Account: &alice, Kind: "issue"}, {From: &from, To: &from}} {
 			pages(t, 9, ascending, func(p Page) (*List[Transaction], error) { return r.Transactions(ctx, f, p) })

@@ -76,7 +76,9 @@ func pageOfAccounts[T any](q *reading, l *list, accounts []crypto.Address, p Pag
 		}
 		positions := q.positionsOf(accounts, remaining, p, wanted+1) // the first can be the cursor's
 		table, arg := q.db.Positions(positions)
-		l.from, l.args, l.sparse = table, []any{arg}, true
+		l.from = table
+		l.args = []any{arg}
+		l.sparse = true
 		if out := page(q, l, p, show); out.Next != nil || len(positions) <= wanted || wanted == scanned {
 			return out
 		}

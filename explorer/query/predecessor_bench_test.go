@@ -90,7 +90,10 @@ func benchmarkOpening(b *testing.B, db *store.Store) {
 	b.StopTimer()
 	b.ReportMetric(float64(source.peakHeap)/1e6, "heap-MB")
 
-	r, ctx, coin, account := New(db, nil), b.Context(), chain.Network().Settlement, source.account(b.N/2)
+	r := New(db, nil)
+	ctx = b.Context()
+	coin := chain.Network().Settlement
+	account := source.account(b.N / 2)
 	middle := int64(source.Len() - b.N/2)
 	deep := newCursor('m', int64(0), middle).String()
 	for name, query := range map[string]func() (any, error){

@@ -137,7 +137,12 @@ func (p *Proposal) show(r *store.ProposalRecord, members map[crypto.Address]*sto
 		}
 		return ""
 	}
-	p.Proposer, p.ProposerName, p.Status, p.Actions, p.Due, p.Delay = r.Proposer, name(r.Proposer), r.Status.String(), r.Actions, uint64(r.Due), r.Delay
+	p.Proposer = r.Proposer
+	p.ProposerName = name(r.Proposer)
+	p.Status = r.Status.String()
+	p.Actions = r.Actions
+	p.Due = uint64(r.Due)
+	p.Delay = r.Delay
 	p.Created = at[r.Created]
 	p.Code, p.FailedAction = uint32(r.Code), r.Failed
 	if r.Code != ledger.Applied {

@@ -16,7 +16,10 @@ func TestTransactions(t *testing.T) {
 	eachQuery(t, 11, 80, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		all := everyTx(chain)
 		some := all[len(all)/2]
-		yes, no, from, to := true, false, all[10].time, all[len(all)-10].time
+		yes := true
+		no := false
+		from := all[10].time
+		to := all[len(all)-10].time
 		code := ledger.Code(0)
 		for _, x := range all {
 			if x.result.Code != 0 {

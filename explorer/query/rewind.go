@@ -17,7 +17,9 @@ func (q *reading) countUpTo(limit int, rows string, args ...any) (n int) {
 
 // recordsAt returns each item's record as of the block at a height, or the zero record if none existed then.
 func recordsAt[R, T any](q *reading, height uint64, kind store.RecordKind, items []T, keyOf func(T) []byte) []R {
-	records, keys, index := make([]R, len(items)), make([]any, len(items)), map[string]int{}
+	records := make([]R, len(items))
+	keys := make([]any, len(items))
+	index := map[string]int{}
 	for i, item := range items {
 		key := keyOf(item)
 		keys[i], index[string(key)] = key, i

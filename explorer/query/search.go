@@ -131,10 +131,14 @@ func (s *search) some(what, query string, args []any, into ...any) func(yield fu
 // parseNumber parses text such as "7", "#7", "proposal 7" or "Block 1,234", and reports whether the number can
 // be a block height and whether it can be a proposal number.
 func parseNumber(text string) (n uint64, block, proposal, ok bool) {
-	digits, block, proposal := strings.ToLower(text), true, true
+	digits := strings.ToLower(text)
+	block = true
+	proposal = true
 	for _, name := range []string{"block", "proposal"} {
 		if rest, named := strings.CutPrefix(digits, name); named {
-			digits, block, proposal = strings.TrimSpace(rest), name == "block", name == "proposal"
+			digits = strings.TrimSpace(rest)
+			block = name == "block"
+			proposal = name == "proposal"
 			break
 		}
 	}
@@ -211,7 +215,9 @@ type hexRange struct {
 }
 
 func (n partialHex) bytes() (h hexRange) {
-	low, high, ends := n.begins, n.begins, []string{}
+	low := n.begins
+	high := n.begins
+	ends := []string{}
 	if len(low)%2 != 0 {
 		low, high = low+"0", high+"f"
 	}

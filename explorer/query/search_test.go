@@ -113,7 +113,9 @@ func TestSearch(t *testing.T) {
 // A day and an amount are found as people write them, and what is left out is told.
 func TestSearchFindsDaysAndAmounts(t *testing.T) {
 	chain := explorertest.New(t, 25)
-	alice, bob, cents := ledgertest.Address("alice"), ledgertest.Address("bob"), ledger.NewAmount(123450)
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	cents := ledger.NewAmount(123450)
 	create := chain.Sign("issuer", &ledger.CreateAsset{Symbol: "EUR", Name: "Euro", Decimals: 2}, "")
 	chain.Block(create)
 	euro := chain.At(1).Results[0].Events[0].Asset

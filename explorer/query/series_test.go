@@ -138,7 +138,9 @@ func TestBalancesThen(t *testing.T) {
 			}
 			b.compareBalances(t, r, account, Moment{}, chain.Top(), true)
 		}
-		later, never, zero := chain.Top()+1, ^ledger.Height(0), ledger.UnixTime(0)
+		later := chain.Top() + 1
+		never := ^ledger.Height(0)
+		zero := ledger.UnixTime(0)
 		var invalid *InvalidError
 		if _, err := r.Balances(t.Context(), somebody, Moment{Height: &later}, Page{}); !errors.Is(err, ErrNotFound) {
 			t.Errorf("after a block that is not there yet: %v", err)

@@ -73,7 +73,9 @@ func (l pinnedList) rest(t *testing.T, p Page) (items []string) {
 // that ends holds, and that reorders, empties and adds balances.
 func busyChain(t *testing.T) (chain *explorertest.Chain, change func()) {
 	chain = explorertest.New(t, 91)
-	alice, bob, coin := ledgertest.Address("alice"), ledgertest.Address("bob"), chain.Network().Settlement
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	coin := chain.Network().Settlement
 	pay := func(from, to string, amount uint64) *ledger.Tx {
 		return chain.Sign(from, &ledger.Transfer{Legs: []ledger.Leg{{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: coin, Amount: ledger.NewAmount(amount)}}}, "")
 	}

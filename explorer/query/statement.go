@@ -82,7 +82,9 @@ func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Sta
 			numbers: []string{"position", "line"}, span: s.period(q, f), columns: "d.side, d.available, d.held, coalesce(t.memo, ''), " + movementColumns,
 			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
 		shown := page(q, l, p, scanLine)
-		s.Stamp, s.Items, s.Next = shown.Stamp, shown.Items, shown.Next
+		s.Stamp = shown.Stamp
+		s.Items = shown.Items
+		s.Next = shown.Next
 		q.hideMemos(s.Items)
 		if f.SumUpTo > 0 {
 			s.Totals = q.statementTotals(f, l.span)
@@ -157,9 +159,16 @@ func scanLine(scan store.Scanner) (line StatementLine, err error) {
 	if side >= uint64(len(sideNames)) {
 		return line, errCorrupt
 	}
-	line.Place, line.Order, line.Hash, line.Type, line.Amount, line.Reference = m.Place, m.Order, m.Hash, m.Type, m.Amount, m.Reference
+	line.Place = m.Place
+	line.Order = m.Order
+	line.Hash = m.Hash
+	line.Type = m.Type
+	line.Amount = m.Amount
+	line.Reference = m.Reference
 	line.Side, line.Counterparty = sideNames[side], m.To
-	line.ID, line.EntryID, line.HoldReference = m.ID, m.ID+"-"+line.Side, m.HoldReference
+	line.ID = m.ID
+	line.EntryID = m.ID + "-" + line.Side
+	line.HoldReference = m.HoldReference
 	line.Spender, line.DirectDebit = m.Spender, m.DirectDebit()
 	if line.Credit() {
 		line.Counterparty = m.From

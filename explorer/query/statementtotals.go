@@ -28,7 +28,9 @@ func (q *reading) statementTotals(f StatementFilter, period span) *StatementTota
 	}
 	var side int64
 	var amount ledger.Amount
-	in, out, into := amount.Uint256(), amount.Uint256(), []any{&side, store.Amount(&amount)}
+	in := amount.Uint256()
+	out := amount.Uint256()
+	into := []any{&side, store.Amount(&amount)}
 	q.each("a statement's totals", func(scan store.Scanner) error {
 		if err := scan(into...); err != nil {
 			return err

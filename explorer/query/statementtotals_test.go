@@ -12,7 +12,9 @@ import (
 // The totals are the same on every page, and tie the balances in the ledger's state.
 func TestStatementTotals(t *testing.T) {
 	chain := explorertest.New(t, 53)
-	alice, bob, coin := ledgertest.Address("alice"), ledgertest.Address("bob"), chain.Network().Settlement
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	coin := chain.Network().Settlement
 	pay := func(from, to crypto.Address, n uint64) *ledger.Transfer {
 		return &ledger.Transfer{Legs: []ledger.Leg{{From: from, To: to, Asset: coin, Amount: ledger.NewAmount(n)}}}
 	}

@@ -61,7 +61,9 @@ func TestStatistics(t *testing.T) {
 				t.Fatal("the chain has no period without a block")
 			}
 			mid := ledger.UnixTime(all[len(all)/2].Start)
-			after, zero, greatest := mid+1, ledger.UnixTime(0), ^ledger.UnixTime(0)
+			after := mid + 1
+			zero := ledger.UnixTime(0)
+			greatest := ^ledger.UnixTime(0)
 			for _, bounds := range [][2]*ledger.UnixTime{{nil, nil}, {&mid, nil}, {nil, &mid}, {&mid, &mid}, {&after, nil}, {&after, &mid}, {&zero, &greatest}, {&greatest, nil}, {nil, &zero}} {
 				want := []Statistic{}
 				for _, s := range all {
@@ -80,7 +82,9 @@ func TestStatistics(t *testing.T) {
 					if !near(g.IntervalMs, w.IntervalMs) || !near(g.MeanSizeBytes, w.MeanSizeBytes) || !near(g.TxsPerSecond, w.TxsPerSecond) {
 						t.Fatalf("%s %d is %+v, want %+v", period, i, g, w)
 					}
-					g.IntervalMs, g.MeanSizeBytes, g.TxsPerSecond = w.IntervalMs, w.MeanSizeBytes, w.TxsPerSecond
+					g.IntervalMs = w.IntervalMs
+					g.MeanSizeBytes = w.MeanSizeBytes
+					g.TxsPerSecond = w.TxsPerSecond
 					if g != w {
 						t.Fatalf("%s %d is %+v, want %+v", period, i, g, w)
 					}
@@ -106,7 +110,9 @@ func (b *book) compareTotals(t *testing.T, r *Reader) {
 	}
 	want := Statistic{}
 	for _, s := range b.periodsOf(3600) {
-		want.Blocks, want.Transactions, want.Refused = want.Blocks+s.Blocks, want.Transactions+s.Transactions, want.Refused+s.Refused
+		want.Blocks = want.Blocks + s.Blocks
+		want.Transactions = want.Transactions + s.Transactions
+		want.Refused = want.Refused + s.Refused
 		want.Transfers, want.SizeBytes = want.Transfers+s.Transfers, want.SizeBytes+s.SizeBytes
 	}
 	if got.Blocks != want.Blocks || got.Transactions != want.Transactions || got.Refused != want.Refused || got.Transfers != want.Transfers || got.SizeBytes != want.SizeBytes {

@@ -108,7 +108,9 @@ func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 		return t, err
 	}
 	t.Nonce = uint64(nonce) // can exceed 2^63 in an invalid transaction
-	t.Place, t.Kind, t.Envelope = placeOf(position, ms), ledger.Kind(kind).String(), ledger.Envelope(envelope).String()
+	t.Place = placeOf(position, ms)
+	t.Kind = ledger.Kind(kind).String()
+	t.Envelope = ledger.Envelope(envelope).String()
 	t.Status = "applied"
 	info := ledger.Code(t.Code).Info()
 	t.CodeName = info.Name
@@ -170,7 +172,9 @@ func (q *reading) transactionList(f TransactionFilter) (l *list, accounts []cryp
 			l.only(condition, args...)
 			return
 		}
-		l.where, l.args, hasIndex = indexed, args, true
+		l.where = indexed
+		l.args = args
+		hasIndex = true
 	}
 	accounts = q.scope(f.Account)
 	if f.Sender != nil {

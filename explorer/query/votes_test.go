@@ -60,7 +60,9 @@ func TestValidators(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, window, total := map[string]*tally{}, uint64(0), uint64(0)
+		want := map[string]*tally{}
+		window := uint64(0)
+		total := uint64(0)
 		if chain.Top() < 2 {
 			if got.Window != 0 || len(got.Items) != 0 || got.Items == nil {
 				t.Fatalf("without votes: %+v", got)
@@ -118,7 +120,9 @@ func TestPowerHistory(t *testing.T) {
 		for _, key := range append(everyKey(chain), ledger.ConsensusAddress{1}) {
 			want, before := []string{}, ""
 			for h := ledger.Height(1); h < chain.Top(); h++ {
-				set, power, total := "", uint64(0), uint64(0)
+				set := ""
+				power := uint64(0)
+				total := uint64(0)
 				for _, v := range votesOn(chain, h) {
 					set += fmt.Sprintf("%x %d ", v.Validator, v.Power)
 					total += v.Power

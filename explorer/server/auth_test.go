@@ -69,7 +69,9 @@ func gate(o Options) *Server {
 
 func withKeys(t *testing.T, build func(Options) *Server, o Options, keys []apikey.Key) protected {
 	log := new(bytes.Buffer)
-	o.KeysFile, o.Log, o.Limits.Rate = filepath.Join(t.TempDir(), "keys.toml"), textLog(log), cmp.Or(o.Limits.Rate, -1)
+	o.KeysFile = filepath.Join(t.TempDir(), "keys.toml")
+	o.Log = textLog(log)
+	o.Limits.Rate = cmp.Or(o.Limits.Rate, -1)
 	writeKeys(t, o.KeysFile, keys...)
 	return protected{build(o), t, log}
 }
@@ -228,7 +230,9 @@ func TestKeyInURLIsNeverRepeated(t *testing.T) {
 func TestKeyRateReplacesAddressRate(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		own, admin := testKey("own"), testKey("admin")
-		own.Rate, own.Burst, admin.Scopes = 1, 4, apikey.All
+		own.Rate = 1
+		own.Burst = 4
+		admin.Scopes = apikey.All
 		p := newProtected(t, Options{Limits: Limits{Rate: 1, Burst: 2}}, testKey("staff"), own, admin)
 		p.expect(http.StatusUnauthorized, statusPath, bearer("unknown")...)
 		p.expect(http.StatusOK, statusPath, bearer("staff")...)

@@ -140,7 +140,9 @@ func TestFormsRejectOtherOrigins(t *testing.T) {
 func TestSessionLifetime(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
-		active, idle, start := p.signInAs("staff"), p.signInAs("staff"), time.Now()
+		active := p.signInAs("staff")
+		idle := p.signInAs("staff")
+		start := time.Now()
 		time.Sleep(sessionIdle - time.Second)
 		p.expect(http.StatusOK, "/overview", idle...) // background requests are not activity
 		if !isBackground(statusPath) || !isBackground(eventsPath) || !isBackground("/accounts/"+alice+"/overview") ||

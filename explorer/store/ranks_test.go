@@ -84,7 +84,9 @@ func openRanker(t *testing.T, db *store.Store, limits store.RankLimits) (*store.
 // are within their limit. Readers get that answer while the writer is in a transaction.
 func TestRankingIsAlwaysExact(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
-		ctx, db, random := t.Context(), d.Open(t), rand.New(rand.NewPCG(1, 0))
+		ctx := t.Context()
+		db := d.Open(t)
+		random := rand.New(rand.NewPCG(1, 0))
 		limits := store.RankLimits{Changes: 700, Batches: 8, Part: 50}
 		w, k := openRanker(t, db, limits)
 		defer func() { w.Close() }()

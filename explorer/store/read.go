@@ -75,9 +75,13 @@ const MinPrefix = 3
 // Words builds the full-text query for Memos. It requires every word, and matches the last word as a prefix if
 // that word is long enough. The `words` argument must be a non-empty result of Tokens.
 func (s *Store) Words(words []string) string {
-	quote, and, prefix := `"`, " ", "*"
+	quote := `"`
+	and := " "
+	prefix := "*"
 	if s.d == &postgres {
-		quote, and, prefix = "'", " & ", ":*"
+		quote = "'"
+		and = " & "
+		prefix = ":*"
 	}
 	if utf8.RuneCountInString(words[len(words)-1]) < MinPrefix {
 		prefix = ""

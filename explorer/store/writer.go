@@ -204,7 +204,9 @@ func (w *Writer) write(ctx context.Context, b *rowBuffer) (err error) {
 		return fmt.Errorf("write %d rows of %s: %w", len(b.keys), b.table.name, err)
 	}
 	w.uncheckedRows += len(b.keys)
-	b.data, b.keys, b.full = b.data[:0], b.keys[:0], false
+	b.data = b.data[:0]
+	b.keys = b.keys[:0]
+	b.full = false
 	return nil
 }
 

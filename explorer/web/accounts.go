@@ -70,7 +70,9 @@ func (s *site) account(r *http.Request) (*view, error) {
 	}
 	p := parametersOf(r)
 	period := p.zonedPeriod()
-	at, assetName, page := p.until("at"), p.text("asset", 42), p.page()
+	at := p.until("at")
+	assetName := p.text("asset", 42)
+	page := p.page()
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -132,7 +134,9 @@ func (s *site) accountFailure(r *http.Request, address crypto.Address, err error
 		return nil, err
 	}
 	code, v := s.failure(r, &notFoundError{status})
-	v.code, v.Live, v.Awaited = code, true, &address
+	v.code = code
+	v.Live = true
+	v.Awaited = &address
 	return v, nil
 }
 

@@ -108,7 +108,9 @@ func line(values []value, steps bool) template.HTML {
 	if len(values) < 2 {
 		return ""
 	}
-	top, floor, step := highest(values), 0.0, chartWidth/float64(len(values)-1)
+	top := highest(values)
+	floor := 0.0
+	step := chartWidth / float64(len(values)-1)
 	if steps {
 		floor = floorOf(values)
 	}
@@ -148,7 +150,10 @@ func amountChart(title string, points []query.SupplyPoint, asset query.AssetRef)
 		values = append(values, value{p.Supply.Uint256().Float64(), describe.UTC(p.Time) + ": " + write(p.Supply) + " " + asset.Symbol})
 	}
 	last := points[len(points)-1]
-	c.SVG, c.Times, c.Top, c.Now = line(values, true), true, write(high), write(last.Supply)+" "+asset.Symbol
+	c.SVG = line(values, true)
+	c.Times = true
+	c.Top = write(high)
+	c.Now = write(last.Supply) + " " + asset.Symbol
 	if floorOf(values) > 0 {
 		c.Bottom = write(low)
 	}

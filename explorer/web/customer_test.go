@@ -294,7 +294,9 @@ func TestCustomersHaveNoDeadLinks(t *testing.T) {
 // not work, and returns the responses by path.
 func crawl(t *testing.T, pages http.Handler, perKind int) map[string]string {
 	identifier := regexp.MustCompile(`0x\w+|P\d+-\d+-\d+|=[^&]*`)
-	bodies, kinds, sources := map[string]string{}, map[string]int{}, map[string]string{"/": "the start"}
+	bodies := map[string]string{}
+	kinds := map[string]int{}
+	sources := map[string]string{"/": "the start"}
 	for queue := []string{"/"}; len(queue) > 0; queue = queue[1:] {
 		path := queue[0]
 		w := get(pages, path)

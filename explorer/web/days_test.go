@@ -24,7 +24,9 @@ import (
 // days is a chain on which alice pays 1 every six hours for three days, each time with
 // the day as its reference, and from the second day on to a new account.
 func days(t *testing.T) (chain *explorertest.Chain, newcomer crypto.Address, paid map[string]int) {
-	chain, newcomer, paid = explorertest.New(t, 61), crypto.Address{19: 77}, map[string]int{}
+	chain = explorertest.New(t, 61)
+	newcomer = crypto.Address{19: 77}
+	paid = map[string]int{}
 	first := chain.At(0).Time / api.Day
 	for {
 		chain.Pause(6 * 3600)

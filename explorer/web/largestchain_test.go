@@ -62,7 +62,10 @@ func (c *largestChain) sign(member int, op ledger.Operation) *ledger.Tx {
 func (c *largestChain) genesis(g *ledger.Genesis) {
 	const assets = 1200 // their totals would exceed a page
 	council := ledgertest.CouncilGenesis(slices.Repeat([]uint64{1 << 40}, ledger.MaxMembers)...)
-	g.Protocol, g.Members, g.Accounts, g.Balances = ledger.Protocol, council.Members, council.Accounts, nil
+	g.Protocol = ledger.Protocol
+	g.Members = council.Members
+	g.Accounts = council.Accounts
+	g.Balances = nil
 	for i, m := range g.Members {
 		g.Members[i].Name, c.admins = longest(fmt.Sprintf("%x", i), ledger.MaxNameBytes), append(c.admins, m.Admin)
 	}

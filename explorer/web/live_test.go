@@ -43,7 +43,9 @@ func TestLivePageIsOfOneCommit(t *testing.T) {
 				default:
 				}
 				page := get(pages, "/").Body.String()
-				after, top, all := followed.FindStringSubmatch(page), newest.FindStringSubmatch(page), counted.FindStringSubmatch(page)
+				after := followed.FindStringSubmatch(page)
+				top := newest.FindStringSubmatch(page)
+				all := counted.FindStringSubmatch(page)
 				if after == nil || top == nil || all == nil {
 					t.Errorf("the page does not say where it stands:\n%s", page)
 					return

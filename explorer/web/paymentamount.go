@@ -51,7 +51,9 @@ const aboutPercent = 10
 
 // parameters.amountRange parses `min` and `max`, or their alternative `about`. A bound is nil if it is omitted.
 func (p *parameters) amountRange() (least, most *big.Rat) {
-	least, most, about := p.amount("min"), p.amount("max"), p.amount("about")
+	least = p.amount("min")
+	most = p.amount("max")
+	about := p.amount("about")
 	switch {
 	case about != nil && (least != nil || most != nil):
 		p.fail("about", "cannot be combined with a least or greatest amount; clear one of them")

@@ -44,7 +44,9 @@ func visibleText(page string) string {
 }
 
 func TestFindingAPayment(t *testing.T) {
-	alice, bob, carol := ledgertest.Address("alice"), ledgertest.Address("bob"), ledgertest.Address("carol")
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	carol := ledgertest.Address("carol")
 	chain := explorertest.New(t, 3)
 	var bond ledger.Leg // BOND has no decimals
 	for _, e := range chain.At(0).Events {

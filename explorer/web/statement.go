@@ -112,7 +112,9 @@ func (s *site) statement(r *http.Request) (*view, error) {
 		return nil, err
 	}
 	p := parametersOf(r)
-	period, name, page := p.zonedPeriod(), p.text("asset", 42), p.page()
+	period := p.zonedPeriod()
+	name := p.text("asset", 42)
+	page := p.page()
 	page.Limit, page.Ascending = fitted(r.Context(), sheetRows), true
 	if isComplete(r) {
 		page.Limit, page.Cursor = query.MaxLimit, ""

@@ -70,7 +70,9 @@ func amountOf(t *testing.T, text string) *big.Rat {
 // held is a chain on which alice pays, sets aside, and has taken and given back of that.
 func held(t *testing.T) *explorertest.Chain {
 	chain := explorertest.New(t, 62)
-	alice, bob, coin := ledgertest.Address("alice"), ledgertest.Address("bob"), chain.Network().Settlement
+	alice := ledgertest.Address("alice")
+	bob := ledgertest.Address("bob")
+	coin := chain.Network().Settlement
 	pay := func(reference string) *ledger.Tx {
 		return chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: bob, Asset: coin, Amount: ledger.NewAmount(10), Reference: reference}}}, "Miete für März")
 	}

@@ -23,7 +23,9 @@ func TestSuccessorNamesItsPredecessor(t *testing.T) {
 		t.Fatal(err)
 	}
 	pages, rest := newPages(q), api.New(api.Options{Queries: q})
-	p, missing, alice := chain.At(0).Predecessor, crypto.Hash{1}.String(), "/accounts/"+ledgertest.Address("alice").String()
+	p := chain.At(0).Predecessor
+	missing := crypto.Hash{1}.String()
+	alice := "/accounts/" + ledgertest.Address("alice").String()
 	identity, notListed := []string{p.NetworkID, p.BlockHash.String(), p.StateRoot.String()}, []string{"are not listed"}
 	for target, want := range map[string][]string{
 		"/blocks/0":                             identity,

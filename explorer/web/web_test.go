@@ -251,7 +251,9 @@ func TestAddressesOfWallets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hash, account, asset := h.Known["hash"], h.Known["account"], gold.Asset.String()
+	hash := h.Known["hash"]
+	account := h.Known["account"]
+	asset := gold.Asset.String()
 	for path, want := range map[string]string{
 		"/tx/" + hash: "/transactions/" + hash, "/block/7": "/blocks/7", "/address/" + account: "/accounts/" + account, "/address/" + strings.ToLower(account): "/accounts/" + account,
 		"/address/" + asset: "/assets/" + asset, "/token/" + asset + "?a=" + account: "/assets/" + asset,

@@ -51,7 +51,9 @@ func (f *F) Fuzz(target any) {
 		f.F.Fuzz(target)
 		return
 	}
-	fn, words, share := reflect.ValueOf(target), dictionary(f.seeds), inputs/max(1, len(f.seeds))+1
+	fn := reflect.ValueOf(target)
+	words := dictionary(f.seeds)
+	share := inputs/max(1, len(f.seeds)) + 1
 	f.F.Fuzz(reflect.MakeFunc(fn.Type(), func(args []reflect.Value) []reflect.Value {
 		t := args[0].Interface().(*testing.T)
 		var seed []any

@@ -39,7 +39,9 @@ func ethereumRaw(signer types.Signer, key *crypto.PrivateKey, inner types.TxData
 // EthereumInner returns the transaction that a wallet would build for a transfer: a value transfer for the
 // settlement asset, or a token call for any other asset. The envelope is EnvelopeLegacy or EnvelopeDynamicFee.
 func EthereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.Nonce, to, asset crypto.Address, amount ledger.Amount) types.TxData {
-	target, value, data := common.Address(to), bigOf(amount), []byte(nil)
+	target := common.Address(to)
+	value := bigOf(amount)
+	data := []byte(nil)
 	if asset == net.Settlement {
 		scale := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(ledger.MaxDecimals-net.SettlementDecimals)), nil)
 		value.Mul(value, scale)

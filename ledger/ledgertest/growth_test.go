@@ -40,7 +40,9 @@ func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
 		for nonce := range ledger.Nonce(30) {
 			p.now = p.chain.Time + pick[ledger.UnixTime](rt, "seconds", 1, 0, 1, 20)
 			if oneIn(rt, 20, "a new day") {
-				p.now, start, active = p.now+day, userRecords(p.chain.State), map[crypto.Address]bool{}
+				p.now = p.now + day
+				start = userRecords(p.chain.State)
+				active = map[crypto.Address]bool{}
 				seen["a new day"]++
 			}
 			sender := pick(rt, "sender", senders...)
@@ -96,7 +98,9 @@ func (p *play) growthStep(rt *rapid.T, t *testing.T, seen map[any]int, sender st
 // growing draws any operation, but prefers those that add records. In particular, the issuer captures single units
 // of a hold and moves each away, so that the next capture creates its balance again.
 func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Operation {
-	from, gold, one := Address(sender), p.chain.Asset("GOLD"), ledger.NewAmount(1)
+	from := Address(sender)
+	gold := p.chain.Asset("GOLD")
+	one := ledger.NewAmount(1)
 	switch what := pick(rt, "growth", "control", "drain", "hold", "any", "drain", "control"); {
 	case what == "hold":
 		return p.holdOperation(rt, sender, nonce)

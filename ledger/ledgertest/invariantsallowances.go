@@ -170,14 +170,20 @@ func (b *book) checkConsent(t testing.TB, tx *ledger.Tx, events []ledger.Event) 
 // delegable returns the use of an allowance that a sender other than the owner needs in order to cause an event.
 // ok is false if no allowance can cause an event of this type.
 func (b *book) delegable(e *ledger.Event, sender crypto.Address) (use ledger.AllowanceUse, ok bool) {
-	use.Spender, use.Asset, use.Payee, use.Amount = sender, e.Asset, e.To, e.Amount
+	use.Spender = sender
+	use.Asset = e.Asset
+	use.Payee = e.To
+	use.Amount = e.Amount
 	switch e.Type {
 	case ledger.EventTransfer:
 		use.Owner, use.Purpose = e.From, ledger.PurposePay
 	case ledger.EventIssue:
 		use.Owner, use.Purpose = b.assets[e.Asset].issuer, ledger.PurposeIssue
 	case ledger.EventAccountAdmitted:
-		use.Owner, use.Purpose, use.Payee, use.Amount = e.Other, ledger.PurposeAdmit, e.Account, ledger.NewAmount(1)
+		use.Owner = e.Other
+		use.Purpose = ledger.PurposeAdmit
+		use.Payee = e.Account
+		use.Amount = ledger.NewAmount(1)
 	default:
 		return use, false
 	}

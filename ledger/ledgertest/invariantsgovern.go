@@ -140,7 +140,9 @@ func (b *governBook) enterProposal(t testing.TB, e *ledger.Event) bool {
 				p.Status = s
 			}
 		}
-		p.Due, p.Code, p.Failed = b.now, ledger.Code(e.Flags), uint64(e.Until)
+		p.Due = b.now
+		p.Code = ledger.Code(e.Flags)
+		p.Failed = uint64(e.Until)
 	default:
 		return b.enterNetwork(t, e)
 	}

@@ -56,7 +56,9 @@ func checkPowerStep(t testing.TB, old, now map[crypto.Address]ledger.Member, eve
 	var total, moved, odd uint64 // MaxMembers powers of at most MaxPower cannot overflow
 	for a, m := range now {
 		if was := old[a].Power; !punished[a] {
-			total, moved, odd = total+was, moved+max(m.Power, was)-min(m.Power, was), odd+was%2
+			total = total + was
+			moved = moved + max(m.Power, was) - min(m.Power, was)
+			odd = odd + was%2
 		}
 	}
 	switch {

@@ -129,7 +129,9 @@ func (p *play) transaction(rt *rapid.T, now ledger.UnixTime) (Request, *ledger.T
 		senders = []string{"bank", "bank", "bank", "bank", "bank", "desk", "desk", "watch", "alice", "bob", "carol", "duo"}
 	}
 	sender := rapid.SampledFrom(senders).Draw(rt, "sender")
-	few, some, far := rapid.Uint64Range(0, 5), rapid.Uint64Range(0, 40), rapid.Uint64Range(1000, 1100)
+	few := rapid.Uint64Range(0, 5)
+	some := rapid.Uint64Range(0, 40)
+	far := rapid.Uint64Range(1000, 1100)
 	nonce := ledger.Nonce(rapid.OneOf(few, some, some, some, some, far).Draw(rt, "nonce"))
 	if oneIn(rt, 5, "ethereum") {
 		return p.ethereum(rt, sender, nonce)

@@ -209,7 +209,9 @@ func (s *scenario) named(a crypto.Address) string {
 
 func (s *scenario) genesis(options map[string]string, lines []string) string {
 	g := Genesis(ledger.PolicyAdmitted)
-	g.Accounts, g.Assets, g.Protocol = nil, nil, s.number(options, "protocol", 0)
+	g.Accounts = nil
+	g.Assets = nil
+	g.Protocol = s.number(options, "protocol", 0)
 	if policy := options["policy"]; policy != "" {
 		g.Params.AccountPolicy = policy
 	}

@@ -35,7 +35,10 @@ func TestSpenderCannotExceedItsTerms(t *testing.T) {
 			}
 			p.advance(rt, t)
 			r, tx := p.sign(rt, t, p.next(rt))
-			o.before, o.after, o.body, o.now = p.State.Clone(), p.State, &r.Body, p.now
+			o.before = p.State.Clone()
+			o.after = p.State
+			o.body = &r.Body
+			o.now = p.now
 			code := p.applyUnchecked(t, ledger.Block{Time: p.now, Txs: []*ledger.Tx{tx}}).Results[0].Code
 			seen[code]++
 			o.checkAccounts()

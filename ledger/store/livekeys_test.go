@@ -43,7 +43,9 @@ func TestBlocksAndAllowanceListsDoNotScanTheDatabase(t *testing.T) {
 // Scans in memory return the committed state of each height, after any sequence of commits, discarded stages, restarts
 // and rollbacks.
 func TestLiveKeysFollowTheTable(t *testing.T) {
-	random, dir, o := newRand(t), t.TempDir(), onMemory()
+	random := newRand(t)
+	dir := t.TempDir()
+	o := onMemory()
 	s, contents := mustOpen(t, dir, o), []content{nil}
 	changes := func() (out []ledger.Change) {
 		for _, prefix := range []string{"allowance/", "due/", "dueFrom"} {

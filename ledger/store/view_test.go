@@ -255,7 +255,9 @@ func TestScanStopsAndPages(t *testing.T) {
 	for i, want := range []string{"p/1", "p/2", "p/3", ""} {
 		got, visits := "", 0
 		err := v.Scan([]byte("p/"), after, func(k, _ []byte) bool {
-			got, after, visits = string(k), k, visits+1
+			got = string(k)
+			after = k
+			visits = visits + 1
 			return false
 		})
 		if err != nil || got != want || visits > 1 {

@@ -25,8 +25,13 @@ import (
 )
 
 func TestIdleConnectionsDoNotLockOutStaff(t *testing.T) {
-	c, dir, authority := config.Default(), t.TempDir(), testca.New(t)
-	c.RPC.Listen, c.Metrics.Listen, c.RPC.MaxConnections, c.RPC.IdleTimeout = "127.0.0.1:0", "", 3, time.Hour
+	c := config.Default()
+	dir := t.TempDir()
+	authority := testca.New(t)
+	c.RPC.Listen = "127.0.0.1:0"
+	c.Metrics.Listen = ""
+	c.RPC.MaxConnections = 3
+	c.RPC.IdleTimeout = time.Hour
 	c.RPC.TLSCert, c.RPC.TLSKey = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	authority.Install("node", c.RPC.TLSCert, c.RPC.TLSKey)
 	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)})

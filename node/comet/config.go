@@ -80,7 +80,9 @@ func setPeers(p *cometconfig.P2PConfig, c config.P2P) {
 	p.ExternalAddress = "" // peers already know this address, and setting it would make startup depend on DNS
 	p.PersistentPeers, p.Seeds = "", ""
 	p.UnconditionalPeerIDs = strings.Join(PeerIDs(c.Peers), ",")
-	p.PexReactor, p.AddrBookStrict, p.AllowDuplicateIP = false, false, true
+	p.PexReactor = false
+	p.AddrBookStrict = false
+	p.AllowDuplicateIP = true
 	p.MaxNumInboundPeers, p.MaxNumOutboundPeers = maxPeers, maxPeers
 	p.MaxPacketMsgPayloadSize = packetBytes
 	p.FlushThrottleTimeout = flushThrottle
@@ -100,7 +102,9 @@ func PeerIDs(peers []string) []string {
 // cache is disabled because the same token is added repeatedly.
 func setMempool(m *cometconfig.MempoolConfig) {
 	m.Type = cometconfig.MempoolTypeFlood
-	m.Broadcast, m.Recheck, m.CacheSize = false, false, 0
+	m.Broadcast = false
+	m.Recheck = false
+	m.CacheSize = 0
 }
 
 func setConsensus(t *cometconfig.ConsensusConfig, c config.Consensus) {

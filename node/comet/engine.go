@@ -90,7 +90,9 @@ func New(o Options) (_ *Engine, err error) {
 	e := &Engine{Config: o.Config, Log: o.Log, app: o.App, genesis: newGenesisCheck(o)}
 	e.Log.limit = newLogLimiter()
 	if o.Signer == nil {
-		o.Client, o.NodeKey, o.Signer = o.App.ClientCreator(), &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}, types.NewMockPV()
+		o.Client = o.App.ClientCreator()
+		o.NodeKey = &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}
+		o.Signer = types.NewMockPV()
 		o.Config.PrivValidatorListenAddr, o.Registry = "", prometheus.NewRegistry()
 	}
 	genesis := func() (*types.GenesisDoc, error) { return o.Genesis, nil }
@@ -117,7 +119,9 @@ func New(o Options) (_ *Engine, err error) {
 		BlockStore: env.BlockStore, States: env.StateStore,
 		BlockDB: o.Databases.Opened(chaindb.BlockDB), StateDB: o.Databases.Opened(chaindb.StateDB),
 	}
-	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
+	e.Consensus = env.ConsensusState.(*consensus.State)
+	e.PubKey = env.PubKey
+	e.presence = presence.New()
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), relay.Peers{
 		Meshed: e.presence.Meshed, AcceptsAnyRound: acceptsAnyRound, Admits: e.admits,
 	})

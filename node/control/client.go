@@ -98,7 +98,9 @@ func (c Client) Call(ctx context.Context, request Request) (result string, err e
 			case r.Done:
 				return r.Result, nil
 			}
-			status, silence, limit = cmp.Or(r.Status, status), 0, c.Timeout
+			status = cmp.Or(r.Status, status)
+			silence = 0
+			limit = c.Timeout
 		}
 	}
 	return "", fmt.Errorf("%w for %s (last status: %q): check its log and run `tally doctor`", ErrTimeout, limit, status)

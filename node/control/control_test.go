@@ -124,7 +124,9 @@ func TestRequestsRunConcurrently(t *testing.T) {
 
 func TestEitherSideCanEndARequest(t *testing.T) {
 	t.Parallel()
-	data, started, ended := newDataDir(t), make(chan struct{}), make(chan struct{}, 3)
+	data := newDataDir(t)
+	started := make(chan struct{})
+	ended := make(chan struct{}, 3)
 	stop := start(t, data, func(ctx context.Context, _ Request, report Reporter) (string, error) {
 		report.Progress("stuck")
 		started <- struct{}{}

@@ -75,7 +75,10 @@ func keepPeer(ctx context.Context, d dialer, known *addresses, id p2p.ID, peer s
 			if warned {
 				log.Info("peer is connected again")
 			}
-			wait, backoff, warned, answered = pollConnected, firstRedial, false, false
+			wait = pollConnected
+			backoff = firstRedial
+			warned = false
+			answered = false
 			continue
 		}
 		// A dial counts as a failure if the peer accepts and then disconnects at once, so the backoff is

@@ -32,7 +32,9 @@ func readText(t *testing.T, path string) string {
 }
 
 func TestRevokeRemovesOnlyTheEntry(t *testing.T) {
-	a, b, c := customer(0).Entry(), customer(1).Entry(), customer(2).Entry()
+	a := customer(0).Entry()
+	b := customer(1).Entry()
+	c := customer(2).Entry()
 	crlf := func(text string) string { return strings.ReplaceAll(text, "\n", "\r\n") }
 	spread := strings.NewReplacer("[[key]]", `  [[ "key" ]] # trailing`, `["0x`, "[\n# [[key]]\n\"0x", "sha256", "# inside\nsha256").Replace(b)
 	for name, test := range map[string]struct{ before, after string }{

@@ -72,7 +72,9 @@ func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *pol
 		}
 		return advance(ctx, req, texts, &f.number, upTo)
 	}
-	hashes, logs, height := []crypto.Hash{}, []*Log{}, f.height
+	hashes := []crypto.Hash{}
+	logs := []*Log{}
+	height := f.height
 	for top, first := a.node.Height(), height; height <= top && height < first+FilterBlocks && len(logs) <= maxLogs; height++ {
 		if f.logs != nil && (f.logs.Never() || above(f.logs, height)) {
 			height = top + 1

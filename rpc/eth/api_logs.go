@@ -105,7 +105,9 @@ func (l *logSearch) candidates() (heights []ledger.Height, ok bool, err error) {
 		return nil, false, nil
 	}
 	for _, q := range queries {
-		q.From, q.To, q.Limit = ledger.FirstPlace(l.from), ledger.LastPlace(l.to), placesAtOnce
+		q.From = ledger.FirstPlace(l.from)
+		q.To = ledger.LastPlace(l.to)
+		q.Limit = placesAtOnce
 		found, err := l.heightsOf(q)
 		if err != nil {
 			return nil, false, err

@@ -75,7 +75,9 @@ func NewBlock(net *ledger.Network, c *Content) (*Block, error) {
 func assembleBlock(c *Content, fieldsAt func(i int) *fields) *Block {
 	b := &Block{Size: c.SizeBytes, Hashes: make([]common.Hash, len(c.Raw)), places: make([]place, len(c.Raw))}
 	own := NewLogs(&feed.BlockResults{Height: c.Height, Hash: c.Hash, Events: c.Events})
-	bloom, logs, gas := bloomOf(own), uint32(len(own)), uint64(0)
+	bloom := bloomOf(own)
+	logs := uint32(len(own))
+	gas := uint64(0)
 	receipts := make(types.Receipts, len(c.Raw))
 	for i, r := range c.Receipts {
 		f := fieldsAt(i)

@@ -27,7 +27,10 @@ func (a *API) content(height ledger.Height) (*Content, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Parent, c.Proposer, c.AppHash, c.SizeBytes = block.ParentHash, block.Proposer, block.AppHash, block.SizeBytes
+	c.Parent = block.ParentHash
+	c.Proposer = block.Proposer
+	c.AppHash = block.AppHash
+	c.SizeBytes = block.SizeBytes
 	if height == 1 {
 		genesis, err := a.node.BlockResults(0)
 		if err != nil {

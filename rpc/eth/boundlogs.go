@@ -108,7 +108,9 @@ func (a *API) ownResults(b *apikey.Binding, places []ledger.Place) (*feed.BlockR
 		if err != nil {
 			return nil, err
 		}
-		own.Height, own.Hash, own.Time = at.Height, at.Hash, at.Time
+		own.Height = at.Height
+		own.Hash = at.Hash
+		own.Time = at.Time
 		// Block-level events produce logs only in block 0.
 		if p.Height == 0 {
 			own.Events, own.Opening = a.genesisBalances.of(b, at.Events), at.Opening

@@ -41,7 +41,9 @@ func (x *openingLogs) build(o feed.Opening) error {
 		return nil
 	}
 	const step = 4096
-	x.all, x.transfers, x.approvals = nil, nil, nil
+	x.all = nil
+	x.transfers = nil
+	x.approvals = nil
 	for from := 0; from < o.Len(); from += step {
 		numbers := feed.Numbers(from, min(from+step, o.Len()))
 		events, err := o.Read(numbers)

@@ -89,7 +89,9 @@ func (f *fields) transaction(net *ledger.Network, hash crypto.Hash, sender crypt
 // addSigned adds the fields that only an Ethereum envelope has.
 func (t *Transaction) addSigned(signed *types.Transaction) {
 	v, r, s := signed.RawSignatureValues()
-	t.V, t.R, t.S = bigQuantity(v), bigQuantity(r), bigQuantity(s)
+	t.V = bigQuantity(v)
+	t.R = bigQuantity(r)
+	t.S = bigQuantity(s)
 	if signed.Type() == types.LegacyTxType {
 		t.GasPrice = bigQuantity(signed.GasPrice())
 		return
@@ -138,8 +140,12 @@ func fieldsOf(net *ledger.Network, raw []byte, hash crypto.Hash) *fields {
 }
 
 func (f *fields) fromSigned(signed *types.Transaction) {
-	f.signed, f.kind, f.nonce = signed, signed.Type(), signed.Nonce()
-	f.to, f.input, f.gas = signed.To(), signed.Data(), signed.Gas()
+	f.signed = signed
+	f.kind = signed.Type()
+	f.nonce = signed.Nonce()
+	f.to = signed.To()
+	f.input = signed.Data()
+	f.gas = signed.Gas()
 	f.value.SetFromBig(signed.Value())
 	f.used = min(GasOf(f.input), f.gas)
 }
@@ -169,7 +175,9 @@ func (f *fields) asWalletSends(net *ledger.Network) {
 		switch leg := &o.Legs[0]; {
 		case len(o.Legs) != 1 || leg.From != f.tx.Sender:
 		case leg.Asset == net.Settlement:
-			f.to, f.value, f.input = addressOf(leg.To), Wei(net, leg.Amount), []byte{}
+			f.to = addressOf(leg.To)
+			f.value = Wei(net, leg.Amount)
+			f.input = []byte{}
 		default:
 			f.to, f.input = addressOf(leg.Asset), callData(selectorTransfer, leg.Amount, leg.To)
 		}

@@ -52,7 +52,9 @@ func (f *Feed) ReadBoundNotices(binding *apikey.Binding, filter *Filter, behind 
 	r := f.Read(func(b *Block, after int64) ([]Item, error) {
 		return b.boundNotices(binding, accounts, filter, after), nil
 	}, behind)
-	r.end, r.parts, r.filter = (*Block).opaqueEnd, boundParts(binding), filter
+	r.end = (*Block).opaqueEnd
+	r.parts = boundParts(binding)
+	r.filter = filter
 	// Seeking by asset or reference would stop at other accounts' blocks, and progress notices would show where.
 	for i := range accounts {
 		r.seeks = append(r.seeks, &Filter{Account: &accounts[i]})

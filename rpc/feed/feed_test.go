@@ -46,7 +46,9 @@ func (c *chain) Height() ledger.Height {
 func (c *chain) WaitHeight(ctx context.Context, height ledger.Height) error {
 	for {
 		c.mu.Lock()
-		top, changed, fail := c.top, c.changed, c.fail
+		top := c.top
+		changed := c.changed
+		fail := c.fail
 		c.mu.Unlock()
 		if fail != nil || top >= height {
 			return fail

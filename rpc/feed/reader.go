@@ -37,7 +37,9 @@ func (f *Feed) Read(pick Pick, behind wire.Cursor) *Reader {
 // blocks without matches instead of loading them.
 func (f *Feed) ReadNotices(filter *Filter, behind wire.Cursor) *Reader {
 	r := f.Read(func(b *Block, after int64) ([]Item, error) { return b.Notices(filter, after) }, behind)
-	r.seeks, r.parts, r.filter = []*Filter{filter}, filter.findPart, filter
+	r.seeks = []*Filter{filter}
+	r.parts = filter.findPart
+	r.filter = filter
 	return r
 }
 
@@ -124,7 +126,9 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 // read again. This lets a caller discard the items that it cannot handle yet, instead of keeping them and their
 // block in memory.
 func (r *Reader) Return(to wire.Cursor) {
-	r.height, r.after, r.seen = ledger.Height(to.Height), to.Index, to
+	r.height = ledger.Height(to.Height)
+	r.after = to.Index
+	r.seen = to
 }
 
 // Behind returns the number of blocks that the reader has yet to read.

@@ -91,7 +91,9 @@ func (c *webSocket) cancelSuspended() {
 
 func (c *webSocket) resolveLocked(call *suspendedCall, result any, cause error) {
 	if !call.resolved {
-		call.resolved, call.result, call.cause = true, result, cause
+		call.resolved = true
+		call.result = result
+		call.cause = cause
 	}
 	s := &c.suspended
 	if _, parked := s.parked[call]; !parked {

@@ -62,7 +62,9 @@ func describe(net *ledger.Network, found *Transaction) *wire.Transaction {
 		}
 	}
 	if found.Height != 0 {
-		out.Height, out.Index, out.BlockHash = new(uint64(found.Height)), new(found.Index), new(found.BlockHash)
+		out.Height = new(uint64(found.Height))
+		out.Index = new(found.Index)
+		out.BlockHash = new(found.BlockHash)
 	}
 	return out
 }

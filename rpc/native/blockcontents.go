@@ -71,7 +71,9 @@ func addTransactions(out *wire.BlockContents, done *feed.BlockResults, raw [][]b
 	for i := from; i < uint64(len(done.Receipts)) && i < uint64(len(raw)) && size < contentsBytes && events < ContentsEvents; i++ {
 		r := done.Receipts[i]
 		out.Transactions = append(out.Transactions, wire.BlockTransaction{Raw: raw[i], Code: r.Code, BodyHash: r.BodyHash, Events: r.Events})
-		size, events, added = size+2*len(raw[i])+400, events+len(r.Events), added+1
+		size = size + 2*len(raw[i]) + 400
+		events = events + len(r.Events)
+		added = added + 1
 	}
 	return added
 }

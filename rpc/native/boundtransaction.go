@@ -56,7 +56,9 @@ func (a *API) boundTransaction(ctx context.Context, req *jsonrpc.Request, hash c
 		return nil, err
 	}
 	if tx.Tx, tx.Partial = visible.Body(req.Binding(), &tx.Tx, events); tx.Partial {
-		tx.BodyHash, tx.Signatures, tx.Raw = crypto.Hash{}, []wire.Signature{}, wire.Bytes{}
+		tx.BodyHash = crypto.Hash{}
+		tx.Signatures = []wire.Signature{}
+		tx.Raw = wire.Bytes{}
 		if ledger.CheckBody(a.node.Network(), &tx.Tx) != ledger.Applied { // nothing is left, as with a vote to freeze the account
 			return nil, jsonrpc.KindUnavailableToBound.With("the API key cannot see this operation: ledger_getReceipt returns its effect on your accounts")
 		}
@@ -153,7 +155,9 @@ func (a *API) coSignedOutcome(ctx context.Context, b *apikey.Binding, body *ledg
 	case pruned || status.EarliestHeight > 1:
 		o.Reason, o.Message = wire.ReasonNotRetained, "no block that this node retains includes the transaction, but an earlier or later block may"
 	case body.ValidUntil != 0 && uint64(body.ValidUntil) < status.BlockTime:
-		o.Outcome, o.Reason, o.Message = wire.OutcomeFailed, wire.ReasonExpired, expiredMessage
+		o.Outcome = wire.OutcomeFailed
+		o.Reason = wire.ReasonExpired
+		o.Message = expiredMessage
 	default:
 		o.Reason, o.Message = wire.ReasonOpen, fmt.Sprintf("the transaction was not paid up to block %d, and has not expired", status.Height)
 	}

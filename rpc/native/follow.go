@@ -88,7 +88,9 @@ func (s *chainSubscription) run(ctx context.Context) error {
 			if len(items) > 0 && s.notices {
 				// Reread the unsent items later, so that a slow client does not pin a block in memory.
 				s.reader.Return(s.sent)
-				items, end, whole = nil, s.sent, false
+				items = nil
+				end = s.sent
+				whole = false
 			}
 			if err := s.send(texts, len(items) > 0); err != nil {
 				return err
@@ -158,7 +160,9 @@ func (s *chainSubscription) render(items []feed.Item) ([][]byte, []feed.Item, er
 		if err != nil {
 			break // the next round reports the error
 		}
-		texts, s.sent, size = append(texts, text), items[0].Cursor, size+len(text)
+		texts = append(texts, text)
+		s.sent = items[0].Cursor
+		size = size + len(text)
 	}
 	return texts, items, nil
 }

@@ -90,7 +90,9 @@ func (a *API) listValidators(state ledger.Reader, _ none) (*wire.Validators, err
 	return out, forEachMember(state, func(address crypto.Address, m *ledger.Member) {
 		for i := range out.Items {
 			if v := &out.Items[i]; string(v.ConsensusKey) == string(m.Key[:]) {
-				v.Member, v.Name, v.Target = &address, m.Name, m.Target
+				v.Member = &address
+				v.Name = m.Name
+				v.Target = m.Target
 			}
 		}
 	})

@@ -99,7 +99,10 @@ func (c historyCursor) rest() (last ledger.Place, ok bool) {
 // with the newest item. Receipts are reduced to the part that a key with the binding sees.
 func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyCursor) (jsonrpc.RawResult, error) {
 	top := a.node.Height()
-	q.From, q.To, q.Descending, q.Limit = ledger.FirstPlace(0), ledger.LastPlace(top), true, limit+1
+	q.From = ledger.FirstPlace(0)
+	q.To = ledger.LastPlace(top)
+	q.Descending = true
+	q.Limit = limit + 1
 	page, skip := newHistoryPage(limit), 0
 	// A complete search by reference would suggest that a payment on the predecessor was never made. The histories of
 	// accounts and assets end with their opening state instead.

@@ -57,7 +57,9 @@ func takeHolder(req *jsonrpc.Request) wire.Holder {
 // account.
 func readHolder(r ledger.Reader, of wire.Holder) (*wire.Holder, error) {
 	h, err := readRecord(r, ledger.KeyHolder(of.Asset, of.Account), ledger.DecodeHolder)
-	of.Approved, of.Frozen, of.FrozenAmount = h.Approved, h.Frozen, h.FrozenAmount
+	of.Approved = h.Approved
+	of.Frozen = h.Frozen
+	of.FrozenAmount = h.FrozenAmount
 	return &of, err
 }
 

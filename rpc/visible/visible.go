@@ -57,7 +57,9 @@ func Receipt(b *apikey.Binding, r *wire.Receipt) *wire.Receipt {
 		return r
 	}
 	out := *r
-	out.Events, out.BodyHash, out.Partial = events, crypto.Hash{}, true
+	out.Events = events
+	out.BodyHash = crypto.Hash{}
+	out.Partial = true
 	return &out
 }
 

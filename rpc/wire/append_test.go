@@ -50,7 +50,10 @@ func TestAppendReceipt(t *testing.T) {
 		}
 		item := &HistoryItem{Height: receipt.Height, BlockHash: receipt.BlockHash, BlockTime: receipt.BlockTime, Events: receipt.Events}
 		if rapid.Bool().Draw(r, "transaction") {
-			item.Index, item.Hash, item.Receipt, item.Events = &receipt.Index, &receipt.Hash, receipt, []Event{}
+			item.Index = &receipt.Index
+			item.Hash = &receipt.Hash
+			item.Receipt = receipt
+			item.Events = []Event{}
 		}
 		if want, err = json.Marshal(item); err != nil {
 			r.Fatal(err)

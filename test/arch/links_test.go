@@ -107,7 +107,9 @@ func (c linkChecker) broken(t *testing.T, name string) (broken []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, pattern, dirs := string(data), markdownLink, []string{path.Dir(name)}
+	text := string(data)
+	pattern := markdownLink
+	dirs := []string{path.Dir(name)}
 	switch {
 	case path.Ext(name) == ".md":
 		text = inlineCode.ReplaceAllString(fencedCode.ReplaceAllString(text, ""), "")

@@ -196,7 +196,9 @@ func (c *connection) inject(ended <-chan struct{}) {
 		if c.active && c.open.Load() {
 			subtle -= injectEvery
 			if subtle <= 0 && len(c.floods) > 0 && !c.crude.Load() && !flooded { // a crude message could end the connection first
-				due, c.floods, flooded = c.floods[:1], c.floods[1:], true
+				due = c.floods[:1]
+				c.floods = c.floods[1:]
+				flooded = true
 				c.deeds[Deed{Action: Flood}]++
 			} else {
 				c.crude.Store(subtle <= 0)

@@ -163,7 +163,11 @@ func (a *Attack) variant(p cmtproto.Proposal, block []byte) (out []message) {
 
 func (a *Attack) vote(kind cmtproto.SignedMsgType, at round, id cmtproto.BlockID) *cmtproto.Vote {
 	v := *a.ownVote
-	v.Type, v.Height, v.Round, v.BlockID, v.Timestamp = kind, at.height, at.round, id, time.Now().UTC()
+	v.Type = kind
+	v.Height = at.height
+	v.Round = at.round
+	v.BlockID = id
+	v.Timestamp = time.Now().UTC()
 	return a.signVote(v)
 }
 

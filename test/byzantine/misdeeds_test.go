@@ -50,7 +50,9 @@ func TestMisdeeds(t *testing.T) {
 func build(t *testing.T) (*ledger.Network, ledger.MapState) {
 	t.Helper()
 	params := ledger.DefaultParams()
-	params.MaxBlockBytes, params.MaxBlockSignatures, params.MaxBlockLegs = 1<<20, ledger.MaxSignatures, ledger.MaxLegs
+	params.MaxBlockBytes = 1 << 20
+	params.MaxBlockSignatures = ledger.MaxSignatures
+	params.MaxBlockLegs = ledger.MaxLegs
 	g := ledger.Genesis{
 		NetworkID: "misdeeds", ChainID: ledger.DeriveChainID("misdeeds"), Settlement: "TALLY",
 		Params: ledger.NewGenesisParams(params),

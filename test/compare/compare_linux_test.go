@@ -83,7 +83,9 @@ func TestTransfersStayAmongHoldersAndNeverOverdraw(t *testing.T) {
 			t.Fatal(err)
 		}
 		type holding struct{ account, asset crypto.Address }
-		balances, references, inSecond := map[holding]ledger.Amount{}, map[string]bool{}, 0
+		balances := map[holding]ledger.Amount{}
+		references := map[string]bool{}
+		inSecond := 0
 		opening := p.opening(p.creationOrder())
 		for _, leg := range opening {
 			balances[holding{leg.To, leg.Asset}] = leg.Amount

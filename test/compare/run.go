@@ -177,7 +177,9 @@ func (r *run) observe(ctx context.Context, generate func() (*bench.Result, error
 	if s.Result, err = generate(); err == nil {
 		last, err = r.net.awaitExplorer(ctx)
 	}
-	s.elapsed, s.blocks, s.recovery = time.Since(began), last-first, timer.stop()
+	s.elapsed = time.Since(began)
+	s.blocks = last - first
+	s.recovery = timer.stop()
 	if err != nil {
 		return s, err
 	}

@@ -75,7 +75,10 @@ func unpack(t *testing.T, r released.Release, which string) *opened {
 	if err != nil {
 		t.Fatal(err)
 	}
-	settings.P2P.Listen, settings.RPC.Listen, settings.Metrics.Listen, settings.Explorer.Listen = anyPort, anyPort, anyPort, anyPort
+	settings.P2P.Listen = anyPort
+	settings.RPC.Listen = anyPort
+	settings.Metrics.Listen = anyPort
+	settings.Explorer.Listen = anyPort
 	n.settings = settings
 	return n
 }

@@ -26,8 +26,14 @@ import (
 // includes 0.1.0 and 0.2.0. A campaign also gives each release half of a network of four, so that no block can be
 // committed without that release's vote.
 func TestMixed(t *testing.T) {
-	first, second, third, fourth, latest := released.All[0], released.All[1], released.All[2], released.All[3], released.Latest()
-	withoutProtocol4, downgrades, pairs := third, []released.Release{latest}, [][]released.Release{{fourth, latest}}
+	first := released.All[0]
+	second := released.All[1]
+	third := released.All[2]
+	fourth := released.All[3]
+	latest := released.Latest()
+	withoutProtocol4 := third
+	downgrades := []released.Release{latest}
+	pairs := [][]released.Release{{fourth, latest}}
 	if network.InCampaign() {
 		withoutProtocol4, downgrades = second, sinceSecond
 		pairs = append(pairs, []released.Release{first, second}, []released.Release{first, third})

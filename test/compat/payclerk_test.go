@@ -123,7 +123,9 @@ func (c *clerk) command(release string, s payStep) *exec.Cmd {
 		append(arguments, "--address-book", "book.csv", "--keys", "keys", "--timeout", patience.String(), "--valid-for", "1h", "--yes")...)
 	cmd.Env = []string{"HOME=" + c.dir, "TALLY_RPC=" + c.url, "TALLY_PASSPHRASE=" + clerkPassphrase}
 	cmd.Env = append(cmd.Env, "GOGC=off", "GOMAXPROCS=1") // these short processes then start faster
-	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, &c.transcript, &c.transcript
+	cmd.Dir = c.dir
+	cmd.Stdout = &c.transcript
+	cmd.Stderr = &c.transcript
 	return cmd
 }
 

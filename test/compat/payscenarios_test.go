@@ -138,7 +138,9 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 // unitScenario pays a file whose only currency is in a header: without --asset, and with another asset.
 func (g *payGenerator) unitScenario() payScenario {
 	f := g.file(hasReferences, 2)
-	f.extras, f.currency, f.unit = nil, false, f.rows[0].asset
+	f.extras = nil
+	f.currency = false
+	f.unit = f.rows[0].asset
 	other := g.edited(f, everyRow(func(_ *payGenerator, r *payRow) { r.asset = "CASH" }))
 	f.onlyUnit = true
 	return payScenario{name: "currency in a header", steps: []payStep{f.with(), other.with()}}

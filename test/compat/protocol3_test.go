@@ -122,7 +122,9 @@ func (m *mixed) mandate() ledger.Operation {
 // collectDirectDebit grants the mandate, collects a debit, and fails to collect more than the mandate permits.
 func (m *mixed) collectDirectDebit() {
 	m.t.Helper()
-	from, to, asset := ledgertest.Address(debtor), ledgertest.Address(creditor), m.Ledger.Settlement
+	from := ledgertest.Address(debtor)
+	to := ledgertest.Address(creditor)
+	asset := m.Ledger.Settlement
 	debit := &ledger.TransferFrom{Legs: []ledger.Leg{{From: from, To: to, Asset: asset, Amount: ledger.NewAmount(60), Reference: "MANDATE-1"}}}
 	m.mustSend(0, debtor, m.mandate())
 	m.WaitHeight(1, m.mustSend(0, creditor, debit).Height)

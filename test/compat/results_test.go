@@ -49,7 +49,9 @@ func compareStoredResult(t *testing.T, chain chaindb.Chain, q homes.Question) {
 	}
 	result, err := app.ResultFromABCI(stored)
 	now := was
-	now.Code, now.BodyHash, now.Events = uint32(result.Code), result.BodyHash, []wire.Event{}
+	now.Code = uint32(result.Code)
+	now.BodyHash = result.BodyHash
+	now.Events = []wire.Event{}
 	for _, event := range result.Events {
 		now.Events = append(now.Events, wire.Event{Event: event})
 	}

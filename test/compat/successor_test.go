@@ -128,8 +128,12 @@ func TestSuccessorOfARelease(t *testing.T) {
 		check(t, err)
 		_, err = genesis.Install(home, filepath.Join(output, successor.GenesisName), false)
 		check(t, err)
-		n.home, n.settings, n.was.APIKey = string(home), config.Default(), ""
-		n.settings.P2P.Listen, n.settings.RPC.Listen, n.settings.Metrics.Listen = anyPort, anyPort, anyPort
+		n.home = string(home)
+		n.settings = config.Default()
+		n.was.APIKey = ""
+		n.settings.P2P.Listen = anyPort
+		n.settings.RPC.Listen = anyPort
+		n.settings.Metrics.Listen = anyPort
 		n.start()
 		n.pay()
 	})
@@ -161,7 +165,9 @@ func TestRecordedSuccessorGenesisHasTheBalances(t *testing.T) {
 		n.tally("init", "--home", n.home)
 		n.tally("genesis", "install", "--home", n.home, "--join", file)
 		n.settings, n.was.APIKey = config.Default(), ""
-		n.settings.P2P.Listen, n.settings.RPC.Listen, n.settings.Metrics.Listen = anyPort, anyPort, anyPort
+		n.settings.P2P.Listen = anyPort
+		n.settings.RPC.Listen = anyPort
+		n.settings.Metrics.Listen = anyPort
 		n.start()
 		compared := 0
 		for _, q := range n.was.Questions {

@@ -60,7 +60,9 @@ func (n *opened) typeScript(arguments ...string) string {
 	here, err := os.Getwd()
 	check(n.t, err)
 	cmd := exec.CommandContext(n.t.Context(), "node", filepath.Join(here, "homes/client.mjs"), filepath.Join(here, "../../client/typescript"))
-	cmd.Args, cmd.Dir, cmd.Stderr = append(cmd.Args, arguments...), n.dir, n.t.Output()
+	cmd.Args = append(cmd.Args, arguments...)
+	cmd.Dir = n.dir
+	cmd.Stderr = n.t.Output()
 	cmd.Env = append(os.Environ(), "TALLY_RPC="+n.rpc, "TALLY_API_KEY="+n.was.APIKey)
 	out, err := cmd.Output()
 	check(n.t, err)

@@ -58,7 +58,9 @@ func useEveryOperation(t *testing.T, n *network.Network) (h history) {
 		unused = slices.DeleteFunc(unused, func(k ledger.Kind) bool { return k == op.Kind() })
 		return apply(t, nodes, op, append([]string{by}, others...)...)
 	}
-	at, units, coin := ledgertest.Address, ledger.NewAmount, n.Ledger.Settlement
+	at := ledgertest.Address
+	units := ledger.NewAmount
+	coin := n.Ledger.Settlement
 	expiry := ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	const bank, gone = "validator0", "validator2"
 

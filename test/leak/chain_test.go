@@ -113,7 +113,9 @@ func newChain(t *testing.T) *chain {
 	}
 	c.validator = startValidator(t, f, book)
 	asset := func(n ledger.Nonce) crypto.Address { return c.Network().AssetAddress(crypto.Address{}, n) }
-	c.eur, c.bond, c.points = asset(0), asset(1), asset(2)
+	c.eur = asset(0)
+	c.bond = asset(1)
+	c.points = asset(2)
 	return c
 }
 

@@ -147,7 +147,10 @@ func (s *survey) checkInactivePayee(t *testing.T) {
 
 // checkSizes compares the answers about a large and a small batch, and about a busy and an empty block.
 func (s *survey) checkSizes(t *testing.T) {
-	large, small, busy, empty := s.paidBy(s.largeBatch), s.paidBy(s.smallBatch), s.own[1], s.own[1]
+	large := s.paidBy(s.largeBatch)
+	small := s.paidBy(s.smallBatch)
+	busy := s.own[1]
+	empty := s.own[1]
 	busy.height, empty.height = s.busyBlock, s.emptyBlock
 	problems := problemsOf(t)
 	compare := func(one, other subject, mayDiffer []string) {

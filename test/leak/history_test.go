@@ -146,7 +146,9 @@ func (c *chain) holdsBlocks() {
 
 // controlsBlock has the actions of the issuer and the member.
 func (c *chain) controlsBlock() {
-	bond, own, other := c.bond, address(customer), address(stranger)
+	bond := c.bond
+	own := address(customer)
+	other := address(stranger)
 	c.block(
 		c.secret(&ledger.Issue{Asset: bond, To: other, Amount: c.secretAmount(), Reference: c.secretText()}, issuer),
 		c.whole(&ledger.Issue{Asset: bond, To: own, Amount: ledger.NewAmount(2600)}, issuer),

@@ -55,7 +55,9 @@ func slot(prefix uint64) uint64 { return prefix * 0x9e3779b97f4a7c15 >> 44 }
 // add records a marker's traces, given its bytes and its textual forms by encoding.
 func (m *markers) add(what string, value []byte, forms map[string]string) *marker {
 	if m.byValue == nil {
-		m.byValue, m.byPrefix, m.addresses = map[string]*marker{}, map[uint64][]trace{}, map[crypto.Address]*marker{}
+		m.byValue = map[string]*marker{}
+		m.byPrefix = map[uint64][]trace{}
+		m.addresses = map[crypto.Address]*marker{}
 	}
 	if known := m.byValue[string(value)]; known != nil {
 		return known
@@ -176,7 +178,9 @@ func (m *markers) revealed(a *answer) []trace {
 
 func TestMarkersAreFoundInEveryEncoding(t *testing.T) {
 	const text = "Z0123ABCD <ü&+/?>"
-	account, amount, m := address(stranger), ledger.NewAmount(1234567890123456), &markers{}
+	account := address(stranger)
+	amount := ledger.NewAmount(1234567890123456)
+	m := &markers{}
 	m.addAddress("address", account)
 	m.addAmount("amount", amount)
 	m.addText("text", text)

@@ -79,7 +79,10 @@ func settings() config.Config {
 	c := config.Default()
 	devnettest.Quick(0, &c)
 	c.Consensus.HeartbeatInterval = time.Hour
-	c.P2P.Listen, c.RPC.Listen, c.Explorer.Listen, c.Metrics.Listen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", ""
+	c.P2P.Listen = "127.0.0.1:0"
+	c.RPC.Listen = "127.0.0.1:0"
+	c.Explorer.Listen = "127.0.0.1:0"
+	c.Metrics.Listen = ""
 	c.RPC.KeysFile, c.Explorer.KeysFile = "keys.toml", "keys.toml"
 	// The test acts as a reverse proxy with many clients, because the explorer limits the rate of each address.
 	c.RPC.TrustedProxies = []string{"127.0.0.1/32"}

@@ -28,7 +28,9 @@ func (s subject) account() crypto.Address { return address(s.name) }
 
 // absent returns the same subject with identifiers that do not exist.
 func (c *chain) absent(s subject) subject {
-	s.name, s.hold, s.payment = missing, address("missing hold"), "P1-99-0"
+	s.name = missing
+	s.hold = address("missing hold")
+	s.payment = "P1-99-0"
 	s.tx = c.sign(ledger.Body{Sender: address(missing), Op: transfer(leg(missing, supplier, c.eur, 1))}, missing)
 	s.reference, s.amount = "Z0000000000000000 <ü&+/?>", ledger.NewAmount(1111111111111111)
 	return s

@@ -28,7 +28,10 @@ func (c *chain) probes(s subject) []probe {
 			{sender: customer, op: &ledger.CaptureHold{Hold: s.hold, Amount: ledger.NewAmount(1)}},
 		}, c.allowanceProbes(s)...)
 	}
-	one, all, account, own := ledger.NewAmount(1), uint64(1<<63), s.account(), address(customer)
+	one := ledger.NewAmount(1)
+	all := uint64(1 << 63)
+	account := s.account()
+	own := address(customer)
 	from, to := leg(s.name, savings, c.eur, 1), leg(customer, s.name, c.eur, 1)
 	list := []probe{
 		{sender: customer, op: transfer(to), pays: true},
@@ -152,7 +155,9 @@ func (c *chain) ethereumCalls(s subject) []argument {
 		}
 		return text
 	}
-	account, own, payee := s.account(), address(customer), address(supplier)
+	account := s.account()
+	own := address(customer)
+	payee := address(supplier)
 	const cent, tooMuch = "0x2386f26fc10000", "0x204fce5e3e250261100000000000000" // in wei
 	list := arguments(
 		object{"to": c.eur, "data": data("balanceOf(address)", account[:])},

@@ -45,7 +45,9 @@ func (n *Network) hangUp(i int, said string) {
 func TestAccess(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{Config: func(_ int, c *config.Config) {
-		c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile = "cert.pem", "key.pem", "keys.toml"
+		c.RPC.TLSCert = "cert.pem"
+		c.RPC.TLSKey = "key.pem"
+		c.RPC.KeysFile = "keys.toml"
 	}})
 	home := string(n.Home(0))
 	a := testca.New(t)

@@ -158,7 +158,9 @@ func (s *totalLoss) setSignState(i int, state string, staleHeight int64) {
 		g, err := genesis.Read(s.Home(i).GenesisFile())
 		s.check(err)
 		vote, last := s.lastVote(i, staleHeight), &s.key(i).LastSignState
-		last.Height, last.Round, last.Step = vote.Height, vote.Round, signer.VoteHRS(vote).Step
+		last.Height = vote.Height
+		last.Round = vote.Round
+		last.Step = signer.VoteHRS(vote).Step
 		last.Signature, last.SignBytes = vote.Signature, types.VoteSignBytes(g.Doc.ChainID, vote)
 		last.Save()
 	}
@@ -209,7 +211,10 @@ func (s *totalLoss) restoreAll(c chainCopy) {
 func (s *totalLoss) resumeAll(next int64) (resumed bool) {
 	resumed = true
 	for _, i := range s.All() {
-		home, last, code, says := string(s.Home(i)), s.key(i).LastSignState, 0, "votes on height"
+		home := string(s.Home(i))
+		last := s.key(i).LastSignState
+		code := 0
+		says := "votes on height"
 		var vote cmtproto.CanonicalVote
 		if last.Height > next {
 			code, says = 1, "the network has reached height"

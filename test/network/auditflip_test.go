@@ -62,7 +62,9 @@ func TestAuditFlips(t *testing.T) {
 		}
 		targets[i].good = said(t, report)
 	}
-	random, found, harmless := Random(t), 0, 0
+	random := Random(t)
+	found := 0
+	harmless := 0
 	for round := range Rounds(t, 5, 60, 10_000) {
 		target := &targets[round%len(targets)]
 		path, flip := bitOf(t, target.store, random)

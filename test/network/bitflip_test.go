@@ -42,7 +42,9 @@ func TestBitFlips(t *testing.T) {
 		t.Fatal(err)
 	}
 	stores := storesOf(t, n.Home(0))
-	first, refused, harmless := random.IntN(len(stores)), 0, 0
+	first := random.IntN(len(stores))
+	refused := 0
+	harmless := 0
 	for round := range Rounds(t, 2, len(stores), 300) {
 		putBack(t, n.Home(0), good)
 		t.Log(flipBit(t, stores[(first+round)%len(stores)], random))

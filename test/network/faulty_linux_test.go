@@ -222,7 +222,9 @@ func (a *attackTotals) add(deeds map[byzantine.Deed]int, extra int64) {
 // report logs the totals. After many runs, it checks that the attack has reached every channel.
 func (a *attackTotals) report(t *testing.T) {
 	const manyRuns = 100
-	sum, kinds, channels := 0, map[byzantine.Kind][]byzantine.Action{}, map[byzantine.Deed]bool{}
+	sum := 0
+	kinds := map[byzantine.Kind][]byzantine.Action{}
+	channels := map[byzantine.Deed]bool{}
 	for deed, count := range a.deeds {
 		sum, kinds[deed.Kind] = sum+count, append(kinds[deed.Kind], deed.Action)
 		channels[byzantine.Deed{Kind: byzantine.Kind{Channel: deed.Kind.Channel}, Action: deed.Action}] = true

@@ -29,7 +29,9 @@ func BenchmarkFollowers(b *testing.B) {
 	for b.Loop() {
 		for i, count := range []int{0, followers} {
 			stop := n.follow(b, count, &bytes)
-			height, seen, began := n.Height(), load.Receipts(), time.Now()
+			height := n.Height()
+			seen := load.Receipts()
+			began := time.Now()
 			time.Sleep(phase)
 			took := time.Since(began).Seconds()
 			receipts[i] += float64(load.Receipts()-seen) / took

@@ -56,7 +56,9 @@ func (n *Network) makeHosts(d Latency) {
 // listenAsUsual gives the validator the default listen addresses, and makes peers dial it by its host name.
 func (v *validator) listenAsUsual() {
 	c := config.Default()
-	v.listen, v.rpc, v.metrics = c.P2P.Listen, c.RPC.Listen, c.Metrics.Listen
+	v.listen = c.P2P.Listen
+	v.rpc = c.RPC.Listen
+	v.metrics = c.Metrics.Listen
 	_, port, _ := strings.Cut(v.listen, ":")
 	v.p2p = v.name() + ":" + port
 }

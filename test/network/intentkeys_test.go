@@ -165,7 +165,9 @@ func (in *intent) keyInTypeScript(ctx context.Context) (*wire.Receipt, bool, err
 func sharedKeyIntents(t *testing.T, template intent, keyedCalls []keyedCall) (intents []*intent) {
 	for i, first := range keyedCalls {
 		in := template
-		in.id, in.store, in.random = -1-i, client.DirectoryStore(t.TempDir()), rand.New(rand.NewPCG(template.random.Uint64(), 0))
+		in.id = -1 - i
+		in.store = client.DirectoryStore(t.TempDir())
+		in.random = rand.New(rand.NewPCG(template.random.Uint64(), 0))
 		in.send = func(in *intent, ctx context.Context) (*wire.Receipt, error) {
 			r, err := in.repeat(ctx, first)
 			for r == nil && err == nil { // the transaction expired, and a failed key may try again

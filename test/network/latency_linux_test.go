@@ -57,7 +57,9 @@ func (p *payments) measure(b *testing.B, count int) {
 	var why error
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	height, rounds, began := p.n.Height(), p.n.furtherRounds(), time.Now()
+	height := p.n.Height()
+	rounds := p.n.furtherRounds()
+	began := time.Now()
 	due := began
 	for b.Loop() {
 		for range count {

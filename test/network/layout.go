@@ -118,7 +118,9 @@ func New(t testing.TB, validators int, o Options) *Network {
 func (v *validator) shareHost(t testing.TB) {
 	t.Helper()
 	v.host = starts
-	v.rpc, v.metrics, v.listen = devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t)
+	v.rpc = devnettest.FreeAddress(t)
+	v.metrics = devnettest.FreeAddress(t)
+	v.listen = devnettest.FreeAddress(t)
 	v.p2p = v.listen
 	v.client = newClient(v.rpc, nil)
 }
@@ -257,7 +259,9 @@ const heartbeat = 1250 * time.Millisecond
 func (v *validator) config() config.Config {
 	c := config.Default()
 	c.Moniker = v.name()
-	c.P2P.Listen, c.RPC.Listen, c.Metrics.Listen = v.listen, v.rpc, v.metrics
+	c.P2P.Listen = v.listen
+	c.RPC.Listen = v.rpc
+	c.Metrics.Listen = v.metrics
 	c.Consensus.TimeoutPropose, c.Consensus.TimeoutProposeDelta = 250*time.Millisecond, 250*time.Millisecond
 	c.Consensus.TimeoutPrevote, c.Consensus.TimeoutPrevoteDelta = 100*time.Millisecond, 250*time.Millisecond
 	c.Consensus.TimeoutPrecommit, c.Consensus.TimeoutPrecommitDelta = 100*time.Millisecond, 250*time.Millisecond

@@ -66,7 +66,10 @@ func (l *lifetime) createNode(who int) {
 	l.run(who, "init", "--light", "--name", v.name(), "--address", v.p2p, "--rpc-listen", v.rpc, "--metrics-listen", v.metrics)
 	l.configure(who, func(c *config.Config) {
 		small := v.config()
-		c.P2P.Listen, c.RPC, c.State, c.Admission = v.listen, small.RPC, small.State, small.Admission
+		c.P2P.Listen = v.listen
+		c.RPC = small.RPC
+		c.State = small.State
+		c.Admission = small.Admission
 		c.State.BufferBytes = 1 << 20
 		c.Consensus.HeartbeatInterval, c.Snapshot.Interval = heartbeat, 5*time.Second
 	})

@@ -71,7 +71,9 @@ func (l *lifetime) stopRedundant(validators ...int) {
 // peerHasEveryBlock reports whether the data of a stopped validator is redundant. It is not if the validator committed
 // a block without sending a precommit that the others need.
 func (l *lifetime) peerHasEveryBlock(who int) bool {
-	stored, peer, deadline := l.storedHeight(who), l.completeNode(l.members), time.Now().Add(deliveryTime)
+	stored := l.storedHeight(who)
+	peer := l.completeNode(l.members)
+	deadline := time.Now().Add(deliveryTime)
 	for l.WaitHeight(peer, 0).Height < stored {
 		if time.Now().After(deadline) {
 			return false

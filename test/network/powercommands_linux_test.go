@@ -79,7 +79,9 @@ func TestPowerCutsOfPay(t *testing.T) {
 	for range Rounds(t, 2, 2, 20) {
 		files = append(files, b.writeFile(200))
 	}
-	d, cuts, checked := NewDisk(t, b.home, random), 0, uint64(0)
+	d := NewDisk(t, b.home, random)
+	cuts := 0
+	checked := uint64(0)
 	n.StartAll()
 	for _, file := range files {
 		for limit, code := 0, -1; code < 0; cuts++ {

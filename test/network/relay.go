@@ -50,7 +50,9 @@ func (n *Network) Corrupt(faulty, copies int, m byzantine.Member, seed uint64) *
 	n.t.Helper()
 	key, err := nodehome.ReadValidatorKey(n.Home(faulty))
 	n.must(err)
-	m.ChainID, m.Key, m.Power = n.Ledger.ID, key.PrivKey, n.validators[faulty].power
+	m.ChainID = n.Ledger.ID
+	m.Key = key.PrivKey
+	m.Power = n.validators[faulty].power
 	members := n.All()
 	for _, v := range n.validators {
 		m.TotalPower += v.power

@@ -147,7 +147,9 @@ func TestSignerKilled(t *testing.T) {
 	s.start()
 	n.StartAll()
 	load := n.StartLoad(LoadOptions{})
-	random, kills, began := Random(t), Rounds(t, 4, 8, 1000), time.Now()
+	random := Random(t)
+	kills := Rounds(t, 4, 8, 1000)
+	began := time.Now()
 	for i := range kills {
 		s.waitSigned(1 + random.IntN(5))
 		if i%2 == 0 {
@@ -182,7 +184,9 @@ func (n *Network) softHSM(who int) *apart {
 		n.t.Skip("it needs SoftHSM: apt-get install softhsm2")
 	}
 	dir := n.t.TempDir()
-	tokens, settings, pin := filepath.Join(dir, "tokens"), filepath.Join(dir, "softhsm2.conf"), filepath.Join(dir, "pin")
+	tokens := filepath.Join(dir, "tokens")
+	settings := filepath.Join(dir, "softhsm2.conf")
+	pin := filepath.Join(dir, "pin")
 	if err := os.Mkdir(tokens, 0o700); err != nil {
 		n.t.Fatal(err)
 	}

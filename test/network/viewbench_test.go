@@ -44,7 +44,9 @@ func BenchmarkViewers(b *testing.B) {
 	for b.Loop() {
 		for i, count := range []int{0, viewers} {
 			stop := n.view(b, listen, count, &events, &bytes)
-			height, seen, began := n.Height(), load.Receipts(), time.Now()
+			height := n.Height()
+			seen := load.Receipts()
+			began := time.Now()
 			used := n.processor(b, 0)
 			time.Sleep(phase)
 			took := time.Since(began).Seconds()

@@ -88,7 +88,9 @@ func (n *Network) Connect(i int, others ...int) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c.P2P.Listen, c.RPC.Listen, c.Metrics.Listen = v.listen, v.rpc, v.metrics
+	c.P2P.Listen = v.listen
+	c.RPC.Listen = v.rpc
+	c.Metrics.Listen = v.metrics
 	c.P2P.Peers = nil
 	for _, other := range others {
 		c.P2P.Peers = append(c.P2P.Peers, n.validators[other].identity.NodeID+"@"+n.validators[other].p2p)

@@ -131,7 +131,9 @@ func buildWrongClock(t testing.TB) string {
 	dir := Dir(t)
 	buildingWrongClock.Lock()
 	defer buildingWrongClock.Unlock()
-	file, source, overlay := filepath.Join(dir, "tally-wrong-clock"), filepath.Join(dir, "wrongclock.go"), filepath.Join(dir, "overlay.json")
+	file := filepath.Join(dir, "tally-wrong-clock")
+	source := filepath.Join(dir, "wrongclock.go")
+	overlay := filepath.Join(dir, "overlay.json")
 	if _, err := os.Stat(file); err == nil {
 		return file
 	}

@@ -38,15 +38,22 @@ func (m *Member) readBlock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s, next, updates := &m.state, m.state.NextValidators.Copy(), must(types.PB2TM.ValidatorUpdates(results.ValidatorUpdates))
+	s := &m.state
+	next := m.state.NextValidators.Copy()
+	updates := must(types.PB2TM.ValidatorUpdates(results.ValidatorUpdates))
 	if len(updates) > 0 {
 		if err := next.UpdateWithChangeSet(updates); err != nil {
 			return err
 		}
 		s.LastHeightValidatorsChanged = height + 2
 	}
-	s.LastValidators, s.Validators, s.NextValidators = s.Validators, s.NextValidators, next.CopyIncrementProposerPriority(1)
-	s.Version.Consensus, s.LastBlockHeight, s.LastBlockID, s.LastBlockTime = b.Block.Version, height, b.BlockID, b.Block.Time
+	s.LastValidators = s.Validators
+	s.Validators = s.NextValidators
+	s.NextValidators = next.CopyIncrementProposerPriority(1)
+	s.Version.Consensus = b.Block.Version
+	s.LastBlockHeight = height
+	s.LastBlockID = b.BlockID
+	s.LastBlockTime = b.Block.Time
 	s.AppHash, s.LastResultsHash = results.AppHash, sm.TxResultsHash(results.TxsResults)
 	m.blocks = append(m.blocks, b.Block)
 	for account := range m.nonces {

@@ -130,7 +130,9 @@ func roundSubjects() []*subject {
 		}),
 		inRound("proof-of-lock", dataChannel, func(d *delivery) *cmtcons.ProposalPOL {
 			step, p := d.roundStep(), d.validProposal().signed // the message counts only after a proposal that names its round
-			step.Round, p.Proposal.Round, p.Proposal.PolRound = 1, 1, 0
+			step.Round = 1
+			p.Proposal.Round = 1
+			p.Proposal.PolRound = 0
 			d.send(stateChannel, step)
 			d.send(dataChannel, p)
 			return &cmtcons.ProposalPOL{Height: d.height(), ProposalPol: cmtbits.BitArray{Bits: validatorCount}}

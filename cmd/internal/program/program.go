@@ -91,7 +91,9 @@ func Context() context.Context {
 // Run executes the process's command line, prints any error, and exits. An error that is not a Failure is a usage
 // error.
 func Run(root *cobra.Command, rules strictflags.Rules) {
-	root.SilenceErrors, root.SilenceUsage, root.CompletionOptions.HiddenDefaultCmd = true, true, true
+	root.SilenceErrors = true
+	root.SilenceUsage = true
+	root.CompletionOptions.HiddenDefaultCmd = true
 	root.PersistentFlags().Bool("json", false, "print machine-readable JSON")
 	helptext.Install(root)
 	KeepHomeOwner(root)

@@ -30,7 +30,9 @@ func TestServersThatShareADatabasePayEachKeyOnce(t *testing.T) {
 	if database == "" {
 		t.Skip("it needs PostgreSQL: run it with scripts/postgres")
 	}
-	ctx, node, run := t.Context(), startDevnet(t), rand.Text()
+	ctx := t.Context()
+	node := startDevnet(t)
+	run := rand.Text()
 	stores, clients := make([]Store, servers), make([]*client.Client, servers)
 	for i := range servers {
 		stores[i], clients[i] = Store{must(sql.Open("pgx", database))}, must(client.Dial(ctx, node))

@@ -11,7 +11,9 @@ import (
 func Inspect(name, dir string, read func(*DB) error) (err error) {
 	defer Recover(&err, "pebble cannot read its files")
 	o := options(DefaultBufferBytes)
-	o.ReadOnly, o.FS, o.Logger = true, unlocked{o.FS}, panickingLogger{}
+	o.ReadOnly = true
+	o.FS = unlocked{o.FS}
+	o.Logger = panickingLogger{}
 	db, err := open(name, dir, o)
 	if err != nil {
 		return err

@@ -61,7 +61,9 @@ func TestLikeCosmosDB(t *testing.T) {
 			Delete(key []byte) error
 		}
 		write := func(to ...writer) {
-			k, v, deleted := key.Draw(r, "key"), value.Draw(r, "value"), rapid.Bool().Draw(r, "deleted")
+			k := key.Draw(r, "key")
+			v := value.Draw(r, "value")
+			deleted := rapid.Bool().Draw(r, "deleted")
 			for _, w := range to {
 				err := w.Set(k, v)
 				if deleted {

@@ -70,7 +70,10 @@ func (b *Backend) Status(context.Context) (*wire.Status, error) {
 	if err != nil || block == nil {
 		return s, err
 	}
-	s.Height, s.BlockHash, s.BlockTime, s.AppHash = uint64(block.Height), block.Hash, uint64(block.Time), block.Root
+	s.Height = uint64(block.Height)
+	s.BlockHash = block.Hash
+	s.BlockTime = uint64(block.Time)
+	s.AppHash = block.Root
 	earliest, err := b.earliestBlock()
 	if earliest != nil {
 		s.EarliestHeight, s.EarliestBlockTime = uint64(earliest.Height), uint64(earliest.Time)

@@ -87,7 +87,9 @@ func (b *Backend) Pending(q native.PendingQuery) (*native.Pending, error) {
 		return nil, fmt.Errorf("list pending transactions: %w", err)
 	}
 	out := &native.Pending{Total: total, Items: make([]native.PendingTx, len(list))}
-	catchingUp, halted, now := b.Behind(), b.halted() != "", time.Now()
+	catchingUp := b.Behind()
+	halted := b.halted() != ""
+	now := time.Now()
 	quiet := now.Sub(b.Committed())
 	for i, o := range list {
 		reason := pendingReason(o.Reason, catchingUp, min(quiet, now.Sub(o.Since)))

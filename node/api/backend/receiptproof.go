@@ -96,7 +96,10 @@ func ProveExecuted(net *ledger.Network, block *types.Block, all []ledger.TxResul
 
 // addOutcome adds the transaction's result to its proof.
 func addOutcome(net *ledger.Network, p *wire.ReceiptProof, r *ledger.TxResult) {
-	p.Code, p.BodyHash, p.Outcome, p.Events = uint32(r.Code), r.BodyHash, r.Outcome(), make([]wire.Event, len(r.Events))
+	p.Code = uint32(r.Code)
+	p.BodyHash = r.BodyHash
+	p.Outcome = r.Outcome()
+	p.Events = make([]wire.Event, len(r.Events))
 	for i := range r.Events {
 		p.Events[i].Event = r.Events[i]
 	}
@@ -157,7 +160,9 @@ func pathTo(root, leaf []byte, p merkle.Proof) ([]wire.MerkleStep, error) {
 		if index < left {
 			sides, total = append(sides, wire.SideRight), left
 		} else {
-			sides, index, total = append(sides, wire.SideLeft), index-left, total-left
+			sides = append(sides, wire.SideLeft)
+			index = index - left
+			total = total - left
 		}
 	}
 	path := make([]wire.MerkleStep, len(p.Aunts))

@@ -104,7 +104,9 @@ func (s *ArchiveSource) end() {
 	if s.replay != nil {
 		s.replay.Close()
 	}
-	s.replay, s.voters, s.recent = nil, nil, nil
+	s.replay = nil
+	s.voters = nil
+	s.recent = nil
 }
 
 // begin starts a replay. It fails immediately, rather than hours later, if there is a gap between the

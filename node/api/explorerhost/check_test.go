@@ -38,7 +38,10 @@ func TestCheckFiles(t *testing.T) {
 		"public behind a proxy": {listen: public, keys: "keys.toml", proxies: []string{"10.0.0.1"}},
 	} {
 		c := config.Default()
-		c.Explorer.Listen, c.Explorer.KeysFile, c.RPC.KeysFile, c.RPC.TrustedProxies = tc.listen, tc.keys, tc.rpcKeys, tc.proxies
+		c.Explorer.Listen = tc.listen
+		c.Explorer.KeysFile = tc.keys
+		c.RPC.KeysFile = tc.rpcKeys
+		c.RPC.TrustedProxies = tc.proxies
 		var log strings.Builder
 		err := CheckFiles(c, nodehome.Dir(home), slog.New(slog.NewTextHandler(&log, nil)))
 		if (err == nil) != (tc.problem == "") || err != nil && !strings.Contains(err.Error(), tc.problem) {

@@ -66,7 +66,9 @@ func (s *nodeSource) Block(_ context.Context, height ledger.Height) (*explorer.B
 	if b == nil || b.Hash != out.Hash {
 		return nil, fmt.Errorf("block %d is no longer available", height)
 	}
-	out.Txs, out.Results, out.Events = b.Txs, b.Results, b.Events
+	out.Txs = b.Txs
+	out.Results = b.Results
+	out.Events = b.Events
 	return out, nil
 }
 

@@ -54,7 +54,9 @@ func (c *debitChain) Member(_ ledger.Height, account crypto.Address) (member cry
 
 func TestAllowanceEventsReachOwnerSpenderAndMember(t *testing.T) {
 	c := newDebitChain(t)
-	granted, debited, expired := c.blocks[0].Receipts[0].Events, c.blocks[1].Receipts[0].Events, c.blocks[2].Events
+	granted := c.blocks[0].Receipts[0].Events
+	debited := c.blocks[1].Receipts[0].Events
+	expired := c.blocks[2].Events
 	if len(granted) != 1 || len(debited) != 2 || len(expired) != 1 {
 		t.Fatalf("the chain has the events %v, %v and %v", granted, debited, expired)
 	}

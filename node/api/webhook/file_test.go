@@ -147,7 +147,9 @@ func TestSignatureIsTheDocumentedOne(t *testing.T) {
 }
 
 func TestVerify(t *testing.T) {
-	secret, body, at := []byte("a secret of some length"), []byte(`{"notices":[]}`), time.Unix(1_700_000_000, 0)
+	secret := []byte("a secret of some length")
+	body := []byte(`{"notices":[]}`)
+	at := time.Unix(1_700_000_000, 0)
 	good := Sign(secret, body, at)
 	if err := webhooktest.Verify(secret, body, good, at.Add(time.Minute), time.Minute); err != nil {
 		t.Fatal(err)

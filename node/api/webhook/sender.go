@@ -107,7 +107,9 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.acked, w.loaded, w.limit = stored.Cursor, stored.Block, sizeLimit{bytes: maxBytes}
+		w.acked = stored.Cursor
+		w.loaded = stored.Block
+		w.limit = sizeLimit{bytes: maxBytes}
 		w.height.Store(stored.Height)
 		s.hooks = append(s.hooks, w)
 	}

@@ -421,9 +421,13 @@ func TestWebhooksAreIndependent(t *testing.T) {
 	r, blocks := newReceiver(t, func(int) int { return 200 }), newReceiver(t, func(int) int { return 200 })
 	dead := newReceiver(t, func(int) int { return 500 })
 	g := newRig(t, 30)
-	own, whole, never := r.hook("own"), blocks.hook("whole"), dead.hook("dead")
+	own := r.hook("own")
+	whole := blocks.hook("whole")
+	never := dead.hook("dead")
 	own.Filter.Account, whole.Blocks = &somebody, true
-	own.From, whole.From, never.From = from(0), from(0), from(0)
+	own.From = from(0)
+	whole.From = from(0)
+	never.From = from(0)
 	s := g.sender(t, own, whole, never)
 	stop := start(t, s)
 	var want []wire.Cursor

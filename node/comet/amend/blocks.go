@@ -29,7 +29,9 @@ func (c *Consensus) fetchDecidedBlock(round int32) {
 		rs.ProposalBlock = nil
 	}
 	if isVariant(rs.LockedBlock, rs.LockedBlockParts, decided) {
-		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = -1, nil, nil
+		rs.LockedRound = -1
+		rs.LockedBlock = nil
+		rs.LockedBlockParts = nil
 	}
 	// Peers send each part once, and consensus requests the decided block only if it does not already expect that block.
 	if !decided.IsZero() && rs.Step < cstypes.RoundStepCommit && rs.ProposalBlock == nil && rs.ProposalBlockParts == c.emptied {

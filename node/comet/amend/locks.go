@@ -13,7 +13,9 @@ func (c *Consensus) releaseLock(round int32) {
 	rs := c.round
 	chosen, ok := rs.Votes.Prevotes(round).TwoThirdsMajority()
 	if ok && rs.LockedRound < round && !hasID(rs.LockedBlock, rs.LockedBlockParts, chosen) {
-		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = -1, nil, nil
+		rs.LockedRound = -1
+		rs.LockedBlock = nil
+		rs.LockedBlockParts = nil
 	}
 	if ok && c.restored != nil && c.restored.Round < round && !chosen.Equals(c.restored.ID) {
 		c.restored = nil
@@ -25,7 +27,9 @@ func (c *Consensus) releaseLock(round int32) {
 // none after a restart.
 func (c *Consensus) proposeLock() {
 	if rs := c.round; rs.ValidRound < rs.LockedRound && rs.LockedRound < rs.Round {
-		rs.ValidRound, rs.ValidBlock, rs.ValidBlockParts = rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts
+		rs.ValidRound = rs.LockedRound
+		rs.ValidBlock = rs.LockedBlock
+		rs.ValidBlockParts = rs.LockedBlockParts
 	}
 }
 

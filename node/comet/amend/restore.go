@@ -111,7 +111,9 @@ func (c *Consensus) restoreLock(lock *Lock) {
 		c.restored = nil
 		return
 	}
-	rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = lock.Round, block, lock.Parts
+	rs.LockedRound = lock.Round
+	rs.LockedBlock = block
+	rs.LockedBlockParts = lock.Parts
 }
 
 func decodeBlock(parts *types.PartSet) (*types.Block, error) {

@@ -40,7 +40,9 @@ func decode(data []byte) (proto.Message, error) {
 
 func testBlock(txs ...[]byte) *cmtproto.Block {
 	b := &cmtproto.Block{Data: cmtproto.Data{Txs: txs}, LastCommit: &cmtproto.Commit{}}
-	b.Header.Version.Block, b.Header.Height, b.Header.ProposerAddress = version.BlockProtocol, 7, make([]byte, 20)
+	b.Header.Version.Block = version.BlockProtocol
+	b.Header.Height = 7
+	b.Header.ProposerAddress = make([]byte, 20)
 	return b
 }
 

@@ -83,7 +83,9 @@ func (p *pool) claim(peer p2p.Peer, base, height int64, now time.Time) {
 	}
 	if s.peer != peer {
 		p.disconnect(s.peer)
-		s.peer, s.asked, s.received = peer, map[int64]time.Time{}, 0
+		s.peer = peer
+		s.asked = map[int64]time.Time{}
+		s.received = 0
 	}
 	s.base, s.height = base, height
 }
@@ -163,7 +165,10 @@ func (p *pool) advance(size int, now time.Time) (suspects []*source) {
 		}
 	}
 	delete(p.blocks, p.next)
-	p.next, p.expected, p.lastSize, p.progressed = p.next+1, int64(size), int64(size), now
+	p.next = p.next + 1
+	p.expected = int64(size)
+	p.lastSize = int64(size)
+	p.progressed = now
 	if b := p.blocks[p.next]; b != nil && b.partial {
 		delete(p.blocks, p.next)
 	}

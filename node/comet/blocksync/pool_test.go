@@ -60,7 +60,9 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 				if !p.add(peer, peer.requests[0], peer.block, now) {
 					t.Fatalf("block %d of %s counts as unrequested", peer.requests[0], peer.id)
 				}
-				peer.requests, peer.free, peer.served = peer.requests[1:], now, peer.served+1
+				peer.requests = peer.requests[1:]
+				peer.free = now
+				peer.served = peer.served + 1
 				peak = max(peak, budgetBlocks*testMaxSize-p.spare())
 			}
 		}
@@ -102,7 +104,9 @@ func TestLargeBlocksOnASlowLinkAreFetchedOnce(t *testing.T) {
 }
 
 func TestBlockAfterARaiseOfTheLimitIsFetchedAgain(t *testing.T) {
-	limit, now, peer := int64(testMaxSize), time.Unix(1, 0), &simulatedPeer{}
+	limit := int64(testMaxSize)
+	now := time.Unix(1, 0)
+	peer := &simulatedPeer{}
 	p := newPool(1, func() int64 { return limit })
 	var requested []int64
 	schedule := func() {
@@ -125,7 +129,9 @@ func TestBlockAfterARaiseOfTheLimitIsFetchedAgain(t *testing.T) {
 }
 
 func TestOnlyRequestedBlocksAreAcceptedEvenAfterTheEnd(t *testing.T) {
-	now, peer, b := time.Unix(1, 0), &simulatedPeer{}, blockOfSize(0)
+	now := time.Unix(1, 0)
+	peer := &simulatedPeer{}
+	b := blockOfSize(0)
 	p := newPool(1, func() int64 { return testMaxSize })
 	p.claim(peer, 1, 2, now)
 	p.schedule(now, func(p2p.Peer, int64) bool { return true })
@@ -137,7 +143,9 @@ func TestOnlyRequestedBlocksAreAcceptedEvenAfterTheEnd(t *testing.T) {
 
 func TestWithheldBlocksAreRequestedFromAnotherPeer(t *testing.T) {
 	for answersOthers, want := range map[bool][]int64{false: {1, 2, 3, 4}, true: {1, 2}} {
-		now, faulty, honest := time.Unix(1, 0), &simulatedPeer{id: "faulty"}, &simulatedPeer{id: "honest"}
+		now := time.Unix(1, 0)
+		faulty := &simulatedPeer{id: "faulty"}
+		honest := &simulatedPeer{id: "honest"}
 		p := newPool(1, func() int64 { return testMaxSize })
 		schedule := func() {
 			p.schedule(now, func(to p2p.Peer, height int64) bool {

@@ -38,7 +38,9 @@ func recordRequest(to p2p.Peer, height int64) bool {
 // syncOverSlowLink fetches blocks from peers that share one link, and returns the next height when block sync ends.
 func syncOverSlowLink(blocks []*Block, count int) int64 {
 	now := time.Unix(1e9, 0)
-	s, peers, partial := slowRun(now), make([]*simulatedPeer, count), make([]int, count)
+	s := slowRun(now)
+	peers := make([]*simulatedPeer, count)
+	partial := make([]int, count)
 	p := s.pool
 	for i := range peers {
 		peers[i] = &simulatedPeer{id: p2p.ID(fmt.Sprint(i))}
@@ -55,7 +57,9 @@ func syncOverSlowLink(blocks []*Block, count int) int64 {
 			for share := linkRate / max(1, busy); share > 0 && len(peer.requests) > 0; {
 				b := blocks[peer.requests[0]-1]
 				n := min(share, b.Size()-partial[i])
-				share, partial[i], peer.sent = share-n, partial[i]+n, peer.sent+int64(n)
+				share = share - n
+				partial[i] = partial[i] + n
+				peer.sent = peer.sent + int64(n)
 				if partial[i] == b.Size() {
 					p.add(peer, peer.requests[0], b, now)
 					peer.requests, partial[i] = peer.requests[1:], 0

@@ -11,7 +11,9 @@ import (
 
 func TestCaughtUp(t *testing.T) {
 	type claim struct{ base, height int64 }
-	level, ahead, pruned := claim{1, 102}, claim{1, 103}, claim{200, 300}
+	level := claim{1, 102}
+	ahead := claim{1, 103}
+	pruned := claim{200, 300}
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
 		claims        []claim
@@ -60,7 +62,9 @@ func TestMessageLimitRisesOnlyWhenNeeded(t *testing.T) {
 	s.RemovePeer(&simulatedPeer{}, nil)
 	s.review(now)
 	want("without a request", minMessageLimit)
-	maxSize, s.requested, s.executed = 20<<20, now.Add(-time.Hour), now
+	maxSize = 20 << 20
+	s.requested = now.Add(-time.Hour)
+	s.executed = now
 	s.RemovePeer(&simulatedPeer{}, nil)
 	s.review(now.Add(raiseLimitAfter))
 	want("after maxBlockBytes was raised", 20<<20)

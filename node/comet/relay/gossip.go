@@ -48,7 +48,9 @@ type progress struct {
 func (p *progress) step(height int64, step cstypes.RoundStepType, now time.Time) {
 	idle := step == cstypes.RoundStepNewHeight
 	if height > p.height || height == p.height && p.idle && !idle {
-		p.height, p.idle, p.since = height, idle, now
+		p.height = height
+		p.idle = idle
+		p.since = now
 	}
 }
 

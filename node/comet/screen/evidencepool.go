@@ -48,7 +48,9 @@ type evidencePool struct {
 // every block must be executed with ConsensusPool or SyncPool.
 func (s *Screen) AttachEvidence(inner *evidence.Pool, blocks Blocks) {
 	p, state := &s.pool, inner.State()
-	p.screen, p.inner, p.record.blocks = s, inner, blocks
+	p.screen = s
+	p.inner = inner
+	p.record.blocks = blocks
 	p.state.Store(&state)
 	p.record.above.Store(state.LastBlockHeight)
 }

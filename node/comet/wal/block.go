@@ -77,7 +77,9 @@ func partSetOf(p *cmtcons.BlockPart) (id partSetID, valid bool) {
 		return partSetID{}, false
 	}
 	// CometBFT does not export this computation (RFC 6962), but Verify checks the result.
-	root, index, last := part.Proof.LeafHash, part.Proof.Index, part.Proof.Total-1
+	root := part.Proof.LeafHash
+	index := part.Proof.Index
+	last := part.Proof.Total - 1
 	for _, aunt := range part.Proof.Aunts {
 		for index == last && index > 0 && index%2 == 0 { // the node has no sibling at this level
 			index, last = index/2, last/2
@@ -87,7 +89,9 @@ func partSetOf(p *cmtcons.BlockPart) (id partSetID, valid bool) {
 			left, right = aunt, root
 		}
 		sum := sha256.Sum256(slices.Concat([]byte{1}, left, right))
-		root, index, last = sum[:], index/2, last/2
+		root = sum[:]
+		index = index / 2
+		last = last / 2
 	}
 	return partSetID{part.Proof.Total, string(root)}, part.Proof.Verify(root, part.Bytes) == nil
 }

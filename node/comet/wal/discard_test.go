@@ -29,7 +29,9 @@ func partsOf(block byte) *types.PartSet {
 // newEntry returns a message whose round and signature are its number.
 func newEntry(t *testing.T, r *rand.Rand, number byte) entry {
 	e := entry{own: r.IntN(5) == 0, vote: r.IntN(2) == 0, block: byte(r.IntN(5))}
-	parts, round, signature := partsOf(e.block), int32(number), []byte{number}
+	parts := partsOf(e.block)
+	round := int32(number)
+	signature := []byte{number}
 	id := (&types.BlockID{Hash: parts.Hash(), PartSetHeader: parts.Header()}).ToProto()
 	part, err := parts.GetPart(0).ToProto()
 	must(t, err)
@@ -88,7 +90,9 @@ func TestDiscardKeepsExactlyWhatSignaturesDependOn(t *testing.T) {
 }
 
 func TestDiscardLeavesADamagedWALUnchanged(t *testing.T) {
-	r, head, data := rand.New(rand.NewPCG(1, 0)), filepath.Join(t.TempDir(), "wal"), encode(t, 7)
+	r := rand.New(rand.NewPCG(1, 0))
+	head := filepath.Join(t.TempDir(), "wal")
+	data := encode(t, 7)
 	for i := range byte(20) {
 		data = append(data, newEntry(t, r, i).raw...)
 	}

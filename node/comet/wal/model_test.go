@@ -95,7 +95,9 @@ func TestStreamingMatchesTheModel(t *testing.T) {
 			maxPadding = maxPayloadBytes - 100 // the file spans several windows
 		}
 		data := damagedFile(t, rand.New(rand.NewPCG(seed, 0)), maxPadding)
-		head, events, damage := write(t, data), [2]string{}, [2]int{}
+		head := write(t, data)
+		events := [2]string{}
+		damage := [2]int{}
 		visit := func(i int) func(*cmtcons.WALMessage, bool) {
 			return func(m *cmtcons.WALMessage, nested bool) {
 				events[i] += fmt.Sprintln(m.GetEventDataRoundState().GetHeight(), m.GetEndHeight().GetHeight(), nested, damage[i])

@@ -30,7 +30,9 @@ func (s snapshot) findMarkers(head string, committed int64) (m markers, err erro
 				continue
 			}
 			if height == committed && !m.found {
-				m.found, m.file, m.offset = true, i, r.offset
+				m.found = true
+				m.file = i
+				m.offset = r.offset
 			}
 			lastInFile, m.nextFound = height, m.nextFound || height == committed+1
 		}

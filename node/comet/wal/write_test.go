@@ -70,7 +70,9 @@ func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
 
 // The records after a damaged one can include the validator's votes for the current height.
 func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
-	before, damaged, after := encode(t, 18), encode(t, 19), encode(t, 20, 21)
+	before := encode(t, 18)
+	damaged := encode(t, 19)
+	after := encode(t, 20, 21)
 	for bit := range 8 * len(damaged) {
 		flipped := bytes.Clone(damaged)
 		flipped[bit/8] ^= 1 << (bit % 8)

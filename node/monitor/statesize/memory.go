@@ -16,10 +16,14 @@ func memoryLimit(root fs.FS, hostBytes uint64) uint64 {
 	for line := range strings.Lines(string(groups)) {
 		_, entry, _ := strings.Cut(strings.TrimSpace(line), ":")
 		if controllers, dir, _ := strings.Cut(entry, ":"); slices.Contains(strings.Split(controllers, ","), "memory") {
-			mount, group, file = "sys/fs/cgroup/memory", dir, "memory.limit_in_bytes"
+			mount = "sys/fs/cgroup/memory"
+			group = dir
+			file = "memory.limit_in_bytes"
 			break // a controller that is attached to version 1 is unavailable in version 2
 		} else if controllers == "" {
-			mount, group, file = "sys/fs/cgroup", dir, "memory.max"
+			mount = "sys/fs/cgroup"
+			group = dir
+			file = "memory.max"
 		}
 	}
 	if mount == "" {

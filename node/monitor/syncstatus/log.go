@@ -27,7 +27,9 @@ func (t *Tracker) Run(ctx context.Context) {
 		missing string
 		gap     bool
 	}
-	logged, missingBefore, refreshed := report{state: -1}, "", time.Now()
+	logged := report{state: -1}
+	missingBefore := ""
+	refreshed := time.Now()
 	for awake.Sleep(ctx, time.Second) {
 		status := t.Status()
 		now := report{state: status.State, gap: retention.IsGap(status.Reason)}

@@ -162,7 +162,9 @@ func TestBegunWithOldBlocks(t *testing.T) {
 	var o observer
 	look := func(second int, syncing bool, height ledger.Height, others ...ledger.Height) State {
 		v := seen(10*time.Second, others...)
-		v.now, v.height, v.syncing = v.now.Add(time.Duration(second)*time.Second), height, syncing
+		v.now = v.now.Add(time.Duration(second) * time.Second)
+		v.height = height
+		v.syncing = syncing
 		return o.status(v).State
 	}
 	for i, step := range []struct {

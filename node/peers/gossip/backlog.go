@@ -98,7 +98,9 @@ func (b *backlog) choose(shares []*memberBacklog) (chosen []app.Waiting) {
 				if given > 0 && given+txBytes > part || len(chosen) > 0 && size+txBytes > batchBytes || len(chosen) == maxTxs {
 					break
 				}
-				chosen, given, size = append(chosen, s.txs[0]), given+txBytes, size+txBytes
+				chosen = append(chosen, s.txs[0])
+				given = given + txBytes
+				size = size + txBytes
 			}
 		}
 	}

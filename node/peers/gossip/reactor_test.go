@@ -301,7 +301,9 @@ func TestFullMesh(t *testing.T) {
 // Hashes that are told in a full mesh lead to no transaction being sent again.
 func TestToldInVain(t *testing.T) {
 	network(t, func(t *testing.T) {
-		a, b, c := newMember(t), newMember(t), newMember(t)
+		a := newMember(t)
+		b := newMember(t)
+		c := newMember(t)
 		connect(t, a, b)
 		connect(t, a, c)
 		bc, cb := connect(t, b, c)
@@ -341,7 +343,9 @@ func TestLine(t *testing.T) {
 // connection gets what it missed.
 func TestLateComers(t *testing.T) {
 	network(t, func(t *testing.T) {
-		early, late, behind := newMember(t), newMember(t), newMember(t)
+		early := newMember(t)
+		late := newMember(t)
+		behind := newMember(t)
 		early.pool.submit(0, 2*maxHashes+5)
 		behind.syncing.Store(true)
 		connect(t, early, behind)
@@ -417,7 +421,9 @@ func TestQueueIsBoundedInBytes(t *testing.T) {
 // the others waiting.
 func TestBusyConnection(t *testing.T) {
 	network(t, func(t *testing.T) {
-		a, slow, quick := newMember(t), newMember(t), newMember(t)
+		a := newMember(t)
+		slow := newMember(t)
+		quick := newMember(t)
 		ab, _ := connect(t, a, slow)
 		connect(t, a, quick)
 		a.established(t, 2)

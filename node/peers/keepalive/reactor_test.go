@@ -108,7 +108,9 @@ func watching(t *testing.T, peers []p2p.Peer, f func(t *testing.T, sw *fakeSwitc
 // A peer that falls silent is hung up on within seconds; one that speaks now and
 // then, and one that says nothing but CometBFT's ping and cannot say more, are not.
 func TestSilentPeerIsHungUpOn(t *testing.T) {
-	silent, speaking, old := newFakePeer(Channel), newFakePeer(Channel), newFakePeer()
+	silent := newFakePeer(Channel)
+	speaking := newFakePeer(Channel)
+	old := newFakePeer()
 	watching(t, []p2p.Peer{silent, speaking, old}, func(t *testing.T, sw *fakeSwitch) {
 		begun := time.Now()
 		for range 120 {

@@ -412,7 +412,10 @@ func (f *fetcher) begin(best *offer) error {
 	if _, err := snapshot.Begin(best.Dir, best.Text); err != nil {
 		return err
 	}
-	f.chosen, f.missing, f.proved, f.excusable = best, nil, false, map[p2p.ID]int{}
+	f.chosen = best
+	f.missing = nil
+	f.proved = false
+	f.excusable = map[p2p.ID]int{}
 	f.budgetStart, f.budgetBytes = f.clock, 0
 	for i := range best.Chunks() {
 		if !best.Has(i) {

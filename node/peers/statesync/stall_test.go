@@ -124,7 +124,9 @@ func simulateWith(t *testing.T, dir string, checkSpace func() error, prepare fun
 		},
 	})
 	for _, p := range peers {
-		p.Peer, p.t, p.f = mock.NewPeer(nil), t, f
+		p.Peer = mock.NewPeer(nil)
+		p.t = t
+		p.f = f
 		p.send(nil)
 	}
 	prepare(f)
@@ -146,7 +148,9 @@ func simulateWith(t *testing.T, dir string, checkSpace func() error, prepare fun
 }
 
 func TestOnePeerCannotStallFetch(t *testing.T) {
-	old, newer, newest := made(t, 5), made(t, 9), made(t, 12)
+	old := made(t, 5)
+	newer := made(t, 9)
+	newest := made(t, 12)
 	// alternate delivers one chunk of a snapshot, abandons the snapshot and offers the other one.
 	alternate := func(abandon func(*scripted)) func(*scripted, int) {
 		return func(p *scripted, _ int) {

@@ -41,7 +41,9 @@ func founder(t *testing.T, letter byte) (nodehome.Dir, *card.Card) {
 func foundedBy(t *testing.T, networkID string, cards ...*card.Card) string {
 	t.Helper()
 	f := testFounding(t)
-	f.NetworkID, f.Cards, f.Assets[0].Issuer = networkID, cards, cards[0].Admin
+	f.NetworkID = networkID
+	f.Cards = cards
+	f.Assets[0].Issuer = cards[0].Admin
 	document, err := f.Document()
 	if err != nil {
 		t.Fatal(err)

@@ -66,7 +66,9 @@ func (g *Document) buildOrValidate() (err error) {
 	if p == nil {
 		built, err := g.Ledger.Build()
 		if err == nil {
-			g.Network, g.Params, g.Events = built.Network, built.Params, built.Events
+			g.Network = built.Network
+			g.Params = built.Params
+			g.Events = built.Events
 		}
 		return err
 	}

@@ -51,7 +51,9 @@ func loadRecord(home nodehome.Dir, key cometcrypto.PrivKey) (validator *privval.
 		return nil, nil, err
 	}
 	last := &validator.LastSignState
-	last.Height, last.Round, last.Step = record.Height, record.Round, record.Step
+	last.Height = record.Height
+	last.Round = record.Round
+	last.Step = record.Step
 	last.Signature, last.SignBytes = record.Signature, record.SignBytes
 	return validator, lost, nil
 }

@@ -69,7 +69,9 @@ func TestHomeAsItIsSaved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	validator.LastSignState.Height, validator.LastSignState.Round, validator.LastSignState.Step = 7, 1, 2
+	validator.LastSignState.Height = 7
+	validator.LastSignState.Round = 1
+	validator.LastSignState.Step = 2
 	validator.LastSignState.Signature, validator.LastSignState.SignBytes = []byte{1}, []byte{2}
 	validator.Save()
 	for _, path := range []string{home.NodeKeyFile(), home.ValidatorKeyFile(), home.ValidatorStateFile()} {

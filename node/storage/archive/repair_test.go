@@ -179,7 +179,9 @@ func metrics(t *testing.T, k *Keeper) string {
 }
 
 func TestEmptyMountPoint(t *testing.T) {
-	c, known, dir := newChain(t, 1, 31), KnownIn(t.TempDir()), filepath.Join(t.TempDir(), "volume")
+	c := newChain(t, 1, 31)
+	known := KnownIn(t.TempDir())
+	dir := filepath.Join(t.TempDir(), "volume")
 	start := func() *Keeper { return NewKeeper(writer(dir, c), known, slog.New(slog.DiscardHandler)) }
 	running := start()
 	if running.extend(t.Context(), 10); metrics(t, running) != "0 10" {

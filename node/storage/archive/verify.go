@@ -116,6 +116,9 @@ func (f *Follower) Take(b *Block) error {
 	if err := signed.Err(); err != nil {
 		return err
 	}
-	f.root, f.validators, f.last, f.seconds = nil, b.NextValidatorsHash, &signed.ID, b.Time.Unix()
+	f.root = nil
+	f.validators = b.NextValidatorsHash
+	f.last = &signed.ID
+	f.seconds = b.Time.Unix()
 	return nil
 }

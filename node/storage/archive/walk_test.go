@@ -20,7 +20,9 @@ func TestWalkUsesIntactCopiesAndEndsAtTheFirstGap(t *testing.T) {
 		}
 		return a
 	}
-	damaged, overlapping, later := archiveOf(1, 20), archiveOf(11, 30), archiveOf(41, 50)
+	damaged := archiveOf(1, 20)
+	overlapping := archiveOf(11, 30)
+	later := archiveOf(41, 50)
 	if err := os.Truncate(damaged.File(damaged.Ranges[1]), 100); err != nil {
 		t.Fatal(err)
 	}

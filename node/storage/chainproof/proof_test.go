@@ -191,7 +191,9 @@ func TestReadLies(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(7, 7)), 40)
 	p, text := prove(t, c, Links(t.TempDir()), 30)
 	messages := split(t, text)
-	block, links, rest := messages[:1], messages[1:1+len(p.Signed)], messages[1+len(p.Signed):]
+	block := messages[:1]
+	links := messages[1 : 1+len(p.Signed)]
+	rest := messages[1+len(p.Signed):]
 	padding := bytes.Repeat([]byte{0x0a, 0}, 40<<20) // as transactions that are empty
 	unchanged, err := signedBlock(c, 1)
 	for h := int64(1); err == nil && !bytes.Equal(unchanged.ValidatorsHash, unchanged.NextValidatorsHash); h++ {
@@ -269,7 +271,9 @@ func TestAdvance(t *testing.T) {
 			v.VotingPower, v.ProposerPriority = 1+r.Int64N(30), r.Int64N(100)-50
 		}
 		set = types.NewValidatorSet(set.Validators)
-		slow, fast, heights := set.Copy(), set.Copy(), r.Int64N(5000)
+		slow := set.Copy()
+		fast := set.Copy()
+		heights := r.Int64N(5000)
 		for range heights {
 			slow.IncrementProposerPriority(1)
 		}

@@ -75,7 +75,9 @@ func TestShorten(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := newChain(t, rand.New(rand.NewPCG(seed, 0)), 120)
-	links, all, left := Links(t.TempDir()), 0, 0
+	links := Links(t.TempDir())
+	all := 0
+	left := 0
 	for height := int64(1); height <= 118; height++ {
 		signed, err := links.Until(c, height)
 		if err != nil {

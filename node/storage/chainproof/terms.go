@@ -93,7 +93,9 @@ func pass(set *types.ValidatorSet, heights int64) (passed int64) {
 		now[i] = v.ProposerPriority
 	}
 	total := set.TotalVotingPower()
-	before, steps, limit := slices.Clone(now), int64(0), int64(1)
+	before := slices.Clone(now)
+	steps := int64(0)
+	limit := int64(1)
 	for ; passed < heights && slices.Max(now)-slices.Min(now) <= types.PriorityWindowSizeFactor*total; passed++ {
 		if steps > 0 && slices.Equal(now, before) {
 			passed = heights - (heights-passed)%steps

@@ -90,7 +90,9 @@ func (d *Dir) recoverLedger() error {
 
 // ExecutionOptions adds the settings that affect block execution to o.
 func (d *Dir) ExecutionOptions(o app.Options) app.Options {
-	o.Logger, o.Workers, o.SkipUpgrades = d.Log.With("module", "app"), d.Config.Admission.Workers, nil
+	o.Logger = d.Log.With("module", "app")
+	o.Workers = d.Config.Admission.Workers
+	o.SkipUpgrades = nil
 	o.SuccessorState = d.Genesis.InitialState
 	for _, height := range d.Config.Consensus.SkipUpgrades {
 		o.SkipUpgrades = append(o.SkipUpgrades, ledger.Height(height))

@@ -12,7 +12,9 @@ import (
 // as it is ends the index, and says which.
 func TestAccountEventsMustAddUp(t *testing.T) {
 	c := newChain(t, 11)
-	holder, nobody, member := c.keys[2].Address(), crypto.Address{9}, c.keys[4].Address()
+	holder := c.keys[2].Address()
+	nobody := crypto.Address{9}
+	member := c.keys[4].Address()
 	event := func(typ ledger.EventType, account, by crypto.Address) ledger.Event {
 		return ledger.Event{Type: typ, Account: account, Other: by}
 	}

@@ -122,7 +122,9 @@ func TestPruningAndHistoriesPassNoDeletedKeys(t *testing.T) {
 	if err := x.catchUp(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
-	all, db, account := dump(t, x.db), &metered{DB: x.db, deleted: table{}}, c.keys[0].Address()
+	all := dump(t, x.db)
+	db := &metered{DB: x.db, deleted: table{}}
+	account := c.keys[0].Address()
 	x.db = db
 	x.pruneTo.Store(25)
 	for x.Base() < 25 {

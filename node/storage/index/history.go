@@ -192,7 +192,9 @@ func (s *subjects) histories(position []byte, each func(key []byte)) {
 	for _, reference := range distinct(s.references, cmp.Compare[string]) {
 		emit(spaceReference, []byte(reference), []byte{0}, position)
 	}
-	s.accounts, s.assets, s.references = s.accounts[:0], s.assets[:0], s.references[:0]
+	s.accounts = s.accounts[:0]
+	s.assets = s.assets[:0]
+	s.references = s.references[:0]
 }
 
 // distinct sorts a list in place and removes duplicates.

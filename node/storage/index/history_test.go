@@ -88,7 +88,9 @@ func TestPlacesAreWhatAWalkThroughTheChainFinds(t *testing.T) {
 		return ledger.Place{Height: ledger.Height(rapid.Uint64Range(0, height+3).Draw(r, "height")), Index: indexes.Draw(r, "index")}
 	})
 	for _, q := range []Query{{Account: &accounts[3]}, {Account: &c.captured}, {Asset: &assets[0]}, {Reference: "part"}} {
-		q.From, q.To, q.Limit = ledger.FirstPlace(0), ledger.LastPlace(height), 1<<20
+		q.From = ledger.FirstPlace(0)
+		q.To = ledger.LastPlace(height)
+		q.Limit = 1 << 20
 		got, err := x.Places(q)
 		if want := modelled(all, q); err != nil || !slices.Equal(got, want) || len(got) < 2 {
 			t.Errorf("%+v finds %v, want %v (%v)", q, got, want, err)
@@ -120,7 +122,9 @@ func TestHistoriesBeginWithTheGenesis(t *testing.T) {
 	x, stop := follow(t, t.TempDir(), c)
 	defer stop()
 	growTo(t, x, c, 5)
-	holder, asset, stranger := c.keys[1].Address(), c.genesis.Network.Settlement, crypto.Address{0xaa}
+	holder := c.keys[1].Address()
+	asset := c.genesis.Network.Settlement
+	stranger := crypto.Address{0xaa}
 	for _, test := range []struct {
 		name string
 		q    Query
@@ -130,7 +134,9 @@ func TestHistoriesBeginWithTheGenesis(t *testing.T) {
 		{"asset", Query{Asset: &asset}, []ledger.Place{ledger.FirstPlace(0)}},
 		{"stranger", Query{Account: &stranger}, nil},
 	} {
-		test.q.From, test.q.To, test.q.Limit = ledger.FirstPlace(0), ledger.LastPlace(5), 1
+		test.q.From = ledger.FirstPlace(0)
+		test.q.To = ledger.LastPlace(5)
+		test.q.Limit = 1
 		if got, err := x.Places(test.q); err != nil || !slices.Equal(got, test.want) {
 			t.Errorf("%s: %v, want %v (%v)", test.name, got, test.want, err)
 		}

@@ -115,7 +115,9 @@ func TestWhatIsLostIsFoundAndRebuilt(t *testing.T) {
 // A database whose list of tables is damaged does not open, or has everything, or is found to
 // have lost something and made anew.
 func TestDamagedManifest(t *testing.T) {
-	c, dir, all := newChain(t, 14), t.TempDir(), table(nil)
+	c := newChain(t, 14)
+	dir := t.TempDir()
+	all := table(nil)
 	for range 8 { // each start writes a table of what the last run has left in the log
 		x, stop := follow(t, dir, c)
 		growTo(t, x, c, 10)

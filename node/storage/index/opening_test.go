@@ -149,7 +149,9 @@ func TestSuccessorIndexRollsBackItsFirstBlock(t *testing.T) {
 func TestInterruptedSuccessorIndexIsRebuilt(t *testing.T) {
 	c, o := successorOf(t, 54, 0)
 	c.genesis.Changes = append(make([]ledger.Change, startBatchSize-5), c.genesis.Changes...) // five records fit in the first batch
-	dir, events, failure := t.TempDir(), o.Successor.Events, errors.New("interrupted")
+	dir := t.TempDir()
+	events := o.Successor.Events
+	failure := errors.New("interrupted")
 	o.Successor.Events = func() (ledger.EventList, error) { return nil, failure }
 	if _, err := Open(dir, o); !errors.Is(err, failure) {
 		t.Fatal(err)

@@ -17,7 +17,9 @@ func TestRegulatedEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer x.Close()
-	asset, from, to := c.genesis.Network.Settlement, c.keys[1].Address(), c.keys[4].Address()
+	asset := c.genesis.Network.Settlement
+	from := c.keys[1].Address()
+	to := c.keys[4].Address()
 	w := &writer{state: x.current.begin(nil), db: x.db}
 	for _, step := range []struct {
 		event ledger.Event

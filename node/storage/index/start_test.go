@@ -77,7 +77,9 @@ func TestStartFails(t *testing.T) {
 	for range 5 {
 		c.grow()
 	}
-	dir, o, lost := t.TempDir(), c.options(), errors.New("the disk has gone")
+	dir := t.TempDir()
+	o := c.options()
+	lost := errors.New("the disk has gone")
 	o.Start = func() (*Start, error) {
 		s := c.startAt(5)
 		whole := s.State

@@ -294,7 +294,9 @@ func TestDebitsReadOneNonceWindow(t *testing.T) {
 	b := c.payments(1, 40)
 	sender, last := b.Txs[0].Sender, len(b.Txs)-1
 	for i, tx := range b.Txs {
-		tx.Sender, tx.Nonce, b.Results[i].Events = sender, ledger.Nonce(i*1000), nil
+		tx.Sender = sender
+		tx.Nonce = ledger.Nonce(i * 1000)
+		b.Results[i].Events = nil
 	}
 	b.Txs[last].Nonce = b.Txs[last-1].Nonce + 1 - ledger.WindowBelow
 	x := indexOf(t, t.TempDir(), c, b)

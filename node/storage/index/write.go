@@ -43,7 +43,9 @@ func (x *Index) write(b *ledger.ExecutedBlock) error {
 	if err := batch.Write(); err != nil {
 		return fmt.Errorf("write batch: %w", err)
 	}
-	x.counts, x.unspent, x.supplement = w.counts, w.unspent, supplement
+	x.counts = w.counts
+	x.unspent = w.unspent
+	x.supplement = supplement
 	return x.publish(b)
 }
 

@@ -103,7 +103,9 @@ func (s *Source) block(height ledger.Height, meta *types.BlockMeta, block *types
 		return nil, fmt.Errorf("events of block %d: %w", height, err)
 	}
 	out := s.decoded(height, meta, block)
-	out.Time, out.Events, out.Results = ledger.UnixTime(meta.Header.Time.Unix()), own, make([]ledger.TxResult, len(block.Txs))
+	out.Time = ledger.UnixTime(meta.Header.Time.Unix())
+	out.Events = own
+	out.Results = make([]ledger.TxResult, len(block.Txs))
 	copy(out.Root[:], saved.AppHash)
 	for i, result := range saved.TxResults {
 		if out.Results[i], err = app.ResultFromABCI(result); err != nil {

@@ -187,7 +187,9 @@ func BenchmarkBeside(b *testing.B) {
 	var beside, alone, taken []float64 // seconds a block, and a snapshot
 	for b.Loop() {
 		dir := filepath.Join(b.TempDir(), "snapshot")
-		began, first, done := time.Now(), number, make(chan struct{})
+		began := time.Now()
+		first := number
+		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			m.write(b, dir, k.afterChunk(b.Context()))

@@ -38,7 +38,10 @@ func runKeeper(t *testing.T, o Options) *Keeper {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Dir, o.Network, o.Store, o.Log = t.TempDir(), &ledger.Network{}, s, slog.New(slog.DiscardHandler)
+	o.Dir = t.TempDir()
+	o.Network = &ledger.Network{}
+	o.Store = s
+	o.Log = slog.New(slog.DiscardHandler)
 	k, err := NewKeeper(o)
 	if err != nil {
 		t.Fatal(err)

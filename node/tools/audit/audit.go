@@ -166,7 +166,9 @@ func (a *auditor) close() error {
 
 // run audits the remaining blocks.
 func (a *auditor) run(ctx context.Context) error {
-	saved, began, worked := time.Now(), time.Now(), a.report.Seconds
+	saved := time.Now()
+	began := time.Now()
+	worked := a.report.Seconds
 	err := a.pipeline(ctx, func(b *readBlock) error {
 		if err := a.verify(ctx, b); err != nil {
 			return err

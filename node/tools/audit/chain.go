@@ -107,8 +107,12 @@ func (c *chain) advance(b *readBlock, response *abci.ResponseFinalizeBlock) erro
 		s.Version.Consensus.App = s.ConsensusParams.Version.App
 		s.LastHeightConsensusParamsChanged = b.Height + 1
 	}
-	s.LastValidators, s.Validators, s.NextValidators = s.Validators, s.NextValidators, next
-	s.LastBlockHeight, s.LastBlockID, s.LastBlockTime = b.Height, b.signed.ID, b.Time
+	s.LastValidators = s.Validators
+	s.Validators = s.NextValidators
+	s.NextValidators = next
+	s.LastBlockHeight = b.Height
+	s.LastBlockID = b.signed.ID
+	s.LastBlockTime = b.Time
 	s.LastResultsHash, s.AppHash = sm.TxResultsHash(response.TxResults), response.AppHash
 	c.state = s
 	return nil

@@ -37,7 +37,10 @@ type Home struct {
 // cannot start. After a crash or a restore, CometBFT's state may be one block behind the block
 // store, and the ledger further behind.
 func (s *Home) checkHeights() error {
-	first, last, state, executed := s.Chain.Base(), s.Chain.Height(), s.State.LastBlockHeight, int64(s.Ledger.Height())
+	first := s.Chain.Base()
+	last := s.Chain.Height()
+	state := s.State.LastBlockHeight
+	executed := int64(s.Ledger.Height())
 	if state <= last && last <= state+1 && executed <= last && first <= executed+1 {
 		return nil
 	}

@@ -35,7 +35,9 @@ func (r *Report) listRecoveries(events []ledger.Event) {
 		default:
 			continue
 		}
-		s.Height, s.Time, s.Member = r.Last, r.Time, e.Other
+		s.Height = r.Last
+		s.Time = r.Time
+		s.Member = e.Other
 		r.Recoveries = append(r.Recoveries, s)
 	}
 }

@@ -145,7 +145,9 @@ func auditStart(first ledger.Height, o *Request) (*Start, error) {
 	if o.From <= 1 && first <= 1 {
 		return nil, nil
 	}
-	firstAudited, lowest, highest := first, max(first, 2)-1, o.To-1
+	firstAudited := first
+	lowest := max(first, 2) - 1
+	highest := o.To - 1
 	if o.From > 0 {
 		firstAudited, highest = o.From, o.From-1
 	}

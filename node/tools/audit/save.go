@@ -96,7 +96,10 @@ func (a *auditor) resume() (bool, error) {
 	if err != nil {
 		return false, nil
 	}
-	a.chain.state, a.punished, a.report, a.before = *state, p.Punished, p.Report, p.Before
+	a.chain.state = *state
+	a.punished = p.Punished
+	a.report = p.Report
+	a.before = p.Before
 	a.verified = p.Report.Last
 	if _, err := os.Stat(a.checkpointDir(a.verified)); errors.Is(err, os.ErrNotExist) {
 		return true, nil

@@ -62,7 +62,9 @@ func TestAnswers(t *testing.T) {
 			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
 		}},
 		"an upgrade removes the exposure": {"powers", "upgrade it to protocol 3", func(e *evidence) {
-			e.validators, e.stored.powers, e.stored.protocol = nil, []uint64{5, 5, 6}, 2
+			e.validators = nil
+			e.stored.powers = []uint64{5, 5, 6}
+			e.stored.protocol = 2
 		}},
 		"the upgrade has just rounded the powers": {"", "", func(e *evidence) {
 			e.protocol = ledger.ProtocolAllowances
@@ -128,7 +130,9 @@ func TestAnswers(t *testing.T) {
 			e.voters = map[string]bool{"\x02": true}
 		}},
 		"another votes from now on": {"", "", func(e *evidence) {
-			e.validators.Height, e.validators.Window, e.validators.Items[1].LastSigned = 1000, 100, nil
+			e.validators.Height = 1000
+			e.validators.Window = 100
+			e.validators.Items[1].LastSigned = nil
 			e.voters = map[string]bool{"\x01": true}
 		}},
 		"another's node is away": {"members", "is not signing blocks: it last signed at height 2. None of its member's nodes is connected (last connected at 1970-01-01T00:01:00Z", func(e *evidence) {

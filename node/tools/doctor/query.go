@@ -186,7 +186,11 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 	if err := cmp.Or(paramsErr, peersErr, membersErr, validatorsErr); err != nil {
 		return err
 	}
-	e.protocol, e.upgrade, e.peers, e.members, e.validators = params.Protocol, params.Upgrade, peers.Items, members, validators
+	e.protocol = params.Protocol
+	e.upgrade = params.Upgrade
+	e.peers = peers.Items
+	e.members = members
+	e.validators = validators
 	e.support = upgrade.NewSupport(upgrade.NextProtocol(params), status, peers.Items, members, validators)
 	e.queryLastSigned(ctx, c)
 	return nil

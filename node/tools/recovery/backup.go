@@ -98,7 +98,9 @@ func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, n
 	if err != nil {
 		return nil, 0, sourceDamaged(ctx, home, err)
 	}
-	next.Base, next.Height, next.Hash = ledger.Height(base), last.Height, last.Hash
+	next.Base = ledger.Height(base)
+	next.Height = last.Height
+	next.Hash = last.Hash
 	if err := checkpoint.AddBaseSnapshot(home, source, base); err != nil {
 		return nil, 0, err
 	}

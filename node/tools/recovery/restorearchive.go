@@ -63,7 +63,9 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 			err = n.Damaged(fmt.Errorf("%v", p))
 		}
 	}()
-	r.dataDir, r.chain, r.executor = n.Home.DataDir(), n.engine.Chain, n.engine.Executor()
+	r.dataDir = n.Home.DataDir()
+	r.chain = n.engine.Chain
+	r.executor = n.engine.Executor()
 	if r.state, err = r.chain.States.Load(); err != nil {
 		return err
 	}

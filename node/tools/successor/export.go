@@ -172,7 +172,9 @@ func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succe
 		if report, err = newReport(g, state); err != nil {
 			return err
 		}
-		report.Sources, report.LaterBlocks, report.LastCommitted = p.sources, later, committed
+		report.Sources = p.sources
+		report.LaterBlocks = later
+		report.LastCommitted = committed
 		return nil
 	})
 	if err != nil {

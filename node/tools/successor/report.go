@@ -180,7 +180,9 @@ func (r *Report) addStranded(old ledger.Reader) error {
 		}
 		m.Assets = append(m.Assets, issued[address]...)
 		if a.Status != ledger.StatusClosed && gone[address] == nil && issued[address] == nil {
-			m.Accounts, m.AccountsFile, m.list = m.Accounts+1, fmt.Sprintf("accounts-of-%s.txt", m.Admin), fmt.Appendln(m.list, address)
+			m.Accounts = m.Accounts + 1
+			m.AccountsFile = fmt.Sprintf("accounts-of-%s.txt", m.Admin)
+			m.list = fmt.Appendln(m.list, address)
 		}
 	})
 }

@@ -104,7 +104,11 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 		return nil, nil, fmt.Errorf("%s is neither the home of a node with blocks, nor a readable archive: %w", path, err)
 	}
 	_, err = os.Stat(archive.FinalFile(path, a.Last()))
-	s.Archive, s.archive, s.First, s.Height, s.Final = true, a, a.First(), a.Last(), err == nil
+	s.Archive = true
+	s.archive = a
+	s.First = a.First()
+	s.Height = a.Last()
+	s.Final = err == nil
 	g, err := genesis.Read(a.GenesisFile())
 	if err != nil {
 		return nil, nil, err

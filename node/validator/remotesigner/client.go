@@ -195,7 +195,9 @@ func (c *Client) use(link *connection) (busy <-chan struct{}) {
 	if c.active != nil {
 		return c.changed
 	}
-	c.active, c.refused, c.logged = link, nil, nil
+	c.active = link
+	c.refused = nil
+	c.logged = nil
 	c.change()
 	return nil
 }
@@ -308,7 +310,10 @@ func (c *Client) drop(link *connection, cause error) {
 	if c.running.Err() == nil {
 		c.Log.Warn("remote signer disconnected", "signer", c.active.other, "reason", cause)
 	}
-	c.active, c.refused, c.logged, c.disconnectedAt = nil, nil, nil, time.Now()
+	c.active = nil
+	c.refused = nil
+	c.logged = nil
+	c.disconnectedAt = time.Now()
 	c.change()
 }
 
@@ -323,7 +328,9 @@ func (c *Client) change() {
 func (c *Client) current(ctx context.Context, keepWaiting bool) (*connection, error) {
 	for {
 		c.mu.Lock()
-		active, refused, changed := c.active, c.refused, c.changed
+		active := c.active
+		refused := c.refused
+		changed := c.changed
 		c.mu.Unlock()
 		if active != nil {
 			return active, nil

@@ -49,7 +49,9 @@ func refused(t *testing.T, what string, err error, says string) {
 // A key moves to one machine, with what it signed, and whoever tries it in another way is told.
 func TestMoves(t *testing.T) {
 	dir := t.TempDir()
-	old, next, third := Home(filepath.Join(dir, "old")), Home(filepath.Join(dir, "next")), Home(filepath.Join(dir, "third"))
+	old := Home(filepath.Join(dir, "old"))
+	next := Home(filepath.Join(dir, "next"))
+	third := Home(filepath.Join(dir, "third"))
 	before := must(Init(old, nil, nil, Unknown))(t)
 	if err := signAt(t, old, 7, 1); err != nil {
 		t.Fatal(err)

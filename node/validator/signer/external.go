@@ -17,8 +17,13 @@ import (
 func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.address, s.public, s.Lost, s.KeyReplaced = nil, key, false, false
-	s.chain, s.validators, s.round = c.Chain, c.Validators, c.Round
+	s.address = nil
+	s.public = key
+	s.Lost = false
+	s.KeyReplaced = false
+	s.chain = c.Chain
+	s.validators = c.Validators
+	s.round = c.Round
 	if err := s.openHold(); err != nil {
 		return err
 	}

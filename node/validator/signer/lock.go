@@ -79,7 +79,9 @@ func (s *Signer) approve(r Request, previous HRS) error {
 			return err
 		}
 	}
-	next.Request, next.Previous, next.Lock = r, previous, r.lockAfter(next.Lock)
+	next.Request = r
+	next.Previous = previous
+	next.Lock = r.lockAfter(next.Lock)
 	if next.Lock != nil && s.view.locked.HasHeader(next.Lock.ID.PartSetHeader) {
 		next.Parts = s.view.locked
 	}

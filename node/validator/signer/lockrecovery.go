@@ -76,7 +76,9 @@ func (s *Signer) requestOf(m signedVote) (Request, bool) {
 		return Request{}, false
 	}
 	r, parts := Request{HRS: m.at, Time: v.Timestamp}, v.BlockID.GetPartSetHeader()
-	r.BlockID.Hash, r.BlockID.PartSetHeader.Total, r.BlockID.PartSetHeader.Hash = v.BlockID.GetHash(), parts.Total, parts.Hash
+	r.BlockID.Hash = v.BlockID.GetHash()
+	r.BlockID.PartSetHeader.Total = parts.Total
+	r.BlockID.PartSetHeader.Hash = parts.Hash
 	return r, true
 }
 
@@ -91,7 +93,9 @@ func (s *Signer) adopt(m signedVote) {
 		*l = lockState{}
 	}
 	*l = lockState{LockRecord: l.LockRecord}
-	l.Request, l.Previous, l.Lock = r, r.HRS, r.lockAfter(l.Lock)
+	l.Request = r
+	l.Previous = r.HRS
+	l.Lock = r.lockAfter(l.Lock)
 	if l.Lock != nil && !l.Parts.HasHeader(l.Lock.ID.PartSetHeader) {
 		l.Parts = nil
 	}

@@ -58,7 +58,9 @@ func (l *loggedLock) visit(m *cmtcons.WALMessage, nested bool) {
 	if nested {
 		return
 	}
-	height, step, timeout := l.last.Height, m.GetEventDataRoundState(), m.GetTimeoutInfo()
+	height := l.last.Height
+	step := m.GetEventDataRoundState()
+	timeout := m.GetTimeoutInfo()
 	ended, message := m.GetEndHeight().GetHeight(), m.GetMsgInfo().GetMsg()
 	switch own, vote := l.own.candidate(m), message.GetVote().GetVote(); {
 	case 0 < ended && ended < height-1, 0 < step.GetHeight() && step.Height < height:

@@ -23,7 +23,9 @@ func PauseRestored(file string) error {
 	if h == nil || h.Height == 0 || h.Reason == FirstBlockReason || h.Reason == unseenReason {
 		return atomicfile.WriteFile(file, 0o600, []byte(restoredMarker))
 	}
-	h.Restored, h.Waiting, h.Resumed = true, 0, 0
+	h.Restored = true
+	h.Waiting = 0
+	h.Resumed = 0
 	return h.write(file)
 }
 

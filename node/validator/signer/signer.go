@@ -162,7 +162,9 @@ func (s *Signer) openHold() (err error) {
 func (s *Signer) Open(c Consensus) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.chain, s.validators, s.round = c.Chain, c.Validators, c.Round
+	s.chain = c.Chain
+	s.validators = c.Validators
+	s.round = c.Round
 	if err := s.openHold(); err != nil {
 		return err
 	}
@@ -343,7 +345,9 @@ func (s *Signer) SeeCommits(from, to int64) {
 // raise saves a signature as the last-sign state. The caller must hold mu.
 func (s *Signer) raise(to signedVote) error {
 	record := &s.file.LastSignState
-	record.Height, record.Round, record.Step = to.at.Height, to.at.Round, to.at.Step
+	record.Height = to.at.Height
+	record.Round = to.at.Round
+	record.Step = to.at.Step
 	record.Signature, record.SignBytes = to.signature, to.bytes
 	if err := s.syncWALDir(); err != nil {
 		return err

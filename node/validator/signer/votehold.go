@@ -103,7 +103,10 @@ func (s *Signer) holdFor(height int64, reason string) {
 		if s.hold.Height >= height {
 			return
 		}
-		h.Waiting, h.Resumed, h.Recorded, logged = s.hold.Waiting, s.hold.Resumed, s.hold.Recorded, !s.hold.overridden()
+		h.Waiting = s.hold.Waiting
+		h.Resumed = s.hold.Resumed
+		h.Recorded = s.hold.Recorded
+		logged = !s.hold.overridden()
 	}
 	s.hold = &h
 	if !logged && !h.overridden() {

@@ -29,7 +29,9 @@ func readDamage(files []string, own ownRecords) (d walDamage, err error) {
 	visit := func(message *cmtcons.WALMessage, nested bool) {
 		if end := message.GetEndHeight(); end != nil {
 			if end.Height > 0 && !nested { // each new file may begin with height 0
-				sinceMarker, sinceOwn, d.gap = false, false, false
+				sinceMarker = false
+				sinceOwn = false
+				d.gap = false
 				clear(seen)
 			}
 			return
@@ -39,7 +41,9 @@ func readDamage(files []string, own ownRecords) (d walDamage, err error) {
 			d.gap = d.gap || sinceOwn && !nested
 			return
 		}
-		seen[string(m.signature)], sinceOwn, d.gap = true, false, false
+		seen[string(m.signature)] = true
+		sinceOwn = false
+		d.gap = false
 		if sinceMarker && (m.at.Step == StepPrecommit || m.at.Round > 0) {
 			d.incomplete = max(d.incomplete, m.at.Height)
 		}

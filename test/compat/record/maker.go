@@ -192,7 +192,9 @@ func (m *maker) start() {
 	must(err)
 	defer log.Close()
 	m.node = exec.Command(m.program, "start", "--home", m.home())
-	m.node.Env, m.node.Stdout, m.node.Stderr = []string{"HOME=" + m.dir}, log, log
+	m.node.Env = []string{"HOME=" + m.dir}
+	m.node.Stdout = log
+	m.node.Stderr = log
 	must(m.node.Start())
 	until("the node is ready", func() bool {
 		answer, err := m.try("ledger_status")

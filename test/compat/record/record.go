@@ -130,7 +130,10 @@ const sampleEvery = 12
 // record queries all APIs. It omits responses that depend on the clock, such as ledger_status and /status.
 func (m *maker) record() {
 	out := m.recording
-	out.Height, out.Admins, out.Hold, out.Proposal = m.height(), map[string]string{}, m.hold, m.proposal
+	out.Height = m.height()
+	out.Admins = map[string]string{}
+	out.Hold = m.hold
+	out.Proposal = m.proposal
 	for _, bank := range banks {
 		out.Admins[bank] = m.address(bank)
 	}

@@ -34,7 +34,9 @@ func (m *maker) recordSuccessor() {
 	m.start()
 	var account struct{ NextNonce uint64 } // the predecessor continued after the exported block
 	m.call(&account, "ledger_getAccount", m.address("alice"))
-	m.nonces, m.sent, m.proposal = map[string]uint64{"alice": account.NextNonce}, nil, 0
+	m.nonces = map[string]uint64{"alice": account.NextNonce}
+	m.sent = nil
+	m.proposal = 0
 	m.pay("on the successor")
 	m.waitIdle()
 	m.recording.Successor = &homes.Recording{APIKey: m.apiKey, Passphrase: passphrase, Height: m.height()}

@@ -68,7 +68,9 @@ func TestCommandRules(t *testing.T) {
 		}
 	}
 	now := old
-	now.ExitCodes, now.Variables, now.Commands = map[int]string{1: "usage", 2: "failed"}, nil, maps.Clone(old.Commands)
+	now.ExitCodes = map[int]string{1: "usage", 2: "failed"}
+	now.Variables = nil
+	now.Commands = maps.Clone(old.Commands)
 	do := now.Commands["p do"]
 	do.Flags = maps.Clone(do.Flags)
 	delete(do.Flags, "key")

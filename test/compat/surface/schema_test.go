@@ -115,9 +115,15 @@ func alternatives(schema object) (rest object, list []any) {
 // received one that knew it.
 func (c *comparison) choices(place string, was, is []any, d direction, strict bool) []string {
 	var changes []string
-	each, others, document, verb := was, is, c.old, "no longer takes"
+	each := was
+	others := is
+	document := c.old
+	verb := "no longer takes"
 	if d == received {
-		each, others, document, verb = is, was, c.now, "may now be"
+		each = is
+		others = was
+		document = c.now
+		verb = "may now be"
 	}
 	for _, one := range each {
 		var nearest []string // the changes of the alternative that is meant

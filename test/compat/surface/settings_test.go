@@ -141,7 +141,9 @@ sha256 = "%s"
 	}
 
 	dir := t.TempDir()
-	account, reference, from := crypto.Address{19: 1}, "INV-1", ledger.Height(5)
+	account := crypto.Address{19: 1}
+	reference := "INV-1"
+	from := ledger.Height(5)
 	err = errors.Join(os.WriteFile(filepath.Join(dir, "secret"), []byte("0123456789abcdef\n"), 0o600),
 		os.WriteFile(filepath.Join(dir, "webhooks.toml"), fmt.Appendf(nil, `
 [[webhook]]

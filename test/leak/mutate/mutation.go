@@ -104,10 +104,14 @@ func (m mutation) insertions(source string) ([]insertion, error) {
 	if !ok {
 		return nil, fmt.Errorf("unknown verb %q", m.verb)
 	}
-	code, from, to := m.code, 0, len(m.code)
+	code := m.code
+	from := 0
+	to := len(m.code)
 	if before, rest, marked := strings.Cut(m.code, "«"); marked {
 		part, after, _ := strings.Cut(rest, "»")
-		code, from, to = before+part+after, len(before), len(before+part)
+		code = before + part + after
+		from = len(before)
+		to = len(before + part)
 	}
 	if n := strings.Count(source[start:end], code); n != 1 {
 		return nil, fmt.Errorf("the function contains the code %d times instead of once: update the table", n)

@@ -60,7 +60,9 @@ func (w write) apply(content []byte) []byte {
 }
 
 func (f *file) write(w write) {
-	f.data, f.pending, f.modified = w.apply(f.data), append(f.pending, w), time.Now()
+	f.data = w.apply(f.data)
+	f.pending = append(f.pending, w)
+	f.modified = time.Now()
 }
 
 // persist makes the given writes durable, and forgets all pending ones.

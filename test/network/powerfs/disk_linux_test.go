@@ -38,8 +38,12 @@ func TestOutcomesOfReplacingAFile(t *testing.T) {
 }
 
 func replaceAndCut(t *testing.T, steps string, kind loss, seed uint64) string {
-	root, old, next := newFile(syscall.S_IFDIR|0o700), newFile(syscall.S_IFREG|0o600), newFile(syscall.S_IFREG|0o600)
-	root.entries["file"], old.data, old.durable = old, []byte("old"), []byte("old")
+	root := newFile(syscall.S_IFDIR | 0o700)
+	old := newFile(syscall.S_IFREG | 0o600)
+	next := newFile(syscall.S_IFREG | 0o600)
+	root.entries["file"] = old
+	old.data = []byte("old")
+	old.durable = []byte("old")
 	d := disk{pending: []change{{{root, "temporary"}: next}}}
 	actions := map[string]func(){
 		"write":     func() { next.write(write{0, []byte("ab")}) },

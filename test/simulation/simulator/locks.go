@@ -29,7 +29,9 @@ func (r *round) proposedBy(m *member) bool { return bytes.Equal(r.proposer(0), m
 // lockedRestart locks one validator and keeps the height undecided. It restarts that validator, often after a flood has
 // displaced its WAL, and then offers it other blocks.
 func (w *world) lockedRestart() {
-	victim, firstRound, flood := oneOf(w.dice, w.honest...), w.Int32N(2), w.chance(50)
+	victim := oneOf(w.dice, w.honest...)
+	firstRound := w.Int32N(2)
+	flood := w.chance(50)
 	stuck := w.chance(30) // the victim stays in the round of its lock
 	a := w.attack(func(r *round, m *member) view {
 		v := undecided
@@ -143,7 +145,9 @@ func (w *world) rivalLocks() {
 	var start position
 	a := w.attack(func(r *round, m *member) view {
 		if first == nil && w.faultyMember(r.proposer(2)) != nil {
-			first, second, start = w.honestProposer(r, 0), w.honestProposer(r, 1), r.position
+			first = w.honestProposer(r, 0)
+			second = w.honestProposer(r, 1)
+			start = r.position
 		}
 		v := undecided
 		switch {

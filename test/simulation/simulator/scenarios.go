@@ -168,7 +168,9 @@ func (w *world) runTwins() {
 	for side := range 2 {
 		twin := *w.faulty[0]
 		twin.name += strconv.Itoa(side + 1)
-		twin.home, twin.side, twin.stayDown = w.twinHome(w.faulty[0], w.honest[side]), side, false
+		twin.home = w.twinHome(w.faulty[0], w.honest[side])
+		twin.side = side
+		twin.stayDown = false
 		w.twins = append(w.twins, &twin)
 	}
 	w.honest[0].side = 1 // each twin needs a peer to finish block sync

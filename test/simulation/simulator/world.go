@@ -44,8 +44,12 @@ func profileOf(seed uint64) profile {
 
 func (p profile) configure(_ int, c *config.Config) {
 	const smallest = 1 << 20
-	c.State.CacheBytes, c.State.BufferBytes, c.Admission.SignerCacheBytes = smallest, smallest, smallest
-	c.Explorer.Listen, c.Metrics.Listen, c.Snapshot.Interval = "", "", 0
+	c.State.CacheBytes = smallest
+	c.State.BufferBytes = smallest
+	c.Admission.SignerCacheBytes = smallest
+	c.Explorer.Listen = ""
+	c.Metrics.Listen = ""
+	c.Snapshot.Interval = 0
 	t := &c.Consensus
 	t.HeartbeatInterval = time.Second
 	if !p.defaultTimeouts {

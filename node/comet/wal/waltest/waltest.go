@@ -12,7 +12,9 @@ import (
 // repeatedly to measure the heap, so no other test may run in parallel.
 func LimitHeap(t *testing.T, limitBytes int64, f func()) {
 	t.Helper()
-	before, done, peak := liveBytes(), make(chan struct{}), make(chan int64)
+	before := liveBytes()
+	done := make(chan struct{})
+	peak := make(chan int64)
 	go func() {
 		for most := before; ; most = max(most, liveBytes()) {
 			select {
