@@ -14,8 +14,8 @@ var (
 	aliceAddress = crypto.Address{0xa1}
 )
 
-// registryState has the members bank, a registrar, and desk, which is none, and
-// an account of bank's, which change prepares.
+// registryState returns a state with two members: bank, which is a registrar, and desk, which is not. The change
+// callback edits an account that bank sponsors.
 func registryState(t testing.TB, change func(*Account)) MapState {
 	t.Helper()
 	state := MapState{KeyParams: encodeParams(DefaultParams())}
@@ -47,8 +47,8 @@ func openState(t testing.TB, r Reader) *state {
 
 func as(status AccountStatus) func(*Account) { return func(a *Account) { a.Status = status } }
 
-// TestFreezesCombine: each party lifts what it froze itself, from every status.
-func TestFreezesCombine(t *testing.T) {
+// From every account status, the registrar and the network can each lift only their own freeze.
+func TestRegistrarAndNetworkFreezesAreIndependent(t *testing.T) {
 	type result struct {
 		code Code
 		to   AccountStatus
@@ -102,9 +102,8 @@ func TestFreezesCombine(t *testing.T) {
 	}
 }
 
-// TestNetworkFreezesAnybody: also a registrar's own admin account, and accounts
-// without a member; not what is not there.
-func TestNetworkFreezesAnybody(t *testing.T) {
+// The network can freeze even a registrar's admin account or an unsponsored account.
+func TestNetworkCanFreezeAnyExistingAccount(t *testing.T) {
 	s := openState(t, registryState(t, func(a *Account) { a.Member = crypto.Address{} }))
 	for _, a := range []crypto.Address{aliceAddress, bankAddress} {
 		if code := s.freezeByNetwork(AccountStatus.Frozen, CodeAccountFrozen, Event{Account: a}); code != Applied || s.err != nil {
@@ -121,8 +120,7 @@ func TestNetworkFreezesAnybody(t *testing.T) {
 	}
 }
 
-// TestRegistrarPrecedence: of several refusals that fit, the one is given that
-// is checked first.
+// If a registrar's operation fails several checks, the first check determines the code.
 func TestRegistrarPrecedence(t *testing.T) {
 	bad := func(change func(*Account)) func(*Account) {
 		return func(a *Account) { a.Balances, a.Holds = 1, 1; change(a) }
@@ -173,9 +171,8 @@ func TestRegistrarPrecedence(t *testing.T) {
 	}
 }
 
-// TestOrphans: an account whose member was removed is adopted as it is; one
-// whose member is only suspended is not.
-func TestOrphans(t *testing.T) {
+// Adoption changes only the account's sponsor. An account of a suspended member cannot be adopted.
+func TestOnlyAccountsOfRemovedMembersCanBeAdopted(t *testing.T) {
 	for status, want := range map[MemberStatus]Code{MemberActive: CodeAccountExists, MemberSuspended: CodeAccountExists, MemberRemoved: Applied} {
 		state := registryState(t, func(a *Account) {
 			*a = Account{Status: StatusFrozenByBoth, Member: deskAddress, Window: Window{Next: 4}, Balances: 2, Holds: 1}
@@ -195,8 +192,8 @@ func TestOrphans(t *testing.T) {
 	}
 }
 
-// TestRegistrarMachineErrors: what cannot be read is an error, and no verdict.
-func TestRegistrarMachineErrors(t *testing.T) {
+// A failed state read returns an error, not a result code.
+func TestRegistrarReadFailuresAreErrors(t *testing.T) {
 	records := registryState(t, func(a *Account) { a.Member = deskAddress })
 	operations := []Operation{&AdmitAccount{aliceAddress}, &AdmitAccount{crypto.Address{9}}, &FreezeAccount{Account: aliceAddress}, &UnfreezeAccount{Account: aliceAddress}, &CloseAccount{aliceAddress}}
 	for _, key := range []string{prefixMember, prefixAccount, prefixAsset, string(KeyMember(deskAddress))} {
@@ -220,8 +217,7 @@ func TestRegistrarMachineErrors(t *testing.T) {
 	}
 }
 
-// TestListTexts: the lists in events have one form each.
-func TestListTexts(t *testing.T) {
+func TestEventListsParseOnlyInCanonicalForm(t *testing.T) {
 	const a, b = "0x00000000000000000000000000000000000000aa", "0x00000000000000000000000000000000000000ab"
 	many := ""
 	for i := range MaxAuthorityKeys + 1 {

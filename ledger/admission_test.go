@@ -10,10 +10,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// TestAdmissionsFitTheirBlock: of a block that is accepted no admission is
-// refused for want of room, under either policy, whatever payments create
-// beside it.
-func TestAdmissionsFitTheirBlock(t *testing.T) {
+// In a block that passes BlockCheck, no admission fails with newAccountLimit. This holds under both account
+// policies, even if payments also create accounts.
+func TestAdmissionsInAValidBlockStayWithinTheLimit(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		policy := rapid.SampledFrom([]ledger.AccountPolicy{ledger.PolicyOpen, ledger.PolicyAdmitted}).Draw(rt, "policy")
 		g := ledgertest.MemberGenesis(policy, "alice")
@@ -57,8 +56,7 @@ func TestAdmissionsFitTheirBlock(t *testing.T) {
 	})
 }
 
-// TestRotatedKeysSignBothSchemes: after a rotation the new keys act through both
-// native schemes, and the old one through none.
+// After a key rotation, the new keys can sign with both native schemes, and the old key with neither.
 func TestRotatedKeysSignBothSchemes(t *testing.T) {
 	for _, scheme := range []ledger.Scheme{ledger.SchemeTypedData, ledger.SchemeBodyHash} {
 		c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice"))

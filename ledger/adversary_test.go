@@ -12,10 +12,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// TestNobodyElseSpends lets an adversary with a key and an account change the
-// transactions of others in every way it can think of. The victims' nonces
-// stay unspent, and nothing of theirs moves.
-func TestNobodyElseSpends(t *testing.T) {
+// An attacker with a valid account modifies other accounts' transactions. The victims' nonces and balances must not
+// change.
+func TestTamperedTransactionsSpendNoFundsOrNonces(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyOpen, "alice", "bob", "mallory"))
 		victim := victimTx(rt, c)
@@ -67,7 +66,7 @@ func victimTx(rt *rapid.T, c *ledgertest.Chain) *ledger.Tx {
 	return tx
 }
 
-// mutate is one attempt on the victims' transaction.
+// mutate returns a randomly tampered copy of the victims' transaction.
 func mutate(rt *rapid.T, c *ledgertest.Chain, victim *ledger.Tx) []byte {
 	attempts := []string{"bytes", "cut", "insert", "wrap"}
 	if victim.Envelope == ledger.EnvelopeNative {
@@ -135,7 +134,7 @@ func changeField(rt *rapid.T, body *ledger.Body) {
 	}
 }
 
-// malloryTakes is mallory's own transaction in which the victims pay.
+// malloryTakes returns a body that mallory sends and that debits the victims.
 func malloryTakes(c *ledgertest.Chain, victim *ledger.Tx) ledger.Body {
 	mallory := ledgertest.Address("mallory")
 	leg := ledger.Leg{From: victim.Sender, To: mallory, Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(9)}

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestLegsAddUp(t *testing.T) {
+func TestAllowanceLimitsTheSumOfAllLegs(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	s.want(ledger.CodeExceedsAllowance, "bob", debiting(60, 41))
@@ -26,7 +26,7 @@ func TestLegsAddUp(t *testing.T) {
 	}
 }
 
-func TestTransactionsOfOneBlockAddUp(t *testing.T) {
+func TestAllowanceLimitsTheSumWithinABlock(t *testing.T) {
 	s := newScene(t)
 	debit := ledgertest.Sent{By: "bob", Op: debiting(40)}
 	got := s.Block(t, ledgertest.Sent{By: "alice", Op: granting(100)}, debit, debit, debit, ledgertest.Sent{By: "alice", Op: revoking()}, debit)
@@ -115,7 +115,7 @@ func TestChangeToAnExhaustedOneOffAllowanceEndsIt(t *testing.T) {
 	s.wantRecords("allowance", 0)
 }
 
-func TestSpenderCanDoNothingElse(t *testing.T) {
+func TestAllowanceGrantsNoOtherRights(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	s.do("issuer", granting(100, toIssue, ofBond))

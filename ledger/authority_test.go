@@ -31,8 +31,7 @@ func firmChain(t testing.TB, weights []uint32, threshold uint64) *ledgertest.Cha
 	return ledgertest.NewChain(t, g)
 }
 
-// firmVerdict is what becomes of a transfer of the firm that the keys in set
-// signed.
+// firmVerdict returns the result code of a transfer from the firm, signed by the keys in the bit mask set.
 func firmVerdict(t testing.TB, c *ledgertest.Chain, set uint, scheme ledger.Scheme) ledger.Code {
 	t.Helper()
 	firm := ledgertest.Address("firm")
@@ -54,9 +53,9 @@ func firmVerdict(t testing.TB, c *ledgertest.Chain, set uint, scheme ledger.Sche
 	return code
 }
 
-// TestMinimalSets: exactly the minimal sets of keys act, whatever the weights
-// and the threshold.
-func TestMinimalSets(t *testing.T) {
+// For any weights and threshold, a set of signers is accepted only if it meets the threshold and has no redundant
+// key.
+func TestOnlyMinimalKeySetsAuthorise(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		weights := rapid.SliceOfN(rapid.Uint32Range(1, 5), 2, 5).Draw(rt, "weights")
 		var sum uint64
@@ -89,8 +88,7 @@ func TestMinimalSets(t *testing.T) {
 	})
 }
 
-// TestSixteenKeys: the most keys, the greatest weights, all needed.
-func TestSixteenKeys(t *testing.T) {
+func TestSixteenKeysOfMaximumWeightAreAllRequired(t *testing.T) {
 	weights := slices.Repeat([]uint32{1<<32 - 1}, ledger.MaxAuthorityKeys)
 	c := firmChain(t, weights, uint64(len(weights))*(1<<32-1))
 	all := uint(1<<len(weights) - 1)
@@ -133,8 +131,8 @@ func manyPayers(t testing.TB, payers, legs int, scheme ledger.Scheme) (*ledgerte
 	return c, tx
 }
 
-// TestGreatestTransaction: 64 signers, 4096 legs.
-func TestGreatestTransaction(t *testing.T) {
+// The limits are 64 signers and 4096 legs.
+func TestTransactionWithMaximumSignersAndLegs(t *testing.T) {
 	for _, scheme := range []ledger.Scheme{ledger.SchemeTypedData, ledger.SchemeBodyHash} {
 		c, tx := manyPayers(t, ledger.MaxSignatures, ledger.MaxLegs, scheme)
 		if len(tx.Raw) > ledger.MaxTxBytes {
@@ -147,9 +145,8 @@ func TestGreatestTransaction(t *testing.T) {
 	}
 }
 
-// TestOnePayerMissing: of 64 payers one does not sign, or one signs in
-// another's place.
-func TestOnePayerMissing(t *testing.T) {
+// A transfer is unauthorized if any payer's signature is missing or replaced by a stranger's.
+func TestEveryPayerMustSign(t *testing.T) {
 	c, tx := manyPayers(t, 8, 16, ledger.SchemeBodyHash)
 	for i := range tx.Signatures {
 		without := slices.Delete(slices.Clone(tx.Signatures), i, i+1)

@@ -53,7 +53,7 @@ func benchBlock(net *ledger.Network, addresses []crypto.Address, nonces map[cryp
 	return txs
 }
 
-// benchSignature has the right form and is nobody's.
+// benchSignature is a well-formed placeholder signature.
 var benchSignature = func() (s crypto.Signature) { s[31], s[63] = 1, 1; return s }()
 
 // BenchmarkApply applies blocks of 10,000 single transfers on 100,000 accounts
@@ -91,8 +91,8 @@ func BenchmarkApply(b *testing.B) {
 	b.ReportMetric(float64(transfers)/b.Elapsed().Seconds(), "transfers/s")
 }
 
-// BenchmarkTypedDataDigest is what admission computes of every transaction
-// that a wallet signed, beside recovering the signer.
+// BenchmarkTypedDataDigest measures the EIP-712 digest, which mempool admission computes for every wallet-signed
+// transaction.
 func BenchmarkTypedDataDigest(b *testing.B) {
 	net := goldenNet(b)
 	for _, legs := range []int{1, 100, ledger.MaxLegs} {
@@ -111,7 +111,7 @@ func BenchmarkTypedDataDigest(b *testing.B) {
 	}
 }
 
-// BenchmarkDecode is admission's first step.
+// BenchmarkDecode measures decoding, the first step of mempool admission.
 func BenchmarkDecode(b *testing.B) {
 	net := goldenNet(b)
 	tx, _ := ledger.Sign(net, goldenBodies(net)[0].body, ledger.SchemeTypedData, ledgertest.Key("alice"))
@@ -123,8 +123,8 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-// BenchmarkGreatest judges and applies one transaction of 64 signers and 4096
-// legs whose signers are recovered: the worst that one transaction may cost.
+// BenchmarkGreatest validates and applies the most expensive transaction, with 64 signers and 4096 legs. Signer
+// recovery is excluded.
 func BenchmarkGreatest(b *testing.B) {
 	c, tx := manyPayers(b, ledger.MaxSignatures, ledger.MaxLegs, ledger.SchemeBodyHash)
 	b.ReportAllocs()

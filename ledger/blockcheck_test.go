@@ -13,8 +13,8 @@ import (
 // blockLimitCodes are what TestBlockLimits and TestBlockDuplicates produce.
 var blockLimitCodes = []ledger.Code{ledger.CodeBlockLimit, ledger.CodeDuplicateNonce}
 
-// TestBlockLimits fills a block to each of its caps: what does not fit is
-// refused, what is smaller still fits.
+// TestBlockLimits fills a block to each of its limits. A transaction that exceeds the limit is rejected, and a
+// smaller one still fits.
 func TestBlockLimits(t *testing.T) {
 	small := func(c *ledgertest.Chain, nonce ledger.Nonce) *ledger.Tx {
 		return cancel(t, c, "payer 0", nonce)
@@ -88,8 +88,8 @@ func cancel(t testing.TB, c *ledgertest.Chain, name string, nonce ledger.Nonce) 
 	return tx
 }
 
-// TestBlockDuplicates: the second of a pair is the fault of a proposal, also
-// when the two are the same bytes; a refused one leaves no trace in the check.
+// A proposed block is invalid at the second use of a nonce, even if both transactions are identical. A rejected
+// transaction does not change the BlockCheck.
 func TestBlockDuplicates(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob"))
 	a0 := cancel(t, c, "alice", 0)
@@ -120,9 +120,8 @@ func TestBlockDuplicates(t *testing.T) {
 	}
 }
 
-// TestBlockNewAccounts: a block that could create more accounts than one may is
-// refused before anybody's nonce is spent on it. What would alone create too
-// many stands in any block, and is refused there.
+// A block that could create too many accounts is rejected before it spends any nonce. A transaction that exceeds the
+// limit on its own can be included, and fails when executed.
 func TestBlockNewAccounts(t *testing.T) {
 	pay := func(c *ledgertest.Chain, from string, nonce ledger.Nonce, to ...string) *ledger.Tx {
 		op := &ledger.Transfer{}
@@ -151,10 +150,10 @@ func TestBlockNewAccounts(t *testing.T) {
 		tx   *ledger.Tx
 		want ledger.Code
 	}{
-		{pay(c, "alice", 0, "x", "bob", "y", "x", "alice", "y"), ledger.Applied}, // two
+		{pay(c, "alice", 0, "x", "bob", "y", "x", "alice", "y"), ledger.Applied}, // two new accounts
 		{pay(c, "bob", 0, "v", "w"), ledger.CodeBlockLimit},
-		{pay(c, "bob", 1, "p", "q", "r", "s"), ledger.Applied}, // never
-		{pay(c, "bob", 0, "x"), ledger.Applied},                // the third, as far as one can tell before
+		{pay(c, "bob", 1, "p", "q", "r", "s"), ledger.Applied}, // over the limit on its own, so not counted
+		{pay(c, "bob", 0, "x"), ledger.Applied},                // x is counted again, as the third
 		{pay(c, "bob", 2, "y"), ledger.CodeBlockLimit},
 		{pay(c, "bob", 3, "alice"), ledger.Applied},
 	} {
@@ -184,9 +183,8 @@ func TestBlockNewAccounts(t *testing.T) {
 	}
 }
 
-// TestNobodyElseLosesANonce: whatever a proposer puts into a block that is
-// accepted, newAccountLimit meets only who alone creates too many.
-func TestNobodyElseLosesANonce(t *testing.T) {
+// In a valid block, a transaction fails with newAccountLimit only if it exceeds the limit on its own.
+func TestProposerCannotWasteNoncesOnTheAccountLimit(t *testing.T) {
 	people := []string{"alice", "bob", "carol"}
 	rapid.Check(t, func(rt *rapid.T) {
 		g := ledgertest.Genesis(ledger.PolicyOpen, people...)
@@ -223,9 +221,8 @@ func TestNobodyElseLosesANonce(t *testing.T) {
 	})
 }
 
-// TestProposalsWeighTheirActions: a proposal counts as many legs as it has
-// actions, one for each alike, so that a block's cap bounds what it costs.
-func TestProposalsWeighTheirActions(t *testing.T) {
+// Counting actions as legs lets the block's leg limit bound the cost of proposals.
+func TestEachProposalActionCountsAsOneLeg(t *testing.T) {
 	g := ledgertest.CouncilGenesis(million)
 	g.Params.MaxBlockLegs = ledger.MaxLegs
 	c := ledgertest.NewCouncilOf(t, g)

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// byteCorruptions spoil the bytes rather than the fields.
+// byteCorruptions returns corruptions of the raw encoding, rather than of individual fields.
 func byteCorruptions(raw []byte) map[string]struct {
 	raw  []byte
 	want ledger.Code
@@ -18,7 +18,7 @@ func byteCorruptions(raw []byte) map[string]struct {
 		want ledger.Code
 	}
 	retyped := func(b byte) []byte { r := bytes.Clone(raw); r[0] = b; return r }
-	head := int(raw[1]) - 0xf7 // a long list: the length of its length
+	head := int(raw[1]) - 0xf7 // size of the length field of a long RLP list
 	padded := slices.Concat([]byte{0x54, raw[1] + 1, 0}, raw[2:])
 	return map[string]c{
 		"empty":                     {nil, ledger.CodeMalformed},
@@ -65,9 +65,8 @@ func TestByteCorruptions(t *testing.T) {
 	}
 }
 
-// TestEveryBitCounts flips every bit of a valid transaction: none of the
-// results may be applied or spend the nonce.
-func TestEveryBitCounts(t *testing.T) {
+// A transaction with one flipped bit must neither be applied nor spend the nonce.
+func TestAnyFlippedBitInvalidatesATransaction(t *testing.T) {
 	c, fields := valid(t)
 	raw := envelope(t, fields)
 	for i := range len(raw) * 8 {

@@ -17,9 +17,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestFormatsOrderOfChecks: the table of refusals in docs/FORMATS.md has a row
-// for every operation and action, in the order of their numbers, with the codes
-// in the order in which its code can return them.
+// The table of refusals in docs/FORMATS.md must have one row per operation and action, in numerical order. Each row
+// lists the result codes in the order in which the source checks them.
 func TestFormatsOrderOfChecks(t *testing.T) {
 	rows := tableOf(t, "| operation | order |")
 	checks := map[string]string{}
@@ -56,11 +55,11 @@ func TestFormatsOrderOfChecks(t *testing.T) {
 	}
 }
 
-// cannotCome lists codes that the code of an operation shares with others, and
-// that this one never returns.
+// cannotCome lists, by operation, the result codes that appear in shared functions but are unreachable for that
+// operation.
 var cannotCome = map[string][]string{
-	"action suspendMember":   {"203"},        // who is not active needs no node
-	"action reinstateMember": {"189", "190"}, // it adds to those that remain
+	"action suspendMember":   {"203"},        // an inactive member needs no node
+	"action reinstateMember": {"189", "190"}, // reinstating only adds an active member
 	"action removeMember":    {"203"},
 	"action setRoles":        {"189"}, // no status changes
 	"action setPower":        {"189"},
@@ -70,8 +69,7 @@ var cannotCome = map[string][]string{
 
 var checkOrRow = regexp.MustCompile(`\*(\w+)\*|\b\d{3}\b`)
 
-// expandChecks lists the codes of a row, those of the rows that it names among
-// them, each where it comes first.
+// expandChecks returns a row's codes in order of first appearance, expanding references to other rows.
 func expandChecks(t *testing.T, rows map[string]string, row string) (codes []string) {
 	t.Helper()
 	for _, m := range checkOrRow.FindAllStringSubmatch(row, -1) {
@@ -97,10 +95,8 @@ func firstOfEach(list []string) (out []string) {
 	return out
 }
 
-// ladders is the source of the ledger, in which one can read which codes a
-// function can return, in the order of the text. What it reads is a ladder of
-// checks: it follows calls to where codes are returned, and takes a code that
-// is handed to a function, or a check that is, for what they are there.
+// ladders analyses the ledger's source to list the result codes that a function can return, in source order. It
+// follows calls, and resolves codes and check functions that are passed as arguments.
 type ladders struct {
 	scope *types.Scope
 	info  *types.Info
@@ -129,7 +125,7 @@ func readLadders(t *testing.T) *ladders {
 		}
 		parsed = append(parsed, f)
 	}
-	// Other packages are not read, and what is of their types stays unknown.
+	// Imports are not loaded, so ignore the errors about their unknown types.
 	config := types.Config{Error: func(error) {}}
 	pkg, _ := config.Check("ledger", files, parsed, l.info)
 	l.scope = pkg.Scope()
@@ -143,7 +139,7 @@ func readLadders(t *testing.T) *ladders {
 	return l
 }
 
-// of lists the codes that a method can return, each where it comes first.
+// of returns the codes that a method can return, in order of first appearance.
 func (l *ladders) of(t *testing.T, typeName, method string) []string {
 	t.Helper()
 	pointer := types.NewPointer(l.scope.Lookup(typeName).Type())
@@ -157,10 +153,10 @@ func (l *ladders) of(t *testing.T, typeName, method string) []string {
 	return firstOfEach(r.codes)
 }
 
-// given is what a parameter stands for where its function is called.
+// given is the argument bound to a parameter at a call site.
 type given struct {
 	value ast.Expr
-	names map[types.Object]given // of the caller
+	names map[types.Object]given // the caller's own parameter bindings
 }
 
 type ladderReader struct {
@@ -184,13 +180,14 @@ func (r *ladderReader) read(node ast.Node, names map[types.Object]given) {
 				r.result(result, names)
 			}
 		case *ast.FuncLit:
-			return false // it is read where it is called
+			return false // analysed at its call site
 		}
 		return true
 	})
 }
 
-// answersItself: a check whose own code is replaced: if …; … { return CodeX }.
+// answersItself reports whether s has the form `if …; … { return CodeX }`, which replaces the code of the check that
+// it calls.
 func (r *ladderReader) answersItself(s *ast.IfStmt) bool {
 	if s.Init == nil || s.Else != nil || len(s.Body.List) == 0 {
 		return false
@@ -199,8 +196,8 @@ func (r *ladderReader) answersItself(s *ast.IfStmt) bool {
 	return ok && slices.ContainsFunc(last.Results, func(e ast.Expr) bool { return r.code(e) != "" })
 }
 
-// call reads a function of the ledger that returns a code. It answers whether
-// there is more to see in the call.
+// call follows a call to a ledger function that returns a code. It reports whether the call's child nodes still need
+// to be visited.
 func (r *ladderReader) call(c *ast.CallExpr, names map[types.Object]given) bool {
 	called := r.object(c.Fun)
 	if g, ok := names[called]; ok {
@@ -237,7 +234,7 @@ func (r *ladderReader) returnsCode(fn *ast.FuncDecl) bool {
 	})
 }
 
-// result adds what is returned, if it is a code or stands for one.
+// result records a returned expression if it is a code, or a parameter bound to a code.
 func (r *ladderReader) result(e ast.Expr, names map[types.Object]given) {
 	for {
 		g, ok := names[r.object(e)]
@@ -251,7 +248,7 @@ func (r *ladderReader) result(e ast.Expr, names map[types.Object]given) {
 	}
 }
 
-// code is the number of a constant that is a refusal, or nothing.
+// code returns the number of a refusal code constant, or "" for any other expression.
 func (r *ladderReader) code(e ast.Expr) string {
 	c, ok := r.object(e).(*types.Const)
 	if !ok || c.Type() != r.scope.Lookup("Code").Type() || constant.Sign(c.Val()) == 0 {
@@ -273,8 +270,8 @@ func (r *ladderReader) object(e ast.Expr) types.Object {
 	return nil
 }
 
-// named finds the one method with a name that returns a code: of a value whose
-// type is built of other packages' the type is not known.
+// named finds the only method that has the given name and returns a code. It is the fallback for receivers whose
+// type is unknown because it depends on an import.
 func (r *ladderReader) named(name string) (found types.Object) {
 	for object, fn := range r.funcs {
 		if fn.Recv == nil || fn.Name.Name != name || !r.returnsCode(fn) {

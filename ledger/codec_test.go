@@ -61,7 +61,7 @@ func TestEncoderIsRLP(t *testing.T) {
 	})
 }
 
-// TestTypeNames: the tables by kind stand in the order of the kinds.
+// The tables that are indexed by kind must be sorted by kind.
 func TestTypeNames(t *testing.T) {
 	for i, spec := range kindSpecs {
 		if i > 0 && kindSpecs[i-1].kind >= spec.kind || spec.empty().Kind() != spec.kind {
@@ -81,8 +81,8 @@ func TestTypeNames(t *testing.T) {
 	}
 }
 
-// TestCodeTable: numbers ascend as precedence does, names are unique, and the
-// division between the two halves is that of SpendsNonce.
+// Codes are numbered in order of precedence and have unique names. SpendsNonce agrees with their division into two
+// ranges.
 func TestCodeTable(t *testing.T) {
 	names := map[string]bool{}
 	for i, c := range codeTable {

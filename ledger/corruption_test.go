@@ -50,7 +50,7 @@ func validAt(t testing.TB, protocol uint64) (*ledgertest.Chain, list) {
 
 func addressBytes(a crypto.Address) []byte { return a[:] }
 
-// sign signs fields as they are, whether they make sense or not.
+// sign signs the fields without validating them.
 func sign(t testing.TB, net *ledger.Network, fields list, names ...string) list {
 	t.Helper()
 	unsigned, err := rlp.EncodeToBytes(fields[:fSignatures])
@@ -78,7 +78,7 @@ func envelope(t testing.TB, fields list) []byte {
 	return append([]byte{0x54}, b...)
 }
 
-// verdict is what becomes of raw alone in the next block.
+// verdict returns the result code that raw would get as the only transaction of the next block.
 func verdict(t testing.TB, c *ledgertest.Chain, raw []byte) ledger.Code {
 	t.Helper()
 	tx, code := ledger.Decode(c.Net, raw)
@@ -99,8 +99,7 @@ func verdict(t testing.TB, c *ledgertest.Chain, raw []byte) ledger.Code {
 	return result.Code
 }
 
-// corruption is one thing done to the valid transaction. resign says that
-// alice signs what came of it.
+// corruption is one modification of the valid transaction. If resign is set, alice signs the modified transaction.
 type corruption struct {
 	name   string
 	want   ledger.Code
@@ -108,7 +107,7 @@ type corruption struct {
 	do     func(f list) list
 }
 
-// set replaces a field, and leg field i of the first leg.
+// set returns a modification that replaces one field of the envelope.
 func set(at int, v any) func(list) list {
 	return func(f list) list { f[at] = v; return f }
 }
@@ -153,7 +152,7 @@ var (
 // registrarCodes are what TestRegistrarPrecedence produces.
 var registrarCodes = []ledger.Code{ledger.CodeAccountHasHolds}
 
-// aKey is a key of setKeys.
+// aKey returns one entry of a setKeys key list.
 func aKey(address []byte, weight uint64) list { return list{address, weight} }
 
 // sortedKeys are n keys of weight 1, ascending.
@@ -166,7 +165,7 @@ func sortedKeys(n int) (keys list) {
 	return keys
 }
 
-// corruptions of the form: malformed whatever the signatures.
+// malformations returns encoding errors, which make a transaction malformed regardless of its signatures.
 func malformations() []corruption {
 	m := ledger.CodeMalformed
 	return []corruption{
@@ -264,7 +263,7 @@ func malformations() []corruption {
 	}
 }
 
-// corruptions of the content.
+// invalidities returns corruptions that are well encoded but have invalid field values.
 func invalidities() []corruption {
 	limit := ledger.CodeLimitExceeded
 	invalid := ledger.CodeInvalidField
@@ -379,7 +378,7 @@ func invalidities() []corruption {
 	}
 }
 
-// corruptions of the signatures and of what they are judged against.
+// forgeries returns corruptions of the signatures and of the signed data.
 func forgeries() []corruption {
 	bad, not := ledger.CodeInvalidSignature, ledger.CodeUnauthorized
 	order := bytes.Repeat([]byte{0xff}, 32)
@@ -454,8 +453,8 @@ func runCorruptionsAt(t *testing.T, protocol uint64, cases []corruption) (seen [
 	return seen
 }
 
-// TestCorruptions takes one valid transaction and spoils it in every way, each
-// with its code, judged alone and in a block.
+// TestCorruptions applies each corruption to a valid transaction and checks the result code, both standalone and in
+// a block.
 func TestCorruptions(t *testing.T) {
 	t.Run("form", func(t *testing.T) { runCorruptions(t, malformations()) })
 	t.Run("content", func(t *testing.T) { runCorruptions(t, invalidities()) })

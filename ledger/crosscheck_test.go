@@ -32,9 +32,8 @@ func walletDigest(t rapid.TB, document []byte) crypto.Hash {
 	return crypto.Hash(digest)
 }
 
-// TestTypedDataAsWalletsHashIt: whatever the body, go-ethereum computes the
-// digest that the ledger recovers signers from; and the body can be read back
-// from what the wallet showed, so no two bodies look the same.
+// For any body, go-ethereum computes the same EIP-712 digest as the ledger. The body can also be parsed back from
+// the typed data, so no two bodies look the same in a wallet.
 func TestTypedDataAsWalletsHashIt(t *testing.T) {
 	net := goldenNet(t)
 	kinds := map[ledger.Kind]int{}
@@ -72,8 +71,7 @@ func hashAsWallet(rt *rapid.T, net *ledger.Network, body *ledger.Body) {
 	}
 }
 
-// TestDistinctBodiesDistinctDigests changes one thing of a body at a time:
-// both digests change, and the JSON form.
+// Different bodies have different body hashes, typed data digests and JSON encodings.
 func TestDistinctBodiesDistinctDigests(t *testing.T) {
 	net := goldenNet(t)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -110,7 +108,6 @@ func mustJSON(t rapid.TB, v any) []byte {
 	return text
 }
 
-// TestBodyJSONRoundTrip: the JSON form carries every body exactly.
 func TestBodyJSONRoundTrip(t *testing.T) {
 	net := goldenNet(t)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -125,7 +122,7 @@ func TestBodyJSONRoundTrip(t *testing.T) {
 	})
 }
 
-// TestNativeRoundTrip: Decode takes what Sign made, and nothing is lost.
+// Decoding a signed native transaction returns the original content.
 func TestNativeRoundTrip(t *testing.T) {
 	net := goldenNet(t)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -152,8 +149,7 @@ func TestNativeRoundTrip(t *testing.T) {
 	})
 }
 
-// TestEthereumEnvelopes: what go-ethereum builds and signs, the ledger decodes
-// to the same hash and sender, and to the movement that was meant.
+// A transaction built and signed by go-ethereum decodes to the same hash and sender, and to the intended transfer.
 func TestEthereumEnvelopes(t *testing.T) {
 	net := goldenNet(t)
 	signer := types.LatestSignerForChainID(new(big.Int).SetUint64(net.ChainID))

@@ -7,8 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// manyHolds makes holds of the stranger's, more than one block releases, that
-// all fall due at one time.
+// manyHolds creates count holds from the account "stranger", all with the same expiry.
 func manyHolds(t testing.TB, c *ledgertest.Council, count int, expiry ledger.UnixTime) {
 	t.Helper()
 	stranger := ledgertest.Address("stranger")
@@ -22,8 +21,7 @@ func manyHolds(t testing.TB, c *ledgertest.Council, count int, expiry ledger.Uni
 	}
 }
 
-// applyUnchecked runs a block without the invariants, which take long where there
-// is much.
+// applyUnchecked applies a block without checking the invariants, which are slow on a large state.
 func applyUnchecked(t testing.TB, c *ledgertest.Council, at ledger.UnixTime, txs ...*ledger.Tx) *ledger.BlockResult {
 	t.Helper()
 	c.Height, c.Time = c.Height+1, at
@@ -40,9 +38,8 @@ func applyUnchecked(t testing.TB, c *ledgertest.Council, at ledger.UnixTime, txs
 	return result
 }
 
-// TestProposalsDoNotWaitForHolds: however many holds fall due before them,
-// proposals take effect and expire in the block whose time has reached them, in the
-// order of their times. Who makes holds must not decide when a vote takes effect.
+// Proposals take effect and expire on time and in order, even behind a backlog of expired holds. Otherwise, anyone
+// could delay a vote's effect by creating holds.
 func TestProposalsDoNotWaitForHolds(t *testing.T) {
 	const atOnce = 10_000
 	c := ledgertest.NewCouncil(t, equal(4)...)
@@ -52,7 +49,7 @@ func TestProposalsDoNotWaitForHolds(t *testing.T) {
 	c.Vote(t, late, ledger.ChoiceYes, "m1", "m2")
 	expires := c.Propose(t, "m3", resolving("Too late."))
 	due := c.Proposal(t, late).Due
-	manyHolds(t, c, atOnce+5, c.Proposal(t, early).Due+1) // between the two
+	manyHolds(t, c, atOnce+5, c.Proposal(t, early).Due+1) // due between the two proposals
 	at := c.Proposal(t, expires).Due
 	if at < due {
 		t.Fatal("the open proposal expires too soon")

@@ -12,10 +12,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// TestEmptyCall: a call of transfer may move nothing from version 2 of the rules on, as
-// ERC-20 demands. Under the first it has the outcome that it always had, whether or not a
-// node has looked at its signature.
-func TestEmptyCall(t *testing.T) {
+// From protocol 2, a transfer call may have a zero amount, as ERC-20 requires. Protocol 1 must still return
+// zeroAmount, whether or not the signer has been recovered.
+func TestZeroAmountTransferCallNeedsProtocol2(t *testing.T) {
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	for _, symbol := range []string{"GOLD", "COIN"} { // COIN is the settlement asset
 		for version := uint64(1); version <= 2; version++ {

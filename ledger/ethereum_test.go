@@ -14,8 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// ethereumCase is an Ethereum transaction and what becomes of it on a chain
-// whose settlement asset has 6 decimals.
+// ethereumCase is an Ethereum transaction and its expected result on a chain whose settlement asset has 6 decimals.
 type ethereumCase struct {
 	name string
 	want ledger.Code
@@ -38,7 +37,7 @@ func plain(change func(c *ledgertest.Chain, tx *types.DynamicFeeTx)) func(c *led
 // coins is n smallest units of an asset with 6 decimals as an Ethereum value.
 func coins(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(1e12)) }
 
-// call makes the transaction a call of GOLD.
+// call builds a transfer call to the GOLD token, with its call data modified by change.
 func call(change func(data []byte) []byte) func(c *ledgertest.Chain) []byte {
 	return plain(func(c *ledgertest.Chain, tx *types.DynamicFeeTx) {
 		gold := common.Address(c.Asset("GOLD"))
@@ -47,7 +46,7 @@ func call(change func(data []byte) []byte) func(c *ledgertest.Chain) []byte {
 	})
 }
 
-// legacyFields is a signed legacy transaction taken apart and changed.
+// legacyFields builds a signed legacy transaction, with its RLP fields modified by change.
 func legacyFields(change func(f []any)) func(c *ledgertest.Chain) []byte {
 	return func(c *ledgertest.Chain) []byte {
 		raw := ledgertest.EthereumRaw(c.Net, ledgertest.Key("alice"), legacy(1))
@@ -107,7 +106,7 @@ func ethereumCallCorruptions() []ethereumCase {
 	}
 }
 
-// ethereumEnvelopeCorruptions spoil the envelope rather than the call.
+// ethereumEnvelopeCorruptions returns corruptions of the envelope rather than of the call data.
 func ethereumEnvelopeCorruptions() []ethereumCase {
 	call2 := ledger.CodeUnsupportedCall
 	return []ethereumCase{
@@ -166,7 +165,7 @@ func ethereumCorruptions() []ethereumCase {
 	return slices.Concat(ethereumCallCorruptions(), ethereumEnvelopeCorruptions())
 }
 
-// TestEthereumCorruptions spoils what wallets send, each with its code.
+// TestEthereumCorruptions checks the result code of each corrupted Ethereum transaction.
 func TestEthereumCorruptions(t *testing.T) {
 	for _, one := range ethereumCorruptions() {
 		t.Run(one.name, func(t *testing.T) {
@@ -203,9 +202,8 @@ func TestDynamicFeeParity(t *testing.T) {
 	}
 }
 
-// TestEthereumAuthority: an Ethereum envelope counts as its one key's word for
-// the account at that key's address.
-func TestEthereumAuthority(t *testing.T) {
+// An Ethereum transaction has one signature, and acts for the account at the signing key's address.
+func TestEthereumSignerMustMeetTheThresholdAlone(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	key := func(name string, weight uint32) ledger.Key {
 		return ledger.Key{Address: ledgertest.Address(name), Weight: weight}

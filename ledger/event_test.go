@@ -2,7 +2,7 @@ package ledger
 
 import "testing"
 
-// A reference is what attributes call so, and of no type anything else.
+// SenderReference returns a value only for event types that have a "reference" attribute.
 func TestSenderReference(t *testing.T) {
 	with := 0
 	for _, kind := range EventTypes() {

@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestEveryCodeIsProduced: no code of the table is beyond reach. The stories
-// of ledgertest count, for their outputs are checked there.
+// Every result code must be produced by some test. The ledgertest scenarios count, because that package verifies
+// their outputs.
 func TestEveryCodeIsProduced(t *testing.T) {
 	produced := map[string]bool{}
 	for _, cases := range [][]corruption{malformations(), invalidities(), forgeries(), allowanceCorruptions()} {

@@ -2,8 +2,7 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// AssumeSigners makes tx as if its signers had been recovered, for benchmarks
-// that need many transactions.
+// AssumeSigners sets the signers of tx without recovering them, for benchmarks that need many transactions.
 func (tx *Tx) AssumeSigners(signers ...crypto.Address) {
 	tx.Signers = signers
 	tx.recovered = true

@@ -11,8 +11,7 @@ import (
 
 var formatsPath = filepath.Join("..", "docs", "FORMATS.md")
 
-// An example of FORMATS.md is a marker line, and what stands between it and
-// the line that ends it.
+// Each example in FORMATS.md is enclosed by a start marker line and an end marker line.
 var (
 	marker    = regexp.MustCompile(`^<!-- (golden|file)(?: (\w+))?: ?(.*?) ?-->$`)
 	markerEnd = "<!-- end -->"
@@ -56,8 +55,8 @@ func TestFormatsExamples(t *testing.T) {
 	}
 }
 
-// endOfExample is the line that ends the example whose marker is lines[at], or
-// at itself when it has none yet: the next one of any kind decides.
+// endOfExample returns the index of the end marker for the example that starts at lines[at]. It returns at if there
+// is no end marker before the next example.
 func endOfExample(lines []string, at int) int {
 	for i := at + 1; i < len(lines); i++ {
 		if lines[i] == markerEnd {

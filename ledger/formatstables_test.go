@@ -15,8 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// tableOf reads the table of docs/FORMATS.md with a heading: its rows, cell by
-// cell. There is one.
+// tableOf returns the cells of the only table in docs/FORMATS.md that has the given heading.
 func tableOf(t *testing.T, heading string) (rows [][]string) {
 	t.Helper()
 	text, err := os.ReadFile(formatsPath)
@@ -40,8 +39,7 @@ func tableOf(t *testing.T, heading string) (rows [][]string) {
 	return rows
 }
 
-// TestFormatsNumbers: the tables of operations, actions and events list what
-// there is, by number and name, and of events the fields too.
+// The tables in FORMATS.md list every operation, action and event by number and name, and each event's fields.
 func TestFormatsNumbers(t *testing.T) {
 	var kinds, actions, events []string
 	for _, k := range ledger.Kinds() {
@@ -122,8 +120,7 @@ func TestFormatsStateKeys(t *testing.T) {
 	}
 }
 
-// TestFormatsTypedData: every type that a wallet signs stands in the document as
-// it is encoded, but for spaces and line breaks, and no other does.
+// FORMATS.md lists exactly the EIP-712 types that wallets sign, ignoring white space.
 func TestFormatsTypedData(t *testing.T) {
 	text, err := os.ReadFile(formatsPath)
 	if err != nil {

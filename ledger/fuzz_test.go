@@ -43,8 +43,7 @@ func fuzzNet(t testing.TB) *Network {
 	return n
 }
 
-// FuzzDecode: no bytes panic, and what is accepted is the one form of its
-// content.
+// FuzzDecode checks that Decode never panics and accepts only canonical encodings.
 func FuzzDecode(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, file := range []string{"bodies", "ethereum"} {
@@ -78,7 +77,7 @@ func FuzzDecode(tf *testing.F) {
 	})
 }
 
-// fuzzRecord: what a record decoder accepts, the encoder writes again.
+// fuzzRecord checks that any record that decodes is re-encoded to the same bytes.
 func fuzzRecord[V any](tf *testing.F, file string, decode func([]byte) (V, error), write func(*encoder, *V)) {
 	f := fuzztest.New(tf)
 	seeds := 0
@@ -128,8 +127,7 @@ func (v oneValue) Get([]byte) ([]byte, error) { return v, nil }
 
 func (oneValue) Scan(_, _ []byte, _ func(_, _ []byte) bool) error { return nil }
 
-// FuzzGenesis: a genesis that builds can be written and read again, and builds
-// the same.
+// FuzzGenesis checks that a valid genesis builds the same state after a JSON round trip.
 func FuzzGenesis(tf *testing.F) {
 	f := fuzztest.New(tf)
 	text, err := os.ReadFile(filepath.Join("testdata", "genesis.json"))
@@ -159,7 +157,7 @@ func FuzzGenesis(tf *testing.F) {
 	})
 }
 
-// FuzzParseEvent: what is accepted is what Attributes makes, and survives encoding in an outcome.
+// FuzzParseEvent checks that any parsed event round-trips through Attributes and through the outcome encoding.
 func FuzzParseEvent(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for i := range eventSpecs {
@@ -202,8 +200,7 @@ func FuzzParseEvent(tf *testing.F) {
 	})
 }
 
-// FuzzBodyJSON: a body that is read is written in a form that reads the same,
-// and its typed data too.
+// FuzzBodyJSON checks that a JSON round trip preserves any parsed body's digests and validation result.
 func FuzzBodyJSON(tf *testing.F) {
 	f := fuzztest.New(tf)
 	text, err := os.ReadFile(filepath.Join("testdata", "bodies.txt"))

@@ -12,9 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// TestGenesisRefuses spoils the golden genesis in every way; each error names
-// the field.
-func TestGenesisRefuses(t *testing.T) {
+func TestInvalidGenesisErrorsNameTheField(t *testing.T) {
 	zero := crypto.Address{}
 	net := goldenNet(t)
 	for name, one := range map[string]struct {
@@ -104,8 +102,7 @@ func tooMuch(g *ledger.Genesis) {
 	g.Balances = append(g.Balances, ledger.GenesisBalance{Account: ledgertest.Address("issuer"), Symbol: "COIN", Amount: ledger.NewAmount(1)})
 }
 
-// TestGenesisText: the document is read strictly.
-func TestGenesisText(t *testing.T) {
+func TestGenesisJSONIsParsedStrictly(t *testing.T) {
 	good, err := json.Marshal(goldenGenesis())
 	if err != nil {
 		t.Fatal(err)
@@ -129,8 +126,7 @@ func TestGenesisText(t *testing.T) {
 	}
 }
 
-// TestReadNetwork: what genesis wrote is read back, and binds signatures as
-// before.
+// ReadNetwork returns the network that the genesis stored, with the same signing domain.
 func TestReadNetwork(t *testing.T) {
 	built, err := goldenGenesis().Build()
 	if err != nil {
@@ -152,10 +148,9 @@ func TestReadNetwork(t *testing.T) {
 	}
 }
 
-// TestSharedTransactions: transactions whose signers are recovered are only
-// read, so that many goroutines may judge and apply them at once. It proves
-// that under the race detector.
-func TestSharedTransactions(t *testing.T) {
+// After signer recovery a transaction is read-only, so goroutines can validate and apply it concurrently. Run this
+// test with the race detector.
+func TestRecoveredTransactionsAreSafeToShare(t *testing.T) {
 	c, big := manyPayers(t, 4, 64, ledger.SchemeTypedData)
 	txs := []*ledger.Tx{big, cancel(t, c, "payer 0", 1), cancel(t, c, "payer 1", 0), cancel(t, c, "payer 1", 0)}
 	raw := ledgertest.EthereumRaw(c.Net, ledgertest.Key("payer 2"), ledgertest.EthereumInner(c.Net, ledger.EnvelopeLegacy, 0, big.Sender, c.Asset("GOLD"), ledger.NewAmount(1)))

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// parsedGenesis takes a genesis through its text.
+// parsedGenesis encodes a genesis as JSON, parses it again and builds it.
 func parsedGenesis(t testing.TB, g *ledger.Genesis) (*ledger.GenesisState, error) {
 	t.Helper()
 	text, err := json.Marshal(g)
@@ -48,8 +48,7 @@ func TestGoldenMembers(t *testing.T) {
 	g.check(t)
 }
 
-// TestGenesisMembers: the state has what the document says of its members, and
-// the book of ledgertest makes the same of the events.
+// The member records match both the genesis document and the state that ledgertest reconstructs from the events.
 func TestGenesisMembers(t *testing.T) {
 	g := ledgertest.MemberGenesis(ledger.PolicyAdmitted, "alice")
 	c := ledgertest.NewChain(t, g)
@@ -77,8 +76,7 @@ func TestGenesisMembers(t *testing.T) {
 	}
 }
 
-// TestGenesisMembersRefused spoils a genesis with members in every way; each
-// error names the field.
+// Each invalid member entry in a genesis gives an error that names the field.
 func TestGenesisMembersRefused(t *testing.T) {
 	bank, alice := ledgertest.Address("bank"), ledgertest.Address("alice")
 	account := func(g *ledger.Genesis, a crypto.Address) *ledger.GenesisAccount {
@@ -142,8 +140,7 @@ func TestGenesisMembersRefused(t *testing.T) {
 	}
 }
 
-// TestGenesisMembersText: the members are read strictly.
-func TestGenesisMembersText(t *testing.T) {
+func TestGenesisMembersAreParsedStrictly(t *testing.T) {
 	text, err := json.Marshal(ledgertest.MemberGenesis(ledger.PolicyAdmitted, "alice"))
 	if err != nil {
 		t.Fatal(err)

@@ -92,14 +92,14 @@ func TestGoldenNetwork(t *testing.T) {
 	g.check(t)
 }
 
-// goldenBody is a body by the name of what it shows.
+// goldenBody is a named example transaction body.
 type goldenBody struct {
 	name    string
 	body    ledger.Body
 	signers []string
 }
 
-// goldenBodies holds every kind, plain, and with every field at its limit.
+// goldenBodies returns bodies of every kind, with typical values and with fields at their limits.
 func goldenBodies(net *ledger.Network) []goldenBody {
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")
@@ -149,7 +149,7 @@ func goldenBodies(net *ledger.Network) []goldenBody {
 	return slices.Concat(bodies, goldenHoldBodies(net), goldenGovernance(net), goldenProtocol3Bodies())
 }
 
-// goldenKeys are those of an authority in which bob counts twice.
+// goldenKeys returns a key list in which bob has weight 2.
 func goldenKeys() []ledger.Key {
 	keys := []ledger.Key{{Address: ledgertest.Address("alice"), Weight: 1}, {Address: ledgertest.Address("bob"), Weight: 2}}
 	sortKeys(keys)

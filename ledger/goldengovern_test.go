@@ -32,7 +32,7 @@ func goldenActions(net *ledger.Network) ledger.ActionList {
 	}
 }
 
-// goldenGovernance holds the kinds of governance.
+// goldenGovernance returns example bodies of the governance operations.
 func goldenGovernance(net *ledger.Network) []goldenBody {
 	alice, signers := ledgertest.Address("alice"), []string{"alice"}
 	plain := func(nonce ledger.Nonce, op ledger.Operation) ledger.Body {
@@ -68,8 +68,8 @@ func goldenGovernanceEvents(t testing.TB) (events []ledger.Event) {
 	return events
 }
 
-// goldenCouncil is a network that has seen everything that governance can do but
-// freezing and pausing, and hands over each block's events.
+// goldenCouncil returns a network that has used every governance feature except freezing and pausing. It passes each
+// block's events to tell.
 func goldenCouncil(t testing.TB, tell func([]ledger.Event)) *ledgertest.Council {
 	t.Helper()
 	c := ledgertest.NewCouncil(t, 4*million, 2*million, million, million)
@@ -122,7 +122,7 @@ func goldenCouncil(t testing.TB, tell func([]ledger.Event)) *ledgertest.Council 
 	return c
 }
 
-// TestGoldenGovernance: the records of a network that governs itself.
+// TestGoldenGovernance compares the governance state records with the golden file.
 func TestGoldenGovernance(t *testing.T) {
 	c := goldenCouncil(t, func([]ledger.Event) {})
 	g := golden{name: "governance"}
@@ -143,9 +143,7 @@ func TestGoldenActions(t *testing.T) {
 	g.check(t)
 }
 
-// TestGovernanceEventsAreAll: the golden files show every type of event that
-// governance has.
-func TestGovernanceEventsAreAll(t *testing.T) {
+func TestEveryGovernanceEventHasAGoldenExample(t *testing.T) {
 	seen := map[ledger.EventType]bool{}
 	for _, e := range goldenGovernanceEvents(t) {
 		seen[e.Type] = true

@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// goldenHolds are terms as people agree on them, and with every field at its
-// limit.
+// goldenHolds returns a typical hold, and a hold with every field at its limit.
 func goldenHolds(net *ledger.Network) (plain, full ledger.Hold) {
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")
@@ -61,8 +60,8 @@ func goldenHoldEvents(net *ledger.Network) []ledger.Event {
 	}
 }
 
-// TestGoldenHolds: what holds leave in the state: their records, their places in
-// the schedule, the counters; and what it keeps of one that expired.
+// TestGoldenHolds compares hold records, schedule entries and counters with the golden file, before and after a hold
+// expires.
 func TestGoldenHolds(t *testing.T) {
 	c := ledgertest.NewChain(t, goldenGenesis())
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")

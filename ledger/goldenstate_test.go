@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// goldenGenesis has everything that a genesis may have.
+// goldenGenesis returns the genesis of the golden files, which includes optional features.
 func goldenGenesis() *ledger.Genesis {
 	g := ledgertest.Genesis(ledger.PolicyOpen, "alice")
 	g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: ledgertest.Address("firm"), Keys: goldenKeys(), Threshold: 3})
@@ -23,8 +23,7 @@ func goldenGenesis() *ledger.Genesis {
 	return g
 }
 
-// TestGoldenGenesis: the document testdata/genesis.json makes these records,
-// from which the first root is computed.
+// TestGoldenGenesis checks the records built from testdata/genesis.json, which determine the first state root.
 func TestGoldenGenesis(t *testing.T) {
 	path := filepath.Join("testdata", "genesis.json")
 	if *update {
@@ -71,9 +70,8 @@ func keyName(key []byte) string {
 	return string(key)
 }
 
-// TestGoldenState: the records after a few blocks: windows with holes, two
-// balances, a new asset that is paused, and a new one with flags, terms and
-// holders.
+// TestGoldenState checks the records after a few blocks. They include nonce windows with gaps, two balances, a
+// paused asset, and an asset with flags, metadata and holders.
 func TestGoldenState(t *testing.T) {
 	c := ledgertest.NewChain(t, goldenGenesis())
 	alice := ledgertest.Address("alice")

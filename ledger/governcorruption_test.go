@@ -10,12 +10,12 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// one makes a proposal of one action as it stands in the payload.
+// one builds a proposal with a single action from its raw payload fields.
 func one(kind uint64, fields ...any) func(list) list {
 	return operation(25, list{list{kind, list(fields)}}, uint64(3600), uint64(0))
 }
 
-// governCorruptions spoil governance's payloads.
+// governCorruptions returns corrupted payloads of governance operations.
 func governCorruptions() []corruption {
 	key := ledgertest.ConsensusKey("a key")
 	return slices.Concat(governMalformations(bobBytes, key[:]), governInvalidities(bobBytes, key[:]))
@@ -121,10 +121,9 @@ func governInvalidities(bob, key []byte) []corruption {
 	}
 }
 
-// TestGovernanceCorruptions spoils governance's payloads in every way.
 func TestGovernanceCorruptions(t *testing.T) { runCorruptions(t, governCorruptions()) }
 
-// TestActionJSONRefuses: an action is one object with one known name.
+// An action's JSON must be an object with exactly one field, which names a known action.
 func TestActionJSONRefuses(t *testing.T) {
 	const head = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,"propose":{"votingPeriod":60,"delay":0,"actions":`
 	const cancel = `{"cancelUpgrade":{"version":2}}`

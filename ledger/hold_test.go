@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// holdCodes are what the tests of this file produce and no story can.
+// holdCodes are the codes that this file's tests produce and that no scenario file can.
 var holdCodes = []ledger.Code{ledger.CodeHoldDue, ledger.CodeHoldTaken}
 
 // holdChain has alice, bob and carol, and signs for them with fresh nonces.
@@ -37,7 +37,7 @@ func (c *holdChain) sign(sender string, op ledger.Operation) *ledger.Tx {
 	return tx
 }
 
-// terms of a hold from alice to bob that expires soon.
+// terms returns a hold from alice to bob that expires after the given number of seconds.
 func (c *holdChain) terms(amount uint64, seconds ledger.UnixTime) ledger.Hold {
 	return ledger.Hold{
 		From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Asset: c.Asset("GOLD"),
@@ -53,7 +53,7 @@ func (c *holdChain) create(h ledger.Hold) crypto.Address {
 	return c.Net.HoldID(tx.Sender, tx.Nonce, 0)
 }
 
-// want applies one transaction in a block of its own.
+// want applies a transaction in a separate block and checks its code.
 func (c *holdChain) want(want ledger.Code, tx *ledger.Tx) {
 	c.t.Helper()
 	if got := c.ApplyAt(c.t, c.Time, tx).Results[0].Code; got != want {
@@ -61,8 +61,7 @@ func (c *holdChain) want(want ledger.Code, tx *ledger.Tx) {
 	}
 }
 
-// TestHeldFundsCannotBeSpent: not by a transfer, another hold or a redemption,
-// though they count in the supply.
+// Held funds count towards the supply, but cannot be transferred, redeemed or held again.
 func TestHeldFundsCannotBeSpent(t *testing.T) {
 	c := newHoldChain(t)
 	alice, carol := ledgertest.Address("alice"), ledgertest.Address("carol")
@@ -83,8 +82,7 @@ func TestHeldFundsCannotBeSpent(t *testing.T) {
 	c.create(c.terms(1_000, 100))
 }
 
-// TestHoldTaken: should an ID ever come twice, the second hold is refused.
-func TestHoldTaken(t *testing.T) {
+func TestDuplicateHoldIDIsRejected(t *testing.T) {
 	c := newHoldChain(t)
 	first := c.create(c.terms(1, 100))
 	record, _ := c.State.Get(ledger.KeyHold(first))
@@ -98,8 +96,7 @@ func TestHoldTaken(t *testing.T) {
 	}
 }
 
-// withFlags rewrites the flags of an asset that has none, as no operation of
-// this version does.
+// withFlags edits the state directly to set the flags of an asset that has none. No operation can do this.
 func withFlags(t *testing.T, s *ledgertest.State, asset crypto.Address, flags byte) {
 	t.Helper()
 	value, _ := s.Get(ledger.KeyAsset(asset))
@@ -111,9 +108,9 @@ func withFlags(t *testing.T, s *ledgertest.State, asset crypto.Address, flags by
 	s.Write([]ledger.Change{{Key: ledger.KeyAsset(asset), Value: changed}})
 }
 
-// TestClawbackReleases: the issuer of an asset with clawback releases its holds,
-// also when it is paused and the payer frozen; no other issuer does.
-func TestClawbackReleases(t *testing.T) {
+// The issuer of a clawback asset can release its holds, even if the asset is paused and the payer is frozen. Other
+// issuers cannot.
+func TestOnlyClawbackIssuerCanReleaseHolds(t *testing.T) {
 	c := newHoldChain(t)
 	id := c.create(c.terms(7, 100))
 	release := &ledger.ReleaseHold{Hold: id}
@@ -134,9 +131,9 @@ func TestClawbackReleases(t *testing.T) {
 	}
 }
 
-// TestDueExactly: at one second before its expiry a hold is captured; at the
-// expiry it is gone, and where it was not handled yet, due.
-func TestDueExactly(t *testing.T) {
+// A hold can be captured or released until one second before its expiry. After that, the code is unknownHold, or
+// holdDue if the expiry has not been processed yet.
+func TestHoldExpiresAtTheExactSecond(t *testing.T) {
 	c := newHoldChain(t)
 	h := c.terms(7, 100)
 	id := c.create(h)
@@ -144,7 +141,7 @@ func TestDueExactly(t *testing.T) {
 		at := h.Expiry - 1 + seconds
 		for _, op := range []ledger.Operation{&ledger.CaptureHold{Hold: id, Amount: ledger.NewAmount(1)}, &ledger.ReleaseHold{Hold: id}} {
 			tx := c.sign("bob", op)
-			// Simulate handles nothing that is due.
+			// Simulate does not process expiries.
 			result, err := ledger.Simulate(c.Net, at, c.State, tx)
 			if err != nil || result.Code != want {
 				t.Errorf("%s at %d: %s, want %s (%v)", op.Kind(), at, result.Code, want, err)
@@ -162,13 +159,12 @@ func TestDueExactly(t *testing.T) {
 	}
 }
 
-// TestManyHoldsDueAtOnce: a block handles 10,000 of what is due, in the order of
-// time and ID, and the next ones the rest; what is not handled yet can neither
-// be captured nor released; and a block with nothing due changes nothing.
+// Each block expires at most 10,000 holds, in order of time and ID. Holds in the backlog cannot be captured or
+// released. A block with no expiries changes nothing.
 func TestManyHoldsDueAtOnce(t *testing.T) {
 	const count, perBlock = 12_000, 10_000
 	c := newHoldChain(t)
-	var due []ledger.Event // as they must be handled
+	var due []ledger.Event // in the expected order
 	var height ledger.Height
 	run := func(time ledger.UnixTime, txs ...*ledger.Tx) *ledger.BlockResult {
 		t.Helper()
@@ -199,7 +195,7 @@ func TestManyHoldsDueAtOnce(t *testing.T) {
 		return cmp.Or(cmp.Compare(a.Until, b.Until), a.Other.Compare(b.Other))
 	})
 	for i := range due {
-		due[i].Until = 0 // the event does not have it
+		due[i].Until = 0 // the event omits the expiry
 	}
 	last := due[count-1].Other
 	for handled := 0; handled < count; handled += perBlock {
@@ -242,9 +238,9 @@ func recordedEvents(s *ledgertest.State) (crypto.Hash, ledger.Height, error) {
 	return digest, height, err
 }
 
-// TestHoldsThatDoNotAddUp: a schedule, a hold, a balance or a counter that does
-// not fit the others is damage to the state, an error, and never a code.
-func TestHoldsThatDoNotAddUp(t *testing.T) {
+// A mismatch between the schedule, holds, balances and counters means that the state is corrupt. It must cause an
+// error, not a result code.
+func TestInconsistentHoldRecordsAreErrors(t *testing.T) {
 	c := newHoldChain(t)
 	h := c.terms(7, 100)
 	id := c.create(h)
@@ -273,7 +269,7 @@ func TestHoldsThatDoNotAddUp(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	// A capture in time finds that the schedule has lost the hold.
+	// A capture before the expiry detects the missing schedule entry.
 	state := before.Clone()
 	state.Write([]ledger.Change{{Key: []byte(due)}})
 	if _, err := ledger.Simulate(c.Net, c.Time, state, c.sign("bob", &ledger.CaptureHold{Hold: id, Amount: h.Amount})); err == nil || !strings.Contains(err.Error(), "corrupt") {

@@ -13,7 +13,7 @@ var (
 	carolBytes = addressBytes(ledgertest.Address("carol"))
 )
 
-// terms are a hold's fields that have no fault but those that change makes.
+// terms returns the fields of a valid hold, modified by change.
 func terms(change func(f list)) list {
 	f := list{aliceBytes, bobBytes, zero20, carolBytes, uint64(5), uint64(1_800_000_100), []byte("ref")}
 	if change != nil {
@@ -24,7 +24,7 @@ func terms(change func(f list)) list {
 
 func createHold(change func(f list)) func(list) list { return operation(21, terms(change)...) }
 
-// goldHold is createHold of an asset that there is.
+// goldHold builds a createHold operation for GOLD, an existing asset.
 func goldHold(change func(f list)) func(list) list {
 	return func(f list) list {
 		gold := f[fPayload].(list)[0].(list)[2]
@@ -119,7 +119,6 @@ func holdInvalidities() []corruption {
 	}
 }
 
-// TestHoldCorruptions spoils the operations on holds in every way.
 func TestHoldCorruptions(t *testing.T) {
 	t.Run("form", func(t *testing.T) { runCorruptions(t, holdMalformations()) })
 	t.Run("content", func(t *testing.T) { runCorruptions(t, holdInvalidities()) })

@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// The JSON forms of holds: what may be left out, and what is refused, each for a
-// reason that names what is wrong.
+// Optional fields of hold operations can be omitted. Invalid JSON gives an error that names the problem.
 func TestHoldJSON(t *testing.T) {
 	const (
 		head  = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,`
@@ -70,8 +69,7 @@ func TestHoldJSON(t *testing.T) {
 	}
 }
 
-// What a settlement with empty lists shows a wallet has all its types.
-func TestSettleShowsTypesOfEmptyLists(t *testing.T) {
+func TestSettleTypedDataDeclaresTypesOfEmptyLists(t *testing.T) {
 	net := fuzzNet(t)
 	leg := Leg{From: crypto.Address{1}, To: crypto.Address{2}, Asset: crypto.Address{3}, Amount: NewAmount(5)}
 	full := &Settle{
@@ -92,7 +90,7 @@ func TestSettleShowsTypesOfEmptyLists(t *testing.T) {
 	}
 }
 
-// Records of holds that no block can have made are not read.
+// DecodeHold rejects records that no valid block could have written.
 func TestDecodeHoldRefuses(t *testing.T) {
 	good := Hold{From: crypto.Address{1}, To: crypto.Address{2}, Arbiter: crypto.Address{3}, Asset: crypto.Address{4}, Amount: NewAmount(5), Expiry: 9, Reference: "r"}
 	written := func(change func(*Hold)) []byte {

@@ -62,8 +62,8 @@ func TestBalanceAfterRejectsImpossibleChanges(t *testing.T) {
 	}
 }
 
-// Without steps, an operation's refusals are not located, and its recipients are not
-// checked for keyless addresses.
+// An operation needs a steps method so that a refusal can be traced to a leg, and so that its recipients are checked
+// for keyless addresses.
 func TestOperationsThatMoveFundsHaveSteps(t *testing.T) {
 	for _, spec := range kindSpecs {
 		_, has := spec.empty().(interface{ steps(crypto.Address) []step })

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// TestPublicChains: a number that a public network uses is refused, and the
-// error says whose it is.
-func TestPublicChains(t *testing.T) {
+// The error names the public network that uses the chain ID.
+func TestPublicChainIDsAreRejected(t *testing.T) {
 	for id, name := range map[uint64]string{
 		1: "Ethereum", 137: "Polygon", 8453: "Base", 11155111: "Sepolia", 728126428: "Tron", 88888: "Chiliz",
 		747: "Flow EVM", 1776: "Injective", 361: "Theta", 109: "Shibarium", 42262: "Oasis Emerald", 23294: "Oasis Sapphire",

@@ -9,9 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// TestNodesWhilePowerMoves: a member lists a node for as long as it has power or
-// is to get it, whichever of the two it is, and suspended or not.
-func TestNodesWhilePowerMoves(t *testing.T) {
+func TestMemberWithPowerOrTargetMustListANode(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, million, million, 40*million)
 	send := func(want ledger.Code, nodes ...ledger.NodeID) {
 		t.Helper()
@@ -24,7 +22,7 @@ func TestNodesWhilePowerMoves(t *testing.T) {
 	if m := c.Member(t, "m3"); m.Power == 0 || m.Target != 0 {
 		t.Fatalf("%+v", m)
 	}
-	send(ledger.CodeNoNodes) // its power is still leaving
+	send(ledger.CodeNoNodes) // m3's power has not reached zero yet
 	c.Settle(t)
 	send(ledger.Applied)
 	send(ledger.CodeNoChange)
@@ -33,12 +31,11 @@ func TestNodesWhilePowerMoves(t *testing.T) {
 	send(ledger.CodeNoNodes)
 	send(ledger.Applied, ledger.NodeID{4})
 	c.Punish(t, ledgertest.ConsensusKey("m3"))
-	send(ledger.Applied) // the evidence took power and target
+	send(ledger.Applied) // the punishment zeroed both power and target
 }
 
-// TestNodesAreJudgedAgain: what was right when it was proposed fails when the
-// member has no node any more.
-func TestNodesAreJudgedAgain(t *testing.T) {
+// A proposal that was valid when proposed fails if the member has since removed its last node.
+func TestNodeRequirementIsRecheckedAtExecution(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, million, million, 0)
 	rotated("m3", "m3")(t, c)
 	id := c.Propose(t, "m0", powering("m3", million))
@@ -53,9 +50,8 @@ func TestNodesAreJudgedAgain(t *testing.T) {
 	wantPower(t, c, "m3", 0)
 }
 
-// TestRolesGiveNoPower: the role validator alone needs no node, because whoever
-// lost it lost its target too.
-func TestRolesGiveNoPower(t *testing.T) {
+// Granting the validator role does not require a node, because losing the role also reset the member's target power.
+func TestRestoringTheValidatorRoleGivesNoPower(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	m3 := ledgertest.Address("m3")
 	c.Pass(t, &ledger.SetRolesAction{Member: m3})
@@ -68,8 +64,8 @@ func TestRolesGiveNoPower(t *testing.T) {
 	wantPower(t, c, "m3", 0)
 }
 
-// TestReinstatedWithoutNode: a state from before the rule may have a suspended
-// member with a target and no node. Its power does not come back.
+// A state that predates the node requirement may have a suspended member with a target power but no node. Such a
+// member must not regain its power.
 func TestReinstatedWithoutNode(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	c.Pass(t, suspending("m3"))

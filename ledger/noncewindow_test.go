@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// naiveWindow is the rule as it is told: a set of spent nonces.
+// naiveWindow is the reference implementation of a nonce window: a set of spent nonces.
 type naiveWindow struct {
 	spent map[Nonce]bool
 	next  Nonce
@@ -26,8 +26,7 @@ func (n *naiveWindow) usable(nonce Nonce) Code {
 	return Applied
 }
 
-// check compares the window with the naive one around every edge, and takes
-// it through its record.
+// check compares the window with the naive one near each boundary, and checks that its encoding round-trips.
 func (n *naiveWindow) check(t rapid.TB, w Window) {
 	t.Helper()
 	if w.Next != n.next || !w.valid() {
@@ -50,9 +49,8 @@ func (n *naiveWindow) check(t rapid.TB, w Window) {
 	}
 }
 
-// TestWindowIsASet spends nonces in random orders, with jumps as wide as they
-// may be, and compares with the naive window after each.
-func TestWindowIsASet(t *testing.T) {
+// Nonces are spent in random order, with jumps up to the maximum. The windows are compared after each one.
+func TestWindowAgreesWithASetOfSpentNonces(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		naive := naiveWindow{spent: map[Nonce]bool{}}
 		var w Window
@@ -87,7 +85,7 @@ func TestWindowIsASet(t *testing.T) {
 	})
 }
 
-// TestWindowEdges walks the two ends one by one.
+// TestWindowEdges checks the nonces at the window's lower and upper bounds.
 func TestWindowEdges(t *testing.T) {
 	var w Window
 	for _, n := range []Nonce{1023, 2046, 3069, 4092, 5000} {
@@ -125,8 +123,7 @@ func TestWindowEdges(t *testing.T) {
 	}
 }
 
-// TestWindowForms: records that no spending makes are refused.
-func TestWindowForms(t *testing.T) {
+func TestUnreachableWindowRecordsAreRejected(t *testing.T) {
 	full := bytes.Repeat([]byte{0xff}, WindowBelow/8)
 	full[len(full)-1] = 0xfe
 	for _, one := range []struct {

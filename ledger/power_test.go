@@ -9,9 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// sizes are the networks that powers are tested with. After every block the
-// chain checks that less than a third has moved, that some is left, and that the
-// updates are what differs between the keys' powers.
+// sizes lists the voting powers of the test networks. After every block, the chain checks that less than a third of
+// the power has changed, that some power remains, and that the validator updates match the changes.
 var sizes = map[string][]uint64{
 	"three":         equal(3),
 	"four":          equal(4),
@@ -27,7 +26,7 @@ func forSizes(t *testing.T, run func(t *testing.T, c *ledgertest.Council)) {
 	}
 }
 
-// wantPower: a member's power is at its target, or gone.
+// wantPower checks a member's current voting power.
 func wantPower(t testing.TB, c *ledgertest.Council, name string, want uint64) {
 	t.Helper()
 	if got := c.Member(t, name).Power; got != want {
@@ -35,7 +34,7 @@ func wantPower(t testing.TB, c *ledgertest.Council, name string, want uint64) {
 	}
 }
 
-// TestPowerSettles: up and down, by any factor, in a bounded number of blocks.
+// Voting power reaches any higher or lower target in a bounded number of blocks.
 func TestPowerSettles(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		for _, to := range []uint64{5 * million, ledger.MaxPower, million, 0, 2 * million} {
@@ -50,11 +49,10 @@ func TestPowerSettles(t *testing.T) {
 	})
 }
 
-// TestPowerIsHandedOver: the only validator gives all to another. What falls
-// waits for what rises: or else a whole of three would be left, of which less
-// than a third is nothing.
+// The only validator hands all its power to another. Increases must precede decreases. Otherwise the total could
+// fall to 3, and no change would be less than a third of it.
 func TestPowerIsHandedOver(t *testing.T) {
-	for _, order := range [][2]string{{"m0", "m1"}, {"m1", "m0"}} { // whichever address is first
+	for _, order := range [][2]string{{"m0", "m1"}, {"m1", "m0"}} { // cover both address orders
 		g := ledgertest.CouncilGenesis(million, million)
 		for i, m := range g.Members {
 			if m.Admin == ledgertest.Address(order[1]) {
@@ -71,9 +69,9 @@ func TestPowerIsHandedOver(t *testing.T) {
 	}
 }
 
-// TestMembershipMovesPower: who is admitted gets power; who is suspended,
-// removed or loses the role loses it; who is reinstated gets it back.
-func TestMembershipMovesPower(t *testing.T) {
+// A member gains power when admitted or reinstated. It loses power when suspended, removed or stripped of the
+// validator role.
+func TestVotingPowerFollowsMembership(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		had := c.Member(t, "m2").Power
 		c.Pass(t, admitting("m99"))
@@ -96,9 +94,8 @@ func TestMembershipMovesPower(t *testing.T) {
 	})
 }
 
-// TestRotation: the new key has the old one's power at once, the old one none,
-// and the cooldown is kept to the second.
-func TestRotation(t *testing.T) {
+// Rotation moves all power to the new consensus key in one block. The cooldown is enforced to the second.
+func TestKeyRotationMovesPowerImmediately(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		power := c.Member(t, "m1").Power
 		result := c.Apply(t, c.Sign(t, "m1", &ledger.RotateValidatorKey{ConsensusKey: ledgertest.ConsensusKey("new")}))
@@ -116,8 +113,7 @@ func TestRotation(t *testing.T) {
 	})
 }
 
-// TestFirstKey: a member that is to become a validator brings its key itself.
-func TestFirstKey(t *testing.T) {
+func TestNewValidatorSetsItsOwnFirstConsensusKey(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, 0)
 	if result := c.Apply(t, c.Sign(t, "m1", &ledger.RotateValidatorKey{ConsensusKey: ledgertest.ConsensusKey("m1")})); len(result.Validators) > 0 {
 		t.Errorf("a key without power: %v", result.Validators)
@@ -127,9 +123,8 @@ func TestFirstKey(t *testing.T) {
 	wantPower(t, c, "m1", million)
 }
 
-// TestEvidence: takes power and target at once, whatever the share, and only a
-// vote gives power again.
-func TestEvidence(t *testing.T) {
+// Double-signing evidence zeroes a member's power and target, however large its share. Only a vote can restore them.
+func TestEvidenceRemovesPowerImmediately(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		result := c.Punish(t, ledgertest.ConsensusKey("m0"))
 		if want := []ledger.ValidatorUpdate{{Key: ledgertest.ConsensusKey("m0")}}; !slices.Equal(result.Validators, want) {
@@ -141,14 +136,13 @@ func TestEvidence(t *testing.T) {
 		if result := c.Punish(t, ledgertest.ConsensusKey("m0")); len(result.Events) > 0 {
 			t.Errorf("the second time: %+v", result.Events)
 		}
-		c.Pass(t, powering("m0", million)) // it still votes
+		c.Pass(t, powering("m0", million)) // the punished member can still vote on proposals
 		c.Settle(t)
 		wantPower(t, c, "m0", million)
 	})
 }
 
-// TestEvidenceAfterRotation: finds its member under any key that it ever had,
-// and also when it is suspended or removed.
+// Evidence against any of a member's former keys punishes it, even if it is suspended or removed.
 func TestEvidenceAfterRotation(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		rotated("m1", "new")(t, c)
@@ -161,11 +155,11 @@ func TestEvidenceAfterRotation(t *testing.T) {
 		wantPower(t, c, "m2", 0)
 		c.Pass(t, reinstating("m2"))
 		c.Settle(t)
-		wantPower(t, c, "m2", 0) // its target went with the evidence
+		wantPower(t, c, "m2", 0) // the punishment also zeroed its target
 	})
 }
 
-// TestEvidenceAgainstAll: the last power stays, and the chain goes on.
+// The last validator with power is not punished, so that the chain can continue.
 func TestEvidenceAgainstAll(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		var keys []ledger.ConsensusKey
@@ -182,13 +176,12 @@ func TestEvidenceAgainstAll(t *testing.T) {
 		c.Pass(t, powering("m0", 2*million))
 		c.Settle(t)
 		wantPower(t, c, "m0", 2*million)
-		c.Punish(t, ledgertest.ConsensusKey(last)) // now another is there
+		c.Punish(t, ledgertest.ConsensusKey(last)) // another validator has power now
 		wantPower(t, c, last, 0)
 	})
 }
 
-// TestEvidenceWhilePowerMoves: who has power but is to lose it, or is to get it
-// but has none yet, cannot carry the chain alone.
+// Evidence against both validators during a handover of power must leave enough power for the chain to continue.
 func TestEvidenceWhilePowerMoves(t *testing.T) {
 	g := ledgertest.CouncilGenesis(million, 0, 0)
 	g.Members[1].ConsensusKey = ledgertest.ConsensusKey("m1")
@@ -202,8 +195,8 @@ func TestEvidenceWhilePowerMoves(t *testing.T) {
 	}
 }
 
-// TestTinyPowersRecover: evidence can leave but little, and it still grows to its
-// target. Four is the least of which less than a third is something.
+// A tiny power that remains after a punishment still grows to its target. Four is the smallest total that allows a
+// change of less than a third.
 func TestTinyPowersRecover(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, 0, 0, 0)
 	var grown []string
@@ -228,17 +221,14 @@ func TestTinyPowersRecover(t *testing.T) {
 	}
 }
 
-// TestEvidenceOfNobody: an address that was never a member's changes nothing.
-func TestEvidenceOfNobody(t *testing.T) {
+func TestEvidenceAgainstAnUnknownKeyIsIgnored(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	if result := c.Punish(t, ledgertest.ConsensusKey("nobody")); len(result.Changes) > 0 {
 		t.Errorf("%+v", result)
 	}
 }
 
-// TestUpgrade: it is in force from its height on, which a block event tells;
-// the state names no version before the first.
-func TestUpgrade(t *testing.T) {
+func TestUpgradeActivatesAtItsHeightUnlessCancelled(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million)
 	c.Pass(t, &ledger.ScheduleUpgradeAction{Version: 2, Height: 3, Name: "two"}) // in block 1
 	c.Pass(t, &ledger.CancelUpgradeAction{Version: 2})                           // in block 2
@@ -265,9 +255,9 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// TestWithoutUpgrade: a block that is run without the upgrade whose height it is cancels
-// it, and the rules stay; before that height to be without says nothing.
-func TestWithoutUpgrade(t *testing.T) {
+// Skipping an upgrade at its height cancels it and keeps the protocol version. Skipping at an earlier height has no
+// effect.
+func TestSkippingAnUpgradeCancelsIt(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million)
 	c.Pass(t, &ledger.ScheduleUpgradeAction{Version: 2, Height: 3, Name: "two"}) // in block 1
 	for _, want := range [][]ledger.Event{nil, {{Type: ledger.EventUpgradeCancelled, Number: 2}}, nil} {
@@ -281,8 +271,7 @@ func TestWithoutUpgrade(t *testing.T) {
 	c.Pass(t, &ledger.ScheduleUpgradeAction{Version: 2, Height: 7, Name: "two again"}) // in block 5
 }
 
-// TestHundredMembers: one proposal among 100 members, each of whom votes.
-func TestHundredMembers(t *testing.T) {
+func TestLastOfAHundredVotesDecidesAProposal(t *testing.T) {
 	c := ledgertest.NewCouncil(t, slices.Concat(equal(10), make([]uint64, 90))...)
 	id := c.Propose(t, "m0", removing("m99"), powering("m1", 5*million), resolving("We are a hundred."))
 	for i, code := range c.Vote(t, id, ledger.ChoiceYes, c.Members[1:66]...) {
@@ -301,9 +290,9 @@ func TestHundredMembers(t *testing.T) {
 	wantPower(t, c, "m1", 5*million)
 }
 
-// TestMostMembers: of 256 members so many vote for a few of 64 open proposals
-// that one vote more decides them all.
-func TestMostMembers(t *testing.T) {
+// With 256 members and 64 open proposals, several proposals are one vote short of passing. One more vote decides
+// them all.
+func TestVotingAtTheMemberAndProposalLimits(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(ledger.MaxMembers)...)
 	var sent []ledgertest.Sent
 	for i := range ledger.MaxOpenProposals {

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// counting counts the accounts that are read.
+// counting is a Reader that counts account reads.
 type counting struct {
 	ledger.Reader
 	accounts int
@@ -35,14 +35,14 @@ func drain(c *ledgertest.Chain, n int) ledger.Body {
 	return ledger.Body{Sender: ledgertest.Address("alice"), ValidUntil: c.Time + 60, Op: op}
 }
 
-// noise is n signatures that nobody made.
+// noise returns n invalid signatures.
 func noise(n int) []ledger.Signature {
 	return make([]ledger.Signature, n)
 }
 
-// TestReadsBeforeVerdict: what the number of signatures and the sender's own
-// show is not looked for in the accounts of the others.
-func TestReadsBeforeVerdict(t *testing.T) {
+// If the signature count or the sender's missing signature is enough to reject a transaction, the other payers'
+// accounts are not read.
+func TestBadSignaturesAreRejectedWithFewAccountReads(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob", "other 0", "other 1"))
 	net := c.Net
 	sign := func(body ledger.Body, name string) []ledger.Signature {
@@ -86,8 +86,8 @@ func TestReadsBeforeVerdict(t *testing.T) {
 	}
 }
 
-// TestPrecheck: of every transaction that may not stand for what needs no
-// signer, Precheck says so with the code of the rule, and recovers nobody.
+// Precheck returns the code of each inclusion rule that does not depend on the signers, without recovering any
+// signer.
 func TestPrecheck(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob", "frozen"))
 	c.FreezeByNetwork(t, ledgertest.Address("frozen"))

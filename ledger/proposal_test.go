@@ -17,8 +17,8 @@ func wantStatus(t testing.TB, c *ledgertest.Council, id ledger.ProposalID, want 
 	return p
 }
 
-// TestPassesAtTheExactVote: of n members, more than two thirds pass an action
-// and more than half a text, with the very vote that makes them so many.
+// A proposal passes with the first vote that exceeds its threshold: half of the members for a resolution, and two
+// thirds for other actions.
 func TestPassesAtTheExactVote(t *testing.T) {
 	for n := 1; n <= 10; n++ {
 		for name, one := range map[string]struct {
@@ -43,9 +43,9 @@ func TestPassesAtTheExactVote(t *testing.T) {
 	}
 }
 
-// TestMixedActionsNeedTheStrictest: a text beside an action needs what the
-// action does, and who changes who votes needs the highest threshold of all.
-func TestMixedActionsNeedTheStrictest(t *testing.T) {
+// A proposal needs the highest threshold among its actions. Changing the set of voters needs the highest threshold
+// of any action kind.
+func TestMixedActionsNeedTheStrictestThreshold(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(10)...)
 	id := c.Propose(t, "m0", resolving("We agree."), setting("maxNewAccounts", 7))
 	c.Vote(t, id, ledger.ChoiceYes, c.Members[1:6]...)
@@ -62,8 +62,7 @@ func TestMixedActionsNeedTheStrictest(t *testing.T) {
 	}
 }
 
-// TestRejectedAtOnce: a proposal ends with the vote that makes it hopeless.
-func TestRejectedAtOnce(t *testing.T) {
+func TestProposalIsRejectedOnceItCannotPass(t *testing.T) {
 	for n := 2; n <= 10; n++ {
 		c := ledgertest.NewCouncil(t, equal(n)...)
 		id := c.Propose(t, "m0", setting("maxNewAccounts", 7))
@@ -79,8 +78,7 @@ func TestRejectedAtOnce(t *testing.T) {
 	}
 }
 
-// TestExpires: by time alone, in the first block whose time has come.
-func TestExpires(t *testing.T) {
+func TestProposalExpiresInTheFirstBlockAtItsDeadline(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	id := c.Propose(t, "m0", setting("maxNewAccounts", 7))
 	due := c.Proposal(t, id).Due
@@ -98,9 +96,9 @@ func TestExpires(t *testing.T) {
 	}
 }
 
-// TestWaits: a proposal with a delay takes effect by time alone, its members may
-// veto until then, and it takes as many to veto as to pass.
-func TestWaits(t *testing.T) {
+// A passed proposal takes effect automatically after its delay. Until then it can be vetoed, by as many votes as it
+// needed to pass.
+func TestDelayedProposalTakesEffectUnlessVetoed(t *testing.T) {
 	for _, vetoes := range []int{2, 3} {
 		c := ledgertest.NewCouncil(t, equal(4)...)
 		id := c.ProposeLater(t, "m0", 100, setting("maxNewAccounts", 7))
@@ -129,9 +127,8 @@ func TestWaits(t *testing.T) {
 	}
 }
 
-// TestFails: what does not apply any more fails the whole proposal, with its
-// code and the place of the action, and nothing of it stays.
-func TestFails(t *testing.T) {
+// The failed proposal records the code and index of the action that is no longer valid.
+func TestFailedActionRollsBackTheWholeProposal(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	late := c.ProposeLater(t, "m0", 100, setting("maxNewAccounts", 7), admitting("m9"), suspending("m3"), suspending("m2"))
 	c.Vote(t, late, ledger.ChoiceYes, "m1", "m2")
@@ -158,22 +155,20 @@ func TestFails(t *testing.T) {
 	}
 }
 
-// TestTalliedAgain: when members come and go, what is open is decided anew, in
-// the order of the numbers, and what follows from that too.
-func TestTalliedAgain(t *testing.T) {
+// Open proposals are recounted in ID order, and a recount can trigger further recounts.
+func TestMembershipChangeRecountsOpenProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(7)...)
 	passes := c.Propose(t, "m0", setting("maxNewAccounts", 7)) // 4 of 7, and then 4 of 5
 	c.Vote(t, passes, ledger.ChoiceYes, "m1", "m2", "m3")
-	fails := c.Propose(t, "m0", setting("maxBlockLegs", 5000)) // hopeless when those who vote yes have gone
+	fails := c.Propose(t, "m0", setting("maxBlockLegs", 5000)) // cannot pass once its supporters have left
 	c.Vote(t, fails, ledger.ChoiceNo, "m1", "m2")
 	c.Pass(t, suspending("m6"), suspending("m5"))
 	wantStatus(t, c, passes, ledger.ProposalExecuted)
 	wantStatus(t, c, fails, ledger.ProposalRejected)
 }
 
-// TestCascade: one vote suspends two members, and each suspension passes the
-// next proposal.
-func TestCascade(t *testing.T) {
+// One vote suspends two members, and each suspension lets the next proposal pass.
+func TestSuspensionsPassProposalsInACascade(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(10)...)
 	first := c.Propose(t, "m0", suspending("m9"), suspending("m8")) // 7 of 10
 	second := c.Propose(t, "m1", suspending("m7"))                  // 6 of 8
@@ -190,18 +185,17 @@ func TestCascade(t *testing.T) {
 	}
 }
 
-// TestCascadeOfOneVote: one vote lowers a threshold, and so passes a chain of
-// proposals, each of which changes what the next one needs.
-func TestCascadeOfOneVote(t *testing.T) {
+// Each proposal that passes lowers the number of votes that the next one needs.
+func TestOneVotePassesAChainOfProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
 	third := c.Propose(t, "m0", setting("maxNewAccounts", 7))   // 4 of 6: not more than two thirds
-	second := c.Propose(t, "m0", needing("setParameter", 3, 5)) // 4 of 6 neither
+	second := c.Propose(t, "m0", needing("setParameter", 3, 5)) // also 4 of 6
 	first := c.Propose(t, "m1", suspending("m5"))               // 5 of 6
 	c.Vote(t, third, ledger.ChoiceYes, "m1", "m2", "m3")        // 4 of 5 is enough
 	c.Vote(t, second, ledger.ChoiceYes, "m1", "m2", "m3")       //
-	c.Vote(t, first, ledger.ChoiceYes, "m0", "m2", "m3")        // 4
+	c.Vote(t, first, ledger.ChoiceYes, "m0", "m2", "m3")        // 4 of 6
 	wantStatus(t, c, third, ledger.ProposalOpen)
-	result := c.Apply(t, c.Sign(t, "m5", casting(first, ledger.ChoiceYes))) // who agrees to be suspended
+	result := c.Apply(t, c.Sign(t, "m5", casting(first, ledger.ChoiceYes))) // m5 votes for its own suspension
 	for _, id := range []ledger.ProposalID{first, second, third} {
 		wantStatus(t, c, id, ledger.ProposalExecuted)
 	}
@@ -216,9 +210,9 @@ func TestCascadeOfOneVote(t *testing.T) {
 	}
 }
 
-// TestDueBeforeDecided: two proposals fall due together. What the first does
-// would pass the second, but its time is over.
-func TestDueBeforeDecided(t *testing.T) {
+// Two proposals are due in the same block. Executing the first would let the second pass, but the second has
+// expired.
+func TestRecountDoesNotPassAnExpiredProposal(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
 	first := &ledger.Propose{Actions: ledger.ActionList{suspending("m5")}, VotingPeriod: 3600, Delay: 60}
 	yes := casting(1, ledger.ChoiceYes)
@@ -236,8 +230,7 @@ func TestDueBeforeDecided(t *testing.T) {
 	wantStatus(t, c, 2, ledger.ProposalExpired)
 }
 
-// TestWithdrawn: its place is free again.
-func TestWithdrawn(t *testing.T) {
+func TestWithdrawingAProposalFreesItsSlot(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	proposed("m0", ledger.MaxOwnProposals, 0)(t, c)
 	if got := c.Send(t, "m0", &ledger.WithdrawProposal{Proposal: 2}); got != ledger.Applied {
@@ -248,9 +241,7 @@ func TestWithdrawn(t *testing.T) {
 	wantStatus(t, c, 5, ledger.ProposalOpen)
 }
 
-// TestVotesOfTheSuspended: a vote counts while its member is active: not when it
-// is suspended, and again when it is back.
-func TestVotesOfTheSuspended(t *testing.T) {
+func TestVotesCountOnlyWhileTheMemberIsActive(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(7)...)
 	id := c.Propose(t, "m6", setting("maxNewAccounts", 7))
 	c.Vote(t, id, ledger.ChoiceYes, "m0", "m1", "m2") // 4 of 7
@@ -265,9 +256,7 @@ func TestVotesOfTheSuspended(t *testing.T) {
 	wantStatus(t, c, id, ledger.ProposalExecuted)
 }
 
-// TestParametersAreInForceAtOnce: the transaction after the vote is judged by
-// them, in the same block.
-func TestParametersAreInForceAtOnce(t *testing.T) {
+func TestParameterChangesApplyWithinTheSameBlock(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million)
 	got := c.Block(t,
 		ledgertest.Sent{By: "m0", Op: proposing(resolving("No delay."))},
@@ -287,10 +276,9 @@ func TestParametersAreInForceAtOnce(t *testing.T) {
 	}
 }
 
-// TestNoWayAround: where setPower needs three quarters and all else a half, six of
-// eight members neither lower that threshold, nor change who votes, nor raise
-// another threshold beyond what they could lower again.
-func TestNoWayAround(t *testing.T) {
+// Here setPower needs more than three quarters of the votes, and other actions more than half. Six of eight members
+// cannot lower that threshold, change the set of voters, or raise another threshold beyond their own share.
+func TestHighestThresholdCannotBeBypassed(t *testing.T) {
 	g := ledgertest.CouncilGenesis(equal(8)...)
 	for _, kind := range ledger.ActionKinds() {
 		numerator, denominator := uint64(1), uint64(2)
@@ -321,9 +309,8 @@ func TestNoWayAround(t *testing.T) {
 	}
 }
 
-// TestLeastDelayOfWhatIsOpen: the least delay is kept by all that pass while it is
-// in force, proposed before it or not; who has a longer one keeps that.
-func TestLeastDelayOfWhatIsOpen(t *testing.T) {
+// The minimum delay applies when a proposal passes, even if it was proposed earlier. A longer delay is kept.
+func TestMinimumDelayAppliesToOpenProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	early := c.Propose(t, "m0", setting("maxNewAccounts", 7))
 	long := c.ProposeLater(t, "m1", 200, setting("maxBlockLegs", 5000))
@@ -343,9 +330,8 @@ func TestLeastDelayOfWhatIsOpen(t *testing.T) {
 	wantStatus(t, c, long, ledger.ProposalWaiting)
 }
 
-// TestLeastDelayWithinACascade: what passes because of the very proposal that sets
-// the least delay waits already.
-func TestLeastDelayWithinACascade(t *testing.T) {
+// If a proposal sets the minimum delay and causes another proposal to pass, the new delay applies to that proposal.
+func TestMinimumDelayAppliesWithinACascade(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
 	second := c.Propose(t, "m0", setting("maxNewAccounts", 7)) // 4 of 6 are not enough, 4 of 5 are
 	c.Vote(t, second, ledger.ChoiceYes, "m1", "m2", "m3")

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The least power of a founder, and more of it.
+// million is the minimum voting power of a founder.
 const million = ledger.MinFoundingPower
 
 func equal(n int) []uint64 { return slices.Repeat([]uint64{million}, n) }
@@ -57,14 +57,14 @@ func casting(id ledger.ProposalID, choice ledger.Choice) *ledger.CastVote {
 	return &ledger.CastVote{Proposal: uint64(id), Choice: choice}
 }
 
-// refusal is an operation that is refused after what prepare did.
+// refusal is a test case: an operation that must be refused after prepare has run.
 type refusal struct {
 	name    string
 	want    ledger.Code
 	by      string
 	prepare func(t testing.TB, c *ledgertest.Council)
 	op      ledger.Operation
-	members int // of the network, with equal power; 0 is four
+	members int // number of members, all with equal power; 0 means four
 }
 
 // inOrder runs steps one after another.
@@ -80,7 +80,7 @@ func passed(actions ...ledger.Action) func(testing.TB, *ledgertest.Council) {
 	return func(t testing.TB, c *ledgertest.Council) { c.Pass(t, actions...) }
 }
 
-// proposed leaves proposals open, one for each time.
+// proposed returns a step that opens the given number of proposals.
 func proposed(by string, times int, delay uint64) func(testing.TB, *ledgertest.Council) {
 	return func(t testing.TB, c *ledgertest.Council) {
 		for i := range times {
@@ -283,7 +283,7 @@ func networkActionRefusals() []refusal {
 	}
 }
 
-// discard is a testing.TB for what cannot fail.
+// discard is a stub testing.TB for helper calls that cannot fail.
 type discard struct{ testing.TB }
 
 func (discard) Helper() {}
@@ -309,9 +309,9 @@ func TestGovernanceRefusals(t *testing.T) {
 	}
 }
 
-// TestAdminAccounts: an account that nobody answers for becomes an admin account,
-// and votes; one of another member's does not.
-func TestAdminAccounts(t *testing.T) {
+// An unsponsored account can become a new member's admin account and vote. An account sponsored by another member
+// cannot.
+func TestUnsponsoredAccountCanBecomeAnAdminAccount(t *testing.T) {
 	g := ledgertest.CouncilGenesis(equal(4)...)
 	g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: ledgertest.Address("clerk"), Member: ledgertest.Address("m0")})
 	c := ledgertest.NewCouncilOf(t, g)
@@ -328,9 +328,8 @@ func TestAdminAccounts(t *testing.T) {
 	}
 }
 
-// TestFormerAdminAccount: the admin account of a removed member that another
-// member has taken over is frozen by the network like any other.
-func TestFormerAdminAccount(t *testing.T) {
+// Once another member adopts a removed member's admin account, the network can freeze it like any other account.
+func TestAdoptedFormerAdminAccountCanBeFrozen(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	c.Pass(t, removing("m3"))
 	former := ledgertest.Address("m3")
@@ -347,9 +346,7 @@ func TestFormerAdminAccount(t *testing.T) {
 	}
 }
 
-// TestSuspendedAccounts: all accounts of a suspended member stop acting, and act
-// again when it is reinstated.
-func TestSuspendedAccounts(t *testing.T) {
+func TestSuspensionDisablesAccountsUntilReinstatement(t *testing.T) {
 	g := ledgertest.CouncilGenesis(equal(4)...)
 	g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: ledgertest.Address("clerk"), Member: ledgertest.Address("m3")})
 	c := ledgertest.NewCouncilOf(t, g)

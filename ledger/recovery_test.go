@@ -116,7 +116,7 @@ func allEvents(result *ledger.BlockResult) []ledger.Event {
 	return events
 }
 
-func TestRecoverySurvivesWhatDoesNotTakeEffect(t *testing.T) {
+func TestRecoveryIsNotCancelledByUnappliedChanges(t *testing.T) {
 	s := newScene(t)
 	s.startRecovery()
 	s.want(ledger.CodeAuthorityUnchanged, "m3", new(ledger.SetKeys))

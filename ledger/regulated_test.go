@@ -9,25 +9,25 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// world is a state on which one operation is tried: an asset of issuer with all
-// flags, of which payer has 100, and of which payer and payee are approved.
+// world is the state for testing one operation. It has one asset with all flags set. The payer has 100 units, and
+// both payer and payee are approved holders.
 type world struct {
 	net                  *Network
 	issuer, payer, payee *crypto.PrivateKey
 	sender               *crypto.PrivateKey
 
-	at       crypto.Address // of the asset
+	at       crypto.Address // the asset's address
 	asset    *Asset         // nil for none
 	accounts map[crypto.Address]Account
 	holders  map[crypto.Address]Holder
 	metadata Metadata
 	params   Params
 	members  map[crypto.Address]Member
-	balance  Amount // of payer
+	balance  Amount // the payer's balance
 
-	symbol string // of createAsset
+	symbol string // the symbol for createAsset
 	flags  uint32
-	taken  bool // the address of the asset that is created
+	taken  bool // whether the new asset's address is already in use
 }
 
 func newWorld(t *testing.T) *world {
@@ -97,8 +97,8 @@ func (w *world) state() MapState {
 	return s
 }
 
-// try applies op, sent by w.sender and signed by whoever must. A refusal must
-// change nothing but the sender's account.
+// try applies op, sent by w.sender and signed by all required signers. A refusal must change only the sender's
+// account.
 func (w *world) try(t *testing.T, op Operation, state Reader) *BlockResult {
 	t.Helper()
 	body := Body{Sender: w.sender.Address(), Nonce: 5, ValidUntil: 50, Op: op}
@@ -124,7 +124,7 @@ func (w *world) try(t *testing.T, op Operation, state Reader) *BlockResult {
 	return result
 }
 
-// fault is one thing that is wrong with a world.
+// fault is a change to a world that causes a specific refusal.
 type fault struct {
 	code Code
 	make func(w *world)
@@ -142,7 +142,7 @@ func (w *world) say(k *crypto.PrivateKey, change func(h *Holder)) {
 	w.holders[k.Address()] = h
 }
 
-// The faults that several operations know.
+// Faults shared by several operations.
 var (
 	noAsset  = fault{CodeUnknownAsset, func(w *world) { w.asset = nil }}
 	stranger = fault{CodeNotIssuer, func(w *world) { w.asset.Issuer = w.payee.Address() }}
@@ -165,7 +165,7 @@ var (
 	noHolder         = fault{CodeUnknownHolder, func(w *world) { w.account(w.payee, StatusClosed) }}
 )
 
-// lacking is a fault of the flags.
+// lacking returns a fault that clears one of the asset's flags.
 func lacking(code Code, flag AssetFlags) fault {
 	return fault{code, func(w *world) { w.asset.Flags &^= flag }}
 }
@@ -248,7 +248,7 @@ func ladders() map[string]struct {
 		},
 		"approveHolder": {
 			func(w *world) Operation {
-				if w.metadata.IsZero() { // the last fault is that nothing was done
+				if w.metadata.IsZero() { // the last fault sets the metadata to skip this setup
 					w.say(w.payee, func(h *Holder) { h.Approved = false })
 				}
 				return &ApproveHolder{Asset: w.at, Account: w.payee.Address()}
@@ -314,8 +314,7 @@ func LadderCodes() (codes []Code) {
 	return codes
 }
 
-// resumable is a status with the issuer's pause added, unless the world is
-// about the lack of it.
+// resumable returns AssetPaused for an active asset, and any other status unchanged.
 func resumable(s AssetStatus) AssetStatus {
 	if s == AssetActive {
 		return AssetPaused
@@ -323,9 +322,8 @@ func resumable(s AssetStatus) AssetStatus {
 	return s
 }
 
-// TestPrecedence tries each operation in a world with all its faults, then
-// without the first of them, and so on: each time the first fault that is left
-// is the answer, and without any the operation is applied.
+// TestPrecedence runs each operation with all its faults, then removes them one by one in order. The first remaining
+// fault must determine the code. With no faults, the operation is applied.
 func TestPrecedence(t *testing.T) {
 	for name, one := range ladders() {
 		for i := 0; i <= len(one.faults); i++ {
@@ -346,8 +344,8 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// prepare spoils a world, the last fault first, and makes the operation. That
-// there is no asset comes after all.
+// prepare applies the faults in reverse order and builds the operation. It removes the asset last, because other
+// faults modify the asset.
 func prepare(w *world, make func(w *world) Operation, faults []fault) Operation {
 	gone := false
 	for _, f := range slices.Backward(faults) {

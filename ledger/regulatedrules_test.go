@@ -9,9 +9,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// TestAssetSteps: the two pauses do not know of each other, retirement is for
-// ever, and every status can be reached and is written in the record.
-func TestAssetSteps(t *testing.T) {
+// The issuer's and the network's pauses are independent, and retirement is permanent. Every status is reachable and
+// can be stored.
+func TestAssetStatusTransitions(t *testing.T) {
 	events := []EventType{EventAssetPaused, EventAssetResumed, EventAssetRetired, EventAssetPausedByNetwork, EventAssetResumedByNetwork}
 	type parts struct{ issuer, network, retired bool }
 	want := map[AssetStatus]parts{
@@ -51,8 +51,8 @@ func TestAssetSteps(t *testing.T) {
 	}
 }
 
-// TestNetworkPause: the members' pause and the issuer's, one after another, and
-// what may be done meanwhile.
+// TestNetworkPause combines the network's and the issuer's pauses, and checks which operations are allowed at each
+// step.
 func TestNetworkPause(t *testing.T) {
 	w := newWorld(t)
 	s, err := newState(w.net, 10, w.state())
@@ -148,8 +148,7 @@ func TestMayIssue(t *testing.T) {
 	}
 }
 
-// TestFreezesAndTheIssuer: what the rules say about corners.
-func TestFreezesAndTheIssuer(t *testing.T) {
+func TestFreezeAndClawbackEdgeCases(t *testing.T) {
 	amount := func(n uint64) Amount { return NewAmount(n) }
 	clawback := func(w *world, n uint64) Operation {
 		return &Clawback{Asset: w.at, From: w.payer.Address(), To: w.payee.Address(), Amount: amount(n), Reason: 1}
@@ -215,8 +214,7 @@ func TestFreezesAndTheIssuer(t *testing.T) {
 	}
 }
 
-// TestRecordsOfNothing: what says nothing any more leaves no record.
-func TestRecordsOfNothing(t *testing.T) {
+func TestEmptyHolderAndMetadataRecordsAreDeleted(t *testing.T) {
 	w := newWorld(t)
 	w.holders[w.payee.Address()] = Holder{FrozenAmount: NewAmount(3)}
 	w.metadata = Metadata{URI: "u"}
@@ -235,7 +233,7 @@ func TestRecordsOfNothing(t *testing.T) {
 	}
 }
 
-// counting counts what is read under a prefix.
+// counting is a Reader that counts reads of keys with a given prefix.
 type counting struct {
 	Reader
 	prefix string
@@ -249,7 +247,7 @@ func (c *counting) Get(key []byte) ([]byte, error) {
 	return c.Reader.Get(key)
 }
 
-// TestPlainAssetsReadNoHolders: what an asset has no flags for costs nothing.
+// An asset without flags must not incur the cost of reading holder records.
 func TestPlainAssetsReadNoHolders(t *testing.T) {
 	for flags, want := range map[AssetFlags]int{0: 0, FlagClawback: 0, FlagRestricted: 1, FlagFreezable: 2} {
 		w := newWorld(t)
@@ -263,9 +261,8 @@ func TestPlainAssetsReadNoHolders(t *testing.T) {
 	}
 }
 
-// TestRegulatedMachineErrors: a record that cannot be read, or is not one, is an
-// error and never a code.
-func TestRegulatedMachineErrors(t *testing.T) {
+// An unreadable or corrupt record causes an error, not a result code.
+func TestRegulatedAssetReadFailuresAreErrors(t *testing.T) {
 	w := newWorld(t)
 	w.metadata = Metadata{URI: "u"}
 	state := w.state()

@@ -2,8 +2,7 @@ package ledger
 
 import "testing"
 
-// Places follow one another through the end of a block, and back.
-func TestPlaces(t *testing.T) {
+func TestPlaceNextAndPreviousCrossBlockBoundaries(t *testing.T) {
 	order := []Place{FirstPlace(3), {3, 0}, {3, 1}}
 	for _, p := range append(order, Place{3, 7}, LastPlace(3)) {
 		next := p.Next()

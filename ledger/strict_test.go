@@ -13,8 +13,7 @@ var zeroAddress crypto.Address
 
 func keccak(s string) crypto.Hash { return crypto.Keccak256([]byte(s)) }
 
-// TestBodyJSONRefuses: JSON whose meaning could be doubted is refused, each
-// for a reason that names what is wrong.
+// Ambiguous or invalid JSON is rejected with an error that names the problem.
 func TestBodyJSONRefuses(t *testing.T) {
 	const (
 		head = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,`
@@ -76,9 +75,8 @@ func TestBodyJSONRefuses(t *testing.T) {
 	}
 }
 
-// TestBuildFaults: Build answers with the fault that comes first, and never
-// with a transaction that Decode would take otherwise.
-func TestBuildFaults(t *testing.T) {
+// Build and Sign must not return a transaction that Decode would treat differently.
+func TestBuildReturnsTheFirstValidationFailure(t *testing.T) {
 	net := fuzzNet(t)
 	key, err := crypto.PrivateKeyFromBytes(keyBytes("a key"))
 	if err != nil {
@@ -132,9 +130,8 @@ func (f failing) Get(key []byte) ([]byte, error) {
 	return f.Reader.Get(key)
 }
 
-// TestMachineErrors: an error of the reader, or a record that does not decode,
-// is an error that names the key, and never a code.
-func TestMachineErrors(t *testing.T) {
+// A failed read or a corrupt record causes an error, not a result code.
+func TestStateReadFailuresAreErrorsThatNameTheKey(t *testing.T) {
 	net := fuzzNet(t)
 	key, err := crypto.PrivateKeyFromBytes(keyBytes("a key"))
 	if err != nil {

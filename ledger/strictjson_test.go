@@ -13,8 +13,7 @@ const (
 	bodyHead   = `{"sender":` + oneAddress + `,"nonce":1,`
 )
 
-// wholeBodies is a body of each kind with every field that must be there, and
-// none that may be left out.
+// wholeBodies has one body of each kind, with all required fields and no optional ones.
 var wholeBodies = []string{
 	bodyHead + `"transfer":{"legs":[{"from":` + oneAddress + `,"to":` + oneAddress + `,"asset":` + oneAddress + `,"amount":"7"}]}}`,
 	bodyHead + `"createAsset":{"symbol":"A","name":"An asset","decimals":2,"cap":"0","flags":0}}`,
@@ -42,8 +41,7 @@ const wholeGenesis = `{"networkId":"a","chainId":1337,"settlement":"A",
 	"accounts":[{"address":` + oneAddress + `}],
 	"balances":[{"account":` + oneAddress + `,"symbol":"A","amount":"1"}]}`
 
-// spoil calls do with each way to leave out a field of a JSON value, to make it
-// null, and to write its name in another way.
+// spoil omits, nulls and misspells each field of a JSON value in turn, and calls do after each change.
 func spoil(t *testing.T, value any, do func(name string)) {
 	t.Helper()
 	switch v := value.(type) {
@@ -71,8 +69,7 @@ func spoil(t *testing.T, value any, do func(name string)) {
 	}
 }
 
-// TestEveryFieldIsNeeded: no field of a body or genesis may be missing, null or
-// written in another case, but for the few that may be left out.
+// A required field of a body or genesis must not be missing, null or spelled in a different case.
 func TestEveryFieldIsNeeded(t *testing.T) {
 	check := func(text string, read func([]byte) error) {
 		if err := read([]byte(text)); err != nil {
@@ -105,8 +102,7 @@ func TestEveryFieldIsNeeded(t *testing.T) {
 	check(wholeGenesis, func(b []byte) error { _, err := ParseGenesis(b); return err })
 }
 
-// TestFieldsLeftOut: these alone may be left out; null is not leaving out.
-func TestFieldsLeftOut(t *testing.T) {
+func TestOptionalFieldsMayBeOmittedButNotNull(t *testing.T) {
 	for _, text := range []string{
 		strings.Replace(wholeBodies[0], `"nonce"`, `"validUntil":5,"memo":"m","nonce"`, 1),
 		strings.Replace(wholeBodies[0], `"7"`, `"7","reference":"r"`, 1),
@@ -157,8 +153,8 @@ func TestFieldsLeftOut(t *testing.T) {
 	}
 }
 
-// TestSurrogates: half a pair is no character, and must not become another one.
-func TestSurrogates(t *testing.T) {
+// An unpaired surrogate must not be silently replaced with U+FFFD.
+func TestUnpairedSurrogatesAreRejected(t *testing.T) {
 	with := func(memo string) []byte {
 		return []byte(strings.Replace(wholeBodies[4], `"nonce"`, `"memo":"`+memo+`","nonce"`, 1))
 	}
@@ -183,8 +179,7 @@ func TestSurrogates(t *testing.T) {
 	}
 }
 
-// TestEscapedNames: an escape writes the same name, and so counts as the same.
-func TestEscapedNames(t *testing.T) {
+func TestEscapedFieldNamesEqualUnescapedOnes(t *testing.T) {
 	escaped := strings.Replace(wholeBodies[4], `"nonce"`, `"n\u006fnce"`, 1)
 	if err := new(Body).UnmarshalJSON([]byte(escaped)); err != nil {
 		t.Error(err)
@@ -195,8 +190,7 @@ func TestEscapedNames(t *testing.T) {
 	}
 }
 
-// TestGoldenGenesisIsStrict: what the documents show is read.
-func TestGoldenGenesisIsStrict(t *testing.T) {
+func TestGoldenGenesisPassesStrictParsing(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("testdata", "genesis.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -216,7 +210,7 @@ func TestOperationsWithoutFieldsNeedAnEmptyObject(t *testing.T) {
 		if text, err := json.Marshal(b); err != nil || string(text) != head+`{}}` {
 			t.Errorf("%s is written as %s, %v", kind, text, err)
 		}
-		// A field that was ignored would make a revocation of one spender look like it revoked nothing else.
+		// If unknown fields were ignored, a request that names one spender would silently revoke all allowances.
 		for _, payload := range []string{`null`, `[]`, `[{}]`, `true`, `0`, `""`, `{"spender":` + oneAddress + `}`, `{},"` + kind.String() + `":{}`} {
 			if err := new(Body).UnmarshalJSON([]byte(head + payload + `}`)); err == nil {
 				t.Errorf("%s accepts the payload %s", kind, payload)

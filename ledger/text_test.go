@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// judged puts text into a memo, a reference and a name of their own.
+// judged validates text separately as a memo, a reference and an asset name, and returns the three codes.
 func judged(t testing.TB, text string) (memo, reference, name Code) {
 	t.Helper()
 	net := fuzzNet(t)
@@ -20,10 +20,9 @@ func judged(t testing.TB, text string) (memo, reference, name Code) {
 		CheckBody(net, &Body{Sender: self, Op: create})
 }
 
-// TestTextRefuses: what does not show, or changes how the rest shows, is in no
-// text, wherever it stands in it. The last and first of each range, and what
-// lies just outside.
-func TestTextRefuses(t *testing.T) {
+// Control and bidirectional formatting characters are rejected at any position. The cases cover both ends of each
+// range, and the characters just outside it.
+func TestTextFieldsRejectControlCharacters(t *testing.T) {
 	refused := []rune{0, 1, 7, '\t', 0x0b, 0x0c, '\r', 0x1b, 0x1f, 0x7f, 0x80, 0x85, 0x9f, 0x2028, 0x2029, 0x202a, 0x202c, 0x202e, 0x2066, 0x2067, 0x2069}
 	for _, r := range refused {
 		for _, text := range []string{string(r), "a" + string(r), string(r) + "b", "a" + string(r) + "b"} {
@@ -42,16 +41,15 @@ func TestTextRefuses(t *testing.T) {
 	}
 }
 
-// TestMemoLines: a memo alone may have several lines.
-func TestMemoLines(t *testing.T) {
+func TestOnlyMemosMayContainNewlines(t *testing.T) {
 	memo, reference, name := judged(t, "one\ntwo\n")
 	if memo != Applied || reference != CodeInvalidField || name != CodeInvalidField {
 		t.Errorf("memo %s, reference %s, name %s", memo, reference, name)
 	}
 }
 
-// TestBlankName: a name shows something. Memos and references need not.
-func TestBlankName(t *testing.T) {
+// A name needs a visible character. Memos and references do not.
+func TestAssetNameMustNotBeBlank(t *testing.T) {
 	const spaces = " \u00a0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u202f\u205f\u3000"
 	for _, text := range append(strings.Split(spaces, ""), "   ", " \u00a0\u3000 ", "") {
 		memo, reference, name := judged(t, text)
@@ -64,7 +62,7 @@ func TestBlankName(t *testing.T) {
 	}
 }
 
-// TestGenesisNames: genesis names are judged as those of createAsset.
+// Asset names in a genesis follow the same rules as in createAsset.
 func TestGenesisNames(t *testing.T) {
 	for text, want := range map[string]bool{"Gold": true, " ": false, "Go\u202eld": false, "Go\nld": false} {
 		g := Genesis{NetworkID: "a", Settlement: "A", Params: NewGenesisParams(DefaultParams()),
@@ -77,8 +75,7 @@ func TestGenesisNames(t *testing.T) {
 	}
 }
 
-// TestTextSlowly compares with the ranges written another way.
-func TestTextSlowly(t *testing.T) {
+func TestTextValidationAgreesWithANaiveVersion(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		text := rapid.OneOf(rapid.StringN(0, 20, 60), rapid.StringOf(rapid.RuneFrom([]rune("a \n\t\u0080\u2028\u2066\u2070")))).Draw(rt, "text")
 		plain, lines := true, true

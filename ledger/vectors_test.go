@@ -13,9 +13,8 @@ func mainnet() *Network {
 	return &Network{ID: "x", ChainID: 1, SettlementDecimals: 18, Settlement: crypto.Address{1}, scale: pow10(0)}
 }
 
-// TestPublishedEnvelopes decodes Ethereum transactions from elsewhere: the
-// example of EIP-155, and two EIP-1559 transactions of go-ethereum's evm tool.
-// The latter move nothing, so the ledger knows their signer and then refuses.
+// TestPublishedEnvelopes decodes the example of EIP-155, and two EIP-1559 transactions from go-ethereum's evm tool.
+// Those two transfer no value, so the ledger recovers their signer but rejects them.
 func TestPublishedEnvelopes(t *testing.T) {
 	for _, v := range []struct {
 		name, raw, key, hash string

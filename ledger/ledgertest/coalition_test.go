@@ -13,9 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// distribution is what nobody below the threshold can change: who is a member,
-// and each one's status, roles, and powers. Consensus keys and node IDs are a
-// member's own.
+// distribution returns the members with their status, roles and power, which only a vote can change. It omits
+// consensus keys and node IDs, which each member controls.
 func distribution(t testing.TB, s *State) map[crypto.Address]ledger.Member {
 	t.Helper()
 	members := membersOf(t, s)
@@ -25,13 +24,13 @@ func distribution(t testing.TB, s *State) map[crypto.Address]ledger.Member {
 	return members
 }
 
-// reaches reports whether k of n members pass an action of the kind.
+// reaches reports whether k votes out of n are enough to pass an action of the given kind.
 func reaches(p *ledger.Params, kind ledger.ActionKind, k, n int) bool {
 	t := p.Thresholds[kind-1]
 	return uint64(k)*t.Denominator > t.Numerator*uint64(n)
 }
 
-// least is how many of n members pass an action of any of the kinds.
+// least returns the fewest votes out of n that can pass an action of one of the given kinds.
 func least(p *ledger.Params, n int, kinds ...ledger.ActionKind) int {
 	for k := 1; ; k++ {
 		if slices.ContainsFunc(kinds, func(kind ledger.ActionKind) bool { return reaches(p, kind, k, n) }) {
@@ -40,8 +39,8 @@ func least(p *ledger.Params, n int, kinds ...ledger.ActionKind) int {
 	}
 }
 
-// coalitionPlay has a coalition try everything, each block up to four operations,
-// while the others vote no, or not at all, and change their own keys.
+// coalitionPlay lets a coalition send up to four random operations per block. The other members vote no or abstain,
+// and rotate their own keys.
 func coalitionPlay(rt *rapid.T, t *testing.T, p *governPlay, coalition int) {
 	yes := []ledger.Choice{ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceVeto}
 	no := []ledger.Choice{ledger.ChoiceNo}
@@ -72,10 +71,8 @@ func coalitionPlay(rt *rapid.T, t *testing.T, p *governPlay, coalition int) {
 	}
 }
 
-// TestBelowTheThresholdNothingMoves: a coalition that is too small for setPower
-// and setRoles changes the distribution of power by no sequence of operations,
-// although it may be large enough for everything else: thresholds, parameters,
-// upgrades, texts.
+// A coalition that is too small to pass setPower and setRoles cannot change the distribution of power by any
+// sequence of operations, even if it can pass thresholds, parameters, upgrades and resolutions.
 func TestBelowTheThresholdNothingMoves(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"passed"}, func(rt *rapid.T) {
@@ -91,13 +88,12 @@ func TestBelowTheThresholdNothingMoves(t *testing.T) {
 	t.Log(seen)
 }
 
-// TestAtTheThresholdThingsMove: the same play with enough members changes the
-// distribution, so the test above can fail.
+// This is the positive control for the test above: a large enough coalition does change the distribution of power.
 func TestAtTheThresholdThingsMove(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"changed"}, func(rt *rapid.T) {
 		if seen["changed"] >= 10 {
-			return // more would show nothing new
+			return // enough changes have been observed
 		}
 		p := &governPlay{Council: NewCouncilOf(t, drawCouncil(rt, 3, 9))}
 		enough := 1

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What an Ethereum transaction would move is what it moves once it is signed.
+// EthereumLeg predicts, for an unsigned call, the leg that Decode returns for the signed transaction.
 func TestEthereumLegIsWhatDecodeFinds(t *testing.T) {
 	c := NewChain(t, Genesis(ledger.PolicyOpen, "alice", "bob"))
 	gold, alice := c.Asset("GOLD"), Address("alice")
@@ -39,7 +39,7 @@ func TestEthereumLegIsWhatDecodeFinds(t *testing.T) {
 			return
 		}
 		if decoded == ledger.CodeZeroAmount || decoded == ledger.CodeInvalidField {
-			return // which the body's own rules say, and SimulateBody with them
+			return // these codes come from body validation, which SimulateBody also runs
 		}
 		if got := tx.Op.(*ledger.Transfer).Legs[0]; decoded != ledger.Applied || got.To != leg.To || got.Asset != leg.Asset || got.Amount != leg.Amount {
 			rt.Fatalf("%+v, decoded %s %+v", leg, decoded, got)
@@ -47,5 +47,5 @@ func TestEthereumLegIsWhatDecodeFinds(t *testing.T) {
 	})
 }
 
-// make32 is a number of 32 bytes that begins with these.
+// make32 pads head with trailing zeros to 32 bytes.
 func make32(head ...byte) []byte { return append(head, make([]byte, 32-len(head))...) }

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// holding is what the logs have added up to, by asset and holder.
+// holding contains the balances computed from logs, by asset and holder.
 type holding map[[2]common.Address]*uint256.Int
 
 var transferTopic = common.Hash(crypto.Keccak256([]byte("Transfer(address,address,uint256)")))
@@ -50,7 +50,7 @@ func (h holding) of(asset, holder common.Address) *uint256.Int {
 	return h[id]
 }
 
-// compare holds the sums to the balances of a state, both ways.
+// compare checks that the computed balances and the state's balances match exactly.
 func (h holding) compare(t *testing.T, s *State) {
 	t.Helper()
 	seen := 0
@@ -81,7 +81,7 @@ func (h holding) compare(t *testing.T, s *State) {
 	}
 }
 
-// contentOf is what eth needs of a block to make its logs.
+// contentOf returns the block results from which package eth derives logs.
 func contentOf(block ledger.Block, result *ledger.BlockResult) *feed.BlockResults {
 	c := &feed.BlockResults{Height: block.Height, Events: result.Events}
 	for i, tx := range block.Txs {
@@ -94,8 +94,7 @@ func contentOf(block ledger.Block, result *ledger.BlockResult) *feed.BlockResult
 	return c
 }
 
-// watchLogs adds up the logs of p's chain from the genesis on, and compares the sums
-// with the state after each block.
+// watchLogs sums the chain's logs from the genesis, and compares the sums with the state after each block.
 func watchLogs(t *testing.T, g *ledger.Genesis, c *Chain) {
 	t.Helper()
 	built, err := g.Build()
@@ -118,8 +117,7 @@ func watchLogs(t *testing.T, g *ledger.Genesis, c *Chain) {
 	}
 }
 
-// At every height the logs of each asset, added up from the genesis on, are what
-// each holder has, available and held together.
+// At every height, the sum of an asset's logs since the genesis equals each holder's available plus held balance.
 func TestLogsAddUp(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	checkUntilSeen(t, seen, []ledger.Code{ledger.Applied, ledger.CodeInsufficientBalance}, func(rt *rapid.T) {
@@ -133,7 +131,7 @@ func TestLogsAddUp(t *testing.T) {
 	})
 }
 
-// The same where assets are clawed back, issued and redeemed.
+// Logs also sum to the balances when assets are clawed back, issued and redeemed.
 func TestLogsOfRegulatedAssetsAddUp(t *testing.T) {
 	ends := map[ledger.EventType]int{}
 	wanted := []ledger.EventType{ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventClawback}
@@ -154,7 +152,7 @@ func TestLogsOfRegulatedAssetsAddUp(t *testing.T) {
 	})
 }
 
-// The same where amounts are held, captured in parts, and given back.
+// Logs also sum to the balances when holds are created, partly captured and released.
 func TestLogsOfHoldsAddUp(t *testing.T) {
 	ends := map[ledger.EventType]int{}
 	wanted := []ledger.EventType{ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased}
@@ -175,12 +173,12 @@ func TestLogsOfHoldsAddUp(t *testing.T) {
 				requests, txs = append(requests, r), append(txs, tx)
 			}
 			p.chain.ApplyAt(t, p.now, txs...)
-			p.model.Block(p.now, requests) // it knows the holds from which the next are drawn
+			p.model.Block(p.now, requests) // later operations are drawn from the model's holds
 		}
 	})
 }
 
-// count adds to the chain's observer one that counts events.
+// count extends the chain's observer to count events by type.
 func count(c *Chain, ends map[ledger.EventType]int) {
 	observe := c.Observe
 	c.Observe = func(before *State, block ledger.Block, result *ledger.BlockResult) {

@@ -75,7 +75,7 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 		}
 	}
 	if oneIn(rt, 4, "all agree") {
-		sent = append(p.unanimous(rt), sent...) // first, so that its number is known
+		sent = append(p.unanimous(rt), sent...) // first, so that the proposal's ID is predictable
 	}
 	block := ledger.Block{Time: p.seconds(rt), WithoutUpgrade: rapid.Bool().Draw(rt, "without an upgrade")}
 	var keys []ledger.ConsensusKey
@@ -89,8 +89,8 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 	p.both(t, model, seen, block, keys, sent)
 }
 
-// unanimous draws a proposal that all founders vote for at once, half of the time
-// one that stops something, or lets it go again.
+// unanimous draws a proposal and a yes vote from every founder. Half of the proposals impose or lift a freeze or a
+// pause.
 func (p *governPlay) unanimous(rt *rapid.T) []Sent {
 	op := p.proposal(rt)
 	if rapid.Bool().Draw(rt, "to stop or let go") {

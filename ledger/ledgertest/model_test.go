@@ -12,14 +12,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The cast of the random play. "duo" is an account with two keys of which
-// both must sign, "trio" one with three of which any two must; "alice" signs
-// for both.
+// The accounts of the randomised tests. "duo" and "trio" are multi-key accounts, and alice's key belongs to both.
 var (
 	people    = []string{"alice", "bob", "carol", "issuer"}
 	strangers = []string{"dave", "erin", "frank"}
 	signers   = append(slices.Clone(people), "dave")
-	// The members of a network that has any; "watch" is no registrar.
+	// The members, if the network has any. "watch" is not a registrar.
 	members = []string{"bank", "desk", "watch"}
 	cast    = slices.Concat(people, strangers, members, []string{"duo", "trio"})
 )
@@ -85,11 +83,11 @@ func oneIn(rt *rapid.T, n int, label string) bool {
 type play struct {
 	chain  *Chain
 	model  *Model
-	assets []crypto.Address // made during the play, whether it succeeded or not
-	made   []crypto.Address // holds, likewise
-	now    ledger.UnixTime  // the time of the block at hand
+	assets []crypto.Address // addresses from all attempts to create an asset, including failed ones
+	made   []crypto.Address // IDs from all attempts to create a hold
+	now    ledger.UnixTime  // the current block's time
 
-	registry bool // it is about accounts
+	registry bool // prefer operations on accounts
 }
 
 func (p *play) block(rt *rapid.T, t *testing.T, seen map[ledger.Code]int) {
@@ -104,7 +102,7 @@ func (p *play) block(rt *rapid.T, t *testing.T, seen map[ledger.Code]int) {
 	p.compare(t, seen, time, requests, txs)
 }
 
-// compare applies a block to both, and returns the ledger's result.
+// compare applies a block to the ledger and the model, compares them, and returns the ledger's result.
 func (p *play) compare(t *testing.T, seen map[ledger.Code]int, time ledger.UnixTime, requests []Request, txs []*ledger.Tx) *ledger.BlockResult {
 	t.Helper()
 	result := p.chain.ApplyAt(t, time, txs...)
@@ -157,7 +155,7 @@ func (p *play) transaction(rt *rapid.T, now ledger.UnixTime) (Request, *ledger.T
 	return r, tx
 }
 
-// signedBy is most often who must sign, and sometimes anybody.
+// signedBy draws the signers: usually the required ones, and sometimes arbitrary ones.
 func (p *play) signedBy(rt *rapid.T, sender string, op ledger.Operation) []string {
 	if oneIn(rt, 5, "signed wrongly") {
 		return rapid.SliceOfN(rapid.SampledFrom(signers), 0, 4).Draw(rt, "signers")

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestModelAgreesOnAccounts is TestModelAgrees where members do little but
-// their registrars' work, and the others often change their keys.
+// TestModelAgreesOnAccounts compares the ledger with the model on blocks that mostly contain registrar operations
+// and key changes.
 func TestModelAgreesOnAccounts(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
@@ -35,7 +35,7 @@ func TestModelAgreesOnAccounts(t *testing.T) {
 	})
 }
 
-// addMembers founds the network by members that answer for most of the cast.
+// addMembers adds founding members, which sponsor most of the test accounts.
 func addMembers(t *rapid.T, g *ledger.Genesis) {
 	for i := range g.Accounts {
 		if name := rapid.SampledFrom([]string{"bank", "bank", "desk", "nobody"}).Draw(t, "member"); name != "nobody" {
@@ -47,7 +47,7 @@ func addMembers(t *rapid.T, g *ledger.Genesis) {
 	AddMember(g, "watch", 0, "auditor")
 }
 
-// vote does what the members may have voted for before the play.
+// vote randomly applies the effects of governance votes before the first block.
 func (p *play) vote(rt *rapid.T, t *testing.T) {
 	if oneIn(rt, 4, "freeze") {
 		p.chain.FreezeByNetwork(t, Address("carol"))
@@ -64,8 +64,7 @@ func (p *play) vote(rt *rapid.T, t *testing.T) {
 	}
 }
 
-// enough are keys that reach the account's threshold as it was before the
-// block, none of them needless.
+// enough draws a minimal set of keys that meets the account's threshold as of the previous block.
 func (p *play) enough(rt *rapid.T, a crypto.Address) (keys []crypto.Address) {
 	account := p.model.world.accounts[a]
 	if account == nil {
@@ -89,20 +88,20 @@ func (p *play) enough(rt *rapid.T, a crypto.Address) (keys []crypto.Address) {
 	return keys
 }
 
-// setKeys is a new authority for the sender, of which enough keys are known.
+// setKeys draws a new authority for the sender from keys that the test can sign with.
 func (p *play) setKeys(rt *rapid.T, sender string) ledger.Operation {
 	weights := map[crypto.Address]uint32{}
 	for _, name := range rapid.SliceOfN(rapid.SampledFrom(append(slices.Clone(signers), sender)), 0, 3).Draw(rt, "keys") {
 		weights[Address(name)] = rapid.Uint32Range(1, 3).Draw(rt, "weight")
 	}
 	if len(weights) == 1 && weights[Address(sender)] == 1 {
-		weights = nil // which is written so
+		weights = nil // the default authority is encoded as an empty list
 	}
 	return SetKeys(weights, func(sum uint64) uint64 { return rapid.Uint64Range(1, sum).Draw(rt, "threshold") })
 }
 
-// registrar is what registrars do, most often to an account of their own
-// member, which may be frozen already.
+// registrar draws a registrar operation. It usually targets an account that the sender sponsors, which may already
+// be frozen.
 func (p *play) registrar(rt *rapid.T, sender crypto.Address) ledger.Operation {
 	account := p.recipient(rt)
 	var own, frozen []crypto.Address

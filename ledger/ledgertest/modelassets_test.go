@@ -12,8 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// regulate adds to a play's genesis an asset with flags, some approved holders,
-// and sometimes members, of which only the issuer's may issue.
+// regulate adds the asset SHARE to a genesis, with random flags and three holders.
 func regulate(t *rapid.T, g *ledger.Genesis) {
 	flags := rapid.SampledFrom([]uint32{1, 2, 4, 7, 7, 7, 7}).Draw(t, "flags")
 	g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: "SHARE", Name: "Share", Issuer: Address("issuer"), Cap: Amount("100000"), Flags: flags})
@@ -25,9 +24,8 @@ func regulate(t *rapid.T, g *ledger.Genesis) {
 	}
 }
 
-// TestModelAgreesOnRegulatedAssets plays what issuers and holders do with one
-// asset with flags, properly signed and with fresh nonces, so that most of it
-// comes as far as the rules of such assets.
+// TestModelAgreesOnRegulatedAssets runs random issuer and holder operations on a regulated asset. Signatures and
+// nonces are valid, so that most transactions reach the asset's rules.
 func TestModelAgreesOnRegulatedAssets(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
@@ -56,8 +54,8 @@ func TestModelAgreesOnRegulatedAssets(t *testing.T) {
 	})
 }
 
-// proper draws a transaction that is includable, but where an account is frozen:
-// of the issuer of SHARE, or a transfer of a holder.
+// proper draws an operation by the issuer of SHARE, or a transfer by a holder. The transaction is includable unless
+// an account is frozen.
 func (p *play) proper(rt *rapid.T, nonces map[crypto.Address]ledger.Nonce) (Request, *ledger.Tx) {
 	share := p.chain.Asset("SHARE")
 	sender := p.model.world.assets[share].issuer

@@ -62,7 +62,7 @@ func (p *play) settlement(rt *rapid.T, sender crypto.Address, nonce ledger.Nonce
 	return op
 }
 
-// terms draws a hold that bytes alone cannot fault.
+// terms draws a hold that passes stateless validation.
 func (p *play) terms(rt *rapid.T, from crypto.Address) ledger.Hold {
 	const most = ledger.MaxHoldTime
 	ahead := rapid.SampledFrom([]int64{30, 60, 100, 200, 400, most - 50, most}).Draw(rt, "expiry")
@@ -85,7 +85,7 @@ func (p *play) terms(rt *rapid.T, from crypto.Address) ledger.Hold {
 	return h
 }
 
-// holdAsset is most often one that people have.
+// holdAsset draws an asset, usually one in which the test accounts have balances.
 func (p *play) holdAsset(rt *rapid.T) crypto.Address {
 	if oneIn(rt, 10, "any asset") {
 		return p.asset(rt)
@@ -93,7 +93,7 @@ func (p *play) holdAsset(rt *rapid.T) crypto.Address {
 	return p.chain.Asset(rapid.SampledFrom([]string{"GOLD", "COIN"}).Draw(rt, "held asset"))
 }
 
-// payer is most often the sender.
+// payer draws a payer, usually the sender.
 func (p *play) payer(rt *rapid.T, sender crypto.Address) crypto.Address {
 	if oneIn(rt, 4, "another pays") {
 		return Address(rapid.SampledFrom(slices.Concat(people, []string{"duo", "trio", "dave"})).Draw(rt, "from"))
@@ -101,8 +101,8 @@ func (p *play) payer(rt *rapid.T, sender crypto.Address) crypto.Address {
 	return sender
 }
 
-// hold draws a hold: most often one that there is and that fits, else any that
-// was ever meant to be made.
+// hold draws a hold ID. It usually picks an existing hold that satisfies fits, and otherwise any hold that the test
+// has tried to create.
 func (p *play) hold(rt *rapid.T, fits func(*modelHold) bool) crypto.Address {
 	var fitting []crypto.Address
 	for id, h := range maps.All(p.model.world.holds) {
@@ -127,9 +127,8 @@ func (p *play) part(rt *rapid.T, id crypto.Address) ledger.Amount {
 	return ledger.NewAmount(rapid.SampledFrom([]uint64{left, left, max(left/2, 1), left + 1}).Draw(rt, "part"))
 }
 
-// TestModelAgreesOnHolds plays blocks in which nearly everything is about holds,
-// with new nonces and the right signatures, so that holds live, are captured in
-// parts, fall due, and meet paused assets and frozen parties.
+// TestModelAgreesOnHolds runs random hold operations with valid nonces and signatures. It covers partial captures,
+// expiries, paused assets and frozen parties.
 func TestModelAgreesOnHolds(t *testing.T) {
 	seen := map[any]int{} // codes, and how holds ended
 	wanted := []any{
@@ -183,7 +182,7 @@ func countEnds(counts map[any]int, events []ledger.Event) {
 	}
 }
 
-// holdTransaction is signed by who must sign.
+// holdTransaction draws a correctly signed transaction, usually with a hold operation.
 func (p *play) holdTransaction(rt *rapid.T, sender string, nonce ledger.Nonce) (Request, *ledger.Tx) {
 	b := ledger.Body{Sender: Address(sender), Nonce: nonce, ValidUntil: p.now + 50}
 	switch rapid.SampledFrom([]int{2, 2, 2, 2, 2, 2, 2, 2, 1, 0}).Draw(rt, "what") {
@@ -191,7 +190,7 @@ func (p *play) holdTransaction(rt *rapid.T, sender string, nonce ledger.Nonce) (
 		b.Op = p.operation(rt, sender, nonce)
 	case 1:
 		b.Sender, sender = Address("issuer"), "issuer"
-		b.Nonce = 500 + nonce // out of the way of the issuer's others
+		b.Nonce = 500 + nonce // avoid the nonces of the issuer's other transactions
 		b.Op = &ledger.PauseAsset{Asset: p.chain.Asset("GOLD")}
 		if rapid.Bool().Draw(rt, "resume") {
 			b.Op = &ledger.ResumeAsset{Asset: p.chain.Asset("GOLD")}

@@ -15,7 +15,7 @@ import (
 // governPlay draws operations of governance that often succeed.
 type governPlay struct {
 	*Council
-	keys int // consensus keys made up so far
+	keys int // number of consensus keys generated so far
 }
 
 // drawFraction draws a threshold.
@@ -24,8 +24,8 @@ func drawFraction(rt *rapid.T, label string) ledger.Threshold {
 	return rapid.SampledFrom(fractions).Draw(rt, label)
 }
 
-// drawCouncil draws the founders' powers and, half of the time, the thresholds. m0
-// answers for two accounts more.
+// drawCouncil draws the founders' powers and, half of the time, the thresholds. Member m0 sponsors two additional
+// accounts.
 func drawCouncil(rt *rapid.T, least, most int) *ledger.Genesis {
 	powers := rapid.SliceOfN(rapid.SampledFrom([]uint64{ledger.MinFoundingPower, 0, 2_500_000, 40_000_000}), least, most).Draw(rt, "powers")
 	powers[0] = max(powers[0], ledger.MinFoundingPower)
@@ -52,8 +52,7 @@ func drawCouncil(rt *rapid.T, least, most int) *ledger.Genesis {
 	return g
 }
 
-// oneOf draws a number below n, all as often; rapid's own ranges prefer small
-// numbers.
+// oneOf draws a number below n uniformly; rapid's own ranges prefer small numbers.
 func oneOf(rt *rapid.T, n int, label string) int {
 	numbers := make([]int, n)
 	for i := range numbers {
@@ -62,7 +61,7 @@ func oneOf(rt *rapid.T, n int, label string) int {
 	return rapid.SampledFrom(numbers).Draw(rt, label)
 }
 
-// candidates are members, founders or not, and a stranger.
+// candidates returns the names of the founders, of possible later members, and of one non-member.
 func (p *governPlay) candidates() []string {
 	return slices.Concat(p.Members, []string{"puppet0", "puppet1", "puppet2", "stranger"})
 }
@@ -131,7 +130,7 @@ func (p *governPlay) action(rt *rapid.T) ledger.Action {
 	return p.networkAction(rt)
 }
 
-// account draws one that the members may freeze, as a rule.
+// account draws an account, usually one that the members can freeze.
 func (p *governPlay) account(rt *rapid.T) crypto.Address {
 	if oneIn(rt, 8, "an admin's account") {
 		return Address(rapid.SampledFrom(p.candidates()).Draw(rt, "whose account"))
@@ -146,7 +145,7 @@ func (p *governPlay) asset(rt *rapid.T) crypto.Address {
 	return p.Asset(rapid.SampledFrom([]string{"COIN", "GOLD", "GOLD"}).Draw(rt, "asset"))
 }
 
-// freezing freezes an account, or ends a freeze: mostly what applies now.
+// freezing draws a freeze or unfreeze action, usually the one that is valid for the account's status.
 func (p *governPlay) freezing(rt *rapid.T) ledger.Action {
 	address := p.account(rt)
 	value, _ := p.State.Get(ledger.KeyAccount(address))
@@ -158,7 +157,7 @@ func (p *governPlay) freezing(rt *rapid.T) ledger.Action {
 	return &ledger.FreezeAccountAction{Account: address}
 }
 
-// pausing pauses an asset, or ends a pause: mostly what applies now.
+// pausing draws a pause or resume action, usually the one that is valid for the asset's status.
 func (p *governPlay) pausing(rt *rapid.T) ledger.Action {
 	address := p.asset(rt)
 	value, _ := p.State.Get(ledger.KeyAsset(address))
@@ -170,8 +169,7 @@ func (p *governPlay) pausing(rt *rapid.T) ledger.Action {
 	return &ledger.PauseAssetAction{Asset: address}
 }
 
-// byRegistrar draws what a registrar does to an account that may be the network's
-// to freeze too.
+// byRegistrar draws a registrar's operation on an account that the network may also freeze.
 func (p *governPlay) byRegistrar(rt *rapid.T) ledger.Operation {
 	switch oneOf(rt, 9, "of a registrar") {
 	case 0:
@@ -182,7 +180,7 @@ func (p *governPlay) byRegistrar(rt *rapid.T) ledger.Operation {
 	return &ledger.FreezeAccount{Account: p.account(rt)}
 }
 
-// byIssuer draws what an issuer does to an asset that the network may pause too.
+// byIssuer draws an issuer's operation on an asset that the network may also pause.
 func (p *governPlay) byIssuer(rt *rapid.T) ledger.Operation {
 	switch oneOf(rt, 9, "of an issuer") {
 	case 0, 8:
@@ -225,7 +223,7 @@ func (p *governPlay) proposal(rt *rapid.T) *ledger.Propose {
 	return op
 }
 
-// number draws a proposal's number: mostly that of one which has not ended.
+// number draws a proposal ID, usually of a proposal that has not ended.
 func (p *governPlay) number(rt *rapid.T) uint64 {
 	open, last := p.open(rt)
 	if len(open) == 0 || oneIn(rt, 8, "any number") {
@@ -234,7 +232,7 @@ func (p *governPlay) number(rt *rapid.T) uint64 {
 	return rapid.SampledFrom(open).Draw(rt, "number of an open one")
 }
 
-// open lists recent proposals that have not ended, and the last number given.
+// open returns the recent proposals that have not ended, and the highest proposal ID.
 func (p *governPlay) open(rt *rapid.T) (open []uint64, last ledger.ProposalID) {
 	last, err := ledger.ReadLastProposal(p.State)
 	if err != nil {
@@ -267,7 +265,7 @@ func (p *governPlay) operation(rt *rapid.T, choices []ledger.Choice) ledger.Oper
 	return &ledger.CastVote{Proposal: p.number(rt), Choice: rapid.SampledFrom(choices).Draw(rt, "choice")}
 }
 
-// seconds draws how long a block waits.
+// seconds draws the interval until the next block.
 func (p *governPlay) seconds(rt *rapid.T) ledger.UnixTime {
 	return p.Time + rapid.SampledFrom([]ledger.UnixTime{1, 1, 1, 1, 1, 10, 30, 60, 600, 4000}).Draw(rt, "seconds")
 }

@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// maxRounds bounds how often checkUntilSeen plays anew. What a short round misses two
-// times in five, all of them miss once in a hundred million runs.
+// maxRounds limits the rounds of checkUntilSeen. If one round misses an outcome with probability 0.4, all 20 rounds
+// miss it with probability about 1e-8.
 const maxRounds = 20
 
 // games lists the tests that call checkUntilSeen, by name. TestFullGames runs their long variants.
@@ -57,7 +57,7 @@ func checkUntilSeen[K comparable](t *testing.T, seen map[K]int, wanted []K, play
 	t.Cleanup(func() { seed.Set(given) })
 	for round := range maxRounds {
 		if n, err := strconv.ParseUint(given, 10, 64); err == nil && n != 0 {
-			seed.Set(fmt.Sprint(n + uint64(round)<<32)) // or each round would draw the same
+			seed.Set(fmt.Sprint(n + uint64(round)<<32)) // otherwise every round would draw the same cases
 		}
 		rapid.Check(t, play)
 		if t.Failed() || testing.Short() {

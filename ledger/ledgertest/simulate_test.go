@@ -19,8 +19,8 @@ var overSignatures = []ledger.Code{
 	ledger.CodeSuperfluous, ledger.CodeLifetimeRequired, ledger.CodeLifetimeTooLong,
 }
 
-// TestSimulateBodyAgrees plays random blocks: what an unsigned body is said to do
-// is what its transaction does, alone and as the first of a block.
+// In random blocks, simulating an unsigned body gives the same result as the signed transaction, both standalone and
+// as the first transaction of a block.
 func TestSimulateBodyAgrees(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
@@ -60,8 +60,8 @@ func simulateBody(t *testing.T, net *ledger.Network, time ledger.UnixTime, r led
 	return got
 }
 
-// compareSimulations compares the body signed as it was, and as it should be, with
-// the transaction.
+// compareSimulations compares Simulate with SimulateBody, first with the actual signers and then with automatically
+// chosen ones.
 func compareSimulations(t *testing.T, net *ledger.Network, time ledger.UnixTime, r ledger.Reader, tx *ledger.Tx, seen map[ledger.Code]int) {
 	t.Helper()
 	want, err := ledger.Simulate(net, time, r, tx)
@@ -83,8 +83,7 @@ func compareSimulations(t *testing.T, net *ledger.Network, time ledger.UnixTime,
 	}
 }
 
-// A body that breaks a rule of the bytes is refused like its bytes, and signers
-// that could not stand in a transaction are refused as they would be there.
+// SimulateBody rejects invalid bodies and signer lists with the same codes as the encoded transaction would get.
 func TestSimulateBodyRefuses(t *testing.T) {
 	c := NewChain(t, Genesis(ledger.PolicyOpen, "alice", "bob"))
 	alice, bob := Address("alice"), Address("bob")

@@ -9,7 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Whatever one member lists or its node claims, no other member is named in the place of a node's owner.
+// A faulty member cannot displace a node's real owner by listing the node's ID or by claiming another member's
+// consensus key.
 func TestOwnerIsAlwaysNamed(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))

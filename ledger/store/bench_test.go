@@ -79,9 +79,8 @@ func forEach(n int, do func(i int)) {
 	wg.Wait()
 }
 
-// block returns the block after a number of blocks: the accounts in turn, each
-// with its next nonce. Only the nonce of a signed transaction is changed: its
-// signers are recovered, and nobody looks at its bytes again.
+// block returns the transactions of the block that follows `before` earlier blocks. It reuses signed transactions
+// with new nonces, which works because their signers are already recovered and their bytes are not read again.
 func (b *benchNetwork) block(before int) []*ledger.Tx {
 	out := make([]*ledger.Tx, benchBlockTxs)
 	for i := range out {
@@ -157,9 +156,8 @@ func BenchmarkBlock(b *testing.B) {
 	b.ReportMetric(float64(len(undo.raw))/benchBlockTxs, "undo-B/tx")
 }
 
-// BenchmarkGetShort is a read of a short value at the latest height, of 200,000
-// in random order. The caller has just made the key, as Apply does, so the keys
-// lie in memory in the order in which they are read.
+// BenchmarkGetShort reads 200,000 short values at the latest height, in random order. The keys are laid out in read
+// order, because in Apply a freshly built key is already in the CPU cache.
 func BenchmarkGetShort(b *testing.B) {
 	const keys, keyBytes = 200_000, 48
 	s := openTemp(b, Options{})
@@ -189,9 +187,8 @@ func benchKey(n int) []byte {
 	return binary.BigEndian.AppendUint64([]byte("balance/01234567890123456789012345678901"), uint64(n))
 }
 
-// BenchmarkGetAbsent is a read of keys that are not there, each for the first
-// time, behind a first commit of 200,000 keys: as a block makes them for what it
-// creates. The search for what is due ends in the same place.
+// BenchmarkGetAbsent reads distinct missing keys from a store of 200,000 keys, as a block does when it creates
+// records.
 func BenchmarkGetAbsent(b *testing.B) {
 	s := openTemp(b, Options{CacheBytes: 1 << 20})
 	var changes []ledger.Change

@@ -19,8 +19,7 @@ func mustStage(tb testing.TB, s *Store, changes ...ledger.Change) *Staged {
 	return st
 }
 
-// Staging shows the next root and changes nothing; of several stages one is
-// committed, and the others are then stale.
+// Stage computes the next root without changing the store. Committing one stage makes the others stale.
 func TestStage(t *testing.T) {
 	s := openTemp(t, Options{})
 	one, two := mustStage(t, s, set("a", "1")), mustStage(t, s, set("a", "2"))
@@ -50,7 +49,7 @@ func TestStage(t *testing.T) {
 	if err := s.Commit(2, 2, two); !errors.Is(err, ErrStale) {
 		t.Errorf("second commit of a stage: %v", err)
 	}
-	two.Discard() // nothing
+	two.Discard() // no effect after a commit
 	one.Discard()
 	if got, err := s.Latest().Get([]byte("a")); err != nil || string(got) != "2" {
 		t.Errorf("got %q, %v", got, err)
@@ -76,7 +75,7 @@ func TestStageRefuses(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	commitNext(t, s, []ledger.Change{set("b", "2")}) // it goes on
+	commitNext(t, s, []ledger.Change{set("b", "2")}) // the store is still usable
 }
 
 func TestCommitRefuses(t *testing.T) {
@@ -103,8 +102,8 @@ func TestCommitRefuses(t *testing.T) {
 	}
 }
 
-// The first commit may have any height, as a chain may begin at any.
-func TestFirstHeight(t *testing.T) {
+// A chain's initial height is configurable.
+func TestFirstCommitMayHaveAnyHeight(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	if err := s.Commit(1000, 5, mustStage(t, s, set("a", "1"))); err != nil {
@@ -130,7 +129,6 @@ func TestFirstHeight(t *testing.T) {
 	}
 }
 
-// What changes nothing keeps the root.
 func TestNoChangesKeepRoot(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1"), set("b", "2")})
@@ -162,7 +160,7 @@ func TestClose(t *testing.T) {
 	err := v.Scan(nil, nil, func(_, _ []byte) bool {
 		if visits++; visits == 1 {
 			close(inScan)
-			for { // until Close has begun: from then on a Get is refused, not stuck
+			for { // once Close has begun, Get must fail rather than block
 				if _, err := v.Get([]byte("a")); errors.Is(err, ErrClosed) {
 					break
 				}
@@ -202,7 +200,7 @@ func TestClose(t *testing.T) {
 	}
 }
 
-// Close may come at any moment of everything else.
+// Close is safe during concurrent reads, scans and commits.
 func TestCloseDuringUse(t *testing.T) {
 	s := openTemp(t, Options{CacheBytes: 1})
 	commitNext(t, s, []ledger.Change{set("a", long(s.Height()))})
@@ -213,7 +211,7 @@ func TestCloseDuringUse(t *testing.T) {
 			for n := 0; ; n++ {
 				if err := use(); errors.Is(err, ErrClosed) {
 					return
-				} else if err != nil && !errors.Is(err, ErrUnknownHeight) { // which who stood still meets
+				} else if err != nil && !errors.Is(err, ErrUnknownHeight) { // a stalled reader's height may expire
 					t.Error(err)
 					return
 				}

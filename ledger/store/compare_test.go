@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Every way in which a copy can differ from a store is told, and nothing where it is the same. The
-// copy is not changed by being read.
+// Compare reports each kind of difference between a store and a copy, and nothing for an identical copy. It does not
+// modify the copy.
 func TestCompare(t *testing.T) {
 	common := []ledger.Change{set("a", "1"), set("b", "2"), set("c", "3")}
 	s := openTemp(t, Options{})
@@ -22,7 +22,7 @@ func TestCompare(t *testing.T) {
 		want          string
 	}{
 		{common, []ledger.Change{set("b", "20")}, ""},
-		{common[:2], []ledger.Change{set("b", "20")}, "record"}, // of the head, whose root is another
+		{common[:2], []ledger.Change{set("b", "20")}, "record"}, // the head record has a different root
 		{common, []ledger.Change{set("b", "21")}, "record"},
 	} {
 		dir := t.TempDir()
@@ -51,7 +51,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// filesIn is what the files below a directory have.
+// filesIn describes the files under dir, so that a test can detect changes.
 func filesIn(t *testing.T, dir string) (text string) {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, "*", "*"))
@@ -68,7 +68,7 @@ func filesIn(t *testing.T, dir string) (text string) {
 	return text
 }
 
-// The keys of a state are compared one by one, where the heads are the same.
+// If the head records match, Compare still detects missing, extra and changed keys.
 func TestCompareKeys(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1"), set("b", "2"), set("c", "3")})

@@ -18,8 +18,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// crashDir is the environment variable that makes this test binary the program
-// to be killed: it commits to the store in that directory, for ever.
+// crashDir is the environment variable that runs this test binary as a child process, which commits to the store in
+// that directory until it is killed.
 const crashDir = "STORE_TEST_CRASH_DIR"
 
 func TestMain(m *testing.M) {
@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// chainChanges are what the block of a height changes: a pure function, so that
-// whoever opens the store after a crash knows what must be there.
+// chainChanges returns the changes at a height. It is deterministic, so the expected state after a crash can be
+// recomputed.
 func chainChanges(h ledger.Height) []ledger.Change {
 	changes := []ledger.Change{set("a", fmt.Sprint(h))}
 	if h%3 == 0 {
@@ -73,8 +73,8 @@ func commitForever(dir string) error {
 	}
 }
 
-// A process that commits is killed again and again. What it said was committed
-// is there, at most one height more, and all of the history is right.
+// A committing process is killed repeatedly. The store must reopen at the last reported height or the next one, with
+// its history intact.
 func TestKill(t *testing.T) {
 	r := newRand(t)
 	dir := t.TempDir()
@@ -93,8 +93,8 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// runUntilKilled returns the last height that the process said before it was
-// killed. All its output is read, so that it includes what it said while dying.
+// runUntilKilled returns the last height that the child process printed. It drains the output, to include lines
+// printed just before the process died.
 func runUntilKilled(t *testing.T, dir string, lines int) (said ledger.Height) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -126,10 +126,8 @@ func runUntilKilled(t *testing.T, dir string, lines int) (said ledger.Height) {
 	return said
 }
 
-// Power loss during a commit's write leaves a part of it: pebble's log ends
-// anywhere between where it ended before the write and where it ended after.
-// The store then opens at the height before, or at the new one when nothing is
-// missing, and the commit can be made again.
+// A power loss can truncate pebble's log anywhere within a commit. The store must open at the previous height, or at
+// the new height if the write is complete, and accept further commits.
 func TestLogCutAnywhereInACommit(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
@@ -147,7 +145,7 @@ func TestLogCutAnywhereInACommit(t *testing.T) {
 	}
 	image := copyDir(t, dir)
 	mustClose(t, s)
-	step := int64(5) // what a record's checksum covers is longer
+	step := int64(5) // shorter than any checksummed log record
 	if testing.Short() {
 		step = 17
 	}
@@ -179,7 +177,7 @@ func lastLog(t *testing.T, dir string) (name string, size int64) {
 		t.Fatal(logs, err)
 	}
 	path := logs[len(logs)-1]
-	// The file has room beyond its end; what counts is up to the last byte set.
+	// The file may be preallocated, so the log ends at the last non-zero byte.
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -194,9 +192,7 @@ func lastLog(t *testing.T, dir string) (name string, size int64) {
 	return filepath.Base(path), size
 }
 
-// A directory copied at random moments, while the commits go on, is refused or
-// opens at a height that was committed when the copying ended, with all its
-// history right. It is never something in between.
+// A directory copied during commits either fails to open, or opens at a committed height with its history intact.
 func TestCopyDuringCommits(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})

@@ -9,16 +9,15 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The benchmark's holds: so many fall due in one second, the most that a block
-// handles, and the first of them a second after expireTime.
+// Starting one second after expireTime, expirePerBlock holds expire each second. That is the most that one block
+// processes.
 const (
 	expirePerBlock = 10_000
 	expireTime     = 1_800_000_000
 	expirePayees   = 2_000
 )
 
-// expireNetwork is a genesis with a payer for each ledger.MaxLegs holds, and
-// settlements of theirs that make all the holds.
+// expireNetwork is a genesis with one payer per ledger.MaxLegs holds, and the settlements that create the holds.
 type expireNetwork struct {
 	genesis *ledger.GenesisState
 	blocks  [][]*ledger.Tx
@@ -72,7 +71,7 @@ func newExpireNetwork(b *testing.B, holds int) *expireNetwork {
 	return n
 }
 
-// expirePayee is an account that nobody has the key of.
+// expirePayee returns the i-th payee's address, which has no known key.
 func expirePayee(i int) (a crypto.Address) {
 	h := crypto.Keccak256(binary.BigEndian.AppendUint64([]byte("payee"), uint64(i)))
 	copy(a[:], h[:])
@@ -108,10 +107,9 @@ func (n *expireNetwork) apply(b *testing.B, s *Store, time ledger.UnixTime, txs 
 	return result.Results
 }
 
-// BenchmarkExpire is a block in which 10,000 of so many holds are due, with
-// Stage and the synced Commit, and Apply of one in which none is: the first
-// must cost the same however many there are, the second nothing to speak of.
-// The million takes a minute or two to make, and is left out with -short.
+// BenchmarkExpire measures a block that expires 10,000 holds, including Stage and the synced Commit. Its cost must
+// not depend on the total number of holds. It also measures Apply with no expiries, which should be negligible. The
+// case with a million holds takes minutes to set up, so -short skips it.
 func BenchmarkExpire(b *testing.B) {
 	for _, holds := range []int{20_000, 1_000_000} {
 		if testing.Short() && holds > 20_000 {
@@ -123,7 +121,7 @@ func BenchmarkExpire(b *testing.B) {
 	}
 }
 
-// due takes a new store when all blocks of the last have been.
+// due measures blocks that expire holds. It opens a new store whenever all holds have expired.
 func (n *expireNetwork) due(b *testing.B, blocks int) {
 	b.ReportAllocs()
 	var s *Store

@@ -12,9 +12,8 @@ import (
 // undo, root and head records, and two deletions.
 var batchOps = len(lastChanges) + 5
 
-// A failure at every step of a commit, after which the store is at the old
-// height and usable, or unusable until it is opened again and then at the old
-// or the new one; and the commit can be made, or made again.
+// A failure is injected at each step of a commit. The store either remains usable at the old height, or is unusable
+// until it is reopened at the old or new height. Committing must then succeed.
 func TestCommitFailsAtEveryStep(t *testing.T) {
 	type step struct {
 		name, op string
@@ -80,7 +79,7 @@ func tryCommit(s *Store) error {
 	return s.Commit(s.Height()+1, timeOf(s.Height()+1), st)
 }
 
-// checkUnusable: every call that can fail does, and says why.
+// checkUnusable checks that every fallible method reports that the store is unusable.
 func checkUnusable(t *testing.T, s *Store, v *View) {
 	t.Helper()
 	h := v.Height()

@@ -15,13 +15,13 @@ import (
 
 var errInjected = errors.New("injected failure")
 
-// faultyDB passes everything on, until the operation it is set to fail.
+// faultyDB wraps a database and injects failures into selected operations.
 type faultyDB struct {
 	dbm.DB
 	mu      sync.Mutex
-	counts  map[string]int // operations so far; mu
-	failAt  map[string]int // which operation of a name fails; 0 none; mu
-	persist bool           // a write that fails is made all the same; mu
+	counts  map[string]int // calls so far, by operation; guarded by mu
+	failAt  map[string]int // the call number that fails, or 0 for none; guarded by mu
+	persist bool           // whether a failed write is still persisted; guarded by mu
 	before  func(op string, key []byte)
 }
 
@@ -33,7 +33,7 @@ func (f *faultyDB) opFails(op string) bool {
 	return f.failAt[op] == f.counts[op]
 }
 
-// failNext sets the n-th operation of a name from now on to fail.
+// failNext makes the n-th future call of op fail.
 func (f *faultyDB) failNext(op string, n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -122,7 +122,7 @@ func (b *faultyBatch) WriteSync() error {
 	return nil
 }
 
-// Write is not for the store: it does not sync.
+// Write always fails, because the store must use WriteSync.
 func (b *faultyBatch) Write() error { return errors.New("a write without sync") }
 
 // openFaulty opens a store on pebble whose operations can be made to fail.
@@ -178,16 +178,16 @@ func fill(tb testing.TB, s *Store) (contents []content) {
 	return contents
 }
 
-// lastChanges are what the tests of failures try to commit after fill.
+// lastChanges is the batch that the failure tests commit after fill.
 var lastChanges = []ledger.Change{set("a", "last"), del("m000"), set("new", "1"), del("u")}
 
-// A disk that cannot be read is an error everywhere, never an absent key.
+// A failed disk read must return an error, and never look like a missing key.
 func TestReadFailures(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	fill(t, s)
 	mustClose(t, s)
-	s, f := openFaulty(t, dir) // nothing in memory
+	s, f := openFaulty(t, dir) // reopen with empty caches
 	v, err := s.At(HistoryHeights - 5)
 	if err != nil {
 		t.Fatal(err)
@@ -218,8 +218,7 @@ func TestReadFailures(t *testing.T) {
 	}
 }
 
-// Opening fails as a whole when anything it reads cannot be read, and leaves
-// the directory free to be opened again.
+// Open fails if any of its reads fails, and releases the directory lock.
 func TestOpenFailures(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
@@ -252,16 +251,16 @@ func TestOpenFailures(t *testing.T) {
 	compareAll(t, mustOpen(t, dir, Options{}), contents)
 }
 
-// A reader reads the disk, falls asleep, and comes to put what it read into
-// the cache after a commit: later readers must not get it.
-func TestSlowReaderDoesNotSpoilTheCache(t *testing.T) {
+// A reader stalls after its disk read, and fills the cache only after a commit. Later readers must not get the stale
+// value.
+func TestSlowReaderDoesNotCacheAStaleValue(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	commitNext(t, s, []ledger.Change{set("a", long("old"))})
 	mustClose(t, s)
 
 	s, f := openFaulty(t, dir)
-	s.cache = newCache(1 << 20) // empty, with room
+	s.cache = newCache(1 << 20) // an empty cache that is large enough for the value
 	read, wake := make(chan struct{}), make(chan struct{})
 	var asleep atomic.Bool
 	f.before = func(op string, key []byte) {
@@ -312,8 +311,7 @@ func TestNewValueIsNotCachedUnderTheOldLeaf(t *testing.T) {
 	}
 }
 
-// While the batch is written, and when it is written but not yet published,
-// readers see the height before it, all of it.
+// Readers see the complete previous height until the new batch is both written and published.
 func TestReadersDuringTheWrite(t *testing.T) {
 	s, f := openFaulty(t, t.TempDir())
 	contents := fill(t, s)

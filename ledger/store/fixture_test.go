@@ -25,13 +25,13 @@ type tester interface {
 	Fatalf(format string, args ...any)
 }
 
-// openTemp opens a store in a new directory and closes it with the test.
+// openTemp opens a store in a new directory and closes it when the test ends.
 func openTemp(tb testing.TB, o Options) *Store {
 	tb.Helper()
 	return mustOpen(tb, tb.TempDir(), o)
 }
 
-// mustOpen opens a store and closes it with the test.
+// mustOpen opens a store and closes it when the test ends.
 func mustOpen(tb testing.TB, dir string, o Options) *Store {
 	tb.Helper()
 	s, err := Open(dir, o)
@@ -66,14 +66,13 @@ func commitNext(tb tester, s *Store, changes []ledger.Change) {
 // timeOf is the block time that the tests give a height.
 func timeOf(h ledger.Height) ledger.UnixTime { return 1_700_000_000 + ledger.UnixTime(h) }
 
-// set and del are changes for tables of tests.
+// set and del build changes for test tables.
 func set(key, value string) ledger.Change {
 	return ledger.Change{Key: []byte(key), Value: []byte(value)}
 }
 func del(key string) ledger.Change { return ledger.Change{Key: []byte(key)} }
 
-// content is the whole state at one height: what the store must answer, kept in
-// the simplest way. It is never modified.
+// content is the expected state at one height. It is never modified.
 type content map[string]string
 
 // with returns the content after changes.
@@ -92,7 +91,8 @@ func (c content) with(changes []ledger.Change) content {
 	return out
 }
 
-// roots has the roots of contents, by the address of a content that is kept with it.
+// roots caches each content's root, keyed by the map's address. An entry keeps its map alive, so that the address is
+// not reused.
 var roots sync.Map
 
 type rooted struct {
@@ -100,8 +100,8 @@ type rooted struct {
 	root [32]byte
 }
 
-// root is the root of a tree made from the content alone. It is made once: many tests
-// compare a whole history again and again.
+// root returns the root of a tree built from the content. It is cached, because many tests compare the whole history
+// repeatedly.
 func (c content) root(tb tester) [32]byte {
 	tb.Helper()
 	id := reflect.ValueOf(c).Pointer()
@@ -122,8 +122,8 @@ func (c content) root(tb tester) [32]byte {
 	return tree.Root()
 }
 
-// universe are the keys that random tests use. They share prefixes of each
-// other, and have the bytes at the ends of the range.
+// universe lists the keys of the random tests. Some are prefixes of others, and some contain the bytes 0x00 and
+// 0xff.
 var universe = []string{
 	"a", "a\x00", "a/1", "a/2", "a/2/x", "a/3", "a\xff", "a\xff\xff", "b", "b/1",
 	"b/2", "\x00", "\x00\x00", "\xff", "\xff\xff", "\xff\xff\x01", "m", "m/\x00", "t", "u",
@@ -150,8 +150,7 @@ func randomChanges(intn func(n int) int) []ledger.Change {
 	return out
 }
 
-// compare reads everything of a view, by Get and by Scan, and says where it
-// differs from the content.
+// compare reads a whole view with Get and Scan, and returns an error if it differs from want.
 func compare(v *View, want content) error {
 	for _, key := range universe {
 		got, err := v.Get([]byte(key))
@@ -187,9 +186,8 @@ func compareScan(v *View, want content, prefix string, after []byte) error {
 	return nil
 }
 
-// compareAll compares every height that must be held with its content, the
-// roots included, and checks that no other height is. contents[i] is that of
-// height i+1.
+// compareAll checks the content and root of every retained height, and that no other height is available.
+// contents[i] is the state at height i+1.
 func compareAll(tb tester, s *Store, contents []content) {
 	tb.Helper()
 	newest := len(contents)
@@ -224,8 +222,7 @@ func newRand(tb testing.TB) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// onMemory are options for a store whose database is memory that survives
-// Close: for tests of what does not depend on the disk.
+// onMemory returns options for an in-memory database that survives Close, for tests that do not depend on the disk.
 func onMemory() Options {
 	db := dbm.NewMemDB()
 	return Options{openDB: func(string) (dbm.DB, error) { return db, nil }}

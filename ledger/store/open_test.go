@@ -30,7 +30,7 @@ func copyDir(tb testing.TB, from string) (to string) {
 	return to
 }
 
-// small makes a closed store of a few heights.
+// small creates a store with a few heights and closes it.
 func small(tb testing.TB) (dir string, contents []content) {
 	tb.Helper()
 	dir = tb.TempDir()
@@ -84,8 +84,7 @@ func refused(t *testing.T, dir string, want ...string) {
 	}
 }
 
-// What stands in the database may be damaged or missing: opening names the
-// height and what to do, and touches nothing.
+// If a record is damaged or missing, Open changes nothing, and its error names the height and the remedy.
 func TestOpenRefusesDamage(t *testing.T) {
 	root3, undo3 := heightKey(diskRoot, 3), heightKey(diskUndo, 3)
 	head := func(change func(raw []byte) []byte) func(dbm.DB) error {
@@ -139,7 +138,7 @@ func TestOpenRefusesDamage(t *testing.T) {
 			refused(t, dir, c.want...)
 		})
 	}
-	t.Run("undo record", func(t *testing.T) { // read when it is needed
+	t.Run("undo record", func(t *testing.T) { // undo records are read lazily
 		for name, do := range map[string]func(db dbm.DB) error{
 			"is missing": func(db dbm.DB) error { return db.DeleteSync(undo3) },
 			"is damaged": func(db dbm.DB) error { return db.SetSync(undo3, []byte{1}) },
@@ -186,7 +185,6 @@ func addRoots(db dbm.DB) error {
 	return err
 }
 
-// Every bit of the head record counts.
 func TestEveryHeadByteIsChecked(t *testing.T) {
 	good := (&head{height: 7, time: 8, root: [32]byte{9}}).encode()
 	if _, err := decodeHead(good); err != nil {
@@ -206,9 +204,8 @@ func TestEveryHeadByteIsChecked(t *testing.T) {
 	}
 }
 
-// Bytes of pebble's files may be flipped. Then the store does not open, or it
-// opens at a height that was committed and reads what was committed there: a
-// batch at the end of the log that is damaged is one that was not written.
+// After a byte in pebble's files is flipped, the store either fails to open, or opens at a committed height with the
+// correct content. A damaged batch at the end of the log is treated as unwritten.
 func TestFlippedBytesInFiles(t *testing.T) {
 	dir, contents := small(t)
 	r := newRand(t)
@@ -261,13 +258,13 @@ func TestFlippedBytesInFiles(t *testing.T) {
 	}
 }
 
-func TestTwoOpeners(t *testing.T) {
+func TestSecondOpenOfAStoreFails(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	if _, err := Open(dir, Options{}); !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "another process") {
 		t.Errorf("the second opener: %v", err)
 	}
-	commitNext(t, s, nil) // the first one is not disturbed
+	commitNext(t, s, nil) // the first store still works
 	mustClose(t, s)
 	mustOpen(t, dir, Options{})
 }
@@ -310,8 +307,7 @@ func TestOpenRefusesForeignDirectories(t *testing.T) {
 	}
 }
 
-// The making of a store may be interrupted before there is anything in it.
-func TestOpenAfterInterruptedMaking(t *testing.T) {
+func TestOpenAfterInterruptedCreation(t *testing.T) {
 	dir := t.TempDir()
 	db := filepath.Join(dir, "state.db")
 	if err := errors.Join(os.MkdirAll(db, 0o700), os.WriteFile(filepath.Join(db, "MANIFEST-000001"), []byte("part"), 0o600), os.WriteFile(filepath.Join(db, "CURRENT.000001.dbtmp"), nil, 0o600)); err != nil {
@@ -374,8 +370,7 @@ func TestUndoRecordRefuses(t *testing.T) {
 	}
 }
 
-// Whatever the bytes, decoding neither panics nor reads entries that are not
-// findable again.
+// FuzzDecodeUndo checks that decoding never panics, and that find locates every decoded entry.
 func FuzzDecodeUndo(tf *testing.F) {
 	f := fuzztest.New(tf)
 	u := newUndo(2, 0)
@@ -397,7 +392,7 @@ func FuzzDecodeUndo(tf *testing.F) {
 	})
 }
 
-// Whatever the bytes, a head record that is read is written the same.
+// FuzzDecodeHead checks that any head record that decodes is re-encoded to the same bytes.
 func FuzzDecodeHead(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add((&head{height: 7, time: 8, root: [32]byte{9}}).encode())

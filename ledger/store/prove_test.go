@@ -11,11 +11,11 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Every key, present or not, is proved at every provable height against the
-// root of that height, and a proof is good for nothing else.
+// Every present or absent key can be proved against the root of each provable height. A proof does not verify any
+// other claim.
 func TestProveAtAllProvableHeights(t *testing.T) {
 	r := newRand(t)
-	s := openTemp(t, Options{ProvablePeriod: 1}) // one nanosecond: by number alone
+	s := openTemp(t, Options{ProvablePeriod: 1}) // one nanosecond, so only the height count applies
 	var now content
 	contents := []content{{}}
 	commitNext(t, s, []ledger.Change{set("zz", "so that no state is empty")})
@@ -71,8 +71,7 @@ func checkProof(t *testing.T, s *Store, h ledger.Height, key string, want conten
 	}
 }
 
-// Heights stay provable for the period after they ceased to be the latest,
-// however many they are, up to the history's length.
+// A height remains provable for ProvablePeriod after it is superseded, as long as it is within the retained history.
 func TestProvablePeriod(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	s := openTemp(t, Options{Now: func() time.Time { return now }})
@@ -97,7 +96,7 @@ func TestProvablePeriod(t *testing.T) {
 		want  int
 	}{
 		{10, time.Second, 10},
-		{50, time.Second, 32}, // the latest, 30 that became so within 30 s, and one that was until then
+		{50, time.Second, 32}, // the latest height and the 31 superseded within the last 30 s
 		{30, 10 * time.Second, DefaultProvableHeights},
 		{HistoryHeights * 2, time.Millisecond, HistoryHeights},
 		{1, time.Hour, DefaultProvableHeights},
@@ -109,7 +108,7 @@ func TestProvablePeriod(t *testing.T) {
 	}
 }
 
-// After opening, the latest height can be proved, and those before it read.
+// After Open, the latest height can be proved, and earlier heights can only be read.
 func TestProveAfterOpening(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})

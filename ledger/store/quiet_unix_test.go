@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// quiet waits until the process does nothing: the database has compacted what
-// was written.
+// quiet waits until the process is idle, which means that compactions have finished.
 func quiet(tb testing.TB) {
 	const look, idle = 10 * time.Millisecond, time.Millisecond
 	for {

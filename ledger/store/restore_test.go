@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// restored makes a store of what is pinned, and opens it.
+// restored restores a pinned state into a new store and opens it.
 func restored(t *testing.T, p *Pinned, root [32]byte) (*Store, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -27,8 +27,7 @@ func restored(t *testing.T, p *Pinned, root [32]byte) (*Store, error) {
 	return s, err
 }
 
-// A state that is pinned stays what it was, however many heights follow; and a store that
-// is restored from it goes on as the first one did.
+// Later commits do not change a pinned state. A store restored from it accepts the same commits as the original.
 func TestPinAndRestore(t *testing.T) {
 	r, s := newRand(t), openTemp(t, Options{})
 	var now content
@@ -66,8 +65,7 @@ func TestPinAndRestore(t *testing.T) {
 	}
 }
 
-// A restored state that is not the one of its root does not open.
-func TestRestoreOfOtherState(t *testing.T) {
+func TestRestoredStateMustMatchItsRoot(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, lastChanges[:1])
 	p, err := s.Pin()
@@ -80,7 +78,7 @@ func TestRestoreOfOtherState(t *testing.T) {
 	}
 }
 
-// Close waits for what is pinned, and nothing can be pinned after it.
+// Close waits until pinned states are released, and Pin fails after Close.
 func TestPinAndClose(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, lastChanges[:1])

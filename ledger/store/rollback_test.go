@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A store that is brought back has the earlier state, goes on from there, and can be brought
-// back again; and a checkpoint is a store of its own.
+// After a rollback, the store has the earlier state, accepts commits and can be rolled back again. A checkpoint is
+// independent of the original store.
 func TestRollback(t *testing.T) {
 	r, dir := newRand(t), t.TempDir()
 	s := mustOpen(t, dir, Options{})
@@ -48,7 +48,7 @@ func TestRollback(t *testing.T) {
 			t.Errorf("brought from %d to %d: %v", top, wrong, err)
 		}
 	}
-	s = mustOpen(t, dir, Options{}) // which nothing of that has changed
+	s = mustOpen(t, dir, Options{}) // the original store is unaffected
 	commitNext(t, s, randomChanges(r.IntN))
 	other := mustOpen(t, copied, Options{})
 	if err := compare(other.Latest(), states[len(states)-1]); err != nil {

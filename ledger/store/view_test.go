@@ -13,8 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Whatever is committed, every held height reads as the naive model says, also
-// after reopening.
+// After random commits, every retained height matches the naive model, both before and after reopening.
 func TestViewsMatchModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		o := onMemory()
@@ -52,8 +51,7 @@ func TestViewsMatchModel(t *testing.T) {
 	})
 }
 
-// All of the history is right on the disk as well, when heights leave it and
-// when undo records have to be read again.
+// Views remain correct when old heights are pruned and when undo records must be reloaded from disk.
 func TestViewsOverWholeHistory(t *testing.T) {
 	r := newRand(t)
 	dir := t.TempDir()
@@ -91,9 +89,8 @@ func (h *modelHistory) at(height ledger.Height) content {
 	return h.contents[height-1]
 }
 
-// Readers at all heights, who keep their views while the commits go on, never
-// read anything but their own height, with caches and undo memory so small that
-// all ways of reading occur.
+// During concurrent commits, each view returns only the state of its own height. The caches and undo memory are
+// tiny, so that every read path is exercised.
 func TestViewsDuringCommits(t *testing.T) {
 	r := newRand(t)
 	for _, cacheBytes := range []int64{1, 64 * 2048, 1 << 20} {
@@ -155,13 +152,12 @@ func readSome(r *rand.Rand, s *Store, model *modelHistory) error {
 		}
 	}
 	if errors.Is(err, ErrUnknownHeight) && s.Height() >= h+HistoryHeights-1 {
-		return nil // it left the history meanwhile, or is about to
+		return nil // the height has been pruned, or is about to be
 	}
 	return err
 }
 
-// A view answers until its height leaves the history, and never a wrong value
-// after that.
+// A view is readable until its height is pruned, and never returns a wrong value afterwards.
 func TestViewExpires(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1")})
@@ -187,14 +183,14 @@ func TestViewExpires(t *testing.T) {
 	}
 }
 
-// A reader may be suspended at any point and wake up when its undo record is
-// deleted from the disk: then it must not take the table's value for its own.
+// If a reader stalls until its undo record is deleted from disk, it must not return the latest value as the value at
+// its height.
 func TestViewWhoseUndoRecordIsDeletedMeanwhile(t *testing.T) {
 	s := tinyMemory(openTemp(t, Options{}))
 	for n := range HistoryHeights {
 		commitNext(t, s, []ledger.Change{set("a", fmt.Sprint(n+1)), set("b", "x")})
 	}
-	stale := s.history.Load() // what the reader saw before it fell asleep
+	stale := s.history.Load() // the history that the reader loaded before it stalled
 	for range 2 {
 		commitNext(t, s, []ledger.Change{set("a", "new")})
 	}

@@ -13,8 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/vfs"
 )
 
-// A database takes the room on the disk that its content needs, and none for what may come.
-func TestRoom(t *testing.T) {
+func TestDatabaseDoesNotPreallocateDiskSpace(t *testing.T) {
 	dir := t.TempDir()
 	db, err := Open("x", dir, 0)
 	if err != nil {

@@ -126,8 +126,8 @@ func (d cuttingDir) Sync() error {
 	return nil
 }
 
-// A crash keeps all files. The worst power cut keeps removals and renames, but loses new names.
-func TestRaiseFormatSurvivesACutAtEveryStep(t *testing.T) {
+// A process crash keeps all files. The worst power loss keeps removals and renames, but loses newly created files.
+func TestRaiseFormatSurvivesPowerLossAtEveryStep(t *testing.T) {
 	dir := oldDatabase(t)
 	var images []string
 	capture := func(lost []string) {

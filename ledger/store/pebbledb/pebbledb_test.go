@@ -20,7 +20,7 @@ func open(t testing.TB, dir string) *pebbledb.DB {
 	return db
 }
 
-// pairs are the keys and values that a walk meets.
+// pairs returns the keys and values that an iterator yields.
 func pairs(t testing.TB, it dbm.Iterator, err error) (met []string) {
 	t.Helper()
 	if err != nil {
@@ -38,9 +38,7 @@ func pairs(t testing.TB, it dbm.Iterator, err error) (met []string) {
 	return met
 }
 
-// TestLikeCosmosDB: whatever is written, deleted and read, cosmos-db's database
-// in memory answers the same.
-func TestLikeCosmosDB(t *testing.T) {
+func TestRandomOperationsAgreeWithCosmosMemDB(t *testing.T) {
 	ours, want := open(t, t.TempDir()), dbm.NewMemDB()
 	defer func() {
 		if err := ours.Close(); err != nil {
@@ -107,8 +105,7 @@ func TestLikeCosmosDB(t *testing.T) {
 	})
 }
 
-// TestRefuses what cosmos-db's interface forbids.
-func TestRefuses(t *testing.T) {
+func TestCallsForbiddenByCosmosDBAreRejected(t *testing.T) {
 	db := open(t, t.TempDir())
 	defer db.Close()
 	written := db.NewBatch()
@@ -143,9 +140,8 @@ func TestRefuses(t *testing.T) {
 	}
 }
 
-// TestSameFiles: cosmos-db's own database opens what ours has written, and ours
-// what that has written, so that a node's data survive either change.
-func TestSameFiles(t *testing.T) {
+// This package and cosmos-db can open each other's files, so a node can switch in either direction.
+func TestFilesAreCompatibleWithCosmosDB(t *testing.T) {
 	dir := t.TempDir()
 	for i := range byte(4) {
 		var db dbm.DB = open(t, dir)
@@ -173,7 +169,7 @@ func TestSameFiles(t *testing.T) {
 	}
 }
 
-// TestValuesAreCopies, which stay as they are when the database moves on.
+// Returned values must not change when the database is used further.
 func TestValuesAreCopies(t *testing.T) {
 	db := open(t, t.TempDir())
 	defer db.Close()
