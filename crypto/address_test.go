@@ -48,9 +48,9 @@ func TestAddressEIP55(t *testing.T) {
 	}
 }
 
-// Changing the case of any one letter of a text in mixed case breaks its
-// checksum, as long as the text stays in mixed case.
-func TestAddressEveryWrongCase(t *testing.T) {
+// Flipping the case of one letter in a mixed-case address breaks its checksum, provided that the address remains
+// mixed-case.
+func TestAddressChecksumDetectsEveryCaseFlip(t *testing.T) {
 	for _, text := range eip55[4:] {
 		for i := 2; i < len(text); i++ {
 			flipped := []byte(text)

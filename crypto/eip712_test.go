@@ -50,9 +50,8 @@ func TestEtherMail(t *testing.T) {
 	}
 }
 
-// A structure with a member of every kind that has an Encode function, and an
-// array of structures, in our domain with random values: go-ethereum's general
-// implementation gives the same digest.
+// The digest must match go-ethereum's for a struct with random values. The struct has one member for each Encode
+// function, and an array of structs.
 func TestTypedDataAgainstGoEthereum(t *testing.T) {
 	const item = "Item(address to,uint64 amount)"
 	const order = "Order(address from,uint64 nonce,bytes32 key,string memo,bytes payload,bool final,Item[] items)" + item
@@ -112,8 +111,7 @@ func members(pairs ...string) []apitypes.Type {
 	return list
 }
 
-// Every part of a domain and both parts of a digest count.
-func TestDomainPartsCount(t *testing.T) {
+func TestDigestDependsOnEveryDomainField(t *testing.T) {
 	contract := Address{1}
 	seen := map[Hash]string{}
 	for name, separator := range map[string]Hash{

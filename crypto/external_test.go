@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-// derOf is a signature as a hardware module gives it.
+// derOf encodes a signature as DER, the format that an HSM returns.
 func derOf(t testing.TB, r, s *big.Int) []byte {
 	t.Helper()
 	der, err := asn1.Marshal(struct{ R, S *big.Int }{r, s})
@@ -25,8 +25,8 @@ func partsOf(s Signature) (r, half *big.Int) {
 	return new(big.Int).SetBytes(s[:signatureS]), new(big.Int).SetBytes(s[signatureS:signatureV])
 }
 
-// Whatever half s is in and whatever v must be, the signature that our own key
-// makes comes back from its numbers alone.
+// SignatureFromDER reconstructs the canonical signature from r and s, for both high and low s and for either
+// recovery ID.
 func TestSignatureFromDER(t *testing.T) {
 	key := mustKey(t, strings.Repeat("07", 32))
 	sawV := map[byte]bool{}
@@ -93,7 +93,7 @@ func TestSignatureFromDERRefuses(t *testing.T) {
 	}
 }
 
-// The public key of the secret 1 as a key service gives it.
+// The input is the public key of private key 1, in the PKIX encoding that a key management service returns.
 func TestAddressFromPKIX(t *testing.T) {
 	key := mustKey(t, strings.Repeat("0", 63)+"1")
 	head, err := hex.DecodeString("3056301006072a8648ce3d020106052b8104000a034200")
@@ -121,8 +121,8 @@ func TestAddressFromPKIX(t *testing.T) {
 	}
 }
 
-// Whatever a module answers, nothing panics, and what is taken is a signature of
-// the expected key.
+// FuzzSignatureFromDER checks that no HSM response causes a panic, and that any accepted signature belongs to the
+// expected key.
 func FuzzSignatureFromDER(tf *testing.F) {
 	f := fuzztest.New(tf)
 	key := mustKey(f, strings.Repeat("07", 32))

@@ -13,7 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files in testdata")
 
-// goldenEntry is one key and what it makes. Keys here are public.
+// goldenEntry is a test key and the values derived from it. These keys are not secret.
 type goldenEntry struct {
 	PrivateKey string         `json:"privateKey"`
 	PublicKey  string         `json:"publicKey"`
@@ -63,8 +63,7 @@ func makeGolden(t *testing.T) []goldenEntry {
 	return entries
 }
 
-// Every build, with or without cgo, of 32 or 64 bits, makes these bytes and
-// recovers these addresses.
+// Every build (32-bit or 64-bit, with or without cgo) must produce the same bytes and recover the same addresses.
 func TestGolden(t *testing.T) {
 	const path = "testdata/golden.json"
 	entries := makeGolden(t)

@@ -137,8 +137,7 @@ func TestPrivateKeyRefused(t *testing.T) {
 	}
 }
 
-// Whatever a program does to print a key, nested in its own types or not, no
-// verb and no encoder shows four bytes of the secret in a row.
+// No fmt verb or encoder reveals four consecutive bytes of a private key, even if the key is nested in another type.
 func TestPrivateKeyIsNeverPrinted(t *testing.T) {
 	k := mustKey(t, "f8b8af8ce3c7cca5e300d33939540c10d45ce001b8f252bfbc57ba0342904181")
 	type open struct{ Key *PrivateKey }

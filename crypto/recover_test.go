@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-// recoverer is one way to recover an address. Recover uses the library of the
-// build; btcec is there in every build. Without cgo the two are one.
+// recoverer is an implementation of address recovery: either Recover, whose library depends on the build, or btcec.
+// Without cgo, Recover also uses btcec.
 type recoverer struct {
 	name    string
 	recover func(Hash, Signature) (Address, error)
@@ -28,8 +28,7 @@ var recoverers = []recoverer{
 	}},
 }
 
-// recoverBoth runs every way and fails the test when they differ in address,
-// in error or in the error's text.
+// recoverBoth runs both implementations, and fails the test if their addresses or errors differ.
 func recoverBoth(t rapid.TB, digest Hash, sig Signature) (Address, error) {
 	t.Helper()
 	address, err := recoverers[0].recover(digest, sig)
@@ -54,8 +53,8 @@ func noncePoint(t testing.TB, k int64) (r *big.Int, v byte) {
 	return new(big.Int).Mod(public.X(), bigOrder), byte(public.Y().Bit(0))
 }
 
-// offCurve returns the least r from start on, in steps of step, that is no X
-// coordinate of the curve y² = x³ + 7.
+// offCurve returns the first r in start, start+step, … that is not the X coordinate of a point on the curve y² = x³
+// + 7.
 func offCurve(start *big.Int, step int64) *big.Int {
 	p := btcec.S256().P
 	for x := new(big.Int).Set(start); ; x.Add(x, big.NewInt(step)) {
@@ -72,11 +71,11 @@ type hardCase struct {
 	digest Hash
 	r, s   *big.Int
 	v      byte
-	want   error // nil: some address
+	want   error // nil if recovery must succeed
 }
 
-// hardCases lists what recovery could get wrong: points that are not there, a
-// key at infinity, a doubling in the last addition, digests at the order.
+// hardCases returns edge cases for recovery: points off the curve, a key at infinity, a doubling in the last
+// addition, and digests near the group order.
 func hardCases(t testing.TB) []hardCase {
 	t.Helper()
 	const k = 7
@@ -128,8 +127,8 @@ func TestRecoverHardCases(t *testing.T) {
 	}
 }
 
-// One bit changed in the digest or in r or s gives another signer or none.
-func TestRecoverEveryBitCounts(t *testing.T) {
+// Flipping any bit of the digest, r or s gives a different signer or an error.
+func TestRecoverDependsOnEveryBit(t *testing.T) {
 	key := mustKey(t, "0101010101010101010101010101010101010101010101010101010101010101")
 	digest := Keccak256([]byte("every bit"))
 	sig := key.Sign(digest)
@@ -149,7 +148,7 @@ func TestRecoverEveryBitCounts(t *testing.T) {
 	}
 }
 
-// Signatures that nobody made, drawn at random: about half recover something.
+// Both libraries must agree on random signatures, about half of which recover an address.
 func TestRecoverDifferential(t *testing.T) {
 	draw32 := rapid.SliceOfN(rapid.Byte(), 32, 32)
 	recovered, refused := 0, 0
@@ -171,8 +170,8 @@ func TestRecoverDifferential(t *testing.T) {
 	}
 }
 
-// FuzzRecoverDifferential looks for an input that the two libraries judge
-// differently. It tells something only where cgo is on.
+// FuzzRecoverDifferential looks for an input on which the two libraries disagree. It is only useful with cgo
+// enabled.
 func FuzzRecoverDifferential(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, c := range hardCases(f) {

@@ -103,9 +103,8 @@ func reducedR(key []byte, digest Hash, r, s *big.Int) bool {
 	return false
 }
 
-// Wycheproof's vectors are for verification. Here each becomes a recovery: a
-// valid signature recovers its public key for one v, an invalid one for none.
-// A valid one with s above n/2 is refused and its low twin recovers the key.
+// Wycheproof's verification vectors are adapted to recovery: a valid signature recovers its public key for exactly
+// one v, and an invalid one never does. If s is above n/2, the signature is rejected, but n - s recovers the key.
 func TestWycheproofP1363(t *testing.T) {
 	valid := 0
 	high := 0
@@ -114,7 +113,7 @@ func TestWycheproofP1363(t *testing.T) {
 	eachWycheproof(t, path, func(t *testing.T, test wycheproofTest, key []byte, digest Hash) {
 		sig := unhex(t, test.Sig)
 		if len(sig) != signatureV {
-			// Our form has a fixed width; what does not fit it is no signature.
+			// Signatures have a fixed width, so a vector of any other length must be invalid.
 			if test.Result != "invalid" {
 				t.Errorf("test %d: valid with %d bytes", test.ID, len(sig))
 			}
@@ -150,8 +149,7 @@ func TestWycheproofP1363(t *testing.T) {
 	}
 }
 
-// strictDER reads r and s from their one canonical encoding, and reports whether
-// it is that and both fit 32 bytes.
+// strictDER decodes r and s. It reports whether the encoding is canonical DER and both values fit in 32 bytes.
 func strictDER(sig []byte) (r, s *big.Int, fits bool) {
 	var parts struct{ R, S *big.Int }
 	if _, err := asn1.Unmarshal(sig, &parts); err != nil {
@@ -164,8 +162,7 @@ func strictDER(sig []byte) (r, s *big.Int, fits bool) {
 	return parts.R, parts.S, parts.R.BitLen() <= 256 && parts.S.BitLen() <= 256
 }
 
-// Bitcoin's variant also demands a low s and strict DER, and so is our rule
-// exactly once the encoding is stripped.
+// The Bitcoin vectors require a low s, so apart from the DER encoding their rules match this package's exactly.
 func TestWycheproofBitcoin(t *testing.T) {
 	valid, refused := 0, 0
 	path := "testdata/wycheproof_ecdsa_secp256k1_sha256_bitcoin.json"

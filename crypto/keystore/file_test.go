@@ -25,7 +25,7 @@ func TestFileName(t *testing.T) {
 	if got := FileName(address, made); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	// Zeros at the end of the fraction stay, so that names sort by time.
+	// Trailing zeros in the fractional seconds are kept, so that names sort by time.
 	if got := FileName(address, made.Truncate(time.Second)); !strings.Contains(got, "55.000000000Z") {
 		t.Errorf("%s", got)
 	}
@@ -100,8 +100,8 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// When a file cannot appear, none is left behind, and no name is given.
-func TestStoreLeavesNothingBehind(t *testing.T) {
+// If Store fails, it leaves no file behind and returns no path.
+func TestFailedStoreLeavesNoKeyFile(t *testing.T) {
 	dir := t.TempDir()
 	blocked := filepath.Join(dir, "file")
 	if err := os.WriteFile(blocked, nil, 0o600); err != nil {

@@ -80,7 +80,7 @@ func TestPublishedVectors(t *testing.T) {
 	}
 }
 
-// What is written here, go-ethereum reads, and the other way round.
+// go-ethereum can decrypt this package's key files, and vice versa.
 func TestExchangeWithGoEthereum(t *testing.T) {
 	key := testKey(t)
 	data, err := Encrypt(key, passphrase, true)
@@ -110,7 +110,7 @@ func TestEncryptParameters(t *testing.T) {
 		n, p  int64
 	}{{true, 1 << 12, 6}, {false, 1 << 18, 1}} {
 		if !c.light && testing.Short() {
-			continue // The other case stands for both where a second counts.
+			continue // the standard parameters take about a second
 		}
 		data, err := Encrypt(testKey(t), passphrase, c.light)
 		if err != nil {
@@ -133,8 +133,8 @@ func TestEncryptParameters(t *testing.T) {
 	}
 }
 
-// Files that other programs write differ in what does not matter.
-func TestDecryptIsKind(t *testing.T) {
+// Key files written by other programs differ in harmless formatting details.
+func TestDecryptAcceptsFormatVariations(t *testing.T) {
 	key := testKey(t)
 	good := string(quickFile(t, key))
 	plain := key.Address()
@@ -166,8 +166,8 @@ func TestDecryptIsKind(t *testing.T) {
 	}
 }
 
-// sealed is the content of a key file for a secret, made as other programs do: with any
-// salt and IV, and with numbers that have none of the zeros at their beginning.
+// sealed builds a key file with the given salt and IV. Like some other programs, it strips leading zeros from the
+// ciphertext, IV and MAC.
 func sealed(t *testing.T, secret []byte, passphrase, salt, iv string, address crypto.Address) []byte {
 	t.Helper()
 	saltBytes, err1 := hex.DecodeString(salt)
@@ -186,16 +186,16 @@ func sealed(t *testing.T, secret []byte, passphrase, salt, iv string, address cr
 		address[:], number(text), number(ivBytes), salt, number(mac[:]))
 }
 
-// Zeros at the beginning of numbers, and the salt, may be missing.
-func TestNumbersWithoutZeros(t *testing.T) {
+// Hex fields may lack their leading zeros, and the salt may be empty.
+func TestDecryptAcceptsMissingLeadingZeros(t *testing.T) {
 	saw := map[int]bool{}
-	for i := range 600 { // many enough for ciphertexts and MACs that begin with one and two zeros
+	for i := range 600 { // enough to produce ciphertexts and MACs with one or two leading zeros
 		secret := append(make([]byte, i%2), bytes.Repeat([]byte{byte(i), byte(i>>8) + 1}, 16)...)[:32]
 		key, err := crypto.PrivateKeyFromBytes(secret)
 		if err != nil {
 			t.Fatal(err)
 		}
-		stored := secret[i%2:] // go-ethereum 1.4 left the key's own zero out
+		stored := secret[i%2:] // go-ethereum 1.4 dropped the key's leading zero byte
 		iv := strings.Repeat("00", i%3) + strings.Repeat("5a", 16-i%3)
 		data := sealed(t, stored, passphrase, "", iv, key.Address())
 		file, err := parse(data)
@@ -212,8 +212,8 @@ func TestNumbersWithoutZeros(t *testing.T) {
 	}
 }
 
-// ethers encrypts with a passphrase in the form NFKC; all others with what was typed.
-func TestPassphraseInBothForms(t *testing.T) {
+// ethers normalizes the passphrase to NFKC before encrypting. Other programs use it as typed.
+func TestDecryptTriesRawAndNormalizedPassphrase(t *testing.T) {
 	key := testKey(t)
 	for typed, composed := range map[string]string{"gr\u00fcn\u00b2": "gr\u00fcn2", "l\u00b4ete": "l \u0301ete", "caf\u0065\u0301": "caf\u00e9"} {
 		for _, stored := range []string{typed, composed} {
@@ -225,8 +225,7 @@ func TestPassphraseInBothForms(t *testing.T) {
 	}
 }
 
-// edit returns a key file with the member at path set to value, or removed
-// where value is nil.
+// edit returns a key file with the JSON field at path set to value, or removed if value is nil.
 func edit(t testing.TB, data []byte, value any, path ...string) []byte {
 	t.Helper()
 	var root map[string]any
@@ -326,9 +325,8 @@ func TestDecryptRefusesPassphrase(t *testing.T) {
 	}
 }
 
-// Whatever a file asks of the key derivation is refused before it costs
-// anything: the hostile cases here would need up to 2^69 bytes.
-func TestDecryptRefusesDerivation(t *testing.T) {
+// KDF parameters are validated before the derivation runs. These cases would need up to 2^69 bytes.
+func TestDecryptRefusesBadKDFParameters(t *testing.T) {
 	good := quickFile(t, testKey(t))
 	with := func(value any, path ...string) []byte { return edit(t, good, value, path...) }
 	params := func(kdf string, params map[string]any) []byte {
@@ -383,9 +381,8 @@ func TestDecryptRefusesDerivation(t *testing.T) {
 	})
 }
 
-// A file that decrypts to a number that is no key, which only its owner can
-// have made, is damaged.
-func TestDecryptRefusesNumbersThatAreNoKeys(t *testing.T) {
+// A file that decrypts to an invalid private key is reported as damaged.
+func TestDecryptRefusesOutOfRangeKeys(t *testing.T) {
 	for _, digits := range []string{
 		strings.Repeat("00", 32),
 		strings.Repeat("ff", 32),
@@ -409,8 +406,8 @@ func TestDecryptRefusesNumbersThatAreNoKeys(t *testing.T) {
 	}
 }
 
-// The bounds admit what is in use: the standard and light parameters of
-// go-ethereum, those of ethers and of the published vectors, and the limits.
+// The KDF cost limits accept the parameters of go-ethereum (standard and light), ethers and the published vectors,
+// and values exactly at the limits.
 func TestCostBoundsAdmitRealFiles(t *testing.T) {
 	for _, k := range []kdfParams{
 		{N: 1 << 18, R: 8, P: 1}, {N: 1 << 12, R: 8, P: 6}, {N: 1 << 17, R: 8, P: 1},
@@ -428,7 +425,7 @@ func TestCostBoundsAdmitRealFiles(t *testing.T) {
 	}
 }
 
-// cheap reports whether a parsed file asks for little enough for a fuzz test.
+// cheap reports whether a file's key derivation is fast enough for a fuzz test.
 func cheap(file *keyFile) bool {
 	k := file.Crypto.KDFParams
 	if file.Crypto.KDF == kdfPBKDF2 {
@@ -437,11 +434,11 @@ func cheap(file *keyFile) bool {
 	return k.N*k.R*k.P <= 1<<10
 }
 
-// FuzzDecrypt looks for a file that panics, and checks that whatever parses
-// stays within the bounds. Files that ask for real work are parsed only.
+// FuzzDecrypt checks that no file causes a panic, and that every parsed file is within the KDF cost limits.
+// Expensive files are parsed but not decrypted.
 func FuzzDecrypt(tf *testing.F) {
 	f := fuzztest.New(tf)
-	good, err := os.ReadFile("testdata/quick.json") // quickFile's, whose salt is another one each time
+	good, err := os.ReadFile("testdata/quick.json") // saved output of quickFile, whose salt is random
 	if err != nil {
 		f.Fatal(err)
 	}

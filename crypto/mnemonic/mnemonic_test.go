@@ -70,7 +70,7 @@ func TestBIP39Vectors(t *testing.T) {
 	}
 }
 
-// Vector 3 and 4 have keys with leading zeros, which wrong code drops.
+// Vectors 3 and 4 have keys with leading zeros, which faulty implementations drop.
 func TestBIP32Vectors(t *testing.T) {
 	list := loadVectors(t).BIP32
 	if len(list) != 4 {
@@ -157,7 +157,7 @@ func TestPassphraseIsNormalized(t *testing.T) {
 	}
 }
 
-func TestPassphraseAndIndexCount(t *testing.T) {
+func TestDerivedKeyDependsOnPassphraseAndIndex(t *testing.T) {
 	seen := map[crypto.Address]string{}
 	for _, c := range []struct {
 		name, mnemonic, passphrase string
@@ -181,7 +181,7 @@ func TestPassphraseAndIndexCount(t *testing.T) {
 	}
 }
 
-func TestNormalizeIsKind(t *testing.T) {
+func TestNormalizeAcceptsFormattingVariations(t *testing.T) {
 	for _, text := range []string{
 		"  " + junk + "\n",
 		strings.ReplaceAll(junk, " ", "\t \r\n"),

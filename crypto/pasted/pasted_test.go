@@ -31,7 +31,7 @@ func TestPastedTextIsRead(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidPastedTextIsRejected(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		want error
@@ -51,7 +51,7 @@ func TestRefused(t *testing.T) {
 		{address[2:], crypto.ErrPrefix, ""},
 		{strings.Replace(address, "F", "f", 1), crypto.ErrChecksum, ""},
 		{"https://explorer.example/address/" + strings.Replace(address, "F", "f", 1), crypto.ErrChecksum, ""},
-		{"ethereum:" + address + "/transfer?address=" + other, crypto.ErrPrefix, ""}, // which of the two?
+		{"ethereum:" + address + "/transfer?address=" + other, crypto.ErrPrefix, ""}, // ambiguous: two addresses
 		{hash, crypto.ErrLength, ""},
 		{"", crypto.ErrPrefix, ""},
 	} {
@@ -61,9 +61,9 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// A private key that is pasted in place of an address is not repeated, nor is one with a
-// character too few or mistyped.
-func TestNoKeyIsRepeated(t *testing.T) {
+// If a private key is pasted instead of an address, the error must not quote it, even if the key is truncated or
+// mistyped.
+func TestErrorsDoNotEchoAPastedPrivateKey(t *testing.T) {
 	digits := strings.Repeat("0b", 31) + "0c"
 	for _, text := range []string{"0x" + digits, digits, "0X" + digits, " " + digits + ",", "0x" + digits[1:], "0x" + digits[:20] + "O" + digits[21:], digits[:32] + " " + digits[32:], "0x" + digits + "…"} {
 		_, notAddress := Address(text)
@@ -76,7 +76,7 @@ func TestNoKeyIsRepeated(t *testing.T) {
 	}
 }
 
-// What a search is given may be an address, or anything else.
+// Find extracts a single address or hash from a search query, and reports false for other text.
 func TestFind(t *testing.T) {
 	for text, want := range map[string]string{"https://explorer.example/tx/" + hash: hash, address + ",": address, " Café 7, ": "", "EUR": "", "0x12": "", address + " " + other: ""} {
 		found, ok := Find(text)

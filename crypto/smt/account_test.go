@@ -2,9 +2,8 @@ package smt
 
 import "testing"
 
-// checkAccounts compares what the arenas have handed out with what the versions
-// still in the tree reach. They must be equal when no stage is open: a node too
-// many is a leak, one too few is in use twice.
+// checkAccounts checks that the arenas' allocations equal the memory reachable from the retained versions. No stage
+// may be open. Extra allocations are a leak, and missing ones are a use after free.
 func checkAccounts(t interface {
 	Helper()
 	Fatalf(string, ...any)
@@ -14,7 +13,7 @@ func checkAccounts(t interface {
 		t.Fatalf("%d stages open", len(tree.open))
 	}
 	nodes := make(map[handle]bool)
-	keys := make(map[uint32]uint32) // cell to cells
+	keys := make(map[uint32]uint32) // first cell of each key -> number of cells
 	view := tree.nodes.view()
 	var visit func(h handle)
 	visit = func(h handle) {
@@ -46,9 +45,8 @@ func checkAccounts(t interface {
 	}
 }
 
-// TestPrunedTreeHoldsItsHeadAlone: after many versions and a prune, the arenas
-// hold the head's nodes exactly, and pruned memory is used again.
-func TestPrunedTreeHoldsItsHeadAlone(t *testing.T) {
+// After pruning many versions, the arenas contain only the head's nodes, and the freed memory is reused.
+func TestPruneFreesAllButTheHeadNodes(t *testing.T) {
 	const batch = 3000
 	tree := New()
 	var changes []Change
@@ -91,7 +89,7 @@ func TestPrunedTreeHoldsItsHeadAlone(t *testing.T) {
 	}
 }
 
-// A member can step its records through every length, which leaves the space of the other lengths unused.
+// A member can grow its records through every length, which leaves free space behind in each smaller size class.
 func TestGrowingValuesUseBoundedMemory(t *testing.T) {
 	const records, keyBytes = 100, 28
 	tree := New()
@@ -123,7 +121,7 @@ func (a *nodeArena) inUse() int {
 	defer a.mu.Unlock()
 	n := int(a.next)
 	if n > 0 {
-		n-- // number 0
+		n-- // node 0 is reserved
 	}
 	for _, b := range a.free {
 		n -= len(b)

@@ -14,7 +14,7 @@ const benchKeyLength = 48
 // retainedVersions is how many versions the benchmarks keep provable.
 const retainedVersions = 16
 
-// benchKey returns key number i; the numbers ascend as the keys do.
+// benchKey returns the i-th key in ascending order.
 func benchKey(i int) []byte {
 	key := make([]byte, benchKeyLength)
 	copy(key, "balance/")
@@ -74,8 +74,8 @@ func liveHeap() uint64 {
 	return m.HeapAlloc
 }
 
-// runUpdates stages, commits and prunes one batch an iteration, and reports
-// updates a second and the live heap a key with all versions retained.
+// runUpdates stages, commits and prunes one batch per iteration. It reports updates per second, and live heap per
+// key including all retained versions.
 func runUpdates(b *testing.B, n, size, workers int) {
 	n, size = scaled(n), scaled(size)
 	before := liveHeap()
@@ -94,7 +94,7 @@ func runUpdates(b *testing.B, n, size, workers int) {
 		}
 		next++
 	}
-	func() { // fill the window before the clock starts
+	func() { // create the retained versions before timing starts
 		for _, batch := range benchBatches(n, size, retainedVersions) {
 			update(batch)
 		}
@@ -116,14 +116,13 @@ func runUpdates(b *testing.B, n, size, workers int) {
 	runtime.KeepAlive(tree)
 }
 
-// BenchmarkUpdate1M is the figure of the requirements: 1,000,000 keys, batches
-// of 10,000, one core, 16 versions retained.
+// BenchmarkUpdate1M measures the target workload: 1,000,000 keys, batches of 10,000, one core, 16 versions retained.
 func BenchmarkUpdate1M(b *testing.B) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	runUpdates(b, 1_000_000, 10_000, 1)
 }
 
-// BenchmarkUpdateParallel spreads batches over the cores there are.
+// BenchmarkUpdateParallel spreads each batch over all available cores.
 func BenchmarkUpdateParallel(b *testing.B) {
 	for _, c := range []struct{ keys, size int }{{1_000_000, 10_000}, {300_000, 30_000}} {
 		b.Run(fmt.Sprintf("keys=%d/batch=%d", c.keys, c.size), func(b *testing.B) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// history is a content whose value at any version is known without a tree.
+// history computes the expected value of each key at any version, without using a tree.
 type history struct{ keys int }
 
 // value returns the value of key i at a version, or nil: every version touches
@@ -26,7 +26,7 @@ func (h history) value(i int, version uint64) []byte {
 	return nil
 }
 
-// batch is the changes that lead to a version.
+// batch returns the changes that produce the given version.
 func (h history) batch(version uint64) (changes []Change) {
 	for i := range h.keys {
 		if (uint64(i)+version)%3 == 0 {
@@ -72,8 +72,8 @@ func (h history) proveOne(tree *Tree, rng *rand.Rand) (bool, error) {
 	return true, Verify(root, key, h.value(keyNumber(key), version), proof)
 }
 
-// contend stages a version twice at once, beside a batch that is given up, and
-// commits one of them.
+// contend concurrently stages two copies of a version's batch and one unrelated batch, then commits one of the
+// copies.
 func (h history) contend(t *testing.T, tree *Tree, version uint64) {
 	var stages [3]*Staged
 	var group sync.WaitGroup
@@ -106,9 +106,8 @@ func (h history) contend(t *testing.T, tree *Tree, version uint64) {
 	}
 }
 
-// TestStageThatLosesIsStale: stages and commits race; each stage either is
-// committed, or is told that it is stale, and no memory is lost.
-func TestStageThatLosesIsStale(t *testing.T) {
+// When stages and commits race, each stage is either committed or rejected as stale, and no memory leaks.
+func TestRacingStagesCommitOrBecomeStale(t *testing.T) {
 	tree := New()
 	var mu sync.Mutex
 	var group sync.WaitGroup

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-// FuzzVerify hands Verify any bytes that decode to a proof, for any key. It
-// must not panic, and what it accepts must be true of the content.
+// FuzzVerify checks that Verify never panics on an arbitrary proof and key, and accepts only claims that match the
+// tree's content.
 func FuzzVerify(tf *testing.F) {
 	f := fuzztest.New(tf)
 	fix := newFixture(f)

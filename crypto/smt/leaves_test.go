@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// The root of a table in parts is that of its tree, wherever it is parted.
-func TestSubtreesJoin(t *testing.T) {
+// Hashing a table in parts gives the root of the whole tree, wherever the table is split.
+func TestJoinedSubtreesGiveTheTreeRoot(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 3, 10, 100, 1000} {
 		content := table{}
 		for i := range n {

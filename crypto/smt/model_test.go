@@ -13,16 +13,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-// stagedModel is a stage with the content it should lead to.
+// stagedModel pairs a stage with the content expected after it is committed.
 type stagedModel struct {
 	staged *Staged
 	want   table
 }
 
-// model drives a tree and a naive double by random operations.
+// model applies random operations to both a tree and the naive implementation.
 type model struct {
 	tree     *Tree
-	contents map[uint64]table // of the versions held
+	contents map[uint64]table // by retained version
 	head     uint64
 	open     []stagedModel
 	stale    []*Staged
@@ -46,8 +46,7 @@ func TestRandomOperationsAgreeWithNaiveTree(t *testing.T) {
 	})
 }
 
-// drawChanges draws a batch of distinct keys, deletions of absent keys and
-// values that stay the same included.
+// drawChanges draws a batch of changes to distinct keys. It may delete absent keys and rewrite unchanged values.
 func drawChanges(rt *rapid.T) []Change {
 	keys := rapid.SliceOfDistinct(rapid.SampledFrom(poolKeys()), rapid.ID[string]).Draw(rt, "keys")
 	var changes []Change
@@ -146,8 +145,7 @@ func (m *model) prove(rt *rapid.T) {
 	checkProof(rt, content, key, proof)
 }
 
-// checkProof checks a proof by ics23 and by Verify, and that it proves nothing
-// else.
+// checkProof verifies a proof with both ics23 and Verify, and checks that false claims are rejected.
 func checkProof(t fataler, content table, key []byte, proof *ics23.CommitmentProof) {
 	t.Helper()
 	root := naiveRoot(content)
@@ -214,7 +212,7 @@ func checkGet(t fataler, tree *Tree, head table) {
 	}
 }
 
-func TestBuiltTreeAnswersGet(t *testing.T) {
+func TestGetWorksAfterBuild(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		content := table{}
 		content.apply(drawChanges(rt))
@@ -222,9 +220,8 @@ func TestBuiltTreeAnswersGet(t *testing.T) {
 	})
 }
 
-// TestRootDependsOnContentAlone: whatever the batches, their order and what was
-// deleted on the way, and however many goroutines, the root is the same, and it
-// is that of Build.
+// The root equals Build's root for the same content, regardless of batching, order, intermediate deletions and the
+// number of goroutines.
 func TestRootDependsOnContentAlone(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		content := make(table)

@@ -13,7 +13,7 @@ import (
 // table is the content of a tree, for the naive implementation.
 type table map[string]string
 
-// naiveRoot is the package's definition of the root, word for word, and slow.
+// naiveRoot computes the root slowly, by following the definition in the package comment literally.
 func naiveRoot(content table) [32]byte {
 	paths := make(map[[32]byte]string)
 	for key := range content {
@@ -46,8 +46,7 @@ func naiveSubtree(content table, paths map[[32]byte]string, depth int) [32]byte 
 	return sha256.Sum256(slices.Concat([]byte{1}, l[:], r[:]))
 }
 
-// sorted yields the content in the order of raw keys, from one buffer that is
-// used again and again, as a database iterator may.
+// sorted yields the content in key order. It reuses one buffer, as a database iterator may.
 func (c table) sorted(yield func(key, value []byte) bool) {
 	var keys []string
 	for key := range c {
@@ -63,7 +62,7 @@ func (c table) sorted(yield func(key, value []byte) bool) {
 	}
 }
 
-// read is the callback of Prove over the content.
+// read looks up a key. It serves as the callback for Prove.
 func (c table) read(key []byte) ([]byte, error) {
 	return []byte(c[string(key)]), nil
 }
@@ -109,7 +108,7 @@ var poolKeys = sync.OnceValue(func() []string {
 	return slices.Compact(keys)
 })
 
-func TestPoolHasClosePaths(t *testing.T) {
+func TestPoolKeysShareLongPathPrefixes(t *testing.T) {
 	if n := len(poolKeys()); n < 30 || n > 120 {
 		t.Fatalf("%d keys in the pool", n)
 	}

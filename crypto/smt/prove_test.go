@@ -29,10 +29,9 @@ func numbered(n int) table {
 	return content
 }
 
-// TestProofsOfEveryPlace: each key of trees of several sizes is proved present,
-// and then, left out of the tree, absent: left of all keys, between any two,
-// and right of all.
-func TestProofsOfEveryPlace(t *testing.T) {
+// Each key is proved present, then omitted from the tree and proved absent. This covers absence before, between and
+// after the other keys, in trees of several sizes.
+func TestProofsAtEveryKeyPosition(t *testing.T) {
 	for _, n := range []int{1, 2, 3, 7, 40} {
 		content := numbered(n)
 		tree := mustBuild(t, 1, content)
@@ -125,8 +124,7 @@ func TestProveErrors(t *testing.T) {
 	}
 }
 
-// TestCallbackMayChangeItsKey: what the caller does to the key it is handed
-// does not reach the tree or the proof.
+// A callback that modifies its key argument does not affect the tree or the proof.
 func TestCallbackMayChangeItsKey(t *testing.T) {
 	content := numbered(5)
 	tree := mustBuild(t, 1, content)

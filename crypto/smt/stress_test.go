@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestReadersDuringCommits proves at all versions held while others are staged,
-// discarded, committed and pruned. Run it with the race detector.
+// TestReadersDuringCommits proves keys at all retained versions while other versions are staged, discarded,
+// committed and pruned. Run it with the race detector.
 func TestReadersDuringCommits(t *testing.T) {
 	h, versions := history{keys: 9000}, uint64(30)
 	if testing.Short() {
@@ -59,8 +59,7 @@ func TestReadersDuringCommits(t *testing.T) {
 	checkAccounts(t, tree)
 }
 
-// TestLargeBatchesOnManyGoroutines: batches large enough to be split give the
-// roots of Build, whatever the number of goroutines.
+// Batches that are large enough to be split give the same root as Build, for any number of goroutines.
 func TestLargeBatchesOnManyGoroutines(t *testing.T) {
 	const keys = 9000
 	for _, workers := range []int{1, 2, 3, 4, 7} {

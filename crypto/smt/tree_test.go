@@ -94,7 +94,7 @@ func TestBuildRefusesBadStreams(t *testing.T) {
 	}
 }
 
-func TestStagesOfOneHead(t *testing.T) {
+func TestCommitMakesSiblingStagesStale(t *testing.T) {
 	tree := mustBuild(t, 1, table{"a": "1", "b": "2"})
 	before := tree.Root()
 	first := mustStage(t, tree, set("c", "3"))
@@ -149,7 +149,7 @@ func TestDiscardedStageCannotBeCommitted(t *testing.T) {
 	}
 }
 
-func TestStageOfAnotherTree(t *testing.T) {
+func TestCommitRejectsAStageOfAnotherTree(t *testing.T) {
 	one, two := New(), New()
 	s := mustStage(t, one, set("a", "1"))
 	if err := two.Commit(s, 1); !errors.Is(err, ErrStale) {
@@ -160,7 +160,7 @@ func TestStageOfAnotherTree(t *testing.T) {
 	}
 }
 
-func TestPruneForgets(t *testing.T) {
+func TestPruneRemovesOlderVersions(t *testing.T) {
 	tree := New()
 	for v := uint64(10); v <= 50; v += 10 {
 		mustCommit(t, tree, v, set("a", string(rune('0'+v))))
@@ -172,9 +172,9 @@ func TestPruneForgets(t *testing.T) {
 		{0, []uint64{0, 10, 20, 30, 40, 50}},
 		{1, []uint64{10, 20, 30, 40, 50}},
 		{25, []uint64{30, 40, 50}},
-		{10, []uint64{30, 40, 50}}, // nothing comes back
+		{10, []uint64{30, 40, 50}}, // pruned versions are not restored
 		{40, []uint64{40, 50}},
-		{99, []uint64{50}}, // never the head
+		{99, []uint64{50}}, // the head is never pruned
 	}
 	for _, s := range steps {
 		tree.Prune(s.from)
@@ -192,8 +192,7 @@ func TestPruneForgets(t *testing.T) {
 	}
 }
 
-// TestPinnedVersionSurvivesPrune: memory that a reader is at work on is not
-// reused before it is done, though the version is already forgotten.
+// A pruned version's memory is not reused until its readers have finished.
 func TestPinnedVersionSurvivesPrune(t *testing.T) {
 	tree := mustBuild(t, 1, table{"a": "1", "b": "2", "c": "3"})
 	v, err := tree.pin(1)
@@ -215,7 +214,7 @@ func TestPinnedVersionSurvivesPrune(t *testing.T) {
 	}
 }
 
-func TestFullTreeRefusesAndGoesOn(t *testing.T) {
+func TestFullTreeRejectsBatchAndRemainsUsable(t *testing.T) {
 	big := func(i int) []byte { return append(bytes.Repeat([]byte("k"), MaxKeyLength-2), byte(i>>8), byte(i)) }
 	for _, c := range []struct {
 		name       string
@@ -250,8 +249,8 @@ func TestFullTreeRefusesAndGoesOn(t *testing.T) {
 	}
 }
 
-// TestDeepestPaths: paths that agree in up to 255 bits, which no known keys
-// have, still make the defined tree.
+// The root is correct for paths that share up to 255 bits. No known keys have such paths, so the test constructs
+// them.
 func TestDeepestPaths(t *testing.T) {
 	content := table{"a": "1", "b": "2", "c": "3", "d": "4"}
 	for _, shared := range []int{63, 64, 65, 200, 253} {
@@ -272,9 +271,8 @@ func TestDeepestPaths(t *testing.T) {
 	}
 }
 
-// TestBuildBeyondPrefix: entries that agree in all the bits they carry are told
-// apart by their whole paths.
-func TestBuildBeyondPrefix(t *testing.T) {
+// If the path prefixes stored in two entries are equal, Build compares their full paths.
+func TestBuildSeparatesEntriesWithEqualPrefixes(t *testing.T) {
 	w := newWriter(newNodeArena(maxNodes), newKeyArena(maxSlabs))
 	left, right := "", ""
 	for i := 0; left == "" || right == ""; i++ {

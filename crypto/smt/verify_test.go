@@ -70,7 +70,7 @@ func mustRefuse(t *testing.T, root [32]byte, key, value []byte, proof *ics23.Com
 	}
 }
 
-func TestVerifyAcceptsWhatProveMakes(t *testing.T) {
+func TestVerifyAcceptsProofsFromProve(t *testing.T) {
 	f := newFixture(t)
 	if err := Verify(f.root, f.present, f.value(), clone(t, f.exist)); err != nil {
 		t.Fatal(err)
@@ -255,10 +255,9 @@ func TestVerifyRefusesWrongClaims(t *testing.T) {
 	}
 }
 
-// TestVerifyRefusesMisplacedLeaf: under a root made with a leaf where its path
-// does not lead, ics23 takes that leaf's proof. Verify does not.
+// ics23 accepts the proof of a leaf whose position does not match its path. Verify must reject it.
 func TestVerifyRefusesMisplacedLeaf(t *testing.T) {
-	path := hash(sha256.Sum256([]byte("a"))) // begins with 1: right
+	path := hash(sha256.Sum256([]byte("a"))) // the first bit is 1, so the leaf belongs on the right
 	leaf, sibling := leafHash(&path, []byte("1")), hash{7}
 	root := innerHash(&leaf, &sibling)
 	exist := &ics23.ExistenceProof{
@@ -272,8 +271,8 @@ func TestVerifyRefusesMisplacedLeaf(t *testing.T) {
 	mustRefuse(t, root, []byte("a"), []byte("1"), proof)
 }
 
-// TestVerifyRefusesEveryFlippedBit flips each bit of the encoded proofs. What
-// still decodes, to anything else than before, must be refused.
+// TestVerifyRefusesEveryFlippedBit flips each bit of the encoded proofs. Any result that decodes to a different
+// proof must be rejected.
 func TestVerifyRefusesEveryFlippedBit(t *testing.T) {
 	f := newFixture(t)
 	for _, c := range []struct {
@@ -306,9 +305,8 @@ func TestVerifyRefusesEveryFlippedBit(t *testing.T) {
 	}
 }
 
-// TestVerifyWritesNothing: ics23 appends to the slices of a proof, which must
-// not reach the caller's memory.
-func TestVerifyWritesNothing(t *testing.T) {
+// ics23 appends to a proof's slices. Verify must keep those writes out of the caller's backing arrays.
+func TestVerifyDoesNotModifyCallerMemory(t *testing.T) {
 	f := newFixture(t)
 	for _, c := range []struct {
 		key, value []byte
@@ -337,9 +335,8 @@ func TestVerifyWritesNothing(t *testing.T) {
 	}
 }
 
-// TestProofsHaveNoSpareRoom: the proofs we make are safe to hand to ics23's
-// own verifier from several goroutines.
-func TestProofsHaveNoSpareRoom(t *testing.T) {
+// ics23 appends to a proof's slices, so spare capacity would make concurrent verification a data race.
+func TestProofSlicesHaveNoSpareCapacity(t *testing.T) {
 	f := newFixture(t)
 	non := f.nonexist.GetNonexist()
 	for _, e := range []*ics23.ExistenceProof{f.exist.GetExist(), non.Left, non.Right} {
