@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestGoodAccess(t *testing.T) {
+func TestValidRPCAccessSettingsAreAccepted(t *testing.T) {
 	c := Default()
 	c.RPC.TLSCert = "tls/cert.pem"
 	c.RPC.TLSKey = "/etc/tls/key.pem"
@@ -19,16 +19,15 @@ func TestGoodAccess(t *testing.T) {
 	}
 }
 
-// Nobody is asked for anything, no page may call, and no proxy is believed, until
-// the operator says so.
-func TestAccessByDefault(t *testing.T) {
+// By default, RPC listens on loopback with no TLS, API keys, rate limit, allowed origins or trusted proxies.
+func TestDefaultRPCAccessSettings(t *testing.T) {
 	r := Default().RPC
 	if r.TLSCert+r.TLSKey+r.KeysFile != "" || r.Rate != 0 || r.Burst != 0 || len(r.AllowedOrigins)+len(r.TrustedProxies) != 0 || !strings.HasPrefix(r.Listen, "127.0.0.1:") {
 		t.Errorf("%+v", r)
 	}
 }
 
-func TestChanges(t *testing.T) {
+func TestChangesSeparatesLiveAndRestartSettings(t *testing.T) {
 	before := Default()
 	if changes := Changes(before, Default()); len(changes) != 0 {
 		t.Errorf("of nothing: %v", changes)
@@ -52,7 +51,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func TestIn(t *testing.T) {
+func TestInResolvesRelativePaths(t *testing.T) {
 	for path, want := range map[string]string{"": "", "a.pem": "/home/a.pem", "/etc/a.pem": "/etc/a.pem", "../a": "/a"} {
 		if got := In("/home", path); got != want {
 			t.Errorf("%q: %q", path, got)

@@ -35,8 +35,7 @@ func fileOf(t testing.TB, content string) string {
 	return path
 }
 
-// A file says the same however an editor has saved it, and gets peers like any other.
-func TestFileOfAnEditor(t *testing.T) {
+func TestLoadAndAddPeersAcceptBOMAndUTF16(t *testing.T) {
 	clearEnvironment(t)
 	for name, content := range map[string]string{
 		"a byte-order mark": "\ufeffmoniker = \"a\"\r\n[p2p]\r\n",
@@ -92,7 +91,7 @@ psql-conn = ""
 	}
 }
 
-func TestCommentAloneMeansEveryDefault(t *testing.T) {
+func TestCommentOnlyFileLoadsDefaults(t *testing.T) {
 	clearEnvironment(t)
 	got, err := Load(fileOf(t, "# all defaults\n[comet]\n"))
 	if err != nil || !reflect.DeepEqual(got, Default()) {
@@ -200,7 +199,7 @@ func TestRefusedFiles(t *testing.T) {
 	}
 }
 
-func TestEveryProblemAtOnce(t *testing.T) {
+func TestLoadReportsAllProblemsTogether(t *testing.T) {
 	clearEnvironment(t)
 	t.Setenv("TALLY_RPC_MAX_WAITING", "many")
 	t.Setenv("TALLY_LOG_LEVEL", "loud")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestWithoutPassword(t *testing.T) {
+func TestWithoutPasswordRedactsPasswords(t *testing.T) {
 	for where, want := range map[string]string{
 		"data/explorer.db":             "data/explorer.db",
 		"":                             "",
@@ -37,7 +37,7 @@ func TestWithoutPassword(t *testing.T) {
 	}
 }
 
-// A database's password is shown by no listing and no error, and reaches the program.
+// The database password is loaded intact, but never appears in a settings listing or an error.
 func TestDatabasePasswordIsHidden(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config.toml")
 	c := Default()

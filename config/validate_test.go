@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestDefaultIsValidAndItsOwn(t *testing.T) {
+func TestDefaultIsValidAndSharesNoSlices(t *testing.T) {
 	a := Default()
 	if err := a.Validate(); err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestAcceptedValues(t *testing.T) {
 	}
 }
 
-func TestNearest(t *testing.T) {
+func TestNearestSuggestsASimilarName(t *testing.T) {
 	known := []string{"rpc.listen", "p2p.listen", "rpc.max_batch"}
 	cases := []struct{ unknown, want string }{
 		{"rpc.listen", "rpc.listen"},

@@ -37,7 +37,7 @@ func checkGolden(t *testing.T, name string, got []byte) {
 	}
 }
 
-// full is a Config with something in every place.
+// full returns a Config with non-default values.
 func full() Config {
 	c := Default()
 	c.Moniker = `north "1" \ bank`
@@ -103,7 +103,7 @@ func TestGoldenShow(t *testing.T) {
 	}
 }
 
-func TestWriteReplacesInOneStep(t *testing.T) {
+func TestWriteReplacesTheConfigAtomically(t *testing.T) {
 	clearEnvironment(t)
 	path := fileOf(t, "precious")
 	bad := Default()
@@ -134,7 +134,6 @@ func TestWriteReplacesInOneStep(t *testing.T) {
 	}
 }
 
-// Whatever is valid is read back as it was written.
 func TestWriteAndLoadAreInverse(t *testing.T) {
 	clearEnvironment(t)
 	path := filepath.Join(t.TempDir(), "config.toml")
@@ -228,7 +227,7 @@ func FuzzParse(tf *testing.F) {
 	})
 }
 
-// Any variable is either refused or read.
+// FuzzVariable checks that any environment variable is either parsed or rejected with an error.
 func FuzzVariable(tf *testing.F) {
 	f := fuzztest.New(tf)
 	clearEnvironment(f)

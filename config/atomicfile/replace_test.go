@@ -58,7 +58,7 @@ func TestReplacedFilesKeepOwnerAndMode(t *testing.T) {
 	}
 }
 
-func TestStrangersFileInSharedDirectoryIsNoModel(t *testing.T) {
+func TestForeignOwnerAndModeAreNotKeptInSharedDirs(t *testing.T) {
 	needRoot(t)
 	dir := t.TempDir()
 	must(t, os.Chmod(dir, 0o777|fs.ModeSticky))

@@ -83,7 +83,7 @@ func TestIgnoredInputIsReported(t *testing.T) {
 	}
 }
 
-func TestMalformedRowsAreProblems(t *testing.T) {
+func TestMalformedRowsAreReported(t *testing.T) {
 	const header, good = "to,amount,reference\n", "Bob,2,B\n"
 	for _, c := range []struct{ text, want string }{
 		{header + "Al,1,200.00,INV-9\n" + good, "line 2: the row has 4 cells, but the header has 3"},

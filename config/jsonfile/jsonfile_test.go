@@ -92,7 +92,7 @@ func TestErrorsNameLineAndField(t *testing.T) {
 	}
 }
 
-func TestLine(t *testing.T) {
+func TestLineLocatesAFieldByPath(t *testing.T) {
 	for path, want := range map[string]int{"name": 1, "assets[1]": 3, "assets[1].decimals": 4, "limits.max": 6, "assets[2]": 0, "names": 0} {
 		if got := Line([]byte(valid), path); got != want {
 			t.Errorf("%s: line %d, want %d", path, got, want)

@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 )
 
-// wide writes a text in UTF-16, as PowerShell's > does with a mark in front.
+// wide encodes text as UTF-16, the encoding of PowerShell's > operator. It does not add a byte-order mark.
 func wide(text string, little bool) []byte {
 	var b []byte
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -39,8 +39,7 @@ func TestDecode(t *testing.T) {
 	}
 }
 
-// What nobody sees around a secret is no part of it; what stands within is.
-func TestSecretIsWhatOneSees(t *testing.T) {
+func TestSecretTrimsOnlySurroundingInvisibleCharacters(t *testing.T) {
 	for _, around := range []string{" ", "\u00a0", "\u200b", "\u2060\r\n", "\t\ufeff"} {
 		if got, err := Secret([]byte(around + "a \u200bb" + around)); err != nil || string(got) != "a \u200bb" {
 			t.Errorf("%+q: %+q, %v", around, got, err)

@@ -17,7 +17,7 @@ type keys struct {
 func TestRead(t *testing.T) {
 	for _, c := range []struct {
 		text          string
-		loose, strict string // how the error begins, "" where it is read
+		loose, strict string // expected error prefixes, or "" for success
 	}{
 		{"", "", ""},
 		{"[[key]]\nname = \"a\"\nscopes = [\"b\"]", "", ""},
@@ -43,8 +43,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// No name and no value of the text is told: it may be a secret.
-func TestNothingOfTheTextIsTold(t *testing.T) {
+// Errors must not quote keys or values from the input, because they may be secrets.
+func TestStrictErrorsDoNotQuoteTheInput(t *testing.T) {
 	for _, text := range []string{
 		"[[key]]\nsecret = 1\nsecret = 2", "[secret]\n[secret]", "a = {secret = 1, secret = 2}", "secret = 1\n[secret.secret]", "[secret]\n[[secret]]",
 		"[[key]]\nname.secret = 1", "[[key]]\nname.secret.secret = 1", "[key.name.secret]", "[[key]]\nname = secret", "secret", "[secret", "[[key]]\nsecret = 1",
@@ -56,7 +56,7 @@ func TestNothingOfTheTextIsTold(t *testing.T) {
 	}
 }
 
-func TestFewOfManyAreTold(t *testing.T) {
+func TestReadStrictlyListsAtMostTwentyErrors(t *testing.T) {
 	err := ReadStrictly([]byte("[[key]]\n"+strings.Repeat("[[key]]\nx = 1\n", 25)), new(keys), "name")
 	if err == nil || strings.Count(err.Error(), "\n") != 20 || !strings.HasSuffix(err.Error(), "\nand 5 more") {
 		t.Error(err)
@@ -74,8 +74,8 @@ func TestPanicIsAnError(t *testing.T) {
 	}
 }
 
-// FuzzRead reads anything, into a structure and into a map. What the library panics
-// over stops no node; it is found here all the same, to be told to its authors.
+// FuzzRead decodes arbitrary input into a struct and a map. Read recovers from panics in the TOML library, but this
+// test fails on them so that they can be reported upstream.
 func FuzzRead(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, text := range []string{"[[key]]\nname = 'a'\nscopes = ['b']", "[[key.scopes]]", "key = [{name = 'a'}]", "a.b = {c = [1979-05-27, inf]}"} {
