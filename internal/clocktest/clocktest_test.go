@@ -38,7 +38,7 @@ func TestDueTimersInSeveralGoroutines(t *testing.T) {
 	}
 }
 
-func TestLimitEndsWithItsLastHolder(t *testing.T) {
+func TestGOMAXPROCSIsRestoredAfterTheLastRelease(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
 	var limit processorLimit
 	limit.acquire()

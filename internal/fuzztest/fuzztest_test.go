@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// made are count inputs for a target of that name with these seeds, made of the first.
+// made returns count mutations of the first seed, as generated for the named target.
 func made(name string, count int, seeds ...[]any) [][]any {
 	m, all := newMutator(name, seeds, dictionary(seeds)), make([][]any, count)
 	for i := range all {
@@ -24,8 +24,8 @@ func made(name string, count int, seeds ...[]any) [][]any {
 	return all
 }
 
-// TestGoldenInputs: the same inputs on every machine and at any time. Whoever changes
-// how they are made writes the new sum here.
+// The generated inputs must be identical on every machine and run. Update the checksum here after changing the
+// mutator.
 func TestGoldenInputs(t *testing.T) {
 	seeds := [][]any{
 		{[]byte(`{"name":"a b","n":[1,2]}`), "text", byte(1), uint32(2), uint64(3), int64(-4), true},
@@ -43,10 +43,8 @@ func TestGoldenInputs(t *testing.T) {
 	}
 }
 
-// TestReachesTheRules: of what is made of a valid seed, a good part is refused and a
-// good part is still valid, though different, so that what comes after a decoder's
-// first look is tried too.
-func TestReachesTheRules(t *testing.T) {
+// Many mutations of a valid seed must remain valid, so that they exercise the code beyond a decoder's first checks.
+func TestMutationsIncludeValidAndInvalidInputs(t *testing.T) {
 	genesis, err := os.ReadFile("../../ledger/testdata/genesis.json")
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +86,7 @@ func TestReachesTheRules(t *testing.T) {
 	}
 }
 
-// planted says in the environment of a process of this test which fault FuzzPlanted has.
+// planted is the environment variable that selects FuzzPlanted's bug in a child process.
 const planted = "FUZZTEST_PLANTED"
 
 func FuzzPlanted(tf *testing.F) {
@@ -111,9 +109,9 @@ func FuzzPlanted(tf *testing.F) {
 	})
 }
 
-// TestFindsPlanted: a fault that only a made input shows fails the test, whatever way
-// the target fails, with a command that keeps the input as a test of its own.
-func TestFindsPlanted(t *testing.T) {
+// A bug that only a mutated input triggers fails the test, however the target fails. The output includes a command
+// that saves the input to the corpus.
+func TestMutationsFindPlantedBugs(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +152,7 @@ func TestFindsPlanted(t *testing.T) {
 	}
 }
 
-// command is the line of the output that keeps the input.
+// command extracts from the output the shell command that saves the failing input.
 func command(out string) string {
 	_, rest, _ := strings.Cut(out, "mkdir -p ")
 	line, _, _ := strings.Cut(rest, "\n")
