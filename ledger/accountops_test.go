@@ -186,7 +186,8 @@ func TestOnlyAccountsOfRemovedMembersCanBeAdopted(t *testing.T) {
 		if code != want || s.err != nil {
 			t.Errorf("%s: %s %v, want %s", status, code, s.err, want)
 		}
-		if (a.Member == bankAddress) != (want == Applied) || a.Status != StatusFrozenByBoth || a.Window.Next != 4 || a.Balances != 2 || a.Holds != 1 || s.created != 0 {
+		if (a.Member == bankAddress) != (want == Applied) || a.Status != StatusFrozenByBoth ||
+			a.Window.Next != 4 || a.Balances != 2 || a.Holds != 1 || s.created != 0 {
 			t.Errorf("%s: became %+v", status, a)
 		}
 	}
@@ -195,7 +196,13 @@ func TestOnlyAccountsOfRemovedMembersCanBeAdopted(t *testing.T) {
 // A failed state read returns an error, not a result code.
 func TestRegistrarReadFailuresAreErrors(t *testing.T) {
 	records := registryState(t, func(a *Account) { a.Member = deskAddress })
-	operations := []Operation{&AdmitAccount{aliceAddress}, &AdmitAccount{crypto.Address{9}}, &FreezeAccount{Account: aliceAddress}, &UnfreezeAccount{Account: aliceAddress}, &CloseAccount{aliceAddress}}
+	operations := []Operation{
+		&AdmitAccount{aliceAddress},
+		&AdmitAccount{crypto.Address{9}},
+		&FreezeAccount{Account: aliceAddress},
+		&UnfreezeAccount{Account: aliceAddress},
+		&CloseAccount{aliceAddress},
+	}
 	for _, key := range []string{prefixMember, prefixAccount, prefixAsset, string(KeyMember(deskAddress))} {
 		for i, op := range operations {
 			s := openState(t, failing{records, key})
@@ -238,7 +245,8 @@ func TestEventListsParseOnlyInCanonicalForm(t *testing.T) {
 	const n, m = "00000000000000000000000000000000000000aa", "00000000000000000000000000000000000000ab"
 	for text, want := range map[string]bool{
 		"": true, n: true, n + "," + m: true,
-		m + "," + n: false, n + "," + n: false, n + ",": false, "," + n: false, n[1:]: false, "0x" + n: false, "00000000000000000000000000000000000000AA": false,
+		m + "," + n: false, n + "," + n: false, n + ",": false, "," + n: false, n[1:]: false, "0x" + n: false,
+		"00000000000000000000000000000000000000AA": false,
 	} {
 		nodes, ok := ParseNodes(text)
 		if ok != want || ok && nodesText(nodes) != text {
@@ -246,7 +254,10 @@ func TestEventListsParseOnlyInCanonicalForm(t *testing.T) {
 		}
 	}
 	key := ConsensusKey{0xab}.String()
-	for text, want := range map[string]bool{"": true, key: true, key[2:]: false, key[:64]: false, "0x" + "AB" + key[4:]: false, ConsensusKey{}.String(): false} {
+	for text, want := range map[string]bool{
+		"": true, key: true,
+		key[2:]: false, key[:64]: false, "0x" + "AB" + key[4:]: false, ConsensusKey{}.String(): false,
+	} {
 		if validConsensusKeyText(text) != want {
 			t.Errorf("%q is judged otherwise", text)
 		}

@@ -183,7 +183,8 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 	*l = make(ActionList, len(items))
 	for i, item := range items {
 		if len(item) != 1 {
-			return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("an action must be an object with exactly one field, the action's name; found %d fields", len(item)))
+			return jsonfile.At(data, fmt.Sprintf("[%d]", i),
+				fmt.Errorf("an action must be an object with exactly one field, the action's name; found %d fields", len(item)))
 		}
 		for name, raw := range item { // item has exactly one entry
 			kind, known := findAction(actionSpecs[:], name)

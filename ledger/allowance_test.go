@@ -130,11 +130,13 @@ func TestAllowanceGrantsNoOtherRights(t *testing.T) {
 		op   ledger.Operation
 		want ledger.Code
 	}{
-		"ordinary transfer":        {"bob", (*ledger.Transfer)(debiting(1)), ledger.CodeUnauthorized},
-		"hold":                     {"bob", &hold, ledger.CodeUnauthorized},
-		"another asset":            {"bob", bondLeg("alice"), ledger.CodeUnknownAllowance},
-		"pay under issue":          {"bob", bondLeg("issuer"), ledger.CodeUnknownAllowance},
-		"issue under pay":          {"bob", &ledger.IssueFor{Owner: addr("alice"), Asset: goldAsset, To: addr("bob"), Amount: units(1)}, ledger.CodeUnknownAllowance},
+		"ordinary transfer": {"bob", (*ledger.Transfer)(debiting(1)), ledger.CodeUnauthorized},
+		"hold":              {"bob", &hold, ledger.CodeUnauthorized},
+		"another asset":     {"bob", bondLeg("alice"), ledger.CodeUnknownAllowance},
+		"pay under issue":   {"bob", bondLeg("issuer"), ledger.CodeUnknownAllowance},
+		"issue under pay": {"bob", &ledger.IssueFor{
+			Owner: addr("alice"), Asset: goldAsset, To: addr("bob"), Amount: units(1),
+		}, ledger.CodeUnknownAllowance},
 		"ordinary issue":           {"bob", &ledger.Issue{Asset: bondAsset, To: addr("carol"), Amount: units(1)}, ledger.CodeNotIssuer},
 		"freeze under admit":       {"bob", &ledger.FreezeAccount{Account: addr("carol")}, ledger.CodeNotMember},
 		"delegate issuing":         {"bob", granting(1, toIssue, ofBond, spentBy("dave")), ledger.CodeNotIssuer},

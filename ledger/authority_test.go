@@ -35,7 +35,9 @@ func firmChain(t testing.TB, weights []uint32, threshold uint64) *ledgertest.Cha
 func firmVerdict(t testing.TB, c *ledgertest.Chain, set uint, scheme ledger.Scheme) ledger.Code {
 	t.Helper()
 	firm := ledgertest.Address("firm")
-	body := ledger.Body{Sender: firm, Op: &ledger.Transfer{Legs: []ledger.Leg{{From: firm, To: ledgertest.Address("alice"), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(1)}}}}
+	body := ledger.Body{Sender: firm, Op: &ledger.Transfer{Legs: []ledger.Leg{
+		{From: firm, To: ledgertest.Address("alice"), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(1)},
+	}}}
 	var keys []*crypto.PrivateKey
 	for i := range bits.UintSize {
 		if set>>i&1 == 1 {

@@ -41,7 +41,13 @@ func benchBlock(net *ledger.Network, addresses []crypto.Address, nonces map[cryp
 	txs := make([]*ledger.Tx, n)
 	for i := range txs {
 		from, to := addresses[r.IntN(len(addresses))], addresses[r.IntN(len(addresses))]
-		body := ledger.Body{Sender: from, Nonce: nonces[from], Op: &ledger.Transfer{Legs: []ledger.Leg{{From: from, To: to, Asset: net.Settlement, Amount: ledger.NewAmount(1 + r.Uint64N(1e6)), Reference: "INV-2026-0042"}}}}
+		body := ledger.Body{Sender: from, Nonce: nonces[from], Op: &ledger.Transfer{Legs: []ledger.Leg{{
+			From:      from,
+			To:        to,
+			Asset:     net.Settlement,
+			Amount:    ledger.NewAmount(1 + r.Uint64N(1e6)),
+			Reference: "INV-2026-0042",
+		}}}}
 		nonces[from]++
 		tx, code := ledger.Decode(net, ledger.EncodeNative(net, &body, []ledger.Signature{{Scheme: ledger.SchemeBodyHash, Signature: benchSignature}}))
 		if code != ledger.Applied {

@@ -126,7 +126,12 @@ func TestBlockNewAccounts(t *testing.T) {
 	pay := func(c *ledgertest.Chain, from string, nonce ledger.Nonce, to ...string) *ledger.Tx {
 		op := &ledger.Transfer{}
 		for _, name := range to {
-			op.Legs = append(op.Legs, ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address(name), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(1)})
+			op.Legs = append(op.Legs, ledger.Leg{
+				From:   ledgertest.Address(from),
+				To:     ledgertest.Address(name),
+				Asset:  c.Asset("GOLD"),
+				Amount: ledger.NewAmount(1),
+			})
 		}
 		tx, code := ledger.Sign(c.Net, ledger.Body{Sender: ledgertest.Address(from), Nonce: nonce, Op: op}, ledger.SchemeBodyHash, ledgertest.Key(from))
 		if code != ledger.Applied {
@@ -200,7 +205,12 @@ func TestProposerCannotWasteNoncesOnTheAccountLimit(t *testing.T) {
 			from := rapid.SampledFrom(people).Draw(rt, "from")
 			op, fresh := &ledger.Transfer{}, map[string]bool{}
 			for _, to := range rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "c", "d", "e", "f", "bob"}), 1, 6).Draw(rt, "to") {
-				op.Legs = append(op.Legs, ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(1)})
+				op.Legs = append(op.Legs, ledger.Leg{
+					From:   ledgertest.Address(from),
+					To:     ledgertest.Address(to),
+					Asset:  c.Asset("GOLD"),
+					Amount: ledger.NewAmount(1),
+				})
 				fresh[to] = to != "bob"
 			}
 			delete(fresh, "bob")
@@ -243,7 +253,9 @@ func TestEachProposalActionCountsAsOneLeg(t *testing.T) {
 	}
 	for left > 0 {
 		actions := min(left, ledger.MaxActions)
-		if code, err := check.Admit(c.Sign(t, "m0", proposing(slices.Repeat(ledger.ActionList{resolving("We agree.")}, actions)...))); code != ledger.Applied || err != nil {
+		if code, err := check.Admit(
+			c.Sign(t, "m0", proposing(slices.Repeat(ledger.ActionList{resolving("We agree.")}, actions)...)),
+		); code != ledger.Applied || err != nil {
 			t.Fatalf("with room for %d legs: %s %v", left, code, err)
 		}
 		left -= actions

@@ -27,7 +27,10 @@ func TestEncoderIsRLP(t *testing.T) {
 			w.bytes(b)
 			return b
 		case "string":
-			s := string(bytes.Repeat([]byte{rapid.Byte().Draw(rt, "letter")}, rapid.SampledFrom([]int{0, 1, 2, 55, 56, 255, 256, 65535, 65536}).Draw(rt, "length")))
+			s := string(bytes.Repeat(
+				[]byte{rapid.Byte().Draw(rt, "letter")},
+				rapid.SampledFrom([]int{0, 1, 2, 55, 56, 255, 256, 65535, 65536}).Draw(rt, "length"),
+			))
 			w.string(s)
 			return s
 		case "address":

@@ -14,7 +14,13 @@ func manyHolds(t testing.TB, c *ledgertest.Council, count int, expiry ledger.Uni
 	for count > 0 {
 		op := &ledger.Settle{}
 		for range min(count, ledger.MaxLegs) {
-			op.Holds = append(op.Holds, ledger.Hold{From: stranger, To: ledgertest.Address("m0"), Asset: c.Asset("COIN"), Amount: ledger.NewAmount(1), Expiry: expiry})
+			op.Holds = append(op.Holds, ledger.Hold{
+				From:   stranger,
+				To:     ledgertest.Address("m0"),
+				Asset:  c.Asset("COIN"),
+				Amount: ledger.NewAmount(1),
+				Expiry: expiry,
+			})
 		}
 		count -= len(op.Holds)
 		applyUnchecked(t, c, c.Time, c.Sign(t, "stranger", op))

@@ -126,7 +126,13 @@ func ethereumEnvelopeCorruptions() []ethereumCase {
 		})},
 		{"type 1", ledger.CodeUnsupportedType, func(c *ledgertest.Chain) []byte {
 			bob := common.Address(ledgertest.Address("bob"))
-			return ledgertest.EthereumRaw(c.Net, ledgertest.Key("alice"), &types.AccessListTx{ChainID: new(big.Int).SetUint64(c.Net.ChainID), GasPrice: big.NewInt(1), Gas: 21000, To: &bob, Value: coins(1)})
+			return ledgertest.EthereumRaw(c.Net, ledgertest.Key("alice"), &types.AccessListTx{
+				ChainID:  new(big.Int).SetUint64(c.Net.ChainID),
+				GasPrice: big.NewInt(1),
+				Gas:      21000,
+				To:       &bob,
+				Value:    coins(1),
+			})
 		}},
 		{"unprotected", ledger.CodeWrongNetwork, func(*ledgertest.Chain) []byte {
 			return ledgertest.UnprotectedRaw(ledgertest.Key("alice"), legacy(1))

@@ -185,7 +185,9 @@ var eventSpecs = []eventSpec{
 		fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAmount, fieldPeriod, fieldMonthly, fieldPayees, fieldExpiry,
 		fieldSpent, fieldRemaining, number("renews"),
 	}},
-	{EventAllowanceUsed, "allowanceUsed", noMovement, []field{fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAmount, fieldSpent, fieldRemaining, number("renews")}},
+	{EventAllowanceUsed, "allowanceUsed", noMovement, []field{
+		fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAmount, fieldSpent, fieldRemaining, number("renews"),
+	}},
 	{EventAllowanceEnded, "allowanceEnded", noMovement, []field{fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAllowanceEnd}},
 	{EventRecoveryStarted, "recoveryStarted", noMovement, []field{fieldMember, fieldThreshold, fieldKeys, until("effect")}},
 	{EventRecoveryPostponed, "recoveryPostponed", noMovement, []field{fieldMember, until("effect")}},

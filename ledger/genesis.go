@@ -280,7 +280,9 @@ func (b *genesisBuilder) assets() error {
 func (b *genesisBuilder) asset(address crypto.Address, a GenesisAsset) error {
 	op := CreateAsset{Symbol: a.Symbol, Name: a.Name, Decimals: a.Decimals, Cap: a.Cap, Flags: a.Flags}
 	if code := faultOf(&op); code != Applied {
-		return fmt.Errorf("%s: symbol must be 1 to %d characters from A-Z and 0-9, name must be 1 to %d bytes without control characters, and decimals must be at most %d", code.Info().Meaning, MaxSymbolBytes, MaxNameBytes, MaxDecimals)
+		return fmt.Errorf("%s: symbol must be 1 to %d characters from A-Z and 0-9, "+
+			"name must be 1 to %d bytes without control characters, and decimals must be at most %d",
+			code.Info().Meaning, MaxSymbolBytes, MaxNameBytes, MaxDecimals)
 	}
 	if a.Flags&^allFlags != 0 {
 		return fmt.Errorf("flags: %s", CodeUnsupportedFlags.Info().Meaning)

@@ -153,7 +153,8 @@ func TestReadNetwork(t *testing.T) {
 func TestRecoveredTransactionsAreSafeToShare(t *testing.T) {
 	c, big := manyPayers(t, 4, 64, ledger.SchemeTypedData)
 	txs := []*ledger.Tx{big, cancel(t, c, "payer 0", 1), cancel(t, c, "payer 1", 0), cancel(t, c, "payer 1", 0)}
-	raw := ledgertest.EthereumRaw(c.Net, ledgertest.Key("payer 2"), ledgertest.EthereumInner(c.Net, ledger.EnvelopeLegacy, 0, big.Sender, c.Asset("GOLD"), ledger.NewAmount(1)))
+	raw := ledgertest.EthereumRaw(c.Net, ledgertest.Key("payer 2"),
+		ledgertest.EthereumInner(c.Net, ledger.EnvelopeLegacy, 0, big.Sender, c.Asset("GOLD"), ledger.NewAmount(1)))
 	eth, _ := ledger.Decode(c.Net, raw)
 	broken, _ := ledger.Decode(c.Net, raw[1:])
 	bad, _ := ledger.Decode(c.Net, ledger.EncodeNative(c.Net, &big.Body, slices.Repeat(big.Signatures[:1], 2)))

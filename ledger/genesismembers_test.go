@@ -59,12 +59,14 @@ func TestGenesisMembers(t *testing.T) {
 	bank, ok, err := ledger.ReadMember(c.State, ledgertest.Address("bank"))
 	want := ledger.Member{
 		Name: "bank", Status: ledger.MemberActive, Roles: ledger.RoleValidator | ledger.RoleIssuer | ledger.RoleRegistrar,
-		Key: ledgertest.ConsensusKey("bank"), Power: ledger.MinFoundingPower, Target: ledger.MinFoundingPower, Nodes: []ledger.NodeID{ledgertest.NodeID("bank")},
+		Key: ledgertest.ConsensusKey("bank"), Power: ledger.MinFoundingPower, Target: ledger.MinFoundingPower,
+		Nodes: []ledger.NodeID{ledgertest.NodeID("bank")},
 	}
 	if !ok || err != nil || !reflect.DeepEqual(bank, want) {
 		t.Errorf("%+v, want %+v (%v)", bank, want, err)
 	}
-	if watch, ok, err := ledger.ReadMember(c.State, ledgertest.Address("watch")); !ok || err != nil || watch.Roles != ledger.RoleAuditor || !watch.Key.IsZero() {
+	if watch, ok, err := ledger.ReadMember(c.State, ledgertest.Address("watch")); !ok || err != nil ||
+		watch.Roles != ledger.RoleAuditor || !watch.Key.IsZero() {
 		t.Errorf("%+v %v", watch, err)
 	}
 	if _, ok, err := ledger.ReadMember(c.State, ledgertest.Address("alice")); ok || err != nil {
@@ -100,20 +102,28 @@ func TestGenesisMembersRefused(t *testing.T) {
 		"little power":           {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Power = ledger.MinFoundingPower - 1 }, "power: must be 0 or from"},
 		"much power":             {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Power = ledger.MaxPower + 1 }, "power: must be 0 or from"},
 		"nobody has power":       {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Power = 0 }, "members: none has voting power"},
-		"key twice":              {func(g *ledger.Genesis, m *ledger.GenesisMember) { g.Members[1].ConsensusKey = m.ConsensusKey }, `members[1] ("desk"): consensusKey`},
-		"node twice":             {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.NodeIDs = append(m.NodeIDs, m.NodeIDs[0]) }, "nodeIds: must be in ascending order"},
-		"nodes out of order":     {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.NodeIDs = []ledger.NodeID{{2}, {1}} }, "nodeIds: must be in ascending order"},
+		"key twice": {func(g *ledger.Genesis, m *ledger.GenesisMember) {
+			g.Members[1].ConsensusKey = m.ConsensusKey
+		}, `members[1] ("desk"): consensusKey`},
+		"node twice": {func(_ *ledger.Genesis, m *ledger.GenesisMember) {
+			m.NodeIDs = append(m.NodeIDs, m.NodeIDs[0])
+		}, "nodeIds: must be in ascending order"},
+		"nodes out of order": {func(_ *ledger.Genesis, m *ledger.GenesisMember) {
+			m.NodeIDs = []ledger.NodeID{{2}, {1}}
+		}, "nodeIds: must be in ascending order"},
 		"17 nodes": {func(_ *ledger.Genesis, m *ledger.GenesisMember) {
 			m.NodeIDs = nil
 			for i := range 17 {
 				m.NodeIDs = append(m.NodeIDs, ledger.NodeID{byte(i)})
 			}
 		}, "nodeIds: must be in ascending order, without duplicates, and at most 16"},
-		"admin unknown":    {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Admin = ledgertest.Address("nobody") }, `members[0] ("bank"): admin`},
-		"admin zero":       {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Admin = crypto.Address{} }, `members[0] ("bank"): admin`},
-		"admin of nobody":  {func(g *ledger.Genesis, _ *ledger.GenesisMember) { account(g, bank).Member = crypto.Address{} }, `members[0] ("bank"): admin`},
-		"admin of another": {func(g *ledger.Genesis, _ *ledger.GenesisMember) { account(g, bank).Member = ledgertest.Address("desk") }, `members[0] ("bank"): admin`},
-		"admin twice":      {func(g *ledger.Genesis, m *ledger.GenesisMember) { g.Members[1].Admin = m.Admin }, "the admin account of two members"},
+		"admin unknown":   {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Admin = ledgertest.Address("nobody") }, `members[0] ("bank"): admin`},
+		"admin zero":      {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Admin = crypto.Address{} }, `members[0] ("bank"): admin`},
+		"admin of nobody": {func(g *ledger.Genesis, _ *ledger.GenesisMember) { account(g, bank).Member = crypto.Address{} }, `members[0] ("bank"): admin`},
+		"admin of another": {func(g *ledger.Genesis, _ *ledger.GenesisMember) {
+			account(g, bank).Member = ledgertest.Address("desk")
+		}, `members[0] ("bank"): admin`},
+		"admin twice": {func(g *ledger.Genesis, m *ledger.GenesisMember) { g.Members[1].Admin = m.Admin }, "the admin account of two members"},
 		"account of no member": {func(g *ledger.Genesis, _ *ledger.GenesisMember) {
 			account(g, alice).Member = ledgertest.Address("nobody")
 		}, "].member"},

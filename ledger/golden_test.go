@@ -113,16 +113,33 @@ func goldenBodies(net *ledger.Network) []goldenBody {
 	leg := ledger.Leg{From: alice, To: bob, Asset: gold, Amount: ledger.NewAmount(1250), Reference: "INV-2026-0042"}
 	back := ledger.Leg{From: bob, To: alice, Asset: net.Settlement, Amount: ledgertest.Amount("1000000000000000000")}
 	full := ledger.Leg{From: alice, To: bob, Asset: gold, Amount: ledger.MaxAmount, Reference: strings.Repeat("ü", 17) + "!"}
-	top := ledger.Body{Sender: alice, Nonce: ledger.Nonce(ledger.MaxJSONInteger), ValidUntil: ledger.UnixTime(ledger.MaxJSONInteger), Memo: strings.Repeat("€", 85) + "!"}
+	top := ledger.Body{
+		Sender:     alice,
+		Nonce:      ledger.Nonce(ledger.MaxJSONInteger),
+		ValidUntil: ledger.UnixTime(ledger.MaxJSONInteger),
+		Memo:       strings.Repeat("€", 85) + "!",
+	}
 	top.Op = &ledger.Transfer{Legs: []ledger.Leg{full}}
-	paid := ledger.Body{Sender: alice, Nonce: 1, ValidUntil: 1_800_000_060, Memo: "delivery versus payment", Op: &ledger.Transfer{Legs: []ledger.Leg{leg, back}}}
+	paid := ledger.Body{
+		Sender:     alice,
+		Nonce:      1,
+		ValidUntil: 1_800_000_060,
+		Memo:       "delivery versus payment",
+		Op:         &ledger.Transfer{Legs: []ledger.Leg{leg, back}},
+	}
 	bodies := []goldenBody{
 		{"transfer", plain(0, &ledger.Transfer{Legs: []ledger.Leg{leg}}), []string{"alice"}},
 		{"transfer of two parties", paid, []string{"alice", "bob"}},
 		{"transfer at the limits", top, []string{"alice"}},
 		{"cancel", plain(2, &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: alice, Asset: net.Settlement}}}), []string{"alice"}},
 		{"createAsset", plain(3, &ledger.CreateAsset{Symbol: "TIN", Name: "Tin, refined", Decimals: 3, Cap: ledger.NewAmount(1_000_000)}), []string{"alice"}},
-		{"createAsset at the limits", plain(4, &ledger.CreateAsset{Symbol: "ABCDEFGHIJ09", Name: strings.Repeat("N", 64), Decimals: 18, Cap: ledger.MaxAmount, Flags: 1<<32 - 1}), []string{"alice"}},
+		{"createAsset at the limits", plain(4, &ledger.CreateAsset{
+			Symbol:   "ABCDEFGHIJ09",
+			Name:     strings.Repeat("N", 64),
+			Decimals: 18,
+			Cap:      ledger.MaxAmount,
+			Flags:    1<<32 - 1,
+		}), []string{"alice"}},
 		{"issue", plain(5, &ledger.Issue{Asset: gold, To: bob, Amount: ledger.NewAmount(500), Reference: "mint 7"}), []string{"alice"}},
 		{"redeem", plain(6, &ledger.Redeem{Asset: gold, From: alice, Amount: ledger.NewAmount(128), Reference: "burn 7"}), []string{"alice"}},
 		{"pauseAsset", plain(7, &ledger.PauseAsset{Asset: gold}), []string{"alice"}},
@@ -135,7 +152,11 @@ func goldenBodies(net *ledger.Network) []goldenBody {
 		{"closeAccount", plain(14, &ledger.CloseAccount{Account: bob}), []string{"alice"}},
 		{"retireAsset", plain(12, &ledger.RetireAsset{Asset: gold}), []string{"alice"}},
 		{"changeIssuer", shared(13, &ledger.ChangeIssuer{Asset: gold, To: bob}), []string{"alice", "bob"}},
-		{"setMetadata", plain(14, &ledger.SetMetadata{Asset: gold, URI: "https://example.org/gold.pdf", Hash: crypto.Keccak256([]byte("terms"))}), []string{"alice"}},
+		{"setMetadata", plain(14, &ledger.SetMetadata{
+			Asset: gold,
+			URI:   "https://example.org/gold.pdf",
+			Hash:  crypto.Keccak256([]byte("terms")),
+		}), []string{"alice"}},
 		{"setMetadata to nothing", plain(14, &ledger.SetMetadata{Asset: gold}), []string{"alice"}},
 		{"approveHolder", plain(15, &ledger.ApproveHolder{Asset: gold, Account: bob}), []string{"alice"}},
 		{"revokeHolder", plain(16, &ledger.RevokeHolder{Asset: gold, Account: bob}), []string{"alice"}},
@@ -143,8 +164,22 @@ func goldenBodies(net *ledger.Network) []goldenBody {
 		{"unfreezeHolder", plain(18, &ledger.UnfreezeHolder{Asset: gold, Account: bob, Reference: "case 7"}), []string{"alice"}},
 		{"freezeBalance", plain(19, &ledger.FreezeBalance{Asset: gold, Account: bob, Amount: ledger.NewAmount(300), Reference: "case 8"}), []string{"alice"}},
 		{"freezeBalance to nothing", plain(19, &ledger.FreezeBalance{Asset: gold, Account: bob}), []string{"alice"}},
-		{"clawback", plain(20, &ledger.Clawback{Asset: gold, From: bob, To: alice, Amount: ledger.NewAmount(300), Reason: 3, Reference: "order 17"}), []string{"alice"}},
-		{"clawback at the limits", plain(20, &ledger.Clawback{Asset: gold, From: bob, To: alice, Amount: ledger.MaxAmount, Reason: 1<<16 - 1, Reference: strings.Repeat("r", 35)}), []string{"alice"}},
+		{"clawback", plain(20, &ledger.Clawback{
+			Asset:     gold,
+			From:      bob,
+			To:        alice,
+			Amount:    ledger.NewAmount(300),
+			Reason:    3,
+			Reference: "order 17",
+		}), []string{"alice"}},
+		{"clawback at the limits", plain(20, &ledger.Clawback{
+			Asset:     gold,
+			From:      bob,
+			To:        alice,
+			Amount:    ledger.MaxAmount,
+			Reason:    1<<16 - 1,
+			Reference: strings.Repeat("r", 35),
+		}), []string{"alice"}},
 	}
 	return slices.Concat(bodies, goldenHoldBodies(net), goldenGovernance(net), goldenProtocol3Bodies())
 }
@@ -256,7 +291,16 @@ func TestGoldenOutcomes(t *testing.T) {
 		{Type: ledger.EventTransfer, From: alice, To: bob, Asset: gold, Amount: ledger.NewAmount(1250), Reference: "INV-2026-0042"},
 		{Type: ledger.EventIssue, Asset: gold, To: bob, Amount: ledger.NewAmount(500), Reference: "mint 7"},
 		{Type: ledger.EventRedeem, Asset: gold, From: alice, Amount: ledger.NewAmount(128), Reference: "burn 7"},
-		{Type: ledger.EventAssetCreated, Asset: net.AssetAddress(alice, 3), Symbol: "TIN", Name: "Tin, refined", Decimals: 3, Account: alice, Amount: ledger.NewAmount(1_000_000), Flags: 0},
+		{
+			Type:     ledger.EventAssetCreated,
+			Asset:    net.AssetAddress(alice, 3),
+			Symbol:   "TIN",
+			Name:     "Tin, refined",
+			Decimals: 3,
+			Account:  alice,
+			Amount:   ledger.NewAmount(1_000_000),
+			Flags:    0,
+		},
 		{Type: ledger.EventAssetPaused, Asset: gold},
 		{Type: ledger.EventAssetResumed, Asset: gold},
 		{Type: ledger.EventAccountCreated, Account: bob},

@@ -118,7 +118,11 @@ func goldenCouncil(t testing.TB, tell func([]ledger.Event)) *ledgertest.Council 
 	block(ledger.Block{Txs: c.Txs(t,
 		ledgertest.Sent{By: "m0", Op: &ledger.RotateValidatorKey{ConsensusKey: ledgertest.ConsensusKey("m0 again")}},
 		ledgertest.Sent{By: "m0", Op: &ledger.SetNodes{NodeIDs: ledger.NodeIDs{{7}}}},
-		ledgertest.Sent{By: "m0", Op: &ledger.Propose{Actions: ledger.ActionList{setting("maxNewAccounts", 5), resolving("Still open.")}, VotingPeriod: 600, Delay: 7}})})
+		ledgertest.Sent{By: "m0", Op: &ledger.Propose{
+			Actions:      ledger.ActionList{setting("maxNewAccounts", 5), resolving("Still open.")},
+			VotingPeriod: 600,
+			Delay:        7,
+		}})})
 	return c
 }
 

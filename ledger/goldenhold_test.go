@@ -45,7 +45,9 @@ func goldenHoldBodies(net *ledger.Network) []goldenBody {
 		{"createHold at the limits", body(21, (*ledger.CreateHold)(&full)), []string{"alice"}},
 		{"captureHold", body(22, &ledger.CaptureHold{Hold: id, Amount: ledger.NewAmount(1000), Reference: "part 1"}), []string{"alice"}},
 		{"releaseHold", body(23, &ledger.ReleaseHold{Hold: id}), []string{"alice"}},
-		{"settle of one leg", body(24, &ledger.Settle{Legs: []ledger.Leg{{From: alice, To: bob, Asset: net.Settlement, Amount: ledger.NewAmount(1)}}}), []string{"alice"}},
+		{"settle of one leg", body(24, &ledger.Settle{Legs: []ledger.Leg{
+			{From: alice, To: bob, Asset: net.Settlement, Amount: ledger.NewAmount(1)},
+		}}), []string{"alice"}},
 		{"settle", settled, []string{"alice", "bob"}},
 	}
 }
@@ -54,9 +56,27 @@ func goldenHoldEvents(net *ledger.Network) []ledger.Event {
 	plain, full := goldenHolds(net)
 	id := net.HoldID(plain.From, 20, 0)
 	return []ledger.Event{
-		{Type: ledger.EventHoldCreated, Other: id, From: full.From, To: full.To, Account: full.Arbiter, Asset: full.Asset, Amount: plain.Amount, Until: plain.Expiry, Reference: plain.Reference},
+		{
+			Type:      ledger.EventHoldCreated,
+			Other:     id,
+			From:      full.From,
+			To:        full.To,
+			Account:   full.Arbiter,
+			Asset:     full.Asset,
+			Amount:    plain.Amount,
+			Until:     plain.Expiry,
+			Reference: plain.Reference,
+		},
 		{Type: ledger.EventHoldCaptured, Other: id, From: plain.From, To: plain.To, Asset: plain.Asset, Amount: ledger.NewAmount(1000), Reference: "part 1"},
-		{Type: ledger.EventHoldReleased, Other: id, From: plain.From, To: plain.To, Asset: plain.Asset, Amount: ledger.NewAmount(250), Number: uint64(ledger.HoldReleased)},
+		{
+			Type:   ledger.EventHoldReleased,
+			Other:  id,
+			From:   plain.From,
+			To:     plain.To,
+			Asset:  plain.Asset,
+			Amount: ledger.NewAmount(250),
+			Number: uint64(ledger.HoldReleased),
+		},
 	}
 }
 

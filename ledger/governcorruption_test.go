@@ -162,7 +162,11 @@ func TestActionJSONRefuses(t *testing.T) {
 			t.Errorf("key %s: error %v, want one with %q", key, err, want)
 		}
 	}
-	for nodes, want := range map[string]string{`["` + text("A", 40) + `"]`: "lowercase", `["0x` + text("a", 40) + `"]`: "40 lowercase hex digits", `null`: "null"} {
+	for nodes, want := range map[string]string{
+		`["` + text("A", 40) + `"]`:   "lowercase",
+		`["0x` + text("a", 40) + `"]`: "40 lowercase hex digits",
+		`null`:                        "null",
+	} {
 		err := json.Unmarshal([]byte(`{"sender":"0x0000000000000000000000000000000000000001","nonce":1,"setNodes":{"nodeIds":`+nodes+`}}`), &b)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("nodes %s: error %v, want one with %q", nodes, err, want)

@@ -155,7 +155,9 @@ func TestExemptionsAreBounded(t *testing.T) {
 
 	var sent []ledgertest.Sent
 	for i := range uint64(ledger.MaxDailyProposals) {
-		sent = append(sent, ledgertest.Sent{By: "m1", Op: proposalOf(limiting(5))}, ledgertest.Sent{By: "m1", Op: &ledger.WithdrawProposal{Proposal: uint64(s.lastProposal()) + i + 1}})
+		sent = append(sent,
+			ledgertest.Sent{By: "m1", Op: proposalOf(limiting(5))},
+			ledgertest.Sent{By: "m1", Op: &ledger.WithdrawProposal{Proposal: uint64(s.lastProposal()) + i + 1}})
 	}
 	if codes := s.Block(t, sent...); slices.Max(codes) != ledger.Applied {
 		t.Fatal(codes)

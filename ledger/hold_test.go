@@ -67,7 +67,9 @@ func TestHeldFundsCannotBeSpent(t *testing.T) {
 	alice, carol := ledgertest.Address("alice"), ledgertest.Address("carol")
 	c.create(c.terms(9_000, 100))
 	over := ledger.NewAmount(1_001)
-	c.want(ledger.CodeInsufficientBalance, c.sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: carol, Asset: c.Asset("GOLD"), Amount: over}}}))
+	c.want(ledger.CodeInsufficientBalance, c.sign("alice", &ledger.Transfer{Legs: []ledger.Leg{
+		{From: alice, To: carol, Asset: c.Asset("GOLD"), Amount: over},
+	}}))
 	again := c.terms(1_001, 100)
 	c.want(ledger.CodeInsufficientBalance, c.sign("alice", (*ledger.CreateHold)(&again)))
 	body := ledger.Body{
@@ -265,14 +267,17 @@ func TestInconsistentHoldRecordsAreErrors(t *testing.T) {
 		state := before.Clone()
 		state.Write([]ledger.Change{damage})
 		_, err := ledger.Apply(c.Net, ledger.Block{Height: 9, Time: h.Expiry}, state)
-		if err == nil || !strings.Contains(err.Error(), "corrupt") && !strings.Contains(err.Error(), "not well formed") && !strings.Contains(err.Error(), "is not 1") {
+		if err == nil || !strings.Contains(err.Error(), "corrupt") &&
+			!strings.Contains(err.Error(), "not well formed") && !strings.Contains(err.Error(), "is not 1") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	// A capture before the expiry detects the missing schedule entry.
 	state := before.Clone()
 	state.Write([]ledger.Change{{Key: []byte(due)}})
-	if _, err := ledger.Simulate(c.Net, c.Time, state, c.sign("bob", &ledger.CaptureHold{Hold: id, Amount: h.Amount})); err == nil || !strings.Contains(err.Error(), "corrupt") {
+	if _, err := ledger.Simulate(
+		c.Net, c.Time, state, c.sign("bob", &ledger.CaptureHold{Hold: id, Amount: h.Amount}),
+	); err == nil || !strings.Contains(err.Error(), "corrupt") {
 		t.Errorf("captured without its mark: %v", err)
 	}
 }

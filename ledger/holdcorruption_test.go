@@ -109,9 +109,11 @@ func holdInvalidities() []corruption {
 		{"settle with a capture of nothing", zero, true, operation(24, list{list{bobBytes, aliceBytes, uint64(0)}}, list{}, list{})},
 		{"settle with a capture by another", ledger.CodeUnauthorized, true, operation(24, list{list{bobBytes, bobBytes, uint64(1)}}, list{}, list{})},
 		{"settle with a leg of nothing", zero, true, operation(24, list{}, list{list{aliceBytes, bobBytes, carolBytes, uint64(0), []byte{}}}, list{})},
-		{"settle with a leg from another", ledger.CodeUnauthorized, true, operation(24, list{}, list{list{bobBytes, aliceBytes, carolBytes, uint64(1), []byte{}}}, list{})},
+		{"settle with a leg from another", ledger.CodeUnauthorized, true,
+			operation(24, list{}, list{list{bobBytes, aliceBytes, carolBytes, uint64(1), []byte{}}}, list{})},
 		{"settle with a hold to oneself", invalid, true, operation(24, list{}, list{}, list{terms(func(f list) { f[1] = aliceBytes })})},
-		{"settle with a hold from another", ledger.CodeUnauthorized, true, operation(24, list{}, list{}, list{terms(func(f list) { f[0], f[1] = bobBytes, aliceBytes })})},
+		{"settle with a hold from another", ledger.CodeUnauthorized, true,
+			operation(24, list{}, list{}, list{terms(func(f list) { f[0], f[1] = bobBytes, aliceBytes })})},
 		{"settle that looks like a cancel", zero, true, func(f list) list {
 			gold := f[fPayload].(list)[0].(list)[2]
 			return operation(24, list{}, list{list{aliceBytes, aliceBytes, gold, uint64(0), []byte{}}}, list{})(f)

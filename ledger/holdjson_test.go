@@ -22,14 +22,16 @@ func TestHoldJSON(t *testing.T) {
 	arbitrated.Arbiter = crypto.Address{19: 4}
 	moved := Leg{From: hold.From, To: hold.To, Asset: hold.Asset, Amount: hold.Amount}
 	for text, want := range map[string]Operation{
-		`"createHold":{` + terms + `,"expiry":9}}`:                                  (*CreateHold)(&hold),
-		`"createHold":{` + terms + `,"expiry":9,"arbiter":` + id + `}}`:             (*CreateHold)(&arbitrated),
-		`"captureHold":{"hold":` + id + `,"amount":"5"}}`:                           &CaptureHold{Hold: crypto.Address{19: 4}, Amount: NewAmount(5)},
-		`"releaseHold":{"hold":` + id + `}}`:                                        &ReleaseHold{Hold: crypto.Address{19: 4}},
-		`"settle":{}}`:                                                              &Settle{},
-		`"settle":{"legs":[{` + terms + `}]}}`:                                      &Settle{Legs: []Leg{moved}},
-		`"settle":{"holds":[{` + terms + `,"expiry":9}]}}`:                          &Settle{Holds: []Hold{hold}},
-		`"settle":{"captures":[{"hold":` + id + `,"by":` + id + `,"amount":"5"}]}}`: &Settle{Captures: []Capture{{crypto.Address{19: 4}, crypto.Address{19: 4}, NewAmount(5)}}},
+		`"createHold":{` + terms + `,"expiry":9}}`:                      (*CreateHold)(&hold),
+		`"createHold":{` + terms + `,"expiry":9,"arbiter":` + id + `}}`: (*CreateHold)(&arbitrated),
+		`"captureHold":{"hold":` + id + `,"amount":"5"}}`:               &CaptureHold{Hold: crypto.Address{19: 4}, Amount: NewAmount(5)},
+		`"releaseHold":{"hold":` + id + `}}`:                            &ReleaseHold{Hold: crypto.Address{19: 4}},
+		`"settle":{}}`:                                                  &Settle{},
+		`"settle":{"legs":[{` + terms + `}]}}`:                          &Settle{Legs: []Leg{moved}},
+		`"settle":{"holds":[{` + terms + `,"expiry":9}]}}`:              &Settle{Holds: []Hold{hold}},
+		`"settle":{"captures":[{"hold":` + id + `,"by":` + id + `,"amount":"5"}]}}`: &Settle{Captures: []Capture{
+			{crypto.Address{19: 4}, crypto.Address{19: 4}, NewAmount(5)},
+		}},
 	} {
 		var b Body
 		if err := json.Unmarshal([]byte(head+text), &b); err != nil || !reflect.DeepEqual(b.Op, want) {
@@ -92,7 +94,15 @@ func TestSettleTypedDataDeclaresTypesOfEmptyLists(t *testing.T) {
 
 // DecodeHold rejects records that no valid block could have written.
 func TestDecodeHoldRefuses(t *testing.T) {
-	good := Hold{From: crypto.Address{1}, To: crypto.Address{2}, Arbiter: crypto.Address{3}, Asset: crypto.Address{4}, Amount: NewAmount(5), Expiry: 9, Reference: "r"}
+	good := Hold{
+		From:      crypto.Address{1},
+		To:        crypto.Address{2},
+		Arbiter:   crypto.Address{3},
+		Asset:     crypto.Address{4},
+		Amount:    NewAmount(5),
+		Expiry:    9,
+		Reference: "r",
+	}
 	written := func(change func(*Hold)) []byte {
 		h, w := good, encoder{}
 		change(&h)

@@ -89,7 +89,12 @@ func (s *openingSection) describe(record Change) (out EventSlice, err error) {
 }
 
 // section returns an openingSection for records of type V.
-func section[V any](prefix string, addresses int, decode func([]byte) (V, error), events func(out *EventSlice, first, second crypto.Address, v V)) openingSection {
+func section[V any](
+	prefix string,
+	addresses int,
+	decode func([]byte) (V, error),
+	events func(out *EventSlice, first, second crypto.Address, v V),
+) openingSection {
 	return openingSection{prefix, addresses, func(out *EventSlice, first, second crypto.Address, value []byte) error {
 		v, err := decode(value)
 		if err == nil {
@@ -122,7 +127,16 @@ var openingSections = [...]openingSection{
 		out.addIf(!a.Member.IsZero(), Event{Type: EventAccountAdmitted, Account: account, Other: a.Member})
 	}),
 	section(prefixAsset, 1, DecodeAsset, func(out *EventSlice, asset, _ crypto.Address, a Asset) {
-		out.add(Event{Type: EventAssetCreated, Asset: asset, Symbol: a.Symbol, Name: a.Name, Decimals: a.Decimals, Account: a.Issuer, Amount: a.Cap, Flags: a.Flags})
+		out.add(Event{
+			Type:     EventAssetCreated,
+			Asset:    asset,
+			Symbol:   a.Symbol,
+			Name:     a.Name,
+			Decimals: a.Decimals,
+			Account:  a.Issuer,
+			Amount:   a.Cap,
+			Flags:    a.Flags,
+		})
 	}),
 	section(prefixMetadata, 1, DecodeMetadata, func(out *EventSlice, asset, _ crypto.Address, m Metadata) {
 		out.add(Event{Type: EventMetadataChanged, Asset: asset, Name: m.URI, Hash: m.Hash})

@@ -296,7 +296,10 @@ func TestVotingAtTheMemberAndProposalLimits(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(ledger.MaxMembers)...)
 	var sent []ledgertest.Sent
 	for i := range ledger.MaxOpenProposals {
-		sent = append(sent, ledgertest.Sent{By: c.Members[i/ledger.MaxOwnProposals], Op: proposing(resolving(fmt.Sprint("We agree on ", i)), suspending("m255"), suspending("m254"))})
+		sent = append(sent, ledgertest.Sent{
+			By: c.Members[i/ledger.MaxOwnProposals],
+			Op: proposing(resolving(fmt.Sprint("We agree on ", i)), suspending("m255"), suspending("m254")),
+		})
 	}
 	c.Block(t, sent...)
 	for id := ledger.ProposalID(1); id <= 4; id++ {

@@ -26,7 +26,12 @@ func (c *counting) Get(key []byte) ([]byte, error) {
 func drain(c *ledgertest.Chain, n int) ledger.Body {
 	op := &ledger.Transfer{}
 	leg := func(from string) {
-		op.Legs = append(op.Legs, ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address("bob"), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(1)})
+		op.Legs = append(op.Legs, ledger.Leg{
+			From:   ledgertest.Address(from),
+			To:     ledgertest.Address("bob"),
+			Asset:  c.Asset("GOLD"),
+			Amount: ledger.NewAmount(1),
+		})
 	}
 	leg("alice")
 	for i := range n {

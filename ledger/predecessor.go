@@ -53,7 +53,8 @@ func (ids NetworkIDs) CheckUnused(lineage []NetworkIDs) error {
 		case used.NetworkID == ids.NetworkID:
 			return fmt.Errorf("networkId: %q belongs to an earlier network, whose transactions could be paid again: choose a new ID", ids.NetworkID)
 		case used.ChainID == ids.ChainID:
-			return fmt.Errorf("chainId: %d belongs to the earlier network %q, whose transactions could be paid again: choose a new ID", ids.ChainID, used.NetworkID)
+			return fmt.Errorf("chainId: %d belongs to the earlier network %q, whose transactions could be paid again: "+
+				"choose a new ID", ids.ChainID, used.NetworkID)
 		}
 	}
 	return nil

@@ -262,11 +262,20 @@ func TestParameterChangesApplyWithinTheSameBlock(t *testing.T) {
 		ledgertest.Sent{By: "m0", Op: proposing(resolving("No delay."))},
 		ledgertest.Sent{By: "m0", Op: proposing(setting("minProposalDelay", 60))},
 		ledgertest.Sent{By: "m0", Op: proposing(resolving("No delay."))},
-		ledgertest.Sent{By: "m0", Op: &ledger.Propose{Actions: ledger.ActionList{setting("accountPolicy", uint64(ledger.PolicyOpen))}, VotingPeriod: 60, Delay: 60}})
+		ledgertest.Sent{By: "m0", Op: &ledger.Propose{
+			Actions:      ledger.ActionList{setting("accountPolicy", uint64(ledger.PolicyOpen))},
+			VotingPeriod: 60,
+			Delay:        60,
+		}})
 	if fmt.Sprint(got) != "[applied applied delayTooShort applied]" {
 		t.Errorf("%v", got)
 	}
-	move := &ledger.Transfer{Legs: []ledger.Leg{{From: ledgertest.Address("stranger"), To: ledgertest.Address("new"), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(1)}}}
+	move := &ledger.Transfer{Legs: []ledger.Leg{{
+		From:   ledgertest.Address("stranger"),
+		To:     ledgertest.Address("new"),
+		Asset:  c.Asset("GOLD"),
+		Amount: ledger.NewAmount(1),
+	}}}
 	if got := c.Send(t, "stranger", move); got != ledger.CodeRecipientNotAdmitted {
 		t.Errorf("before: %s", got)
 	}

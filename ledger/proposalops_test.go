@@ -130,7 +130,8 @@ func proposeRefusals() []refusal {
 		{"a proposal of one suspended", ledger.CodeSenderInactive, "m3", passed(suspending("m3")), proposing(resolving("a")), 0},
 		{"a proposal of one removed", ledger.CodeSenderInactive, "m3", passed(removing("m3")), proposing(resolving("a")), 0},
 		{"a fifth proposal", ledger.CodeTooManyProposals, "m0", full, proposing(resolving("a")), 0},
-		{"too many before the delay", ledger.CodeTooManyProposals, "m0", inOrder(passed(setting("minProposalDelay", 60)), proposed("m0", 4, 60)), proposing(resolving("a")), 0},
+		{"too many before the delay", ledger.CodeTooManyProposals, "m0",
+			inOrder(passed(setting("minProposalDelay", 60)), proposed("m0", 4, 60)), proposing(resolving("a")), 0},
 		{"a 65th proposal", ledger.CodeTooManyProposals, "m16", sixtyFour, proposing(resolving("a")), 17},
 		{"too short a delay", ledger.CodeDelayTooShort, "m1", passed(setting("minProposalDelay", 1)), proposing(resolving("a")), 0},
 		{"the delay before the actions", ledger.CodeDelayTooShort, "m1", passed(setting("minProposalDelay", 1)), proposing(suspending("stranger")), 0},
@@ -217,17 +218,24 @@ func memberActionRefusals() []refusal {
 	alone := passed(powering("m1", 0), powering("m2", 0), powering("m3", 0))
 	return []refusal{
 		ask("a member again", ledger.CodeMemberExists, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Admin = ledgertest.Address("m0") })),
-		ask("a removed member again", ledger.CodeMemberExists, passed(removing("m3")), admit(func(a *ledger.AdmitMemberAction) { a.Admin = ledgertest.Address("m3") })),
-		ask("exists before the name", ledger.CodeMemberExists, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Admin, a.Name = ledgertest.Address("m0"), "Member m0" })),
+		ask("a removed member again", ledger.CodeMemberExists, passed(removing("m3")),
+			admit(func(a *ledger.AdmitMemberAction) { a.Admin = ledgertest.Address("m3") })),
+		ask("exists before the name", ledger.CodeMemberExists, nothing,
+			admit(func(a *ledger.AdmitMemberAction) { a.Admin, a.Name = ledgertest.Address("m0"), "Member m0" })),
 		ask("an asset as admin", ledger.CodeAdminUnfit, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Admin = coin })),
 		ask("unfit before the name", ledger.CodeAdminUnfit, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Admin, a.Name = coin, "Member m0" })),
 		{"a 257th member", ledger.CodeTooManyMembers, "m1", nothing, proposing(admitting("m999")), ledger.MaxMembers},
 		{"too many before exists", ledger.CodeTooManyMembers, "m1", nothing, proposing(admitting("m0")), ledger.MaxMembers},
 		ask("another's name", ledger.CodeMemberNameTaken, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Name = "Member m0" })),
-		ask("a suspended member's name", ledger.CodeMemberNameTaken, passed(suspending("m3")), admit(func(a *ledger.AdmitMemberAction) { a.Name = "Member m3" })),
-		ask("the name before the key", ledger.CodeMemberNameTaken, nothing, admit(func(a *ledger.AdmitMemberAction) { a.Name, a.ConsensusKey = "Member m0", ledgertest.ConsensusKey("m0") })),
-		ask("another's consensus key", ledger.CodeKeyUsed, nothing, admit(func(a *ledger.AdmitMemberAction) { a.ConsensusKey = ledgertest.ConsensusKey("m0") })),
-		ask("another's old consensus key", ledger.CodeKeyUsed, rotated("m0", "new"), admit(func(a *ledger.AdmitMemberAction) { a.ConsensusKey = ledgertest.ConsensusKey("m0") })),
+		ask("a suspended member's name", ledger.CodeMemberNameTaken, passed(suspending("m3")),
+			admit(func(a *ledger.AdmitMemberAction) { a.Name = "Member m3" })),
+		ask("the name before the key", ledger.CodeMemberNameTaken, nothing, admit(func(a *ledger.AdmitMemberAction) {
+			a.Name, a.ConsensusKey = "Member m0", ledgertest.ConsensusKey("m0")
+		})),
+		ask("another's consensus key", ledger.CodeKeyUsed, nothing,
+			admit(func(a *ledger.AdmitMemberAction) { a.ConsensusKey = ledgertest.ConsensusKey("m0") })),
+		ask("another's old consensus key", ledger.CodeKeyUsed, rotated("m0", "new"),
+			admit(func(a *ledger.AdmitMemberAction) { a.ConsensusKey = ledgertest.ConsensusKey("m0") })),
 		ask("suspending a stranger", ledger.CodeUnknownMember, nothing, suspending("stranger")),
 		ask("suspending twice", ledger.CodeMemberStatus, passed(suspending("m3")), suspending("m3")),
 		ask("suspending one removed", ledger.CodeMemberStatus, passed(removing("m3")), suspending("m3")),
@@ -355,7 +363,12 @@ func TestSuspensionDisablesAccountsUntilReinstatement(t *testing.T) {
 	for _, step := range []struct {
 		action ledger.Action
 		want   ledger.Code
-	}{{resolving("We agree."), ledger.Applied}, {suspending("m3"), ledger.CodeSenderInactive}, {reinstating("m3"), ledger.Applied}, {removing("m3"), ledger.CodeSenderInactive}} {
+	}{
+		{resolving("We agree."), ledger.Applied},
+		{suspending("m3"), ledger.CodeSenderInactive},
+		{reinstating("m3"), ledger.Applied},
+		{removing("m3"), ledger.CodeSenderInactive},
+	} {
 		c.Pass(t, step.action)
 		if got := c.Send(t, "clerk", cancel); got != step.want {
 			t.Errorf("after %s: %s, want %s", step.action.ActionKind(), got, step.want)

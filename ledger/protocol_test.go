@@ -140,7 +140,11 @@ func TestGenesisProtocol(t *testing.T) {
 			t.Fatal(err)
 		}
 		active, err := ledger.ReadProtocol(ledgertest.NewState(built.Changes))
-		if want := (ledger.Event{Type: ledger.EventUpgradeApplied, Number: protocol, Name: "genesis"}); err != nil || active != protocol || built.Events[0] != want {
+		if want := (ledger.Event{
+			Type:   ledger.EventUpgradeApplied,
+			Number: protocol,
+			Name:   "genesis",
+		}); err != nil || active != protocol || built.Events[0] != want {
 			t.Errorf("a genesis at version %d starts at %d (error %v) with the event %+v", protocol, active, err, built.Events[0])
 		}
 	}

@@ -13,7 +13,11 @@ func (s *scene) accuse(offence ledger.Height, events string) {
 	if ignored, err := ledger.ReadPunished(s.State, ledgertest.ConsensusKey("m3").Address(), offence); err != nil || ignored != (events == "") {
 		s.t.Errorf("ReadPunished returns %t, %v for an offence at height %d that causes the events %q", ignored, err, offence, events)
 	}
-	block := ledger.Block{Time: s.Time + 1, Evidence: []ledger.ConsensusAddress{ledgertest.ConsensusKey("m3").Address()}, OffenceHeights: []ledger.Height{offence}}
+	block := ledger.Block{
+		Time:           s.Time + 1,
+		Evidence:       []ledger.ConsensusAddress{ledgertest.ConsensusKey("m3").Address()},
+		OffenceHeights: []ledger.Height{offence},
+	}
 	s.wantEvents(s.ApplyBlock(s.t, block).Events, events)
 }
 

@@ -53,7 +53,12 @@ func spoil(t *testing.T, value any, do func(name string)) {
 		for name, item := range v {
 			spoil(t, item, do)
 			delete(v, name)
-			for _, other := range []string{strings.ToUpper(name), strings.ToUpper(name[:1]) + name[1:], strings.Replace(name, "s", "ſ", 1), strings.Replace(name, "k", "\u212a", 1)} {
+			for _, other := range []string{
+				strings.ToUpper(name),
+				strings.ToUpper(name[:1]) + name[1:],
+				strings.Replace(name, "s", "ſ", 1),
+				strings.Replace(name, "k", "\u212a", 1),
+			} {
 				if other != name {
 					v[other] = item
 					do(other)
@@ -159,7 +164,8 @@ func TestUnpairedSurrogatesAreRejected(t *testing.T) {
 		return []byte(strings.Replace(wholeBodies[4], `"nonce"`, `"memo":"`+memo+`","nonce"`, 1))
 	}
 	for memo, want := range map[string]string{
-		`\ud83d\ude00`: "😀", `\uD83D\uDE00!`: "😀!", `\\ud800`: `\ud800`, `\u00e9`: "é", `\ufffd`: "\ufffd", `\\\ud83d\ude00`: `\😀`, `\ud7ff\ue000`: "\ud7ff\ue000",
+		`\ud83d\ude00`: "😀", `\uD83D\uDE00!`: "😀!", `\\ud800`: `\ud800`, `\u00e9`: "é",
+		`\ufffd`: "\ufffd", `\\\ud83d\ude00`: `\😀`, `\ud7ff\ue000`: "\ud7ff\ue000",
 	} {
 		var b Body
 		if err := b.UnmarshalJSON(with(memo)); err != nil || b.Memo != want {

@@ -25,7 +25,12 @@ func TestEthereumLegIsWhatDecodeFinds(t *testing.T) {
 		to := rapid.SampledFrom([]*crypto.Address{nil, &alice, &gold}).Draw(rt, "to")
 		value := new(big.Int).SetBytes(rapid.SampledFrom([][]byte{nil, {7}, make32(1), make32(0, 9)}).Draw(rt, "value"))
 		data := rapid.OneOf(
-			rapid.SampledFrom([][]byte{nil, TokenCall(alice, big.NewInt(5)), TokenCall(alice, new(big.Int).SetBytes(make32(1))), TokenCall(alice, big.NewInt(5))[:67]}),
+			rapid.SampledFrom([][]byte{
+				nil,
+				TokenCall(alice, big.NewInt(5)),
+				TokenCall(alice, new(big.Int).SetBytes(make32(1))),
+				TokenCall(alice, big.NewInt(5))[:67],
+			}),
 			rapid.SliceOfN(rapid.Byte(), 0, 70),
 		).Draw(rt, "data")
 		leg, code := ledger.EthereumLeg(c.Net, to, uint256.MustFromBig(value), data)

@@ -61,7 +61,8 @@ func (m *GovernModel) compareMembers(t testing.TB, c *Chain) {
 		}
 		is := got[a]
 		if is.Name != want.name || is.Status.String() != want.status || is.Roles != want.roles || is.Key != want.key ||
-			is.Power != want.power.Uint64() || is.Target != want.target.Uint64() || !slices.Equal(is.Nodes, want.nodes) || uint64(is.RotatedAt) != want.rotated {
+			is.Power != want.power.Uint64() || is.Target != want.target.Uint64() ||
+			!slices.Equal(is.Nodes, want.nodes) || uint64(is.RotatedAt) != want.rotated {
 			t.Fatalf("member %s is %+v, in the model %+v", a, is, want)
 		}
 	}
@@ -84,7 +85,8 @@ func (m *GovernModel) compareProposals(t testing.TB, c *Chain) {
 	for i, want := range m.world.proposals {
 		is, _, err := ledger.ReadProposal(c.State, ledger.ProposalID(i+1))
 		if err != nil || is.Status.String() != want.status || is.Proposer != want.proposer || uint64(is.Created) != want.created ||
-			uint64(is.Due) != want.due || is.Delay != want.delay || is.Code != want.code || int(is.Failed) != want.failed || !slices.Equal(is.Votes, want.order) {
+			uint64(is.Due) != want.due || is.Delay != want.delay || is.Code != want.code ||
+			int(is.Failed) != want.failed || !slices.Equal(is.Votes, want.order) {
 			t.Fatalf("proposal %d is %+v (%v), in the model %+v", i+1, is, err, want)
 		}
 	}

@@ -70,7 +70,8 @@ type modelProposal struct {
 func NewGovernModel(g *ledger.Genesis, at func(symbol string) crypto.Address) *GovernModel {
 	w := governWorld{
 		members: map[crypto.Address]*councilMember{}, owners: map[ledger.ConsensusKey]crypto.Address{},
-		accounts: map[crypto.Address]*councilAccount{}, assets: map[crypto.Address]*councilAsset{}, thresholds: map[string]*big.Rat{}, version: max(g.Protocol, 1),
+		accounts: map[crypto.Address]*councilAccount{}, assets: map[crypto.Address]*councilAsset{},
+		thresholds: map[string]*big.Rat{}, version: max(g.Protocol, 1),
 		keys: map[crypto.Address]ledger.Authority{}, recoveries: map[crypto.Address]modelRecovery{},
 		unconfirmed: map[crypto.Address]bool{}, grants: map[ledger.AllowanceID]uint64{}, pardoned: map[crypto.Address]uint64{},
 		params: map[string]uint64{

@@ -29,7 +29,12 @@ func (a *councilAccount) status() string {
 	if a.closed {
 		return "closed"
 	}
-	return map[[2]bool]string{{}: "active", {true, false}: "frozen", {false, true}: "frozenByNetwork", {true, true}: "frozenByBoth"}[[2]bool{a.byRegistrar, a.byVotes}]
+	return map[[2]bool]string{
+		{}:            "active",
+		{true, false}: "frozen",
+		{false, true}: "frozenByNetwork",
+		{true, true}:  "frozenByBoth",
+	}[[2]bool{a.byRegistrar, a.byVotes}]
 }
 
 // status returns the name of the asset's status.
@@ -37,7 +42,12 @@ func (a *councilAsset) status() string {
 	if a.retired {
 		return map[bool]string{false: "retired", true: "retiredAndPaused"}[a.byVotes]
 	}
-	return map[[2]bool]string{{}: "active", {true, false}: "paused", {false, true}: "pausedByNetwork", {true, true}: "pausedByBoth"}[[2]bool{a.byIssuer, a.byVotes}]
+	return map[[2]bool]string{
+		{}:            "active",
+		{true, false}: "paused",
+		{false, true}: "pausedByNetwork",
+		{true, true}:  "pausedByBoth",
+	}[[2]bool{a.byIssuer, a.byVotes}]
 }
 
 // mayAct reports whether the account exists and is neither frozen nor closed,

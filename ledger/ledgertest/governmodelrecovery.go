@@ -157,7 +157,12 @@ func (m *GovernModel) compareRecoveries(t testing.TB, c *Chain) {
 	w := &m.world
 	for a := range w.members {
 		got, pending, err := ledger.ReadRecovery(c.State, a)
-		is := modelRecovery{ledger.Authority{Keys: got.Keys, Threshold: got.Threshold}, uint64(got.Started), uint64(got.Checked), uint64(got.Effect - got.Checked)}
+		is := modelRecovery{
+			ledger.Authority{Keys: got.Keys, Threshold: got.Threshold},
+			uint64(got.Started),
+			uint64(got.Checked),
+			uint64(got.Effect - got.Checked),
+		}
 		if want, wanted := w.recoveries[a]; err != nil || pending != wanted || !reflect.DeepEqual(is, want) {
 			t.Fatalf("the recovery of %s is %+v (%v), in the model %+v", a, is, err, want)
 		}

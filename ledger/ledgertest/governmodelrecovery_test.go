@@ -74,7 +74,12 @@ func (p *governPlay) pass(rt *rapid.T, delay uint64, actions ...ledger.Action) [
 
 // admitPuppet returns the action that admits puppet0 as a validator without power.
 func admitPuppet() ledger.Action {
-	return &ledger.AdmitMemberAction{Admin: Address("puppet0"), Name: "Puppet", Roles: ledger.RoleNames(ledger.RoleValidator), NodeIDs: ledger.NodeIDs{NodeID("puppet0")}}
+	return &ledger.AdmitMemberAction{
+		Admin:   Address("puppet0"),
+		Name:    "Puppet",
+		Roles:   ledger.RoleNames(ledger.RoleValidator),
+		NodeIDs: ledger.NodeIDs{NodeID("puppet0")},
+	}
 }
 
 // statusChange draws actions that change the status of a member, perhaps only for an instant.

@@ -117,7 +117,12 @@ func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Op
 		payer := Address(pick(rt, "payer", sender, "duo")) // whose whole balance is 50
 		return &ledger.CreateHold{From: payer, To: Address("issuer"), Asset: gold, Amount: ledger.NewAmount(50), Expiry: p.now + 9*day}
 	case p.model.balancesOf(from) > 0:
-		return &ledger.Transfer{Legs: []ledger.Leg{{From: from, To: Address(pick(rt, "to", "bank", "desk", "watch", fmt.Sprint("new ", nonce))), Asset: gold, Amount: one}}}
+		return &ledger.Transfer{Legs: []ledger.Leg{{
+			From:   from,
+			To:     Address(pick(rt, "to", "bank", "desk", "watch", fmt.Sprint("new ", nonce))),
+			Asset:  gold,
+			Amount: one,
+		}}}
 	}
 	return &ledger.CaptureHold{Hold: p.hold(rt, func(h *modelHold) bool { return h.captor() == from }), Amount: one}
 }

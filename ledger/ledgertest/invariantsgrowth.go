@@ -66,7 +66,12 @@ func (c *Chain) checkGrowth(t testing.TB, before *State, result *ledger.BlockRes
 		t.Fatalf("block %d adds %d records, but reports %v", c.Height, net, result.Growth)
 	}
 	if c.book.govern.protocol < ledger.ProtocolGrowthLimit {
-		if early := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("placeholder/"), c.State.Under("punishment/")); len(early) > 0 {
+		if early := slices.Concat(
+			c.State.Under("growth/"),
+			c.State.Under("holdSponsor/"),
+			c.State.Under("placeholder/"),
+			c.State.Under("punishment/"),
+		); len(early) > 0 {
 			t.Fatalf("records of protocol 4 exist before it is active: %q", early)
 		}
 		return

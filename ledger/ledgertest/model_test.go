@@ -207,7 +207,12 @@ func (p *play) operation(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.
 	case 0:
 		symbol := rapid.SampledFrom([]string{"GOLD", "RUST", "TIN"}).Draw(rt, "symbol")
 		p.assets = append(p.assets, p.chain.Net.AssetAddress(Address(sender), nonce))
-		return &ledger.CreateAsset{Symbol: symbol, Name: "An asset", Cap: ledger.NewAmount(rapid.Uint64Max(100).Draw(rt, "cap")), Flags: rapid.SampledFrom([]uint32{0, 0, 3, 7, 8}).Draw(rt, "flags")}
+		return &ledger.CreateAsset{
+			Symbol: symbol,
+			Name:   "An asset",
+			Cap:    ledger.NewAmount(rapid.Uint64Max(100).Draw(rt, "cap")),
+			Flags:  rapid.SampledFrom([]uint32{0, 0, 3, 7, 8}).Draw(rt, "flags"),
+		}
 	case 1, 2:
 		return &ledger.Issue{Asset: p.asset(rt), To: p.recipient(rt), Amount: p.amount(rt)}
 	case 3:

@@ -57,7 +57,9 @@ func (p *play) vote(rt *rapid.T, t *testing.T) {
 	if p.model.world.members[desk] == nil {
 		return
 	}
-	status := rapid.SampledFrom([]ledger.MemberStatus{ledger.MemberActive, ledger.MemberActive, ledger.MemberActive, ledger.MemberSuspended, ledger.MemberRemoved}).Draw(rt, "desk")
+	status := rapid.SampledFrom([]ledger.MemberStatus{
+		ledger.MemberActive, ledger.MemberActive, ledger.MemberActive, ledger.MemberSuspended, ledger.MemberRemoved,
+	}).Draw(rt, "desk")
 	if status != ledger.MemberActive {
 		p.chain.SetMemberStatus(t, desk, status)
 		p.model.SetMemberStatus(desk, status)

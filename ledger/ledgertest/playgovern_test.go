@@ -20,7 +20,14 @@ type governPlay struct {
 
 // drawFraction draws a threshold.
 func drawFraction(rt *rapid.T, label string) ledger.Threshold {
-	fractions := []ledger.Threshold{{Numerator: 1, Denominator: 2}, {Numerator: 1, Denominator: 2}, {Numerator: 2, Denominator: 3}, {Numerator: 3, Denominator: 5}, {Numerator: 3, Denominator: 4}, {Numerator: 9, Denominator: 10}}
+	fractions := []ledger.Threshold{
+		{Numerator: 1, Denominator: 2},
+		{Numerator: 1, Denominator: 2},
+		{Numerator: 2, Denominator: 3},
+		{Numerator: 3, Denominator: 5},
+		{Numerator: 3, Denominator: 4},
+		{Numerator: 9, Denominator: 10},
+	}
 	return rapid.SampledFrom(fractions).Draw(rt, label)
 }
 
@@ -40,9 +47,16 @@ func drawCouncil(rt *rapid.T, least, most int) *ledger.Genesis {
 		for _, kind := range ledger.ActionKinds() {
 			f := drawFraction(rt, "threshold of "+kind.String())
 			if kind == ledger.ActionSetPower || kind == ledger.ActionSetRoles {
-				f = rapid.SampledFrom([]ledger.Threshold{{Numerator: 3, Denominator: 4}, {Numerator: 9, Denominator: 10}}).Draw(rt, "strict threshold of "+kind.String())
+				f = rapid.SampledFrom([]ledger.Threshold{
+					{Numerator: 3, Denominator: 4},
+					{Numerator: 9, Denominator: 10},
+				}).Draw(rt, "strict threshold of "+kind.String())
 			}
-			g.Params.Thresholds = append(g.Params.Thresholds, ledger.GenesisThreshold{Action: kind.String(), Numerator: f.Numerator, Denominator: f.Denominator})
+			g.Params.Thresholds = append(g.Params.Thresholds, ledger.GenesisThreshold{
+				Action:      kind.String(),
+				Numerator:   f.Numerator,
+				Denominator: f.Denominator,
+			})
 		}
 	}
 	for _, name := range []string{"clerk", "teller"} {
@@ -162,7 +176,9 @@ func (p *governPlay) pausing(rt *rapid.T) ledger.Action {
 	address := p.asset(rt)
 	value, _ := p.State.Get(ledger.KeyAsset(address))
 	asset, err := ledger.DecodeAsset(value)
-	paused := err == nil && slices.Contains([]ledger.AssetStatus{ledger.AssetPausedByNetwork, ledger.AssetPausedByBoth, ledger.AssetRetiredAndPaused}, asset.Status)
+	paused := err == nil && slices.Contains([]ledger.AssetStatus{
+		ledger.AssetPausedByNetwork, ledger.AssetPausedByBoth, ledger.AssetRetiredAndPaused,
+	}, asset.Status)
 	if paused != oneIn(rt, 6, "what does not apply") {
 		return &ledger.ResumeAssetAction{Asset: address}
 	}

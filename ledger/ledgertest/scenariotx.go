@@ -131,7 +131,13 @@ func (s *scenario) operation(body *ledger.Body, name, rest string) ledger.Operat
 	case "transfer":
 		return &ledger.Transfer{Legs: s.legs(rest)}
 	case "create":
-		return &ledger.CreateAsset{Symbol: o["0"], Name: o["0"], Decimals: uint8(s.number(o, "decimals", 0)), Cap: s.amount(o["cap"]), Flags: uint32(s.number(o, "flags", 0))}
+		return &ledger.CreateAsset{
+			Symbol:   o["0"],
+			Name:     o["0"],
+			Decimals: uint8(s.number(o, "decimals", 0)),
+			Cap:      s.amount(o["cap"]),
+			Flags:    uint32(s.number(o, "flags", 0)),
+		}
 	case "issue":
 		return &ledger.Issue{Asset: s.asset(o["0"]), To: s.address(o["1"]), Amount: s.amount(o["2"]), Reference: o["ref"]}
 	case "redeem":

@@ -101,7 +101,14 @@ func (o *spendingOracle) noteTerms(code ledger.Code) {
 	case *ledger.GrantAllowance:
 		terms = *op
 	case *ledger.Approve:
-		terms = ledger.GrantAllowance{Spender: op.Spender, Purpose: ledger.PurposePay, Asset: op.Asset, Amount: op.Amount, AnyPayee: true, Expiry: o.now + 366*day}
+		terms = ledger.GrantAllowance{
+			Spender:  op.Spender,
+			Purpose:  ledger.PurposePay,
+			Asset:    op.Asset,
+			Amount:   op.Amount,
+			AnyPayee: true,
+			Expiry:   o.now + 366*day,
+		}
 	case *ledger.RevokeAllowance:
 		terms = ledger.GrantAllowance{Spender: op.Spender, Purpose: op.Purpose, Asset: op.Asset}
 	case *ledger.RevokeAllAllowances:

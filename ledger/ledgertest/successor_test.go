@@ -97,7 +97,10 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 		}
 	}
 	c := succeed(t, old, g)
-	for _, prefix := range []string{"account/", "balance/", "asset/", "symbol/", "metadata/", "holder/", "allowance/", "allowances/", "params", "protocol", "maxNewRecords"} {
+	for _, prefix := range []string{
+		"account/", "balance/", "asset/", "symbol/", "metadata/", "holder/",
+		"allowance/", "allowances/", "params", "protocol", "maxNewRecords",
+	} {
 		after := slices.DeleteFunc(c.State.Under(prefix), func(e Entry) bool { return e.Key == string(g.Members[0].Admin[:]) })
 		if !slices.EqualFunc(old.State.Under(prefix), after, func(a, b Entry) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }) {
 			t.Fatalf("the records under %q changed", prefix)
@@ -118,7 +121,12 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 			t.Fatalf("a member with listed=%t is %+v", listed, m)
 		}
 	}
-	if left := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("placeholder/"), c.State.Under("punishment/")); len(left) > 0 {
+	if left := slices.Concat(
+		c.State.Under("growth/"),
+		c.State.Under("holdSponsor/"),
+		c.State.Under("placeholder/"),
+		c.State.Under("punishment/"),
+	); len(left) > 0 {
 		t.Fatalf("these records were not dropped: %q", left)
 	}
 	c.ApplyAt(t, c.Time+ledger.MaxAllowanceTime)
@@ -136,7 +144,13 @@ func predecessorChain(t *testing.T) *Council {
 	c.Pass(t, &ledger.RemoveMemberAction{Member: Address("m2")})
 	codes := slices.Concat(
 		c.Block(t, Sent{"m1", &ledger.AdmitAccount{Account: Address("customer")}}),
-		c.Block(t, Sent{"stranger", &ledger.CreateHold{From: Address("stranger"), To: Address("customer"), Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(7), Expiry: c.Time + 100}}))
+		c.Block(t, Sent{"stranger", &ledger.CreateHold{
+			From:   Address("stranger"),
+			To:     Address("customer"),
+			Asset:  c.Asset("GOLD"),
+			Amount: ledger.NewAmount(7),
+			Expiry: c.Time + 100,
+		}}))
 	if !slices.Equal(codes, []ledger.Code{ledger.Applied, ledger.Applied}) {
 		t.Fatal(codes)
 	}
@@ -175,7 +189,8 @@ func TestSuccessorRulesAreStable(t *testing.T) {
 		events = append(events, list.At(i))
 	}
 	got := fmt.Sprint(crypto.Keccak256(fmt.Appendf(nil, "%x", built.Changes)), ledger.BlockEventsDigest(events))
-	if want := "0x174c8841116cc34f24f8cb56154ebc20f35ed613b7c538872a969395b5cd94ea 0x67c44531c6a062d67a5882a5daa08724cbdd3dccbd298ac7cde6d87b32424ee9"; got != want {
+	if want := "0x174c8841116cc34f24f8cb56154ebc20f35ed613b7c538872a969395b5cd94ea " +
+		"0x67c44531c6a062d67a5882a5daa08724cbdd3dccbd298ac7cde6d87b32424ee9"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

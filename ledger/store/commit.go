@@ -104,7 +104,8 @@ func (s *Store) write(p *history, r *record, st *Staged) error {
 	if err := s.tree.Commit(st.tree, uint64(r.height)); err != nil {
 		// This should not happen: only this store uses the tree, and st was staged on the tree's latest
 		// version.
-		return s.fail(pending, fmt.Errorf("store %s: height %d is written, but its Merkle tree could not be updated: %w: %w", s.dir, r.height, ErrUnusable, err))
+		return s.fail(pending, fmt.Errorf("store %s: height %d is written, but its Merkle tree could not be updated: %w: %w",
+			s.dir, r.height, ErrUnusable, err))
 	}
 	for _, c := range st.plan.live {
 		s.live.apply(c)

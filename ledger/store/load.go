@@ -112,7 +112,9 @@ func (s *Store) checkRecords(h head, records []*record) error {
 	case n > HistoryHeights:
 		return fmt.Errorf("history: found %d roots, but at most %d are kept: the directory is damaged: %s", n, HistoryHeights, remedy)
 	case records[n-1].height != h.height || records[n-1].root != h.root:
-		return fmt.Errorf("history: the newest entry is height %d with the root %x, but the head record has the root %x: the directory is damaged: %s", records[n-1].height, records[n-1].root, h.root, remedy)
+		return fmt.Errorf("history: the newest entry is height %d with the root %x, but the head record has the root %x: "+
+			"the directory is damaged: %s",
+			records[n-1].height, records[n-1].root, h.root, remedy)
 	}
 	return nil
 }

@@ -76,7 +76,14 @@ func open(dir string, o Options, load func(*Store) error) (*Store, error) {
 // OpenInMemory creates a temporary store that holds all values in memory, for replaying blocks.
 func OpenInMemory(o Options) (*Store, error) {
 	o = o.withDefaults()
-	s := &Store{dir: "in memory", o: o, unlock: func() error { return nil }, seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
+	s := &Store{
+		dir:    "in memory",
+		o:      o,
+		unlock: func() error { return nil },
+		seed:   maphash.MakeSeed(),
+		cache:  newCache(o.CacheBytes),
+		undos:  undoMemory{limit: undoMemoryBytes},
+	}
 	var err error
 	if s.db, err = pebbledb.OpenInMemory(memoryBufferBytes); err != nil {
 		return nil, fmt.Errorf("open a store in memory: %w", err)

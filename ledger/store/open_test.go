@@ -120,7 +120,10 @@ func TestOpenRefusesDamage(t *testing.T) {
 		"another program's": {func(db dbm.DB) error {
 			return errors.Join(db.DeleteSync([]byte{diskHead}), db.SetSync([]byte("A"), []byte("1")))
 		}, []string{`"A"`, "another program"}},
-		"value changed":     {func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte("9")) }, []string{"height 3", "root", "table is damaged", "move the directory aside"}},
+		"value changed": {
+			func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte("9")) },
+			[]string{"height 3", "root", "table is damaged", "move the directory aside"},
+		},
 		"key missing":       {func(db dbm.DB) error { return db.DeleteSync([]byte("ta")) }, []string{"height 3", "table is damaged"}},
 		"key too many":      {func(db dbm.DB) error { return db.SetSync([]byte("tc"), []byte("9")) }, []string{"height 3", "table is damaged"}},
 		"empty value":       {func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte{}) }, []string{"height 3", "empty"}},
@@ -310,7 +313,11 @@ func TestOpenRefusesForeignDirectories(t *testing.T) {
 func TestOpenAfterInterruptedCreation(t *testing.T) {
 	dir := t.TempDir()
 	db := filepath.Join(dir, "state.db")
-	if err := errors.Join(os.MkdirAll(db, 0o700), os.WriteFile(filepath.Join(db, "MANIFEST-000001"), []byte("part"), 0o600), os.WriteFile(filepath.Join(db, "CURRENT.000001.dbtmp"), nil, 0o600)); err != nil {
+	if err := errors.Join(
+		os.MkdirAll(db, 0o700),
+		os.WriteFile(filepath.Join(db, "MANIFEST-000001"), []byte("part"), 0o600),
+		os.WriteFile(filepath.Join(db, "CURRENT.000001.dbtmp"), nil, 0o600),
+	); err != nil {
 		t.Fatal(err)
 	}
 	commitNext(t, mustOpen(t, dir, Options{}), []ledger.Change{set("a", "1")})
