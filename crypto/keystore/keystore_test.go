@@ -151,9 +151,11 @@ func TestDecryptAcceptsFormatVariations(t *testing.T) {
 		"no id":              strings.Replace(good, `"id":`, `"identity":`, 1),
 		"version as text":    strings.Replace(good, `"version":3`, `"version":"3"`, 1),
 		"wrong checksum":     strings.Replace(good, lower, "0X"+strings.Replace(strings.ToUpper(lower), "A", "a", 1), 1),
-		"0x before digits":   strings.NewReplacer(`"iv":"`, `"iv":"0x`, `"salt":"`, `"salt":"0X`, `"mac":"`, `"mac":"0x`, `"ciphertext":"`, `"ciphertext":"0x`).Replace(good),
-		"odd id":             strings.Replace(good, `"3198bc9c`, `"`, 1),
-		"space around":       "\n\t " + good + " \n",
+		"0x before digits": strings.NewReplacer(
+			`"iv":"`, `"iv":"0x`, `"salt":"`, `"salt":"0X`, `"mac":"`, `"mac":"0x`, `"ciphertext":"`, `"ciphertext":"0x`,
+		).Replace(good),
+		"odd id":       strings.Replace(good, `"3198bc9c`, `"`, 1),
+		"space around": "\n\t " + good + " \n",
 	}
 	for name, text := range accepted {
 		if name != "as it is" && text == good {

@@ -65,7 +65,10 @@ func TestInvalidPastedTextIsRejected(t *testing.T) {
 // mistyped.
 func TestErrorsDoNotEchoAPastedPrivateKey(t *testing.T) {
 	digits := strings.Repeat("0b", 31) + "0c"
-	for _, text := range []string{"0x" + digits, digits, "0X" + digits, " " + digits + ",", "0x" + digits[1:], "0x" + digits[:20] + "O" + digits[21:], digits[:32] + " " + digits[32:], "0x" + digits + "…"} {
+	for _, text := range []string{
+		"0x" + digits, digits, "0X" + digits, " " + digits + ",", "0x" + digits[1:],
+		"0x" + digits[:20] + "O" + digits[21:], digits[:32] + " " + digits[32:], "0x" + digits + "…",
+	} {
 		_, notAddress := Address(text)
 		_, notHash := Hash("z" + text)
 		for _, err := range []error{notAddress, notHash} {
@@ -78,7 +81,14 @@ func TestErrorsDoNotEchoAPastedPrivateKey(t *testing.T) {
 
 // Find extracts a single address or hash from a search query, and reports false for other text.
 func TestFind(t *testing.T) {
-	for text, want := range map[string]string{"https://explorer.example/tx/" + hash: hash, address + ",": address, " Café 7, ": "", "EUR": "", "0x12": "", address + " " + other: ""} {
+	for text, want := range map[string]string{
+		"https://explorer.example/tx/" + hash: hash,
+		address + ",":                         address,
+		" Café 7, ":                           "",
+		"EUR":                                 "",
+		"0x12":                                "",
+		address + " " + other:                 "",
+	} {
 		found, ok := Find(text)
 		if ok != (want != "") || ok && found != want {
 			t.Errorf("%q: %q, %v", text, found, ok)

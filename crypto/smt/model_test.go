@@ -54,7 +54,9 @@ func drawChanges(rt *rapid.T) []Change {
 		if rapid.IntRange(0, 2).Draw(rt, "kind") == 0 {
 			changes = append(changes, del(key))
 		} else {
-			changes = append(changes, set(key, rapid.SampledFrom([]string{"1", "2", strings.Repeat("3", MaxKeptValue), strings.Repeat("4", MaxKeptValue+1)}).Draw(rt, "value")))
+			changes = append(changes, set(key, rapid.SampledFrom([]string{
+				"1", "2", strings.Repeat("3", MaxKeptValue), strings.Repeat("4", MaxKeptValue+1),
+			}).Draw(rt, "value")))
 		}
 	}
 	return changes
