@@ -22,7 +22,8 @@ func TestValidRPCAccessSettingsAreAccepted(t *testing.T) {
 // By default, RPC listens on loopback with no TLS, API keys, rate limit, allowed origins or trusted proxies.
 func TestDefaultRPCAccessSettings(t *testing.T) {
 	r := Default().RPC
-	if r.TLSCert+r.TLSKey+r.KeysFile != "" || r.Rate != 0 || r.Burst != 0 || len(r.AllowedOrigins)+len(r.TrustedProxies) != 0 || !strings.HasPrefix(r.Listen, "127.0.0.1:") {
+	if r.TLSCert+r.TLSKey+r.KeysFile != "" || r.Rate != 0 || r.Burst != 0 ||
+		len(r.AllowedOrigins)+len(r.TrustedProxies) != 0 || !strings.HasPrefix(r.Listen, "127.0.0.1:") {
 		t.Errorf("%+v", r)
 	}
 }

@@ -53,13 +53,17 @@ func (c *Config) settings() []setting {
 			"an active member lists the old ID.",
 			`"oldID=newID" with two different IDs of 40 lower-case hexadecimal digits`, &c.P2P.ReplacedNodes, maxPeers, replacingID),
 
-		listener("signer.listen", "", "The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.", &c.Signer.Listen),
+		listener("signer.listen", "",
+			"The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.",
+			&c.Signer.Listen),
 		text("signer.key", "", "The validator's public key, as printed by the signer. A signer with another key is rejected.",
 			"0x and 64 hexadecimal digits", &c.Signer.Key, optional(publicKey.MatchString)),
 		text("signer.id", "", "The only signer ID to accept. If empty, any signer that presents signer.key is accepted.\nLeave it empty for Horcrux.",
 			"40 lower-case hexadecimal digits", &c.Signer.ID, optional(nodeID.MatchString)),
 
-		text("rpc.listen", "127.0.0.1:8545", "The address to listen on for JSON-RPC. If it is not a loopback address, use TLS and\nAPI keys, or a reverse proxy.", listenForm,
+		text("rpc.listen", "127.0.0.1:8545",
+			"The address to listen on for JSON-RPC. If it is not a loopback address, use TLS and\nAPI keys, or a reverse proxy.",
+			listenForm,
 			&c.RPC.Listen, goodListen),
 		whole("rpc.max_body_bytes", 5<<20, "The maximum size of a request body or WebSocket message.", "bytes",
 			&c.RPC.MaxBodyBytes, 4096, 128<<20),
@@ -126,7 +130,9 @@ func (c *Config) settings() []setting {
 		live(text("log.level", "info", "The minimum severity to log.",
 			`"debug", "info", "warn" or "error"`, &c.Log.Level, among("debug", "info", "warn", "error"))),
 
-		whole("state.cache_bytes", 128<<20, "The size of the cache of state records of over 96 bytes, such as holds. Shorter records are always in memory.", "bytes",
+		whole("state.cache_bytes", 128<<20,
+			"The size of the cache of state records of over 96 bytes, such as holds. Shorter records are always in memory.",
+			"bytes",
 			&c.State.CacheBytes, 1<<20, 1<<40),
 		whole("state.buffer_bytes", 32<<20, "The size of a write buffer (memtable). Each of the node's databases uses up to two.\n"+
 			"Smaller buffers cause more frequent compactions on a busy node.", "bytes", &c.State.BufferBytes, 1<<20, 1<<30),
@@ -134,7 +140,9 @@ func (c *Config) settings() []setting {
 			&c.State.ProvableHeights, 2, 128),
 		duration("state.provable_period", 30*time.Second, "State proofs are also available for heights committed within this period.",
 			&c.State.ProvablePeriod, time.Second, 10*time.Minute),
-		duration("snapshot.interval", time.Hour, "The time between snapshots, or 0s to disable them. Use the same value on every node,\nso that a new node can download a snapshot from all of them.",
+		duration("snapshot.interval", time.Hour,
+			"The time between snapshots, or 0s to disable them. Use the same value on every node,\n"+
+				"so that a new node can download a snapshot from all of them.",
 			&c.Snapshot.Interval, 0, 30*24*time.Hour),
 		text("storage.keep", "all", "The blocks to retain, with their receipts and histories: \"all\", or a minimum period\n"+
 			"(\"90d\") or number (\"100000 blocks\"). Pruning requires snapshots; see snapshot.interval.", keepForm,

@@ -23,10 +23,12 @@ func TestAddPeers(t *testing.T) {
 		add, want  []string
 		line       string // text that the file must contain afterwards
 	}{
-		{"none yet", "# mine\n[p2p]\nlisten = \"0.0.0.0:7\"\npeers = []\n\n[rpc]\nmax_batch = 7 # few\n", []string{peerA, peerB}, []string{peerA, peerB}, "max_batch = 7 # few"},
+		{"none yet", "# mine\n[p2p]\nlisten = \"0.0.0.0:7\"\npeers = []\n\n[rpc]\nmax_batch = 7 # few\n",
+			[]string{peerA, peerB}, []string{peerA, peerB}, "max_batch = 7 # few"},
 		{"one more", "[p2p]\npeers = [\"" + peerA + "\"]\n", []string{peerB}, []string{peerA, peerB}, "[p2p]"},
 		{"moved", "[p2p]\npeers = [\"" + peerB + "\", \"" + peerA + "\"] # as of May\n", []string{moved}, []string{peerB, moved}, "[p2p]"},
-		{"several lines", "[p2p]\npeers = [\n  \"" + peerA + "\",\n  '" + peerB + "',\n] # ours\n", []string{peerC}, []string{peerA, peerB, peerC}, "\",\n] # ours\n"},
+		{"several lines", "[p2p]\npeers = [\n  \"" + peerA + "\",\n  '" + peerB + "',\n] # ours\n",
+			[]string{peerC}, []string{peerA, peerB, peerC}, "\",\n] # ours\n"},
 		{"IPv6 address", "[p2p]\npeers = [\"" + bracketed + "\"]\n", []string{peerB}, []string{bracketed, peerB}, "[p2p]"},
 		{"no such line", "[p2p]\nlisten = \"0.0.0.0:7\"\n[rpc]\n", []string{peerC}, []string{peerC}, `listen = "0.0.0.0:7"`},
 		{"no such table", "moniker = \"x\"\n", []string{peerC}, []string{peerC}, `moniker = "x"`},

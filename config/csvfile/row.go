@@ -56,7 +56,8 @@ func (h *header) check(r record, ragged func() bool) string {
 	for i, at := range h.index {
 		if h.columns[i].Number && at >= 0 && h.splitsNumber(r, at, ragged) {
 			first, second := r.cells[at].text, r.cells[at+1].text
-			return fmt.Sprintf(`%s,%s could be one number or two cells: put double quotes around the %s, as in "%[1]s" for two cells or "%[1]s,%[2]s" for one number`,
+			return fmt.Sprintf(`%s,%s could be one number or two cells: put double quotes around the %s, `+
+				`as in "%[1]s" for two cells or "%[1]s,%[2]s" for one number`,
 				first, second, h.columns[i].Name)
 		}
 	}

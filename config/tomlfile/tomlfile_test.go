@@ -21,14 +21,32 @@ func TestRead(t *testing.T) {
 	}{
 		{"", "", ""},
 		{"[[key]]\nname = \"a\"\nscopes = [\"b\"]", "", ""},
-		{"[[key]]\nnames = \"a\"\n[key.more]\nx = 1", "", "line 2, column 1: unknown field: want name and scopes\nline 3, column 2: unknown field: want name and scopes"},
-		{"[[key]]\nname = 7", "line 2, column 8: key.name: the value is of the wrong type, integer", "line 2, column 8: key.name: the value is of the wrong type, integer"},
-		{"[[key]]\nname = \"a\"\nname = \"b\"", "line 3, column 1: key name is already defined", "line 3, column 1: this key or table is already defined above"},
+		{"[[key]]\nnames = \"a\"\n[key.more]\nx = 1", "",
+			"line 2, column 1: unknown field: want name and scopes\n" +
+				"line 3, column 2: unknown field: want name and scopes"},
+		{
+			"[[key]]\nname = 7",
+			"line 2, column 8: key.name: the value is of the wrong type, integer",
+			"line 2, column 8: key.name: the value is of the wrong type, integer",
+		},
+		{
+			"[[key]]\nname = \"a\"\nname = \"b\"",
+			"line 3, column 1: key name is already defined",
+			"line 3, column 1: this key or table is already defined above",
+		},
 		{"[[key]", "line 1, column 6: expected ']]'", "line 1, column 6: expected ']]'"},
 		{"[key]\nname = \"a\"", "", ""}, // a list of one
 		{"[[key]]\nname = 1e999", "line 2, column 8: unable to parse float", "line 2, column 8: unable to parse float"},
-		{"[[key]]\r\nname = “a”", `line 2, column 8: found the typographic character '“' (U+201C)`, `line 2, column 8: found the typographic character '“' (U+201C)`},
-		{"[[key]]\nname\u00a0= \"a\"", `line 2, column 5: found the typographic character '\u00a0' (U+00A0)`, `line 2, column 5: found the typographic character '\u00a0' (U+00A0)`},
+		{
+			"[[key]]\r\nname = “a”",
+			`line 2, column 8: found the typographic character '“' (U+201C)`,
+			`line 2, column 8: found the typographic character '“' (U+201C)`,
+		},
+		{
+			"[[key]]\nname\u00a0= \"a\"",
+			`line 2, column 5: found the typographic character '\u00a0' (U+00A0)`,
+			`line 2, column 5: found the typographic character '\u00a0' (U+00A0)`,
+		},
 		// Version 2.2.4 of the library panicked over these two.
 		{"[[key.scopes]]", "line 1, column 3: cannot", "line 1, column 3: cannot"},
 		{"[[key.more]]", "", "line 1, column 3: unknown field"},
@@ -47,8 +65,10 @@ func TestRead(t *testing.T) {
 func TestStrictErrorsDoNotQuoteTheInput(t *testing.T) {
 	for _, text := range []string{
 		"[[key]]\nsecret = 1\nsecret = 2", "[secret]\n[secret]", "a = {secret = 1, secret = 2}", "secret = 1\n[secret.secret]", "[secret]\n[[secret]]",
-		"[[key]]\nname.secret = 1", "[[key]]\nname.secret.secret = 1", "[key.name.secret]", "[[key]]\nname = secret", "secret", "[secret", "[[key]]\nsecret = 1",
-		"[[key]]\nscopes = {secret = 1}", "[[key]]\nscopes = [{secret = 1}]", "[[key]]\nscopes.secret = 1", "[[key.scopes.secret]]", "a.secret = 1\na.secret.secret = 2",
+		"[[key]]\nname.secret = 1", "[[key]]\nname.secret.secret = 1", "[key.name.secret]",
+		"[[key]]\nname = secret", "secret", "[secret", "[[key]]\nsecret = 1",
+		"[[key]]\nscopes = {secret = 1}", "[[key]]\nscopes = [{secret = 1}]", "[[key]]\nscopes.secret = 1",
+		"[[key.scopes.secret]]", "a.secret = 1\na.secret.secret = 2",
 	} {
 		if err := ReadStrictly([]byte(text), new(keys), "name and scopes"); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", text, err)
