@@ -14,8 +14,7 @@ func numbered(n uint64) (h crypto.Hash) {
 	return h
 }
 
-// A reader at any pace sees each admission once, in order, but for those that were
-// forgotten before it came.
+// A reader at any speed sees each admission once and in order, except for those evicted before it read them.
 func TestAdmissionsAreReadInOrder(t *testing.T) {
 	var a admissions
 	if hashes, upTo := a.after(0, 10); len(hashes) != 0 || upTo != 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestAdmits(t *testing.T) {
+func TestAdmitAcceptsValidTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	raw := c.pay("alice", 0, "bob", 5)
 	wantCode(t, "before block 1, on the genesis state", c.check(raw), ledger.Applied)
@@ -89,7 +89,7 @@ func TestAdmitRefuses(t *testing.T) {
 	wantCode(t, "the good one", c.check(good), ledger.Applied)
 }
 
-// One node holds at most one transaction of a sender and nonce, and says which.
+// A node holds at most one transaction per sender and nonce, and the rejection of a second one names the first.
 func TestOnePendingPerNonce(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -207,8 +207,7 @@ func TestAdmitDoesNotWaitForConsensus(t *testing.T) {
 	}
 }
 
-// TestMember: whose member a peer's transaction seems to be is seen without its
-// signers, and nothing is believed of what is no transaction.
+// Member attributes a peer's transaction to a member without checking signatures, and ignores malformed bytes.
 func TestMember(t *testing.T) {
 	c := newBanks(t, Options{}, "alice 0", "free 0")
 	forged := c.sign(c.transfer("alice 0", 0, "bob", 1), ledger.SchemeBodyHash, "free 0")

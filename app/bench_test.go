@@ -22,8 +22,8 @@ func scaled(n int) int {
 	return n
 }
 
-// benchChain is a ledger of benchAccounts funded accounts, those of senders
-// first, with limits that hold the blocks of the benchmarks.
+// benchChain returns a ledger of benchAccounts funded accounts, senders first, with limits that fit the benchmarks'
+// blocks.
 func benchChain(b *testing.B, senders int, o Options) (*chain, []*crypto.PrivateKey) {
 	b.Helper()
 	o.SignerCacheBytes = 2 << 30
@@ -61,8 +61,7 @@ func benchTx(c *chain, k *crypto.PrivateKey, nonce, to int, scheme ledger.Scheme
 	return ledger.EncodeNative(c.Network(), &body, []ledger.Signature{signature})
 }
 
-// BenchmarkAdmit admits new scheme 0 transfers, whose signers nobody has
-// recovered, on all cores.
+// BenchmarkAdmit admits new scheme 0 transfers on all cores, including signer recovery.
 func BenchmarkAdmit(b *testing.B) {
 	const senders = 1000
 	c, keys := benchChain(b, senders, Options{})
@@ -82,9 +81,8 @@ func BenchmarkAdmit(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "tx/s")
 }
 
-// BenchmarkBlock10000 is a block of 10,000 transfers among 100,000 accounts,
-// signers known: judged, executed and committed, one after another. The parts
-// are reported in milliseconds.
+// BenchmarkBlock10000 validates, executes and commits a block of 10,000 transfers among 100,000 accounts, with cached
+// signers. It reports each step in milliseconds.
 func BenchmarkBlock10000(b *testing.B) {
 	size := scaled(10_000)
 	for _, early := range []bool{false, true} {
@@ -126,7 +124,7 @@ func BenchmarkBlock10000(b *testing.B) {
 	}
 }
 
-// stepSeconds is the time that each step took in all.
+// stepSeconds returns the total time of each step.
 func stepSeconds(b *testing.B, r *prometheus.Registry) map[string]float64 {
 	b.Helper()
 	families, err := r.Gather()

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// holdFor is a signed hold from one person for another of the settlement asset.
+// holdFor returns a signed transaction that creates a hold in the settlement asset, and the hold's ID.
 func (c *chain) holdFor(from string, nonce uint64, to string, amount uint64, expiry int64) (raw []byte, id crypto.Address) {
 	c.t.Helper()
 	op := &ledger.CreateHold{
@@ -22,9 +22,8 @@ func (c *chain) holdFor(from string, nonce uint64, to string, amount uint64, exp
 	return c.sign(body, ledger.SchemeBodyHash, from), c.Network().HoldID(address(from), ledger.Nonce(nonce), 0)
 }
 
-// A hold that expires in a block without transactions gives the block an event
-// and the state another root; the blocks around it give neither. However often
-// the block is executed, early, late or after a crash, it is the same.
+// A hold that expires in an empty block emits an event and changes the root; the adjacent blocks do neither. The result
+// is the same whether the block is executed early, late or after a crash.
 func TestAHoldExpiresInAnEmptyBlock(t *testing.T) {
 	c, late := newChain(t, Options{}, nil), newChain(t, Options{Workers: 1}, nil)
 	expiry := c.time + 4
@@ -68,7 +67,7 @@ func TestAHoldExpiresInAnEmptyBlock(t *testing.T) {
 	}
 }
 
-// checkExpired: the event says what expired, and the state is committed to it.
+// checkExpired checks that the event names the expired hold, and that the state commits to the event.
 func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height ledger.Height) {
 	c.t.Helper()
 	want := ledger.Event{
@@ -88,7 +87,7 @@ func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height le
 	}
 }
 
-// Only what FinalizeBlock writes is taken for events.
+// Only events in the form that FinalizeBlock writes are accepted.
 func TestEventsFromABCICorrupted(t *testing.T) {
 	good := func() []abci.Event {
 		return appendEvents(nil, []ledger.Event{

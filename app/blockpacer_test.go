@@ -11,22 +11,22 @@ import (
 
 const ms = time.Millisecond
 
-// mean is of so many transactions.
+// mean returns count waits with the mean d.
 func mean(d time.Duration, count int) waits { return waits{time.Duration(count) * d, count} }
 
-// smallBlock is a block of which all waited as long as one transaction.
+// smallBlock returns a small block whose transactions all waited for d.
 func smallBlock(d time.Duration) blockLatency {
 	return blockLatency{weight: smallWeight, all: mean(d, 3)}
 }
 
-// flooded is a block with some of a member of which little waits.
+// flooded returns a busy block in which the transactions of a low-traffic member waited for d.
 func flooded(weight uint64, d time.Duration) blockLatency {
 	return blockLatency{weight: weight, all: mean(time.Second, 1000), light: mean(d, 3)}
 }
 
-// What is usual follows what small blocks show, and no others, unless they were
-// quicker: while somebody floods all wait longer, and that is not usual.
-func TestPaceLearnsTheUsual(t *testing.T) {
+// The usual latency is learned from small blocks. Large blocks count only if they were faster, because a flood delays
+// all transactions.
+func TestPacerLearnsTheUsualLatency(t *testing.T) {
 	p := newBlockPacer(150)
 	for range 200 {
 		p.committed(smallBlock(50 * ms))
@@ -58,10 +58,9 @@ func TestPaceLearnsTheUsual(t *testing.T) {
 	}
 }
 
-// The limit comes to where light members wait as long as they may, from either
-// side, and stays within its bounds.
-func TestPaceFindsTheLimit(t *testing.T) {
-	for _, per := range []float64{0.5, 2, 8} { // ms that 10,000 of weight cost
+// The limit converges from either side on the target latency for low-traffic members, and stays within its bounds.
+func TestPacerLimitConverges(t *testing.T) {
+	for _, per := range []float64{0.5, 2, 8} { // milliseconds per 10,000 units of weight
 		for _, begin := range []uint64{minPacedWeight, firstPacedWeight, maxPacedWeight} {
 			p := newBlockPacer(150)
 			p.committed(smallBlock(50 * ms))
@@ -106,10 +105,9 @@ func TestPaceFindsTheLimit(t *testing.T) {
 	}
 }
 
-// On a network that becomes slower while somebody floods, and so makes no small
-// blocks, the limit does not stay at its least: that would help nobody, and keep
-// others from their room. And where it stays near it, that is as short as they wait.
-func TestPaceOfASlowerNetwork(t *testing.T) {
+// If the network slows down during a flood, there are no small blocks to learn from. The limit must not stay at its
+// minimum, which would cut throughput, unless a low limit really reduces latency.
+func TestPacerAdaptsToASlowerNetwork(t *testing.T) {
 	p := newBlockPacer(125)
 	p.committed(smallBlock(50 * ms))
 	p.limit = minPacedWeight
@@ -131,9 +129,8 @@ func TestPaceOfASlowerNetwork(t *testing.T) {
 	}
 }
 
-// Blocks are paced while something of a light member has come lately, and only
-// if another is heavy.
-func TestPaceWhen(t *testing.T) {
+// Blocks are paced only if a low-traffic member has sent a transaction recently, and another member has a backlog.
+func TestPacingNeedsBothLightAndHeavyTraffic(t *testing.T) {
 	bank, other := crypto.Address{1}, crypto.Address{2}
 	now := time.Unix(1_800_000_000, 0)
 	p := newBlockPacer(150)
@@ -161,8 +158,7 @@ func TestPaceWhen(t *testing.T) {
 	}
 }
 
-// While one member floods, blocks are kept to the limit for another of which
-// little waits, with all of that in it; and not for who floods alone.
+// During a flood, blocks are limited only if a low-traffic member also has a pending transaction, and they include it.
 func TestFloodIsPaced(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0")
@@ -197,9 +193,8 @@ func TestFloodIsPaced(t *testing.T) {
 	}
 }
 
-// A transaction that is larger than a paced block stands in one all the same, when
-// it is its turn, and keeps nobody else out.
-func TestLargeIsPacedToo(t *testing.T) {
+// A transaction that exceeds the paced limit is still included in its turn, and does not exclude other members.
+func TestPacedBlocksIncludeLargeTransactions(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0", "carol 0")
 	c.initChain(banks(nil, names...))

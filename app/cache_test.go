@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The cache stays within its bound, keeps what is used, and forgets the rest.
+// The cache stays within its limit, keeps recently used entries and evicts the rest.
 func TestCacheIsBounded(t *testing.T) {
 	numbered := func(i int) *ledger.Tx { return &ledger.Tx{Hash: crypto.Hash{byte(i >> 8), byte(i)}} }
 	size := footprint(numbered(0))
@@ -17,7 +17,7 @@ func TestCacheIsBounded(t *testing.T) {
 	c.put(used)
 	for i := 1; i < 1000; i++ {
 		c.put(numbered(i))
-		c.put(numbered(i)) // again changes nothing
+		c.put(numbered(i)) // a duplicate changes nothing
 		if c.get(used.Hash) != used {
 			t.Fatalf("what is used is forgotten at %d", i)
 		}
@@ -37,8 +37,8 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-// Decode answers from what waits or was judged, and judges nothing itself.
-func TestDecodeRemembersTheJudged(t *testing.T) {
+// Decode reuses pending and validated transactions, but does not add to the cache.
+func TestDecodeReusesValidatedTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	good := c.pay("alice", 0, "bob", 1)
 	if unjudged := c.Decode(good); unjudged == c.Decode(good) {

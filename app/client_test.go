@@ -86,13 +86,13 @@ func (p *pooled) rests(empty bool) {
 	}
 }
 
-// A dead transaction must leave by itself: while one waits, CometBFT makes
-// blocks, and an idle network would spin.
+// An expired transaction must be dropped automatically. CometBFT produces blocks while any transaction is pending, so
+// an idle network would spin.
 func TestDeadTransactionLeavesTheMempool(t *testing.T) {
 	p := newPooled(t, Options{})
 	p.next()
 	body := p.transfer("alice", 0, "bob", 1)
-	body.ValidUntil = ledger.UnixTime(p.time) // dead in the next block
+	body.ValidUntil = ledger.UnixTime(p.time) // expires before the next block
 	wantCode(t, "new", p.check(p.sign(body, ledger.SchemeBodyHash, "alice")), ledger.Applied)
 	p.rests(false)
 	if res := p.next(); len(res.TxResults) != 0 {
@@ -109,9 +109,8 @@ func TestDeadTransactionLeavesTheMempool(t *testing.T) {
 	p.rests(true)
 }
 
-// Nothing but the token gets into CometBFT's mempool, and that only while
-// something waits.
-func TestOnlyTheTokenStandsInTheMempool(t *testing.T) {
+// CometBFT's mempool accepts only the token, and only while a transaction is pending.
+func TestCometMempoolAcceptsOnlyTheToken(t *testing.T) {
 	p := newPooled(t, Options{})
 	p.next()
 	offer := func(raw []byte, want bool) {
@@ -130,8 +129,8 @@ func TestOnlyTheTokenStandsInTheMempool(t *testing.T) {
 	p.rests(true)
 }
 
-// Transactions come in on many goroutines while blocks are made. Every one is
-// applied exactly once, and CometBFT goes on until none waits.
+// Many goroutines submit transactions while blocks are produced. Each is applied exactly once, and block production
+// continues until none is pending.
 func TestMempoolInParallel(t *testing.T) {
 	senders, each := 6, 30
 	if testing.Short() {
@@ -173,8 +172,7 @@ func TestMempoolInParallel(t *testing.T) {
 	}
 }
 
-// The other calls of a connection, and the roads not taken.
-func TestClientRemainder(t *testing.T) {
+func TestClientAnswersUnusedABCIMethods(t *testing.T) {
 	p := newPooled(t, Options{Version: "v1.2.3"})
 	if res, err := p.conns.Query().Echo(ctx, "hello"); err != nil || res.Message != "hello" {
 		t.Errorf("echo %v, %v", res, err)

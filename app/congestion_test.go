@@ -7,9 +7,9 @@ import (
 
 const blockMost = 4 << 20
 
-// Lines that carry some 100 kB in a round decide blocks again, and go on doing so while
-// more comes than they take.
-func TestCongestionFindsWhatLinesCarry(t *testing.T) {
+// On links that carry about 100 kB per round, blocks shrink until they are committed again, even under sustained
+// overload.
+func TestCongestionLimitAdaptsToLinkCapacity(t *testing.T) {
 	const line, round = 100_000, time.Second
 	var c congestion
 	now := time.Unix(1_800_000_000, 0)
@@ -48,8 +48,8 @@ func TestCongestion(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		late time.Duration // since the last block
-		came time.Duration // the oldest transaction, likewise
-		want uint64        // 0: as much as the rules allow
+		came time.Duration // arrival of the oldest transaction, since the last block
+		want uint64        // 0 means the protocol's limit
 	}{
 		{"in time", lateBlockThreshold - 1, 0, 0},
 		{"late", lateBlockThreshold, 0, 1 << 20},
@@ -63,7 +63,7 @@ func TestCongestion(t *testing.T) {
 		}
 	}
 	c.committed(start, 1<<18, 0, blockMost)
-	c.committed(start, 1000, 1, blockMost) // a validator was away, or the lines are slow
+	c.committed(start, 1000, 1, blockMost) // a validator was offline, or the links are slow
 	if got := c.weightLimit(start, start); got != 1<<18 {
 		t.Errorf("after a later round: %d", got)
 	}
@@ -75,9 +75,9 @@ func TestCongestion(t *testing.T) {
 	}
 }
 
-// A validator that is away ends rounds as slow lines do. While little comes that says nothing
-// of the lines, and the first of a flood is not kept back.
-func TestCongestionOfQuietNetwork(t *testing.T) {
+// An offline validator fails rounds just as slow links do. Under light traffic, failed rounds must not lower the limit,
+// which would delay the start of a later burst.
+func TestQuietNetworkIsNotTreatedAsCongested(t *testing.T) {
 	var c congestion
 	now := time.Unix(1_800_000_000, 0)
 	for height := range int32(40) {

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// executions reads how often FinalizeBlock came to its execution in one way.
+// executions returns the number of block executions of the given kind.
 func executions(t testing.TB, r *prometheus.Registry, kind string) float64 {
 	t.Helper()
 	return counter(t, r, "tallystick_app_executions_total", kind)
@@ -48,8 +48,8 @@ func wantExecutions(t testing.TB, r *prometheus.Registry, joined, late, dropped 
 	}
 }
 
-// What was executed early and what was executed late is the same, byte for byte.
-func TestEarlyExecutionIsJoined(t *testing.T) {
+// Early and late execution give byte-identical responses.
+func TestFinalizeBlockReusesEarlyExecution(t *testing.T) {
 	r := prometheus.NewRegistry()
 	early, late := newChain(t, Options{Metrics: r}, nil), newChain(t, Options{Workers: 1}, nil)
 	for n := range uint64(3) {
@@ -75,7 +75,7 @@ func TestEarlyExecutionIsJoined(t *testing.T) {
 }
 
 // Of several proposals only the decided one counts, whichever was executed.
-func TestLostRounds(t *testing.T) {
+func TestOnlyTheDecidedProposalTakesEffect(t *testing.T) {
 	r := prometheus.NewRegistry()
 	c, plain := newChain(t, Options{Metrics: r}, nil), newChain(t, Options{}, nil)
 	c.block()
@@ -101,7 +101,7 @@ func TestLostRounds(t *testing.T) {
 	wantExecutions(t, r, 0, 3, 5)
 }
 
-// A big execution is cancelled in its midst, by the next round and by Close.
+// The next round and Close each cancel a long execution that is in progress.
 func TestCancelledExecutions(t *testing.T) {
 	n := uint64(900)
 	if testing.Short() {
@@ -178,9 +178,8 @@ func TestCommittedCallback(t *testing.T) {
 	}
 }
 
-// After the machine beneath has failed nothing is answered and nothing is
-// written.
-func TestMachineErrorsStop(t *testing.T) {
+// After a storage failure, the application answers no request and writes nothing.
+func TestStorageFailureStopsTheApplication(t *testing.T) {
 	calls := map[string]func(*chain, *abci.RequestProcessProposal) error{
 		"FinalizeBlock": func(c *chain, p *abci.RequestProcessProposal) error {
 			_, err := c.FinalizeBlock(ctx, decidedBlock(p))
@@ -231,9 +230,8 @@ func TestMachineErrorsStop(t *testing.T) {
 	}
 }
 
-// A failure beneath admission and queries is announced. Query has no error that
-// CometBFT would survive.
-func TestMachineErrorsInReads(t *testing.T) {
+// A storage failure during admission or a query is reported. Query cannot return an error, which would stop CometBFT.
+func TestStorageFailureInAReadIsReported(t *testing.T) {
 	for name, call := range map[string]func(*chain) (uint32, error){
 		"Admit": func(c *chain) (uint32, error) {
 			if _, err := c.Admit(c.pay("alice", 0, "bob", 1)); err == nil {
@@ -260,8 +258,7 @@ func TestMachineErrorsInReads(t *testing.T) {
 	}
 }
 
-// A block that does not follow the committed state is CometBFT's error or a
-// mixed-up directory: nothing is done.
+// A block that does not follow the committed state is not executed. It indicates a CometBFT bug or mixed-up data.
 func TestFinalizeBlockOutOfOrder(t *testing.T) {
 	for name, change := range map[string]int64{"again": -1, "ahead": 1} {
 		c := newChain(t, Options{}, nil)
@@ -278,8 +275,7 @@ func TestFinalizeBlockOutOfOrder(t *testing.T) {
 	}
 }
 
-// Two applications with other settings, one of them restarted all the time,
-// agree on every byte of a long chain.
+// Two applications with different settings, one restarted repeatedly, agree on every byte of a long chain.
 func TestApplicationsAgree(t *testing.T) {
 	blocks := uint64(25)
 	if testing.Short() {

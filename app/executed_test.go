@@ -8,8 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The last eight committed blocks are there as they were executed, whoever
-// executed them when, from the Committed callback on; nothing else is.
+// Executed returns exactly the last eight committed blocks, each from the time of its Committed callback.
 func TestExecutedRemembersTheLastBlocks(t *testing.T) {
 	var c *chain
 	c = newChain(t, Options{Committed: func(h ledger.Height) {
@@ -19,7 +18,7 @@ func TestExecutedRemembersTheLastBlocks(t *testing.T) {
 	}}, nil)
 	for h := ledger.Height(1); h <= recentBlocks+3; h++ {
 		p := c.proposal(c.pay("alice", uint64(h-1), "bob", 1), c.pay("bob", 5000, "bob", 1))
-		if h%2 == 0 { // the second cannot stand in a block: executed late, it fails
+		if h%2 == 0 { // the second transaction is not includable, so it fails in late execution
 			p = c.proposal(c.pay("alice", uint64(h-1), "bob", 1))
 			if !c.accepts(p) {
 				t.Fatal("refused")

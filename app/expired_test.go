@@ -7,9 +7,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The first block after a halt has the time at which that began. What has expired since
-// then is not proposed, though the ledger would still take it.
-func TestExpiredMeanwhileIsNotProposed(t *testing.T) {
+// The first block after a halt is dated at the start of the halt. Transactions that have expired since are not
+// proposed, although the ledger would accept them.
+func TestTransactionExpiredDuringAHaltIsNotProposed(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	now := ledger.UnixTime(time.Now().Unix())
 	given := func(nonce uint64, until ledger.UnixTime) []byte {

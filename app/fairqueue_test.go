@@ -17,8 +17,7 @@ func small(t testing.TB, names ...string) *chain {
 	return c
 }
 
-// flood lets each of so many customers of a member wait with payments of the
-// nonces from first.
+// flood submits payments from several customers of a member, with nonces starting at first.
 func (c *chain) flood(of string, senders int, first, nonces uint64) {
 	c.t.Helper()
 	for nonce := range nonces {
@@ -37,9 +36,8 @@ func (c *chain) sendersOf(raws [][]byte) map[crypto.Address]int {
 	return count
 }
 
-// However much of one member waits, and waited before, another's one
-// transaction stands in the very next block; and so does that of an account of
-// the flooding member that does not flood.
+// However large one member's backlog is, the next block includes another member's transaction, and one from a quiet
+// account of the flooding member.
 func TestFloodDelaysNobodyElse(t *testing.T) {
 	for _, of := range []string{"alice", "free"} {
 		c := small(t, append(customers(of, 4), "bob 0", "carol 0", of+" quiet")...)
@@ -67,8 +65,8 @@ func TestFloodDelaysNobodyElse(t *testing.T) {
 	}
 }
 
-// Two members of which more waits than fits have half of a block each, however
-// many accounts they send from, and what one leaves the other has.
+// Two members with backlogs each get half of a block, however many accounts they use. Either can use the capacity that
+// the other leaves.
 func TestMembersShareABlock(t *testing.T) {
 	c := small(t, append(customers("alice", 20), customers("bob", 2)...)...)
 	c.flood("alice", 20, 0, 5)
@@ -95,8 +93,7 @@ func TestMembersShareABlock(t *testing.T) {
 	wantTxs(t, "after all", c.prepare())
 }
 
-// Accounts of one member have their turns, and those that a block did not reach
-// are the first in the next.
+// A member's accounts take turns, and those that one block omitted come first in the next.
 func TestAccountsTakeTurns(t *testing.T) {
 	c := small(t, customers("alice", 100)...)
 	c.flood("alice", 100, 0, 2)
@@ -112,8 +109,8 @@ func TestAccountsTakeTurns(t *testing.T) {
 	}
 }
 
-// When everything fits it stands in order of arrival, but each sender's by nonce.
-func TestEverythingFitsInOrder(t *testing.T) {
+// If all transactions fit, they are ordered by arrival, and each sender's by nonce.
+func TestBlockKeepsArrivalOrderIfAllTransactionsFit(t *testing.T) {
 	c := newBanks(t, Options{}, "alice 0", "bob 0", "free 0")
 	pay := func(from string, nonce uint64) []byte { return c.pay(from, nonce, "bob", 1) }
 	for _, raw := range [][]byte{
@@ -125,8 +122,7 @@ func TestEverythingFitsInOrder(t *testing.T) {
 		pay("free 0", 0), pay("alice 0", 0), pay("alice 0", 1), pay("bob 0", 0), pay("alice 0", 2), pay("free 0", 1))
 }
 
-// tableTx is a transaction of a size and number of signatures, of the only
-// account of a member.
+// tableTx returns a transaction from a member's only account, with the given size and number of signatures.
 func tableTx(member byte, nonce uint64, size, signatures int) *ledger.Tx {
 	return &ledger.Tx{
 		Hash: crypto.Keccak256([]byte{member, byte(nonce)}), Raw: make([]byte, size),
@@ -135,9 +131,9 @@ func tableTx(member byte, nonce uint64, size, signatures int) *ledger.Tx {
 	}
 }
 
-// The share is of what a block is short of: many signatures weigh what they
-// keep others from, though they are few bytes, and so do large transactions.
-func TestShareIsByWeight(t *testing.T) {
+// Shares are measured by the scarcest block resource, so a small transaction with many signatures weighs as much as a
+// large one.
+func TestMembersShareABlockByWeight(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64
@@ -152,14 +148,14 @@ func TestShareIsByWeight(t *testing.T) {
 	for _, e := range p.candidates(&params, params.MaxBlockBytes, params.MaxBlockSignatures) {
 		count[e.tx.Sender[0]]++
 	}
-	// The weights are 4, 1 and 2 signatures' worth; 64 signatures are to be had.
+	// The transactions weigh 4, 1 and 2 signatures, and a block holds 64 signatures.
 	if fmt.Sprint(count) != "map[1:6 2:25 3:13]" && fmt.Sprint(count) != "map[1:7 2:24 3:12]" {
 		t.Errorf("listed of each member: %v", count)
 	}
 }
 
-// Within a member too: an account with large transactions has fewer.
-func TestTurnsAreByWeight(t *testing.T) {
+// Within a member, an account with larger transactions gets fewer of them included.
+func TestAccountsTakeTurnsByWeight(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64
@@ -178,9 +174,8 @@ func TestTurnsAreByWeight(t *testing.T) {
 	}
 }
 
-// What is listed is all that waits, each once, if there is room, and a walk
-// leaves the table as it was.
-func TestCandidatesAreAll(t *testing.T) {
+// Given enough capacity, each pending transaction is listed once. Listing does not change the table.
+func TestCandidatesListEveryPendingTransaction(t *testing.T) {
 	p := newPendingTable(roomy(1000), newBlockPacer(0))
 	params := ledger.DefaultParams()
 	for n := range uint64(50) {

@@ -22,7 +22,7 @@ import (
 
 var ctx = context.Background()
 
-// hang is when a test gives up what never ends. Nothing but a failure takes so long.
+// hang is the timeout for waits in tests. Only a failing test reaches it.
 const hang = 5 * time.Minute
 
 // key is the key of a person called name.
@@ -39,7 +39,7 @@ func key(name string) *crypto.PrivateKey {
 	return k
 }
 
-// keys are those made so far: to make one costs more than to sign with it.
+// keys caches generated keys, because generating one costs more than signing with it.
 var keys sync.Map
 
 func address(name string) crypto.Address { return key(name).Address() }
@@ -129,7 +129,7 @@ func openChain(t testing.TB, dir string, o Options) *chain {
 	return c
 }
 
-// in is the same chain, failing another test.
+// in returns the same chain, reporting failures to t.
 func (c *chain) in(t testing.TB) *chain {
 	other := *c
 	other.t = t
@@ -255,7 +255,7 @@ func wantCode(t testing.TB, what string, v Admission, want ledger.Code) {
 	}
 }
 
-// propose makes a block of these transactions, as if they waited.
+// propose builds a proposal from the given transactions, as if they were pending.
 func (c *chain) propose(maxBytes int64, raws ...[]byte) [][]byte {
 	c.t.Helper()
 	now := c.latest.Load()
@@ -276,7 +276,7 @@ func (c *chain) propose(maxBytes int64, raws ...[]byte) [][]byte {
 	return got
 }
 
-// prepare asks for a block of what waits.
+// prepare builds a proposal from the pending transactions.
 func (c *chain) prepare() [][]byte {
 	c.t.Helper()
 	res, err := c.PrepareProposal(ctx, &abci.RequestPrepareProposal{

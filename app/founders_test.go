@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// founded makes members of alice and bob, validators, and of carol, who is none.
+// founded makes alice, bob and carol members. Only alice and bob are validators.
 func founded(g *ledger.Genesis) {
 	for i, name := range []string{"alice", "bob", "carol"} {
 		g.Accounts[i].Member = address(name)
@@ -29,15 +29,14 @@ func validator(key byte, power int64) abci.ValidatorUpdate {
 	return abci.UpdateValidator(append([]byte{key}, make([]byte, 31)...), power, ed25519.KeyType)
 }
 
-// TestFoundingValidators: InitChain answers with the members' consensus keys
-// and powers, and takes no other.
+// InitChain returns the members' consensus keys and powers, and rejects any other validator set.
 func TestFoundingValidators(t *testing.T) {
 	alice, bob := validator(1, ledger.MinFoundingPower), validator(2, ledger.MinFoundingPower+1)
 	c := openChain(t, t.TempDir(), Options{})
 	for _, tc := range []struct {
 		name   string
 		listed []abci.ValidatorUpdate
-		want   string // of the error
+		want   string // expected error text
 	}{
 		{"none listed", nil, ""},
 		{"the same", []abci.ValidatorUpdate{alice, bob}, ""},
@@ -67,7 +66,7 @@ func TestFoundingValidators(t *testing.T) {
 	}
 }
 
-// TestValidatorsWithoutMembers: the document's own are kept.
+// Without members, the validators in the genesis document are kept.
 func TestValidatorsWithoutMembers(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{})
 	req := initRequest(genesisDoc(everybody, nil))

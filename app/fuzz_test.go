@@ -20,8 +20,8 @@ func seeds(f *fuzztest.F, c *chain) {
 	}
 }
 
-// FuzzAdmit: no bytes make admission panic or fail, from whomever they come,
-// and nothing waits that was not admitted.
+// FuzzAdmit checks that no input from a client or peer makes admission panic or fail, and that only admitted
+// transactions become pending.
 func FuzzAdmit(tf *testing.F) {
 	f := fuzztest.New(tf)
 	c := newChain(f, Options{}, nil)
@@ -43,7 +43,7 @@ func FuzzAdmit(tf *testing.F) {
 	})
 }
 
-// clear forgets everything that waits.
+// clear removes all pending transactions.
 func (c *chain) clear() {
 	c.pending.mu.Lock()
 	defer c.pending.mu.Unlock()
@@ -52,8 +52,8 @@ func (c *chain) clear() {
 	}
 }
 
-// FuzzProcessProposal: no bytes make the judgement of a block panic or fail,
-// and a block that is accepted executes to results that all spend a nonce.
+// FuzzProcessProposal checks that no input makes block validation panic or fail, and that every transaction of an
+// accepted block spends a nonce.
 func FuzzProcessProposal(tf *testing.F) {
 	f := fuzztest.New(tf)
 	c := newChain(f, Options{}, nil)
@@ -78,7 +78,7 @@ func FuzzProcessProposal(tf *testing.F) {
 			}
 		}
 		c.mu.Lock()
-		c.drop() // the next input stands on the same state
+		c.drop() // the next input starts from the same state
 		c.mu.Unlock()
 	})
 }

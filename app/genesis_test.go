@@ -61,8 +61,8 @@ func TestInitChainIsIdempotentAndPersistsNothing(t *testing.T) {
 	}
 }
 
-// What block 1 takes to zero is in neither the table nor the root.
-func TestBlockOneDeletesWhatGenesisMade(t *testing.T) {
+// A genesis balance that block 1 reduces to zero is removed from both the table and the root.
+func TestBlockOneDeletesEmptiedGenesisBalances(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block(c.pay("alice", 0, "bob", funds))
 	raw, err := c.store.Latest().Get(ledger.KeyBalance(address("alice"), c.Network().Settlement))
@@ -127,7 +127,7 @@ func TestInitChainRefuses(t *testing.T) {
 	c.initChain(genesisDoc(everybody, nil))
 }
 
-// Where the document leaves the version out, the application sets it.
+// If the genesis document omits the version, the application sets it.
 func TestInitChainSetsTheVersion(t *testing.T) {
 	for _, version := range []*cmtproto.VersionParams{nil, {}} {
 		c := openChain(t, t.TempDir(), Options{})
@@ -171,7 +171,7 @@ func TestInitChainRejectsAnUnsupportedVersion(t *testing.T) {
 	}
 }
 
-// Before InitChain nothing can be judged, and nothing fails.
+// Before InitChain, requests are rejected without stopping the application.
 func TestBeforeGenesis(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{})
 	if _, err := c.Admit([]byte{0x54}); !errors.Is(err, ErrNotReady) {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// After a block that changed the state a proposer with nothing to propose waits for a first
-// transaction, and with one for a second; after any other it does not.
+// After a block that changed the state, a proposer briefly waits for up to two transactions. After other blocks it does
+// not wait.
 func TestLinger(t *testing.T) {
 	c := newChain(t, Options{Linger: time.Hour}, nil)
 	c.block(c.pay("bob", 0, "alice", 1))
@@ -29,8 +29,7 @@ func TestLinger(t *testing.T) {
 	wantTxs(t, "after an empty block", c.prepare())
 }
 
-// Where no second transaction ever comes, a proposer soon waits for none; and when one comes,
-// it waits again.
+// A proposer soon stops waiting if a second transaction never arrives, and resumes waiting once one does.
 func TestLingerBackoff(t *testing.T) {
 	waits := func(p *lingerPolicy, proposals int, came bool) (n int) {
 		for range proposals {

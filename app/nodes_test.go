@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// membersOf makes everybody a member with a validator of a power, and a node.
+// membersOf makes each person a member with a node and a validator of the given power.
 func membersOf(powers ...uint64) func(*ledger.Genesis) {
 	return func(g *ledger.Genesis) {
 		for i, power := range powers {
@@ -27,7 +27,7 @@ func (c *chain) govern(by string, nonce uint64, op ledger.Operation) []byte {
 	return c.sign(ledger.Body{Sender: address(by), Nonce: ledger.Nonce(nonce), Op: op}, ledger.SchemeBodyHash, by)
 }
 
-// pass has bob propose actions as number 1, and carol and dave agree.
+// pass has bob submit the actions as proposal 1, and carol and dave approve it.
 func (c *chain) pass(actions ...ledger.Action) {
 	c.t.Helper()
 	vote := &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}
@@ -41,10 +41,9 @@ func (c *chain) pass(actions ...ledger.Action) {
 	}
 }
 
-// TestNodesUntilVotesAreGone: a member that leaves with much of the power stays
-// connected for as long as blocks need its votes, which is one block longer than
-// it has power. Cut off before, it would end the chain.
-func TestNodesUntilVotesAreGone(t *testing.T) {
+// A departing member stays connected while blocks need its votes, which is one block longer than it has power.
+// Disconnecting a powerful member earlier would halt the chain.
+func TestDepartingMemberStaysConnectedWhileItVotes(t *testing.T) {
 	alice := address("alice")
 	for name, c := range map[string]struct {
 		leave    ledger.Action
@@ -88,7 +87,7 @@ func TestNodesUntilVotesAreGone(t *testing.T) {
 	}
 }
 
-// accuse makes a block, with evidence against a validator or without.
+// accuse commits a block, which has evidence against the validator if guilty is set.
 func (c *chain) accuse(guilty bool, key ledger.ConsensusKey) {
 	c.t.Helper()
 	p, validator := c.proposal(), key.Address()
@@ -106,9 +105,8 @@ func (c *chain) accuse(guilty bool, key ledger.ConsensusKey) {
 	c.commit()
 }
 
-// TestMembersJudgeAgain: a block in which members propose and powers move leaves
-// what waits alone; one that suspends a member drops what its accounts sent.
-func TestMembersJudgeAgain(t *testing.T) {
+// Proposals and power changes cause no rechecks. Suspending a member drops its accounts' pending transactions.
+func TestSuspensionDropsAMembersPendingTransactions(t *testing.T) {
 	const million = ledger.MinFoundingPower
 	c := newChain(t, Options{}, membersOf(million, million, million, million))
 	c.block()

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// pendingNow lists what waits, in order of arrival.
+// pendingNow lists the pending transactions in order of arrival.
 func (c *chain) pendingNow() (raws [][]byte) {
 	c.WaitingAfter(0, func(w Waiting) bool {
 		raws = append(raws, w.Tx.Raw)
@@ -20,9 +20,9 @@ func (c *chain) pendingNow() (raws [][]byte) {
 	return raws
 }
 
-// A commit lets go what can stand in no block any more, and nothing else: what
-// would be refused stays, so that its sender gets a receipt.
-func TestCommitDropsTheDead(t *testing.T) {
+// A commit drops only transactions that no block can include. One that would be refused stays pending, so that its
+// sender gets a receipt.
+func TestCommitDropsOnlyUnincludableTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	short := c.transfer("bob", 0, "carol", 5)
@@ -45,9 +45,8 @@ func TestCommitDropsTheDead(t *testing.T) {
 	wantCode(t, "the nonce of the expired one", c.check(c.pay("bob", 0, "carol", 7)), ledger.Applied)
 }
 
-// What stood in a block and was not includable there waits no more, and may
-// come again.
-func TestFailedInABlockMayComeAgain(t *testing.T) {
+// A transaction that was not includable in its block leaves the mempool, and can be resubmitted.
+func TestUnincludableTransactionCanBeResubmitted(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	raw := c.pay("alice", 1500, "bob", 1)
@@ -59,8 +58,7 @@ func TestFailedInABlockMayComeAgain(t *testing.T) {
 	wantTxs(t, "waits", c.pendingNow(), raw)
 }
 
-// A nonce that falls out of its account's window takes what waits for it along.
-func TestCommitDropsWhatFallsOutOfTheWindow(t *testing.T) {
+func TestCommitDropsTransactionsBelowTheNonceWindow(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	low, high := c.pay("alice", 0, "bob", 1), c.pay("alice", 100, "bob", 1)
@@ -77,10 +75,9 @@ func TestCommitDropsWhatFallsOutOfTheWindow(t *testing.T) {
 	wantTxs(t, "both fell out", c.pendingNow())
 }
 
-// The changes of a block lead to those that must be judged again: what waits
-// of an account that may act otherwise than before, and what needs others'
-// signatures; after other parameters all; after a mere payment none.
-func TestSuspects(t *testing.T) {
+// A change to an account's permissions rechecks its transactions and those that need co-signers. A parameter change
+// rechecks all transactions, and a plain payment rechecks none.
+func TestStateChangesSelectTransactionsToRecheck(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	delivery := c.sign(c.delivery(0), ledger.SchemeBodyHash, "alice", "bob")
@@ -120,7 +117,7 @@ func TestSuspects(t *testing.T) {
 	}
 }
 
-// changed is a change of somebody's account.
+// changed returns a state change that modifies the named account.
 func (c *chain) changed(name string, change func(*ledger.Account)) ledger.Change {
 	c.t.Helper()
 	a := c.account(name)
@@ -132,9 +129,9 @@ func (c *chain) changed(name string, change func(*ledger.Account)) ledger.Change
 	return ledger.Change{Key: ledger.KeyAccount(address(name)), Value: value}
 }
 
-// What an own block could not hold is judged again after it, whatever the
-// reason: nothing that is dead stays because nobody thought of its cause.
-func TestDoubted(t *testing.T) {
+// A transaction that this node's proposal could not include is rechecked after the commit, so that even an unforeseen
+// cause cannot leave it pending permanently.
+func TestTransactionSkippedByAProposalIsRechecked(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	now := c.latest.Load()
@@ -150,7 +147,7 @@ func TestDoubted(t *testing.T) {
 	}
 }
 
-// Both bounds hold, and what leaves makes room.
+// The count and byte limits both apply, and removed transactions free capacity.
 func TestPendingIsBounded(t *testing.T) {
 	for name, o := range map[string]Options{"number": {PendingTxs: 2}, "bytes": {PendingBytes: 5000}} {
 		c := newChain(t, o, nil)
@@ -175,8 +172,8 @@ func TestPendingIsBounded(t *testing.T) {
 	wantCode(t, "one too large", c.check(c.pay("alice", 0, "bob", 1)), ledger.CodeTooLarge)
 }
 
-// What was judged on a state that a commit has replaced is not let in.
-func TestAddRefusesStaleJudgements(t *testing.T) {
+// A transaction is not added if a commit has replaced the state on which it was validated.
+func TestAddRefusesStaleValidation(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	tx := c.Decode(c.pay("alice", 0, "bob", 1))
@@ -187,13 +184,13 @@ func TestAddRefusesStaleJudgements(t *testing.T) {
 	}
 }
 
-// roomy are limits without quotas.
+// roomy returns limits without account or member quotas.
 func roomy(txs int) pendingLimits {
 	all := bound{txs, 16 << 20}
 	return pendingLimits{all, all, all}
 }
 
-// numberedTx is a transaction with nothing but what the table looks at.
+// numberedTx returns a transaction with only the fields that the pending table reads.
 func numberedTx(sender byte, nonce uint64, until uint64) *ledger.Tx {
 	return &ledger.Tx{
 		Hash: crypto.Keccak256([]byte{sender, byte(nonce), byte(until)}), Raw: make([]byte, 10),
@@ -201,9 +198,8 @@ func numberedTx(sender byte, nonce uint64, until uint64) *ledger.Tx {
 	}
 }
 
-// The table and a list without any index agree, whatever happens to them, and
-// nothing is left behind of what is gone.
-func TestPendingTableIsAList(t *testing.T) {
+// The table matches a plain list under random operations, and keeps no trace of removed transactions.
+func TestPendingTableMatchesAListModel(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		p := newPendingTable(roomy(1000), newBlockPacer(0))
 		var list []*ledger.Tx
@@ -269,7 +265,7 @@ func TestPendingTableIsAList(t *testing.T) {
 	})
 }
 
-// has reports whether tx was just added to what list has.
+// has reports whether tx was newly added, given the earlier transactions in list.
 func (p *pendingTable) has(tx *ledger.Tx, list []*ledger.Tx) bool {
 	for _, x := range list {
 		if x.Sender == tx.Sender && x.Nonce == tx.Nonce {
@@ -279,9 +275,8 @@ func (p *pendingTable) has(tx *ledger.Tx, list []*ledger.Tx) bool {
 	return p.get(tx.Hash) == tx
 }
 
-// A reader that goes on from where it stopped sees everything that waits once,
-// however much has gone meanwhile.
-func TestAfterGoesOn(t *testing.T) {
+// A reader that resumes from its cursor sees each pending transaction once, however many were removed in between.
+func TestPendingCursorSurvivesRemovals(t *testing.T) {
 	p := newPendingTable(roomy(10_000), newBlockPacer(0))
 	var seq uint64
 	seen := 0
@@ -304,7 +299,7 @@ func TestAfterGoesOn(t *testing.T) {
 	}
 }
 
-// memberBytes is a member as an account's record has it.
+// memberBytes encodes a member's address as in an account record.
 func memberBytes(m crypto.Address) []byte {
 	if m.IsZero() {
 		return nil

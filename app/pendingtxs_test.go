@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// waiting lists everything that waits.
+// waiting lists the pending transactions, optionally of one sender.
 func (c *chain) waiting(sender *crypto.Address) []PendingTx {
 	c.t.Helper()
 	list, all, err := c.PendingTxs(sender, 0, 1<<20)
@@ -19,7 +19,7 @@ func (c *chain) waiting(sender *crypto.Address) []PendingTx {
 	return list
 }
 
-// prospectsOf counts the prospects.
+// prospectsOf counts the transactions by wait reason.
 func prospectsOf(list []PendingTx) map[WaitReason]int {
 	count := map[WaitReason]int{}
 	for _, o := range list {
@@ -28,16 +28,16 @@ func prospectsOf(list []PendingTx) map[WaitReason]int {
 	return count
 }
 
-// forgetReasons lets the turns be worked out anew.
+// forgetReasons discards the cached wait reasons.
 func (c *chain) forgetReasons() {
 	c.pending.mu.Lock()
 	c.pending.reasons = nil
 	c.pending.mu.Unlock()
 }
 
-// Where everything fits a block, everything has its turn in the next one; and who
-// is asked about alone is listed alone, in the order of arrival.
-func TestAFewHaveTheirTurnNext(t *testing.T) {
+// If all pending transactions fit, all are reported for the next block. A query by sender lists only that sender's, in
+// order of arrival.
+func TestSmallBacklogIsReportedForTheNextBlock(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	if list, all, err := c.PendingTxs(nil, 0, 10); len(list) != 0 || all != 0 || err != nil {
 		t.Errorf("before anything waits: %v, %d, %v", list, all, err)
@@ -70,9 +70,8 @@ func TestAFewHaveTheirTurnNext(t *testing.T) {
 	}
 }
 
-// Where more waits than fits a block, exactly what is said to have its turn in the
-// next block stands in the block that this node then makes.
-func TestWhoHasTheTurnStandsInTheBlock(t *testing.T) {
+// With a backlog, this node's next proposal has exactly the transactions that were reported for the next block.
+func TestWaitReasonsPredictTheNextBlock(t *testing.T) {
 	c := small(t, append(customers("alice", 4), "bob 0", "carol 0")...)
 	c.flood("alice", 4, 0, 40)
 	late := c.pay("bob 0", 0, "bob", 1)
@@ -99,13 +98,13 @@ func TestWhoHasTheTurnStandsInTheBlock(t *testing.T) {
 	}
 }
 
-// Turns are worked out now and then only; what came since says so, until they are.
-func TestTurnsAreNotWorkedOutForEveryCaller(t *testing.T) {
+// Wait reasons are recomputed only periodically. Until then, later transactions are reported as new arrivals.
+func TestWaitReasonsAreCached(t *testing.T) {
 	c := small(t, append(customers("alice", 4), "bob 0")...)
 	c.flood("alice", 4, 0, 40)
 	c.waiting(nil)
 	c.pending.mu.Lock()
-	c.pending.reasons.at = time.Now().Add(time.Hour) // as if just now
+	c.pending.reasons.at = time.Now().Add(time.Hour) // keeps the cache fresh
 	c.pending.mu.Unlock()
 	wantCode(t, "late", c.check(c.pay("bob 0", 0, "bob", 1)), ledger.Applied)
 	if n := prospectsOf(c.waiting(nil)); n[WaitsNew] != 1 || n[WaitsForNextBlock] != ledger.MaxSignatures {
@@ -124,8 +123,8 @@ func TestTurnsAreNotWorkedOutForEveryCaller(t *testing.T) {
 	}
 }
 
-// What could not stand in this node's block waits to be rechecked until the next commit.
-func TestWhatCannotStandIsDoubted(t *testing.T) {
+// A transaction that this node's proposal could not include is reported as awaiting a recheck until the next commit.
+func TestSkippedTransactionIsReportedAsAwaitingRecheck(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	raw := c.pay("alice", 0, "bob", 1)
@@ -140,8 +139,8 @@ func TestWhatCannotStandIsDoubted(t *testing.T) {
 	}
 }
 
-// While blocks are paced, what would fit an unpaced one is said to wait for that.
-func TestPacedIsSaid(t *testing.T) {
+// A transaction that would fit only in an unpaced block is reported as delayed by pacing.
+func TestPacingIsReportedAsAWaitReason(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64
@@ -151,7 +150,7 @@ func TestPacedIsSaid(t *testing.T) {
 	for n := range uint64(100) {
 		p.add(tableTx(1, n, 100, 1), crypto.Address{1}, 0, "")
 	}
-	look := p.computeWaitReasons(&params, 20_000, time.Now()) // of 1000 each
+	look := p.computeWaitReasons(&params, 20_000, time.Now()) // each transaction weighs 1000
 	count := map[WaitReason]int{}
 	for seq := uint64(1); seq <= 101; seq++ {
 		count[look.reason(seq)]++
@@ -165,8 +164,7 @@ func TestPacedIsSaid(t *testing.T) {
 	}
 }
 
-// A paced block is foreseen as it comes.
-func TestPacedBlocksAreForeseen(t *testing.T) {
+func TestWaitReasonsPredictAPacedBlock(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	c.initChain(banks(nil, append(customers("alice", 40), "bob 0")...))
 	c.block()

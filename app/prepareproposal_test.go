@@ -22,7 +22,7 @@ func wantTxs(t testing.TB, what string, got [][]byte, want ...[]byte) {
 	}
 }
 
-// Senders keep their places; within them nonces ascend.
+// Senders keep their positions in the block, and each sender's nonces ascend.
 func TestPrepareProposalOrder(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -46,7 +46,7 @@ func TestPrepareProposalFilters(t *testing.T) {
 	}
 }
 
-// What CometBFT allows in bytes is kept as CometBFT counts it.
+// A proposal respects CometBFT's byte limit, measured as CometBFT measures it.
 func TestPrepareProposalMaxTxBytes(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -68,8 +68,8 @@ func TestPrepareProposalMaxTxBytes(t *testing.T) {
 	}
 }
 
-// New accounts over the block's cap are left for the next block; what exceeds
-// it alone is refused in any block and may stand.
+// Transactions beyond the block's cap on new accounts wait for the next block. One that exceeds the cap alone would be
+// refused in any block, so it may be included.
 func TestPrepareProposalNewAccounts(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxNewAccounts = 2 })
 	c.block()
@@ -97,7 +97,7 @@ func TestPrepareProposalNewAccounts(t *testing.T) {
 	}
 }
 
-// A pool far larger than a block fills one, and the rest keeps its place.
+// A mempool far larger than a block fills the block in order.
 func TestPrepareProposalLongPool(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxBlockSignatures = ledger.MaxSignatures })
 	c.block()
@@ -112,9 +112,9 @@ func TestPrepareProposalLongPool(t *testing.T) {
 	wantTxs(t, "the next", c.prepare(), pool[len(got):2*len(got)]...)
 }
 
-// Whatever waits in the pool, what is proposed is accepted, by the proposer and
-// by a node that saw none of it before, and nothing in it fails to stand.
-func TestProposedIsAccepted(t *testing.T) {
+// For any mempool contents, both the proposer and a fresh node accept the proposal, and all its transactions are
+// includable.
+func TestPreparedProposalIsAlwaysAccepted(t *testing.T) {
 	mine := newChain(t, Options{}, func(g *ledger.Genesis) {
 		g.Params.MaxBlockSignatures, g.Params.MaxNewAccounts = ledger.MaxSignatures, 3
 	})

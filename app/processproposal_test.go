@@ -86,8 +86,8 @@ func hostile(c *chain) []struct {
 	}
 }
 
-// Every one of these blocks is rejected, in front of, behind and without good
-// transactions; the log says which transaction and why; no nonce is spent.
+// Hostile transactions get a block rejected, whether they precede valid ones, follow them or are alone. The log names
+// the transaction and the reason, and no nonce is spent.
 func TestProcessProposalRejects(t *testing.T) {
 	var log bytes.Buffer
 	c := newChain(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, nil)
@@ -107,7 +107,7 @@ func TestProcessProposalRejects(t *testing.T) {
 			}
 		})
 	}
-	c.block(good...) // the chain goes on
+	c.block(good...) // the chain continues
 	for _, name := range []string{"alice", "carol"} {
 		if next := c.account(name).Window.Next; next != 0 {
 			t.Errorf("%s spent nonces up to %d", name, next)
@@ -118,8 +118,7 @@ func TestProcessProposalRejects(t *testing.T) {
 	}
 }
 
-// Were such a block decided all the same, its bad transactions would change
-// nothing and spend nothing.
+// If a hostile block is decided anyway, its invalid transactions change no state and spend no nonce.
 func TestFinalizeBlockSurvivesHostileTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block(c.pay("dave", 0, "bob", 1))
@@ -149,7 +148,7 @@ func TestProcessProposalAccepts(t *testing.T) {
 		c.pay("alice", 7, "bob", 1), c.pay("alice", 2, "bob", 1),
 		c.sign(c.delivery(0), ledger.SchemeBodyHash, "alice", "bob"),
 		c.sign(joint, ledger.SchemeTypedData, "alice", "bob"),
-		c.pay("carol", 0, "bob", 2*funds), // refused, which is the sender's own affair
+		c.pay("carol", 0, "bob", 2*funds), // refused, which does not invalidate the block
 	}
 	p := c.proposal(txs...)
 	if !c.accepts(p) {
@@ -196,7 +195,7 @@ func TestProcessProposalHeightAndTime(t *testing.T) {
 	}
 }
 
-// Caps of a block: what fits exactly is accepted, one more is rejected.
+// A block exactly at a cap is accepted, and one above it is rejected.
 func TestProcessProposalCaps(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) {
 		g.Params.MaxBlockSignatures = ledger.MaxSignatures
@@ -238,7 +237,7 @@ func TestProcessProposalCountsSignaturesFirst(t *testing.T) {
 	}
 }
 
-// A proposer cannot spend others' nonces by filling a block with newcomers.
+// A proposer cannot spend other senders' nonces by exceeding the block's cap on new accounts.
 func TestProcessProposalNewAccounts(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxNewAccounts = 1 })
 	c.block()
@@ -251,8 +250,7 @@ func TestProcessProposalNewAccounts(t *testing.T) {
 	}
 }
 
-// A dishonest proposer of ours proposes what it likes and accepts it, and
-// judges the blocks of others like anybody.
+// With the Propose option, a node proposes and accepts arbitrary blocks, but validates other nodes' blocks normally.
 func TestProposeOption(t *testing.T) {
 	mine := crypto.Keccak256([]byte("my address"))
 	bad := [][]byte{{1, 2, 3}}

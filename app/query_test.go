@@ -24,8 +24,8 @@ func (c *chain) ask(req *abci.RequestQuery) *abci.ResponseQuery {
 	return res
 }
 
-// A proof at height H holds against the root that FinalizeBlock of H answered,
-// which is the AppHash of header H+1; by our verifier and by ics23's alone.
+// A proof at height H verifies against the root from FinalizeBlock of H, which is the AppHash of header H+1. Both our
+// verifier and ics23 accept it.
 func TestQueryProofs(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	roots := map[int64][]byte{}
@@ -72,7 +72,7 @@ func verifyICS23(root, key, value []byte, proof *ics23.CommitmentProof) bool {
 	return ics23.VerifyMembership(ics23.SmtSpec, root, proof, key, value)
 }
 
-// The three ways to name a key, and which height 0 is.
+// A query can name a key in three ways, and height 0 selects the latest available height.
 func TestQueryPathsAndHeights(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()

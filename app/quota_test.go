@@ -14,9 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// banks is a network of the members alice, bob and carol, each with customers:
-// "alice 0", "alice 1", … are accounts of alice. Accounts named after nobody are
-// of no member.
+// banks returns a genesis document with the members alice, bob and carol. A customer named "alice 0" belongs to alice.
+// A customer that is not named after a member has no member.
 func banks(change func(*ledger.Genesis), customers ...string) []byte {
 	return genesisDoc(append(append([]string{}, everybody...), customers...), func(g *ledger.Genesis) {
 		founded(g)
@@ -33,7 +32,7 @@ func banks(change func(*ledger.Genesis), customers ...string) []byte {
 	})
 }
 
-// newBanks is such a network after block 1.
+// newBanks returns a chain with the genesis of banks, after block 1.
 func newBanks(t testing.TB, o Options, customers ...string) *chain {
 	t.Helper()
 	c := openChain(t, t.TempDir(), o)
@@ -42,7 +41,7 @@ func newBanks(t testing.TB, o Options, customers ...string) *chain {
 	return c
 }
 
-// customers are n accounts named after a member, or after nobody.
+// customers returns n account names with the given prefix.
 func customers(of string, n int) (names []string) {
 	for i := range n {
 		names = append(names, fmt.Sprint(of, " ", i))
@@ -50,8 +49,7 @@ func customers(of string, n int) (names []string) {
 	return names
 }
 
-// wantQuota offers raw as a client and as a peer, and fails the test unless
-// both are told of the quota.
+// wantQuota offers raw as a client and as a peer, and checks that both get the quota error.
 func (c *chain) wantQuota(what string, raw []byte, want error) {
 	c.t.Helper()
 	if _, err := c.Admit(raw); !errors.Is(err, want) {
@@ -62,8 +60,8 @@ func (c *chain) wantQuota(what string, raw []byte, want error) {
 	}
 }
 
-// An account has so much waiting and no more, in number and in bytes; others
-// are not concerned, and a block gives back what it took.
+// An account's pending transactions are limited in number and bytes. Other accounts are unaffected, and a commit frees
+// the quota.
 func TestAccountQuota(t *testing.T) {
 	for name, o := range map[string]Options{"number": {AccountTxs: 2}, "bytes": {AccountBytes: 5000, MaxTxBytes: 400}} {
 		c := newChain(t, o, nil)
@@ -81,8 +79,7 @@ func TestAccountQuota(t *testing.T) {
 	}
 }
 
-// All accounts of a member together have so much waiting and no more, and on a
-// network with members so have all accounts of none.
+// A member's accounts share one quota. On a network with members, the accounts without a member share one too.
 func TestMemberQuota(t *testing.T) {
 	for name, o := range map[string]Options{"number": {MemberTxs: 2}, "bytes": {MemberBytes: 5000, MaxTxBytes: 400}} {
 		c := newBanks(t, o, "alice 0", "alice 1", "bob 0", "free 0", "free 1", "free 2")
@@ -102,8 +99,8 @@ func TestMemberQuota(t *testing.T) {
 	}
 }
 
-// Whatever way a transaction goes, its place in the quotas is free again.
-func TestQuotasAreGivenBack(t *testing.T) {
+// A transaction's quota is released however it leaves the mempool.
+func TestRemovedTransactionsReleaseTheirQuota(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	c := newBanks(t, Options{MemberTxs: 3, Metrics: registry}, "alice 0", "alice 1")
 	expiring := c.transfer("alice 0", 0, "bob", 1)
@@ -113,7 +110,7 @@ func TestQuotasAreGivenBack(t *testing.T) {
 	wantCode(t, "to be superseded", c.check(c.pay("alice 1", 0, "bob", 1)), ledger.Applied)
 	c.pending.add(hopeless, address("alice"), c.latest.Load().height, "")
 	c.wantQuota("a fourth", c.pay("alice", 0, "bob", 1), ErrMemberQuota)
-	wantTxs(t, "proposed", c.prepare(), c.pendingNow()[1]) // one has expired, and the hopeless one is to be rechecked
+	wantTxs(t, "proposed", c.prepare(), c.pendingNow()[1]) // one has expired, and the unincludable one awaits a recheck
 	c.block(c.pay("alice 1", 0, "bob", 2))
 	c.block()
 	if len(c.pending.groups) != 0 || c.pending.size() != 0 {
@@ -129,9 +126,8 @@ func TestQuotasAreGivenBack(t *testing.T) {
 	}
 }
 
-// However many members send without end, and of each however many accounts,
-// there is room for one more.
-func TestFloodsLeaveRoom(t *testing.T) {
+// However many members and accounts flood the mempool, capacity remains for another.
+func TestFloodsCannotFillTheMempool(t *testing.T) {
 	p := newPendingTable((&Options{PendingTxs: 9000, PendingBytes: 1 << 30, AccountTxs: 9000}).limits(), newBlockPacer(0))
 	fill := func(member, account byte) (n int) {
 		for p.place(member, account, n) == added {
@@ -170,7 +166,7 @@ func (p *pendingTable) place(member, account byte, n int) addition {
 	return what
 }
 
-// The quotas follow from the pool's bounds, and have room for any transaction.
+// The default quotas derive from the mempool's limits, and fit the largest transaction.
 func TestQuotaDefaults(t *testing.T) {
 	for name, tc := range map[string]struct {
 		o               Options
@@ -187,9 +183,8 @@ func TestQuotaDefaults(t *testing.T) {
 	}
 }
 
-// TestPendingBytes: what waits takes no more memory than it counts for, and not
-// much less where it is small, so that the bounds are true and not wasted. It
-// measures, so it runs beside no other test.
+// The memory estimate for pending transactions is an upper bound, and is close for small transactions. The test
+// measures the heap, so it must not run in parallel.
 func TestPendingBytes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("has thousands of transactions signed")
@@ -226,7 +221,7 @@ func TestPendingBytes(t *testing.T) {
 		for _, from := range names {
 			raws = append(raws, make(from))
 		}
-		for tries := 3; ; tries-- { // what other tests have left may come or go meanwhile
+		for tries := 3; ; tries-- { // leftovers of other tests can disturb the measurement
 			used, counted := c.waits(o.limits(), raws)
 			if used <= counted && 4*used >= counted {
 				break
@@ -239,8 +234,7 @@ func TestPendingBytes(t *testing.T) {
 	}
 }
 
-// waits lets transactions of alice's customers wait, and returns the memory in use
-// and what they count for.
+// waits adds pending transactions of alice's customers, and returns their actual and estimated memory.
 func (c *chain) waits(limits pendingLimits, raws [][]byte) (used, counted int64) {
 	c.t.Helper()
 	p := newPendingTable(limits, newBlockPacer(0))
@@ -260,17 +254,17 @@ func (c *chain) waits(limits pendingLimits, raws [][]byte) (used, counted int64)
 	return used, counted
 }
 
-// memory is what is in use.
+// memory returns the heap bytes in use.
 func memory() int64 {
 	runtime.GC()
-	runtime.GC() // what has a finalizer goes in the second
+	runtime.GC() // objects with finalizers need a second collection
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
 
-// What waits of an account goes with it to another member.
-func TestAccountsTakeTheirsAlong(t *testing.T) {
+// When an account moves to another member, its pending transactions count towards that member's quota.
+func TestQuotaUsageFollowsAnAccountToItsNewMember(t *testing.T) {
 	c := newBanks(t, Options{MemberTxs: 2}, "free 0", "free 1")
 	for _, from := range []string{"free 0", "free 1"} {
 		wantCode(t, from, c.check(c.pay(from, 0, "bob", 1)), ledger.Applied)
@@ -289,9 +283,8 @@ func TestAccountsTakeTheirsAlong(t *testing.T) {
 	c.wantQuota("of the member, too much", c.pay("carol", 1, "bob", 1), ErrMemberQuota)
 }
 
-// A release is counted once half of a quota is free that something was refused
-// above, and not without a refusal.
-func TestReliefs(t *testing.T) {
+// A release is counted when a quota that has rejected a transaction becomes half free.
+func TestQuotaReleaseIsCountedOnlyAfterARejection(t *testing.T) {
 	c := newBanks(t, Options{AccountTxs: 4, MemberTxs: 7}, "alice 0", "alice 1")
 	pay := func(from string, nonce uint64) []byte { return c.pay(from, nonce, "bob", 1) }
 	for n := range uint64(4) {
@@ -307,7 +300,7 @@ func TestReliefs(t *testing.T) {
 	c.wantQuota("account", pay("alice 1", 4), ErrAccountQuota)
 	wantCode(t, "new", c.check(pay("alice 0", 4)), ledger.Applied)
 	c.wantQuota("member", pay("alice 0", 5), ErrMemberQuota)
-	for i, want := range []uint64{0, 1, 1, 2} { // after two 2 of the account are left, after four 3 of the member
+	for i, want := range []uint64{0, 1, 1, 2} { // the account is down to 2 after two blocks, and the member to 3 after four
 		c.block([][]byte{pay("alice 1", 0), pay("alice 1", 1), pay("alice 1", 2), pay("alice 0", 2)}[i])
 		if n := c.QuotaReleases(); n != want {
 			t.Errorf("after block %d: %d releases, want %d", i, n, want)
@@ -315,9 +308,9 @@ func TestReliefs(t *testing.T) {
 	}
 }
 
-// Whatever comes, goes and moves, the quotas count what waits.
-func TestQuotasCount(t *testing.T) {
-	each := PendingBytes(10) // as long is a numberedTx
+// The counters stay correct under random additions, removals and changes of member.
+func TestQuotaCountersMatchPendingTransactions(t *testing.T) {
+	each := PendingBytes(10) // the size of a numberedTx
 	rapid.Check(t, func(r *rapid.T) {
 		p := newPendingTable((&Options{PendingTxs: 40, PendingBytes: 100 * each, AccountTxs: 4, AccountBytes: 6 * each, MemberTxs: 12, MemberBytes: 10 * each}).limits(), newBlockPacer(0))
 		p.hasMembers = true
@@ -344,7 +337,7 @@ func TestQuotasCount(t *testing.T) {
 	})
 }
 
-// checkQuotas counts anew what the table has counted.
+// checkQuotas recomputes the table's quota counters and compares them.
 func checkQuotas(r *rapid.T, p *pendingTable, members map[crypto.Address]crypto.Address) {
 	count := map[crypto.Address]int{}
 	for address, s := range p.senders {

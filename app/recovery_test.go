@@ -33,9 +33,8 @@ func stuffed(c *chain, sender string, n uint64) [][]byte {
 	return txs
 }
 
-// A block that cannot stand whoever signed it costs no recovery, whatever it
-// is stuffed with and wherever that stands.
-func TestHopelessProposalsCostNoRecovery(t *testing.T) {
+// A block that is invalid regardless of its signatures is rejected before any signer is recovered.
+func TestInvalidProposalsCostNoSignerRecovery(t *testing.T) {
 	for _, caps := range []uint64{ledger.DefaultParams().MaxBlockSignatures, 1_000_000} {
 		registry := prometheus.NewRegistry()
 		c := newChain(t, Options{Metrics: registry}, func(g *ledger.Genesis) { g.Params.MaxBlockSignatures = caps })
@@ -67,7 +66,7 @@ func TestHopelessProposalsCostNoRecovery(t *testing.T) {
 }
 
 // Signers are recovered once, at admission or with the first block.
-func TestRecoveredOnce(t *testing.T) {
+func TestSignersAreRecoveredOnce(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	c := newChain(t, Options{Metrics: registry}, nil)
 	c.block()
@@ -91,8 +90,8 @@ func TestRecoveredOnce(t *testing.T) {
 	}
 }
 
-// What is not includable is not remembered: it would push out what is.
-func TestOnlyIncludableIsRemembered(t *testing.T) {
+// Unincludable transactions are not cached, because they would evict useful entries.
+func TestOnlyIncludableTransactionsAreCached(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	hopeless := c.sign(c.transfer("alice", 0, "bob", 1), ledger.SchemeBodyHash, "bob")

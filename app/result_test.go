@@ -200,7 +200,7 @@ func upper(s string) string { return string(bytes.ToUpper([]byte(s))) }
 
 func last(r *abci.ExecTxResult) *abci.Event { return &r.Events[len(r.Events)-1] }
 
-// Any result survives the way to ABCI and back.
+// Every result is unchanged by conversion to ABCI and back.
 func TestResultRoundTrip(t *testing.T) {
 	text := rapid.StringMatching(`[ -~äß№]{0,12}`)
 	rapid.Check(t, func(t *rapid.T) {

@@ -9,12 +9,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// skipAt3 is what programs are told that go on without upgrading's upgrade.
+// skipAt3 is the setting that skips the upgrade which `upgrading` schedules.
 var skipAt3 = []ledger.Height{3}
 
-// TestUpgradeIsSkipped: a program that was told the height proposes a block without the
-// upgrade, votes for it, and returns to the version in force. One that was told nothing
-// makes the same of that block, once it is decided, and so does one that knows the rules.
+// A node configured to skip the height proposes and accepts a block without the upgrade, and keeps the current protocol
+// version. Once that block is decided, nodes without the setting and nodes that support the upgrade execute it
+// identically.
 func TestUpgradeIsSkipped(t *testing.T) {
 	both := []uint64{ledger.FirstProtocol, ledger.Protocol + 1}
 	told := upgrading(t, Options{SkipUpgrades: skipAt3})
@@ -61,7 +61,7 @@ func TestUpgradeIsSkipped(t *testing.T) {
 	told.reopen()
 }
 
-// TestSkipMarkIsDocumented: its bytes are part of the chain.
+// The skip marker's bytes are part of the chain, so FORMATS.md must specify them.
 func TestSkipMarkIsDocumented(t *testing.T) {
 	formats, err := os.ReadFile("../docs/FORMATS.md")
 	if err != nil || !strings.Contains(string(formats), "\n    "+string(SkipMark)+"\n") || len(SkipMark) != 49 {
@@ -69,9 +69,8 @@ func TestSkipMarkIsDocumented(t *testing.T) {
 	}
 }
 
-// TestVotesOnSkipping: who goes on without an upgrade and who goes on with it vote for
-// none of each other's blocks.
-func TestVotesOnSkipping(t *testing.T) {
+// Nodes that skip an upgrade and nodes that apply it reject each other's proposals.
+func TestSkippingAndUpgradingNodesRejectEachOther(t *testing.T) {
 	both := []uint64{ledger.FirstProtocol, ledger.Protocol + 1}
 	for _, v := range []struct {
 		who             string
@@ -100,9 +99,9 @@ func TestVotesOnSkipping(t *testing.T) {
 	}
 }
 
-// TestOthersDidNotSkip: a program that was to go on without an upgrade, and does not know
-// the rules with which the others went on, runs none of their blocks and says so.
-func TestOthersDidNotSkip(t *testing.T) {
+// If the other validators apply an unsupported upgrade that this node was configured to skip, it refuses their blocks
+// with an error.
+func TestSkippingNodeHaltsIfTheOthersUpgrade(t *testing.T) {
 	c := upgrading(t, Options{SkipUpgrades: skipAt3})
 	c.block()
 	if err := c.Outdated(); err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// upgrading is a chain of four members, of which all but alice have just agreed,
-// in block 1, on rules that no program knows, from block 3 on: with the least notice there is.
+// upgrading returns a chain of four members. In block 1, all except alice approved an unsupported protocol version for
+// block 3, which is the minimum notice.
 func upgrading(t *testing.T, o Options) *chain {
 	t.Helper()
 	const million = ledger.MinFoundingPower
@@ -24,9 +24,8 @@ func upgrading(t *testing.T, o Options) *chain {
 	return c
 }
 
-// TestVersionIsAnnounced: CometBFT is told of the version exactly one block
-// before, whether that block was executed early or late, and not where the
-// upgrade is cancelled in that very block.
+// CometBFT gets the new version exactly one block ahead, after early or late execution, unless that block cancels the
+// upgrade.
 func TestVersionIsAnnounced(t *testing.T) {
 	both := Options{Protocols: []uint64{ledger.FirstProtocol, ledger.Protocol + 1}}
 	for _, early := range []bool{true, false} {
@@ -66,10 +65,9 @@ func TestVersionIsAnnounced(t *testing.T) {
 	}
 }
 
-// TestOldProgramStops: a program that does not know the next block's rules
-// neither proposes it, nor votes on it, nor runs it, but still reads; it is not a
-// failure of the machine, and does not start again.
-func TestOldProgramStops(t *testing.T) {
+// A binary that lacks the next block's protocol version does not propose, accept or execute that block. It still serves
+// reads, reports no storage failure, and refuses to restart.
+func TestOutdatedBinaryHaltsAtTheUpgrade(t *testing.T) {
 	c := upgrading(t, Options{})
 	c.block()
 	var outdated *OutdatedError
@@ -97,7 +95,7 @@ func TestOldProgramStops(t *testing.T) {
 	}
 }
 
-// TestOutdatedErrorText: an operator reads what is wrong, what is not, and what to do.
+// The error tells the operator the cause and the remedy.
 func TestOutdatedErrorText(t *testing.T) {
 	next := ledger.Upgrade{Version: 2, Height: 1200, Name: "v2.0.0"}
 	const without = "; if no such release exists, the operators can agree to skip the upgrade: each sets consensus.skip_upgrades = [1200] and restarts the node"
@@ -125,9 +123,9 @@ func TestOutdatedErrorText(t *testing.T) {
 	}
 }
 
-// TestUpgradeIsForeseen: a program that will not know the rules says so when they
-// are agreed upon and when it starts, once each, and one that knows them does not.
-func TestUpgradeIsForeseen(t *testing.T) {
+// A binary that lacks a scheduled protocol version warns once at the approval and once at startup. One that supports
+// the version does not warn.
+func TestUnsupportedUpgradeLogsAWarning(t *testing.T) {
 	for _, knows := range []bool{false, true} {
 		var out strings.Builder
 		o := Options{Logger: slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))}
@@ -155,10 +153,9 @@ func TestUpgradeIsForeseen(t *testing.T) {
 	}
 }
 
-// TestOldProgramCatchesUp: a program that fetches a block of rules that it does
-// not know waits with it until the node stops. Then the goroutine that fetches
-// ends: an error would make CometBFT panic in it, and with it the process.
-func TestOldProgramCatchesUp(t *testing.T) {
+// During block sync, FinalizeBlock blocks on an unsupported protocol version until the node stops, and then ends its
+// goroutine. Returning an error would make CometBFT panic.
+func TestOutdatedBinaryDoesNotPanicInBlockSync(t *testing.T) {
 	c := upgrading(t, Options{CatchingUp: func() bool { return true }})
 	c.block()
 	ended, returned := make(chan struct{}), make(chan struct{})
@@ -180,5 +177,5 @@ func TestOldProgramCatchesUp(t *testing.T) {
 		t.Error("FinalizeBlock answered: CometBFT would panic")
 	default:
 	}
-	c.Close() // nothing is locked
+	c.Close() // would block if a lock were still held
 }
