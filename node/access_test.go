@@ -41,8 +41,7 @@ func put(t *testing.T, dir, name string, text []byte, mode os.FileMode) string {
 	return path
 }
 
-// Files that are not what they should be are refused, by their names and without
-// their contents, and what is only unwise is said.
+// Errors name an invalid file without revealing its contents. Risky but valid files cause a warning.
 func TestAccessFiles(t *testing.T) {
 	dir := t.TempDir()
 	a := testca.New(t)
@@ -67,8 +66,8 @@ func TestAccessFiles(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		cert, key, keys string
-		want            []string // in the error; none for no error
-		said            string   // in the log
+		want            []string // expected in the error; empty for success
+		said            string   // expected in the log
 	}{
 		{"nothing", "", "", "", nil, ""},
 		{"all good", "cert.pem", "key.pem", "keys.toml", nil, ""},
@@ -108,7 +107,7 @@ func TestAccessFiles(t *testing.T) {
 	}
 }
 
-// All files that the configuration names are read, and all that is wrong is told at once.
+// CheckFiles reads every file that the configuration names, and reports all problems together.
 func TestCheckFiles(t *testing.T) {
 	dir := t.TempDir()
 	put(t, dir, "webhooks.toml", []byte("[[webhook]]\nname = \"erp\"\nurl = \"http://127.0.0.1:9000\"\nsecret_file = \"erp.secret\"\n"), 0o600)
@@ -152,7 +151,7 @@ func (l *logText) String() string {
 	return l.text.String()
 }
 
-// secured is a running node with TLS, and what a test changes of it.
+// secured is a running node with TLS, and with settings that a test can change.
 type secured struct {
 	*Node
 	t         *testing.T
@@ -216,8 +215,7 @@ func (s *secured) ask(secret string) (status int, certificate string, body strin
 	return response.StatusCode, response.TLS.PeerCertificates[0].Subject.CommonName, string(raw)
 }
 
-// change changes the settings, has the node read them again, and waits until the
-// log says that it has, or has not.
+// change edits the settings, triggers a reload, and waits for the given log message.
 func (s *secured) change(f func(*config.Config), said string) {
 	s.t.Helper()
 	s.mu.Lock()
@@ -239,8 +237,7 @@ const (
 	refused = "the new configuration was rejected"
 )
 
-// A running node takes new keys, limits and certificates, and the level of its
-// log, all of them or, where one is wrong, none.
+// A running node reloads its API keys, limits, certificate and log level. If any is invalid, it applies none.
 func TestReload(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -265,7 +262,7 @@ func TestReload(t *testing.T) {
 		t.Error("the log does not name the key that was added")
 	}
 
-	// A wrong file of keys takes nothing with it.
+	// An invalid keys file prevents the whole reload.
 	s.authority.Install("second", filepath.Join(home, "cert.pem"), filepath.Join(home, "key.pem"))
 	put(t, home, "keys.toml", []byte(entry+"[[key]]\n"), 0o600)
 	s.change(nothing, refused)
@@ -277,7 +274,7 @@ func TestReload(t *testing.T) {
 	s.change(nothing, refused)
 	wants("keys within keys", http.StatusOK, "first")
 
-	// Nor does a wrong certificate.
+	// An invalid certificate prevents the whole reload.
 	put(t, home, "keys.toml", nil, 0o600)
 	_, stray := s.authority.Issue("stray", time.Now().Add(time.Hour))
 	was, err := os.ReadFile(filepath.Join(home, "key.pem"))
@@ -288,7 +285,7 @@ func TestReload(t *testing.T) {
 	s.change(nothing, refused)
 	wants("wrong certificate", http.StatusOK, "first")
 
-	// Nor does a wrong setting.
+	// An invalid setting prevents the whole reload.
 	put(t, home, "key.pem", was, 0o600)
 	s.change(func(c *config.Config) { c.RPC.Burst = 5 }, refused)
 	wants("wrong setting", http.StatusOK, "first")
@@ -309,7 +306,7 @@ func TestReload(t *testing.T) {
 		t.Error("the log has its old level")
 	}
 	limited := false
-	for i := 0; i < 50 && !limited; i++ { // unless each takes a second
+	for i := 0; i < 50 && !limited; i++ { // reaches the limit unless each call takes a second
 		_, _, body := s.ask(secret)
 		limited = strings.Contains(body, "rateLimited")
 	}
@@ -317,7 +314,7 @@ func TestReload(t *testing.T) {
 		t.Error("no call is above the limit")
 	}
 
-	// What cannot change is said, and the rest is taken.
+	// Settings that need a restart are logged, and the others are applied.
 	s.change(func(c *config.Config) {
 		c.RPC.Rate = 0
 		c.RPC.Burst = 0
@@ -340,8 +337,7 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// Over TLS nothing but HTTP/1.1 is offered, which WebSockets need, nothing below
-// TLS 1.2, and nothing in the clear.
+// The server offers only HTTP/1.1, which WebSockets need. It rejects plaintext and versions below TLS 1.2.
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -373,7 +369,7 @@ func TestTLS(t *testing.T) {
 	if response.StatusCode != http.StatusBadRequest {
 		t.Errorf("in the clear: HTTP %d", response.StatusCode)
 	}
-	// The operators' server is another one, and stays in the clear.
+	// The metrics server is separate, and does not use TLS.
 	health, err := http.Get("http://" + s.MetricsAddress() + "/healthz")
 	if err != nil {
 		t.Fatal(err)

@@ -58,8 +58,8 @@ func (n *testnet) provesLikeNode(a *archive.Archive, nonce ledger.Nonce) {
 	}
 }
 
-// With another network's genesis document in the home no copy is made: nobody could check it.
-func TestCopiesOfAnotherGenesis(t *testing.T) {
+// A home with another network's genesis document is not copied, because the copy could not be verified.
+func TestHomeWithAForeignGenesisIsNotCopied(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	text, err := os.ReadFile("../test/compat/testdata/b3fdabc/homes/genesis.json")
@@ -79,8 +79,8 @@ func TestCopiesOfAnotherGenesis(t *testing.T) {
 	}
 }
 
-// No copy is written into the data that it is to replace.
-func TestCopiesApart(t *testing.T) {
+// A backup or archive must not be written into the data directory that it protects.
+func TestCopiesMustBeOutsideTheDataDirectory(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	_, _, backup := recovery.Backup(t.Context(), string(home), home.DataDir(), nil)
@@ -103,8 +103,7 @@ func TestCopiesApart(t *testing.T) {
 	}
 }
 
-// A validator whose disk is lost is filled from archives of others, has all that was before, and
-// votes again.
+// A validator that lost its disk is restored from other nodes' archives, with full history, and votes again.
 func TestRebuild(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
@@ -117,7 +116,7 @@ func TestRebuild(t *testing.T) {
 	early := net.archived(lost, t.TempDir())
 	last := net.commit(0, 5)
 	net.commit(0, 6)
-	late := net.archived(0, early.Dir) // which extends it
+	late := net.archived(0, early.Dir) // extends the earlier archive
 	if early.Last() < 4 || late.Last() < last || len(late.Ranges) != 2 {
 		t.Errorf("archives up to %d and %d, of %d", early.Last(), late.Last(), last)
 	}
@@ -139,7 +138,7 @@ func TestRebuild(t *testing.T) {
 	if _, err := net.rebuild(lost, &foreign); err == nil || !strings.Contains(err.Error(), "different genesis document") {
 		t.Errorf("another genesis document: %v", err)
 	}
-	damaged := *early // of which another one has the same
+	damaged := *early // another archive has the same blocks
 	damaged.Dir = t.TempDir()
 	for _, from := range []*archive.Archive{early, &rest, &rest} {
 		joined, err := net.rebuild(lost, &damaged, from)
@@ -171,7 +170,7 @@ func TestRebuild(t *testing.T) {
 	}
 	checkExplorer(t, node.explorerSource(), late.Last())
 	net.votes(lost)
-	net.stop(0) // then the others need its vote
+	net.stop(0) // the chain now needs the restored validator's vote
 	net.commit(lost, 7)
 }
 

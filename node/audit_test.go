@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// recorded are the homes of a validator in whose chain every kind of transaction has happened.
+// recorded returns a directory of recorded validator homes, whose chain has every kind of transaction.
 func recorded(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -35,14 +35,13 @@ func auditOptions(t testing.TB) audit.Request {
 	return audit.Request{Dir: filepath.Join(t.TempDir(), "audit"), Progress: func(_, _ ledger.Height) {}}
 }
 
-// The chain that an earlier release made is sound, as it was left after a stop and after a kill,
-// and an audit changes nothing in a home.
+// An earlier release's chain passes the audit, after both a clean stop and a kill. The audit does not modify the home.
 func TestAuditRecordedHistory(t *testing.T) {
 	t.Parallel()
 	dir := recorded(t)
 	for _, which := range []string{homes.Stopped, homes.Killed} {
 		home := nodehome.Dir(filepath.Join(dir, which))
-		for _, pattern := range []string{"*/LOCK", "*/*/LOCK"} { // which a backup has not
+		for _, pattern := range []string{"*/LOCK", "*/*/LOCK"} { // a backup has no lock files
 			locks, err := filepath.Glob(filepath.Join(home.DataDir(), pattern))
 			for _, lock := range locks {
 				err = errors.Join(err, os.Remove(lock))
@@ -74,7 +73,7 @@ func TestAuditRecordedHistory(t *testing.T) {
 	}
 }
 
-// contents are the files below a directory, each with what it has.
+// contents describes the files under dir and their contents.
 func contents(t testing.TB, dir string) string {
 	t.Helper()
 	text := ""
@@ -104,9 +103,9 @@ func stopped(t testing.TB) (nodehome.Dir, *chaindb.Databases, chaindb.Chain) {
 	return home, dbs, chain
 }
 
-// In a backup of a node that ran, the ledger's state is some blocks behind CometBFT's: the node runs
-// them again. Without blocks of which it has the state, it is beyond help.
-func TestAuditOfAnOlderPart(t *testing.T) {
+// In a backup of a running node, the ledger may lag behind CometBFT, which a replay repairs. A home that lacks blocks
+// which its state includes cannot be repaired.
+func TestAuditOfStoresAtDifferentHeights(t *testing.T) {
 	t.Parallel()
 	home, dbs, chain := stopped(t)
 	last := chain.Height()
@@ -128,7 +127,7 @@ func TestAuditOfAnOlderPart(t *testing.T) {
 	}
 }
 
-// The validators of every height are compared, also where they stay the same.
+// The audit compares the validator set at every height, even if the set did not change.
 func TestAuditOfValidators(t *testing.T) {
 	t.Parallel()
 	home, dbs, chain := stopped(t)

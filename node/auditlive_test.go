@@ -19,8 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-// A node that has undone a block is sound, though CometBFT keeps another record then of when the
-// parameters changed.
+// A rolled-back node passes the audit, although CometBFT then records a different height for the last parameter change.
 func TestAuditAfterRollBack(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
@@ -28,7 +27,7 @@ func TestAuditAfterRollBack(t *testing.T) {
 	n.startAll()
 	upgrade := n.commit(0, 0) + 10
 	n.pass(1, &ledger.ScheduleUpgradeAction{Version: 1000, Height: uint64(upgrade), Name: "never"})
-	for nonce := ledger.Nonce(1); n.nodes[0].Height() < upgrade-1; nonce++ { // which announces the version
+	for nonce := ledger.Nonce(1); n.nodes[0].Height() < upgrade-1; nonce++ { // block upgrade-1 announces the version
 		n.commit(0, nonce)
 	}
 	n.stop()
@@ -56,8 +55,8 @@ func (n *testnet) sound(top ledger.Height) {
 	}
 }
 
-// A node that runs is audited by its JSON-RPC alone. Stopped, it is audited from a snapshot on too, and
-// its archive comes to the same.
+// A running node can be audited over JSON-RPC. A stopped node can also be audited from a snapshot, and its archive
+// gives the same result.
 func TestAuditOfANode(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)

@@ -11,13 +11,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// What is committed may be sent again, even to a node that can take nothing.
+// Resubmitting a committed transaction succeeds even if the mempool is full.
 func TestSubmitAgainToAFullPool(t *testing.T) {
 	t.Parallel()
 	testSubmitAgain(t, native.ErrPoolFull, func(c *config.Config) { c.Mempool.MaxTxs = 1 })
 }
 
-// And even by an account that has as much waiting as it may.
+// Resubmitting a committed transaction succeeds even if the account's quota is exhausted.
 func TestSubmitAgainAboveAQuota(t *testing.T) {
 	t.Parallel()
 	testSubmitAgain(t, native.ErrAccountQuota, func(c *config.Config) { c.Mempool.AccountTxs = 1 })
@@ -32,7 +32,7 @@ func testSubmitAgain(t *testing.T, refusal error, bound func(*config.Config)) {
 	}
 	net.startAll()
 	net.commit(0, 0)
-	net.stop(1) // no more blocks: what waits goes on waiting
+	net.stop(1) // halts the chain, so transactions stay pending
 	node := *net.nodes[0].backend
 	old := net.transfer(node.Net, 0)
 	waits := net.transfer(node.Net, 1)
@@ -80,7 +80,7 @@ func TestCommittedBytesAreAcceptedBelowTheNonceWindow(t *testing.T) {
 // Before block 1 there is no committed state, and a client is told to wait.
 func TestNoStateBeforeTheFirstBlock(t *testing.T) {
 	t.Parallel()
-	net := newTestnet(t, 2) // of which one alone makes no block
+	net := newTestnet(t, 2) // one validator alone cannot commit a block
 	node := net.start(0)
 	if r, err := node.backend.State(); !errors.Is(err, native.ErrCatchingUp) {
 		t.Errorf("State is %v, %v, want %v", r, err, native.ErrCatchingUp)
@@ -91,8 +91,7 @@ func TestNoStateBeforeTheFirstBlock(t *testing.T) {
 	net.stop(0)
 }
 
-// From its admission on a transaction is always known, and its nonce taken: there
-// is no moment between what waits and the chain.
+// An admitted transaction can always be found, by hash and by nonce, even while it moves from the mempool to the index.
 func TestNothingIsLostBetweenThePoolAndTheIndex(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -100,7 +99,7 @@ func TestNothingIsLostBetweenThePoolAndTheIndex(t *testing.T) {
 	net.commit(0, 0)
 	b := net.nodes[0].backend
 	sender := net.keys[0].Address()
-	follow := func() { // which gives up after a second
+	follow := func() { // gives up after a second
 		for top := b.Store.Height(); b.Height() < top && t.Context().Err() == nil; {
 			b.Follow(t.Context())
 		}

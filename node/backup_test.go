@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// A backup of a validator that runs, and one of it stopped, bring it back after its home is lost.
+// A validator that lost its home can be restored from a backup taken while it was running or stopped.
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	const lost = 3
@@ -81,7 +81,7 @@ func TestBackup(t *testing.T) {
 		if _, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, recovery.ErrHasChain) {
 			t.Errorf("over a node that has a chain: %v", err)
 		}
-		without := net.commit(0, nonce) // the others go on
+		without := net.commit(0, nonce) // the other validators continue
 		nonce++
 		net.loseHome(lost)
 		restored, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly)

@@ -84,7 +84,7 @@ func TestControlRequests(t *testing.T) {
 	})
 }
 
-// archived writes the archive of a validator, which runs or not, and verifies it.
+// archived writes and verifies the archive of a running or stopped validator.
 func (n *testnet) archived(i int, dir string) *archive.Archive {
 	n.t.Helper()
 	if err := archiver.Create(n.t.Context(), n.files.Home(i), dir, archiver.Options{}); err != nil {

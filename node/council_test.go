@@ -62,9 +62,8 @@ func (n *testnet) signs(i int) (signed bool, power uint64) {
 	return false, 0
 }
 
-// TestMembersComeAndGo: a stranger's node is turned away; once a vote has made its
-// organisation a member it joins, catches up and validates; and the node of a
-// member that a vote removes is cut off, while the others go on.
+// An unlisted node is rejected. Once a vote admits its member, it connects, catches up and validates. A removed
+// member's node is disconnected, and the chain continues.
 func TestMembersComeAndGo(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
@@ -139,7 +138,7 @@ func (s rejectionSpy) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// admit has the first validators' members vote that a stranger is a member, and validates.
+// admit has the first validators' members vote to admit the stranger as a validating member.
 func (n *testnet) admit(stranger, voters int) {
 	n.t.Helper()
 	identity := n.files.Identities[stranger]
@@ -155,7 +154,7 @@ func (n *testnet) admit(stranger, voters int) {
 	n.pass(voters, action)
 }
 
-// stranger makes one more home, on the same genesis, whose peers are all others.
+// stranger creates a non-member's home with the same genesis, and all other nodes as peers.
 func (n *testnet) stranger() (i int) {
 	n.t.Helper()
 	i = len(n.nodes)
@@ -174,10 +173,8 @@ func (n *testnet) stranger() (i int) {
 	return i
 }
 
-// TestUpgrade: at the height that the members have agreed upon, the programs that
-// know the new rules go on, one at a time or not; the one that does not runs no
-// further block, still answers, says what it needs, refuses to start again, and
-// catches up once replaced.
+// At the upgrade height, binaries that support the new protocol version continue. An outdated binary halts, still
+// serves reads, names the release it needs and refuses to restart. Its node catches up once the binary is replaced.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
@@ -188,7 +185,7 @@ func TestUpgrade(t *testing.T) {
 		}
 		return app.Options{}
 	}
-	n.calm() // the height does not come before the vote is over
+	n.calm() // the vote must finish before the upgrade height
 	n.startAll()
 	at := n.commit(0, 0) + 15
 	n.pass(3, &ledger.ScheduleUpgradeAction{Version: 2, Height: uint64(at), Name: "v2.0.0"})
@@ -238,8 +235,8 @@ func TestUpgrade(t *testing.T) {
 	n.sound(top)
 }
 
-// TestSixteenValidators: a network of as many members agrees, and votes.
-// It runs by itself: so many validators are busy while they wait, too.
+// Sixteen members reach consensus and pass a vote. The test is not parallel, because so many validators use much CPU
+// even when idle.
 func TestSixteenValidators(t *testing.T) {
 	if testing.Short() {
 		t.Skip("sixteen nodes in one process")

@@ -22,10 +22,10 @@ import (
 
 // The index reads the same block from the application's memory and from
 // CometBFT's stores.
-func TestBothRoadsOfTheSourceAgree(t *testing.T) {
+func TestCachedAndStoredBlocksAgree(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
-	net.calm() // eight blocks are remembered
+	net.calm() // the application caches only eight blocks
 	net.startAll()
 	var last ledger.Height
 	for nonce := range ledger.Nonce(3) {
@@ -76,8 +76,8 @@ func sameBlock(a, b *ledger.ExecutedBlock) bool {
 	return true
 }
 
-// Stores that have lost blocks which others still have are refused with advice. What it keeps,
-// the record of what was signed last, has what the log knew, which it moves away.
+// A node with inconsistent stores refuses to start, and gives advice. The advice discards the WAL and keeps the
+// last-sign state, so that state must include the WAL's votes.
 func TestChainThatDoesNotFitTogetherIsRefusedWithAdvice(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -134,8 +134,7 @@ func TestChainThatDoesNotFitTogetherIsRefusedWithAdvice(t *testing.T) {
 	}
 }
 
-// What cannot be read at run time ends the node with the reason, and is not
-// answered with an error for ever.
+// A failed read stops the node with the reason, instead of returning errors indefinitely.
 func TestFailedReadEndsTheNode(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)

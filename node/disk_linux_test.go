@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
-// smallDisk puts a disk of its own under a node's data.
+// smallDisk mounts a small, separate file system at dir.
 func smallDisk(t *testing.T, dir string, mib int) {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -67,9 +67,9 @@ func openFiles(dir string) (paths []string) {
 	return paths
 }
 
-// A node stops before its disk is full, says so, does not start while it is, and goes on
-// where it was once there is room. Of a disk that can only be read it says that.
-func TestDiskFills(t *testing.T) {
+// A node stops with an explanation before its disk is full, and does not start until space is freed. It also reports a
+// read-only disk.
+func TestNodeStopsBeforeItsDiskIsFull(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	data := net.files.Home(0).DataDir()

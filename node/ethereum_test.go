@@ -22,9 +22,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// go-ethereum's client reads the chain of real validators: one hash for a block
-// everywhere, each the parent of the next from the genesis on, and logs that add up
-// to what the state has.
+// go-ethereum's client reads a real chain. Block hashes are consistent, parent hashes link back to the genesis, and the
+// logs add up to the balances.
 func TestChainWithGoEthereum(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
@@ -63,7 +62,7 @@ func TestChainWithGoEthereum(t *testing.T) {
 			t.Errorf("block %d by its hash: %v, %v", height, again, err)
 		}
 	}
-	if transactions != 1+3 { // block 0 is shown with one
+	if transactions != 1+3 { // block 0 has one synthetic transaction
 		t.Errorf("%d transactions in blocks", transactions)
 	}
 	addUp(t, client, backend)
@@ -116,8 +115,7 @@ func addUp(t *testing.T, client *ethclient.Client, backend rpc.Backend) {
 	}
 }
 
-// lookedUp compares the logs of one asset, and of one holder, which the index finds,
-// with those among all.
+// lookedUp compares indexed log queries for one asset and one holder with the full list of logs.
 func lookedUp(t *testing.T, client *ethclient.Client, all []types.Log) {
 	t.Helper()
 	last := all[len(all)-1]
@@ -143,7 +141,7 @@ func lookedUp(t *testing.T, client *ethclient.Client, all []types.Log) {
 	}
 }
 
-// stateAt reads states as of heights, and none that there is not.
+// stateAt checks that the state can be read at existing heights, and not at others.
 func stateAt(t *testing.T, backend rpc.Backend, top ledger.Height) {
 	t.Helper()
 	for _, height := range []ledger.Height{1, top} {

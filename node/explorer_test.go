@@ -20,8 +20,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// An explorer in the node's process and one apart from it are told the same of every
-// block, and what the index makes of it agrees with the node's proofs.
+// Embedded and standalone explorers receive identical blocks, and the explorer's index agrees with the node's proofs.
 func TestExplorerSource(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
@@ -57,7 +56,7 @@ func TestExplorerSource(t *testing.T) {
 	checkExplorer(t, src, top)
 }
 
-// apart is a block as a program elsewhere reads it, in parts.
+// apart reads a block in pages, as a standalone explorer does.
 func apart(t *testing.T, net *testnet, h ledger.Height) *explorer.Block {
 	t.Helper()
 	whole := &wire.BlockContents{}
@@ -128,7 +127,7 @@ func checkExplorer(t *testing.T, src explorer.Source, top ledger.Height) {
 	running, stop := context.WithCancel(ctx)
 	go func() { ended <- x.Run(running) }()
 	q := query.New(db, x)
-	for height := top; ; height++ { // heartbeats go on
+	for height := top; ; height++ { // heartbeat blocks keep arriving
 		if err := db.Wait(ctx, height); err != nil {
 			t.Fatal(err, x.Err())
 		}

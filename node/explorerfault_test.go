@@ -62,7 +62,7 @@ func newFaultnet(t *testing.T, database string) *faultnet {
 	return f
 }
 
-// pays commits transfers: the node does its work.
+// pays commits transfers, to show that the node still works.
 func (f *faultnet) pays(count int) {
 	f.t.Helper()
 	for range count {
@@ -85,7 +85,7 @@ func (f *faultnet) get(path string) (code int, body string) {
 	return res.StatusCode, string(text)
 }
 
-// until waits for an answer to path that condition likes.
+// until polls path until the response satisfies condition.
 func (f *faultnet) until(what, path string, condition func(code int, body string) bool) {
 	f.t.Helper()
 	deadline := time.Now().Add(devnettest.Patience)
@@ -109,16 +109,15 @@ func (f *faultnet) status(what string, condition func(query.Status) bool) {
 	})
 }
 
-// follows waits until the explorer has what the node has.
+// follows waits until the explorer has caught up with the node.
 func (f *faultnet) follows() {
 	f.t.Helper()
 	height := uint64(f.nodes[0].Height())
 	f.status("the explorer has caught up", func(s query.Status) bool { return s.Height >= height && s.Error == "" && !s.Behind })
 }
 
-// A database that takes nothing any more, such as one on a full disk, stops the index
-// and nothing else: the node goes on, pages show what there was and say what is wrong
-// and how far they lag, and the index catches up by itself afterwards.
+// A database that rejects writes stops only the explorer's indexing. The node continues, pages show the old data with
+// the error and the lag, and indexing resumes automatically.
 func TestExplorerFullDisk(t *testing.T) {
 	t.Parallel()
 	f := newFaultnet(t, "")
@@ -153,8 +152,8 @@ func TestExplorerFullDisk(t *testing.T) {
 	f.follows()
 }
 
-// A node starts and works where the explorer's database cannot be opened, says so
-// where the explorer would be, and serves it once it can.
+// If the explorer's database cannot be opened, the node still runs and reports the problem at the explorer's address.
+// It serves the explorer once the database opens.
 func TestExplorerWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	place := filepath.Join(t.TempDir(), "disk")
@@ -179,14 +178,14 @@ func TestExplorerWithoutDatabase(t *testing.T) {
 		t.Error("the listener was lost on the way")
 	}
 
-	// Without a database to the end it stops cleanly too.
+	// The node also stops cleanly if the database never opens.
 	g := newFaultnet(t, filepath.Join(os.DevNull, "explorer.db"))
 	g.startAll()
 	g.pays(1)
 	g.stop()
 }
 
-// relay is a way to PostgreSQL that a test cuts and mends.
+// relay is a proxy for PostgreSQL that a test can disconnect and restore.
 type relay struct {
 	t       *testing.T
 	address string
@@ -234,7 +233,7 @@ func (r *relay) mend() {
 	}()
 }
 
-// cut ends all connections and takes no more.
+// cut closes all connections and stops accepting new ones.
 func (r *relay) cut() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -245,8 +244,7 @@ func (r *relay) cut() {
 	clear(r.open)
 }
 
-// PostgreSQL that stops while the node runs, or before it starts, stops the index
-// alone; when it is back the index goes on.
+// A PostgreSQL outage, at startup or later, stops only the explorer's indexing, which resumes afterwards.
 func TestExplorerWithoutPostgreSQL(t *testing.T) {
 	t.Parallel()
 	t.Run("postgres", func(t *testing.T) {
@@ -272,7 +270,7 @@ func TestExplorerWithoutPostgreSQL(t *testing.T) {
 		r.mend()
 		f.follows()
 
-		r.cut() // while it runs
+		r.cut() // while the node runs
 		f.pays(10)
 		deadline := time.Now().Add(devnettest.Patience)
 		for !f.log.has("explorer indexing failed; retrying") {

@@ -51,8 +51,7 @@ func healthOf(t testing.TB, n *Node, path string) monitor.Health {
 	return h
 }
 
-// isReady waits until a node says that it is. One whose machine stood still has had no
-// block for a while, and says so.
+// isReady waits until node i reports ready. A node can be briefly unready after its machine has paused.
 func (n *testnet) isReady(i int) {
 	n.t.Helper()
 	n.until("the node is ready", func() bool {
@@ -116,8 +115,7 @@ func TestHealthOfARunningNode(t *testing.T) {
 	}
 }
 
-// A peer that is connected and not configured does not stand for one that is missing, and
-// neither does the node itself.
+// Neither an unconfigured peer nor the node itself makes up for a missing configured peer.
 func TestPeersMissing(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
@@ -136,14 +134,13 @@ func TestPeersMissing(t *testing.T) {
 	}
 }
 
-// Alerts and the dashboard ask for metrics that a node has.
-func TestMetricsOfAlerts(t *testing.T) {
+func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
 	net.reach(0, net.nodes[0].Height()+1)
 	has := map[string]bool{
-		// These begin with the first transaction, call, error and message of a peer.
+		// These metrics appear only after the first transaction, call, error or peer message.
 		"tallystick_app_results_total": true, "tallystick_rpc_calls_total": true, "tallystick_rpc_errors_total": true,
 		"cometbft_p2p_message_send_bytes_total": true, "cometbft_p2p_message_receive_bytes_total": true,
 		"tallystick_webhook_lag_blocks": true, "tallystick_webhook_stuck": true, // with a webhook
@@ -180,8 +177,8 @@ func TestMetricsOfAlerts(t *testing.T) {
 	}
 }
 
-// A validator whose peers are away is healthy, and not ready, and says why.
-func TestNotReadyAlone(t *testing.T) {
+// A validator whose peers are offline is healthy but not ready, and reports why.
+func TestValidatorWithoutPeersIsNotReady(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	n := net.start(0)
@@ -197,7 +194,7 @@ func TestNotReadyAlone(t *testing.T) {
 	net.isReady(0)
 }
 
-func TestReasonsAgainst(t *testing.T) {
+func TestHealthReportsFailureReasons(t *testing.T) {
 	t.Parallel()
 	// Without its peers the node never starts consensus, so the panic handler can read the round state on this goroutine.
 	n := newTestnet(t, 4).start(0)
@@ -215,8 +212,7 @@ func TestReasonsAgainst(t *testing.T) {
 	}
 }
 
-// A port that is taken is an error that names the setting, and leaves nothing
-// behind.
+// If a port is in use, the error names the setting, and the node releases its resources.
 func TestPortTaken(t *testing.T) {
 	t.Parallel()
 	for ports, setting := range map[int]string{0: "rpc.listen", layout.PeerPorts: "p2p.listen", layout.MetricsPorts: "metrics.listen"} {
@@ -238,7 +234,7 @@ func TestPortTaken(t *testing.T) {
 			t.Errorf("%s: stop: %v", setting, err)
 		}
 		taken.Close()
-		testnet.startAll() // the home is free, and good, again
+		testnet.startAll() // the home is unlocked and usable
 	}
 }
 

@@ -42,7 +42,7 @@ func (n *testnet) ask(i int, into any, method string, params ...any) {
 	}
 }
 
-// historyPage is as much of a page as these tests look at.
+// historyPage has the fields of a history page that these tests check.
 type historyPage struct {
 	Items []struct {
 		Height    uint64
@@ -55,8 +55,7 @@ type historyPage struct {
 	Next *string
 }
 
-// A node that runs serves an account's history down to the genesis, also once it
-// has made anew an index that an earlier version wrote.
+// A node serves an account's history back to the genesis, also after it has rebuilt an index of an earlier format.
 func TestHistoryOnANode(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
@@ -140,8 +139,8 @@ func TestHistoryOnANode(t *testing.T) {
 	check()
 }
 
-// Two nodes show each other: who dialled whom, whose node it is, and how far it is.
-func TestPeersOnANode(t *testing.T) {
+// Each node reports its peer's connection direction, member and height.
+func TestNodeListsItsPeers(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 2)
 	n.startAll()
@@ -176,8 +175,8 @@ func TestPeersOnANode(t *testing.T) {
 	})
 }
 
-// What a node has waiting is shown with the reason.
-func TestPendingOnANode(t *testing.T) {
+// A node lists its pending transactions with their wait reasons.
+func TestNodeListsPendingTransactions(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 2)
 	n.startAll()

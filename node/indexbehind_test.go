@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// While the index is made anew, and is further behind than the state is kept,
-// there is no state to read at its height: clients are told to wait.
+// While a rebuilding index is below the oldest retained state, there is no state to read at its height, so clients are
+// told to wait.
 func TestStateWhileTheIndexIsFarBehind(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)

@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// A long chain with many accounts: how long a node of it takes to start, and a new one to join.
-// To make the chain takes a quarter of an hour.
+// BenchmarkJoin measures how long a node takes to start, and a new node to join, on a long chain with many accounts.
+// Building the chain takes about 15 minutes.
 func BenchmarkJoin(b *testing.B) {
 	const accounts, blocks = 1_000_000, 100_000
 	net := newTestnet(b, 1)
@@ -65,7 +65,7 @@ func BenchmarkJoin(b *testing.B) {
 	b.ReportMetric(started.Seconds(), "s/start")
 }
 
-// populate pays a cent to each of so many new accounts, and returns the next nonce.
+// populate creates accounts by paying each a cent, and returns the next nonce.
 func (n *testnet) populate(accounts int) (nonce ledger.Nonce) {
 	n.t.Helper()
 	network, payer := n.nodes[0].Network(), n.keys[0]

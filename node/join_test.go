@@ -27,7 +27,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// lively is a network whose nodes take a snapshot every other second.
+// lively configures the nodes to take a snapshot every two seconds.
 func (n *testnet) lively() {
 	n.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
@@ -35,7 +35,7 @@ func (n *testnet) lively() {
 	}
 }
 
-// join makes the data of a validator that is stopped and has none.
+// join restores a stopped validator that has no data from its peers' snapshots.
 func (n *testnet) join(i int) (*recovery.Block, error) {
 	n.t.Helper()
 	log := func(text string) { n.t.Log("validator", i, text) }
@@ -43,7 +43,7 @@ func (n *testnet) join(i int) (*recovery.Block, error) {
 		recovery.JoinReporter{Reporter: control.Reporter{Progress: log, Notify: log}, Chunks: func(_, _ int) {}})
 }
 
-// votes waits until a validator that has forgotten what it signed votes again.
+// votes waits until a validator that lost its last-sign state votes again.
 func (n *testnet) votes(i int) {
 	n.t.Helper()
 	for {
@@ -56,7 +56,7 @@ func (n *testnet) votes(i int) {
 	}
 }
 
-// notKept asks a validator that has joined for what was before.
+// notKept checks how a joined validator answers queries for heights before its snapshot.
 func (n *testnet) notKept(i int) {
 	n.t.Helper()
 	b := n.nodes[i].backend
@@ -76,7 +76,7 @@ func (n *testnet) notKept(i int) {
 	}
 }
 
-// startWithoutPeers has a validator write what a first start writes, and no block.
+// startWithoutPeers starts a validator alone, so that it creates its databases but stores no block.
 func (n *testnet) startWithoutPeers(i int) {
 	n.t.Helper()
 	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})
@@ -101,8 +101,7 @@ func (n *testnet) snapshot(i int, above ledger.Height) ledger.Height {
 	}
 }
 
-// A validator whose disk is lost begins with a snapshot of the others, and votes again; and
-// what it has is enough for the next one.
+// A validator that lost its disk joins from a peer's snapshot and votes again. Another node can then join from it.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	net := newTestnetAt(t, 4, ledger.Protocol)
@@ -123,7 +122,7 @@ func TestJoin(t *testing.T) {
 		if err := os.RemoveAll(home.DataDir()); err != nil {
 			t.Fatal(err)
 		}
-		net.startWithoutPeers(lost) // which some try first
+		net.startWithoutPeers(lost) // operators often try this first
 		joined, err := net.join(lost)
 		if err != nil {
 			t.Fatal(err)
@@ -155,7 +154,7 @@ func TestJoin(t *testing.T) {
 			t.Errorf("its archive begins with block %d, and the node joined at %d", a.First(), joined.Height)
 		}
 	}
-	net.stop(0) // then the others cannot do without those that have joined
+	net.stop(0) // the chain now needs the joined validators' votes
 	net.commit(1, 12)
 	net.keepsBase(2)
 }
@@ -202,8 +201,7 @@ func TestJoinStopsAtAFoundersSecondHistory(t *testing.T) {
 	}
 }
 
-// keepsBase checks that a backup of a validator that has not all blocks has that with which they
-// begin.
+// keepsBase checks that a backup of a validator without full history includes its base snapshot.
 func (n *testnet) keepsBase(i int) {
 	n.t.Helper()
 	dir := n.t.TempDir()
@@ -220,8 +218,8 @@ func (n *testnet) keepsBase(i int) {
 	}
 }
 
-// A snapshot of another network, in a file, is refused and leaves nothing.
-func TestJoinFromOther(t *testing.T) {
+// The rejected snapshot file leaves no data behind.
+func TestJoinRejectsAnotherNetworksSnapshot(t *testing.T) {
 	net := newTestnet(t, 1)
 	dir := filepath.Join(t.TempDir(), "other")
 	w, err := snapshot.NewWriter(dir, snapshot.Manifest{Network: "other", Height: 7}, func(time.Duration) error { return nil })
@@ -266,7 +264,7 @@ func (n *testnet) forgetHeaders(i int, below ledger.Height) {
 	}
 }
 
-// remembers waits until a validator has each old header, with who voted there.
+// remembers waits until a validator has every old header and its validator set.
 func (n *testnet) remembers(i int) {
 	n.t.Helper()
 	chain := n.nodes[i].engine.Chain

@@ -7,9 +7,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
-// TestMembersBegin: a network whose document leaves its validators to the
-// members makes blocks.
-func TestMembersBegin(t *testing.T) {
+// A network produces blocks if its genesis document lists no validators, and derives them from the members.
+func TestNetworkStartsWithValidatorsFromMembers(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	home := net.files.Home(0)

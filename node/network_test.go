@@ -16,9 +16,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// Four validators commit a transfer that was handed to one of them, hold the
-// same state at every height, go on after all have stopped, and go on while one
-// is away, which then catches up.
+// Four validators commit a transfer and agree on the state at every height. The chain continues after all restart, and
+// while one is offline, which then catches up.
 func TestNetworkCommitsAndGoesOn(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
@@ -56,8 +55,8 @@ func TestNetworkCommitsAndGoesOn(t *testing.T) {
 	readsVotesBack(t, home)
 }
 
-// readsVotesBack checks that the consensus log says where each height begins that it has
-// votes of: after a crash they are read back from there.
+// readsVotesBack checks that the WAL marks the start of each height for which it has votes. Crash recovery replays from
+// that marker.
 func readsVotesBack(t *testing.T, home nodehome.Dir) {
 	t.Helper()
 	votes, err := signer.VotesInWAL(home.ConsensusLogFile())
@@ -86,9 +85,9 @@ func readsVotesBack(t *testing.T, home nodehome.Dir) {
 	}
 }
 
-// An idle network makes no more than one block a heartbeat, and a transaction
-// costs one further block, which carries its root.
-func TestIdleNetworkBeatsSlowly(t *testing.T) {
+// An idle network produces at most one block per heartbeat. A transaction causes one extra block, which carries its
+// root.
+func TestIdleNetworkMakesOneBlockPerHeartbeat(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -118,7 +117,7 @@ func TestIdleNetworkBeatsSlowly(t *testing.T) {
 	}
 }
 
-// A node whose machinery fails ends, says why, and can still be stopped.
+// A node whose storage fails exits with the reason, and can still be stopped.
 func TestFailureEndsTheNode(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -126,7 +125,7 @@ func TestFailureEndsTheNode(t *testing.T) {
 		damage func(*Node) error
 		want   string // a regular expression
 	}{
-		// Consensus or the receipt index misses it first.
+		// Either consensus or the receipt index notices the failure first.
 		{"block store", func(n *Node) error { return n.data.Databases.Close() }, "consensus stopped|missing from the block store"},
 		{"ledger", func(n *Node) error { return n.data.Ledger.Close() }, "application failed"},
 	} {

@@ -23,8 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
-// What New cannot start from is an error that says what is wrong, and the home
-// stays as it was: put right, the node starts.
+// New explains why a home is invalid and leaves it unchanged, so the node starts once the problem is fixed.
 func TestNewRefuses(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -83,7 +82,7 @@ func TestHomeIsLocked(t *testing.T) {
 	}
 }
 
-// A node can be stopped that was never started, and twice.
+// Stop works on a node that was never started, and can be called twice.
 func TestStopWithoutStart(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -102,7 +101,7 @@ func TestStopWithoutStart(t *testing.T) {
 	net.startAll()
 }
 
-// Run ends without an error when its context does, at whatever moment.
+// Run returns nil whenever its context is cancelled.
 func TestRunStops(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -117,7 +116,7 @@ func TestRunStops(t *testing.T) {
 	net.startAll()
 }
 
-func TestRunFails(t *testing.T) {
+func TestRunFailsWithoutAHome(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
 	if err := Run(t.Context(), c, filepath.Join(t.TempDir(), "none"), Options{BlockReaders: new(blockreaders.Services), Logger: devnettest.Log()}); err == nil {
@@ -125,8 +124,8 @@ func TestRunFails(t *testing.T) {
 	}
 }
 
-// A node that no member lists as its own is turned away, and they go on.
-func TestStrangerIsTurnedAway(t *testing.T) {
+// A node that no member lists is rejected, and the other nodes continue.
+func TestUnlistedNodeIsRejected(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	log := newTurnedAway()
@@ -160,7 +159,7 @@ func TestStrangerIsTurnedAway(t *testing.T) {
 	net.ready(1)
 }
 
-// turnedAway is a log handler that reports the nodes that were turned away.
+// turnedAway is a log handler that reports rejected nodes.
 type turnedAway struct {
 	slog.Handler
 	ids chan string

@@ -25,7 +25,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// forgetful is a network that keeps few blocks, and needs no evidence older than some seconds.
+// forgetful configures the network to retain few blocks, and evidence to expire within seconds.
 func (n *testnet) forgetful() {
 	n.t.Helper()
 	n.o.Configure = func(i int, c *config.Config) {
@@ -56,8 +56,7 @@ func (n *testnet) setEvidenceAge(blocks int64, duration time.Duration) {
 	}
 }
 
-// A network that keeps few blocks goes on, lets others join, and each node can make anew what it
-// has from what it keeps.
+// A pruned network keeps running, new nodes can join it, and each node can rebuild its data from the retained history.
 func TestPrune(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
@@ -75,7 +74,7 @@ func TestPrune(t *testing.T) {
 			net.commit(int(nonce%2), nonce)
 		}
 	}
-	// Headers outlast their blocks, and go too.
+	// Headers are pruned too, but later than their blocks.
 	grow(func() bool {
 		for _, node := range net.nodes[:fifth] {
 			if base := node.engine.Chain.BlockStore.Base(); base < 60 || node.engine.Chain.BlockStore.LoadBlockMeta(10) != nil {
@@ -102,10 +101,10 @@ func TestPrune(t *testing.T) {
 	if n, err := testutil.GatherAndCount(net.nodes[0].registry, "tallystick_archive_height", "tallystick_archive_failing"); n != 2 || err != nil {
 		t.Errorf("%d archive metrics, %v", n, err)
 	}
-	// The explorer of the first has all blocks, and so has one apart from the nodes, over the archive.
+	// The first node's explorer has all blocks, as does a standalone explorer that reads the archive.
 	sees := &faultnet{testnet: net}
 	sees.follows()
-	nodes, err := client.Dial(t.Context(), "http://"+net.o.Address(0, 0)) // which removes nothing that the archive lacks
+	nodes, err := client.Dial(t.Context(), "http://"+net.o.Address(0, 0)) // this node prunes only archived blocks
 	if err != nil {
 		t.Fatal(err)
 	}

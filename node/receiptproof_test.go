@@ -23,8 +23,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// proofOfReceipt asks validator i, which may be behind the one that gave the receipt,
-// until the next block is there.
+// proofOfReceipt polls validator i for a receipt proof until it has the next block. It may lag behind the node that
+// gave the receipt.
 func (n *testnet) proofOfReceipt(i int, hash crypto.Hash) *wire.ReceiptProof {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
@@ -48,9 +48,8 @@ func (n *testnet) proofOfReceipt(i int, hash crypto.Hash) *wire.ReceiptProof {
 	}
 }
 
-// overspend submits two transfers of which each is possible alone and not both: the
-// second is refused in its block, and spends its nonce. Where a block comes between
-// them, the second is refused at the door; then it is tried again with what is left.
+// overspend submits two transfers that together exceed the balance, so that the second is refused in its block and
+// spends its nonce. If a block intervenes and admission rejects the second, it retries with the remaining balance.
 func (n *testnet) overspend(network *ledger.Network) []*ledger.Tx {
 	n.t.Helper()
 	key, b := n.keys[2], n.nodes[0].Backend()
@@ -89,9 +88,8 @@ func (n *testnet) overspend(network *ledger.Network) []*ledger.Tx {
 	}
 }
 
-// Four validators prove what became of transactions, applied and refused, to who has the
-// genesis document alone. Each of them gives a proof that holds, in the next block and
-// later, and an explorer's source the same one.
+// Receipt proofs of applied and refused transactions verify against the genesis document alone. Every validator serves
+// them from the next block onwards, and the explorer's source returns the same proof.
 func TestReceiptProofOnANode(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
@@ -144,7 +142,7 @@ func TestReceiptProofOnANode(t *testing.T) {
 	checkOtherChain(t, net, txs[0], trust)
 }
 
-// sameReceipt compares what is proved with what the node says.
+// sameReceipt compares a proven receipt with the one that the node reports.
 func sameReceipt(t *testing.T, p *proof.Proven, r *wire.Receipt) {
 	t.Helper()
 	if p.Hash != r.Hash || p.BodyHash != r.BodyHash || uint64(p.Height) != r.Height || p.BlockHash != r.BlockHash || uint64(p.Time) != r.BlockTime ||
@@ -158,7 +156,7 @@ func sameReceipt(t *testing.T, p *proof.Proven, r *wire.Receipt) {
 	}
 }
 
-// checkFullProof needs the genesis hash alone.
+// checkFullProof verifies a full receipt proof from the genesis hash alone.
 func checkFullProof(t *testing.T, net *testnet, hash crypto.Hash, trust proof.Trust) {
 	t.Helper()
 	p, err := net.nodes[0].backend.FullReceiptProof(hash)
@@ -170,7 +168,7 @@ func checkFullProof(t *testing.T, net *testnet, hash crypto.Hash, trust proof.Tr
 	}
 }
 
-// checkProofsOfSource asks as the explorer does.
+// checkProofsOfSource requests proofs through the explorer's source.
 func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trust) {
 	t.Helper()
 	src := net.nodes[0].explorerSource()
@@ -190,18 +188,18 @@ func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.
 	if _, err := src.ReceiptProof(t.Context(), tx.Hash); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned block: %v", err)
 	}
-	// The index has forgotten the hash too.
+	// The hash has been pruned from the index too.
 	if _, err := explorer.Prove(t.Context(), src, explorer.Prover.FullReceiptProof, crypto.Hash{1}, ledger.Height(p.Header.Height)); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned transaction: %v", err)
 	}
 }
 
-// pruned is a block store that keeps only what is to come.
+// pruned is a block store that reports all its blocks as pruned.
 type pruned struct{ sm.BlockStore }
 
 func (p pruned) Base() int64 { return p.Height() + 1 }
 
-// prunedMeanwhile lets the index forget a block while it is read.
+// prunedMeanwhile prunes a block from the index while the block is being read.
 type prunedMeanwhile struct {
 	sm.BlockStore
 	forget func(height int64)
@@ -212,8 +210,8 @@ func (p prunedMeanwhile) LoadBlock(height int64) *types.Block {
 	return p.BlockStore.LoadBlock(height)
 }
 
-// A receipt that goes while it is proved is gone, and the node is sound.
-func TestReceiptGoesWhileItIsProved(t *testing.T) {
+// A receipt that is pruned while its proof is built is reported as unavailable, and does not fail the node.
+func TestReceiptIsPrunedWhileItsProofIsBuilt(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -238,8 +236,7 @@ func TestReceiptGoesWhileItIsProved(t *testing.T) {
 	}
 }
 
-// checkOtherChain asks a network of the same validators and accounts, begun at another
-// time: neither believes the other's proofs.
+// checkOtherChain checks that two networks with different genesis times reject each other's proofs.
 func checkOtherChain(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trust) {
 	t.Helper()
 	other := newTestnet(t, 1)
@@ -264,8 +261,8 @@ func checkOtherChain(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trus
 	}
 }
 
-// The receipt of the newest block cannot be proved, and the error says until when. An idle
-// network makes that block by itself.
+// A receipt in the latest block cannot be proved yet, and the error names the block needed. An idle network produces
+// that block automatically.
 func TestReceiptProofOnANodeWaitsForTheNextBlock(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)

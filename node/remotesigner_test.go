@@ -20,8 +20,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-// A node that has stopped lets its signer go: the next one in the same process has it.
-func TestStopLetsSignerGo(t *testing.T) {
+// A stopped node releases its remote signer, so that the next node in the same process can use it.
+func TestStopReleasesTheRemoteSigner(t *testing.T) {
 	t.Parallel()
 	testnet := newTestnet(t, 1)
 	home := testnet.files.Home(0)

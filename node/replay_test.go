@@ -34,8 +34,8 @@ func (s prunedSource) Block(ctx context.Context, height ledger.Height) (*explore
 	return s.Source.Block(ctx, height)
 }
 
-// From archives an explorer is told the same of every block as by a node that has them all, and
-// says what is missing where they end too early, or are of something else.
+// Archives give an explorer the same blocks as a node with full history. Archives that end too early or belong to
+// another network cause a clear error.
 func TestExplorerFromArchives(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
@@ -47,7 +47,7 @@ func TestExplorerFromArchives(t *testing.T) {
 	node := net.nodes[0].explorerSource()
 	src := explorerhost.WithArchives(prunedSource{node, a.Last()}, a.Dir)
 	defer src.Close()
-	for _, heights := range [][2]ledger.Height{{3, 4}, {1, a.Last() + 1}, {1, 2}} { // the last one is run again
+	for _, heights := range [][2]ledger.Height{{3, 4}, {1, a.Last() + 1}, {1, 2}} { // the last range needs a new replay
 		for h := heights[0]; h < heights[1]; h++ {
 			want, err := node.Block(t.Context(), h)
 			if err != nil {
@@ -62,7 +62,7 @@ func TestExplorerFromArchives(t *testing.T) {
 	}
 	checkExplorer(t, src, a.Last()+1)
 
-	// A damaged file is named, and the index goes on once it is mended.
+	// The error names a damaged file, and indexing resumes once the file is repaired.
 	file := a.File(a.Ranges[0])
 	good, err := os.ReadFile(file)
 	if err != nil {
@@ -96,8 +96,8 @@ func TestExplorerFromArchives(t *testing.T) {
 	}
 }
 
-// The explorer of a node that has joined with a snapshot says once what it lacks. With an archive
-// it has every block.
+// The explorer of a node that joined from a snapshot reports its missing blocks once. With an archive, it indexes every
+// block.
 func TestExplorerOfJoined(t *testing.T) {
 	t.Parallel()
 	f := &faultnet{testnet: newTestnet(t, 4), log: &notebook{}}
@@ -148,7 +148,7 @@ func TestExplorerOfJoined(t *testing.T) {
 	}
 }
 
-// count is how many lines have all of some texts.
+// count returns the number of lines that contain all the texts.
 func (b *notebook) count(texts ...string) (lines int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -24,8 +24,8 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-// A release has come to wrong results on half of the validators, and the network stands. All undo
-// the block, run it again, agree, and go on.
+// A faulty release computes a wrong state on half of the validators, and the chain halts. All roll back the block,
+// replay it, agree and continue.
 func TestRollBack(t *testing.T) {
 	t.Parallel()
 	net := newTestnetAt(t, 4, ledger.Protocol)
@@ -35,7 +35,7 @@ func TestRollBack(t *testing.T) {
 	for nonce := ledger.Nonce(0); nonce < 5; nonce++ {
 		last = net.commit(0, nonce)
 	}
-	last++ // has the root of the payment, and then nothing is to be done
+	last++ // this block carries the payment's root, and then the chain is idle
 	explorer := func() ledger.Height {
 		needs := net.nodes[0].readers().Needs()["the explorer"]
 		return needs.Above
@@ -66,7 +66,7 @@ func TestRollBack(t *testing.T) {
 		t.Fatalf("the network went on to block %d", at)
 	}
 	for i := range net.nodes {
-		for range 2 { // which comes to the same
+		for range 2 { // a second rollback changes nothing
 			undone, err := recovery.RollBack(context.Background(), net.o.Configuration(i, net.files.Identities), string(net.files.Home(i)), recovery.Options{Log: net.log}, explorerhost.RollBack)
 			if err != nil || undone.Height != last {
 				t.Fatalf("block %v is undone, and not %d: %v", undone, last, err)
@@ -84,14 +84,13 @@ func TestRollBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	net.startAll()
-	net.agree(net.commit(0, 5)) // if it was not in the block that was proposed before
+	net.agree(net.commit(0, 5)) // unless the earlier proposal already included this payment
 	if got := net.balance(2); got != strconv.Itoa(before+1) {
 		t.Errorf("after one more payment the balance is %s, and was %d", got, before)
 	}
 }
 
-// falsify gives a stopped validator the state that a wrong release would have come to in its
-// last block.
+// falsify alters a stopped validator's state, as if a faulty release had executed its last block.
 func (n *testnet) falsify(i int) {
 	n.t.Helper()
 	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})

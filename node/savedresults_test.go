@@ -19,10 +19,9 @@ import (
 	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
-// Results that the receipt index has are removed from CometBFT's store, and nobody misses them:
-// neither a proof, nor an explorer, nor an audit, nor an index that is made anew, at once or after
-// a stop midway.
-func TestSavedResults(t *testing.T) {
+// Indexed results are deleted from CometBFT's store. Proofs, the explorer, audits and index rebuilds still work, even
+// if a rebuild is interrupted.
+func TestIndexedResultsCanBeDeletedFromCometBFT(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -69,7 +68,7 @@ func TestSavedResults(t *testing.T) {
 	}
 	same("after that")
 
-	// However many blocks must be run again, the node can stop.
+	// The node can stop during a replay of any length.
 	n, quit := net.nodes[0], make(chan struct{})
 	close(quit)
 	stopping := &replay.Results{Data: n.data, Chain: n.engine.Chain, Stopping: quit}
@@ -95,7 +94,7 @@ func TestSavedResults(t *testing.T) {
 			t.Fatal(err)
 		}
 		if when != "with a new index" {
-			begun, err := store.Open(again, store.Options{}) // and is empty, as after a stop at its first block
+			begun, err := store.Open(again, store.Options{}) // an empty store, as after a stop at the first replayed block
 			if err != nil || begun.Close() != nil {
 				t.Fatal(err)
 			}

@@ -18,10 +18,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestNetworkSkipsUpgrade: a network whose members have agreed on rules that no program
-// knows stands before them, and every node says so. It goes on once the operators of
-// enough validators have given the height to their nodes, with the same state on all; who
-// reads the chain from its beginning afterwards passes the height without being told.
+// The network halts at an upgrade that no binary supports, and every node reports it. It continues with identical state
+// once enough validators are configured to skip the height. A later replay from the genesis needs no such setting.
 func TestNetworkSkipsUpgrade(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
@@ -32,7 +30,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 		if told[i] {
 			c.Consensus.SkipUpgrades = []uint64{uint64(height)}
 		} else {
-			c.Consensus.HeartbeatInterval = time.Minute // the height does not come before the vote is over
+			c.Consensus.HeartbeatInterval = time.Minute // the vote must finish before the upgrade height
 		}
 	}
 	n.startAll()
@@ -83,8 +81,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 	n.sound(top)
 }
 
-// TestUpgradeIsCancelled: members that have agreed on rules which no program knows take
-// them back before the height, and the network passes it.
+// The members cancel an unsupported upgrade in time, and the chain continues past its height.
 func TestUpgradeIsCancelled(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
@@ -103,7 +100,7 @@ func TestUpgradeIsCancelled(t *testing.T) {
 	n.agree(top)
 }
 
-// halted counts the nodes that run no further block.
+// halted counts the nodes that are halted at an upgrade.
 func (n *testnet) halted() (count int) {
 	for _, node := range n.nodes {
 		if node.app.Outdated() != nil {
@@ -113,8 +110,7 @@ func (n *testnet) halted() (count int) {
 	return count
 }
 
-// saysHalted checks that a node that stands refuses a transaction, and says why wherever
-// it is asked.
+// saysHalted checks that a halted node rejects a transaction, and reports the reason on every endpoint.
 func (n *testnet) saysHalted(i int, nonce ledger.Nonce) {
 	n.t.Helper()
 	const advice = "consensus.skip_upgrades = ["
@@ -136,7 +132,7 @@ func (n *testnet) saysHalted(i int, nonce ledger.Nonce) {
 	}
 }
 
-// skipped checks the block that is run without the upgrade, as readers see it.
+// skipped checks how clients see the block that skipped the upgrade.
 func (n *testnet) skipped(height ledger.Height) {
 	n.t.Helper()
 	b := n.nodes[0].Backend()

@@ -27,8 +27,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Validators wait more than they compute: more tests than usual run at a time, unless
-// the command line says how many.
+// Validators mostly wait, so TestMain raises the default number of parallel tests.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
 		panic(err)
@@ -45,13 +44,13 @@ type testnet struct {
 	files *layout.Files
 	nodes []*Node // nil while stopped
 	keys  []*crypto.PrivateKey
-	// application is what the programs know; nil: the usual.
+	// application returns node i's application options. If nil, the defaults apply.
 	application   func(i int) app.Options
 	peersWait     time.Duration // 0 for the default
 	newChainUntil time.Time
 }
 
-// calm makes a network that is to start make no block without need.
+// calm configures a network, before it starts, to produce blocks only when needed.
 func (n *testnet) calm() {
 	n.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
@@ -196,7 +195,7 @@ func (n *testnet) commit(i int, nonce ledger.Nonce) ledger.Height {
 	return ledger.Height(receipt.Height)
 }
 
-// reach waits until validator i answers for height.
+// reach waits until validator i serves the given height.
 func (n *testnet) reach(i int, height ledger.Height) {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
@@ -231,7 +230,7 @@ func (n *testnet) agree(height ledger.Height) {
 	}
 }
 
-// balance is the second account's, in cents, as validator i has it now.
+// balance returns the second account's balance on validator i, in cents.
 func (n *testnet) balance(i int) string {
 	n.t.Helper()
 	b := n.nodes[i].Backend()
@@ -270,7 +269,7 @@ func (n *testnet) admin(i int) *crypto.PrivateKey {
 	return key
 }
 
-// act is an operation of a member, signed.
+// act returns an operation signed by a member's admin key.
 func (n *testnet) act(member int, op ledger.Operation) *ledger.Tx {
 	n.t.Helper()
 	key, b := n.admin(member), n.nodes[0].Backend()
@@ -289,7 +288,7 @@ func (n *testnet) act(member int, op ledger.Operation) *ledger.Tx {
 	return tx
 }
 
-// apply submits transactions together, and wants all of them applied.
+// apply submits transactions together, and checks that all are applied.
 func (n *testnet) apply(txs ...*ledger.Tx) {
 	n.t.Helper()
 	for _, r := range n.settle(txs...) {
@@ -299,7 +298,7 @@ func (n *testnet) apply(txs ...*ledger.Tx) {
 	}
 }
 
-// until waits for something that must become so.
+// until waits until the condition is true, or fails the test.
 func (n *testnet) until(what string, so func() bool) {
 	n.t.Helper()
 	for deadline := time.Now().Add(devnettest.Patience); !so(); time.Sleep(50 * time.Millisecond) {
@@ -309,12 +308,12 @@ func (n *testnet) until(what string, so func() bool) {
 	}
 }
 
-// configuration is validator i's.
+// configuration returns validator i's settings.
 func (n *testnet) configuration(i int) config.Config {
 	return n.o.Configuration(i, n.files.Identities)
 }
 
-// forget empties a stopped validator's data, but for its record of what it signed.
+// forget deletes a stopped validator's data, except for its last-sign state.
 func (n *testnet) forget(i int) {
 	n.t.Helper()
 	home := n.files.Home(i)

@@ -16,9 +16,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A network of one validator goes on by itself with an old record of what was signed, with
-// none, and from a copy of all its data.
-func TestOneValidatorGoesOn(t *testing.T) {
+// A sole validator continues automatically with a stale or missing last-sign state, and from a copy of its data.
+func TestSoleValidatorContinuesWithStaleSignState(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	home := net.files.Home(0)

@@ -12,20 +12,20 @@ import (
 	"github.com/tallystick/tallystick/node/blockreaders"
 )
 
-// TestLostMarkIsAdded: a log that lacks the end of the chain's last height, as
-// after a death between saving a block and writing its end, has it after a start.
-func TestLostMarkIsAdded(t *testing.T) {
+// A crash between saving a block and writing its end-of-height marker leaves the WAL without the marker. Startup adds
+// it.
+func TestMissingEndOfHeightMarkerIsAdded(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
 	n.calm()
 	n.startAll()
-	n.reach(0, n.commit(0, 0)+1) // and then nothing is voted on: a vote of which the log is lost could not be given again
+	n.reach(0, n.commit(0, 0)+1) // wait until idle, because a vote that is lost with the WAL could not be repeated
 	n.stop()
 	path := n.files.Home(0).ConsensusLogFile()
 	if err := os.RemoveAll(filepath.Dir(path)); err != nil {
 		t.Fatal(err)
 	}
-	wal := openLog(t, path) // it begins with the end of height 0
+	wal := openLog(t, path) // a new WAL starts with the marker of height 0
 	closeLog(t, wal)
 
 	node, err := New(n.configuration(0), string(n.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})

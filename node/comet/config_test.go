@@ -15,9 +15,8 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 )
 
-// TestLargestFits: the configuration takes a bound of the pool exactly if the
-// application's count of the largest transaction is within it.
-func TestLargestFits(t *testing.T) {
+// The configuration accepts a mempool limit only if it fits the application's estimate for the largest transaction.
+func TestMempoolLimitMustFitTheLargestTransaction(t *testing.T) {
 	for _, length := range []int{300 << 10, 512 << 10} {
 		for _, bound := range []func(*config.Config) *int64{
 			func(c *config.Config) *int64 { return &c.Mempool.MaxBytes },
@@ -91,7 +90,7 @@ func TestRawCometSettings(t *testing.T) {
 	}
 }
 
-// What a home of the first release may have set is taken, and does no harm.
+// A home from the first release may have this setting, so it is accepted but has no effect.
 func TestAdaptiveSyncIsIgnored(t *testing.T) {
 	c := config.Default()
 	c.Comet = map[string]any{"blocksync": map[string]any{"adaptive_sync": true}}
@@ -151,7 +150,7 @@ func TestRawCometSettingsAllReported(t *testing.T) {
 	}
 }
 
-// The table of owned settings names only what CometBFT has.
+// Every entry in the table of owned settings is a real CometBFT setting.
 func TestOwnedSettingsExist(t *testing.T) {
 	known, err := cometKeys()
 	if err != nil {

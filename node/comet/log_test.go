@@ -25,7 +25,7 @@ func TestCometLogLevels(t *testing.T) {
 		module string
 		quiet  bool
 		level  string
-		want   string // "" for nothing at all
+		want   string // empty if nothing is logged
 	}{
 		{"state", false, "debug", ""},
 		{"state", false, "info", "DEBUG"},

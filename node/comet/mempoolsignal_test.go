@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 )
 
-// tokens is a mempool that says what it was asked for.
+// tokens is a fake mempool that reports the calls it receives.
 type tokens struct {
 	offered chan string
 	removed []types.TxKey
@@ -19,7 +19,7 @@ type tokens struct {
 
 func (p *tokens) CheckTx(tx types.Tx, _ func(*abci.ResponseCheckTx), _ mempool.TxInfo) error {
 	p.offered <- string(tx)
-	return mempool.ErrTxInCache // an error is no reason to stop
+	return mempool.ErrTxInCache // the signal must continue after an error
 }
 
 func (p *tokens) RemoveTxByKey(key types.TxKey) error {
@@ -27,9 +27,8 @@ func (p *tokens) RemoveTxByKey(key types.TxKey) error {
 	return mempool.ErrTxNotFound
 }
 
-// Raising never blocks, is never lost, and leads to one offer of the token at
-// least; lowering takes away what was offered.
-func TestSignal(t *testing.T) {
+// Raise never blocks, and always causes at least one offer of the token. Lower removes the token.
+func TestSignalOffersAndRemovesTheToken(t *testing.T) {
 	pool := &tokens{offered: make(chan string)}
 	s := newMempoolSignal(pool)
 	s.Raise()

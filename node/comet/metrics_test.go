@@ -9,8 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
-// What is added to a counter of messages is in CometBFT's own when the metrics are read, by
-// its labels, and once.
+// When metrics are gathered, buffered byte counts reach CometBFT's counters exactly once, with their labels.
 func TestByteCounters(t *testing.T) {
 	vector := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "sent"}, []string{"peer_id", "chID"})
 	m := p2p.NopMetrics()

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// demoTest is a devnet with the demo's load, as who opens the explorer sees it.
+// demoTest observes a devnet with the demo load through its explorer.
 type demoTest struct {
 	t        *testing.T
 	explorer string
@@ -63,7 +63,7 @@ func (d *demoTest) get(path string, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// until waits until a list has at least so many items, and returns them.
+// until waits until a list has at least the given number of items, and returns them.
 func (d *demoTest) until(path string, least int) (items []map[string]any) {
 	d.t.Helper()
 	deadline := time.Now().Add(devnettest.Patience)
@@ -80,10 +80,8 @@ func (d *demoTest) until(path string, least int) (items []map[string]any) {
 	}
 }
 
-// The demo makes what there is to see: payments of several accounts in both assets,
-// holds that are paid, given back and left open, proposals that every member votes
-// on, accounts that members answer for, one of which a board acts for, and something
-// that is refused. It ends with the devnet, and goes on with it.
+// The demo produces payments in both assets; captured, released and open holds; proposals with votes; sponsored
+// accounts, one controlled by a board; and a refused transaction. It stops and resumes with the devnet.
 func TestDevnetDemo(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "devnet")
@@ -143,8 +141,7 @@ func TestDevnetDemo(t *testing.T) {
 	}
 }
 
-// boardIsPaid checks that the board's firm can pay for ever: it has as much after its
-// payments as before.
+// boardIsPaid checks that the board's account is refunded for its payments, so that it never runs out of funds.
 func (d *demoTest) boardIsPaid(board any) {
 	d.t.Helper()
 	d.until(fmt.Sprintf("movements?type=transfer&account=%s", board), 12)

@@ -97,8 +97,8 @@ func TestDevnet(t *testing.T) {
 	}
 }
 
-// The screen fits the smallest terminal, with its own command line above and the cursor
-// below, whatever there is to say. Its commands name the node: $TALLY_RPC may be another.
+// The startup screen always fits the smallest terminal, including the command line and the cursor. Its commands name
+// the node, because $TALLY_RPC may point elsewhere.
 func TestDevnetScreenFits(t *testing.T) {
 	network, err := ledger.NewNetwork("devnet-01234567", 4503599627370476, crypto.Address{19: 1}, 18)
 	if err != nil {
@@ -121,7 +121,7 @@ func TestDevnetScreenFits(t *testing.T) {
 	}
 }
 
-// checkLocalPage asks, as a browser does, whether a page of a developer's own server may call.
+// checkLocalPage sends a CORS preflight request for a page on a developer's local server.
 func checkLocalPage(t *testing.T, url string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodOptions, url, nil)
@@ -147,7 +147,7 @@ func checkDevnet(t *testing.T, d Description, validators int) {
 	if len(d.RPC) != validators || len(d.Metrics) != validators || len(d.Accounts) != layout.Accounts || len(d.Assets) != 2 {
 		t.Fatalf("%+v", d)
 	}
-	// The account that every Ethereum developer knows.
+	// This is the first account of Ethereum's well-known test mnemonic.
 	if d.Accounts[0].Address.String() != "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266" ||
 		d.Accounts[0].PrivateKey != "0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80" {
 		t.Errorf("account 0 is %+v", d.Accounts[0])
@@ -231,8 +231,8 @@ func TestDevnetRefuses(t *testing.T) {
 	}
 }
 
-// A devnet that was interrupted while it was made, or removed, is made anew.
-func TestHalfMadeDevnet(t *testing.T) {
+// A devnet whose creation or removal was interrupted is recreated.
+func TestIncompleteDevnetIsRecreated(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	files := &layout.Files{Dir: dir}
@@ -257,8 +257,8 @@ func (f failing) Failed() <-chan struct{} {
 
 func (f failing) Wait() error { return f.err }
 
-// The devnet ends, and says which, when a validator fails.
-func TestDevnetFails(t *testing.T) {
+// If a validator fails, the devnet stops and names it.
+func TestDevnetStopsWhenAValidatorFails(t *testing.T) {
 	ctx, stop := context.WithCancelCause(t.Context())
 	watch(ctx, []failing{{}, {errors.New("broken")}}, stop)
 	<-ctx.Done()

@@ -15,11 +15,10 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// nameless is a host that nobody can look up, for which nobody is asked either: a part of a
-// name has at most 63 letters.
+// nameless is an address whose lookup fails without a DNS query, because a label can have at most 63 characters.
 var nameless = strings.Repeat("x", 64) + ":26656"
 
-// placesDialer takes calls at one address alone.
+// placesDialer accepts connections at only one address.
 type placesDialer struct {
 	answers string
 	dialled *[]string
@@ -35,9 +34,9 @@ func (d placesDialer) DialPeerWithAddress(a *p2p.NetAddress) error {
 
 func (d placesDialer) Peers() p2p.IPeerSet { return nil }
 
-// A peer is found where it last answered when its name cannot be looked up, also
-// after a restart, and where its name points otherwise.
-func TestPeersAreFoundWithoutNames(t *testing.T) {
+// If a peer's name does not resolve, its last working address is used, even after a restart. Otherwise the name is
+// followed.
+func TestLastPeerAddressIsUsedIfLookupFails(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "peers.json")
 	log := slog.New(slog.DiscardHandler)
 	dial := func(peer, answers string) ([]string, error) {
@@ -62,7 +61,7 @@ func TestPeersAreFoundWithoutNames(t *testing.T) {
 	}
 }
 
-// A damaged file of addresses does not keep a node from starting, and is written anew.
+// A damaged address file does not prevent startup, and is rewritten.
 func TestDamagedAddresses(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "peers.json")
 	log := slog.New(slog.DiscardHandler)

@@ -28,7 +28,7 @@ type fakeSwitch struct {
 	p2p.IPeerSet // only Has is called
 	mu           sync.Mutex
 	up           map[p2p.ID]bool
-	hangsUp      bool // peers take the call and are gone at once
+	hangsUp      bool // peers accept the connection and close it at once
 	connected    map[p2p.ID]bool
 	dials        []time.Time
 }
@@ -62,7 +62,7 @@ func (s *fakeSwitch) change(f func()) {
 	f()
 }
 
-// noAddresses is what a node knows at its first start.
+// noAddresses returns an empty address cache, as at a node's first start.
 func noAddresses(t *testing.T) *addresses {
 	return loadAddresses(filepath.Join(t.TempDir(), "peers.json"), slog.New(slog.DiscardHandler))
 }
@@ -73,7 +73,7 @@ func dialling(t *testing.T, peer string, f func(t *testing.T, s *fakeSwitch)) {
 	dialAndTell(t, peer, slog.DiscardHandler, f)
 }
 
-// dialAndTell is dialling with a log.
+// dialAndTell is like dialling, with the given log handler.
 func dialAndTell(t *testing.T, peer string, log slog.Handler, f func(t *testing.T, s *fakeSwitch)) {
 	t.Helper()
 	clocktest.Run(t, func(t *testing.T) {
@@ -90,8 +90,7 @@ func dialAndTell(t *testing.T, peer string, log slog.Handler, f func(t *testing.
 	})
 }
 
-// A peer that was away for days is connected within seconds of its return,
-// and was dialled all the time, but not too often.
+// A peer that is offline for days is redialled at a limited rate, and is connected within seconds of its return.
 func TestRedialNeverGivesUp(t *testing.T) {
 	dialling(t, highID, func(t *testing.T, s *fakeSwitch) {
 		const away = 3 * 24 * time.Hour
@@ -128,8 +127,7 @@ func TestRedialAfterLoss(t *testing.T) {
 	})
 }
 
-// A peer that takes calls and hangs up is not hammered, and the log says once what that
-// may mean.
+// A peer that closes each connection at once is redialled slowly, and the likely cause is logged once.
 func TestRedialOfPeerThatHangsUp(t *testing.T) {
 	var log bytes.Buffer
 	defer func() {
@@ -148,8 +146,7 @@ func TestRedialOfPeerThatHangsUp(t *testing.T) {
 	})
 }
 
-// Of two nodes, the one with the lower ID dials first.
-func TestRedialYields(t *testing.T) {
+func TestNodeWithTheLowerIDDialsFirst(t *testing.T) {
 	for peer, want := range map[string]time.Duration{highID: 0, lowID: yieldToPeer} {
 		dialling(t, peer, func(t *testing.T, s *fakeSwitch) {
 			begun := time.Now()
@@ -164,7 +161,7 @@ func TestRedialYields(t *testing.T) {
 }
 
 // A node in its own list of peers is not dialled.
-func TestRedialNotSelf(t *testing.T) {
+func TestNodeDoesNotDialItself(t *testing.T) {
 	dialling(t, selfID, func(t *testing.T, s *fakeSwitch) {
 		time.Sleep(time.Minute)
 		s.change(func() {
@@ -178,7 +175,7 @@ func TestRedialNotSelf(t *testing.T) {
 func TestDialErrors(t *testing.T) {
 	for _, c := range []struct {
 		err  error
-		want bool // an error
+		want bool // whether an error is expected
 	}{
 		{nil, false},
 		{p2p.ErrCurrentlyDialingOrExistingAddress{Addr: "x"}, false},

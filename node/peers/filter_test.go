@@ -36,8 +36,7 @@ func ungoverned() (map[ledger.NodeID]bool, bool, error) { return nil, false, nil
 
 func caughtUp() bool { return false }
 
-// On a network with members their lists decide, and the configuration counts
-// only for as long as the lists may be old.
+// On a network with members, their node lists decide. Configured peers count only while those lists may be stale.
 func TestPeerFilterFollowsMembers(t *testing.T) {
 	var member ledger.NodeID
 	if err := member.UnmarshalText([]byte(highID)); err != nil {

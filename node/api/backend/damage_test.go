@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
-// A block that cannot be read is a failure of the node, with the reason. One that is no longer kept ends nothing.
+// An unreadable block fails the node with the reason. A pruned block does not.
 func TestUnreadableBlock(t *testing.T) {
 	for _, c := range []struct {
 		name, want string
@@ -32,7 +32,7 @@ func TestUnreadableBlock(t *testing.T) {
 	}
 }
 
-// Validators that were removed while somebody read a block end nothing either.
+// A validator set that is pruned while a client reads its block does not fail the node.
 func TestUnreadableValidators(t *testing.T) {
 	for _, base := range []int64{1, 1 << 40} {
 		failed := false
@@ -43,14 +43,14 @@ func TestUnreadableValidators(t *testing.T) {
 	}
 }
 
-// noStates is a state store that has nothing.
+// noStates is an empty state store.
 type noStates struct{ sm.Store }
 
 func (noStates) LoadValidators(int64) (*types.ValidatorSet, error) {
 	return nil, errors.New("they are not there")
 }
 
-// unreadable is a block store that gives no block.
+// unreadable is a block store that cannot load any block.
 type unreadable struct {
 	sm.BlockStore
 	base   int64

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A client is told why a transaction waits.
+// A client learns why a transaction is still pending.
 func TestPendingReason(t *testing.T) {
 	for _, test := range []struct {
 		waits      app.WaitReason

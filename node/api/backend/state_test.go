@@ -9,15 +9,14 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// left is a state that has left the history, or whose disk fails.
+// left is a state whose reads fail, because it was pruned or its disk failed.
 type left struct{ err error }
 
 func (l left) Get([]byte) ([]byte, error)                              { return nil, l.err }
 func (l left) Scan([]byte, []byte, func(key, value []byte) bool) error { return l.err }
 
-// A state that leaves the history while a call reads it is an unknown height, and
-// not a failure of the node.
-func TestAStateThatLeavesIsUnknown(t *testing.T) {
+// A state that is pruned during a read is reported as an unknown height, and does not fail the node.
+func TestStatePrunedDuringAReadIsAnUnknownHeight(t *testing.T) {
 	disk := errors.New("the disk")
 	for _, c := range []struct{ err, want error }{
 		{fmt.Errorf("store: %w", store.ErrUnknownHeight), native.ErrUnknownHeight}, {disk, disk}, {nil, nil},

@@ -11,9 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/api/backend"
 )
 
-// Readers of the explorer have one receipt proof made at a time, and who waits for a turn
-// waits no longer than their request lasts.
-func TestExplorerProvesOneAtATime(t *testing.T) {
+// The explorer builds one receipt proof at a time. A queued request stops waiting when its context ends.
+func TestExplorerBuildsOneProofAtATime(t *testing.T) {
 	s := NewSource(&backend.Backend{}, nil, nil).(*nodeSource)
 	s.proving <- struct{}{}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -98,9 +98,8 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// A secret is what its operator sees and gives to the receiver, however an editor saved it.
-// One of random bytes has no such form, and is as it stands.
-func TestSecretIsWhatIsSeen(t *testing.T) {
+// A text secret is the same however an editor saved the file. A binary secret is used unchanged.
+func TestTextSecretIsNormalised(t *testing.T) {
 	dir := t.TempDir()
 	table := filepath.Join(dir, "webhooks.toml")
 	if err := os.WriteFile(table, []byte("\ufeff[[webhook]]\r\nname = \"erp\"\r\nurl = \"http://127.0.0.1:9000\"\r\nsecret_file = \"erp.secret\"\r\n"), 0o600); err != nil {
@@ -138,7 +137,7 @@ func FuzzParse(tf *testing.F) {
 	})
 }
 
-// The signature of a fixed body, so that other programs can be compared with it.
+// This is a test vector for other implementations of the signature.
 func TestSignatureIsTheDocumentedOne(t *testing.T) {
 	const want = "t=1700000000,v1=" + documentedSum
 	if got := Sign([]byte("a secret of some length"), []byte(`{"deliveryId":"0.0-1.0"}`), time.Unix(1_700_000_000, 0)); got != want {

@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// sparse is a long chain in which one receipt is somebody's, in block 1, and whose
-// upper half cannot be read yet.
+// sparse is a long chain whose only matching receipt is in block 1, and whose upper half cannot be read yet.
 type sparse struct {
 	*chain
 	release chan struct{}
@@ -28,8 +27,8 @@ func (s sparse) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
 	return done, nil
 }
 
-// What was found is sent while the search goes on, and so the cursor follows it.
-func TestLongSearchKeepsNothingBack(t *testing.T) {
+// Matches are delivered, and the cursor advances, while the scan continues.
+func TestLongScanDoesNotDelayDeliveries(t *testing.T) {
 	g := newRig(t, 2*maxScanBlocks+100)
 	s := sparse{g.chain, make(chan struct{})}
 	r := newReceiver(t, func(int) int { return 200 })

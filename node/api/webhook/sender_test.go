@@ -26,17 +26,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// patience ends what hangs, and is no measure of anything: a machine may stand still
-// for a while.
+// patience is the timeout for waits in tests. It is generous because the machine may pause.
 const patience = 5 * time.Minute
 
-// chain is a source of blocks with height%4 receipts, every third of an account,
-// and, each fifth, events of their own.
+// chain is a source of blocks with height%4 receipts each. Every third receipt involves one account, and every fifth
+// block has block-level events.
 type chain struct {
 	mu      sync.Mutex // guards what follows
 	top     ledger.Height
 	changed chan struct{}
-	gone    ledger.Height // not kept up to here
+	gone    ledger.Height // the highest pruned height
 }
 
 var somebody = crypto.Address{19: 5}
@@ -101,7 +100,7 @@ func (c *chain) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 	return crypto.Address{}, nil
 }
 
-// everything is what a hook without conditions is to tell, from a block to another.
+// everything returns the cursors that an unfiltered webhook delivers for a range of blocks.
 func everything(from, to uint64) (out []wire.Cursor) {
 	for h := from; h <= to; h++ {
 		if h%5 == 0 {
@@ -114,22 +113,22 @@ func everything(from, to uint64) (out []wire.Cursor) {
 	return out
 }
 
-// receiver is a server that keeps what it takes over, and does not always.
+// receiver is a server that records the deliveries it accepts, and can simulate failures.
 type receiver struct {
 	*httptest.Server
 	t      testing.TB
 	secret []byte
 
 	mu    sync.Mutex            // guards what follows
-	judge func(attempt int) int // the status to answer with, or one of those below
+	judge func(attempt int) int // returns an HTTP status, breaksOff or hangs
 	count int
 	bytes int // size of the request that judge is called for
 	taken []webhooktest.Delivery
 }
 
 const (
-	breaksOff = 0 // in place of an answer
-	hangs     = 1 // it takes over what it is sent, and says nothing for as long as it is asked
+	breaksOff = 0 // closes the connection without a response
+	hangs     = 1 // records the delivery, but never responds
 )
 
 func newReceiver(t testing.TB, judge func(attempt int) int) *receiver {
@@ -143,7 +142,7 @@ func newReceiver(t testing.TB, judge func(attempt int) int) *receiver {
 func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	body, err := io.ReadAll(request.Body)
 	if err != nil {
-		return // it broke off
+		return // the request was interrupted
 	}
 	if err := webhooktest.Verify(r.secret, body, request.Header.Get(HeaderSignature), time.Now(), patience); err != nil {
 		r.t.Error(err)
@@ -164,17 +163,17 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case breaksOff:
 		panic(http.ErrAbortHandler)
 	case hangs:
-		<-request.Context().Done() // the sender has hung up
+		<-request.Context().Done() // the sender has disconnected
 		return
 	}
 	if status/100 == 3 {
 		w.Header().Set("Location", r.URL+"/elsewhere")
 	}
 	w.WriteHeader(status)
-	fmt.Fprint(w, strings.Repeat("x", 100_000)) // more than anybody reads
+	fmt.Fprint(w, strings.Repeat("x", 100_000)) // more than the sender reads
 }
 
-// cursors are those of all notices taken, in the order in which they were.
+// cursors returns the cursors of all accepted notices, in order of arrival.
 func (r *receiver) cursors() (out []wire.Cursor) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -186,7 +185,7 @@ func (r *receiver) cursors() (out []wire.Cursor) {
 	return out
 }
 
-// rig is a Sender with its surroundings.
+// rig is the test fixture for a Sender.
 type rig struct {
 	chain   *chain
 	source  feed.Source // the chain, or a replacement
@@ -245,8 +244,7 @@ func (r *receiver) hook(name string) Hook { return Hook{Name: name, URL: r.URL, 
 
 func from(h ledger.Height) *ledger.Height { return &h }
 
-// Whatever the receiver does, it gets everything in order, and what it has taken
-// over it does not get again while the node lives.
+// A failing receiver still gets every notice in order. Acknowledged notices are not repeated while the node runs.
 func TestReceiverThatFails(t *testing.T) {
 	random, moods := rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(1, 2))
 	statuses := []int{200, 204, 500, 503, 429, 404, 401, 301, 307, breaksOff, 299, 200, 200}
@@ -290,8 +288,7 @@ func TestReceiverThatFails(t *testing.T) {
 	}
 }
 
-// A receiver that hangs is given up and asked again; it may have taken what it was
-// sent, so it can get that twice, and nothing is passed over.
+// A delivery that times out is retried. The receiver may get notices twice, but misses none.
 func TestReceiverThatHangs(t *testing.T) {
 	r := newReceiver(t, func(attempt int) int {
 		if attempt < 2 {
@@ -325,15 +322,14 @@ func TestReceiverThatHangs(t *testing.T) {
 	}
 }
 
-// A node that ends at any moment, between a delivery and its cursor above all,
-// repeats at most what was not written down, and a receiver that goes by the cursors
-// sees everything exactly once.
+// After a crash, the node repeats only notices beyond its stored cursor. A receiver that deduplicates by cursor sees
+// each notice exactly once.
 func TestNodeDiesBetweenDeliveryAndCursor(t *testing.T) {
 	var kill context.CancelFunc
 	r := newReceiver(t, nil)
 	r.judge = func(attempt int) int {
 		if attempt%2 == 0 {
-			kill() // the answer goes to nobody
+			kill() // the sender never sees the response
 		}
 		return 200
 	}
@@ -372,8 +368,8 @@ func TestNodeDiesBetweenDeliveryAndCursor(t *testing.T) {
 	}
 }
 
-// seenOnce is what a receiver makes of what it gets: it passes over what is not
-// behind its own cursor. What it is sent must never leave a gap, which shows in the end.
+// seenOnce deduplicates notices as a receiver does, by skipping those at or before its cursor. A gap in the deliveries
+// shows in the result.
 func seenOnce(t testing.TB, got []wire.Cursor) (out []wire.Cursor) {
 	t.Helper()
 	for _, c := range got {
@@ -384,12 +380,11 @@ func seenOnce(t testing.TB, got []wire.Cursor) (out []wire.Cursor) {
 	return out
 }
 
-// What happens after the first start is told even if the node ends before it has
-// sent anything.
+// Events after the first start are delivered even if the node stops before its first delivery.
 func TestFirstCursorIsWrittenAtOnce(t *testing.T) {
 	r := newReceiver(t, func(int) int { return 200 })
 	g := newRig(t, 10)
-	g.sender(t, r.hook("erp")) // and ends
+	g.sender(t, r.hook("erp")) // created, but never run
 	for range 5 {
 		g.chain.grow()
 	}
@@ -415,8 +410,7 @@ func TestRemovesTheTemporaryFileOfAKilledNode(t *testing.T) {
 	}
 }
 
-// Each webhook has its own filter, cursor and pace: one whose receiver is dead
-// holds up nobody.
+// Each webhook has its own filter and cursor, so an unreachable receiver does not delay the others.
 func TestWebhooksAreIndependent(t *testing.T) {
 	r, blocks := newReceiver(t, func(int) int { return 200 }), newReceiver(t, func(int) int { return 200 })
 	dead := newReceiver(t, func(int) int { return 500 })
@@ -449,7 +443,7 @@ func TestWebhooksAreIndependent(t *testing.T) {
 	}
 }
 
-// Deliveries are bounded, whatever stands in one block.
+// Deliveries are limited in size, however large a block is.
 func TestDeliveriesAreBounded(t *testing.T) {
 	d := &delivery{}
 	for range maxNotices {
@@ -466,8 +460,8 @@ func TestDeliveriesAreBounded(t *testing.T) {
 	}
 }
 
-// Blocks that are no longer kept stop the webhook, not the node and not the others.
-func TestWebhookBehindWhatIsKept(t *testing.T) {
+// A webhook that needs pruned blocks stops. The node and the other webhooks continue.
+func TestWebhookStopsIfItsBlocksArePruned(t *testing.T) {
 	r := newReceiver(t, func(int) int { return 200 })
 	g := newRig(t, 20)
 	g.chain.gone = 10

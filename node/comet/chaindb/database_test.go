@@ -76,7 +76,7 @@ func TestDatabaseKeepsValues(t *testing.T) {
 	}
 	for _, remove := range []func([]byte) error{db.Delete, db.DeleteSync} {
 		set(t, db, "gone")
-		for range 2 { // removing what is not there is no error
+		for range 2 { // deleting a missing key is not an error
 			if err := remove([]byte("gone")); err != nil {
 				t.Error(err)
 			}
@@ -87,8 +87,7 @@ func TestDatabaseKeepsValues(t *testing.T) {
 	}
 }
 
-// A key is never empty, and a value never nil.
-func TestDatabaseRefusesEmpty(t *testing.T) {
+func TestDatabaseRejectsEmptyKeysAndNilValues(t *testing.T) {
 	db := newDatabase(t)
 	b := db.NewBatch()
 	defer b.Close()
@@ -117,7 +116,7 @@ func TestDatabaseRefusesEmpty(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-func TestDatabaseWalks(t *testing.T) {
+func TestDatabaseIteratesOverRanges(t *testing.T) {
 	db := newDatabase(t)
 	set(t, db, "b", "d", "a", "e", "c")
 	bound := func(s string) []byte {
@@ -219,8 +218,7 @@ func TestDroppedBatchWritesNothing(t *testing.T) {
 	}
 }
 
-// What was written is there when the database is opened again.
-func TestDatabaseLasts(t *testing.T) {
+func TestDatabaseKeepsWritesAfterReopening(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 3 {
 		db, err := openDatabase("test", dir, 0)
@@ -241,7 +239,7 @@ func TestDatabaseLasts(t *testing.T) {
 	}
 }
 
-// Two processes never have one database.
+// A database cannot be opened twice at the same time.
 func TestDatabaseIsLocked(t *testing.T) {
 	dir := t.TempDir()
 	db, err := openDatabase("test", dir, 0)
@@ -287,7 +285,7 @@ func TestClosedDatabaseIsEmpty(t *testing.T) {
 	}
 }
 
-// Close waits for an iterator, and the routine that has it is not stuck.
+// Close waits for an open iterator, which remains usable meanwhile.
 func TestCloseWaitsForIterators(t *testing.T) {
 	db := newDatabase(t)
 	set(t, db, "a", "b")

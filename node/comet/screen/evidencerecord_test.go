@@ -30,7 +30,8 @@ func (c *partialChain) LoadBlock(height int64) *types.Block {
 	return &types.Block{Evidence: types.EvidenceData{Evidence: c.evidence[height]}}
 }
 
-// Whatever a node has lost, its record never calls committed evidence new, and learns all that its chain shows.
+// Whichever blocks a node lacks, its record never treats committed evidence as new, and includes all evidence in its
+// chain.
 func TestRecordIsCompleteForTheEvidenceThatItCovers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const top = 3 * scanBudget

@@ -42,8 +42,7 @@ func TestOnlyLastingSkewIsExported(t *testing.T) {
 	}
 }
 
-// A clock is warned of once it has been wrong for a while, and now and then from there on,
-// and one that seems wrong for a moment never.
+// Lasting clock skew causes periodic warnings. Brief skew causes none.
 func TestClockWatch(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	told := map[string]int{}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The room lasts as long as it has shrunk lately, and the warning comes once a day.
+// The forecast extrapolates the recent loss of free space, and the warning is logged once a day.
 func TestForecast(t *testing.T) {
 	t.Parallel()
 	const gib = 1 << 30
@@ -13,9 +13,9 @@ func TestForecast(t *testing.T) {
 	var f forecast
 	room, warnings := uint64(100*gib), 0
 	for minute := range 4 * 24 * 60 {
-		room -= 10 * gib / (24 * 60) // ten days
+		room -= 10 * gib / (24 * 60) // fills the disk in ten days
 		if minute%90 == 0 {
-			room += 1 << 20 // files are tidied
+			room += 1 << 20 // a cleanup frees some space
 		}
 		if left, soon := f.observe(room, now); soon {
 			warnings++

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/peers/retention"
 )
 
-// seen is a view of a node with one of four equal votes, whose newest block is number
-// 100 and so old, and of the newest blocks of some others.
+// seen returns the view of one of four equal validators. Its latest block has height 100 and the given age, and its
+// peers report the given heights.
 func seen(age time.Duration, others ...ledger.Height) *view {
 	now := time.Unix(1_800_000_000, 0)
 	v := &view{now: now, height: 100, blockTime: now.Add(-age), quiet: age.Abs(), fresh: 35 * time.Second, total: 4, own: 1}
@@ -101,9 +101,9 @@ func TestSyncStatus(t *testing.T) {
 	}
 }
 
-// A node that lacks for seconds what others have is behind, and no more once it has it,
-// though they have gone on. One that is a block late all the time is not.
-func TestOvertaken(t *testing.T) {
+// A node that lacks its peers' block for seconds is behind until it has that block, even if they have advanced since. A
+// node that always lags by one block is not behind.
+func TestOnlyALastingLagCountsAsBehind(t *testing.T) {
 	var o observer
 	last, committed := ledger.Height(0), 0
 	at := func(second int, height, others ledger.Height) State {
@@ -130,9 +130,9 @@ func TestOvertaken(t *testing.T) {
 	}
 }
 
-// A node that was paused has old blocks and old news. It is behind from the first moment on,
-// until it has heard from enough others that it is not, or has what they have.
-func TestPaused(t *testing.T) {
+// After a process pause, a node's blocks and peer reports are stale. It counts as behind until enough peers confirm its
+// height, or it catches up.
+func TestPausedNodeIsBehindUntilPeersConfirmItsHeight(t *testing.T) {
 	var o observer
 	look := func(second int, age time.Duration, height ledger.Height, others ...ledger.Height) State {
 		v := seen(age, others...)
@@ -144,11 +144,11 @@ func TestPaused(t *testing.T) {
 	}{
 		{look(0, time.Second, 100, 100, 100), Current},
 		{look(1, time.Second, 101, 101, 101), Current},
-		{look(21, 20*time.Second, 101), Behind},            // nobody has been heard since
-		{look(22, 20*time.Second, 105, 150, 151), Behind},  // the others have gone on
+		{look(21, 20*time.Second, 101), Behind},            // no peer has reported since the pause
+		{look(22, 20*time.Second, 105, 150, 151), Behind},  // the peers have advanced
 		{look(23, time.Second, 160, 161, 161), Current},    // it has caught up
-		{look(43, 20*time.Second, 160), Behind},            // again
-		{look(44, 21*time.Second, 160, 160, 160), Current}, // and nothing has happened
+		{look(43, 20*time.Second, 160), Behind},            // a second pause
+		{look(44, 21*time.Second, 160, 160, 160), Current}, // the chain did not advance meanwhile
 	} {
 		if step.got != step.want {
 			t.Errorf("step %d: %d, want %d", i, step.got, step.want)
@@ -156,9 +156,9 @@ func TestPaused(t *testing.T) {
 	}
 }
 
-// A node that has run old blocks, of an archive or a backup, and fetches none from its peers, because
-// they have not said yet what they have, is behind until they have, however new its newest block is.
-func TestBegunWithOldBlocks(t *testing.T) {
+// A node restored from an archive or backup is behind until its peers report their heights, however recent its latest
+// block is.
+func TestRestoredNodeIsBehindUntilPeersReport(t *testing.T) {
 	var o observer
 	look := func(second int, syncing bool, height ledger.Height, others ...ledger.Height) State {
 		v := seen(10*time.Second, others...)
@@ -171,10 +171,10 @@ func TestBegunWithOldBlocks(t *testing.T) {
 		got, want State
 	}{
 		{look(0, true, 100), Behind},
-		{look(1, false, 100), Behind}, // nobody has been heard
+		{look(1, false, 100), Behind}, // no peer has reported yet
 		{look(2, false, 100, 102, 102, 102), Behind},
 		{look(3, false, 102, 102, 102, 102), Current},
-		{look(4, false, 102, 103, 103, 103), Current}, // as ever
+		{look(4, false, 102, 103, 103, 103), Current}, // a lag of one block is normal
 	} {
 		if step.got != step.want {
 			t.Errorf("step %d: %d, want %d", i, step.got, step.want)

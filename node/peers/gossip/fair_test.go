@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// memberTx is transaction n of a member, of a size. No member has the number 0.
+// memberTx returns a member's transaction n, with the given size. Member numbers start at 1.
 func memberTx(member byte, n, size int) []byte {
 	raw := make([]byte, size)
 	raw[0] = member
@@ -23,15 +23,15 @@ func memberTx(member byte, n, size int) []byte {
 	return raw
 }
 
-// flood has clients submit so many transactions of a member.
+// flood submits count transactions of a member, as clients would.
 func (p *listPool) flood(member byte, count, size int) {
 	for n := range count {
 		_ = p.add(memberTx(member, n, size), "")
 	}
-	p.submit(0, 0) // says that they are there
+	p.submit(0, 0) // signals the arrivals
 }
 
-// order is the members of what waits, in order of arrival.
+// order returns the member of each pending transaction, in order of arrival.
 func (p *listPool) order() (members []byte) {
 	p.WaitingAfter(0, func(w app.Waiting) bool {
 		members = append(members, w.Tx.Raw[0])
@@ -40,8 +40,8 @@ func (p *listPool) order() (members []byte) {
 	return members
 }
 
-// A connection that takes little carries something of every member in each
-// message, whatever came before it, in the end everything, and nothing twice.
+// On a slow connection, each message has transactions of every member, regardless of arrival order. Eventually each
+// transaction is sent exactly once.
 func TestFloodDoesNotDelayOthersAtTheSender(t *testing.T) {
 	for name, size := range map[string]int{"small": 1000, "a message each": batchBytes + 1} {
 		t.Run(name, func(t *testing.T) {
@@ -53,13 +53,13 @@ func TestFloodDoesNotDelayOthersAtTheSender(t *testing.T) {
 				ab.busy.Store(true)
 				count := 30 * batchBytes / size
 				a.pool.flood(1, count, size)
-				time.Sleep(2 * pollInterval) // it is tried, and the connection is busy
+				time.Sleep(2 * pollInterval) // the sender finds the connection busy
 				_ = a.pool.add(memberTx(2, 0, 100), "")
 				_ = a.pool.add(memberTx(3, 0, 100), "")
 				ab.room.Store(3)
 				ab.busy.Store(false)
 				until(t, ab.busy.Load, func() string { return "the connection has not taken three messages" })
-				synctest.Wait() // they are judged
+				synctest.Wait() // the receiver validates the transactions
 				of := map[byte]int{}
 				for _, m := range b.pool.order() {
 					of[m]++
@@ -79,8 +79,7 @@ func TestFloodDoesNotDelayOthersAtTheSender(t *testing.T) {
 	}
 }
 
-// What a peer asks for and what is new to it are sent in turn.
-func TestAnswersAndNewsTakeTurns(t *testing.T) {
+func TestRequestedAndNewTransactionsAlternate(t *testing.T) {
 	pool := newListPool()
 	l := &takes{Peer: mock.NewPeer(net.IPv4(127, 0, 0, 1))}
 	p := newPeer(l)
@@ -107,7 +106,7 @@ func TestAnswersAndNewsTakeTurns(t *testing.T) {
 	}
 }
 
-// takes is a connection that takes so many messages.
+// takes is a connection that accepts a limited number of messages.
 type takes struct {
 	*mock.Peer
 	room  int
@@ -124,8 +123,8 @@ func (l *takes) TrySend(e p2p.Envelope) bool {
 	return true
 }
 
-// Whatever comes and goes, and however often the connection is busy, what waits is
-// sent once, and what is remembered of it is bounded.
+// Under random arrivals, removals and busy connections, each pending transaction is sent once, and the sender's
+// bookkeeping stays bounded.
 func TestBehindSendsEverythingOnce(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	pool := newListPool()
@@ -174,8 +173,8 @@ func TestBehindSendsEverythingOnce(t *testing.T) {
 	}
 }
 
-// What a peer sends of a member that floods does not delay what it sends of
-// others, once there is so much that it delays anything.
+// Once the receive queue has a backlog, one member's flood does not delay other members' transactions from the same
+// peer.
 func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const size, messages = 1000, 40
@@ -208,7 +207,7 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 				place = i
 			}
 		}
-		// What had come before it was sorted, and a turn of the other's for each worker.
+		// The bound covers the FIFO part of the queue, plus one batch of the flood per worker.
 		if most := (fifoBytes + (b.workers+2)*batchBytes) / size; place > most {
 			t.Errorf("it is judged after %d of %d, want %d at most", place, n, most)
 		}
@@ -219,8 +218,7 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 	})
 }
 
-// A peer's share holds for what is sorted too, and members that flood leave room
-// in it for others.
+// The per-peer limit also covers the per-member queues, and flooding members leave capacity for others.
 func TestSortedQueueIsBounded(t *testing.T) {
 	q := newQueue()
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// read takes bytes as a connection does.
+// read decodes a message as a connection does.
 func read(in []byte) (*Message, error) {
 	m, _ := proto.Clone(&Message{}).(*Message)
 	return m, proto.Unmarshal(in, m)
@@ -37,14 +37,14 @@ func TestMessageRoundTrip(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		clear(sent) // a connection uses its memory again
+		clear(sent) // a connection reuses its buffer
 		if got.kind != m.kind || !slices.Equal(got.hashes, m.hashes) || !slices.EqualFunc(got.txs, m.txs, bytes.Equal) {
 			t.Errorf("%s: came back as another", name)
 		}
 	}
 }
 
-// The bytes of the messages, which every version of the program must read.
+// Every release must be able to read these encodings.
 func TestMessageBytes(t *testing.T) {
 	for name, test := range map[string]struct {
 		m    *Message
@@ -93,7 +93,7 @@ func TestMalformedMessages(t *testing.T) {
 	}
 }
 
-// FuzzMessage: no bytes make reading panic, and what is read has the one form.
+// FuzzMessage checks that decoding never panics, and accepts only the canonical encoding.
 func FuzzMessage(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add([]byte{1, 2, 0x54, 0xc0, 1, 7})

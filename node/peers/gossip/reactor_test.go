@@ -23,20 +23,20 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// listPool is a pool that takes everything it has room for.
+// listPool is a fake mempool that accepts any transaction up to its capacity.
 type listPool struct {
 	arrivals chan struct{}
-	judging  sync.RWMutex // held for writing: judgements wait
+	judging  sync.RWMutex // a write lock blocks validation
 
 	mu    sync.Mutex
-	list  []app.Waiting       // mu
-	known map[crypto.Hash]int // places in list; mu
-	room  int                 // mu
+	list  []app.Waiting       // guarded by mu
+	known map[crypto.Hash]int // indexes into list; guarded by mu
+	room  int                 // guarded by mu
 
-	behind   atomic.Uint32 // the code that peers' transactions have while the state is old; 0 for none
-	quota    int           // of all that comes from peers; mu
-	releases uint64        // mu
-	refused  int           // for the quota; mu
+	behind   atomic.Uint32 // result code for peers' transactions while the state is stale; 0 for none
+	quota    int           // limit on transactions from peers; guarded by mu
+	releases uint64        // guarded by mu
+	refused  int           // quota rejections; guarded by mu
 }
 
 func newListPool() *listPool {
@@ -64,7 +64,7 @@ func (p *listPool) add(raw []byte, peer string) error {
 	return nil
 }
 
-// submit takes transactions from clients, numbered.
+// submit adds numbered transactions, as clients would.
 func (p *listPool) submit(from, count int) {
 	for i := range count {
 		_ = p.add(binary.BigEndian.AppendUint64(nil, uint64(from+i)), "")
@@ -112,7 +112,7 @@ func (p *listPool) HasRoom() bool {
 	return 2*len(p.list) <= p.room
 }
 
-// Member takes the first byte for a member.
+// Member treats the first byte as the member's address.
 func (p *listPool) Member(raw []byte) crypto.Address { return crypto.Address{raw[0]} }
 
 func (p *listPool) QuotaReleases() uint64 {
@@ -121,7 +121,7 @@ func (p *listPool) QuotaReleases() uint64 {
 	return p.releases
 }
 
-// setQuota sets the quota of what comes from peers, and counts a release.
+// setQuota sets the quota for peers' transactions, and counts a release.
 func (p *listPool) setQuota(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -140,14 +140,14 @@ func (p *listPool) len() int {
 	return len(p.list)
 }
 
-// network runs a test in fake time: time passes when nobody has anything to do, so
-// that no test waits, and what must not happen has had its time.
+// network runs a test with a fake clock, which advances when all goroutines are blocked. A test can therefore check
+// that something never happens without really waiting.
 func network(t *testing.T, f func(t *testing.T)) {
 	t.Parallel()
 	clocktest.Run(t, f)
 }
 
-// until lets time pass until something is so that must become so.
+// until advances the clock until the condition is true, or fails the test.
 func until(t *testing.T, so func() bool, what func() string) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); !so(); time.Sleep(5 * time.Millisecond) {
@@ -166,7 +166,7 @@ type member struct {
 
 func newMember(t *testing.T) *member { return newPatientMember(t, relayAfter) }
 
-// newPatientMember tells hashes after another time than the usual.
+// newPatientMember returns a member that announces hashes after the given delay.
 func newPatientMember(t *testing.T, relay time.Duration) *member {
 	return newMemberWith(t, func(r *Reactor) { r.relayAfter = relay })
 }
@@ -240,7 +240,7 @@ func connect(t *testing.T, a, b *member) (ab, ba *link) {
 	return ab, ba
 }
 
-// holds waits until a member has so many transactions.
+// holds waits until the member has the wanted number of transactions.
 func (m *member) holds(t *testing.T, what string, want int) {
 	t.Helper()
 	until(t, func() bool { return m.pool.len() == want }, func() string {
@@ -262,16 +262,15 @@ func (m *member) established(t *testing.T, peers int) {
 		return n
 	}
 	until(t, func() bool { return ready() == peers }, func() string { return "the peers do not greet each other" })
-	time.Sleep(2 * pollInterval) // the round that saw the greeting is over
+	time.Sleep(2 * pollInterval) // lets the poll that saw the greeting finish
 }
 
-// In a full mesh every transaction crosses each link from its node once, and no
-// other link.
+// In a full mesh, each transaction is sent once from its origin to each peer, and is never relayed.
 func TestFullMesh(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const nodes, each = 4, 1000
 		var members []*member
-		for range nodes { // no hash is told before all is over, however slow the machine
+		for range nodes { // no hash is announced during the test, however slow the machine is
 			members = append(members, newPatientMember(t, time.Hour))
 		}
 		var links []*link
@@ -298,8 +297,7 @@ func TestFullMesh(t *testing.T) {
 	})
 }
 
-// Hashes that are told in a full mesh lead to no transaction being sent again.
-func TestToldInVain(t *testing.T) {
+func TestAnnouncingKnownHashesCausesNoResend(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a := newMember(t)
 		b := newMember(t)
@@ -310,7 +308,7 @@ func TestToldInVain(t *testing.T) {
 		for _, m := range []*member{a, b, c} {
 			m.established(t, 2)
 		}
-		for _, m := range []*member{a, b, c} { // as if it had come from a fourth
+		for _, m := range []*member{a, b, c} { // as if a fourth node had sent them
 			_ = m.pool.add([]byte("a transaction"), "a fourth")
 		}
 		until(t, func() bool { return bc.asks.Load() > 0 && cb.asks.Load() > 0 }, func() string { return "nobody was told the hash" })
@@ -321,8 +319,7 @@ func TestToldInVain(t *testing.T) {
 	})
 }
 
-// Where not everybody is connected, transactions get everywhere all the same.
-func TestLine(t *testing.T) {
+func TestTransactionsAreRelayedWithoutAFullMesh(t *testing.T) {
 	network(t, func(t *testing.T) {
 		var members []*member
 		for i := range 4 {
@@ -339,9 +336,8 @@ func TestLine(t *testing.T) {
 	})
 }
 
-// Who comes late, or has been catching up, gets what waits, and who lost the
-// connection gets what it missed.
-func TestLateComers(t *testing.T) {
+// A node that connects late, finishes catching up or reconnects receives the pending transactions that it missed.
+func TestLatePeersReceivePendingTransactions(t *testing.T) {
 	network(t, func(t *testing.T) {
 		early := newMember(t)
 		late := newMember(t)
@@ -369,7 +365,7 @@ func TestLateComers(t *testing.T) {
 	})
 }
 
-// What does not fit the queue is dropped, keeps nobody waiting, and comes again.
+// Messages that overflow the queue are dropped without blocking, and their transactions are sent again.
 func TestQueueOverflows(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
@@ -417,8 +413,7 @@ func TestQueueIsBoundedInBytes(t *testing.T) {
 	})
 }
 
-// A connection that takes nothing for a while loses nothing, and does not keep
-// the others waiting.
+// A temporarily busy connection loses no transactions, and does not delay other peers.
 func TestBusyConnection(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a := newMember(t)
@@ -443,8 +438,8 @@ func TestBusyConnection(t *testing.T) {
 	})
 }
 
-// What a full pool refuses comes again when there is room.
-func TestFullPool(t *testing.T) {
+// Transactions that a full mempool rejects are sent again once it has capacity.
+func TestTransactionsAreResentAfterAFullMempool(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		connect(t, a, b)
@@ -457,9 +452,9 @@ func TestFullPool(t *testing.T) {
 	})
 }
 
-// What a node refuses because it is a block behind comes again: otherwise it would
-// be lost where only two are connected.
-func TestOldState(t *testing.T) {
+// Transactions that a node rejects because it is a block behind are sent again. With a single peer, they would
+// otherwise be lost.
+func TestTransactionsRejectedOnStaleStateAreResent(t *testing.T) {
 	network(t, func(t *testing.T) {
 		for _, code := range []ledger.Code{ledger.CodeUnknownSender, ledger.CodeSenderInactive, ledger.CodeUnauthorized, ledger.CodeMalformed} {
 			a, b := newMember(t), newMember(t)
@@ -475,9 +470,8 @@ func TestOldState(t *testing.T) {
 	})
 }
 
-// What is above a quota is not asked for again and again while the quota is
-// used up, and comes when there is room in it.
-func TestAboveQuota(t *testing.T) {
+// Transactions above a quota are requested again only after the quota is released.
+func TestTransactionsAreResentAfterAQuotaRelease(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		ab, _ := connect(t, a, b)
@@ -486,7 +480,7 @@ func TestAboveQuota(t *testing.T) {
 		b.pool.setQuota(10)
 		a.pool.submit(0, 100)
 		b.holds(t, "quota", 10)
-		time.Sleep(greetInterval + 3*pollInterval) // it would greet in this time
+		time.Sleep(greetInterval + 3*pollInterval) // long enough for another greeting
 		if n := ab.txs.Load(); n != 100 {
 			t.Errorf("%d transactions were sent, some of them again", n)
 		}
@@ -497,14 +491,13 @@ func TestAboveQuota(t *testing.T) {
 	})
 }
 
-// A release that comes while something is refused is not missed.
-func TestReliefMeanwhile(t *testing.T) {
+func TestQuotaReleaseDuringARejectionIsNotMissed(t *testing.T) {
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	if p.quotaReleased(7) {
 		t.Error("released of nothing")
 	}
-	p.await(7) // counted before the judgement; since then to 8
-	p.await(8) // another, later
+	p.await(7) // the count before validation; it has since risen to 8
+	p.await(8) // a later rejection
 	if !p.quotaReleased(8) || p.quotaReleased(9) {
 		t.Error("the release is missed, or counts twice")
 	}
@@ -514,7 +507,7 @@ func TestReliefMeanwhile(t *testing.T) {
 	}
 }
 
-// Peers take turns: a message stands behind one of each other's at most.
+// A peer's next message waits for at most one message of each other peer.
 func TestPeersTakeTurns(t *testing.T) {
 	q := newQueue()
 	var peers []*peer
@@ -555,9 +548,8 @@ func TestPeersTakeTurns(t *testing.T) {
 	}
 }
 
-// A peer that asks for more than is kept for it is told everything again, and
-// its asking takes no more memory.
-func TestWantedIsBounded(t *testing.T) {
+// If a peer requests more hashes than the limit, all hashes are announced again, and the requests use no more memory.
+func TestRequestedHashesAreBounded(t *testing.T) {
 	t.Parallel()
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	for range 20 {
@@ -582,8 +574,7 @@ func TestWantedIsBounded(t *testing.T) {
 	}
 }
 
-// Messages that are none of ours, or from a connection that was never
-// introduced, do nothing.
+// Messages of an unknown type or from an unknown peer are ignored.
 func TestStrayMessages(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)

@@ -25,7 +25,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// chain is one that proofs are made from.
+// chain adapts a test chain as a source of proofs.
 type chain struct{ *chaintest.Chain }
 
 func (c chain) ValidatorsSince(height int64) (int64, error) {
@@ -47,7 +47,7 @@ func (j *joined) ValidatorsSince(height int64) (int64, error) {
 	return chaindb.ValidatorsSince(j.states, height)
 }
 
-// join makes a node that begins at a height and has some headers of before.
+// join returns a node that starts at the given height, with some earlier headers.
 func join(t *testing.T, c chain, height, headers int64) *joined {
 	t.Helper()
 	links := chainproof.Links(t.TempDir())
@@ -98,7 +98,7 @@ func (o observed) Receive(e p2p.Envelope) {
 	o.Reactor.Receive(e)
 }
 
-// liar has headers that look right and are not the chain's.
+// liar serves plausible but forged headers.
 type liar struct{ chain }
 
 func (l liar) LoadBlockMeta(height int64) *types.BlockMeta {
@@ -107,8 +107,7 @@ func (l liar) LoadBlockMeta(height int64) *types.BlockMeta {
 	return meta
 }
 
-// A node that has joined can check each double vote that may still be punished, also of long before
-// its snapshot, whatever some peers have or say.
+// A joined node fetches the headers needed to verify all unexpired evidence, even if some peers lack or forge them.
 func TestFetch(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -138,7 +137,7 @@ func TestFetch(t *testing.T) {
 }
 
 // Headers that are too old for evidence are not fetched, and an interruption loses nothing.
-func TestFetchEnds(t *testing.T) {
+func TestFetchResumesAndStopsAtTheEvidenceAge(t *testing.T) {
 	const top, known = 350, 10
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
 	j := join(t, c, top, known)
@@ -165,7 +164,7 @@ func TestFetchEnds(t *testing.T) {
 	}
 }
 
-// Answers that nobody asked for do not push out the one that is waited for.
+// Unsolicited responses do not displace the expected one.
 func TestFetchUnderFlood(t *testing.T) {
 	const top, known = 350, 50
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
@@ -186,7 +185,7 @@ func TestFetchUnderFlood(t *testing.T) {
 	}
 }
 
-// pruned is a node whose first header is removed whenever it is asked for those below.
+// pruned is a node that prunes its first header whenever earlier ones are requested.
 type pruned struct {
 	*joined
 	first atomic.Int64
@@ -199,8 +198,7 @@ func (p *pruned) LoadBlockMeta(height int64) *types.BlockMeta {
 	return p.joined.LoadBlockMeta(height)
 }
 
-// Where every node has removed what is too old, nobody asks for it for ever.
-func TestFetchRemoved(t *testing.T) {
+func TestFetchEndsIfAllPeersHavePrunedTheHeaders(t *testing.T) {
 	const top, known = 50, 30
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
 	p := &pruned{joined: join(t, c, top, known)}

@@ -16,13 +16,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// fakePeer is a connection over which bytes may come.
+// fakePeer is a connection whose count of received bytes a test controls.
 type fakePeer struct {
 	*mock.Peer
 	channels []byte
 	mu       sync.Mutex
-	came     int64           // mu
-	told     []ledger.Height // mu
+	came     int64           // guarded by mu
+	told     []ledger.Height // guarded by mu
 }
 
 func newFakePeer(channels ...byte) *fakePeer {
@@ -54,12 +54,12 @@ func (p *fakePeer) speak() {
 	p.came++
 }
 
-// fakeSwitch keeps the peers that are connected, and when others were hung up on.
+// fakeSwitch records the connected peers, and when the others were disconnected.
 type fakeSwitch struct {
 	p2p.Switcher
 	mu    sync.Mutex
-	peers []p2p.Peer             // mu
-	ended map[p2p.Peer]time.Time // mu
+	peers []p2p.Peer             // guarded by mu
+	ended map[p2p.Peer]time.Time // guarded by mu
 }
 
 func (s *fakeSwitch) Peers() p2p.IPeerSet { return peerSet{sw: s} }
@@ -105,9 +105,9 @@ func watching(t *testing.T, peers []p2p.Peer, f func(t *testing.T, sw *fakeSwitc
 	})
 }
 
-// A peer that falls silent is hung up on within seconds; one that speaks now and
-// then, and one that says nothing but CometBFT's ping and cannot say more, are not.
-func TestSilentPeerIsHungUpOn(t *testing.T) {
+// A silent peer is disconnected within seconds. A peer with occasional traffic stays connected, as does an earlier
+// release that sends only CometBFT's pings.
+func TestSilentPeerIsDisconnected(t *testing.T) {
 	silent := newFakePeer(Channel)
 	speaking := newFakePeer(Channel)
 	old := newFakePeer()
@@ -135,8 +135,8 @@ func TestSilentPeerIsHungUpOn(t *testing.T) {
 	})
 }
 
-// Peers are told the height all the time, and it is known what they say.
-func TestHeights(t *testing.T) {
+// The node sends its height periodically, and records the heights that peers report.
+func TestPeersExchangeHeights(t *testing.T) {
 	p := newFakePeer(Channel)
 	watching(t, []p2p.Peer{p}, func(t *testing.T, _ *fakeSwitch) {
 		if status := PeerStatusOf(p); status != nil {
@@ -155,8 +155,7 @@ func TestHeights(t *testing.T) {
 	})
 }
 
-// The bytes of a status, which every version of the program must read, also with fields
-// that it does not know.
+// Every release must be able to read this encoding, even with unknown fields.
 func TestStatusBytes(t *testing.T) {
 	want := Status{300, 1_800_000_000_000}
 	bytes, err := proto.Marshal(&want)

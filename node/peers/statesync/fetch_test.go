@@ -35,7 +35,7 @@ import (
 type server struct {
 	proxy.AppConnSnapshot
 	snapshots []*snapshot.Snapshot
-	chunk     func(i int, packed []byte) []byte // what it gives; nil is nothing
+	chunk     func(i int, packed []byte) []byte // returns the chunk to serve, or nil for none
 	asked     atomic.Int32
 }
 
@@ -60,7 +60,7 @@ func (s *server) LoadSnapshotChunk(_ context.Context, req *abci.RequestLoadSnaps
 
 func honest(_ int, packed []byte) []byte { return packed }
 
-// made is a snapshot of some chunks whose root is not checked here.
+// made returns a snapshot with several chunks. These tests do not check its root.
 func made(t *testing.T, height ledger.Height) *snapshot.Snapshot {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "s")
@@ -104,7 +104,7 @@ func fetch(t *testing.T, ctx context.Context, o Options, servers ...*server) (le
 		return sw
 	}, func(all []*p2p.Switch, i, j int) {
 		if i == 0 {
-			go p2p.Connect2Switches(all, i, j) // it waits until Fetch has heard of the peer
+			go p2p.Connect2Switches(all, i, j) // blocks until Fetch has seen the peer
 		}
 	})
 	defer func() {
@@ -141,7 +141,7 @@ func fetch(t *testing.T, ctx context.Context, o Options, servers ...*server) (le
 	return got, err
 }
 
-// The newest snapshot that is good is fetched, whatever some of the peers do.
+// The newest valid snapshot is fetched, even if some peers misbehave.
 func TestFetch(t *testing.T) {
 	old, newest := made(t, 5), made(t, 9)
 	good := &server{snapshots: []*snapshot.Snapshot{old, newest}, chunk: honest}
@@ -164,9 +164,8 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// One that does not prove, or whose state is another, is given up for the next; and where no
-// other is left, that is said.
-func TestFetchRefused(t *testing.T) {
+// A snapshot with an invalid proof or state is abandoned for the next one. Fetch fails if none remains.
+func TestFetchSkipsInvalidSnapshots(t *testing.T) {
 	old, newest := made(t, 5), made(t, 9)
 	lie := errors.New("it is of another chain")
 	reject := func(height ledger.Height) func(*snapshot.Snapshot) error {
@@ -190,8 +189,7 @@ func TestFetchRefused(t *testing.T) {
 	}
 }
 
-// A peer alone cannot hold a new node up: not with a snapshot that it never sends, nor with one
-// that is damaged on its disk, whether it has a good one besides or not.
+// One peer cannot stall a new node with a withheld or damaged snapshot, whether or not it also has a valid one.
 func TestFetchFromBadPeer(t *testing.T) {
 	t.Parallel()
 	old, newest := made(t, 5), made(t, 9)
@@ -220,7 +218,7 @@ func TestFetchFromBadPeer(t *testing.T) {
 	}
 }
 
-// offer has a peer offer a snapshot of a height, of which there is nothing but the manifest.
+// offer makes a peer offer a snapshot that consists only of a manifest.
 func (f *fetcher) offer(t *testing.T, p p2p.Peer, height ledger.Height) {
 	t.Helper()
 	text, err := json.MarshalIndent(snapshot.Manifest{Format: snapshot.Format, Height: height, ProofChunks: make([]crypto.Hash, 1), StateChunks: make([]crypto.Hash, 1)}, "", "  ")
@@ -232,12 +230,11 @@ func (f *fetcher) offer(t *testing.T, p p2p.Peer, height ledger.Height) {
 	}
 }
 
-// Of snapshots that peers no longer offer nothing is remembered: one of them could offer new ones
-// without end.
+// Withdrawn offers are discarded, because a peer could otherwise fill memory with new ones.
 func TestOffersAreForgotten(t *testing.T) {
 	f, p := newFetcher(Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}), mock.NewPeer(nil)
 	for height := range ledger.Height(5) {
-		if err := f.handle(event{peer: p}); err != nil { // it comes again
+		if err := f.handle(event{peer: p}); err != nil { // the peer reconnects
 			t.Fatal(err)
 		}
 		f.offer(t, p, 10+height)
@@ -249,9 +246,8 @@ func TestOffersAreForgotten(t *testing.T) {
 	}
 }
 
-// What is here of the newest snapshot stays while the peer that has it is away for a moment, and
-// not for ever.
-func TestPeerComesBack(t *testing.T) {
+// A partial download is kept for a limited time while its peer is offline.
+func TestPartialDownloadSurvivesABriefDisconnect(t *testing.T) {
 	f := newFetcher(Options{
 		Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Progress: func(*snapshot.Snapshot, int) {}, CheckSpace: func() error { return nil },
 	})
@@ -296,7 +292,7 @@ func TestPeerComesBack(t *testing.T) {
 	after(2*discoveryTimeout, 5)
 }
 
-// Where the disk is nearly full, nothing more is fetched.
+// Fetching stops if the disk is nearly full.
 func TestFetchWithoutSpace(t *testing.T) {
 	t.Parallel()
 	full := errors.New("the disk is nearly full")
@@ -312,8 +308,8 @@ func TestFetchWithoutSpace(t *testing.T) {
 	}
 }
 
-// What was fetched before an interruption is not fetched again.
-func TestFetchGoesOn(t *testing.T) {
+// Chunks fetched before an interruption are not fetched again.
+func TestInterruptedFetchResumes(t *testing.T) {
 	s := &server{snapshots: []*snapshot.Snapshot{made(t, 9)}, chunk: honest}
 	ctx, interrupt := context.WithCancel(t.Context())
 	o := Options{Dir: t.TempDir(), Progress: func(_ *snapshot.Snapshot, here int) {
@@ -324,7 +320,7 @@ func TestFetchGoesOn(t *testing.T) {
 	if _, err := fetch(t, ctx, o, s); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	s.snapshots = append(s.snapshots, made(t, 12)) // which does not make the rest useless
+	s.snapshots = append(s.snapshots, made(t, 12)) // a newer snapshot must not discard the partial download
 	first := s.asked.Swap(0)
 	o.Progress = nil
 	if height, err := fetch(t, t.Context(), o, s); height != 9 || err != nil {

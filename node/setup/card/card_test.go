@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden file anew")
 
-// keysOf are keys that follow from a letter.
+// keysOf derives keys from a letter.
 func keysOf(letter byte) Keys {
 	seed := bytes.Repeat([]byte{letter}, 32)
 	admin, err := crypto.PrivateKeyFromBytes(seed)
@@ -28,7 +28,7 @@ func keysOf(letter byte) Keys {
 	return Keys{Admin: LocalAdmin{admin}, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(node)}
 }
 
-// bank is what Bank A says of itself.
+// bank returns Bank A's unsigned card.
 func bank() Card {
 	return Card{
 		Name: "Bank A & Söhne", Address: "bank-a.example:26656", Roles: []string{"validator", "issuer", "registrar"},
@@ -74,8 +74,8 @@ func TestGoldenCard(t *testing.T) {
 	}
 }
 
-// Space between the parts is free: mail programs wrap and indent.
-func TestSpaceIsFree(t *testing.T) {
+// Mail programs wrap and indent text, so white space between fields must not matter.
+func TestCardIgnoresWhiteSpace(t *testing.T) {
 	c := signed(t, bank(), 'a')
 	compact, err := json.Marshal(c)
 	if err != nil {
@@ -88,7 +88,7 @@ func TestSpaceIsFree(t *testing.T) {
 	}
 }
 
-// Whatever is changed in a card after it was signed is found, and named.
+// Any change to a signed card is detected and reported.
 func TestChangedCard(t *testing.T) {
 	other := signed(t, bank(), 'b')
 	const altered = "changed after it was signed"
@@ -158,7 +158,7 @@ func TestChangedCard(t *testing.T) {
 	}
 }
 
-// spoiled is a good card with another value in one field, written in order.
+// spoiled returns a signed card with one field replaced, keeping the field order.
 func spoiled(t *testing.T, field string, value any) []byte {
 	t.Helper()
 	text := signed(t, bank(), 'a').Text()
@@ -188,8 +188,8 @@ func spoiled(t *testing.T, field string, value any) []byte {
 	return []byte("{" + strings.Join(lines, ",") + "}")
 }
 
-// A text that another reader could understand differently is no card.
-func TestTextRefused(t *testing.T) {
+// Text that another parser could interpret differently is rejected.
+func TestAmbiguousCardTextIsRejected(t *testing.T) {
 	good := string(signed(t, bank(), 'a').Text())
 	for name, text := range map[string]string{
 		"nothing":          "",
@@ -229,7 +229,7 @@ func TestKeyOfSmallOrder(t *testing.T) {
 	}
 }
 
-// What cannot be a member is not signed.
+// Sign rejects a card that does not describe a valid member.
 func TestSignRefuses(t *testing.T) {
 	for want, spoil := range map[string]func(*Card, *Keys){
 		"name":      func(c *Card, _ *Keys) { c.Name = " " },
@@ -248,7 +248,7 @@ func TestSignRefuses(t *testing.T) {
 	}
 }
 
-// No text makes the reader panic, and what it takes is written as it was read.
+// FuzzParse checks that parsing never panics, and that an accepted card round-trips.
 func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	good := signed(f, bank(), 'a')

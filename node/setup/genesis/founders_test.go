@@ -8,8 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// withMembers makes each validator of a spec that of a member, whose admin
-// account is one of the ledger's.
+// withMembers creates a member for each validator in spec, with an existing account as its admin.
 func withMembers(spec *Spec) {
 	for i, v := range spec.Validators {
 		admin := &spec.Ledger.Accounts[i]
@@ -21,12 +20,12 @@ func withMembers(spec *Spec) {
 	}
 }
 
-// TestFounders: a document lists the members' validators, or none.
-func TestFounders(t *testing.T) {
+// A genesis document must list exactly the members' validators, or no validators.
+func TestGenesisValidatorsMustMatchTheMembers(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(*Spec)
-		want  string // of the error; none: two validators
+		want  string // expected error text; empty for success with two validators
 	}{
 		{"the same", func(*Spec) {}, ""},
 		{"the same in another order", func(g *Spec) { g.Validators[0], g.Validators[1] = g.Validators[1], g.Validators[0] }, ""},

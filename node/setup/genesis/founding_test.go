@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-// testKeys are the keys of the founder with a letter.
+// testKeys derives a founder's keys from a letter.
 func testKeys(t *testing.T, letter byte) card.Keys {
 	t.Helper()
 	seed := bytes.Repeat([]byte{letter}, 32)
@@ -26,7 +26,7 @@ func testKeys(t *testing.T, letter byte) card.Keys {
 	return card.Keys{Admin: card.LocalAdmin{PrivateKey: admin}, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(bytes.Repeat([]byte{letter, '.'}, 16))}
 }
 
-// testCard is the card of the founder with a letter, changed by change.
+// testCard returns the card of the founder identified by letter, after applying change.
 func testCard(t *testing.T, letter byte, change func(*card.Card, *card.Keys)) *card.Card {
 	t.Helper()
 	c := card.Card{
@@ -89,7 +89,7 @@ func TestFounding(t *testing.T) {
 	}
 }
 
-// A member that is no validator has no power, and takes part all the same.
+// A founder without a validator has no voting power, but is still a member.
 func TestFoundingWithAuditor(t *testing.T) {
 	f := testFounding(t)
 	f.Cards = append(f.Cards, testCard(t, 'e', func(c *card.Card, _ *card.Keys) { c.Roles, c.Power = []string{"auditor"}, 0 }))
@@ -103,7 +103,7 @@ func TestFoundingWithAuditor(t *testing.T) {
 	}
 }
 
-// What cannot be founded is refused by the name of the field, or of both cards.
+// The error for an invalid founding names the field, or both conflicting cards.
 func TestFoundingRefused(t *testing.T) {
 	replaceCard := func(change func(*card.Card, *card.Keys)) func(*testing.T, *Founding) {
 		return func(t *testing.T, f *Founding) { f.Cards[0] = testCard(t, 'd', change) }
@@ -151,7 +151,7 @@ func TestFoundingRefused(t *testing.T) {
 	}
 }
 
-// Who changes a founded document after the fact is found out.
+// Changes to a genesis document that contradict its cards are detected.
 func TestFoundedDocumentRefused(t *testing.T) {
 	good, err := testFounding(t).Document()
 	if err != nil {
@@ -203,7 +203,7 @@ func TestFoundedDocumentRefused(t *testing.T) {
 		{"another network", func(d map[string]any) {
 			d["chain_id"] = "us-clearing"
 			d["app_state"].(map[string]any)["networkId"] = "us-clearing"
-		}, ""}, // the cards are for any network: this is another founding, with another hash
+		}, ""}, // the cards name no network, so this is a valid genesis with a different hash
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var document map[string]any

@@ -95,8 +95,8 @@ func TestGenesisDocumentRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		path  string // dotted; "" is the whole
-		value any    // nil removes
+		path  string // dotted path; empty for the whole document
+		value any    // nil removes the field
 		want  string
 	}{
 		{"genesis_time", nil, "genesis_time"},
@@ -200,7 +200,7 @@ func FuzzGenesis(tf *testing.F) {
 	})
 }
 
-// Founders learn of a symbol that wallets do not take while it can still be another.
+// Founders are warned about a symbol that wallets reject while they can still change it.
 func TestSymbolWarning(t *testing.T) {
 	r := &Report{Validators: 4, StoppedBy: 2, Signed: true, Members: make([]MemberReport, 4), Assets: []AssetReport{
 		{Symbol: "ELEVENCHARS", IssuerName: "Bank A"}, {Symbol: "TWELVELETTER", IssuerName: "Bank A"},

@@ -73,8 +73,7 @@ func TestInstall(t *testing.T) {
 		t.Errorf("peers %v, %v", settings.P2P.Peers, err)
 	}
 
-	// One that an editor has saved again is the same document, and is installed as the others
-	// have it.
+	// A document that an editor has re-saved is installed with its original bytes.
 	document, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -106,8 +105,8 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// Who joins later gets the founders as peers, and later members by their cards, each once.
-func TestInstallJoins(t *testing.T) {
+// A later member's peers are the founders and the members whose cards it supplies, without duplicates.
+func TestInstallConfiguresPeersOfALaterMember(t *testing.T) {
 	_, a := founder(t, 'a')
 	_, b := founder(t, 'b')
 	home, c := founder(t, 'c')
@@ -141,7 +140,7 @@ func TestInstallJoins(t *testing.T) {
 	}
 }
 
-// A home gets no genesis that is not for it, and stays as it was.
+// Install rejects a genesis document that does not match the home, and leaves the home unchanged.
 func TestInstallRefuses(t *testing.T) {
 	home, a := founder(t, 'a')
 	_, b := founder(t, 'b')
@@ -199,8 +198,7 @@ func TestInstallRefuses(t *testing.T) {
 	}
 }
 
-// Nothing of an organisation's home is replaced, and what could not be finished
-// has no configuration.
+// InitMember overwrites no file, and writes no configuration if it fails.
 func TestInitMemberRefuses(t *testing.T) {
 	home, _ := founder(t, 'a')
 	if _, err := nodehome.InitMember(home, config.Default(), nodehome.Organisation{}, func(string) error {
@@ -218,8 +216,8 @@ func TestInitMemberRefuses(t *testing.T) {
 	}
 }
 
-// How many must be away to stop the network, by the powers.
-func TestStoppedBy(t *testing.T) {
+// The voting powers determine how many offline validators halt the network.
+func TestNumberOfOfflineValidatorsThatHaltTheNetwork(t *testing.T) {
 	for _, c := range []struct {
 		powers []uint64
 		want   int
@@ -234,7 +232,7 @@ func TestStoppedBy(t *testing.T) {
 	}
 }
 
-// Which card is in a document, and which is not.
+// The report shows whether a genesis document includes a given card.
 func TestReportIncludes(t *testing.T) {
 	f := testFounding(t)
 	path := foundedBy(t, "eu-clearing", f.Cards...)

@@ -16,8 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A damaged or missing key file is an error that names it, and neither a panic
-// nor the end of the process.
+// A damaged or missing key file returns an error that names the file, without a panic or an exit.
 func TestDamagedKeys(t *testing.T) {
 	const private = `{"priv_key":{"type":"tendermint/PrivKeyEd25519","value":"%s"}}`
 	short, halves := base64.StdEncoding.EncodeToString([]byte("abc")), base64.StdEncoding.EncodeToString(make([]byte, 64))
@@ -58,8 +57,7 @@ func TestDamagedKeys(t *testing.T) {
 	}
 }
 
-// Keys and what was signed last are the same however an editor has saved them.
-func TestHomeAsItIsSaved(t *testing.T) {
+func TestKeysAndLastSignStateSurviveEditorEncodings(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
 	want, err := nodehome.Init(home, config.Default())
 	if err != nil {

@@ -16,9 +16,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// Whoever changes a validator's configuration by hand reads in it that the change is not
-// kept, and is told when it is undone.
-func TestConfigIsNotKept(t *testing.T) {
+// A validator's configuration warns that manual changes are overwritten, and overwriting them is reported.
+func TestManualConfigChangesAreOverwritten(t *testing.T) {
 	f := &layout.Files{Dir: t.TempDir()}
 	path := f.Home(0).ConfigFile()
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -62,8 +61,8 @@ func appendTo(t *testing.T, path, text string) {
 	devnettest.Replace(t, path, append(before, text...))
 }
 
-// The validators of a devnet are members, founded by cards like any others.
-func TestMembers(t *testing.T) {
+// A devnet's validators are members, founded from cards as in any other network.
+func TestDevnetValidatorsAreMembers(t *testing.T) {
 	t.Parallel()
 	o := layout.Network{Dir: t.TempDir(), Validators: 4, BasePort: layout.DefaultBasePort}
 	files, err := layout.Open(&o)
@@ -94,7 +93,7 @@ func TestMembers(t *testing.T) {
 	}
 }
 
-// --reset throws away what an earlier version has made.
+// --reset removes a devnet that an earlier release created.
 func TestReset(t *testing.T) {
 	t.Parallel()
 	o := layout.Network{Dir: t.TempDir(), Reset: true, BasePort: layout.DefaultBasePort}

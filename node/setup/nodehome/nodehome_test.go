@@ -46,7 +46,7 @@ func TestInit(t *testing.T) {
 	}
 }
 
-// Nothing that exists is replaced.
+// Init never overwrites an existing file.
 func TestInitRefuses(t *testing.T) {
 	for _, file := range []func(Dir) string{Dir.ConfigFile, Dir.NodeKeyFile, Dir.ValidatorKeyFile, Dir.ValidatorStateFile} {
 		home := Dir(t.TempDir())
@@ -76,7 +76,7 @@ func TestInitCannotWrite(t *testing.T) {
 	}
 }
 
-// A validator key file whose halves are of two keys is refused.
+// A validator key file whose public and private keys do not match is rejected.
 func TestMixedValidatorKey(t *testing.T) {
 	home, other := Dir(t.TempDir()), Dir(t.TempDir())
 	for _, h := range []Dir{home, other} {

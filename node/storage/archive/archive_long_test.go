@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// Whatever a file has, reading it is an error at most, and no block passes that the chain has not.
+// FuzzBlocks checks that reading any file never panics, and accepts only the chain's own blocks.
 func FuzzBlocks(tf *testing.F) {
 	f := fuzztest.New(tf)
 	c := newChain(f, 6, 6)

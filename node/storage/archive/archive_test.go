@@ -25,7 +25,7 @@ import (
 
 var update = flag.Bool("update", false, "write testdata anew")
 
-// chain is a node's, which may have lost its first blocks.
+// chain is a test chain whose first blocks may be pruned.
 type chain struct {
 	*chaintest.Chain
 	base int64
@@ -85,8 +85,7 @@ func manifest(t *testing.T, dir string) string {
 	return string(text)
 }
 
-// What is archived is the chain, with its votes and validators; and it is the same however often
-// a node has been killed meanwhile.
+// An archive has the chain's blocks, commits and validators, and is identical however often its writer was killed.
 func TestArchive(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -147,8 +146,7 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// A node that began later, or has pruned, begins its archive where its blocks begin, and
-// continues one of before.
+// A joined or pruned node starts a new archive at its first block, and can extend an older archive.
 func TestArchiveOfLaterBlocks(t *testing.T) {
 	c := newChain(t, 1, 40)
 	old := writer(t.TempDir(), c)
@@ -175,7 +173,7 @@ func TestArchiveOfLaterBlocks(t *testing.T) {
 	}
 }
 
-// The content of the files stays what FORMATS.md says.
+// The files' contents match FORMATS.md.
 func TestGolden(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 7, 31))
 	extend(t, w, 30, 30)
@@ -190,7 +188,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// A writer does not touch what is not its own.
+// A writer does not modify a directory that holds anything other than its own chain's archive.
 func TestWriterRefuses(t *testing.T) {
 	c := newChain(t, 2, 30)
 	for name, test := range map[string]struct {
@@ -245,7 +243,7 @@ func damage(t *testing.T, dir, name string, change func([]byte) []byte) {
 	put(t, dir, name, string(change(text)))
 }
 
-// repack changes the content of a file under its compression.
+// repack decompresses a file, changes its content and compresses it again.
 func repack(t *testing.T, change func([]byte) []byte) func([]byte) []byte {
 	return func(packed []byte) []byte {
 		r, err := gzip.NewReader(bytes.NewReader(packed))
@@ -268,8 +266,7 @@ func repack(t *testing.T, change func([]byte) []byte) func([]byte) []byte {
 	}
 }
 
-// Whatever is wrong is named, and nothing of it is believed.
-func TestDamage(t *testing.T) {
+func TestArchiveDamageIsDetectedAndNamed(t *testing.T) {
 	c := newChain(t, 4, 31)
 	const second = "blocks-000000000011-000000000020.gz"
 	replace := func(old, with string) func([]byte) []byte {

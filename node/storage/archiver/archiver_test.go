@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A node with fewer than two blocks has none that could be proved, and says so, even where the
-// archive is there: another network's would seem to have the node's blocks.
+// A node with fewer than two blocks has no provable block, and reports that even if the archive exists. Otherwise
+// another network's archive would appear up to date.
 func TestArchiveOfNoBlocks(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "archive")

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// chain is one that proofs are made from.
+// chain adapts a test chain as a source of proofs.
 type chain struct{ *chaintest.Chain }
 
 func (c *chain) ValidatorsSince(height int64) (int64, error) {
@@ -30,7 +30,7 @@ func newChain(t *testing.T, r *rand.Rand, height int64) *chain {
 	return &chain{chaintest.New(t, r, height)}
 }
 
-// Some clients ask at once for the first proof since the validators have changed.
+// Several clients concurrently request the first proof after a validator set change.
 func TestLinksWantedAtOnce(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(5, 5)), 60)
 	for range 20 {
@@ -46,7 +46,7 @@ func TestLinksWantedAtOnce(t *testing.T) {
 	}
 }
 
-// prove makes the proof of a height, and writes and reads it.
+// prove builds the proof for a height, and encodes and decodes it.
 func prove(t *testing.T, c *chain, links Links, height int64) (*Proof, []byte) {
 	t.Helper()
 	p, err := links.Build(c, height, 1000)
@@ -69,9 +69,8 @@ func (c *chain) read(text []byte, height int64) (*Proof, error) {
 	return p, err
 }
 
-// From the founders alone, a proof says of each height what CometBFT knew there itself, with
-// the priorities of the validators.
-func TestProofLeadsToState(t *testing.T) {
+// Given only the founders, a proof reproduces CometBFT's state at each height, including proposer priorities.
+func TestProofReproducesCometBFTState(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := newChain(t, rand.New(rand.NewPCG(seed, 0)), 60)
@@ -93,8 +92,7 @@ func TestProofLeadsToState(t *testing.T) {
 	}
 }
 
-// What somebody has changed is no proof.
-func TestProofOfSomethingElse(t *testing.T) {
+func TestAlteredChainProofIsRejected(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(7, 7)), 40)
 	other := newChain(t, rand.New(rand.NewPCG(8, 8)), 40)
 	links := Links(t.TempDir())
@@ -136,9 +134,9 @@ func TestProofOfSomethingElse(t *testing.T) {
 	}
 }
 
-// Where the same validators come back, the changes between cannot be left out: who may propose
-// depends on them.
-func TestProofWithoutChanges(t *testing.T) {
+// Even if an earlier validator set returns, a proof must include the changes in between, because proposer priorities
+// depend on them.
+func TestProofCannotOmitValidatorSetChanges(t *testing.T) {
 	c := &chain{chaintest.NewPlanned(t, rand.New(rand.NewPCG(9, 9)), 40, map[int64]int64{5: 2500, 10: 1000})}
 	p, _ := prove(t, c, Links(t.TempDir()), 35)
 	if _, err := p.Verify(chaintest.ID, c.Founders, *c.Genesis.ConsensusParams); err != nil || len(p.Signed) != 3 {
@@ -160,8 +158,8 @@ type pruned struct {
 
 func (p pruned) Base() int64 { return p.base }
 
-// Where the links are lost with the blocks that had them, an earlier proof has them still.
-func TestLinksOfProof(t *testing.T) {
+// If the links are lost and their blocks are pruned, an earlier proof still supplies them.
+func TestLinksAreRecoveredFromAnEarlierProof(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(7, 7)), 60)
 	earlier, _ := prove(t, c, Links(t.TempDir()), 40)
 	links := Links(t.TempDir())
@@ -177,7 +175,7 @@ func TestLinksOfProof(t *testing.T) {
 	}
 }
 
-// endless is a stream that goes on for ever, and counts what was read of it.
+// endless is an infinite stream that counts the bytes read.
 type endless struct{ read int }
 
 func (e *endless) Read(p []byte) (int, error) {
@@ -186,7 +184,7 @@ func (e *endless) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Whatever a proof says of its own size, it is refused before it takes the memory for that.
+// A proof with a false size is rejected before that much memory is allocated.
 func TestReadLies(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(7, 7)), 40)
 	p, text := prove(t, c, Links(t.TempDir()), 30)
@@ -194,7 +192,7 @@ func TestReadLies(t *testing.T) {
 	block := messages[:1]
 	links := messages[1 : 1+len(p.Signed)]
 	rest := messages[1+len(p.Signed):]
-	padding := bytes.Repeat([]byte{0x0a, 0}, 40<<20) // as transactions that are empty
+	padding := bytes.Repeat([]byte{0x0a, 0}, 40<<20) // decodes as empty transactions
 	unchanged, err := signedBlock(c, 1)
 	for h := int64(1); err == nil && !bytes.Equal(unchanged.ValidatorsHash, unchanged.NextValidatorsHash); h++ {
 		unchanged, err = signedBlock(c, h)
@@ -227,7 +225,7 @@ func TestReadLies(t *testing.T) {
 	}
 }
 
-// split parts a stream into its messages.
+// split divides a stream into its messages.
 func split(t *testing.T, stream []byte) (messages [][]byte) {
 	t.Helper()
 	for len(stream) > 0 {
@@ -261,7 +259,7 @@ func marshal(t *testing.T, signed *types.LightBlock) []byte {
 	return text
 }
 
-// Heights that pass without a change are counted without going through each.
+// advance computes proposer priorities over many heights without iterating over each one.
 func TestAdvance(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 3))
 	c := newChain(t, r, 1)
@@ -283,7 +281,7 @@ func TestAdvance(t *testing.T) {
 	}
 	far := c.Founders.Copy()
 	advance(far, 1<<50)
-	uneven := c.Founders.Copy() // whose priorities come back after months
+	uneven := c.Founders.Copy() // this set's priorities repeat only after months
 	for i, v := range uneven.Validators {
 		v.VotingPower = 1_000_000_007 + int64(i)*77_777_777
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// hasty is a chain whose commits lack a vote, where it can be missing, but for each third block's: the
-// next block came before the vote did.
+// hasty is a chain whose commits omit one dispensable vote, as if it arrived late. Every third commit is complete.
 type hasty struct{ *chain }
 
 func (h hasty) LoadBlockCommit(height int64) *types.Commit {
@@ -28,8 +27,8 @@ func (h hasty) LoadBlockCommit(height int64) *types.Commit {
 	return commit
 }
 
-// Where most commits lack votes, the blocks that nearly all signed let more links be left out.
-func TestFullestBlocks(t *testing.T) {
+// If most commits lack votes, choosing the blocks with the most signatures lets a proof omit more links.
+func TestBlocksWithMoreSignaturesShortenProofs(t *testing.T) {
 	c := hasty{newChain(t, rand.New(rand.NewPCG(5, 5)), 400)}
 	links := Links(t.TempDir())
 	signed, err := links.Until(c, 398)
@@ -69,8 +68,7 @@ func verifyLinks(t *testing.T, founders *types.ValidatorSet, links []*types.Ligh
 	}
 }
 
-// What is left of the links leads to every height, by CometBFT's own rule for light clients, and
-// is less than all.
+// Shortening removes links, and the rest still verify every height under CometBFT's light client rule.
 func TestShorten(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

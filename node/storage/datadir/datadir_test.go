@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// What lies among a node's data and is not the node's does not keep it from starting.
+// Unrelated files in the data directory do not prevent startup.
 func TestForeignFilesAmongData(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
@@ -25,7 +25,7 @@ func TestForeignFilesAmongData(t *testing.T) {
 		t.Error(err)
 	}
 	if os.Getuid() == 0 {
-		return // who may write everything
+		return // root can write everywhere
 	}
 	if err := os.Chmod(home.LedgerDir(), 0o500); err != nil {
 		t.Fatal(err)
@@ -59,8 +59,8 @@ func TestJoinLeftoversAreRemovedWithoutOtherFiles(t *testing.T) {
 	}
 }
 
-// Whoever is interrupted while it removes what is left of joining has a node that starts.
-func TestFinishRestoreAgain(t *testing.T) {
+// A node still starts if the cleanup after joining was interrupted.
+func TestInterruptedFinishRestoreCanBeRepeated(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
 	kept := filepath.Join(home.IndexDir(), "kept")
 	for _, file := range []string{kept, filepath.Join(home.JoinDir(), readyName)} {

@@ -34,7 +34,7 @@ func TestDiskAdvice(t *testing.T) {
 	}
 }
 
-// Of a file that could not be made it is said whose the directory is, and what helps.
+// If a file cannot be created, the advice names the directory's owner and the remedy.
 func TestPermissionAdvice(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -43,7 +43,7 @@ func TestPermissionAdvice(t *testing.T) {
 		t.Errorf("of the process's own directory: %s", got)
 	}
 	if os.Getuid() != 0 {
-		return // who may give nothing away
+		return // only root can change a file's owner
 	}
 	if err := os.Chown(dir, 54321, -1); err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestPermissionAdvice(t *testing.T) {
 	}
 }
 
-// Where a directory is wanted and a file stands, the file is named.
+// If a file exists in place of a directory, the advice names the file.
 func TestFileInPlaceOfDirectory(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")

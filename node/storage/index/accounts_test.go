@@ -8,9 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestAccountEventsMustAddUp: an event that cannot have happened to the account
-// as it is ends the index, and says which.
-func TestAccountEventsMustAddUp(t *testing.T) {
+// An event that contradicts the account's state stops the index with an error that names the event.
+func TestInconsistentAccountEventsAreRejected(t *testing.T) {
 	c := newChain(t, 11)
 	holder := c.keys[2].Address()
 	nobody := crypto.Address{9}
@@ -24,7 +23,7 @@ func TestAccountEventsMustAddUp(t *testing.T) {
 	network := crypto.Address{}
 	for name, one := range map[string]struct {
 		events []ledger.Event
-		want   ledger.AccountStatus // 0: they do not add up
+		want   ledger.AccountStatus // 0 if the events are inconsistent
 	}{
 		"created twice":               {[]ledger.Event{event(ledger.EventAccountCreated, holder, network)}, 0},
 		"admitted without an account": {[]ledger.Event{event(ledger.EventAccountAdmitted, nobody, member)}, 0},

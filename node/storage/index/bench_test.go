@@ -10,8 +10,7 @@ import (
 
 func be32(v uint32) []byte { return binary.BigEndian.AppendUint32(nil, v) }
 
-// payments is a block of single transfers between twice as many accounts, the
-// same in every block, as they come out of execution.
+// payments returns an executed block of n single transfers between 2n accounts. Every block uses the same accounts.
 func (c *chain) payments(height ledger.Height, n int) *ledger.ExecutedBlock {
 	b := &ledger.ExecutedBlock{
 		Height: height, Time: 1_700_000_000 + ledger.UnixTime(height),
@@ -29,7 +28,7 @@ func (c *chain) payments(height ledger.Height, n int) *ledger.ExecutedBlock {
 		b.Results[i] = ledger.TxResult{BodyHash: hash, Events: []ledger.Event{{
 			Type: ledger.EventTransfer, From: leg.From, To: leg.To, Asset: leg.Asset, Amount: leg.Amount, Reference: leg.Reference,
 		}}}
-		if height == 1 { // the accounts come from somewhere
+		if height == 1 { // the first block creates the accounts
 			b.Events = append(b.Events, ledger.Event{Type: ledger.EventAccountCreated, Account: leg.From},
 				ledger.Event{Type: ledger.EventAccountCreated, Account: leg.To})
 		}

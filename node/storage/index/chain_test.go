@@ -14,8 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// chain is a ledger that grows a block at a time and remembers the state of
-// every height: what the index must answer with.
+// chain is a ledger that grows one block at a time. It keeps the state of every height as the reference for the index.
 type chain struct {
 	t       testing.TB
 	genesis *ledger.GenesisState
@@ -108,7 +107,7 @@ func (c *chain) grow() *ledger.ExecutedBlock {
 		kept := c.newHold(c.keys[0].Address(), c.assets(c.states[0])[0], 10, 9).(*ledger.CreateHold)
 		kept.To, kept.Reference = c.keys[1].Address(), "Cafe\u0301 7"
 		b.Txs = append(b.Txs, c.signed(c.keys[0], kept))
-	} else if height <= 4 { // and one that is captured in parts
+	} else if height <= 4 { // every chain has a hold that is captured in parts
 		b.Txs = append(b.Txs, c.signed(c.keys[1], c.capture(height)))
 	}
 	for range c.random.IntN(6) {
@@ -128,8 +127,8 @@ func (c *chain) grow() *ledger.ExecutedBlock {
 	return b
 }
 
-// capture takes a part of the hold, with a reference whose letters are written in one way
-// or another, and at last in both.
+// capture captures part of the hold. Depending on the height, its reference uses composed Unicode, decomposed Unicode
+// or both.
 func (c *chain) capture(height ledger.Height) ledger.Operation {
 	const composed, decomposed = "Caf\u00e9 7", "Cafe\u0301 7"
 	switch height {
@@ -152,7 +151,7 @@ func (c *chain) transaction() *ledger.Tx {
 func (c *chain) signed(key *crypto.PrivateKey, op ledger.Operation) *ledger.Tx {
 	sender := key.Address()
 	body := ledger.Body{Sender: sender, Nonce: c.nonces[sender], Op: op}
-	c.nonces[sender] += ledger.Nonce(1 + c.random.IntN(3)) // holes too
+	c.nonces[sender] += ledger.Nonce(1 + c.random.IntN(3)) // leaves gaps between nonces
 	tx, code := ledger.Sign(c.genesis.Network, body, ledger.SchemeBodyHash, key)
 	if code != ledger.Applied {
 		c.t.Fatalf("sign: %s", code)
@@ -206,7 +205,7 @@ func (c *chain) operation(sender crypto.Address) ledger.Operation {
 	return &ledger.Transfer{Legs: legs}
 }
 
-// holdOperation is nil more often than not.
+// holdOperation returns a random operation on a hold, or usually nil.
 func (c *chain) holdOperation(sender, asset crypto.Address) ledger.Operation {
 	what := c.random.IntN(6)
 	if what < 2 {
@@ -232,7 +231,7 @@ func (c *chain) holdOperation(sender, asset crypto.Address) ledger.Operation {
 	return nil
 }
 
-// newHold is a hold for another of the people, due some blocks later.
+// newHold returns a hold for another account, which expires after the given number of blocks.
 func (c *chain) newHold(from, asset crypto.Address, amount, blocks uint64) ledger.Operation {
 	to := c.keys[c.random.IntN(2)].Address()
 	if to == from {
@@ -242,7 +241,7 @@ func (c *chain) newHold(from, asset crypto.Address, amount, blocks uint64) ledge
 	return &ledger.CreateHold{From: from, To: to, Asset: asset, Amount: ledger.NewAmount(amount), Expiry: expiry, Reference: "h"}
 }
 
-// regulation is what an issuer says about its asset or a holder.
+// regulation returns a random issuer operation on the asset or one of its holders.
 func (c *chain) regulation(asset crypto.Address, amount ledger.Amount) ledger.Operation {
 	holder := c.keys[c.random.IntN(3)].Address()
 	switch c.random.IntN(6) {

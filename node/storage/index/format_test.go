@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// written makes an index of what a golden file has.
+// written creates an index from a golden file.
 func written(t *testing.T, golden string) (dir string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", golden))
@@ -41,8 +41,8 @@ func written(t *testing.T, golden string) (dir string) {
 	return dir
 }
 
-// An index as the version before wrote it is made anew from the blocks, and says so; that
-// of another network is left alone.
+// An index of an older format is rebuilt from the blocks, with a log message. Another network's index is left
+// unchanged.
 func TestAnOlderFormatIsRebuilt(t *testing.T) {
 	c := newChain(t, 20)
 	_, all := closedIndex(t, c, 4)
@@ -78,14 +78,14 @@ func TestAnOlderFormatIsRebuilt(t *testing.T) {
 	mustNotWarn(t, dir, c)
 }
 
-// An index as the released version wrote it is brought forward from what it has, where
-// the blocks are not kept either; a kill between any two batches does no harm.
+// A released index format is migrated in place, even if the blocks are pruned. The migration survives a kill between
+// any two batches.
 func TestReferencesAreRekeyed(t *testing.T) {
 	c := newChain(t, 20)
 	_, all := closedIndex(t, c, 4)
 	o := c.options()
 	o.Start = func() (*Start, error) { return nil, errors.New("there is no snapshot") }
-	for batches := range 4 { // before it is killed
+	for batches := range 4 { // batches written before the kill
 		dir := written(t, "format2.golden")
 		db, _, err := openDatabase(dir, 0)
 		if err != nil {
@@ -127,7 +127,7 @@ func TestReferencesAreRekeyed(t *testing.T) {
 
 var errKilled = errors.New("killed")
 
-// mortal is a database that writes so many batches.
+// mortal is a database that fails after a number of batches.
 type mortal struct {
 	dbm.DB
 	writes int
@@ -148,7 +148,7 @@ func (b *mortalBatch) Write() error {
 	return b.Batch.Write()
 }
 
-// The golden file of this format is an index that opens as it is.
+// The golden index of the current format opens without migration.
 func TestTheGoldenIndexOpens(t *testing.T) {
 	c := newChain(t, 20)
 	mustNotWarn(t, written(t, "format.golden"), c)

@@ -11,8 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestEveryEventIsKept: no field of any type of event is lost in a receipt's
-// record.
+// A receipt's record preserves every field of every event type.
 func TestEveryEventIsKept(t *testing.T) {
 	one := crypto.Address{1}
 	for _, kind := range ledger.EventTypes() {

@@ -13,15 +13,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// happening is something that was done in the chain, for the dumb model of
-// histories.
+// happening is an entry in the naive reference model of histories.
 type happening struct {
 	at     ledger.Place
 	sender crypto.Address
 	events []ledger.Event
 }
 
-// happenings are all that was done, from the genesis on, in order.
+// happenings returns the model's entries in order, starting with the genesis.
 func (c *chain) happenings() []happening {
 	all := []happening{{at: ledger.FirstPlace(0), events: c.genesis.Events}}
 	for _, b := range c.blocks {
@@ -35,8 +34,8 @@ func (c *chain) happenings() []happening {
 	return all
 }
 
-// concerns says by the attributes' text what the index knows by fields. The zero
-// address is nobody.
+// concerns reports whether the entry matches q. Unlike the index, it compares attribute text. The zero address never
+// matches.
 func (h *happening) concerns(q Query) bool {
 	if q.Account != nil && q.Account.IsZero() {
 		return false
@@ -54,7 +53,7 @@ func (h *happening) concerns(q Query) bool {
 	return q.Account != nil && h.sender == *q.Account
 }
 
-// modelled is what Places should say.
+// modelled returns the expected result of Places.
 func modelled(all []happening, q Query) (places []ledger.Place) {
 	for _, h := range all {
 		if h.concerns(q) && h.at.Compare(q.From) >= 0 && h.at.Compare(q.To) <= 0 {
@@ -67,8 +66,7 @@ func modelled(all []happening, q Query) (places []ledger.Place) {
 	return places[:min(len(places), q.Limit)]
 }
 
-// Whatever is asked about accounts, holds, assets and references, from anywhere to
-// anywhere, is what a walk through the whole chain finds.
+// Every query by account, hold, asset or reference, over any range, matches a scan of the whole chain.
 func TestPlacesAreWhatAWalkThroughTheChainFinds(t *testing.T) {
 	const height = 80
 	c := newChain(t, 41)
@@ -116,7 +114,7 @@ func TestPlacesAreWhatAWalkThroughTheChainFinds(t *testing.T) {
 	})
 }
 
-// The genesis is the first place in the history of whom and what it made.
+// The genesis is the first entry in the history of each account and asset that it created.
 func TestHistoriesBeginWithTheGenesis(t *testing.T) {
 	c := newChain(t, 42)
 	x, stop := follow(t, t.TempDir(), c)
@@ -143,13 +141,13 @@ func TestHistoriesBeginWithTheGenesis(t *testing.T) {
 	}
 }
 
-// What is written but not published yet is not found.
-func TestPlacesStopAtTheHeight(t *testing.T) {
+// Queries do not see blocks that are written but not yet published.
+func TestPlacesOmitUnpublishedBlocks(t *testing.T) {
 	c := newChain(t, 43)
 	dir := t.TempDir()
 	x, stop := follow(t, dir, c)
 	growTo(t, x, c, 10)
-	stop() // who follows the chain goes on from the height
+	stop() // a running index would continue from the changed height
 	x, err := Open(dir, c.options())
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +166,7 @@ func TestPlacesStopAtTheHeight(t *testing.T) {
 	}
 }
 
-// A block's receipts are those of its transactions, by whatever way they are read.
+// Every way of reading a block's receipts gives the same result.
 func TestReceiptsOfABlockAreThoseOfItsTransactions(t *testing.T) {
 	c := newChain(t, 44)
 	x, stop := follow(t, t.TempDir(), c)
@@ -203,9 +201,8 @@ func TestReceiptsOfABlockAreThoseOfItsTransactions(t *testing.T) {
 	}
 }
 
-// A reference is found by its whole text, however long, and none by what another
-// begins with.
-func TestReferencesAreFoundWhole(t *testing.T) {
+// A reference of any length matches only its full text, and never a prefix.
+func TestReferencesMatchOnlyExactly(t *testing.T) {
 	c := newChain(t, 45)
 	x, err := Open(t.TempDir(), c.options())
 	if err != nil {

@@ -21,7 +21,7 @@ func TestEveryPastHeightReadsAsItWas(t *testing.T) {
 	x, stop := follow(t, dir, c)
 	growTo(t, x, c, 60)
 	stop()
-	x, stop = follow(t, dir, c) // and so it does after a restart
+	x, stop = follow(t, dir, c) // repeat the checks after a restart
 	defer stop()
 	growTo(t, x, c, 60)
 	for h, state := range c.states {
@@ -30,8 +30,8 @@ func TestEveryPastHeightReadsAsItWas(t *testing.T) {
 	c.compareEvents(x)
 }
 
-// compareEvents: each block's own events are there, and in the history of those
-// whom they concern; and the chain has all that can become of a hold.
+// compareEvents checks that block-level events are stored and appear in the right histories, and that the chain covers
+// every outcome of a hold.
 func (c *chain) compareEvents(x *Index) {
 	c.t.Helper()
 	seen := map[ledger.EventType]int{}
@@ -64,7 +64,7 @@ func (c *chain) compareEvents(x *Index) {
 	}
 }
 
-// compare holds what the index says of height against the state itself.
+// compare checks the index's answers at a height against the ledger state.
 func (c *chain) compare(x *Index, height ledger.Height, state table) {
 	c.t.Helper()
 	var assets []crypto.Address
@@ -142,8 +142,7 @@ func TestReceiptsAreTheSameBytesAfterARestart(t *testing.T) {
 	}
 }
 
-// receipts is every receipt in JSON, found by hash; what was found by nonce
-// must be the same.
+// receipts returns every receipt as JSON, and checks that lookups by hash and by nonce agree.
 func receipts(t *testing.T, x *Index, c *chain) string {
 	t.Helper()
 	var out strings.Builder
@@ -218,7 +217,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotThereIsNotFound(t *testing.T) {
+func TestLookupsOfMissingItemsFindNothing(t *testing.T) {
 	c := newChain(t, 5)
 	x, stop := follow(t, t.TempDir(), c)
 	defer stop()
@@ -350,7 +349,7 @@ func (b broken) RawTxs(ledger.Height) ([][]byte, error)             { return nil
 func (b broken) Base() ledger.Height                                { return b.base }
 func (b broken) Block(ledger.Height) (*ledger.ExecutedBlock, error) { return b.block, b.err }
 
-// withheld hands out its blocks only once it is open.
+// withheld is a source that serves no blocks until open is set.
 type withheld struct {
 	*chain
 	open atomic.Bool
@@ -363,7 +362,7 @@ func (w *withheld) Block(h ledger.Height) (*ledger.ExecutedBlock, error) {
 	return w.chain.Block(h)
 }
 
-func TestAWaiterForAPendingTransactionIsFoundByItsBlock(t *testing.T) {
+func TestWaiterIsNotifiedWhenItsTransactionIsIndexed(t *testing.T) {
 	c := &withheld{chain: newChain(t, 9)}
 	x, stop := followSource(t, t.TempDir(), c.options(), c)
 	defer stop()
@@ -373,7 +372,7 @@ func TestAWaiterForAPendingTransactionIsFoundByItsBlock(t *testing.T) {
 	}
 	hash := b.Txs[0].Hash
 	r, err := x.WaitReceipt(t.Context(), hash, func() bool {
-		c.open.Store(true) // its block comes only after the waiter is known
+		c.open.Store(true) // the block arrives only after the waiter has registered
 		x.Notify()
 		return true
 	})

@@ -47,7 +47,7 @@ func dump(t *testing.T, db dbm.DB) table {
 // edit changes the database behind the index's back.
 func edit(t *testing.T, dir string, change func(dbm.DB) error) {
 	t.Helper()
-	db, _, err := openDatabase(dir, 0) // nobody says that it is whole: the next start counts
+	db, _, err := openDatabase(dir, 0) // the index is not marked as intact, so the next start counts its keys
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,9 +56,8 @@ func edit(t *testing.T, dir string, change func(dbm.DB) error) {
 	}
 }
 
-// Whatever is lost or does not fit the cursor is found when the index is
-// opened; the blocks give the same bytes back.
-func TestWhatIsLostIsFoundAndRebuilt(t *testing.T) {
+// Open detects missing keys and keys that contradict the cursor. A rebuild from the blocks restores the same bytes.
+func TestDamagedIndexIsDetectedAndRebuilt(t *testing.T) {
 	c := newChain(t, 11)
 	dir, all := closedIndex(t, c, 30)
 	type damage struct {
@@ -112,13 +111,12 @@ func TestWhatIsLostIsFoundAndRebuilt(t *testing.T) {
 	}
 }
 
-// A database whose list of tables is damaged does not open, or has everything, or is found to
-// have lost something and made anew.
+// A database with a damaged manifest either fails to open, is complete, or is detected as incomplete and rebuilt.
 func TestDamagedManifest(t *testing.T) {
 	c := newChain(t, 14)
 	dir := t.TempDir()
 	all := table(nil)
-	for range 8 { // each start writes a table of what the last run has left in the log
+	for range 8 { // each start flushes the previous run's log to a table
 		x, stop := follow(t, dir, c)
 		growTo(t, x, c, 10)
 		all = dump(t, x.db)
@@ -181,7 +179,7 @@ func sameTable(a, b table) bool {
 	return len(a) == len(b)
 }
 
-// refusesWithoutBlocks: what cannot be derived again is not thrown away.
+// refusesWithoutBlocks checks that a damaged index is not discarded if the blocks to rebuild it are missing.
 func refusesWithoutBlocks(t *testing.T, dir string, c *chain) {
 	t.Helper()
 	o := c.options()
@@ -191,7 +189,7 @@ func refusesWithoutBlocks(t *testing.T, dir string, c *chain) {
 	}
 }
 
-// mustNotWarn: the index in dir is whole.
+// mustNotWarn checks that the index in dir opens without a warning.
 func mustNotWarn(t *testing.T, dir string, c *chain) {
 	t.Helper()
 	o, log := c.options(), new(bytes.Buffer)
@@ -205,8 +203,8 @@ func mustNotWarn(t *testing.T, dir string, c *chain) {
 	}
 }
 
-// Dishonest validators could agree on a block that has a transaction twice; the
-// index counts right even so, and the transaction stands where it did something.
+// Faulty validators could commit a block with a duplicate transaction. The index counts it once, at the position where
+// it took effect.
 func TestATransactionTwiceIsCountedOnce(t *testing.T) {
 	c := newChain(t, 12)
 	dir := t.TempDir()
@@ -236,8 +234,7 @@ func TestATransactionTwiceIsCountedOnce(t *testing.T) {
 	mustNotWarn(t, dir, c)
 }
 
-// A failed read is told, whichever it was.
-func TestFailedReadsAreTold(t *testing.T) {
+func TestEveryFailedIndexReadIsReported(t *testing.T) {
 	c := newChain(t, 13)
 	dir, all := closedIndex(t, c, 30)
 	holder := c.keys[0].Address()

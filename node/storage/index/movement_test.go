@@ -7,9 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// moved follows what an event moves: from whom and to whom, the zero address being
-// that from which an asset is issued and to which it is redeemed. What is set aside
-// stays its owner's until it is captured.
+// moved returns the source and destination of the funds that an event moves. The zero address represents issuance and
+// redemption. Held funds belong to their owner until they are captured.
 func moved(e *ledger.Event) (from, to crypto.Address, ok bool) {
 	switch e.Type {
 	case ledger.EventTransfer, ledger.EventClawback, ledger.EventHoldCaptured:
@@ -22,8 +21,7 @@ func moved(e *ledger.Event) (from, to crypto.Address, ok bool) {
 	return from, to, false
 }
 
-// At every height the movements that an asset's history leads to, from the genesis
-// on, add up to the balances that the index has there, and to its supply.
+// At every height, the movements in an asset's history add up to the indexed balances and the supply.
 func TestMovementsOfAnAssetAddUpToItsBalances(t *testing.T) {
 	const height = 80
 	c := newChain(t, 46)
@@ -75,7 +73,7 @@ func TestMovementsOfAnAssetAddUpToItsBalances(t *testing.T) {
 	}
 }
 
-// must takes the result of arithmetic that cannot fail.
+// must unwraps the result of checked arithmetic, and fails the test on overflow.
 func must(t *testing.T) func(ledger.Amount, bool) ledger.Amount {
 	return func(a ledger.Amount, ok bool) ledger.Amount {
 		t.Helper()

@@ -7,8 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// atBase has what holds since a height or longer as if it held since then: nobody can ask
-// for the time before.
+// atBase rewrites records from before base as if they dated from base, because earlier heights cannot be queried.
 func atBase(all table, base ledger.Height) table {
 	out := table{}
 	for k, v := range all {
@@ -20,8 +19,7 @@ func atBase(all table, base ledger.Height) table {
 	return out
 }
 
-// An index whose beginning was removed holds what one holds that has begun there, and both go
-// on alike.
+// A pruned index equals one that started at the same base, also after further blocks.
 func TestPrune(t *testing.T) {
 	for _, seed := range []uint64{41, 42, 43} {
 		c := newChain(t, seed)
@@ -56,7 +54,7 @@ func TestPrune(t *testing.T) {
 					t.Errorf("base %d: %x is still there", base, k)
 				}
 			}
-			if x, stop = followSource(t, dir, c.options(), c); x.Base() != base { // which counts its keys
+			if x, stop = followSource(t, dir, c.options(), c); x.Base() != base { // reopening verifies the key counts
 				t.Errorf("opened again the index begins at %d, and not at %d", x.Base(), base)
 			}
 		}
@@ -64,7 +62,7 @@ func TestPrune(t *testing.T) {
 	}
 }
 
-// What is removed while it is read is no damage.
+// Records that are pruned during a read are not reported as damage.
 func TestPruneWhileReading(t *testing.T) {
 	c := newChain(t, 44)
 	for range 300 {

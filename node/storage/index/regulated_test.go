@@ -8,8 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestRegulatedEvents: what each event of a regulated asset does to the
-// current state, and that it comes back whole from a receipt.
+// Each event of a regulated asset updates the current state, and is read back unchanged from a receipt.
 func TestRegulatedEvents(t *testing.T) {
 	c := newChain(t, 31)
 	x, err := Open(t.TempDir(), c.options())

@@ -23,9 +23,8 @@ func (n *noted) Set(key, value []byte) error {
 	return nil
 }
 
-// Writes are made in the order of their keys, and of one key the last one counts,
-// as if they were made as they came.
-func TestOrdered(t *testing.T) {
+// Writes are applied in key order, and the last write to a key wins.
+func TestSortedBatchWritesInKeyOrder(t *testing.T) {
 	var o sortedBatch
 	rapid.Check(t, func(r *rapid.T) {
 		o.reset()
@@ -36,7 +35,7 @@ func TestOrdered(t *testing.T) {
 			o.set(key, value)
 			want[string(key)] = string(value)
 			for i := range key {
-				key[i]++ // the caller may do with its slices what it likes
+				key[i]++ // the caller may reuse its slices
 			}
 		}
 		n := &noted{left: map[string]string{}}

@@ -9,7 +9,7 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 )
 
-// startAt is where an index begins that has the blocks above a height.
+// startAt returns the starting point for an index of the blocks above height.
 func (c *chain) startAt(height int) *Start {
 	b := c.blocks[height-1]
 	return &Start{
@@ -25,8 +25,8 @@ func (c *chain) startAt(height int) *Start {
 	}
 }
 
-// An index that begins with the state after a block answers from there on like one that has
-// the whole chain; and it is made anew in the same way.
+// An index that starts from the state at a height answers like a full index from there, and is rebuilt from the same
+// state.
 func TestStartFromState(t *testing.T) {
 	const base, top = 12, 40
 	c := newChain(t, 31)
@@ -71,8 +71,8 @@ func TestStartFromState(t *testing.T) {
 	}
 }
 
-// Where the state cannot be read, no index is made, and the next try begins anew.
-func TestStartFails(t *testing.T) {
+// If the starting state cannot be read, no index is created, and the next attempt starts over.
+func TestUnreadableStartStateCreatesNoIndex(t *testing.T) {
 	c := newChain(t, 32)
 	for range 5 {
 		c.grow()

@@ -9,8 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Each block that is taken back leaves the index as it was before, byte for byte; and a
-// checkpoint has what the index had.
+// Undoing a block restores the index byte for byte, and a checkpoint is an exact copy of the index.
 func TestUndo(t *testing.T) {
 	c := newChain(t, 33)
 	x, err := Open(t.TempDir(), c.options())
@@ -39,7 +38,7 @@ func TestUndo(t *testing.T) {
 		if err := x.Undo(b); err == nil {
 			t.Fatalf("block %d is taken back twice", h)
 		}
-		if h%7 == 0 { // and may be written again
+		if h%7 == 0 { // an undone block can be written again
 			if err := x.write(b); err != nil {
 				t.Fatal(err)
 			}

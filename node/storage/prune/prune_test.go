@@ -31,15 +31,15 @@ func (c hourly) LoadBlockMeta(height int64) *types.BlockMeta {
 	return &types.BlockMeta{Header: types.Header{Height: height, Time: time.Unix(height*3600, 0)}}
 }
 
-// What stays begins with the last snapshot of which nobody needs what was before it.
-func TestBase(t *testing.T) {
+// Retained history starts at the latest snapshot before which no block is still needed.
+func TestPruningChoosesTheBaseSnapshot(t *testing.T) {
 	const top = 1000
 	for name, test := range map[string]struct {
 		keep    config.Keep
 		first   int64
 		readers map[string]Reader
 		want    ledger.Height // with an archive up to 950
-		newest  ledger.Height // snapshot; 0: the last block's
+		newest  ledger.Height // height of the newest snapshot; 0 for the last block
 	}{
 		"a number of blocks":                    {config.Keep{Blocks: 200}, 1, nil, 800, 0},
 		"a few more":                            {config.Keep{Blocks: 201}, 1, nil, 700, 0},
@@ -74,7 +74,7 @@ func TestBase(t *testing.T) {
 	}
 }
 
-// leftovers is a chain of which headers are left from 50 on, and blocks from 200 on.
+// leftovers is a chain with headers from height 50 and blocks from height 200.
 type leftovers struct {
 	hourly
 	t *testing.T
@@ -104,9 +104,9 @@ type indexAt ledger.Height
 func (x indexAt) Base() ledger.Height                      { return ledger.Height(x) }
 func (indexAt) Prune(context.Context, ledger.Height) error { return nil }
 
-// After a long absence headers that were kept for evidence go before more blocks do: what those
-// leave would be taken for the first that there are.
-func TestHeadersGoFirst(t *testing.T) {
+// After long downtime, headers kept for evidence are pruned before further blocks. Otherwise the headers of those
+// blocks would be mistaken for the oldest ones.
+func TestOldHeadersArePrunedBeforeBlocks(t *testing.T) {
 	blocks, states := cometdb.NewMemDB(), cometdb.NewMemDB()
 	info, err := (&cmtstate.ValidatorsInfo{LastHeightChanged: 1}).Marshal()
 	if err := errors.Join(err, states.Set([]byte("validatorsKey:150"), info), blocks.Set([]byte("H:50"), []byte("header"))); err != nil {
@@ -126,8 +126,8 @@ func TestHeadersGoFirst(t *testing.T) {
 	}
 }
 
-// killed is a chain with blocks from base on. Its states have what is below too, where the process
-// ended between the removal of the two.
+// killed is a chain whose blocks start at base. Its state store still has earlier heights, as if pruning was killed
+// between the two stores.
 type killed struct {
 	hourly
 	base int64
@@ -144,7 +144,7 @@ func (c *killed) PruneBlocks(to int64, _ sm.State) (uint64, int64, error) {
 type results struct {
 	oneState
 	left map[int64]bool
-	fail error // once
+	fail error // returned once
 }
 
 func (s *results) PruneStates(from, to, _ int64) error {
@@ -158,8 +158,8 @@ func (s *results) PruneStates(from, to, _ int64) error {
 	return nil
 }
 
-// Results of blocks that are gone go with the next ones, after a kill as after an error.
-func TestResultsLeftBehind(t *testing.T) {
+// Results that a kill or an error left behind are removed by the next pruning step.
+func TestLeftoverResultsArePrunedLater(t *testing.T) {
 	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
 	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
 	for h := int64(201); h <= 1000; h++ {
@@ -185,9 +185,9 @@ func TestResultsLeftBehind(t *testing.T) {
 	}
 }
 
-// An index that was made anew from a later snapshot, since the first was damaged, lets no block go
-// that is to be kept.
-func TestIndexBeginsLater(t *testing.T) {
+// An index that was rebuilt from a later snapshot, because the first was damaged, must not cause retained blocks to be
+// pruned.
+func TestLaterIndexBaseDoesNotShortenRetention(t *testing.T) {
 	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
 	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
 	blocks := &killed{base: 200}
@@ -200,7 +200,7 @@ func TestIndexBeginsLater(t *testing.T) {
 	}
 }
 
-// A node that keeps all its blocks removes none, though headers from before them are too old.
+// A node configured to keep all blocks prunes none, even if its headers from before those blocks have expired.
 func TestKeepAll(t *testing.T) {
 	state := sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}
 	state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 960, MaxAgeDuration: 960 * time.Hour}
@@ -210,9 +210,8 @@ func TestKeepAll(t *testing.T) {
 	}
 }
 
-// While a double vote can be punished, the validators of its height stay: a pruner that begins again
-// takes none from the headers that an earlier one has left.
-func TestValidatorsForEvidence(t *testing.T) {
+// Validator sets are kept while evidence for their height is valid, even after the pruner restarts.
+func TestPruningKeepsValidatorSetsForEvidence(t *testing.T) {
 	c := chaintest.New(t, rand.New(rand.NewPCG(7, 7)), 400)
 	index := indexAt(150)
 	for range 2 {

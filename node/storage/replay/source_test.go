@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
-// What CometBFT saved of a block gives the block's own events back, or an error.
+// Block-level events are decoded from CometBFT's saved response, and invalid ones cause an error.
 func TestSourceReadsTheBlocksOwnEvents(t *testing.T) {
 	want := ledger.Event{
 		Type: ledger.EventHoldReleased, Other: crypto.Address{1}, From: crypto.Address{2}, To: crypto.Address{3}, Asset: crypto.Address{4},

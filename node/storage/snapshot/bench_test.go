@@ -90,8 +90,7 @@ func (m *million) commit(b *testing.B, changes []ledger.Change) {
 	}
 }
 
-// block commits the next block of transfers. Of each only the nonce is new: who has signed is
-// known already.
+// block commits the next block of transfers. Only their nonces change, so no signer is recovered.
 func (m *million) block(b *testing.B, number int) {
 	b.Helper()
 	const size = 1000
@@ -133,7 +132,7 @@ func (m *million) write(b *testing.B, dir string, pause func(time.Duration) erro
 	}
 }
 
-// BenchmarkMillion writes a snapshot of a million accounts, and makes a store of it.
+// BenchmarkMillion writes a snapshot of a million accounts, and restores a store from it.
 func BenchmarkMillion(b *testing.B) {
 	m, dir := newMillion(b), filepath.Join(b.TempDir(), "snapshot")
 	b.Run("take", func(b *testing.B) {
@@ -155,7 +154,7 @@ func BenchmarkMillion(b *testing.B) {
 	})
 }
 
-// restore makes a store of a snapshot, as a node does that joins.
+// restore builds a store from a snapshot, as a joining node does.
 func restore(b *testing.B, dir string) {
 	b.Helper()
 	from, err := Open(dir)
@@ -178,13 +177,13 @@ func restore(b *testing.B, dir string) {
 	}
 }
 
-// BenchmarkBeside commits blocks of transfers by turns while a snapshot is taken, and while none is.
+// BenchmarkBeside commits blocks of transfers, alternately with and without a snapshot in progress.
 func BenchmarkBeside(b *testing.B) {
 	m := newMillion(b)
 	defer m.Close()
 	k := &Keeper{rest: restFactor, Options: Options{CheckSpace: func() error { return nil }}}
 	number := 0
-	var beside, alone, taken []float64 // seconds a block, and a snapshot
+	var beside, alone, taken []float64 // seconds per block (beside, alone) and per snapshot (taken)
 	for b.Loop() {
 		dir := filepath.Join(b.TempDir(), "snapshot")
 		began := time.Now()
@@ -222,12 +221,11 @@ func median(of []float64) float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// grown reports by how much the memory of this process was more at most while do ran than before,
-// where the system is Linux.
+// grown reports the peak growth of the process's memory while do runs. It works only on Linux.
 func grown(b *testing.B, do func()) {
 	b.Helper()
 	debug.FreeOSMemory()
-	unknown := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0) // the peak begins anew
+	unknown := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0) // resets the peak
 	before := resident("VmRSS")
 	do()
 	if unknown == nil {

@@ -26,7 +26,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// rows are keys of a state of some size, with their values.
+// rows yields the keys and values of a state with n entries.
 func rows(n int) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for i := range n {
@@ -63,9 +63,9 @@ func write(t *testing.T, n int, proof string) *Snapshot {
 	return s
 }
 
-// What is written is read again, however the chunks cut it, and exported and extracted too.
+// A snapshot reads back unchanged across chunk boundaries, also after export and extraction.
 func TestRoundTrip(t *testing.T) {
-	const n = 20_000 // some chunks
+	const n = 20_000 // enough for several chunks
 	proof := strings.Repeat("proof", ChunkBytes/4)
 	s := write(t, n, proof)
 	if len(s.ProofChunks) != 2 || len(s.StateChunks) < 2 {
@@ -120,7 +120,7 @@ func TestFormat(t *testing.T) {
 	}
 }
 
-// Whatever byte of a snapshot is changed or missing, it is not taken for the same one.
+// Any changed or missing byte of a snapshot is detected.
 func TestSnapshotDamage(t *testing.T) {
 	s := write(t, 50, "proof")
 	taken := func() bool {
@@ -140,7 +140,7 @@ func TestSnapshotDamage(t *testing.T) {
 		}
 		for at := range whole {
 			if name != manifestName && at >= 4 && at < 10 {
-				continue // gzip's notes on when and where it was made
+				continue // gzip's timestamp and OS fields
 			}
 			damaged := bytes.Clone(whole)
 			damaged[at] ^= 0x11
@@ -157,8 +157,8 @@ func TestSnapshotDamage(t *testing.T) {
 	}
 }
 
-// Who sends a file that is no snapshot, or one that claims to be huge, is refused quickly.
-func TestExtractOther(t *testing.T) {
+// A file that is not a snapshot, or claims a huge size, is rejected early.
+func TestExtractRejectsInvalidFiles(t *testing.T) {
 	s := write(t, 50, "proof")
 	var whole bytes.Buffer
 	if err := s.Export(&whole); err != nil {
@@ -180,7 +180,7 @@ func TestExtractOther(t *testing.T) {
 
 // Whatever a snapshot says of its size, its state is refused before it takes the memory for that.
 func TestStateLies(t *testing.T) {
-	endless := func(yield func(key, value []byte) bool) { // keys that take nothing once they are compressed
+	endless := func(yield func(key, value []byte) bool) { // these keys compress to almost nothing
 		var key [5]byte
 		for i := range uint32(1 << 19) { // twice the number that store.StreamRoot hashes in memory
 			if binary.BigEndian.PutUint32(key[1:], i); !yield(key[:], []byte{1}) {
@@ -237,7 +237,7 @@ func TestStateLies(t *testing.T) {
 	}
 }
 
-// peak runs do, and returns how much the heap has grown meanwhile at most.
+// peak runs do, and returns the peak growth of the heap.
 func peak(do func() error) (bytes uint64, err error) {
 	runtime.GC()
 	live := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}

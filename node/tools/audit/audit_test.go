@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 )
 
-// caught is proof that a validator has voted twice at a height.
+// caught returns evidence that a validator voted twice at a height.
 func (m *maker) caught(height int64) *types.DuplicateVoteEvidence {
 	m.t.Helper()
 	set, err := m.LoadValidators(height)
@@ -39,13 +39,13 @@ func (m *maker) caught(height int64) *types.DuplicateVoteEvidence {
 	return e
 }
 
-// What all validators have signed and is wrong all the same is found, at its height.
-func TestDifferences(t *testing.T) {
+// The audit detects an invalid block at the right height, even if all validators signed it.
+func TestSignedButInvalidBlocksAreDetected(t *testing.T) {
 	t.Parallel()
 	hash := make([]byte, 32)
 	for _, c := range []struct {
 		name, subject string
-		height        ledger.Height // of the difference; block 7 is the one that is changed
+		height        ledger.Height // where the difference is reported; block 7 is the altered block
 		change        func(*maker)
 	}{
 		{"nothing", "", 0, func(*maker) {}},
@@ -96,7 +96,7 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-// found checks what an audit has found; "" is nothing.
+// found checks the subject and height of the reported difference. An empty subject expects none.
 func found(t *testing.T, report *Report, err error, subject string, height ledger.Height) {
 	t.Helper()
 	if subject == "" {
@@ -111,7 +111,7 @@ func found(t *testing.T, report *Report, err error, subject string, height ledge
 	}
 }
 
-// changed is a source that gives one block otherwise than it is.
+// changed is a source that alters one block.
 type changed struct {
 	Archives
 	height int64
@@ -127,8 +127,8 @@ func (s changed) Blocks(ctx context.Context, from, to ledger.Height, use func(*a
 	})
 }
 
-// What the validators have not signed is found too.
-func TestForgeries(t *testing.T) {
+// The audit detects data that the validators did not sign.
+func TestForgedBlocksAreDetected(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 12 {
@@ -156,8 +156,8 @@ func TestForgeries(t *testing.T) {
 	}
 }
 
-// Votes in a block need not be those that a source gives with the block before, which are good.
-func TestVotesInABlock(t *testing.T) {
+// A block's last commit can differ from the valid commit that the source supplies with the previous block.
+func TestLastCommitIsVerifiedSeparately(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 6 {
@@ -180,7 +180,7 @@ func TestVotesInABlock(t *testing.T) {
 	found(t, report, err, Votes, 7)
 }
 
-// rereads is a source in which blocks are other ones, or not to be read, when they are read again.
+// rereads is a source whose blocks change or become unreadable on a second read.
 type rereads struct {
 	Archives
 	again func(*archive.Block) error
@@ -198,9 +198,8 @@ func (s rereads) Blocks(ctx context.Context, from, to ledger.Height, use func(*a
 	})
 }
 
-// Evidence is checked against the blocks that were audited, and whether those can be read again is
-// no verdict about the chain.
-func TestEvidenceRereads(t *testing.T) {
+// Evidence is checked against the audited blocks. A failure to reread them is not reported as a fault of the chain.
+func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for h := range 12 {
@@ -220,7 +219,7 @@ func TestEvidenceRereads(t *testing.T) {
 	for height := int64(5); height <= 8; height++ {
 		_, err = audit(func(b *archive.Block) error {
 			if b.Height == height {
-				b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit} // the old one knows its hash
+				b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit} // the original has cached its hash
 				b.Validators = types.NewValidatorSet(b.Validators.Validators[:3])
 				b.ValidatorsHash = b.Validators.Hash()
 			}
@@ -259,8 +258,8 @@ func (s since) Blocks(ctx context.Context, from, to ledger.Height, use func(*arc
 	return s.Archives.Blocks(ctx, from, to, use)
 }
 
-// An audit that begins in the middle checks evidence of the time before by the headers that prove
-// what it begins with. If it has none, it reports the evidence as unverified.
+// An audit that starts from a snapshot checks earlier evidence against the headers in the snapshot's proof. Without
+// those headers, it reports the evidence as unverified.
 func TestStartWithEvidence(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -301,8 +300,7 @@ func TestStartWithEvidence(t *testing.T) {
 	}
 }
 
-// Each of several archives is checked, also where they have the same blocks.
-func TestArchivesOfTheSame(t *testing.T) {
+func TestOverlappingArchivesAreAllChecked(t *testing.T) {
 	t.Parallel()
 	archived := func(last int) *archive.Archive {
 		m := newMaker(t)
@@ -311,7 +309,7 @@ func TestArchivesOfTheSame(t *testing.T) {
 		}
 		return m.archive()
 	}
-	one, same, other := archived(25), archived(25), archived(16) // whose block 17 is another
+	one, same, other := archived(25), archived(25), archived(16) // other differs from block 17
 	m := newMaker(t)
 	report, err := m.audit(t.Context(), one, same)
 	found(t, report, err, "", 0)
@@ -327,7 +325,7 @@ func TestArchivesOfTheSame(t *testing.T) {
 	}
 }
 
-// An audit that is interrupted goes on where it was, and comes to the same report.
+// An interrupted audit resumes, and produces the same report.
 func TestResume(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -379,8 +377,8 @@ func interruptAt(t *testing.T, o Options, height ledger.Height) {
 	}
 }
 
-// An audit that is killed while it takes up what it had saved loses nothing.
-func TestResumeKilled(t *testing.T) {
+// An audit that is killed while it loads its saved progress loses none of it.
+func TestResumeSurvivesAKill(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 30 {
@@ -401,8 +399,8 @@ func TestResumeKilled(t *testing.T) {
 	}
 }
 
-// A file that is truncated is named, and is no verdict about the chain.
-func TestTruncated(t *testing.T) {
+// The error names the truncated file, and does not report a fault of the chain.
+func TestTruncatedArchiveFileIsNamed(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 25 {
@@ -419,9 +417,8 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-// Where blocks follow rules that this program does not know, an auditor is told what to do, and not
-// what the operator of a node would be.
-func TestUnknownRules(t *testing.T) {
+// The error gives advice for an auditor, and not for a node operator.
+func TestUnsupportedProtocolStopsTheAudit(t *testing.T) {
 	t.Parallel()
 	err := withUpgradeAdvice(fmt.Errorf("run it: %w", &app.OutdatedError{Needs: ledger.Upgrade{Version: 3, Height: 50, Name: "v3"}}))
 	if text := err.Error(); !strings.HasPrefix(text, "block 50 uses protocol version 3") || !strings.Contains(text, "use the release") || strings.Contains(text, "start it") {

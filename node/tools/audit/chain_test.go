@@ -30,7 +30,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// people have the accounts of a maker's chain.
+// people are the names of the accounts on a maker's chain.
 var people = func() (names []string) {
 	for i := range 1000 {
 		names = append(names, fmt.Sprintf("person %d", i))
@@ -44,7 +44,7 @@ type maker struct {
 	sm.Store
 	t        testing.TB
 	genesis  *genesis.Document
-	text     []byte // of genesis
+	text     []byte // the genesis document
 	states   cometdb.DB
 	state    sm.State
 	ledger   *store.Store
@@ -52,7 +52,7 @@ type maker struct {
 	executor *sm.BlockExecutor
 	commit   *types.Commit
 	evidence []types.Evidence          // for the next block
-	lie      func(*types.Block)        // about the next block
+	lie      func(*types.Block)        // alters the next block
 	faults   map[int64]chaintest.Fault // by height
 	nonces   map[string]ledger.Nonce
 }
@@ -115,7 +115,7 @@ func newMaker(t testing.TB, changes ...func(*genesis.Spec)) *maker {
 	return m
 }
 
-// block makes the next block of some transactions.
+// block commits the next block with the given transactions.
 func (m *maker) block(txs ...types.Tx) {
 	m.t.Helper()
 	height := m.state.LastBlockHeight + 1
@@ -124,7 +124,7 @@ func (m *maker) block(txs ...types.Tx) {
 		m.t.Fatal(err)
 	}
 	m.evidence = nil
-	if m.lie != nil { // all validators sign it all the same
+	if m.lie != nil { // all validators still sign the altered block
 		m.lie(block)
 		m.lie = nil
 	}
@@ -147,7 +147,7 @@ func (m *maker) block(txs ...types.Tx) {
 	}
 }
 
-// transfers signs some payments, each of another person.
+// transfers signs count payments, each from a different account.
 func (m *maker) transfers(count int) (txs []types.Tx) {
 	m.t.Helper()
 	asset := m.genesis.Network.Settlement

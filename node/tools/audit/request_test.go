@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Who asks for blocks that cannot be audited is told which ones there are, and which snapshot helps.
+// If a range cannot be audited, the error names the available blocks or the snapshot needed.
 func TestAuditRange(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -12,8 +12,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
-// A full disk is found.
-func TestFullDisk(t *testing.T) {
+func TestFullDiskIsReported(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("only root may mount a disk")

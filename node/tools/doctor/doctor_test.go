@@ -111,7 +111,7 @@ func examine(t *testing.T, home nodehome.Dir) *Report {
 	return r
 }
 
-// until waits for a report that is as it should be.
+// until waits for a report that satisfies good.
 func until(t *testing.T, home nodehome.Dir, what string, good func(*Report) bool) {
 	t.Helper()
 	var last *Report
@@ -139,9 +139,9 @@ func (r *Report) finds(check string, words ...string) bool {
 	return false
 }
 
-// Of a network's nodes nothing is wrong while all run, and once all are stopped. Of one that is
-// away the others know since when, and of a halted chain whose votes it lacks.
-func TestNetwork(t *testing.T) {
+// The doctor finds no problem while all nodes run, or after all have stopped. It reports since when a node has been
+// offline, and whose votes a halted chain lacks.
+func TestDoctorDiagnosesALiveNetwork(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4)
 	for i := range n.nodes {
@@ -183,8 +183,8 @@ func TestNetwork(t *testing.T) {
 	damageStores(t, n.Home(0))
 }
 
-// hangs has one of a node's servers hang until the other has answered everything, and asks that for
-// the votes of a block.
+// hangs blocks one of a node's servers until the other has answered all queries, and queries the working server for a
+// block's votes.
 func (n *network) hangs(i int) {
 	n.t.Helper()
 	settings, err := config.Load(n.Home(i).ConfigFile())
@@ -221,7 +221,7 @@ func (n *network) hangs(i int) {
 		n.t.Fatal(err)
 	}
 	defer c.Close()
-	signers := 0 // of the first block, by its commit
+	signers := 0 // counted from the first block's commit
 	for _, v := range e.validators.Items {
 		signed, err := signedBy(n.t.Context(), c, 1, v.ConsensusAddress)
 		if err != nil {
@@ -236,7 +236,7 @@ func (n *network) hangs(i int) {
 	}
 }
 
-// files are all that are in a home, with their permissions, sizes and times.
+// files lists a home's files with their permissions, sizes and times.
 func files(t *testing.T, home nodehome.Dir) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -256,10 +256,10 @@ func files(t *testing.T, home nodehome.Dir) map[string]string {
 	return out
 }
 
-// damageStores has each database of a stopped node found damaged.
+// damageStores damages each database of a stopped node, and checks that the doctor reports it.
 func damageStores(t *testing.T, home nodehome.Dir) {
 	t.Helper()
-	started := func(what string, damaged bool) { // the node, while its databases are looked at
+	started := func(what string, damaged bool) { // simulates a node that starts while its databases are inspected
 		t.Helper()
 		unlock, err := store.Lock(home.LedgerDir())
 		if err != nil {
@@ -303,8 +303,7 @@ func damageStores(t *testing.T, home nodehome.Dir) {
 	}
 }
 
-// There is nothing to say of a directory without a node.
-func TestNoNode(t *testing.T) {
+func TestDirectoryWithoutANodeGetsNoReport(t *testing.T) {
 	t.Parallel()
 	if r, err := Examine(t.Context(), nodehome.Dir(t.TempDir()), Options{}); err == nil {
 		t.Error(fmt.Sprint("a node in an empty directory: ", r.Text()))

@@ -24,7 +24,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// setting puts a setting into the configuration, in place of the line that has it.
+// setting applies change to the home's configuration file.
 func setting(t *testing.T, home nodehome.Dir, change func(*config.Config)) {
 	t.Helper()
 	c, err := config.Load(home.ConfigFile())
@@ -37,8 +37,8 @@ func setting(t *testing.T, home nodehome.Dir, change func(*config.Config)) {
 	}
 }
 
-// Each trouble in the home of a stopped node is found, and nothing else.
-func TestHome(t *testing.T) {
+// Each problem in a stopped node's home produces its finding, and no other.
+func TestProblemsInAStoppedHomeAreFound(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		check string
@@ -96,7 +96,7 @@ func TestHome(t *testing.T) {
 		}},
 		"data that the node's user cannot write": {"permissions", []string{"webhooks"}, func(t *testing.T, home nodehome.Dir) {
 			err := os.Mkdir(home.WebhooksDir(), 0o500)
-			if os.Getuid() == 0 { // who can write everything, and has started the node once
+			if os.Getuid() == 0 { // root can write everywhere, so simulate a node that root once started
 				err = errors.Join(err, os.Chown(home.WebhooksDir(), 1, 1))
 			}
 			if err != nil {
@@ -144,8 +144,8 @@ func TestHome(t *testing.T) {
 	}
 }
 
-// A node whose data is gone looks like a new one, but for the age of its network.
-func TestNoBlocks(t *testing.T) {
+// Only the network's age distinguishes a node that lost its data from a new node.
+func TestNodeWithoutBlocksOnAnOldNetworkIsReported(t *testing.T) {
 	t.Parallel()
 	e := &evidence{home: newNetwork(t, 1).Home(0), now: time.Now(), empty: true}
 	if found := genesisDocument(e); len(found) > 0 {
@@ -157,8 +157,8 @@ func TestNoBlocks(t *testing.T) {
 	}
 }
 
-// How long a disk lasts is told from what has come in the last week.
-func TestDiskDays(t *testing.T) {
+// The forecast is based on the last week's growth.
+func TestDaysUntilTheDiskIsFull(t *testing.T) {
 	t.Parallel()
 	home, now := nodehome.Dir(t.TempDir()), time.Now()
 	for path, age := range map[string]time.Duration{
@@ -172,7 +172,7 @@ func TestDiskDays(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// Seven megabytes, of which a third is new: a third of one a day.
+	// A third of the seven megabytes counts as new, which is a third of a megabyte per day.
 	for spareBytes, want := range map[uint64]string{0: "is full", 1 << 20: "about 3 days", 1 << 19: "about 36 hours", 5 << 20: ""} {
 		e := &evidence{home: home, now: now, spareKnown: true, spareBytes: spareBytes}
 		found := diskSpace(e)
@@ -180,14 +180,14 @@ func TestDiskDays(t *testing.T) {
 			t.Errorf("with %d bytes left: %+v, want %q", spareBytes, found, want)
 		}
 	}
-	// Where old blocks go, the data stays as it is.
+	// With pruning, the data stops growing.
 	for keep, stays := range map[string]bool{"all": false, "90d": false, "20d": true, "100000 blocks": true} {
 		e := &evidence{home: home, now: now, spareKnown: true, spareBytes: 1 << 20, settings: config.Config{Storage: config.Storage{Keep: keep}}}
 		if _, known := e.diskDays(); known == stays {
 			t.Errorf("with storage.keep %s it is known how long the disk lasts: %v", keep, known)
 		}
 	}
-	// What was there from the start says nothing of how it grows.
+	// Data that existed from the start does not count as growth.
 	state := filepath.Join(home.DataDir(), "ledger", "1.sst")
 	if write(t, state, ""); os.Truncate(state, 10<<30) != nil {
 		t.Fatal("no large file can be made")

@@ -28,8 +28,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// What a running node answers leads to these findings, and to no others.
-func TestAnswers(t *testing.T) {
+// Each set of responses from a running node produces exactly the expected findings.
+func TestFindingsForARunningNode(t *testing.T) {
 	t.Parallel()
 	self, other := strings.Repeat("a", 40), strings.Repeat("b", 40)
 	admin := crypto.Address{19: 1}
@@ -214,7 +214,7 @@ func scheduled(outcome upgrade.Outcome, unsupported uint64) func(*evidence) {
 	}
 }
 
-// Since when a validator is away is found however long ago that was, with few questions.
+// lastSigned finds a validator's last signature with few queries, however old it is.
 func TestLastSigned(t *testing.T) {
 	t.Parallel()
 	const newest, window = 3_000_000, 100
@@ -246,7 +246,7 @@ func TestLastSigned(t *testing.T) {
 	}
 }
 
-// Wrong clocks are read from a node's metrics.
+// Clock offsets are read from a node's metrics.
 func TestClockMetrics(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -263,8 +263,8 @@ func TestClockMetrics(t *testing.T) {
 	}
 }
 
-// What is lost with missing validators is said of all together, and of one that may follow.
-func TestCostOfMissing(t *testing.T) {
+// The finding states the combined impact of the missing validators, and that of losing one more.
+func TestImpactOfMissingValidators(t *testing.T) {
 	t.Parallel()
 	signed, early := uint64(99), uint64(2)
 	for _, c := range []struct {

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-// A module whose library never returns is given up.
-func TestModuleHangs(t *testing.T) {
+// A call times out if the HSM's library never returns.
+func TestHangingHSMCallTimesOut(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		returns := make(chan struct{})
 		defer close(returns)

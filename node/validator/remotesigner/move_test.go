@@ -38,7 +38,7 @@ func must[T any](v T, err error) func(testing.TB) T {
 	}
 }
 
-// refused wants an error that says something.
+// refused checks that err contains the given text.
 func refused(t *testing.T, what string, err error, says string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), says) {
@@ -46,8 +46,8 @@ func refused(t *testing.T, what string, err error, says string) {
 	}
 }
 
-// A key moves to one machine, with what it signed, and whoever tries it in another way is told.
-func TestMoves(t *testing.T) {
+// A key moves to exactly one machine, with its last-sign state. Unsafe ways to move it fail with an explanation.
+func TestKeyMovesToExactlyOneSigner(t *testing.T) {
 	dir := t.TempDir()
 	old := Home(filepath.Join(dir, "old"))
 	next := Home(filepath.Join(dir, "next"))
@@ -90,7 +90,7 @@ func TestMoves(t *testing.T) {
 	}
 	sealed := must(Send(old.dir(), invitation, quiet))(t)
 	refused(t, "the old signer", signAt(t, old, 8, 1), nodehome.ErrMoved.Error())
-	// A crash after the key was sealed, or somebody who puts it back.
+	// Simulate a crash after the key was sealed, or an operator who restores the key file.
 	if err := os.WriteFile(old.dir().ValidatorKeyFile(), key, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestMoves(t *testing.T) {
 	if after.ConsensusKey != before.ConsensusKey || after.ID == before.ID {
 		t.Errorf("%+v was moved, and %+v is there", before, after)
 	}
-	if err := os.WriteFile(next.invitationFile(), opener, 0o600); err != nil { // as after a crash just before its end
+	if err := os.WriteFile(next.invitationFile(), opener, 0o600); err != nil { // as after a crash just before the move completes
 		t.Fatal(err)
 	}
 	refused(t, "a second vote on the new machine", signAt(t, next, 7, 2), "already signed a different")
@@ -132,15 +132,15 @@ func TestMoves(t *testing.T) {
 	if err := running.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(next.file()); err != nil { // somebody makes room for it
+	if err := os.Remove(next.file()); err != nil { // an operator removes the file that is in the way
 		t.Fatal(err)
 	}
 	_, err = Receive(next, sealed, nil, nil)
 	refused(t, "the old record again", err, "has no open invitation")
 }
 
-// A node's own key moves to a signer in the same way, and the node then does not start with it.
-func TestMovesFromANode(t *testing.T) {
+// A node's local key can move to a remote signer, after which the node refuses to start with that key.
+func TestKeyMovesFromANodeToASigner(t *testing.T) {
 	dir := t.TempDir()
 	node, next := nodehome.Dir(filepath.Join(dir, "node")), Home(filepath.Join(dir, "next"))
 	identity := must(nodehome.Init(node, config.Default()))(t)
@@ -158,7 +158,7 @@ func TestMovesFromANode(t *testing.T) {
 	_, err := Invite(Home(node))
 	refused(t, "a signer in a node's directory", err, "is a node's directory")
 
-	// The member gives its validator another key, which is with the node again.
+	// The member rotates to a new key, which is stored on the node again.
 	other := nodehome.Dir(filepath.Join(dir, "other"))
 	must(nodehome.Init(other, config.Default()))(t)
 	if err := os.Rename(other.ValidatorKeyFile(), node.ValidatorKeyFile()); err != nil {
@@ -180,8 +180,8 @@ func TestMovesFromANode(t *testing.T) {
 	}
 }
 
-// A record that is lost is replaced by what people know.
-func TestLostRecord(t *testing.T) {
+// The operator replaces a lost last-sign state by stating the highest height that may have been signed.
+func TestOperatorCanReplaceALostLastSignState(t *testing.T) {
 	h := Home(t.TempDir())
 	must(Init(h, nil, nil, Unknown))(t)
 	for _, content := range []string{"", "{", "{}", "null", `{"step": 3}`} {

@@ -28,10 +28,10 @@ import (
 
 const chainID = "test"
 
-// patience ends what hangs. It measures nothing.
+// patience is the timeout for waits in tests. Only a failing test reaches it.
 const patience = time.Minute
 
-// soon ends after patience.
+// soon returns a context that times out after patience.
 func soon(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
@@ -55,7 +55,7 @@ func proposal(height int64, round int32, n byte, second int64) *cmtproto.Proposa
 // newKey is a validator's key.
 func newKey() stded25519.PrivateKey { return stded25519.PrivateKey(ed25519.GenPrivKey()) }
 
-// open begins with what file says, as a process does.
+// open returns a Keeper with the last-sign state in file, as after a restart.
 func open(t testing.TB, key crypto.Signer, file string) *Keeper {
 	t.Helper()
 	last, err := readRecord(file)
@@ -78,9 +78,8 @@ func newKeeper(t testing.TB) (*Keeper, string) {
 	return open(t, newKey(), file), file
 }
 
-// A key signs once at each place, in their order, whatever it is asked and however often the
-// process begins anew.
-func TestSignsOnce(t *testing.T) {
+// A key signs at most once per height, round and step, in ascending order, even across restarts.
+func TestKeeperNeverDoubleSigns(t *testing.T) {
 	const prevote, precommit = cmtproto.PrevoteType, cmtproto.PrecommitType
 	k, file := newKeeper(t)
 	first := vote(prevote, 5, 1, 1, 10)
@@ -137,8 +136,8 @@ func TestSignsOnce(t *testing.T) {
 	}
 }
 
-// What is not on disk is not said, and nothing after it.
-func TestNothingWithoutItsRecord(t *testing.T) {
+// If the last-sign state cannot be saved, neither that signature nor any later one is released.
+func TestKeeperStopsSigningIfItsStateCannotBeSaved(t *testing.T) {
 	k, file := newKeeper(t)
 	if err := errors.Join(os.RemoveAll(file), os.Mkdir(file, 0o700)); err != nil { // a file cannot replace a directory
 		t.Fatal(err)
@@ -155,7 +154,7 @@ func TestNothingWithoutItsRecord(t *testing.T) {
 	}
 }
 
-// nodeEnd is a node's end.
+// nodeEnd is the node's side of a signer connection.
 type nodeEnd struct {
 	key    ed25519.PrivKey
 	client *Client
@@ -203,8 +202,8 @@ func serve(t *testing.T, k *Keeper, key ed25519.PrivKey, chain string, nodes ...
 	return stop
 }
 
-// A node has its votes and proposals signed, through restarts of the signer, and no second one.
-func TestSigns(t *testing.T) {
+// The signer signs a node's votes and proposals across restarts, and refuses a conflicting vote.
+func TestRemoteSignerSignsAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	k, file := newKeeper(t)
 	e := newNode(t, k.Public(), "")
@@ -230,7 +229,7 @@ func TestSigns(t *testing.T) {
 	}
 }
 
-// Who cannot be the node's signer is named, and signs nothing.
+// A mismatched signer is rejected with the reason, and signs nothing.
 func TestWrongSigners(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
@@ -255,7 +254,7 @@ func TestWrongSigners(t *testing.T) {
 			var err error
 			for began := time.Now(); !errors.Is(err, ErrWrongSigner) && time.Since(began) < patience; time.Sleep(time.Millisecond) {
 				ctx, cancel := context.WithCancel(t.Context())
-				cancel() // of a program that it does not know it goes on to wait for the right one
+				cancel() // after an unknown signer, the node keeps waiting for the right one
 				err = e.client.WaitReady(ctx)
 			}
 			if !errors.Is(err, ErrWrongSigner) || !strings.Contains(err.Error(), test.want) {
@@ -268,8 +267,8 @@ func TestWrongSigners(t *testing.T) {
 	}
 }
 
-// A signer knows its nodes, and talks to nobody else at their addresses.
-func TestUnknownNode(t *testing.T) {
+// A signer rejects an unknown node, even at a configured address.
+func TestSignerRejectsAnUnknownNode(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")
 	n := e.addressed()
@@ -280,8 +279,8 @@ func TestUnknownNode(t *testing.T) {
 	}
 }
 
-// Of two nodes that ask the same signer one is served, and the other one told so.
-func TestTwoNodes(t *testing.T) {
+// If two nodes use the same signer, it serves one and returns an error to the other.
+func TestSignerServesOneNodeAtATime(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	first, second := newNode(t, k.Public(), ""), newNode(t, k.Public(), "")
@@ -303,7 +302,7 @@ func TestTwoNodes(t *testing.T) {
 	if err := refused.client.SignVote(chainID, vote(cmtproto.PrevoteType, 1, 0, 2, 1)); err == nil {
 		t.Error("both are served")
 	}
-	if err := served.client.Close(); err != nil { // then the other one is
+	if err := served.client.Close(); err != nil { // the signer then serves the other node
 		t.Error(err)
 	}
 	for began := time.Now(); refused.client.WaitReady(soon(t)) != nil; time.Sleep(time.Millisecond) {
@@ -313,7 +312,7 @@ func TestTwoNodes(t *testing.T) {
 	}
 }
 
-// Of two signers that connect at one moment one is active, and the other one on standby.
+// If two signers connect simultaneously, one becomes active and the other a standby.
 func TestTwoSignersAtOnce(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")
@@ -353,8 +352,8 @@ func TestTwoSignersAtOnce(t *testing.T) {
 	}
 }
 
-// A signer that names the validator's key and has another one gives its place to the right one.
-func TestNoSignature(t *testing.T) {
+// A signer that claims the validator's key but signs with another is replaced by the right signer.
+func TestSignerWithInvalidSignaturesIsReplaced(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")
@@ -396,8 +395,8 @@ func TestNoSignature(t *testing.T) {
 	}
 }
 
-// A signer that hangs costs a vote, is named, and the next one is taken.
-func TestHangs(t *testing.T) {
+// An unresponsive signer costs one vote. The node reports it, and uses the next signer.
+func TestUnresponsiveSignerIsReplaced(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	hanging := &stuckKey{key: k.key, stuck: make(chan struct{})}
@@ -428,15 +427,14 @@ func (k *stuckKey) Sign(random io.Reader, message []byte, o crypto.SignerOpts) (
 	return k.key.Sign(random, message, o)
 }
 
-// goneKey is in a module that is gone.
+// goneKey is a key in an unavailable HSM.
 type goneKey struct{ crypto.Signer }
 
 func (goneKey) Sign(io.Reader, []byte, crypto.SignerOpts) ([]byte, error) {
 	return nil, errors.New("the module is gone")
 }
 
-// A signer whose module is gone ends, and says why.
-func TestModuleGone(t *testing.T) {
+func TestSignerExitsIfItsHSMIsUnavailable(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	k.key = goneKey{k.key}
@@ -452,7 +450,7 @@ func TestModuleGone(t *testing.T) {
 	}
 }
 
-// An organisation's card is signed before there is a network, and nothing else by that way.
+// A signer can sign a member's card before the network exists, but cannot be made to sign a vote as a card.
 func TestSignsCards(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNodeOf(t, CardChain, k.Public(), "")
@@ -470,8 +468,8 @@ func TestSignsCards(t *testing.T) {
 	}
 }
 
-// CometBFT's own ends work with ours: its signer with our node, and its node with our signer.
-func TestCometBFT(t *testing.T) {
+// CometBFT's signer works with our node, and CometBFT's node with our signer.
+func TestSignerProtocolInteroperatesWithCometBFT(t *testing.T) {
 	t.Parallel()
 	quiet := cometlog.NewNopLogger()
 	t.Run("its signer", func(t *testing.T) {
@@ -511,7 +509,7 @@ func TestCometBFT(t *testing.T) {
 	})
 }
 
-// signsAll has all kinds of things signed.
+// signsAll requests a signature for each kind of message.
 func signsAll(t *testing.T, by types.PrivValidator, public []byte) {
 	t.Helper()
 	p := proposal(1, 0, 1, 1)
@@ -529,7 +527,7 @@ func signsAll(t *testing.T, by types.PrivValidator, public []byte) {
 	}
 }
 
-// BenchmarkVote compares a vote by a signer on the same machine with one by a key of the node.
+// BenchmarkVote compares signing by a remote signer on the same machine with signing by a local key.
 func BenchmarkVote(b *testing.B) {
 	votes := func(b *testing.B, by types.PrivValidator) {
 		for height := int64(1); b.Loop(); height++ {

@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
-// read takes bytes as a connection does.
+// read decodes a message as a connection does.
 func read(in []byte) (*Message, error) {
 	m, _ := proto.Clone(&Message{}).(*Message)
 	return m, proto.Unmarshal(in, m)
@@ -34,7 +34,7 @@ func someVote(t testing.TB) *types.Vote {
 	}
 }
 
-func TestMessages(t *testing.T) {
+func TestSignerPeerMessageEncoding(t *testing.T) {
 	vote := someVote(t)
 	large := *vote
 	large.Extension = make([]byte, maxMessageBytes)
@@ -98,7 +98,7 @@ func FuzzPeerMessage(tf *testing.F) {
 	})
 }
 
-// FuzzLog: no bytes make reading the consensus log panic.
+// FuzzLog checks that reading the consensus WAL never panics.
 func FuzzLog(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add([]byte{0, 0, 0, 0, 0, 0, 0, 1, 0})
@@ -120,7 +120,7 @@ type link struct {
 	old bool
 
 	mu   sync.Mutex
-	sent []*Message // mu
+	sent []*Message // guarded by mu
 }
 
 func newLink() *link { return &link{Peer: mock.NewPeer(net.IPv4(127, 0, 0, 1))} }
@@ -135,8 +135,8 @@ func (l *link) TrySend(e p2p.Envelope) bool {
 	return !l.old
 }
 
-// Consensus waits until all peers have answered, a second at most, not for those of an
-// earlier release, and where it can decide nothing alone also for its first peer.
+// Consensus waits up to a second for all peers to answer, except those of an earlier release. A validator that cannot
+// commit alone also waits for its first peer.
 func TestWaitForAnswers(t *testing.T) {
 	for name, test := range map[string]struct {
 		commitsAlone bool
@@ -171,8 +171,8 @@ func TestWaitForAnswers(t *testing.T) {
 	}
 }
 
-// A peer answers once, and before it is asked it has nothing to say.
-func TestPeersAreHeardOnce(t *testing.T) {
+// Repeated and unsolicited answers are ignored.
+func TestOnlyOneAnswerPerPeerIsAccepted(t *testing.T) {
 	heard := 0
 	r := NewPeers(nil, func(*types.Vote) { heard++ }, nil)
 	l := newLink()
@@ -186,8 +186,7 @@ func TestPeersAreHeardOnce(t *testing.T) {
 	}
 }
 
-// A peer is told what it asks, once.
-func TestPeersAnswer(t *testing.T) {
+func TestEachPeersQueryIsAnsweredOnce(t *testing.T) {
 	vote := someVote(t)
 	r := NewPeers(nil, nil, func(a types.Address) *types.Vote {
 		if bytes.Equal(a, vote.ValidatorAddress) {

@@ -13,7 +13,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// forgetful is a remote signer that remembers nothing, and may be away.
+// forgetful is a remote signer that keeps no last-sign state, and may be offline.
 type forgetful struct {
 	t     *testing.T
 	key   crypto.PrivKey
@@ -23,7 +23,7 @@ type forgetful struct {
 
 func (f *forgetful) GetPubKey() (crypto.PubKey, error) { return f.key.PubKey(), nil }
 
-// fresh signs as one that has signed nothing yet.
+// fresh returns a signer with an empty last-sign state.
 func (f *forgetful) fresh() (*privval.FilePV, error) {
 	if f.away {
 		return nil, fmt.Errorf("%w: as it was told", ErrUnreachable)
@@ -49,8 +49,8 @@ func (f *forgetful) SignProposal(chainID string, proposal *cmtproto.Proposal) er
 	return file.SignProposal(chainID, proposal)
 }
 
-// With a signer that remembers nothing the validator still signs once, through restarts.
-func TestRemoteForgets(t *testing.T) {
+// The node prevents double-signing across restarts, even if its remote signer keeps no state.
+func TestStatelessRemoteSignerCannotDoubleSign(t *testing.T) {
 	v := newValidator(t)
 	f := &forgetful{t: t, key: v.key}
 	v.Remote = f
@@ -72,7 +72,7 @@ func TestRemoteForgets(t *testing.T) {
 		}
 		v.start()
 		v.Remote = f
-		// A crash before consensus had it: the same vote, at a later time.
+		// After a crash that lost the signed vote, consensus requests it again with a later time.
 		if again, err := v.vote(precommit, 5, 0, 1); err != nil || !bytes.Equal(again.Signature, first.Signature) || !again.Timestamp.Equal(first.Timestamp) {
 			t.Errorf("the same vote after a restart: %v, %v; want %v", again, err, first)
 		}
@@ -82,7 +82,7 @@ func TestRemoteForgets(t *testing.T) {
 	}
 }
 
-// The newest vote for which the signer was away is signed once it is back.
+// The latest vote that was missed while the signer was offline is signed when it reconnects.
 func TestMissedVotes(t *testing.T) {
 	v := newValidator(t)
 	f := &forgetful{t: t, key: v.key, away: true}

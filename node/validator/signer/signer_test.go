@@ -23,14 +23,14 @@ import (
 
 const chainID = "test"
 
-// validator is a key with its directory, in which processes begin one after the other.
+// validator is a key and its directory, which persist across simulated restarts.
 type validator struct {
 	t     *testing.T
 	key   ed25519.PrivKey
 	dir   string
-	began time.Time // of the process
-	lost  bool      // the record
-	bare  bool      // it has lost its log
+	began time.Time // when the process started
+	lost  bool      // the last-sign state is lost
+	bare  bool      // the WAL is lost
 	chain commits
 	state *cstypes.RoundState
 	log   bytes.Buffer
@@ -59,14 +59,14 @@ func newValidator(t *testing.T) *validator {
 
 func (v *validator) path(name string) string { return filepath.Join(v.dir, name) }
 
-// start begins another process in the directory, some time after the last.
+// start simulates a restart at a later time.
 func (v *validator) start() {
 	v.t.Helper()
 	file := privval.LoadFilePVEmptyState(v.path("key"), v.path("state"))
 	if !v.lost {
 		file = privval.LoadFilePV(v.path("key"), v.path("state"))
 	}
-	if last := file.LastSignState.Height; last > 0 && !v.bare { // consensus was there
+	if last := file.LastSignState.Height; last > 0 && !v.bare { // consensus had reached that height
 		v.ends(last - 1)
 	}
 	v.began = v.began.Add(time.Minute)
@@ -79,7 +79,7 @@ func (v *validator) start() {
 	}
 }
 
-// forget has another process begin with the record of an earlier time.
+// forget restarts the validator with an older last-sign state.
 func (v *validator) forget(record []byte) {
 	v.t.Helper()
 	v.put(record)
@@ -102,7 +102,7 @@ func (v *validator) put(record []byte) {
 	}
 }
 
-// block is the ID of some block; 0 is none.
+// block returns the ID of test block n, or the nil ID for 0.
 func block(n byte) types.BlockID {
 	if n == 0 {
 		return types.BlockID{}
@@ -111,7 +111,7 @@ func block(n byte) types.BlockID {
 	return types.BlockID{Hash: hash, PartSetHeader: types.PartSetHeader{Total: 1, Hash: hash}}
 }
 
-// ask is what consensus asks to be signed, some time after the process began.
+// ask returns an unsigned vote, dated after the process started.
 func (v *validator) ask(kind cmtproto.SignedMsgType, height int64, round int32, n byte) *types.Vote {
 	return &types.Vote{
 		Type: kind, Height: height, Round: round, BlockID: block(n), ValidatorAddress: v.key.PubKey().Address(),
@@ -135,7 +135,7 @@ func (v *validator) vote(kind cmtproto.SignedMsgType, height int64, round int32,
 
 const prevote, precommit = cmtproto.PrevoteType, cmtproto.PrecommitType
 
-// must gives a vote that nothing is against.
+// must returns a signed vote, and fails the test if signing is refused.
 func (v *validator) must(kind cmtproto.SignedMsgType, height int64, round int32, n byte) *types.Vote {
 	v.t.Helper()
 	vote, err := v.vote(kind, height, round, n)
@@ -155,7 +155,7 @@ func (v *validator) withholds(kind cmtproto.SignedMsgType, height int64, round i
 	}
 }
 
-// elsewhere signs a vote with the key at a time, without the signer.
+// elsewhere signs a vote with the given time, bypassing the signer, as another machine would.
 func (v *validator) elsewhere(kind cmtproto.SignedMsgType, height int64, round int32, n byte, at time.Time) *types.Vote {
 	v.t.Helper()
 	vote := v.ask(kind, height, round, n)
@@ -176,8 +176,8 @@ func commitOf(votes ...*types.Vote) *types.Commit {
 	return c
 }
 
-// What a validator cast before a restart comes back from everywhere, and stops nobody.
-func TestOwnVotesComeBack(t *testing.T) {
+// Seeing its own votes from before a restart neither stops nor pauses a validator.
+func TestKnownOwnVotesDoNotPauseVoting(t *testing.T) {
 	v := newValidator(t)
 	var cast []*types.Vote
 	vote := func(height int64) {
@@ -200,9 +200,9 @@ func TestOwnVotesComeBack(t *testing.T) {
 	}
 }
 
-// Where peers have a vote that the node has forgotten, it votes again when a later height
-// is committed without it, restarted or not, and never on what it has voted on.
-func TestForgottenVoteHoldsBack(t *testing.T) {
+// If peers have a vote that the last-sign state lacks, voting is paused, even across restarts, until a later height is
+// committed without this validator. It never signs a conflicting vote.
+func TestForgottenVotePausesVoting(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -234,7 +234,7 @@ func TestForgottenVoteHoldsBack(t *testing.T) {
 	}
 }
 
-// The commits of later heights may themselves have forgotten votes.
+// Commits at later heights can also contain votes that the last-sign state lacks.
 func TestForgottenVoteInCommit(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
@@ -248,14 +248,14 @@ func TestForgottenVoteInCommit(t *testing.T) {
 	v.must(prevote, 24+quietHeights, 0, 1)
 
 	v.chain[30] = commitOf(v.must(precommit, 30, 0, 1))
-	v.forget(old) // a chain that is newer than the record
+	v.forget(old) // the chain is now ahead of the last-sign state
 	v.withholds(prevote, 30+quietHeights, 0)
 	v.must(prevote, 31+quietHeights, 0, 1)
 }
 
-// Commits of later heights may lack the validator's vote, and peers may say nothing of it:
-// the chain itself has it, some blocks back, stored before the start or fetched after it.
-func TestForgottenVoteSomeBlocksBack(t *testing.T) {
+// A forgotten vote is found in an older block, stored before startup or fetched later, even if neither recent commits
+// nor peers show it.
+func TestForgottenVoteIsFoundInAnOlderBlock(t *testing.T) {
 	for name, fetched := range map[string]bool{"stored": false, "fetched": true} {
 		t.Run(name, func(t *testing.T) {
 			v, other := newValidator(t), newValidator(t)
@@ -280,7 +280,7 @@ func TestForgottenVoteSomeBlocksBack(t *testing.T) {
 }
 
 // A vote that was cast elsewhere while this process runs stops the node.
-func TestAnotherMachine(t *testing.T) {
+func TestVoteFromAnotherMachineStopsTheNode(t *testing.T) {
 	for name, see := range map[string]func(*validator, *types.Vote){
 		"from a peer": func(v *validator, vote *types.Vote) { v.See(vote) },
 		"in a commit": func(v *validator, vote *types.Vote) {
@@ -299,7 +299,7 @@ func TestAnotherMachine(t *testing.T) {
 			if _, err := v.vote(prevote, 50, 0, 1); err == nil {
 				t.Error("it still signs")
 			}
-			v.start() // the other still runs
+			v.start() // the other machine is still running
 			see(v, v.elsewhere(precommit, 11, 0, 1, v.began.Add(time.Second)))
 			v.withholds(prevote, 12, 0)
 			see(v, v.elsewhere(precommit, 12, 0, 1, v.began.Add(time.Minute)))
@@ -310,8 +310,7 @@ func TestAnotherMachine(t *testing.T) {
 	}
 }
 
-// What is not signed by the key, or of another validator, means nothing.
-func TestVotesOfOthers(t *testing.T) {
+func TestForgedAndOtherValidatorsVotesAreIgnored(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	forged := v.elsewhere(precommit, 20, 0, 1, v.began.Add(time.Minute))
@@ -326,8 +325,8 @@ func TestVotesOfOthers(t *testing.T) {
 	}
 }
 
-// Without any record, some heights are left out.
-func TestLostRecord(t *testing.T) {
+// Without a last-sign state, the validator skips several heights.
+func TestLostLastSignStatePausesVoting(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	v.lost = true
@@ -339,9 +338,9 @@ func TestLostRecord(t *testing.T) {
 	v.must(prevote, 11+quietHeights, 0, 1)
 }
 
-// With a record and no log the validator knows what it has signed, and not which block that binds it
-// to: four of them could commit two blocks, and none would have signed twice.
-func TestLostLog(t *testing.T) {
+// With a last-sign state but no WAL, a validator does not know which block it is locked on. Four such validators could
+// commit two blocks without any double-signing.
+func TestLostWALPausesVoting(t *testing.T) {
 	v := newValidator(t)
 	v.must(prevote, 20, 0, 1)
 	v.must(precommit, 20, 0, 1)
@@ -350,7 +349,7 @@ func TestLostLog(t *testing.T) {
 	}
 	v.bare = true
 	v.start()
-	v.bare = false // killed again when consensus has begun another log
+	v.bare = false // killed again after consensus has started a new WAL
 	v.start()
 	v.withholds(prevote, 20, 1)
 	if why, _ := v.Paused(); !strings.Contains(why, "signed at height 20") {
@@ -360,8 +359,8 @@ func TestLostLog(t *testing.T) {
 	v.must(prevote, 21+quietHeights, 0, 2)
 }
 
-// Where a round waits for a vote that nobody has any more, operators take the record away too.
-func TestResumeWithoutLogAndRecord(t *testing.T) {
+// If a round needs a vote that every node has lost, operators also remove the last-sign state.
+func TestResumeWithoutWALAndLastSignState(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 20, 0, 0)
 	if err := os.RemoveAll(v.path("cs.wal")); err != nil {
@@ -382,8 +381,8 @@ func TestResumeWithoutLogAndRecord(t *testing.T) {
 	v.must(prevote, 20, 0, 2)
 }
 
-// A hold whose file is empty, as after a loss of power, begins anew.
-func TestDamagedHold(t *testing.T) {
+// An empty pause file, as after a power loss, restarts the pause.
+func TestDamagedPauseFileRestartsThePause(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	for _, damaged := range []string{"", `{"height": 1`} {
@@ -399,7 +398,7 @@ func TestDamagedHold(t *testing.T) {
 	v.must(prevote, 11+quietHeights, 0, 1)
 }
 
-// Operators end a hold where the chain stands still, and nowhere else.
+// Operators can override a pause only at the height at which the chain is halted.
 func TestResumeOverridesPause(t *testing.T) {
 	v := newValidator(t)
 	refuses := func(height int64, want string) {
@@ -443,23 +442,23 @@ func TestResumeOverridesPause(t *testing.T) {
 	}
 }
 
-// A node that is killed while it writes down that it has forgotten a vote still knows so.
-func TestKilledWhileForgetting(t *testing.T) {
+// The pause survives a kill while the node is recording a forgotten vote.
+func TestKilledWhileRecordingAForgottenVote(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
 	seen := v.must(precommit, 20, 1, 1)
 	v.forget(old)
 	v.See(seen)
-	v.put(old) // the hold was written, and the record was not
+	v.put(old) // the pause was saved, but the last-sign state was not
 	v.start()
 	v.See(seen)
 	v.withholds(prevote, 20, 2)
 }
 
-// A vote whose time is still to come was cast by a clock that was wrong then: it is
-// forgotten, and no sign of another machine.
-func TestVoteOfAWrongClock(t *testing.T) {
+// A vote dated in the future came from a wrong clock. It counts as a forgotten vote, and not as a sign of another
+// machine.
+func TestFutureDatedVoteDoesNotStopTheNode(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -471,8 +470,8 @@ func TestVoteOfAWrongClock(t *testing.T) {
 	}
 }
 
-// Another machine votes on the very height at which this process begins. Its vote is on its way
-// when consensus first asks for one here.
+// Another machine votes at the height at which this process starts. Its vote is in transit when consensus first
+// requests a signature here.
 func TestAnotherMachineVotesMeanwhile(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		v := newValidator(t)

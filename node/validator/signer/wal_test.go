@@ -37,10 +37,10 @@ func (v *validator) writes(messages ...consensus.WALMessage) {
 	log.Wait()
 }
 
-// ends notes the end of a height in the log.
+// ends writes an end-of-height marker to the WAL.
 func (v *validator) ends(height int64) { v.appends(consensus.EndHeightMessage{Height: height}) }
 
-// appends is like writes, but leaves no goroutine behind, as CometBFT's log does.
+// appends is like writes, but avoids the goroutine that CometBFT's WAL leaks.
 func (v *validator) appends(m consensus.WALMessage) {
 	v.t.Helper()
 	if err := os.MkdirAll(v.path("cs.wal"), 0o700); err != nil {
@@ -55,7 +55,7 @@ func (v *validator) appends(m consensus.WALMessage) {
 	}
 }
 
-// message is something that consensus had from a peer, or from itself.
+// message returns a WAL message from a peer, or from the node itself.
 func message(t *testing.T, m cmtcons.Message, peer string) consensus.WALMessage {
 	t.Helper()
 	out, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: m, PeerID: peer}}})
@@ -70,9 +70,8 @@ func (v *validator) logged(vote *types.Vote, peer string) consensus.WALMessage {
 	return message(v.t, cmtcons.Message{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: vote.ToProto()}}}, peer)
 }
 
-// A record that is older than the own log is raised to the log's newest vote, with its
-// signature, and holds nothing back.
-func TestLogRaisesRecord(t *testing.T) {
+// A stale last-sign state is advanced to the WAL's newest own vote, including its signature, without pausing voting.
+func TestWALAdvancesAStaleLastSignState(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -100,7 +99,7 @@ func TestLogRaisesRecord(t *testing.T) {
 	}
 }
 
-// A proposal counts too, if it is of this key.
+// A proposal in the WAL also advances the last-sign state, if this key signed it.
 func TestProposalInLog(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
@@ -113,7 +112,7 @@ func TestProposalInLog(t *testing.T) {
 		}
 		v.writes(message(t, cmtcons.Message{Sum: &cmtcons.Message_Proposal{Proposal: &cmtcons.Proposal{Proposal: *encoded}}}, ""))
 	}
-	// The newest proposal is of another key, as after a rotation: its height says nothing.
+	// The newest proposal is from another key, as after a rotation, so its height is ignored.
 	v.forget(old)
 	if _, err := v.vote(prevote, 19, 0, 1); err == nil {
 		t.Error("it voted before what it has proposed")
@@ -134,8 +133,7 @@ func TestProposalInLog(t *testing.T) {
 	v.must(prevote, 41, 0, 1)
 }
 
-// What a power loss has torn hides nothing that stands behind it, and older files are read
-// as far as the newer ones tell nothing.
+// A torn record does not hide later ones. Older WAL files are read if the newer ones have no vote.
 func TestTornLog(t *testing.T) {
 	v := newValidator(t)
 	old := v.record()
@@ -158,7 +156,7 @@ func TestTornLog(t *testing.T) {
 	if err := os.Rename(file, file+".000"); err != nil {
 		t.Fatal(err)
 	}
-	v.writes(consensus.EndHeightMessage{Height: 20}) // the chain has lost it
+	v.writes(consensus.EndHeightMessage{Height: 20}) // the chain has lost this block
 	v.forget(old)
 	if _, err := v.vote(prevote, 21, 0, 2); err == nil {
 		t.Error("the vote in the older file is not found")
@@ -190,8 +188,7 @@ func TestDamageBeforeAPrecommitPausesVoting(t *testing.T) {
 	}
 }
 
-// A peer's block part may hold what looks like a record of the log, and be torn: what a
-// peer has written there is not taken for our own.
+// A peer's torn block part can contain bytes that look like a WAL record. They must not be trusted as the node's own.
 func TestForgedRecord(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
