@@ -91,8 +91,24 @@ func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height le
 func TestEventsFromABCICorrupted(t *testing.T) {
 	good := func() []abci.Event {
 		return appendEvents(nil, []ledger.Event{
-			{Type: ledger.EventHoldReleased, Other: address("hold"), From: address("alice"), To: address("bob"), Asset: address("asset"), Amount: ledger.NewAmount(7), Number: uint64(ledger.HoldExpired)},
-			{Type: ledger.EventHoldReleased, Other: address("another"), From: address("alice"), To: address("bob"), Asset: address("asset"), Amount: ledger.NewAmount(8), Number: uint64(ledger.HoldExpired)},
+			{
+				Type:   ledger.EventHoldReleased,
+				Other:  address("hold"),
+				From:   address("alice"),
+				To:     address("bob"),
+				Asset:  address("asset"),
+				Amount: ledger.NewAmount(7),
+				Number: uint64(ledger.HoldExpired),
+			},
+			{
+				Type:   ledger.EventHoldReleased,
+				Other:  address("another"),
+				From:   address("alice"),
+				To:     address("bob"),
+				Asset:  address("asset"),
+				Amount: ledger.NewAmount(8),
+				Number: uint64(ledger.HoldExpired),
+			},
 		})
 	}
 	if events, err := EventsFromABCI(good()); err != nil || len(events) != 2 || events[1].Amount != ledger.NewAmount(8) {

@@ -193,7 +193,8 @@ func TestClientAnswersUnusedABCIMethods(t *testing.T) {
 	if res, err := s.ListSnapshots(ctx, &abci.RequestListSnapshots{}); err != nil || len(res.Snapshots) != 0 {
 		t.Errorf("snapshots %v, %v", res, err)
 	}
-	if res, err := s.OfferSnapshot(ctx, &abci.RequestOfferSnapshot{Snapshot: &abci.Snapshot{Height: 5}}); err != nil || res.Result != abci.ResponseOfferSnapshot_ABORT {
+	if res, err := s.OfferSnapshot(ctx, &abci.RequestOfferSnapshot{Snapshot: &abci.Snapshot{Height: 5}}); err != nil ||
+		res.Result != abci.ResponseOfferSnapshot_ABORT {
 		t.Errorf("offer %v, %v", res, err)
 	}
 	if res, err := s.LoadSnapshotChunk(ctx, &abci.RequestLoadSnapshotChunk{}); err != nil || len(res.Chunk) != 0 {

@@ -85,9 +85,13 @@ func (a *Application) buildGenesis(req *abci.RequestInitChain) (*ledger.Genesis,
 	case state.Network.ID != req.ChainId:
 		return nil, nil, fmt.Errorf("chain_id %q and app_state.networkId %q differ: they must be identical", req.ChainId, state.Network.ID)
 	case stated != 0 && stated != protocol:
-		return nil, nil, fmt.Errorf("consensus_params.version.app is %d, but app_state starts the network with protocol version %d: they must be identical", stated, protocol)
+		return nil, nil, fmt.Errorf("consensus_params.version.app is %d, but app_state starts the network "+
+			"with protocol version %d: they must be identical",
+			stated, protocol)
 	case !a.supportsProtocol(protocol):
-		return nil, nil, fmt.Errorf("the network starts with protocol version %d, but this binary supports only %s: install a newer release", protocol, versions(a.options.Protocols))
+		return nil, nil, fmt.Errorf("the network starts with protocol version %d, but this binary supports only %s: "+
+			"install a newer release",
+			protocol, versions(a.options.Protocols))
 	}
 	return doc, state, nil
 }
@@ -126,7 +130,9 @@ func FoundingValidators(members []ledger.GenesisMember, listed []abci.ValidatorU
 		}
 		power, known := powers[key]
 		if !known {
-			return nil, fmt.Errorf("validators[%d].pub_key: %s either is listed twice, or is not the consensusKey of a member with voting power in app_state.members (%s)", i, key, omitValidatorsHint)
+			return nil, fmt.Errorf("validators[%d].pub_key: %s either is listed twice, "+
+				"or is not the consensusKey of a member with voting power in app_state.members (%s)",
+				i, key, omitValidatorsHint)
 		}
 		if power != v.Power {
 			return nil, fmt.Errorf("validators[%d].power: is %d, but its member's power in app_state.members is %d (%s)", i, v.Power, power, omitValidatorsHint)
@@ -168,11 +174,16 @@ func checkGenesisRequest(req *abci.RequestInitChain) error {
 	case p == nil || p.Block == nil:
 		return fmt.Errorf("consensus_params.block is missing")
 	case p.Block.MaxBytes != -1:
-		return fmt.Errorf("consensus_params.block.max_bytes is %d: it must be -1, because the ledger enforces the block size itself (app_state.params.maxBlockBytes), so that large transactions do not delay small ones", p.Block.MaxBytes)
+		return fmt.Errorf("consensus_params.block.max_bytes is %d: "+
+			"it must be -1, because the ledger enforces the block size itself (app_state.params.maxBlockBytes), "+
+			"so that large transactions do not delay small ones",
+			p.Block.MaxBytes)
 	case p.Block.MaxGas != -1:
 		return fmt.Errorf("consensus_params.block.max_gas is %d: it must be -1, because this ledger has no gas", p.Block.MaxGas)
 	case p.Abci != nil && p.Abci.VoteExtensionsEnableHeight != 0:
-		return fmt.Errorf("consensus_params.abci.vote_extensions_enable_height is %d: it must be 0, because this ledger has no vote extensions", p.Abci.VoteExtensionsEnableHeight)
+		return fmt.Errorf("consensus_params.abci.vote_extensions_enable_height is %d: "+
+			"it must be 0, because this ledger has no vote extensions",
+			p.Abci.VoteExtensionsEnableHeight)
 	}
 	return nil
 }

@@ -180,7 +180,11 @@ func TestBeforeGenesis(t *testing.T) {
 	if c.accepts(&abci.RequestProcessProposal{Height: 1, Time: time.Unix(genesisTime, 0), Hash: []byte{1}}) {
 		t.Error("a proposal is accepted")
 	}
-	if res, err := c.PrepareProposal(ctx, &abci.RequestPrepareProposal{Height: 1, Time: time.Unix(genesisTime, 0), Txs: [][]byte{{1}}}); err != nil || len(res.Txs) != 0 {
+	if res, err := c.PrepareProposal(ctx, &abci.RequestPrepareProposal{
+		Height: 1,
+		Time:   time.Unix(genesisTime, 0),
+		Txs:    [][]byte{{1}},
+	}); err != nil || len(res.Txs) != 0 {
 		t.Errorf("PrepareProposal: %v, %v", res, err)
 	}
 	if res, err := c.Query(ctx, &abci.RequestQuery{Path: "/network"}); err != nil || res.Code != CodeNotReady {

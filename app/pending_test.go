@@ -122,7 +122,10 @@ func (c *chain) changed(name string, change func(*ledger.Account)) ledger.Change
 	c.t.Helper()
 	a := c.account(name)
 	change(&a)
-	value, err := rlp.EncodeToBytes([]any{uint64(a.Status), uint64(a.Window.Next), []byte{}, a.Authority.Threshold, a.Authority.Keys, memberBytes(a.Member), a.Balances, a.Holds})
+	value, err := rlp.EncodeToBytes([]any{
+		uint64(a.Status), uint64(a.Window.Next), []byte{}, a.Authority.Threshold, a.Authority.Keys, memberBytes(a.Member),
+		a.Balances, a.Holds,
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -66,7 +66,11 @@ func hostile(c *chain) []struct {
 		{"signed by another account", "unauthorized", [][]byte{c.unsigned(victim, signed(net, victim, "bob"))}},
 		{"the victim's signature of something else", "unauthorized", [][]byte{c.unsigned(victim, replayed)}},
 		{"co-signature stripped", "unauthorized", [][]byte{c.unsigned(c.delivery(0), signed(net, c.delivery(0), "alice"))}},
-		{"co-signature doubled", "signatureOrder", [][]byte{c.unsigned(c.delivery(0), signed(net, c.delivery(0), "alice"), signed(net, c.delivery(0), "alice"))}},
+		{
+			"co-signature doubled",
+			"signatureOrder",
+			[][]byte{c.unsigned(c.delivery(0), signed(net, c.delivery(0), "alice"), signed(net, c.delivery(0), "alice"))},
+		},
 		{"signature added", "tooManySignatures", [][]byte{c.sign(c.transfer("alice", 0, "bob", 1), ledger.SchemeBodyHash, "alice", "mallory")}},
 		{"an option without end", "lifetimeTooLong", [][]byte{c.sign(endless, ledger.SchemeBodyHash, "alice", "bob")}},
 		{"expired", "expired", [][]byte{c.sign(expired, ledger.SchemeBodyHash, "alice")}},

@@ -140,14 +140,23 @@ func heightError(c *committed, height int64, err error) error {
 	case errors.Is(err, store.ErrUnknownHeight):
 		return heightUnavailable(c, height)
 	case errors.Is(err, store.ErrNotProvable):
-		return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is no longer provable: proofs are available only for the most recent heights, up to %d", height, c.height)}
+		return &queryError{
+			CodeHeightUnavailable,
+			fmt.Sprintf("height %d is no longer provable: "+
+				"proofs are available only for the most recent heights, up to %d",
+				height, c.height),
+		}
 	}
 	return err
 }
 
 func heightUnavailable(c *committed, height int64) error {
 	first := max(int64(c.height)-store.HistoryHeights+1, 1)
-	return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is not available: this node serves heights %d to %d, and 0 means the latest", height, first, c.height)}
+	return &queryError{
+		CodeHeightUnavailable,
+		fmt.Sprintf("height %d is not available: this node serves heights %d to %d, and 0 means the latest",
+			height, first, c.height),
+	}
 }
 
 // networkJSON is the response to /network.

@@ -171,7 +171,8 @@ func TestQueryNoLongerProvable(t *testing.T) {
 	c.block()
 	c.block()
 	c = c.reopen()
-	if res := c.ask(&abci.RequestQuery{Path: "/store/params", Height: 1, Prove: true}); res.Code != CodeHeightUnavailable || !strings.Contains(res.Log, "provable") {
+	if res := c.ask(&abci.RequestQuery{Path: "/store/params", Height: 1, Prove: true}); res.Code != CodeHeightUnavailable ||
+		!strings.Contains(res.Log, "provable") {
 		t.Errorf("%+v", res)
 	}
 	if res := c.ask(&abci.RequestQuery{Path: "/store/params", Height: 1}); res.Code != 0 {

@@ -312,7 +312,14 @@ func TestQuotaReleaseIsCountedOnlyAfterARejection(t *testing.T) {
 func TestQuotaCountersMatchPendingTransactions(t *testing.T) {
 	each := PendingBytes(10) // the size of a numberedTx
 	rapid.Check(t, func(r *rapid.T) {
-		p := newPendingTable((&Options{PendingTxs: 40, PendingBytes: 100 * each, AccountTxs: 4, AccountBytes: 6 * each, MemberTxs: 12, MemberBytes: 10 * each}).limits(), newBlockPacer(0))
+		p := newPendingTable((&Options{
+			PendingTxs:   40,
+			PendingBytes: 100 * each,
+			AccountTxs:   4,
+			AccountBytes: 6 * each,
+			MemberTxs:    12,
+			MemberBytes:  10 * each,
+		}).limits(), newBlockPacer(0))
 		p.hasMembers = true
 		members := map[crypto.Address]crypto.Address{}
 		byte3 := func(r *rapid.T, what string) byte { return byte(rapid.IntRange(1, 3).Draw(r, what)) }

@@ -47,7 +47,9 @@ func (e *OutdatedError) Error() string {
 	}
 	fmt.Fprintf(&t, "install %s and start it on the same directory", install)
 	if e.Needs.Height > e.Committed {
-		fmt.Fprintf(&t, "; if no such release exists, the operators can agree to skip the upgrade: each sets consensus.skip_upgrades = [%d] and restarts the node", e.Needs.Height)
+		fmt.Fprintf(&t,
+			"; if no such release exists, the operators can agree to skip the upgrade: "+
+				"each sets consensus.skip_upgrades = [%d] and restarts the node", e.Needs.Height)
 	}
 	return t.String()
 }
@@ -81,7 +83,8 @@ func (a *Application) warnUnsupportedUpgrade(before, now *committed) {
 	if u == nil || a.supportsProtocol(u.Version) || slices.Contains(a.options.SkipUpgrades, u.Height) || before.upgrade != nil && *before.upgrade == *u {
 		return
 	}
-	a.log.Warn("the members approved a protocol version that this binary does not support; the node will halt at the upgrade height, so install the release before then",
+	a.log.Warn("the members approved a protocol version that this binary does not support; "+
+		"the node will halt at the upgrade height, so install the release before then",
 		"height", u.Height, "protocol", u.Version, "release", u.Name, "known", a.options.Protocols, "committed", now.height)
 }
 

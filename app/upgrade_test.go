@@ -58,7 +58,10 @@ func TestVersionIsAnnounced(t *testing.T) {
 	c := upgrading(t, both)
 	vote := &ledger.CastVote{Proposal: 2, Choice: ledger.ChoiceYes}
 	res := c.block(
-		c.govern("bob", 1, &ledger.Propose{Actions: ledger.ActionList{&ledger.CancelUpgradeAction{Version: ledger.Protocol + 1}}, VotingPeriod: ledger.MinVotingPeriod}),
+		c.govern("bob", 1, &ledger.Propose{
+			Actions:      ledger.ActionList{&ledger.CancelUpgradeAction{Version: ledger.Protocol + 1}},
+			VotingPeriod: ledger.MinVotingPeriod,
+		}),
 		c.govern("carol", 1, vote), c.govern("dave", 1, vote))
 	if res.ConsensusParamUpdates != nil || res.TxResults[2].Code != 0 {
 		t.Errorf("cancelled: %v, code %d", res.ConsensusParamUpdates, res.TxResults[2].Code)
