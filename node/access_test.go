@@ -128,7 +128,8 @@ func TestCheckFiles(t *testing.T) {
 	settings.Storage.Archive = "made-later"
 	put(t, dir, "erp.secret", []byte("0123456789abcdef \n"), 0o600)
 	noErrors(t, archiver.Check(settings.Storage, nodehome.Dir(dir)))
-	if err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil))); err != nil || !strings.Contains(log.String(), "webhook=erp") {
+	if err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil))); err != nil ||
+		!strings.Contains(log.String(), "webhook=erp") {
 		t.Errorf("%v, and the log says %q", err, log.String())
 	}
 }

@@ -75,7 +75,8 @@ func TestPendingRecoveryIsReported(t *testing.T) {
 		t.Fatalf("audit: %+v, %v", report, err)
 	}
 	start, end := report.Recoveries[0], report.Recoveries[1]
-	if start.Member != admin || !reflect.DeepEqual(start.Keys, keys) || start.Effect != start.Time+ledger.RecoveryDelay || end.Cause != ledger.RecoveryCancelled {
+	if start.Member != admin || !reflect.DeepEqual(start.Keys, keys) || start.Effect != start.Time+ledger.RecoveryDelay ||
+		end.Cause != ledger.RecoveryCancelled {
 		t.Errorf("the audit lists %+v", report.Recoveries)
 	}
 }

@@ -31,14 +31,15 @@ func (n *testnet) rebuild(i int, from ...*archive.Archive) (*recovery.Block, err
 		return fmt.Sprint(os.ReadFile(home.ValidatorStateFile()))
 	}
 	before := signState()
-	return recovery.RestoreArchives(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(home), from, recovery.Options{Log: n.log}, func(now, _ ledger.Height) {
-		if signState() != before {
-			n.t.Errorf("a crash at block %d would leave a stale last-sign state", now)
-		}
-		if !n.pausedByRestore(i) {
-			n.t.Errorf("a crash at block %d would leave voting unpaused", now)
-		}
-	})
+	return recovery.RestoreArchives(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(home), from,
+		recovery.Options{Log: n.log}, func(now, _ ledger.Height) {
+			if signState() != before {
+				n.t.Errorf("a crash at block %d would leave a stale last-sign state", now)
+			}
+			if !n.pausedByRestore(i) {
+				n.t.Errorf("a crash at block %d would leave voting unpaused", now)
+			}
+		})
 }
 
 // provesLikeNode checks that an archive yields the same receipt proof as validator 0.

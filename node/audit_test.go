@@ -64,7 +64,8 @@ func TestAuditRecordedHistory(t *testing.T) {
 			sum.Votes = sum.Votes + p.Votes
 			sum.PowerChanges = sum.PowerChanges + p.PowerChanges
 		}
-		if sum.Issues == 0 || sum.Redemptions == 0 || sum.Clawbacks == 0 || sum.Freezes == 0 || sum.Votes == 0 || sum.PowerChanges == 0 || len(report.Assets) < 2 {
+		if sum.Issues == 0 || sum.Redemptions == 0 || sum.Clawbacks == 0 || sum.Freezes == 0 || sum.Votes == 0 ||
+			sum.PowerChanges == 0 || len(report.Assets) < 2 {
 			t.Errorf("%s: %+v in %+v", which, sum, report)
 		}
 		if after := contents(t, home.DataDir()); after != before {

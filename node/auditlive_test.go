@@ -35,7 +35,8 @@ func TestAuditAfterRollBack(t *testing.T) {
 		devnettest.Quick(i, c)
 		c.Consensus.SkipUpgrades = []uint64{uint64(upgrade)}
 	}
-	undone, err := recovery.RollBack(t.Context(), n.o.Configuration(0, n.files.Identities), string(n.files.Home(0)), recovery.Options{Log: n.log}, explorerhost.RollBack)
+	undone, err := recovery.RollBack(t.Context(), n.o.Configuration(0, n.files.Identities), string(n.files.Home(0)),
+		recovery.Options{Log: n.log}, explorerhost.RollBack)
 	if err != nil || undone.Height != upgrade-1 {
 		t.Fatalf("block %v is undone, and not %d: %v", undone, upgrade-1, err)
 	}

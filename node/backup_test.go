@@ -73,12 +73,14 @@ func TestBackup(t *testing.T) {
 			t.Errorf("block %d is not the one of the network: %v", checked.Height, err)
 		}
 		if net.nodes[lost] != nil {
-			if _, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, store.ErrLocked) {
+			if _, err := recovery.RestoreBackup(t.Context(), dir, string(home),
+				recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, store.ErrLocked) {
 				t.Errorf("over a node that runs: %v", err)
 			}
 			net.stop(lost)
 		}
-		if _, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, recovery.ErrHasChain) {
+		if _, err := recovery.RestoreBackup(t.Context(), dir, string(home),
+			recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, recovery.ErrHasChain) {
 			t.Errorf("over a node that has a chain: %v", err)
 		}
 		without := net.commit(0, nonce) // the other validators continue

@@ -30,7 +30,8 @@ func TestNodeThatAnotherMemberListsKeepsItsMember(t *testing.T) {
 			return len(peers.Items) == 1 && peers.Items[0].ValidatorAddress != nil
 		})
 		p := peers.Items[0]
-		if logged := n.nodes[i].memberName(p.NodeID); p.Member == nil || *p.Member != n.admin(other).Address() || p.MemberName != names[other] || logged != names[other] {
+		if logged := n.nodes[i].memberName(p.NodeID); p.Member == nil || *p.Member != n.admin(other).Address() ||
+			p.MemberName != names[other] || logged != names[other] {
 			t.Errorf("the node of %s is shown as %q and logged as %q", names[other], p.MemberName, logged)
 		}
 	}

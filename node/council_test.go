@@ -198,7 +198,8 @@ func TestUpgrade(t *testing.T) {
 	if height := n.nodes[old].Height(); height != at-1 {
 		t.Errorf("the old program is at height %d, want %d", height, at-1)
 	}
-	if reasons := strings.Join(n.nodes[old].monitor.Unready(), "; "); !strings.Contains(reasons, `install release "v2.0.0"`) || !strings.Contains(reasons, "still serves reads") {
+	if reasons := strings.Join(n.nodes[old].monitor.Unready(), "; "); !strings.Contains(reasons, `install release "v2.0.0"`) ||
+		!strings.Contains(reasons, "still serves reads") {
 		t.Errorf("the old program says only %q", reasons)
 	}
 	if healthy := n.nodes[old].monitor.Unhealthy(); len(healthy) > 0 {

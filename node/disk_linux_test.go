@@ -97,7 +97,10 @@ func TestNodeStopsBeforeItsDiskIsFull(t *testing.T) {
 	}
 	net.stop()
 	open := func() error {
-		n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+		n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{
+			BlockReaders: new(blockreaders.Services),
+			Logger:       net.log,
+		})
 		if err == nil {
 			err = errors.Join(errors.New("the node was opened"), n.Stop(t.Context()))
 		}

@@ -92,7 +92,8 @@ func sameContents(t *testing.T, near, far *explorer.Block) {
 		if string(a.Txs[i].Raw) != string(b.Txs[i].Raw) || !reflect.DeepEqual(a.Txs[i].Signers, b.Txs[i].Signers) || a.Txs[i].Sender != b.Txs[i].Sender {
 			t.Fatalf("block %d: transaction %d differs", a.Height, i)
 		}
-		if x, y := a.Results[i], b.Results[i]; x.Code != y.Code || x.BodyHash != y.BodyHash || len(x.Events) != len(y.Events) || len(x.Events) > 0 && !reflect.DeepEqual(x.Events, y.Events) {
+		if x, y := a.Results[i], b.Results[i]; x.Code != y.Code || x.BodyHash != y.BodyHash ||
+			len(x.Events) != len(y.Events) || len(x.Events) > 0 && !reflect.DeepEqual(x.Events, y.Events) {
 			t.Fatalf("block %d: result %d is %+v and %+v", a.Height, i, x, y)
 		}
 	}

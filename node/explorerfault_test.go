@@ -141,7 +141,8 @@ func TestExplorerFullDisk(t *testing.T) {
 		return s.Error == "the next block could not be written" && s.Behind && s.Lag > 0 && s.Source > s.Height
 	})
 	f.until("pages say so", "/blocks/2", func(code int, body string) bool {
-		return code == http.StatusOK && strings.Contains(body, "The explorer is behind") && strings.Contains(body, "could not be written") && !strings.Contains(body, "disk is full")
+		return code == http.StatusOK && strings.Contains(body, "The explorer is behind") &&
+			strings.Contains(body, "could not be written") && !strings.Contains(body, "disk is full")
 	})
 	if !f.log.has("disk is full") {
 		t.Error("the log says nothing of it")

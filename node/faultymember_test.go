@@ -178,7 +178,9 @@ func (f *faultyPeer) proposeLate(variant encodedBlock) {
 		f.drain()
 	}
 	rs := f.round()
-	f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[0], cmtproto.PrecommitType, rs.Height, rs.Round+1, types.BlockID{}).ToProto()})
+	f.send(consensus.VoteChannel, &cmtcons.Vote{
+		Vote: f.signedVote(f.validators()[0], cmtproto.PrecommitType, rs.Height, rs.Round+1, types.BlockID{}).ToProto(),
+	})
 	f.await("the node has processed the parts", func(now *cstypes.RoundState) bool { return !now.Votes.Precommits(rs.Round + 1).BitArray().IsEmpty() })
 	if f.round().LockedBlock != nil {
 		f.t.Fatal("the node is locked on its variant")

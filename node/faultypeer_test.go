@@ -217,7 +217,15 @@ func (f *faultyPeer) failRound() {
 // signedVote returns a vote by one of the peer's validators.
 func (f *faultyPeer) signedVote(key cometcrypto.PrivKey, kind cmtproto.SignedMsgType, height int64, round int32, id types.BlockID) *types.Vote {
 	index, _ := f.round().Validators.GetByAddress(key.PubKey().Address())
-	vote := &types.Vote{Type: kind, Height: height, Round: round, BlockID: id, Timestamp: time.Now().UTC(), ValidatorAddress: key.PubKey().Address(), ValidatorIndex: index}
+	vote := &types.Vote{
+		Type:             kind,
+		Height:           height,
+		Round:            round,
+		BlockID:          id,
+		Timestamp:        time.Now().UTC(),
+		ValidatorAddress: key.PubKey().Address(),
+		ValidatorIndex:   index,
+	}
 	var err error
 	vote.Signature, err = key.Sign(types.VoteSignBytes(f.nodes[0].Network().ID, vote.ToProto()))
 	f.must(err)

@@ -222,7 +222,10 @@ func TestPortTaken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := New(testnet.o.Configuration(0, testnet.files.Identities), string(testnet.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: testnet.log})
+		n, err := New(testnet.o.Configuration(0, testnet.files.Identities), string(testnet.files.Home(0)), Options{
+			BlockReaders: new(blockreaders.Services),
+			Logger:       testnet.log,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

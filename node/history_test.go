@@ -101,7 +101,8 @@ func TestHistoryOnANode(t *testing.T) {
 			found++
 			byHash, err := b.Receipt(receipt.Hash)
 			at, bad := b.ResultsAt(ledger.Place{Height: height, Index: uint32(i)})
-			if err != nil || bad != nil || !reflect.DeepEqual(byHash, receipt) || at.Hash != done.Hash || !reflect.DeepEqual(at.Receipts, done.Receipts[i:i+1]) {
+			if err != nil || bad != nil || !reflect.DeepEqual(byHash, receipt) || at.Hash != done.Hash ||
+				!reflect.DeepEqual(at.Receipts, done.Receipts[i:i+1]) {
 				t.Errorf("block %d: %+v, %+v and %+v (%v, %v)", height, receipt, byHash, at, err, bad)
 			}
 		}

@@ -114,7 +114,8 @@ func (l *lockstep) awaitAll(nodes []int, what string, reached func(node int, rs 
 				break
 			}
 			if connected := l.links[i].IsRunning(); !connected || time.Now().After(deadline) {
-				l.t.Fatalf("%s does not %s at %d/%d/%s (connected: %t) %s", l.names[i], what, rs.Height, rs.Round, rs.Step, connected, l.nodes[i].validator.Paused())
+				l.t.Fatalf("%s does not %s at %d/%d/%s (connected: %t) %s",
+					l.names[i], what, rs.Height, rs.Round, rs.Step, connected, l.nodes[i].validator.Paused())
 			}
 		}
 	}

@@ -99,7 +99,10 @@ func TestCorruptDatabaseStopsTheNode(t *testing.T) {
 			table := corruptUnreadTable(t, filepath.Join(net.files.Home(0).DataDir(), database), 12) // enough to start a compaction
 			ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)
 			defer cancel()
-			err := Run(ctx, net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+			err := Run(ctx, net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{
+				BlockReaders: new(blockreaders.Services),
+				Logger:       net.log,
+			})
 			if err == nil || !strings.Contains(err.Error(), table+" is corrupt") || !strings.Contains(err.Error(), advice) {
 				t.Errorf("got %v, want the file %s and the advice %q", err, table, advice)
 			}

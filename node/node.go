@@ -288,9 +288,14 @@ func (n *Node) openAPI() error {
 	n.backend = &backend.Backend{
 		Net: n.Network(), Genesis: backend.GenesisBlock(g, n.data.Index), Params: g.Params, Protocol: g.Ledger.InitialProtocol(),
 		App: n.app, Store: n.data.Ledger, Index: n.data.Index,
-		History: backend.History{Genesis: g.Text(), Predecessor: g.Ledger.Predecessor, Founders: g.Founders(), Links: func(height int64) ([]*types.LightBlock, error) {
-			return chainproof.Links(n.home.LinksDir()).Until(chain, height)
-		}},
+		History: backend.History{
+			Genesis:     g.Text(),
+			Predecessor: g.Ledger.Predecessor,
+			Founders:    g.Founders(),
+			Links: func(height int64) ([]*types.LightBlock, error) {
+				return chainproof.Links(n.home.LinksDir()).Until(chain, height)
+			},
+		},
 		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,
 		Committed: n.sync.LastCommit, Connected: n.engine.Peers, ValidatorOf: n.engine.ValidatorOf,
 		Version: n.options.Version, NodeID: n.ID(), Validator: n.engine.PubKey.Address(),

@@ -95,7 +95,8 @@ func TestPrune(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Verify(net.nodes[0].data.Genesis, func(archive.Range) error { return nil }); err != nil || int64(a.Last()) < net.nodes[0].engine.Chain.BlockStore.Base() {
+	if err := a.Verify(net.nodes[0].data.Genesis, func(archive.Range) error { return nil }); err != nil ||
+		int64(a.Last()) < net.nodes[0].engine.Chain.BlockStore.Base() {
 		t.Errorf("the archive goes up to block %d, of which the node has those from %d: %v", a.Last(), net.nodes[0].engine.Chain.BlockStore.Base(), err)
 	}
 	if n, err := testutil.GatherAndCount(net.nodes[0].registry, "tallystick_archive_height", "tallystick_archive_failing"); n != 2 || err != nil {

@@ -127,7 +127,8 @@ func TestReceiptProofOnANode(t *testing.T) {
 			t.Fatalf("transaction %d: %v", i, err)
 		}
 		sameReceipt(t, proven, receipts[i])
-		if got := proven.Trusted; !got.Same || got.Power != proven.Power || got.Signed != proven.Signed || 3*got.Signed <= 2*got.Power || len(proven.Signers) != 4 {
+		if got := proven.Trusted; !got.Same || got.Power != proven.Power || got.Signed != proven.Signed ||
+			3*got.Signed <= 2*got.Power || len(proven.Signers) != 4 {
 			t.Errorf("transaction %d is signed by %+v", i, proven)
 		}
 		if unknown, err := proof.Verify(read, proof.Trust{}); err != nil || unknown.Trusted != (proof.Trusted{}) {
@@ -146,7 +147,8 @@ func TestReceiptProofOnANode(t *testing.T) {
 func sameReceipt(t *testing.T, p *proof.Proven, r *wire.Receipt) {
 	t.Helper()
 	if p.Hash != r.Hash || p.BodyHash != r.BodyHash || uint64(p.Height) != r.Height || p.BlockHash != r.BlockHash || uint64(p.Time) != r.BlockTime ||
-		uint32(p.Code) != r.Code || len(p.Events) != len(r.Events) || p.Tx == nil || p.Tx.Sender != r.Sender || uint64(p.Tx.Nonce) != r.Nonce || p.Tx.Op.Kind().String() != r.Kind {
+		uint32(p.Code) != r.Code || len(p.Events) != len(r.Events) || p.Tx == nil || p.Tx.Sender != r.Sender ||
+		uint64(p.Tx.Nonce) != r.Nonce || p.Tx.Op.Kind().String() != r.Kind {
 		t.Errorf("proved is %+v, and the receipt is %+v", p, r)
 	}
 	for i := range p.Events {
@@ -189,7 +191,8 @@ func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.
 		t.Errorf("of a pruned block: %v", err)
 	}
 	// The hash has been pruned from the index too.
-	if _, err := explorer.Prove(t.Context(), src, explorer.Prover.FullReceiptProof, crypto.Hash{1}, ledger.Height(p.Header.Height)); !errors.Is(err, explorer.ErrPruned) {
+	if _, err := explorer.Prove(t.Context(), src, explorer.Prover.FullReceiptProof, crypto.Hash{1},
+		ledger.Height(p.Header.Height)); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned transaction: %v", err)
 	}
 }

@@ -67,7 +67,8 @@ func TestRollBack(t *testing.T) {
 	}
 	for i := range net.nodes {
 		for range 2 { // a second rollback changes nothing
-			undone, err := recovery.RollBack(context.Background(), net.o.Configuration(i, net.files.Identities), string(net.files.Home(i)), recovery.Options{Log: net.log}, explorerhost.RollBack)
+			undone, err := recovery.RollBack(context.Background(), net.o.Configuration(i, net.files.Identities),
+				string(net.files.Home(i)), recovery.Options{Log: net.log}, explorerhost.RollBack)
 			if err != nil || undone.Height != last {
 				t.Fatalf("block %v is undone, and not %d: %v", undone, last, err)
 			}

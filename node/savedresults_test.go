@@ -80,7 +80,10 @@ func TestIndexedResultsCanBeDeletedFromCometBFT(t *testing.T) {
 	}
 	net.commit(0, 9)
 	net.stop()
-	if _, err := audit.OfHome(t.Context(), net.files.Home(0), audit.Request{Dir: filepath.Join(t.TempDir(), "audit"), Progress: func(_, _ ledger.Height) {}}); err != nil {
+	if _, err := audit.OfHome(t.Context(), net.files.Home(0), audit.Request{
+		Dir:      filepath.Join(t.TempDir(), "audit"),
+		Progress: func(_, _ ledger.Height) {},
+	}); err != nil {
 		t.Errorf("an audit misses them: %v", err)
 	}
 	net.start(0)

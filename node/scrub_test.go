@@ -34,7 +34,13 @@ func TestColdDamageIsReportedUntilItIsRepaired(t *testing.T) {
 	chunks, _ := filepath.Glob(snapshot + "/state-*")
 	noErrors(t, err, os.Truncate(chunks[0], 30))
 	remedies := map[string]string{snapshot: "delete " + snapshot}
-	for database, remedy := range map[string]string{"blockstore": "`tally join`", "state": "`tally join`", "evidence": "evidence.db aside", "ledger/state": "ledger aside", "index/index": "index aside"} {
+	for database, remedy := range map[string]string{
+		"blockstore":   "`tally join`",
+		"state":        "`tally join`",
+		"evidence":     "evidence.db aside",
+		"ledger/state": "ledger aside",
+		"index/index":  "index aside",
+	} {
 		remedies[corruptUnreadTable(t, filepath.Join(home.DataDir(), database), 1)] = remedy
 	}
 	net.startAll()
@@ -83,7 +89,8 @@ func corruptBlockTwo(t *testing.T, dir string) (table string) {
 	noErrors(t, err)
 	value := make([]byte, 8<<10)
 	rand.Read(value)
-	noErrors(t, db.Set([]byte("P:2:"), value), db.Set([]byte("P:2:0"), value), db.Set([]byte("P:2:z"), value), db.Checkpoint(filepath.Join(t.TempDir(), "flushed")))
+	noErrors(t, db.Set([]byte("P:2:"), value), db.Set([]byte("P:2:0"), value), db.Set([]byte("P:2:z"), value),
+		db.Checkpoint(filepath.Join(t.TempDir(), "flushed")))
 	table = slices.Max(pebbledb.Tables(db))
 	data, err := os.ReadFile(table)
 	noErrors(t, err, db.Close())

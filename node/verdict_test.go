@@ -131,7 +131,8 @@ func (v *verdictRun) recoverNodes(step int) {
 	}
 
 	v.forget(restoredNode)
-	_, err := recovery.RestoreBackup(v.t.Context(), v.backup, string(v.files.Home(restoredNode)), recovery.RestoreOptions{Options: recovery.Options{Log: v.log}}, quietly)
+	_, err := recovery.RestoreBackup(v.t.Context(), v.backup, string(v.files.Home(restoredNode)),
+		recovery.RestoreOptions{Options: recovery.Options{Log: v.log}}, quietly)
 	v.must(err)
 
 	v.forget(joinedNode)

@@ -77,6 +77,8 @@ func warnOfPlaintextKeys(c config.RPC, log *slog.Logger) {
 	address, err := netip.ParseAddrPort(c.Listen)
 	local := err == nil && address.Addr().IsLoopback()
 	if c.KeysFile != "" && c.TLSCert == "" && !local {
-		log.Warn("API keys are sent unencrypted: set rpc.tls_cert and rpc.tls_key, unless a TLS proxy or a private network protects them", "rpc.listen", c.Listen)
+		log.Warn("API keys are sent unencrypted: set rpc.tls_cert and rpc.tls_key, "+
+			"unless a TLS proxy or a private network protects them",
+			"rpc.listen", c.Listen)
 	}
 }

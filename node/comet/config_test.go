@@ -115,7 +115,11 @@ func TestRawCometSettingsRefused(t *testing.T) {
 	}{
 		{"misspelt", section("p2p", "sendrate", int64(1)), "did you mean comet.p2p.send_rate?"},
 		{"misspelt at the top", map[string]any{"filter_peer": true}, "filter_peer"},
-		{"no such section", section("consenus", "timeout_commit", "1s"), "comet.consenus.timeout_commit: CometBFT has no such setting; did you mean comet.consensus.timeout_commit?"},
+		{
+			"no such section",
+			section("consenus", "timeout_commit", "1s"),
+			"comet.consenus.timeout_commit: CometBFT has no such setting; did you mean comet.consensus.timeout_commit?",
+		},
 		{"nothing like it", section("p2p", "zzzzzzzzzzzz", true), "comet.p2p.zzzzzzzzzzzz: CometBFT has no such setting"},
 		{"owned key", map[string]any{"db_backend": "goleveldb"}, "comet.db_backend: cannot be set"},
 		{"owned section", section("tx_index", "indexer", "kv"), "comet.tx_index.indexer: cannot be set"},

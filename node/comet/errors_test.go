@@ -26,7 +26,8 @@ func TestClassifyHandshakeError(t *testing.T) {
 
 func TestPanicAdvice(t *testing.T) {
 	for reason, want := range map[string]string{
-		"block time 2026-01-02 is too far in the future (wall clock 2026-01-01 + tolerance 1m0s)": "clock is more than 1m0s behind the network's, correct it, " +
+		"block time 2026-01-02 is too far in the future (wall clock 2026-01-01 + tolerance 1m0s)": "clock is more than 1m0s " +
+			"behind the network's, correct it, " +
 			"preferably with NTP, and restart the node; otherwise most validators' clocks are or were ahead",
 		"wrong Block.Header.AppHash": "",
 	} {

@@ -81,7 +81,8 @@ func (e *Engine) hasLocalCause(reason any) bool {
 		return true
 	}
 	_, storage := errors.AsType[*pebbledb.FailedError](asError(reason))
-	return storage || strings.Contains(fmt.Sprint(reason), textWALFailed) || e.app.Err() != nil || e.app.Outdated() != nil || panicAdvice(fmt.Sprint(reason), 0) != ""
+	return storage || strings.Contains(fmt.Sprint(reason), textWALFailed) || e.app.Err() != nil ||
+		e.app.Outdated() != nil || panicAdvice(fmt.Sprint(reason), 0) != ""
 }
 
 // guardReplay calls a function that may start consensus, and reports whether the replay of the WAL panicked. CometBFT

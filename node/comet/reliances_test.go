@@ -31,19 +31,23 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"chaindb.lastResultsKey", "state/store.go", `"lastABCIResponseKey"`},
 	{"chaindb.validatorCheckpointInterval", "state/store.go", `valSetCheckpointInterval = 100000 )`},
 	{"chaindb.LoadValidatorsFast", "state/store.go", `func (store dbStore) LoadValidatorsFast(height int64) (*types.ValidatorSet, error)`},
-	{"chaindb.FirstHeader", "store/store.go", `func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
+	{"chaindb.FirstHeader", "store/store.go",
+		`func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
 	{"chaindb.OnDatabaseFailure", "store/store.go", `bs.db.Get(calcBlockMetaKey(height)) if err != nil { panic(err) }`},
-	{"chaindb.gossipCreator", "consensus/reactor.go", `func (conR *Reactor) AddPeer( … go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(`},
+	{"chaindb.gossipCreator", "consensus/reactor.go",
+		`func (conR *Reactor) AddPeer( … go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(`},
 	{"comet.Engine.StoredGenesis", "node/setup.go", `genDoc, err := loadGenesisDoc(stateDB) if err != nil { genDoc, err = genesisDocProvider()`},
 	{"chainproof.Proof.Bootstrap", "store/store.go", `if bs.base == 0 { bs.base = block.Height }`},
 	{"chainproof.Proof.Bootstrap", "state/store.go", `func (store dbStore) Bootstrap( … saveValidatorsInfo(height+1, height+1, state.NextValidators`},
-	{"chainproof.advance", "types/validator_set.go", `diffMax := PriorityWindowSizeFactor * vals.TotalVotingPower() vals.RescalePriorities(diffMax) vals.shiftByAvgProposerPriority()`},
+	{"chainproof.advance", "types/validator_set.go",
+		`diffMax := PriorityWindowSizeFactor * vals.TotalVotingPower() vals.RescalePriorities(diffMax) vals.shiftByAvgProposerPriority()`},
 	{"chainproof.trustedSet.withNeededVotes", "types/validator_set.go", `sort.Sort(ValidatorsByVotingPower(vals.Validators))`},
 	{"backupcheck.Blocks", "consensus/replay.go", `case storeBlockHeight > stateBlockHeight+1:`},
 	{"headers.Reactor.Fetch", "evidence/verify.go", `evpool.blockStore.LoadBlockMeta(evidence.Height()) … evpool.stateDB.LoadValidators(evidence.Height())`},
 
 	// The handshake.
-	{"comet.Release", "node/node.go", `func (n *Node) OnStart() … if n.config.RPC.ListenAddress != "" { … func makeNodeInfo( … RPCAddress: config.RPC.ListenAddress,`},
+	{"comet.Release", "node/node.go",
+		`func (n *Node) OnStart() … if n.config.RPC.ListenAddress != "" { … func makeNodeInfo( … RPCAddress: config.RPC.ListenAddress,`},
 
 	// Errors, logs and metrics.
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
@@ -56,7 +60,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},
 	{"comet.Logger.Reported", "consensus/state.go", `failed signing proposal", "height", height, "round", round, "err", err)`},
 	{"comet.Engine.metricsIn", "p2p/metrics.gen.go", `prometheus.NewCounterFrom(`},
-	{"comet.byteCounter", "p2p/peer.go", `PeerSendBytesTotal.With(labels...).Add( … MessageSendBytesTotal.With( … PeerReceiveBytesTotal.With(labels...).Add( … MessageReceiveBytesTotal.With(`},
+	{"comet.byteCounter", "p2p/peer.go",
+		`PeerSendBytesTotal.With(labels...).Add( … MessageSendBytesTotal.With( … PeerReceiveBytesTotal.With(labels...).Add( … MessageReceiveBytesTotal.With(`},
 
 	// The WAL and signing.
 	{"wal.Files, wal.Trim", "libs/autofile/group.go", `fmt.Sprintf("%v.%03d", headPath, index)`},
@@ -70,11 +75,15 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"wal.EnsureEndHeight", "consensus/state.go", `cs.blockStore.SaveBlock( … endMsg := EndHeightMessage{height} if err := cs.wal.WriteSync(endMsg)`},
 	{"signer.ownRecords, wal.ownVote", "consensus/state.go", `cs.sendInternalMessage(msgInfo{&VoteMessage{vote}, ""})`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case mi = <-cs.internalMsgQueue: … cs.writeInternalMsgToWAL(mi) … cs.handleMsg(mi) case ti :=`},
-	{"signer.Signer.ReadWAL", "consensus/state.go", `case *VoteMessage, *ProposalMessage: // Signed messages must hit disk before processing. if err := cs.wal.WriteSync(mi)`},
-	{"comet.Engine.installBlockSync", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
+	{"signer.Signer.ReadWAL", "consensus/state.go",
+		`case *VoteMessage, *ProposalMessage: // Signed messages must hit disk before processing. if err := cs.wal.WriteSync(mi)`},
+	{"comet.Engine.installBlockSync", "consensus/reactor.go",
+		`if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
 	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},
-	{"remotesigner.writeRecord", "privval/file.go", `func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
-	{"signer.Signer.Missed, comet.Logger.Reported", "consensus/state.go", `"failed signing vote", "height", cs.Height, "round", cs.Round, "vote", vote, "err", err) return }`},
+	{"remotesigner.writeRecord", "privval/file.go",
+		`func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
+	{"signer.Signer.Missed, comet.Logger.Reported", "consensus/state.go",
+		`"failed signing vote", "height", cs.Height, "round", cs.Round, "vote", vote, "err", err) return }`},
 	{"signer.votesIn", "types/vote_set.go", `GetByIndex(valIndex int32) *Vote { if voteSet == nil { return nil } voteSet.mtx.Lock()`},
 	{"signer.votesIn", "types/vote_set.go", `Size() int { if voteSet == nil { return 0 }`},
 	{"fork.leadingHeader", "proto/tendermint/types/block.proto", `Header header = 1`},
@@ -88,7 +97,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.SnapshotReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(SnapshotReactor)},
 	{"comet.Engine.SetReactor", "node/node.go", `n.sw.RemoveReactor(name, existingReactor) } n.sw.AddReactor(name, reactor) … mp.AddChannel(chDesc.ID)`},
 	{"relay.Reactor.AddPeer, backend.peerOf", "consensus/reactor.go", `peer.Set(types.PeerStateKey, peerState)`},
-	{"relay.session", "consensus/reactor.go", `go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(peer, peerState)
+	{"relay.session", "consensus/reactor.go",
+		`go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(peer, peerState)
 		… gossipDataRoutine( … !peer.IsRunning() … gossipVotesRoutine( … !peer.IsRunning() … queryMaj23Routine( … !peer.IsRunning()`},
 	{"relay.recipient", "consensus/reactor.go", `peerState := NewPeerState(peer) … if ps.SendPartSetHasPart(part, prs) || continueLoop {
 		… func (ps *PeerState) SendPartSetHasPart( … if ps.peer.Send( … Height: prs.Height, … }) { ps.SetHasProposalBlockPart(`},
@@ -106,7 +116,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"fork.connection.notePrecommit", "consensus/reactor.go", `prs.Height <= rs.Height-2 … conS.blockStore.LoadBlockCommit(prs.Height)`},
 	{"fork.connection.announce", "consensus/reactor.go", `if !conR.WaitSync() { conR.sendNewRoundStepMessage(peer) }`},
 	{"the messages of gossip, signer and fork", "p2p/peer.go", `msg := proto.Clone(mt) err := proto.Unmarshal(msgBytes, msg)`},
-	{"retention.Record", "blocksync/reactor.go", `AddPeer(peer p2p.Peer) { peer.Send(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.StatusResponse{`},
+	{"retention.Record", "blocksync/reactor.go",
+		`AddPeer(peer p2p.Peer) { peer.Send(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.StatusResponse{`},
 	{"retention.Refresh", "blocksync/reactor.go", `case *bcproto.StatusRequest: … &bcproto.StatusResponse{`},
 	{"keepalive.maxIdleChecksLegacy", "p2p/conn/connection.go", `defaultPingInterval = 60 * time.Second`},
 	{"statesync.maxOfferBytes", "statesync/messages.go", `snapshotMsgSize = int(4e6)`},
@@ -115,12 +126,15 @@ var reliances = []struct{ dependent, file, snippet string }{
 	// The checks of peers' messages.
 	{"screen.Screen.Admits", "consensus/state.go", `case mi = <-cs.peerMsgQueue: … cs.wal.Write(mi) … cs.handleMsg(mi)`},
 	{"screen.dataChannel", "consensus/reactor.go", `DataChannel = byte(0x21)`},
-	{"screen.Screen.Client", "consensus/state.go", `cs.blockExec.ValidateBlock(cs.state, cs.ProposalBlock) … cs.blockExec.ProcessProposal(cs.ProposalBlock, cs.state)`},
+	{"screen.Screen.Client", "consensus/state.go",
+		`cs.blockExec.ValidateBlock(cs.state, cs.ProposalBlock) … cs.blockExec.ProcessProposal(cs.ProposalBlock, cs.state)`},
 	{"screen.Screen.checkLastCommit", "state/execution.go", `if !lastValidated.HashesTo(block.Hash()) || block.Height != expectedHeight {`},
-	{"screen.Screen.EvidenceDB", "evidence/pool.go", `baseKeyPending = byte(0x01) … if err := evpool.addPendingEvidence(ev); err != nil { return fmt.Errorf("can't add evidence to pending list: %w", err) }
+	{"screen.Screen.EvidenceDB", "evidence/pool.go",
+		`baseKeyPending = byte(0x01) … if err := evpool.addPendingEvidence(ev); err != nil { return fmt.Errorf("can't add evidence to pending list: %w", err) }
 		… evpool.logger.Error("Can't add evidence to pending list", "err", err, "ev", ev) } … key := keyPending(ev) err = evpool.evidenceStore.Set(key, evBytes)`},
 	{"screen.Screen.Evidence", "evidence/reactor.go", `case nil: default: // continue to the next piece of evidence … return []types.Evidence{ev} }`},
-	{"screen.committedKey", "evidence/pool.go", `baseKeyCommitted = byte(0x00) … gogotypes.Int64Value{Value: ev.Height()} … "%0.16X" … "%s/%X", bE(evidence.Height()), evidence.Hash()`},
+	{"screen.committedKey", "evidence/pool.go",
+		`baseKeyCommitted = byte(0x00) … gogotypes.Int64Value{Value: ev.Height()} … "%0.16X" … "%s/%X", bE(evidence.Height()), evidence.Hash()`},
 	{"screen.evidencePool.Update", "evidence/pool.go", `evpool.processConsensusBuffer(state) … evpool.markEvidenceAsCommitted(ev)
 		… if evpool.isPending(ev) { evpool.removePendingEvidence(ev) … evpool.removeEvidenceFromList(blockEvidenceMap)`},
 	{"screen.evidencePool.CheckEvidence", "consensus/state.go", `ValidateBlock(cs.state, cs.ProposalBlock) … ValidateBlock(cs.state, cs.ProposalBlock)
@@ -136,16 +150,21 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… cs.evsw.FireEvent(types.EventVote, vote) switch vote.Type {`},
 	{"amend.tickerHook", "consensus/state.go", `cs.loadWalFile() … cs.timeoutTicker.Start() … cs.catchupReplay(cs.Height)
 		… cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose) … if cs.isProposer(address) {`},
-	{"amend.replayHook", "consensus/replay.go", `cs.wal.SearchForEndHeight(csHeight, … gr, found, err = cs.wal.SearchForEndHeight(endHeight, … dec := WALDecoder{rd: gr}`},
+	{"amend.replayHook", "consensus/replay.go",
+		`cs.wal.SearchForEndHeight(csHeight, … gr, found, err = cs.wal.SearchForEndHeight(endHeight, … dec := WALDecoder{rd: gr}`},
 	{"amend.Signed.records", "consensus/state.go", `case cstypes.RoundStepNewRound: cs.enterPropose(ti.Height, ti.Round)`},
-	{"amend.laterRounds, relay.Reactor.maySkip", "consensus/types/height_vote_set.go", `if rndz := hvs.peerCatchupRounds[peerID]; len(rndz) < 2 { hvs.addRound(vote.Round)`},
+	{"amend.laterRounds, relay.Reactor.maySkip", "consensus/types/height_vote_set.go",
+		`if rndz := hvs.peerCatchupRounds[peerID]; len(rndz) < 2 { hvs.addRound(vote.Round)`},
 	{"amend.logHook", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + amend.TextPanic + `", "err", r,`},
-	{"amend.Consensus.EndAfterPanic, comet.Engine.guardReplay", "consensus/state.go", `wal WAL … done chan struct{} … err := cs.` + replayFunction + `(cs.Height) … go cs.receiveRoutine(0)`},
+	{"amend.Consensus.EndAfterPanic, comet.Engine.guardReplay", "consensus/state.go",
+		`wal WAL … done chan struct{} … err := cs.` + replayFunction + `(cs.Height) … go cs.receiveRoutine(0)`},
 	{"amend.logHook", "consensus/state.go", `added, err = cs.tryAddVote( … "failed to process message", … "err", err,
 		… cs.Logger.Info("failed attempting to add vote", "err", err) return added, ErrAddingVote`},
 	{"amend.Consensus.restoreLock", "types/vote_set.go", `if conflicting != nil && !votesByBlock.peerMaj23 {`},
-	{"amend.Consensus.keepDecision", "consensus/state.go", `if cs.Height != height || round < cs.Round || (cs.Round == round && cs.Step != cstypes.RoundStepNewHeight) {`},
-	{"amend.timeouts.adjust", "consensus/state.go", `cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
+	{"amend.Consensus.keepDecision", "consensus/state.go",
+		`if cs.Height != height || round < cs.Round || (cs.Round == round && cs.Step != cstypes.RoundStepNewHeight) {`},
+	{"amend.timeouts.adjust", "consensus/state.go",
+		`cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"amend.Consensus.stepEntered", "consensus/state.go", `if ti.Height != rs.Height || ti.Round < rs.Round || (ti.Round == rs.Round && ti.Step < rs.Step) {`},
 	{"amend.Consensus.queueRecorded", "consensus/ticker.go", `if newti.Round < ti.Round { continue … if ti.Step > 0 && newti.Step <= ti.Step { continue`},
@@ -153,9 +172,11 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"amend.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
 	{"amend.partHook", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
 		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},
-	{"amend.Consensus.fetchDecidedBlock", "consensus/state.go", `if !cs.ProposalBlock.HashesTo(blockID.Hash) { if !cs.ProposalBlockParts.HasHeader(blockID.PartSetHeader) { … cs.evsw.FireEvent(types.EventValidBlock,`},
+	{"amend.Consensus.fetchDecidedBlock", "consensus/state.go",
+		`if !cs.ProposalBlock.HashesTo(blockID.Hash) { if !cs.ProposalBlockParts.HasHeader(blockID.PartSetHeader) { … cs.evsw.FireEvent(types.EventValidBlock,`},
 	{"amend.Consensus.releaseLock", "consensus/state.go", `case cs.Round < vote.Round && prevotes.HasTwoThirdsAny(): … cs.enterNewRound(height, vote.Round)`},
-	{"amend.Consensus.chooseProposal", "consensus/state.go", `cs.ValidRound = -1 cs.ValidBlock = nil … if cs.ValidBlock != nil { // If there is valid block, choose that.
+	{"amend.Consensus.chooseProposal", "consensus/state.go",
+		`cs.ValidRound = -1 cs.ValidBlock = nil … if cs.ValidBlock != nil { // If there is valid block, choose that.
 		block, blockParts = cs.ValidBlock, cs.ValidBlockParts } else { … cs.metrics.ProposalCreateCount.Add(1) … types.NewProposal(height, round, cs.ValidRound, propBlockID)
 		… lastExtCommit, proposerAddr) if err != nil { panic(err) } … (cs.ValidRound < cs.Round) { … (cs.ValidRound < vote.Round) &&`},
 
@@ -168,20 +189,24 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… MedianTimeLegacy(block.LastCommit, state.LastValidators) … if !block.Time.Equal(legacyTime) {`},
 
 	// Block sync.
-	{"comet.Engine.installBlockSync, comet.Engine.newExecutor", "node/node.go", `enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
+	{"comet.Engine.installBlockSync, comet.Engine.newExecutor", "node/node.go",
+		`enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
 		… sm.NewBlockExecutor( stateStore, logger.With("module", "state"), proxyApp.Consensus(), mempool, evidencePool, blockStore,
 		sm.BlockExecutorWithMetrics(smMetrics), sm.BlockExecutorWithBlockTimeTolerance(config.Consensus.BlockTimeTolerance), )`},
 	{"blocksync.Reactor.allow", "p2p/switch.go", `for _, chDesc := range reactor.GetChannels() { … sw.chDescs = append(sw.chDescs, chDesc)`},
 	{"blocksync.Reactor.allow", "p2p/conn/connection.go", `for _, desc := range chDescs { channel := newChannel(mconn, *desc)`},
 	{"blocksync.queuedTasks", "blocksync/pool.go", `maxPendingRequestsPerPeer = 20 `},
-	{"blocksync.run.step", "types/validation.go", `func verifyCommitBatch( … validator address mismatch … func verifyCommitSingle( … validator address mismatch`},
+	{"blocksync.run.step", "types/validation.go",
+		`func verifyCommitBatch( … validator address mismatch … func verifyCommitSingle( … validator address mismatch`},
 	{"comet.snapshotServer", "statesync/reactor.go", `case *ssproto.ChunkRequest: … e.Src.Send(p2p.Envelope{ ChannelID: ChunkChannel,`},
 
 	// The application.
 	{"app.client.CheckTxAsync", "abci/client/local_client.go", `app.Callback(req, res) rr := newLocalReqRes(req, res) rr.callbackInvoked = true`},
 	{"app.Token", "state/execution.go", `blockExec.mempool.Lock() … blockExec.proxyApp.Commit(`},
-	{"app.wireSize", "types/tx.go", `func ComputeProtoSizeForTxs(txs []Tx) int64 { data := Data{Txs: txs} pdData := data.ToProto() return int64(pdData.Size())`},
-	{"app.ProvedResults", "abci/types/types.go", `&ExecTxResult{ Code: response.Code, Data: response.Data, GasWanted: response.GasWanted, GasUsed: response.GasUsed, }`},
+	{"app.wireSize", "types/tx.go",
+		`func ComputeProtoSizeForTxs(txs []Tx) int64 { data := Data{Txs: txs} pdData := data.ToProto() return int64(pdData.Size())`},
+	{"app.ProvedResults", "abci/types/types.go",
+		`&ExecTxResult{ Code: response.Code, Data: response.Data, GasWanted: response.GasWanted, GasUsed: response.GasUsed, }`},
 	{"app.Application.Info", "consensus/replay.go", `if h.initialState.LastBlockHeight == 0 { h.initialState.Version.Consensus.App = res.AppVersion }`},
 	{"app.Application.InitChain", "consensus/replay.go", `if appBlockHeight == 0 { … InitChain(`},
 	{"app.Application.ReplayBlock", "state/execution.go", `&abci.RequestFinalizeBlock{ Hash: block.Hash(), NextValidatorsHash: block.NextValidatorsHash,

@@ -26,7 +26,9 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus
 				e.amended.SkipWAL()
 				if err := wal.AppendEndHeight(e.Config.Consensus.WalFile(), state.LastBlockHeight); err != nil {
-					e.Log.Log.Warn("cannot write the end-of-height marker to the consensus WAL; a crash during the next block would prevent its votes from being replayed", "err", err)
+					e.Log.Log.Warn("cannot write the end-of-height marker to the consensus WAL; "+
+						"a crash during the next block would prevent its votes from being replayed",
+						"err", err)
 				}
 			}
 			outermost, _ := e.Switch().Reactor(ConsensusReactor)

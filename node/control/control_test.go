@@ -48,11 +48,16 @@ func start(t *testing.T, data string, handle Handler) (stop func() string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var tasks sync.WaitGroup
 	var log strings.Builder
-	Server{DataDir: data, Handlers: map[string]Handler{"test": handle}, Log: slog.New(slog.NewTextHandler(&log, nil)), Spawn: func(all ...func(context.Context)) {
-		for _, task := range all {
-			tasks.Go(func() { task(ctx) })
-		}
-	}}.Start()
+	Server{
+		DataDir:  data,
+		Handlers: map[string]Handler{"test": handle},
+		Log:      slog.New(slog.NewTextHandler(&log, nil)),
+		Spawn: func(all ...func(context.Context)) {
+			for _, task := range all {
+				tasks.Go(func() { task(ctx) })
+			}
+		},
+	}.Start()
 	stop = func() string {
 		cancel()
 		tasks.Wait()

@@ -102,7 +102,13 @@ func (d *demo) pay(ctx context.Context) error {
 	asset := rand.IntN(len(layout.Assets))
 	words := demoTexts[rand.IntN(len(demoTexts))]
 	number := 1000 + d.payment
-	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset, 1), Reference: fmt.Sprintf(words.reference, number)}
+	leg := ledger.Leg{
+		From:      from.Address(),
+		To:        to.Address(),
+		Asset:     d.asset(asset),
+		Amount:    d.amount(asset, 1),
+		Reference: fmt.Sprintf(words.reference, number),
+	}
 	memo := words.memo
 	if memo != "" {
 		memo = fmt.Sprintf(memo, number)

@@ -28,7 +28,12 @@ type demoTest struct {
 func startDemo(t *testing.T, dir string) *demoTest {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	o := Options{Network: layout.Network{Dir: dir, Validators: 4, Configure: devnettest.Quick}, Demo: true, Log: devnettest.Log(), demoPause: 20 * time.Millisecond}
+	o := Options{
+		Network:   layout.Network{Dir: dir, Validators: 4, Configure: devnettest.Quick},
+		Demo:      true,
+		Log:       devnettest.Log(),
+		demoPause: 20 * time.Millisecond,
+	}
 	o.BasePort = devnettest.FreePorts(t, o.Validators)
 	ready, ended := make(chan Description, 1), make(chan error, 1)
 	o.Ready = func(d Description) { ready <- d }

@@ -86,13 +86,20 @@ func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, e
 			return nodes, err
 		}
 		if changed {
-			o.Log.Warn("the devnet overwrote manual changes to a validator's configuration; use the devnet's flags, or run the validator separately with tally start",
+			o.Log.Warn("the devnet overwrote manual changes to a validator's configuration; use the devnet's flags, "+
+				"or run the validator separately with tally start",
 				"file", files.Home(i).ConfigFile())
 		}
 		for _, server := range []string{"rpc", "explorer"} { // only a devnet's flags decide whether it requires keys
 			_ = os.Remove(files.Home(i).KeysRequiredFile(server)) // the node reports a marker that remains
 		}
-		options := node.Options{Logger: o.Log.With("node", i), Version: o.Version, LocalPages: true, Reload: reloadKeys(ctx, c), BlockReaders: new(blockreaders.Services)}
+		options := node.Options{
+			Logger:       o.Log.With("node", i),
+			Version:      o.Version,
+			LocalPages:   true,
+			Reload:       reloadKeys(ctx, c),
+			BlockReaders: new(blockreaders.Services),
+		}
 		n, err := node.New(c, string(files.Home(i)), options)
 		if outdated, is := errors.AsType[*app.OutdatedError](err); is && outdated.Needs.Height > outdated.Committed {
 			return nodes, fmt.Errorf("devnet: %w; for a devnet, the command is: tally devnet --skip-upgrades %d", err, outdated.Needs.Height)

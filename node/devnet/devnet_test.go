@@ -79,7 +79,10 @@ func TestDevnet(t *testing.T) {
 	if err != nil || again.NetworkID != first.NetworkID {
 		t.Fatalf("run again it is network %s, was %s (%v)", again.NetworkID, first.NetworkID, err)
 	}
-	for _, line := range []string{again.RPC[0], again.Metrics[0], again.NetworkID, again.Accounts[0].PrivateKey, "public mnemonic", "tally key import", "tally transfer", dir, "Ctrl-C", "--reset"} {
+	for _, line := range []string{
+		again.RPC[0], again.Metrics[0], again.NetworkID, again.Accounts[0].PrivateKey, "public mnemonic",
+		"tally key import", "tally transfer", dir, "Ctrl-C", "--reset",
+	} {
 		if !strings.Contains(out.String(), line) {
 			t.Errorf("the screen does not show %q", line)
 		}
@@ -104,7 +107,11 @@ func TestDevnetScreenFits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, o := range []Options{{Network: layout.Network{Validators: 1, BasePort: layout.DefaultBasePort}}, {Network: layout.Network{Validators: layout.MaxValidators, BasePort: layout.MaxBasePort}}, {Network: layout.Network{Validators: 4, BasePort: 18545}, Demo: true}} {
+	for _, o := range []Options{
+		{Network: layout.Network{Validators: 1, BasePort: layout.DefaultBasePort}},
+		{Network: layout.Network{Validators: layout.MaxValidators, BasePort: layout.MaxBasePort}},
+		{Network: layout.Network{Validators: 4, BasePort: 18545}, Demo: true},
+	} {
 		o.Dir = "/home/user/.tallystick/devnet"
 		screen := describe(o, network).screen(o)
 		if lines := strings.Count(screen, "\n"); lines > 24-2 {

@@ -66,7 +66,9 @@ func (d Description) print(o Options) error {
 // unless the directory's path is long.
 func (d Description) screen(o Options) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Tallystick devnet: network %s, chain ID %d\nData directory: %s\nCtrl-C stops the network. The next start resumes it; --reset starts over.\n\n", d.NetworkID, d.ChainID, o.Dir)
+	fmt.Fprintf(&b,
+		"Tallystick devnet: network %s, chain ID %d\nData directory: %s\nCtrl-C stops the network. "+
+			"The next start resumes it; --reset starts over.\n\n", d.NetworkID, d.ChainID, o.Dir)
 	fmt.Fprintf(&b, "JSON-RPC  %s%s\nMetrics   %s%s\n", d.RPC[0], o.ports(0), d.Metrics[0], o.ports(layout.MetricsPorts))
 	for _, a := range d.Assets {
 		fmt.Fprintf(&b, "Asset     %-6s %2d decimals  %s\n", a.Symbol, a.Decimals, a.Asset)

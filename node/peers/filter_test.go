@@ -180,5 +180,13 @@ func TestNewNodeIDsCannotFillTheLog(t *testing.T) {
 }
 
 func newFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *Filter {
-	return NewFilter(FilterOptions{Client: c, Peers: peers, Nodes: nodes, CatchingUp: catchingUp, Syncing: catchingUp, Diverged: func(string) bool { return false }, Log: log})
+	return NewFilter(FilterOptions{
+		Client:     c,
+		Peers:      peers,
+		Nodes:      nodes,
+		CatchingUp: catchingUp,
+		Syncing:    catchingUp,
+		Diverged:   func(string) bool { return false },
+		Log:        log,
+	})
 }

@@ -39,7 +39,8 @@ func (v *Validator) loadKey() (key *privval.FilePV, lost, err error) {
 	}
 	v.log.Info("waiting for the validator's signer", "listen", s.Listen, "key", s.Key)
 	if s.ID == "" {
-		v.log.Warn("signer.id is empty, so anything that reaches signer.listen can displace the signer; set signer.id, or, if the signer is Horcrux, restrict the port with a firewall")
+		v.log.Warn("signer.id is empty, so anything that reaches signer.listen can displace the signer; " +
+			"set signer.id, or, if the signer is Horcrux, restrict the port with a firewall")
 	}
 	if err := waitForSigner(v.remote); err != nil {
 		return nil, nil, fmt.Errorf("signer.listen = %s: %w", s.Listen, err)
@@ -53,10 +54,13 @@ func CheckConfig(c config.Config, home nodehome.Dir) error {
 		return nil
 	}
 	if c.Comet["priv_validator_laddr"] != nil {
-		return fmt.Errorf("%w: signer.listen and comet.priv_validator_laddr are both set, but a validator can have only one signer", remotesigner.ErrWrongSigner)
+		return fmt.Errorf("%w: signer.listen and comet.priv_validator_laddr are both set, "+
+			"but a validator can have only one signer",
+			remotesigner.ErrWrongSigner)
 	}
 	if _, err := os.Lstat(home.ValidatorKeyFile()); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: signer.listen is set, but the node also has a consensus key in %s: move the key to the signer with `tally signer send`, or out of the home directory if it is no longer used",
+		return fmt.Errorf("%w: signer.listen is set, but the node also has a consensus key in %s: "+
+			"move the key to the signer with `tally signer send`, or out of the home directory if it is no longer used",
 			remotesigner.ErrWrongSigner, home.ValidatorKeyFile())
 	}
 	return nil

@@ -205,7 +205,9 @@ func (v *Validator) Paused() string {
 		return "this validator is not voting: " + err.Error()
 	}
 	if v.remote != nil && !v.remote.Connected() {
-		return fmt.Sprintf("this validator cannot vote: its remote signer is disconnected; no signer that matches signer.key and signer.id has connected to signer.listen (%s)", v.remote.Address())
+		return fmt.Sprintf("this validator cannot vote: its remote signer is disconnected; "+
+			"no signer that matches signer.key and signer.id has connected to signer.listen (%s)",
+			v.remote.Address())
 	}
 	if err := v.signer.Blocked(); err != nil {
 		return "voting is paused: " + err.Error()

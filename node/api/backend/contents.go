@@ -100,7 +100,11 @@ func (b *Backend) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, fmt.Errorf("encode block %d: %w", height, err)
 	}
-	for into, message := range map[*wire.Bytes]interface{ Marshal() ([]byte, error) }{&out.Block: message, &out.Commit: commit.ToProto(), &out.Validators: voters} {
+	for into, message := range map[*wire.Bytes]interface{ Marshal() ([]byte, error) }{
+		&out.Block:      message,
+		&out.Commit:     commit.ToProto(),
+		&out.Validators: voters,
+	} {
 		if *into, err = message.Marshal(); err != nil {
 			return nil, fmt.Errorf("encode block %d: %w", height, err)
 		}

@@ -242,7 +242,8 @@ func TestOpeningLogsMatchTheLogsOfAnOrdinaryGenesis(t *testing.T) {
 			for _, address := range []string{"", fmt.Sprintf(`"%s"`, s.asset)} {
 				text := fmt.Sprintf(`{"fromBlock":"0x0","address":[%s],"topics":[%s]}`, address, topics)
 				f, _ := eth.ParseFilter([]byte(text))
-				check(text, call[[]*eth.Log](s, key, "eth_getLogs", text), slices.DeleteFunc(eth.NewLogs(whole), func(l *eth.Log) bool { return !f.Matches(l) }))
+				check(text, call[[]*eth.Log](s, key, "eth_getLogs", text),
+					slices.DeleteFunc(eth.NewLogs(whole), func(l *eth.Log) bool { return !f.Matches(l) }))
 			}
 		}
 		receipt := call[eth.Receipt](s, key, "eth_getTransactionReceipt", fmt.Sprintf(`"%s"`, genesisHash))

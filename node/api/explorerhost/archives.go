@@ -129,8 +129,10 @@ func (s *ArchiveSource) begin(ctx context.Context) error {
 			return nil
 		}
 		if failed := s.replay.Reload(); failed != nil || s.replay.Last() == last { // if the archives have grown, check again
-			return errors.Join(failed, fmt.Errorf("%w: there is a gap between the archives, which end at block %d, and the node's first block: to complete the archives, extend them with "+
-				"`tally archive create` on a node that has the missing blocks, or add another archive", err, last))
+			return errors.Join(failed,
+				fmt.Errorf("%w: there is a gap between the archives, which end at block %d, "+
+					"and the node's first block: to complete the archives, extend them with "+
+					"`tally archive create` on a node that has the missing blocks, or add another archive", err, last))
 		}
 	}
 }

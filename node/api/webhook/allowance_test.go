@@ -71,7 +71,8 @@ func TestAllowanceEventsReachOwnerSpenderAndMember(t *testing.T) {
 		for _, d := range r.taken {
 			notices = append(notices, d.Notices...)
 		}
-		if !reflect.DeepEqual(notices[0].Receipt.Events, granted) || !reflect.DeepEqual(notices[1].Receipt.Events, debited) || notices[2].Own.Events[0].Event != expired[0] {
+		if !reflect.DeepEqual(notices[0].Receipt.Events, granted) ||
+			!reflect.DeepEqual(notices[1].Receipt.Events, debited) || notices[2].Own.Events[0].Event != expired[0] {
 			t.Errorf("the %s received %+v, %+v and %+v", name, notices[0].Receipt, notices[1].Receipt, notices[2].Own)
 		}
 	}

@@ -35,7 +35,8 @@ func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	}
 	var r cursorRecord
 	if err := json.Unmarshal(text, &r); err != nil || r.NetworkID == "" || r.Cursor.Index < wire.IndexBlockBegin {
-		return c, false, fmt.Errorf("webhook cursor %s is damaged: set it to the last cursor that the receiver processed, {\"networkId\":%q,\"cursor\":{\"height\":…,\"index\":…}}, "+
+		return c, false, fmt.Errorf("webhook cursor %s is damaged: set it to the last cursor "+
+			"that the receiver processed, {\"networkId\":%q,\"cursor\":{\"height\":…,\"index\":…}}, "+
 			"or delete it to reset the webhook", f.path, f.network)
 	}
 	if r.NetworkID != f.network {

@@ -125,7 +125,9 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 	stored = bytes.TrimRight(stored, "\r\n")
 	h.Secret = normalizeSecret(stored)
 	if len(stored) < minSecretBytes || len(h.Secret) == 0 {
-		return h, fmt.Errorf("secret_file %s has %d bytes: want at least %d; generate a secret with `openssl rand -hex 32`", path, len(h.Secret), minSecretBytes)
+		return h, fmt.Errorf("secret_file %s has %d bytes: want at least %d; "+
+			"generate a secret with `openssl rand -hex 32`",
+			path, len(h.Secret), minSecretBytes)
 	}
 	if !bytes.Equal(stored, h.Secret) {
 		h.Warning = fmt.Sprintf("the secret in %s was converted to UTF-8 and stripped of surrounding spaces and any byte-order mark: "+

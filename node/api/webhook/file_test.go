@@ -102,7 +102,9 @@ func TestLoad(t *testing.T) {
 func TestTextSecretIsNormalised(t *testing.T) {
 	dir := t.TempDir()
 	table := filepath.Join(dir, "webhooks.toml")
-	if err := os.WriteFile(table, []byte("\ufeff[[webhook]]\r\nname = \"erp\"\r\nurl = \"http://127.0.0.1:9000\"\r\nsecret_file = \"erp.secret\"\r\n"), 0o600); err != nil {
+	if err := os.WriteFile(table,
+		[]byte("\ufeff[[webhook]]\r\nname = \"erp\"\r\nurl = \"http://127.0.0.1:9000\"\r\n"+
+			"secret_file = \"erp.secret\"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	const seen = "0123456789abcdef0123"

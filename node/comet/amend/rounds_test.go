@@ -32,7 +32,8 @@ func TestAThirdOfThePowerCannotMakeANodeTrackRounds(t *testing.T) {
 		{1, "network", 5, 30, true},
 		{0, "network", 5, 31, false},
 	} {
-		later.expect(types.MakeVoteNoError(t, keys[c.validator], c.network, c.validator, c.height, c.round, cmtproto.PrevoteType, types.BlockID{}, time.Now()).ToProto())
+		later.expect(types.MakeVoteNoError(t, keys[c.validator], c.network, c.validator, c.height, c.round,
+			cmtproto.PrevoteType, types.BlockID{}, time.Now()).ToProto())
 		if tracked := votes.Prevotes(c.round) != nil; tracked != c.tracked {
 			t.Errorf("%+v: the round is tracked: %t", c, tracked)
 		}

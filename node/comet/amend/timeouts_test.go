@@ -42,7 +42,14 @@ func TestOnlyTheWaitsOfAnAbsentProposersRoundAreSkipped(t *testing.T) {
 			if i >= c.nils {
 				id = types.BlockID{Hash: make([]byte, 32), PartSetHeader: types.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
 			}
-			vote := &types.Vote{Type: cmtproto.PrecommitType, Height: 5, BlockID: id, ValidatorAddress: set.Validators[i].Address, ValidatorIndex: int32(i), Timestamp: time.Now()}
+			vote := &types.Vote{
+				Type:             cmtproto.PrecommitType,
+				Height:           5,
+				BlockID:          id,
+				ValidatorAddress: set.Validators[i].Address,
+				ValidatorIndex:   int32(i),
+				Timestamp:        time.Now(),
+			}
 			_, err := types.SignAndCheckVote(vote, keys[i], "chain", false)
 			must(t, err)
 			_, err = round.Votes.AddVote(vote, "", false)

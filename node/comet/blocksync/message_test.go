@@ -124,7 +124,8 @@ func FuzzMessage(tf *testing.F) {
 		if err != nil || whole.Unmarshal(block.Encoded) != nil {
 			return
 		}
-		if !bytes.Equal(marshal(t, head.Header.ToProto()), marshal(t, &whole.Header)) || !bytes.Equal(marshal(t, head.LastCommit.ToProto()), marshal(t, whole.LastCommit)) {
+		if !bytes.Equal(marshal(t, head.Header.ToProto()), marshal(t, &whole.Header)) ||
+			!bytes.Equal(marshal(t, head.LastCommit.ToProto()), marshal(t, whole.LastCommit)) {
 			t.Errorf("the head %v differs from that of the block %v", head, whole)
 		}
 	})

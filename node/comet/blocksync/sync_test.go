@@ -51,7 +51,13 @@ func TestCaughtUp(t *testing.T) {
 
 func TestMessageLimitRisesOnlyWhenNeeded(t *testing.T) {
 	maxSize, now := int64(7<<20), time.Unix(1e9, 0)
-	s := &run{Reactor: New(Options{MaxBlockSize: func() int64 { return maxSize }, BlockSizeCeiling: 75 << 20, Ends: func(_ sm.State, caughtUp bool, _ time.Duration) bool { return caughtUp }})}
+	s := &run{
+		Reactor: New(Options{
+			MaxBlockSize:     func() int64 { return maxSize },
+			BlockSizeCeiling: 75 << 20,
+			Ends:             func(_ sm.State, caughtUp bool, _ time.Duration) bool { return caughtUp },
+		}),
+	}
 	channel := s.GetChannels()[0]
 	want := func(when string, limit int) {
 		t.Helper()

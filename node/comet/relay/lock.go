@@ -26,7 +26,8 @@ func (r *Reactor) announceLock(rs *cstypes.RoundState, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range r.links {
-		if peer := l.state.GetRoundState(); peer.Height == at.height && peer.Round > at.round && l.lock.due(at, now) && now.Sub(l.lock.since) < maxAnnounceDelay {
+		if peer := l.state.GetRoundState(); peer.Height == at.height && peer.Round > at.round && l.lock.due(at, now) &&
+			now.Sub(l.lock.since) < maxAnnounceDelay {
 			go sendAll(l.peer, messages)
 		}
 	}

@@ -124,7 +124,10 @@ func (l *link) pushProposal(at *cstypes.PeerRoundState, m ownMessage) {
 	l.state.SetHasProposal(m.proposal)
 	for i := range int(m.parts.Total()) {
 		part, err := m.parts.GetPart(i).ToProto()
-		if err == nil && l.peer.TrySend(p2p.Envelope{ChannelID: consensus.DataChannel, Message: &cmtcons.BlockPart{Height: m.height, Round: m.round, Part: *part}}) {
+		if err == nil && l.peer.TrySend(p2p.Envelope{
+			ChannelID: consensus.DataChannel,
+			Message:   &cmtcons.BlockPart{Height: m.height, Round: m.round, Part: *part},
+		}) {
 			l.state.SetHasProposalBlockPart(m.height, m.round, i)
 		}
 	}

@@ -120,7 +120,12 @@ func TestPeerThatExpectsAnotherBlockGetsNoProposal(t *testing.T) {
 	f := newFixture(t)
 	f.enter(7, 0, cstypes.RoundStepPropose)
 	other := types.NewPartSetFromData([]byte("another"), types.BlockPartSizeBytes)
-	f.state.ApplyNewValidBlockMessage(&consensus.NewValidBlockMessage{Height: 7, BlockPartSetHeader: other.Header(), BlockParts: other.BitArray(), IsCommit: true})
+	f.state.ApplyNewValidBlockMessage(&consensus.NewValidBlockMessage{
+		Height:             7,
+		BlockPartSetHeader: other.Header(),
+		BlockParts:         other.BitArray(),
+		IsCommit:           true,
+	})
 	f.vote(cmtproto.PrevoteType, 7, 0, 100)
 	f.expect("Vote")
 }

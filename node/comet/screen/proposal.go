@@ -38,7 +38,12 @@ type client struct {
 func (c client) ProcessProposal(ctx context.Context, req *abci.RequestProcessProposal) (*abci.ResponseProcessProposal, error) {
 	s := c.screen
 	if block, parts := s.round.ProposalBlock, s.round.ProposalBlockParts.Header(); !hasMajority(s.round.Votes, parts) {
-		if err := errors.Join(checkEncoding(block, parts), s.checkLastCommit(block), s.checkTime(block.Time, block.LastCommit), s.checkBlockEvidence(block)); err != nil {
+		if err := errors.Join(
+			checkEncoding(block, parts),
+			s.checkLastCommit(block),
+			s.checkTime(block.Time, block.LastCommit),
+			s.checkBlockEvidence(block),
+		); err != nil {
 			s.blameProposer(s.round, err)
 			return &abci.ResponseProcessProposal{Status: abci.ResponseProcessProposal_REJECT}, nil
 		}

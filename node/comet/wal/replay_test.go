@@ -20,7 +20,11 @@ import (
 func admitAll(*cmtcons.WALMessage) bool { return true }
 
 func stepRecord(t *testing.T, height int64, step string) []byte {
-	raw, err := Encode(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_EventDataRoundState{EventDataRoundState: &cmtproto.EventDataRoundState{Height: height, Step: step}}})
+	raw, err := Encode(&cmtcons.WALMessage{
+		Sum: &cmtcons.WALMessage_EventDataRoundState{
+			EventDataRoundState: &cmtproto.EventDataRoundState{Height: height, Step: step},
+		},
+	})
 	must(t, err)
 	return raw
 }

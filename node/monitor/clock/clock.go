@@ -75,7 +75,8 @@ func (m Monitor) Run(ctx context.Context, r prometheus.Registerer) {
 
 func (m Monitor) warn(id string, skew time.Duration) {
 	if id == ownClock {
-		m.Log.Warn("this machine's clock differs from its peers': correct it, preferably with NTP; a node whose clock is behind by more than the tolerance rejects blocks",
+		m.Log.Warn("this machine's clock differs from its peers': correct it, preferably with NTP; "+
+			"a node whose clock is behind by more than the tolerance rejects blocks",
 			"ahead", skew, "tolerance", m.Tolerance)
 		return
 	}

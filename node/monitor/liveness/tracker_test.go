@@ -17,7 +17,11 @@ func (s signers) LoadBlockCommit(height int64) *types.Commit {
 		types.NewCommitSigAbsent(), {BlockIDFlag: types.BlockIDFlagNil, ValidatorAddress: []byte("silent")},
 	}}
 	for _, address := range s(height) {
-		commit.Signatures = append(commit.Signatures, types.CommitSig{BlockIDFlag: types.BlockIDFlagCommit, ValidatorAddress: []byte(address), Timestamp: time.Unix(height, 0)})
+		commit.Signatures = append(commit.Signatures, types.CommitSig{
+			BlockIDFlag:      types.BlockIDFlagCommit,
+			ValidatorAddress: []byte(address),
+			Timestamp:        time.Unix(height, 0),
+		})
 	}
 	return commit
 }

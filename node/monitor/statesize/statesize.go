@@ -58,7 +58,8 @@ func New(s *store.Store, log *slog.Logger) *Tracker {
 			log.Warn("cannot read the members' state growth", "err", err)
 		}
 		if limit := memoryLimit(os.DirFS("/"), memory.TotalMemory()); limit > 0 {
-			out = append(out, gauge(MemoryLimitMetric, "The host's memory, or the node's cgroup limit if that is lower; absent if unknown.", float64(limit), nil))
+			out = append(out, gauge(MemoryLimitMetric,
+				"The host's memory, or the node's cgroup limit if that is lower; absent if unknown.", float64(limit), nil))
 		}
 		records := float64(s.Records())
 		return append(out, gauge(RecordsMetric, "Records in the state.", records, nil),
@@ -109,9 +110,12 @@ func (t *Tracker) memberMetrics(state ledger.Reader, now ledger.UnixTime) (out [
 			return nil, err
 		}
 		labels := prometheus.Labels{"admin": admin.String(), "member": cmp.Or(m.Name, "unsponsored accounts")}
-		out = append(out, gauge(GrowthMetric, "Net records that a member's accounts added in the last 24 hours, or since this node started if that is later.", float64(t.recent(admin, now)), labels))
+		out = append(out, gauge(GrowthMetric,
+			"Net records that a member's accounts added in the last 24 hours, or since this node started if that is later.",
+			float64(t.recent(admin, now)), labels))
 		if limit > 0 {
-			out = append(out, gauge(BudgetUsedMetric, "The part of its daily limit that a member has used; absent before protocol 4.", float64(used.Records), labels))
+			out = append(out, gauge(BudgetUsedMetric,
+				"The part of its daily limit that a member has used; absent before protocol 4.", float64(used.Records), labels))
 		}
 	}
 	return out, nil

@@ -84,15 +84,19 @@ func TestSyncStatus(t *testing.T) {
 		"cut off, with a block an hour":     {cutOff, Behind, "too few"},
 		"cut off a moment ago":              {seen(10 * time.Second), Current, ""},
 		"cut off for an hour":               {seen(time.Hour), Behind, "too few"},
-		"started beside one other of ten":   {&view{now: seen(0).now, height: 100, fresh: time.Second, total: 10, own: 1, others: []memberHeight{{1, 100}}}, Behind, "too few"},
-		"half of the network is away":       {seen(time.Hour, 100), Stalled, "no block for 1h0m0s"},
-		"the only validator":                {alone, Stalled, "no block"},
-		"no validator, and one is there":    {observing, Behind, "too few"},
-		"one says that it has more":         {seen(time.Hour, 900, 100), Stalled, "no block"},
-		"one says so, and blocks are new":   {seen(time.Second, 900, 100, 100), Current, ""},
-		"two have more, and it is old":      {seen(time.Hour, 900, 900), Behind, "peers are at block 900"},
-		"this clock is an hour behind":      {wrongClock, Current, ""},
-		"all clocks were an hour ahead":     {wrongClocks, Stalled, "resumes at 2027-01-15T08:59:00Z"},
+		"started beside one other of ten": {
+			&view{now: seen(0).now, height: 100, fresh: time.Second, total: 10, own: 1, others: []memberHeight{{1, 100}}},
+			Behind,
+			"too few",
+		},
+		"half of the network is away":     {seen(time.Hour, 100), Stalled, "no block for 1h0m0s"},
+		"the only validator":              {alone, Stalled, "no block"},
+		"no validator, and one is there":  {observing, Behind, "too few"},
+		"one says that it has more":       {seen(time.Hour, 900, 100), Stalled, "no block"},
+		"one says so, and blocks are new": {seen(time.Second, 900, 100, 100), Current, ""},
+		"two have more, and it is old":    {seen(time.Hour, 900, 900), Behind, "peers are at block 900"},
+		"this clock is an hour behind":    {wrongClock, Current, ""},
+		"all clocks were an hour ahead":   {wrongClocks, Stalled, "resumes at 2027-01-15T08:59:00Z"},
 	} {
 		got := new(observer).status(c.view)
 		if got.State != c.want || !strings.Contains(got.Reason, c.says) || (got.Reason == "") != (got.State == Current) {

@@ -104,7 +104,8 @@ func (m *Message) readTxs(body []byte) error {
 		case n <= 0 || n > 1 && body[n-1] == 0:
 			return fmt.Errorf("gossip: the length of transaction %d is not a minimal uvarint", len(m.txs))
 		case size == 0 || size > ledger.MaxTxBytes || size > uint64(len(body)-n):
-			return fmt.Errorf("gossip: transaction %d has %d bytes, want 1 to %d and at most the remaining %d", len(m.txs), size, ledger.MaxTxBytes, len(body)-n)
+			return fmt.Errorf("gossip: transaction %d has %d bytes, want 1 to %d and at most the remaining %d",
+				len(m.txs), size, ledger.MaxTxBytes, len(body)-n)
 		case len(m.txs) == maxTxs:
 			return fmt.Errorf("gossip: more than %d transactions in a message", maxTxs)
 		}

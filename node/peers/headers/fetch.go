@@ -63,7 +63,8 @@ func (r *Reactor) Fetch(ctx context.Context, o Options) {
 			awake.Sleep(ctx, throttleFactor*took)
 		case ctx.Err() == nil:
 			if 2*delay > maxRetryDelay && delay < maxRetryDelay { // true only once
-				o.Log.Warn("cannot fetch older headers yet; until they are fetched, this node votes against blocks that include double-signing evidence for those heights",
+				o.Log.Warn("cannot fetch older headers yet; until they are fetched, this node votes against blocks "+
+					"that include double-signing evidence for those heights",
 					"below", chaindb.FirstHeader(r.blocks), "err", err)
 			}
 			awake.Sleep(ctx, delay)

@@ -53,7 +53,9 @@ func TestFaultyPeerCannotStallTheBackfill(t *testing.T) {
 					began, honest := time.Now(), min(honestFirst, time.Second)+requests*quick
 					r.Fetch(t.Context(), j.options)
 					if took := time.Since(began); took > 2*honest+time.Second+minRetryDelay || j.LoadBlockMeta(1) == nil {
-						t.Errorf("the backfill took %s, with a peer that sends %d headers after %s and an honest first response after %s", took, headers, delay, honestFirst)
+						t.Errorf("the backfill took %s, with a peer that sends %d headers after %s "+
+							"and an honest first response after %s",
+							took, headers, delay, honestFirst)
 					}
 				})
 			}

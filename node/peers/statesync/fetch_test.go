@@ -42,7 +42,13 @@ type server struct {
 func (s *server) ListSnapshots(context.Context, *abci.RequestListSnapshots) (*abci.ResponseListSnapshots, error) {
 	out := &abci.ResponseListSnapshots{}
 	for _, s := range s.snapshots {
-		out.Snapshots = append(out.Snapshots, &abci.Snapshot{Height: uint64(s.Height), Format: snapshot.Format, Chunks: uint32(s.Chunks()), Hash: s.Hash[:], Metadata: s.Text})
+		out.Snapshots = append(out.Snapshots, &abci.Snapshot{
+			Height:   uint64(s.Height),
+			Format:   snapshot.Format,
+			Chunks:   uint32(s.Chunks()),
+			Hash:     s.Hash[:],
+			Metadata: s.Text,
+		})
 	}
 	return out, nil
 }
@@ -221,7 +227,12 @@ func TestFetchFromBadPeer(t *testing.T) {
 // offer makes a peer offer a snapshot that consists only of a manifest.
 func (f *fetcher) offer(t *testing.T, p p2p.Peer, height ledger.Height) {
 	t.Helper()
-	text, err := json.MarshalIndent(snapshot.Manifest{Format: snapshot.Format, Height: height, ProofChunks: make([]crypto.Hash, 1), StateChunks: make([]crypto.Hash, 1)}, "", "  ")
+	text, err := json.MarshalIndent(snapshot.Manifest{
+		Format:      snapshot.Format,
+		Height:      height,
+		ProofChunks: make([]crypto.Hash, 1),
+		StateChunks: make([]crypto.Hash, 1),
+	}, "", "  ")
 	if err == nil {
 		err = f.handle(event{peer: p, message: &ssproto.SnapshotsResponse{Format: snapshot.Format, Metadata: append(text, '\n')}})
 	}

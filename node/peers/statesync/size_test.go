@@ -115,7 +115,11 @@ func TestTinyOfferCannotBlockTheHonestOffer(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if height, err := simulate(t, &scripted{has: tiny[0], chunk: paced(t, 3, 3, 1, 1).chunk, act: act}, paced(t, 9, 30, 1, 1)); height != 9 || err != nil {
+			if height, err := simulate(t, &scripted{
+				has:   tiny[0],
+				chunk: paced(t, 3, 3, 1, 1).chunk,
+				act:   act,
+			}, paced(t, 9, 30, 1, 1)); height != 9 || err != nil {
 				t.Errorf("restored height %d, %v", height, err)
 			}
 		})

@@ -23,7 +23,11 @@ func testKeys(t *testing.T, letter byte) card.Keys {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return card.Keys{Admin: card.LocalAdmin{PrivateKey: admin}, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(bytes.Repeat([]byte{letter, '.'}, 16))}
+	return card.Keys{
+		Admin:     card.LocalAdmin{PrivateKey: admin},
+		Consensus: ed25519.NewKeyFromSeed(seed),
+		Node:      ed25519.NewKeyFromSeed(bytes.Repeat([]byte{letter, '.'}, 16)),
+	}
 }
 
 // testCard returns the card of the founder identified by letter, after applying change.
@@ -115,12 +119,29 @@ func TestFoundingRefused(t *testing.T) {
 	}{
 		{"no cards", func(_ *testing.T, f *Founding) { f.Cards = nil }, []string{"no cards"}},
 		{"a card twice", func(_ *testing.T, f *Founding) { f.Cards = append(f.Cards, f.Cards[2]) }, []string{"Bank C", "given twice"}},
-		{"one name", replaceCard(func(c *card.Card, _ *card.Keys) { c.Name = "Bank A" }), []string{"same name", `"Bank A"`, testKeys(t, 'a').Admin.Address().String(), testKeys(t, 'd').Admin.Address().String()}},
+		{
+			"one name",
+			replaceCard(func(c *card.Card, _ *card.Keys) { c.Name = "Bank A" }),
+			[]string{
+				"same name",
+				`"Bank A"`,
+				testKeys(t, 'a').Admin.Address().String(),
+				testKeys(t, 'd').Admin.Address().String(),
+			},
+		},
 		{"one admin", replaceCard(func(_ *card.Card, k *card.Keys) { k.Admin = testKeys(t, 'b').Admin }), []string{"same admin", "Bank B", "Bank D"}},
-		{"one consensus key", replaceCard(func(_ *card.Card, k *card.Keys) { k.Consensus = testKeys(t, 'c').Consensus }), []string{"same consensusKey", "Bank C", "Bank D"}},
+		{
+			"one consensus key",
+			replaceCard(func(_ *card.Card, k *card.Keys) { k.Consensus = testKeys(t, 'c').Consensus }),
+			[]string{"same consensusKey", "Bank C", "Bank D"},
+		},
 		{"one node", replaceCard(func(_ *card.Card, k *card.Keys) { k.Node = testKeys(t, 'c').Node }), []string{"same nodeKey", "Bank C", "Bank D"}},
 		{"one address", replaceCard(func(c *card.Card, _ *card.Keys) { c.Address = "bank-a.example:26656" }), []string{"same address", "Bank A", "Bank D"}},
-		{"another network's card", replaceCard(func(c *card.Card, _ *card.Keys) { c.NetworkID = "us-clearing" }), []string{"Bank D", `"us-clearing"`, `"eu-clearing"`}},
+		{
+			"another network's card",
+			replaceCard(func(c *card.Card, _ *card.Keys) { c.NetworkID = "us-clearing" }),
+			[]string{"Bank D", `"us-clearing"`, `"eu-clearing"`},
+		},
 		{"too early", func(_ *testing.T, f *Founding) { f.Time = time.Unix(1767323000, 0) }, []string{"genesis_time", "before the card of"}},
 		{"no power at all", func(t *testing.T, f *Founding) {
 			for i, letter := range []byte("dbca") {

@@ -279,11 +279,15 @@ func checkParams(doc *types.GenesisDoc) error {
 	case p.Block.MaxGas != -1:
 		return fmt.Errorf("consensus_params.block.max_gas: is %d, want -1: the ledger does not use gas", p.Block.MaxGas)
 	case p.Version.App > ledger.Protocol: // before app_state is parsed, which may have fields that this release does not know
-		return fmt.Errorf("consensus_params.version.app: is %d, but this release supports only protocol versions up to %d: install a newer release", p.Version.App, ledger.Protocol)
+		return fmt.Errorf("consensus_params.version.app: is %d, "+
+			"but this release supports only protocol versions up to %d: install a newer release",
+			p.Version.App, ledger.Protocol)
 	case !slices.Equal(p.Validator.PubKeyTypes, []string{types.ABCIPubKeyTypeEd25519}):
 		return fmt.Errorf("consensus_params.validator.pub_key_types: is %v, want [%s]", p.Validator.PubKeyTypes, types.ABCIPubKeyTypeEd25519)
 	case p.ABCI.VoteExtensionsEnableHeight != 0:
-		return fmt.Errorf("consensus_params.abci.vote_extensions_enable_height: is %d, want 0: vote extensions are not supported", p.ABCI.VoteExtensionsEnableHeight)
+		return fmt.Errorf("consensus_params.abci.vote_extensions_enable_height: is %d, want 0: "+
+			"vote extensions are not supported",
+			p.ABCI.VoteExtensionsEnableHeight)
 	}
 	if err := p.ValidateBasic(); err != nil {
 		return fmt.Errorf("consensus_params: %w", err)

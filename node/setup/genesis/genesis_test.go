@@ -65,7 +65,11 @@ func TestGenesisSpecRefused(t *testing.T) {
 		{"no time", func(g *Spec) { g.Time = time.Time{} }, "genesis_time"},
 		{"no validators", func(g *Spec) { g.Validators = nil }, "validators: at least one"},
 		{"short key", func(g *Spec) { g.Validators[1].ConsensusKey = []byte{1} }, "validators[1]"},
-		{"same key twice", func(g *Spec) { g.Validators[1].ConsensusKey = g.Validators[0].ConsensusKey }, "validators[1].pub_key: duplicates the key of validators[0]"},
+		{
+			"same key twice",
+			func(g *Spec) { g.Validators[1].ConsensusKey = g.Validators[0].ConsensusKey },
+			"validators[1].pub_key: duplicates the key of validators[0]",
+		},
 		{"little power", func(g *Spec) { g.Validators[0].Power = MinValidatorPower - 1 }, "validators[0].power"},
 		{"no power", func(g *Spec) { g.Validators[0].Power = 0 }, "validators[0].power"},
 		{"negative power", func(g *Spec) { g.Validators[0].Power = -5 }, "validators[0].power"},

@@ -156,7 +156,8 @@ var ErrSecondNode = errors.New("this node's consensus key but a different node k
 // cardOf returns the card that has the node's keys.
 func (g *Document) cardOf(id nodehome.Identity) (*card.Card, error) {
 	if len(g.Cards) == 0 {
-		return nil, errors.New("the document has no cards, so the other nodes' addresses are unknown: copy it into the home directory and set p2p.peers manually")
+		return nil, errors.New("the document has no cards, so the other nodes' addresses are unknown: " +
+			"copy it into the home directory and set p2p.peers manually")
 	}
 	for _, c := range g.Cards {
 		key := string(c.ConsensusKey[:]) == string(id.ConsensusKey)

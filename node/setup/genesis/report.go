@@ -135,7 +135,9 @@ func (g *Document) report() (*Report, error) {
 		r.Warnings = append(r.Warnings, warning+". "+mediantime.Advice)
 	}
 	if g.resaved {
-		r.Warnings = append(r.Warnings, "an editor has changed the file's encoding or line endings: the hash covers the normalised text, so `sha256sum` prints a different value")
+		r.Warnings = append(r.Warnings,
+			"an editor has changed the file's encoding or line endings: the hash covers the normalised text, "+
+				"so `sha256sum` prints a different value")
 	}
 	return r, nil
 }

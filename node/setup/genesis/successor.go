@@ -109,7 +109,8 @@ func adminOf(c *card.Card, state ledger.Reader) (crypto.Address, error) {
 		}
 		if c.Admin != admin && !slices.ContainsFunc(account.Authority.Keys, func(k ledger.Key) bool { return k.Address == c.Admin }) {
 			return admin, fmt.Errorf("the card of %s has the name of an existing member, but is not signed by a key of that member's admin account %s: "+
-				"sign it with such a key (the keys of an unfinished recovery do not count), or choose another name for a new member, which gets none of that account's funds", c, admin)
+				"sign it with such a key (the keys of an unfinished recovery do not count), "+
+				"or choose another name for a new member, which gets none of that account's funds", c, admin)
 		}
 		return admin, nil
 	}

@@ -33,7 +33,13 @@ func TestCometBFTReadsEverySavedState(t *testing.T) {
 		if err == nil && c.before != nil {
 			err = c.before()
 		}
-		want := privval.FilePVLastSignState{Height: int64(i + 1), Round: 2, Step: 2, Signature: make([]byte, 64), SignBytes: bytes.Repeat([]byte{7}, c.signBytes)}
+		want := privval.FilePVLastSignState{
+			Height:    int64(i + 1),
+			Round:     2,
+			Step:      2,
+			Signature: make([]byte, 64),
+			SignBytes: bytes.Repeat([]byte{7}, c.signBytes),
+		}
 		if err == nil {
 			err = Save(path, &want)
 		}
@@ -41,7 +47,8 @@ func TestCometBFTReadsEverySavedState(t *testing.T) {
 			t.Fatalf("%s: %v", c.name, err)
 		}
 		got := privval.LoadFilePV(key, path).LastSignState
-		if got.Height != want.Height || got.Round != want.Round || got.Step != want.Step || !bytes.Equal(got.SignBytes, want.SignBytes) || !bytes.Equal(got.Signature, want.Signature) {
+		if got.Height != want.Height || got.Round != want.Round || got.Step != want.Step ||
+			!bytes.Equal(got.SignBytes, want.SignBytes) || !bytes.Equal(got.Signature, want.Signature) {
 			t.Errorf("%s: read %+v, want %+v", c.name, got, want)
 		}
 		before, _ := old.Stat()
@@ -58,7 +65,12 @@ func TestTornStateIsOldNewOrLost(t *testing.T) {
 	var states []privval.FilePVLastSignState
 	var files [][]byte
 	for _, height := range []byte{199, 200} {
-		state := privval.FilePVLastSignState{Height: int64(height), Step: 3, Signature: bytes.Repeat([]byte{height}, 64), SignBytes: bytes.Repeat([]byte{height}, 120)}
+		state := privval.FilePVLastSignState{
+			Height:    int64(height),
+			Step:      3,
+			Signature: bytes.Repeat([]byte{height}, 64),
+			SignBytes: bytes.Repeat([]byte{height}, 120),
+		}
 		saveErr := Save(path, &state)
 		data, err := os.ReadFile(path)
 		if saveErr != nil || err != nil {

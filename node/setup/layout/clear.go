@@ -28,7 +28,9 @@ func (f *Files) clear() error {
 		}
 		home := nodehome.Dir(filepath.Join(f.Dir, e.Name()))
 		if !e.IsDir() || !f.created(home) {
-			return fmt.Errorf("the directory contains the node %s, which was not created by a devnet: move it elsewhere, or choose another directory with --dir", e.Name())
+			return fmt.Errorf("the directory contains the node %s, which was not created by a devnet: "+
+				"move it elsewhere, or choose another directory with --dir",
+				e.Name())
 		}
 		homes = append(homes, home)
 	}

@@ -78,7 +78,8 @@ type recordContent struct {
 const defaultValidators = 4
 
 // errOldFormat means that the devnet's directory has the obsolete format 1.
-var errOldFormat = errors.New("the directory was created by an earlier version, whose networks had no members: start over with --reset, or keep using that version")
+var errOldFormat = errors.New("the directory was created by an earlier version, whose networks had no members: " +
+	"start over with --reset, or keep using that version")
 
 // Open locks and opens the devnet in l.Dir, creating it if necessary, and sets l.Validators.
 func Open(l *Network) (_ *Files, err error) {

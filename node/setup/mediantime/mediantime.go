@@ -38,7 +38,8 @@ func Warning(powers []uint64) string {
 	if !certain {
 		verb = "may be"
 	}
-	return fmt.Sprintf("the voting powers (total %d) %s exposed to %s: validators with just under a third of the power could hold back block time or halt the chain",
+	return fmt.Sprintf("the voting powers (total %d) %s exposed to %s: "+
+		"validators with just under a third of the power could hold back block time or halt the chain",
 		sum(powers), verb, Advisory)
 }
 

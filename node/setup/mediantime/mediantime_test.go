@@ -50,7 +50,8 @@ func TestCometBFTMediansAreUnchanged(t *testing.T) {
 		{[]vote{{million, 1}, {million + 1, 2}}, 1, 2},
 	} {
 		if legacy, strict := blockTime(t, state.MedianTimeLegacy, c.votes), blockTime(t, state.MedianTime, c.votes); legacy != c.legacy || strict != c.strict {
-			t.Errorf("the medians of %v are %d and %d, want %d and %d: this CometBFT version would split a network of mixed releases; see docs/decisions/0038-median-time.md",
+			t.Errorf("the medians of %v are %d and %d, want %d and %d: "+
+				"this CometBFT version would split a network of mixed releases; see docs/decisions/0038-median-time.md",
 				c.votes, legacy, strict, c.legacy, c.strict)
 		}
 	}

@@ -307,7 +307,8 @@ func ReadValidatorKey(home Dir) (ValidatorKey, error) {
 		return key, err
 	}
 	var movedKey struct{ ConsensusKey string }
-	if err == nil && json.Unmarshal(moved, &movedKey) == nil && movedKey.ConsensusKey != "" && movedKey.ConsensusKey != fmt.Sprintf("0x%x", key.PrivKey.PubKey().Bytes()) {
+	if err == nil && json.Unmarshal(moved, &movedKey) == nil && movedKey.ConsensusKey != "" &&
+		movedKey.ConsensusKey != fmt.Sprintf("0x%x", key.PrivKey.PubKey().Bytes()) {
 		return key, nil
 	}
 	return ValidatorKey{}, fmt.Errorf("%w: see %s", ErrMoved, home.MovedKeyFile())

@@ -91,7 +91,9 @@ func (k *Keeper) extend(ctx context.Context, to ledger.Height) {
 func (k *Keeper) record() {
 	err := k.known.Add(k.writer.Dir)
 	if err != nil && !k.unrecorded {
-		k.log.Warn("cannot record the archive's directory, so an unmounted volume may go undetected; if data/ is lost, mount the archive before starting the node", "err", err)
+		k.log.Warn("cannot record the archive's directory, so an unmounted volume may go undetected; "+
+			"if data/ is lost, mount the archive before starting the node",
+			"err", err)
 	}
 	k.unrecorded = err != nil
 }

@@ -63,7 +63,9 @@ func openWithoutManifest(dir string, none error) (*Archive, error) {
 	a := &Archive{Manifest: Manifest{Format: Format}, Dir: dir, NoManifest: true}
 	text, err := textfile.Read(a.GenesisFile(), genesis.MaxBytes)
 	if err != nil {
-		return nil, fmt.Errorf("%s has block files but no %s (%w): copy the manifest and the network's %s into the directory", dir, manifestName, err, genesisName)
+		return nil, fmt.Errorf("%s has block files but no %s (%w): "+
+			"copy the manifest and the network's %s into the directory",
+			dir, manifestName, err, genesisName)
 	}
 	a.Genesis = sha256.Sum256(text)
 	return a, nil

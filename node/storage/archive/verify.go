@@ -66,7 +66,9 @@ func (a *Archive) CheckMetadata() error {
 // The Of method checks that the archive belongs to the network that the genesis document g defines.
 func (a *Archive) Of(g *genesis.Document) error {
 	if g.Doc.ChainID != a.Network {
-		return fmt.Errorf("the archive %s belongs to network %q, but the genesis document belongs to %q: use an archive and a genesis document of the same network", a.Dir, a.Network, g.Doc.ChainID)
+		return fmt.Errorf("the archive %s belongs to network %q, but the genesis document belongs to %q: "+
+			"use an archive and a genesis document of the same network",
+			a.Dir, a.Network, g.Doc.ChainID)
 	}
 	if a.Genesis != crypto.Hash(g.Hash) {
 		return fmt.Errorf("the archive %s has a different genesis document for network %q: its SHA-256 is %x, but the given document's is %x; "+

@@ -22,7 +22,8 @@ import (
 func TestArchiveOfNoBlocks(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "archive")
-	err := extend(t.Context(), "home", chaindb.Chain{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())}, control.Request{Dir: dir}, 0, control.Reporter{})
+	err := extend(t.Context(), "home", chaindb.Chain{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())},
+		control.Request{Dir: dir}, 0, control.Reporter{})
 	if err == nil || !strings.Contains(err.Error(), "once it has two") {
 		t.Errorf("%v", err)
 	}

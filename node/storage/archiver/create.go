@@ -49,17 +49,25 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, dir 
 		return nil, err
 	}
 	var worked time.Duration
-	return &archive.Writer{Dir: dir, RangeBlocks: RangeBlocks, Chain: chain, Network: g.Doc.ChainID, Genesis: []byte(g.Text()), CopyStateFile: g.CopyStateFile, Step: func(took time.Duration) error {
-		if worked += took; worked < 10*time.Millisecond {
-			return ctx.Err()
-		}
-		awake.Sleep(ctx, rest*worked)
-		worked = 0
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		return disk.CheckSpare(dir, "archives", "free some space or use another disk; the completed files are kept")
-	}}, nil
+	return &archive.Writer{
+		Dir:           dir,
+		RangeBlocks:   RangeBlocks,
+		Chain:         chain,
+		Network:       g.Doc.ChainID,
+		Genesis:       []byte(g.Text()),
+		CopyStateFile: g.CopyStateFile,
+		Step: func(took time.Duration) error {
+			if worked += took; worked < 10*time.Millisecond {
+				return ctx.Err()
+			}
+			awake.Sleep(ctx, rest*worked)
+			worked = 0
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return disk.CheckSpare(dir, "archives", "free some space or use another disk; the completed files are kept")
+		},
+	}, nil
 }
 
 // Options are the optional settings of Create.
@@ -178,7 +186,8 @@ func markFinal(home nodehome.Dir, dir string, last int64, final bool, report con
 		return errors.Join(os.RemoveAll(file), atomicfile.SyncDir(dir))
 	}
 	if witnessed, err := datadir.Witnessed(home, last); err != nil || !witnessed {
-		report.Notify(fmt.Sprintf("Warning: this node may have been restored or catching up, so the archive does not show that the chain ended at block %d.", last))
+		report.Notify(fmt.Sprintf("Warning: this node may have been restored or catching up, "+
+			"so the archive does not show that the chain ended at block %d.", last))
 		return err
 	}
 	return atomicfile.WriteFile(file, 0o640, nil)

@@ -114,7 +114,8 @@ func committedBlock(chain sm.BlockStore, height int64, id types.BlockID, commit 
 	}
 	if height < chain.Height() {
 		stored := chain.LoadBlockCommit(height)
-		if stored == nil || stored.Height != commit.Height || stored.Round != commit.Round || !stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
+		if stored == nil || stored.Height != commit.Height || stored.Round != commit.Round ||
+			!stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
 			return nil, errors.New("its stored commit differs from the one in the next block")
 		}
 	}

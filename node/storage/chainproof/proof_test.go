@@ -220,7 +220,8 @@ func TestReadLies(t *testing.T) {
 		}
 	}
 	more := &endless{}
-	if _, _, err := Read(func() io.Reader { return io.MultiReader(bytes.NewReader(text), more) }, 30, chaintest.ID, c.Founders, *c.Genesis.ConsensusParams); err == nil || more.read > 1<<20 {
+	if _, _, err := Read(func() io.Reader { return io.MultiReader(bytes.NewReader(text), more) }, 30, chaintest.ID,
+		c.Founders, *c.Genesis.ConsensusParams); err == nil || more.read > 1<<20 {
 		t.Errorf("%d bytes were read after the end: %v", more.read, err)
 	}
 }

@@ -88,7 +88,12 @@ func removeOffline(dir string) (err error) {
 func Create(ctx context.Context, home nodehome.Dir, limits Timeouts, progress backup.Progress) (nodehome.Dir, error) {
 	dir := home.CheckpointDir()
 	complete, legacy := nodehome.Dir(filepath.Join(dir, completeName)), legacyClient{dir: dir}
-	client := control.Client{DataDir: home.DataDir(), AcceptTimeout: limits.Accept, Timeout: limits.Complete, Reporter: control.Reporter{Progress: progress, Notify: progress}}
+	client := control.Client{
+		DataDir:       home.DataDir(),
+		AcceptTimeout: limits.Accept,
+		Timeout:       limits.Complete,
+		Reporter:      control.Reporter{Progress: progress, Notify: progress},
+	}
 	for waited := time.Duration(0); ; waited += control.PollInterval {
 		name, err := client.Call(ctx, control.Request{Command: control.Checkpoint})
 		if err == nil {

@@ -54,7 +54,8 @@ func (s *Server) Handle(ctx context.Context, _ control.Request, report control.R
 // create copies the stores one at a time while consensus continues. It copies the derived stores first and the
 // blocks last, so that no store is ahead of the data from which it is derived.
 func create(d *datadir.Dir, to nodehome.Dir) error {
-	if err := errors.Join(disk.CheckSpare(d.Home.DataDir(), "backups", "free some space"), copyFiles(d.Home, to, plainFiles...), os.MkdirAll(to.IndexDir(), 0o700)); err != nil {
+	if err := errors.Join(disk.CheckSpare(d.Home.DataDir(), "backups", "free some space"),
+		copyFiles(d.Home, to, plainFiles...), os.MkdirAll(to.IndexDir(), 0o700)); err != nil {
 		return err
 	}
 	if err := d.Index.Checkpoint(to.IndexDir()); err != nil {

@@ -22,7 +22,9 @@ func ReadGenesis(home nodehome.Dir) (*genesis.Document, error) {
 		return nil, err
 	}
 	if hash, err := recordedHash(home); err == nil && hash != fmt.Sprintf("%x", g.Hash) {
-		return nil, fmt.Errorf("%s is not the genesis document that the chain started from, which has the hash %s: get the original from another member", home.GenesisFile(), hash)
+		return nil, fmt.Errorf("%s is not the genesis document that the chain started from, which has the hash %s: "+
+			"get the original from another member",
+			home.GenesisFile(), hash)
 	}
 	return g, nil
 }

@@ -39,7 +39,13 @@ func TestInconsistentAccountEventsAreRejected(t *testing.T) {
 		"closed twice":                {[]ledger.Event{closed, closed}, 0},
 		"frozen after closing":        {[]ledger.Event{closed, frozen(member)}, 0},
 		"admitted after closing":      {[]ledger.Event{closed, event(ledger.EventAccountAdmitted, holder, member)}, 0},
-		"keys and another member":     {[]ledger.Event{event(ledger.EventAuthorityChanged, holder, network), event(ledger.EventAccountAdmitted, holder, nobody)}, ledger.StatusActive},
+		"keys and another member": {
+			[]ledger.Event{
+				event(ledger.EventAuthorityChanged, holder, network),
+				event(ledger.EventAccountAdmitted, holder, nobody),
+			},
+			ledger.StatusActive,
+		},
 	} {
 		x, stop := follow(t, t.TempDir(), c)
 		w := &writer{state: newCurrentState(x.db).begin(nil), db: x.db}

@@ -95,7 +95,13 @@ func (n *benchNode) check(err error) {
 
 func newBenchNode(b *testing.B, accounts int) *benchNode {
 	n := &benchNode{b: b, time: 1_800_000_000}
-	g := ledger.Genesis{NetworkID: "aged", ChainID: ledger.DeriveChainID("aged"), Settlement: "CASH", Protocol: ledger.Protocol, Params: ledger.NewGenesisParams(ledger.DefaultParams())}
+	g := ledger.Genesis{
+		NetworkID:  "aged",
+		ChainID:    ledger.DeriveChainID("aged"),
+		Settlement: "CASH",
+		Protocol:   ledger.Protocol,
+		Params:     ledger.NewGenesisParams(ledger.DefaultParams()),
+	}
 	for i := range accounts {
 		secret := crypto.Keccak256(be64(uint64(i)))
 		k, err := crypto.PrivateKeyFromBytes(secret[:])
@@ -191,12 +197,27 @@ func (n *benchNode) age(offset int) {
 	}
 	hold := func(seconds ledger.UnixTime) {
 		run(ledger.Applied, func(i int) ledger.Operation {
-			return &ledger.Settle{Holds: []ledger.Hold{{From: n.account(i), To: n.account(i + offset), Asset: net.Settlement, Amount: one, Expiry: n.time + seconds}}}
+			return &ledger.Settle{
+				Holds: []ledger.Hold{{
+					From:   n.account(i),
+					To:     n.account(i + offset),
+					Asset:  net.Settlement,
+					Amount: one,
+					Expiry: n.time + seconds,
+				}},
+			}
 		})
 	}
 	grant := func(seconds ledger.UnixTime) {
 		run(ledger.Applied, func(i int) ledger.Operation {
-			return &ledger.GrantAllowance{Spender: n.account(i + offset), Purpose: ledger.PurposePay, Asset: net.Settlement, Amount: one, AnyPayee: true, Expiry: n.time + seconds}
+			return &ledger.GrantAllowance{
+				Spender:  n.account(i + offset),
+				Purpose:  ledger.PurposePay,
+				Asset:    net.Settlement,
+				Amount:   one,
+				AnyPayee: true,
+				Expiry:   n.time + seconds,
+			}
 		})
 	}
 	hold(blocks + 1) // these holds and allowances expire during the transfers

@@ -78,7 +78,13 @@ func newChain(t testing.TB, seed uint64) *chain {
 	}}
 	issuer := c.keys[0].Address()
 	for _, symbol := range []string{"EUR", "USD"} {
-		g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: symbol, Name: symbol, Decimals: 2, Issuer: issuer, Flags: ledger.FlagFreezable | ledger.FlagClawback})
+		g.Assets = append(g.Assets, ledger.GenesisAsset{
+			Symbol:   symbol,
+			Name:     symbol,
+			Decimals: 2,
+			Issuer:   issuer,
+			Flags:    ledger.FlagFreezable | ledger.FlagClawback,
+		})
 		for _, k := range c.keys[:3] {
 			g.Balances = append(g.Balances, ledger.GenesisBalance{Account: k.Address(), Symbol: symbol, Amount: ledger.NewAmount(1000)})
 		}
@@ -100,7 +106,12 @@ func (c *chain) grow() *ledger.ExecutedBlock {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	height := ledger.Height(len(c.states))
-	b := &ledger.ExecutedBlock{Height: height, Time: 1_700_000_000 + ledger.UnixTime(height), Hash: crypto.Keccak256([]byte(fmt.Sprint("block", height))), Root: crypto.Keccak256([]byte(fmt.Sprint("root", height)))}
+	b := &ledger.ExecutedBlock{
+		Height: height,
+		Time:   1_700_000_000 + ledger.UnixTime(height),
+		Hash:   crypto.Keccak256([]byte(fmt.Sprint("block", height))),
+		Root:   crypto.Keccak256([]byte(fmt.Sprint("root", height))),
+	}
 	if height == 1 { // every chain has a hold that expires
 		b.Txs = append(b.Txs, c.signed(c.keys[0], c.newHold(c.keys[0].Address(), c.assets(c.states[0])[0], 10, 1)))
 		c.captured = c.genesis.Network.HoldID(c.keys[0].Address(), c.nonces[c.keys[0].Address()], 0)

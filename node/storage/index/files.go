@@ -48,7 +48,8 @@ func discardDatabase(dir string) error {
 		return fmt.Errorf("%s must be rebuilt, but it is a link: empty the directory that it points to, and start again", database)
 	}
 	if _, err := os.Lstat(damagedDir(dir)); err == nil {
-		return fmt.Errorf("%s must be rebuilt, but %s holds files that the node did not create: move them elsewhere, and start again", database, damagedDir(dir))
+		return fmt.Errorf("%s must be rebuilt, but %s holds files that the node did not create: "+
+			"move them elsewhere, and start again", database, damagedDir(dir))
 	}
 	if err := os.Rename(database, damagedDir(dir)); err != nil {
 		return fmt.Errorf("move the old database aside: %w", err)

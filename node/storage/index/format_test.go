@@ -63,7 +63,8 @@ func TestAnOlderFormatIsRebuilt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "level=INFO") || !strings.Contains(text, "earlier version; rebuilding it from the blocks") {
+	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "level=INFO") ||
+		!strings.Contains(text, "earlier version; rebuilding it from the blocks") {
 		t.Errorf("the log does not say what happens: %s", text)
 	}
 	if err := x.catchUp(t.Context(), c); err != nil {

@@ -95,7 +95,12 @@ func TestPlacesAreWhatAWalkThroughTheChainFinds(t *testing.T) {
 		}
 	}
 	rapid.Check(t, func(r *rapid.T) {
-		q := Query{From: place.Draw(r, "from"), To: place.Draw(r, "to"), Descending: rapid.Bool().Draw(r, "descending"), Limit: rapid.IntRange(1, 40).Draw(r, "limit")}
+		q := Query{
+			From:       place.Draw(r, "from"),
+			To:         place.Draw(r, "to"),
+			Descending: rapid.Bool().Draw(r, "descending"),
+			Limit:      rapid.IntRange(1, 40).Draw(r, "limit"),
+		}
 		kind := rapid.SampledFrom([]string{"account", "asset", "reference"}).Draw(r, "kind")
 		switch kind {
 		case "account":
@@ -214,7 +219,10 @@ func TestReferencesMatchOnlyExactly(t *testing.T) {
 	block := &ledger.ExecutedBlock{Height: 1, Hash: crypto.Hash{1}}
 	sender := c.keys[0].Address()
 	for i, reference := range references {
-		block.Txs = append(block.Txs, &ledger.Tx{Hash: crypto.Hash{byte(i + 1)}, Body: ledger.Body{Sender: sender, Nonce: ledger.Nonce(i), Op: &ledger.Transfer{}}})
+		block.Txs = append(block.Txs, &ledger.Tx{
+			Hash: crypto.Hash{byte(i + 1)},
+			Body: ledger.Body{Sender: sender, Nonce: ledger.Nonce(i), Op: &ledger.Transfer{}},
+		})
 		event := ledger.Event{Type: ledger.EventTransfer, From: sender, To: sender, Asset: c.genesis.Network.Settlement, Reference: reference}
 		block.Results = append(block.Results, ledger.TxResult{Events: []ledger.Event{event, event}})
 	}

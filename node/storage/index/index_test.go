@@ -152,7 +152,8 @@ func receipts(t *testing.T, x *Index, c *chain) string {
 			if err != nil || r == nil {
 				t.Fatalf("no receipt for %s: %v", tx.Hash, err)
 			}
-			if r.Index != uint32(i) || r.BlockHash != b.Hash || r.BlockTime != b.Time || r.Code != b.Results[i].Code || len(r.Events) != len(b.Results[i].Events) {
+			if r.Index != uint32(i) || r.BlockHash != b.Hash || r.BlockTime != b.Time || r.Code != b.Results[i].Code ||
+				len(r.Events) != len(b.Results[i].Events) {
 				t.Errorf("receipt %+v does not fit its block", r)
 			}
 			text, err := json.Marshal(r)
@@ -308,17 +309,36 @@ func TestRunStopsWhenTheChainCannotBeRead(t *testing.T) {
 		"unreadable":          {broken{base: 1, err: errors.New("disk on fire")}, "read block 1: disk on fire"},
 		"results are missing": {broken{base: 1, block: &ledger.ExecutedBlock{Height: 1, Txs: []*ledger.Tx{c.transaction()}}}, "1 transactions and 0 results"},
 		"events do not add up": {broken{base: 1, block: &ledger.ExecutedBlock{Height: 1, Txs: []*ledger.Tx{c.transaction()}, Results: []ledger.TxResult{{
-			Events: []ledger.Event{{Type: ledger.EventTransfer, Asset: crypto.Address{1}, From: crypto.Address{2}, To: crypto.Address{3}, Amount: ledger.NewAmount(1)}},
+			Events: []ledger.Event{{
+				Type:   ledger.EventTransfer,
+				Asset:  crypto.Address{1},
+				From:   crypto.Address{2},
+				To:     crypto.Address{3},
+				Amount: ledger.NewAmount(1),
+			}},
 		}}}}, "do not add up"},
 		"held events do not add up": {broken{base: 1, block: &ledger.ExecutedBlock{Height: 1, Events: []ledger.Event{
 			{Type: ledger.EventHoldReleased, Asset: crypto.Address{1}, From: crypto.Address{2}, To: crypto.Address{3}, Amount: ledger.NewAmount(1), Number: 2},
 		}}}, "do not add up"},
 		"a pause twice": {broken{base: 1, block: &ledger.ExecutedBlock{Height: 1, Txs: []*ledger.Tx{c.transaction()}, Results: []ledger.TxResult{{
-			Events: []ledger.Event{{Type: ledger.EventAssetPausedByNetwork, Asset: c.genesis.Network.Settlement}, {Type: ledger.EventAssetPausedByNetwork, Asset: c.genesis.Network.Settlement}},
+			Events: []ledger.Event{
+				{Type: ledger.EventAssetPausedByNetwork, Asset: c.genesis.Network.Settlement},
+				{Type: ledger.EventAssetPausedByNetwork, Asset: c.genesis.Network.Settlement},
+			},
 		}}}}, "do not add up"},
-		"clawback of what is not there": {broken{base: 1, block: &ledger.ExecutedBlock{Height: 1, Txs: []*ledger.Tx{c.transaction()}, Results: []ledger.TxResult{{
-			Events: []ledger.Event{{Type: ledger.EventClawback, Asset: c.genesis.Network.Settlement, From: crypto.Address{2}, To: crypto.Address{3}, Amount: ledger.NewAmount(1)}},
-		}}}}, "do not add up"},
+		"clawback of what is not there": {broken{base: 1, block: &ledger.ExecutedBlock{
+			Height: 1,
+			Txs:    []*ledger.Tx{c.transaction()},
+			Results: []ledger.TxResult{{
+				Events: []ledger.Event{{
+					Type:   ledger.EventClawback,
+					Asset:  c.genesis.Network.Settlement,
+					From:   crypto.Address{2},
+					To:     crypto.Address{3},
+					Amount: ledger.NewAmount(1),
+				}},
+			}},
+		}}, "do not add up"},
 		"an issuer of no asset": {broken{base: 1, block: &ledger.ExecutedBlock{Height: 1, Txs: []*ledger.Tx{c.transaction()}, Results: []ledger.TxResult{{
 			Events: []ledger.Event{{Type: ledger.EventIssuerChanged, Asset: crypto.Address{1}, Account: crypto.Address{2}}},
 		}}}}, "do not add up"},

@@ -127,7 +127,12 @@ func TestSuccessorIndexKeepsTheOpeningEventsWhenPruned(t *testing.T) {
 		if found, err := x.count(nil); err != nil || compare(&found, x.counts.list()) != "" {
 			t.Errorf("the key counts differ: %s (%v)", compare(&found, x.counts.list()), err)
 		}
-		if got, err := x.Places(Query{Account: new(c.keys[0].Address()), From: ledger.FirstPlace(0), To: ledger.LastPlace(0), Limit: 1}); len(got) > 0 || err != nil {
+		if got, err := x.Places(Query{
+			Account: new(c.keys[0].Address()),
+			From:    ledger.FirstPlace(0),
+			To:      ledger.LastPlace(0),
+			Limit:   1,
+		}); len(got) > 0 || err != nil {
 			t.Errorf("the history of height 0 remains: %v, %v", got, err)
 		}
 	}

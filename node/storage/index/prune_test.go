@@ -11,7 +11,8 @@ import (
 func atBase(all table, base ledger.Height) table {
 	out := table{}
 	for k, v := range all {
-		if since := []byte(k[max(0, len(k)-8):]); bytes.IndexByte([]byte{spaceBalance, spaceAccount, spaceAsset}, k[0]) >= 0 && bytes.Compare(since, height8(base)) < 0 {
+		if since := []byte(k[max(0, len(k)-8):]); bytes.IndexByte([]byte{spaceBalance, spaceAccount, spaceAsset}, k[0]) >= 0 &&
+			bytes.Compare(since, height8(base)) < 0 {
 			k = k[:len(k)-8] + string(height8(base))
 		}
 		out[k] = v

@@ -41,13 +41,19 @@ func TestPruningChoosesTheBaseSnapshot(t *testing.T) {
 		want    ledger.Height // with an archive up to 950
 		newest  ledger.Height // height of the newest snapshot; 0 for the last block
 	}{
-		"a number of blocks":                    {config.Keep{Blocks: 200}, 1, nil, 800, 0},
-		"a few more":                            {config.Keep{Blocks: 201}, 1, nil, 700, 0},
-		"a time":                                {config.Keep{Period: 300 * time.Hour}, 1, nil, 600, 0},
-		"a time, with some blocks removed":      {config.Keep{Period: 300*time.Hour + time.Second}, 450, nil, 600, 0},
-		"more than there is":                    {config.Keep{Period: 2000 * time.Hour}, 1, nil, 0, 0},
-		"less than the next snapshot needs":     {config.Keep{Blocks: 1}, 1, nil, 900, 0},
-		"a reader that is behind":               {config.Keep{Blocks: 200}, 1, map[string]Reader{"webhook": {Above: 650}, "explorer": {Above: 990, Always: true}}, 600, 0},
+		"a number of blocks":                {config.Keep{Blocks: 200}, 1, nil, 800, 0},
+		"a few more":                        {config.Keep{Blocks: 201}, 1, nil, 700, 0},
+		"a time":                            {config.Keep{Period: 300 * time.Hour}, 1, nil, 600, 0},
+		"a time, with some blocks removed":  {config.Keep{Period: 300*time.Hour + time.Second}, 450, nil, 600, 0},
+		"more than there is":                {config.Keep{Period: 2000 * time.Hour}, 1, nil, 0, 0},
+		"less than the next snapshot needs": {config.Keep{Blocks: 1}, 1, nil, 900, 0},
+		"a reader that is behind": {
+			config.Keep{Blocks: 200},
+			1,
+			map[string]Reader{"webhook": {Above: 650}, "explorer": {Above: 990, Always: true}},
+			600,
+			0,
+		},
 		"a reader that has never come":          {config.Keep{Blocks: 200}, 1, map[string]Reader{"webhook": {}}, 600, 0},
 		"a reader that has been away for weeks": {config.Keep{Period: 100 * time.Hour}, 1, map[string]Reader{"webhook": {Above: 10}}, 700, 0},
 		"a reader that must have every block":   {config.Keep{Period: 100 * time.Hour}, 1, map[string]Reader{"explorer": {Above: 310, Always: true}}, 300, 0},

@@ -49,7 +49,8 @@ type MissingError struct {
 }
 
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("the archive %s has no block %d: use an archive that has this block; `tally archive create` writes a complete archive on a node that has all blocks",
+	return fmt.Sprintf("the archive %s has no block %d: use an archive that has this block; "+
+		"`tally archive create` writes a complete archive on a node that has all blocks",
 		strings.Join(e.Dirs, ", "), e.Height)
 }
 

@@ -42,7 +42,9 @@ func (s *State) Height() ledger.Height { return s.store.Height() }
 // Run executes the next block. It fails if the block's AppHash is not the current state root.
 func (s *State) Run(b *types.Block) error {
 	if s.root != nil && string(b.AppHash) != string(s.root) {
-		return fmt.Errorf("this release computes the state root %x after block %d, but the validators signed %X: use the release that the validators run", s.root, b.Height-1, b.AppHash)
+		return fmt.Errorf("this release computes the state root %x after block %d, but the validators signed %X: "+
+			"use the release that the validators run",
+			s.root, b.Height-1, b.AppHash)
 	}
 	done, err := s.app.ReplayBlock(b)
 	if err != nil {

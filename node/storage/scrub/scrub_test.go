@@ -37,7 +37,12 @@ func withDamaged(t *testing.T, names ...string) *datadir.Dir {
 		dir := filepath.Join(home.DataDir(), name)
 		must(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "manifest.json"), nil, 0o600))
 	}
-	return &datadir.Dir{Options: datadir.Options{Home: home, Log: slog.New(slog.DiscardHandler)}, Ledger: new(store.Store), Databases: new(chaindb.Databases), Index: new(index.Index)}
+	return &datadir.Dir{
+		Options:   datadir.Options{Home: home, Log: slog.New(slog.DiscardHandler)},
+		Ledger:    new(store.Store),
+		Databases: new(chaindb.Databases),
+		Index:     new(index.Index),
+	}
 }
 
 // runFor runs a new scrubber, and checks the state that it leaves.

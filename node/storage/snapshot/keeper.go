@@ -166,7 +166,9 @@ func (k *Keeper) TakeNow(ctx context.Context, progress func(string)) (name strin
 		}
 		status := "Waiting for a new block."
 		if k.busy {
-			status = fmt.Sprintf("Waiting for the node to write the state (%d chunks so far) and commit the two blocks that prove the snapshot.", k.chunks.Load())
+			status = fmt.Sprintf("Waiting for the node to write the state (%d chunks so far) "+
+				"and commit the two blocks that prove the snapshot.",
+				k.chunks.Load())
 		}
 		k.mu.Unlock()
 		switch {

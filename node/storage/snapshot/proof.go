@@ -32,7 +32,8 @@ func (s *Snapshot) Prove(g *genesis.Document) (*Proven, error) {
 		return nil, err
 	}
 	if !bytes.Equal(state.AppHash, s.Root[:]) || state.LastBlockTime.Unix() != int64(s.Time) {
-		return nil, fmt.Errorf("the snapshot's proof has root %x and time %d, but its manifest has %s and %d", state.AppHash, state.LastBlockTime.Unix(), s.Root, s.Time)
+		return nil, fmt.Errorf("the snapshot's proof has root %x and time %d, but its manifest has %s and %d",
+			state.AppHash, state.LastBlockTime.Unix(), s.Root, s.Time)
 	}
 	return &Proven{s, proof, state}, nil
 }

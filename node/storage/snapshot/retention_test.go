@@ -77,7 +77,8 @@ func TestEachPruningIsLoggedOnce(t *testing.T) {
 		k.Base = func() ledger.Height { return base }
 		k.announcePruning()
 	}
-	if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, "height 60 are kept until the chain reaches 1970-01-01T01:01:00Z and height 70") {
+	if got := log.String(); strings.Count(got, "\n") != 2 ||
+		!strings.Contains(got, "height 60 are kept until the chain reaches 1970-01-01T01:01:00Z and height 70") {
 		t.Error(got)
 	}
 }

@@ -46,7 +46,13 @@ func write(t *testing.T, n int, proof string) *Snapshot {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(t.TempDir(), "snapshot")
-	w, err := NewWriter(dir, Manifest{Network: "test", NetworkHash: crypto.Hash{1}, Height: 7, Time: 1_700_000_000, Root: tree.Root()}, func(time.Duration) error { return nil })
+	w, err := NewWriter(dir, Manifest{
+		Network:     "test",
+		NetworkHash: crypto.Hash{1},
+		Height:      7,
+		Time:        1_700_000_000,
+		Root:        tree.Root(),
+	}, func(time.Duration) error { return nil })
 	if err == nil {
 		err = w.State(rows(n))
 	}

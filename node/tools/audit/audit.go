@@ -274,6 +274,7 @@ func withUpgradeAdvice(err error) error {
 	if !is {
 		return err
 	}
-	return fmt.Errorf("block %d uses protocol version %d, which this release does not support: use the release that the validators run, or audit only earlier blocks",
+	return fmt.Errorf("block %d uses protocol version %d, which this release does not support: "+
+		"use the release that the validators run, or audit only earlier blocks",
 		unknown.Needs.Height, unknown.Needs.Version)
 }

@@ -272,16 +272,26 @@ func TestStartWithEvidence(t *testing.T) {
 		if err := m.ledger.Checkpoint(saved); err != nil {
 			t.Fatal(err)
 		}
-		starts[proven] = &Start{State: m.state.Copy(), Restore: func(dir string) error { return os.Rename(saved, dir) }, Header: func(height int64) *types.LightBlock {
-			if !proven {
-				return nil
-			}
-			set, err := m.LoadValidators(height)
-			if err != nil {
-				t.Error(err)
-			}
-			return &types.LightBlock{SignedHeader: &types.SignedHeader{Header: &m.LoadBlockMeta(height).Header, Commit: m.LoadBlockCommit(height)}, ValidatorSet: set}
-		}}
+		starts[proven] = &Start{
+			State:   m.state.Copy(),
+			Restore: func(dir string) error { return os.Rename(saved, dir) },
+			Header: func(height int64) *types.LightBlock {
+				if !proven {
+					return nil
+				}
+				set, err := m.LoadValidators(height)
+				if err != nil {
+					t.Error(err)
+				}
+				return &types.LightBlock{
+					SignedHeader: &types.SignedHeader{
+						Header: &m.LoadBlockMeta(height).Header,
+						Commit: m.LoadBlockCommit(height),
+					},
+					ValidatorSet: set,
+				}
+			},
+		}
 	}
 	m.evidence = []types.Evidence{m.caught(5)}
 	for range 6 {
@@ -313,7 +323,8 @@ func TestOverlappingArchivesAreAllChecked(t *testing.T) {
 	m := newMaker(t)
 	report, err := m.audit(t.Context(), one, same)
 	found(t, report, err, "", 0)
-	if _, err = m.audit(t.Context(), one, other); err == nil || !strings.Contains(err.Error(), "block 17: record: the block differs between "+other.Dir+" and "+one.Dir) {
+	if _, err = m.audit(t.Context(), one, other); err == nil ||
+		!strings.Contains(err.Error(), "block 17: record: the block differs between "+other.Dir+" and "+one.Dir) {
 		t.Errorf("with an archive of other blocks: %v", err)
 	}
 	file := same.File(same.Ranges[1])
@@ -421,7 +432,8 @@ func TestTruncatedArchiveFileIsNamed(t *testing.T) {
 func TestUnsupportedProtocolStopsTheAudit(t *testing.T) {
 	t.Parallel()
 	err := withUpgradeAdvice(fmt.Errorf("run it: %w", &app.OutdatedError{Needs: ledger.Upgrade{Version: 3, Height: 50, Name: "v3"}}))
-	if text := err.Error(); !strings.HasPrefix(text, "block 50 uses protocol version 3") || !strings.Contains(text, "use the release") || strings.Contains(text, "start it") {
+	if text := err.Error(); !strings.HasPrefix(text, "block 50 uses protocol version 3") ||
+		!strings.Contains(text, "use the release") || strings.Contains(text, "start it") {
 		t.Error(text)
 	}
 }

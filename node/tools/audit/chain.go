@@ -67,7 +67,9 @@ func (c *chain) check(b *readBlock) error {
 	case !bytes.Equal(b.LastResultsHash, s.LastResultsHash):
 		return differs(h-1, Results, "the computed results hash is %x, but the validators agreed on %s", s.LastResultsHash, b.LastResultsHash)
 	case !bytes.Equal(b.NextValidatorsHash, s.NextValidators.Hash()):
-		return differs(h, Validators, "the header's validator set for block %d has hash %s, but the members' votes produce %x", h+1, b.NextValidatorsHash, s.NextValidators.Hash())
+		return differs(h, Validators,
+			"the header's validator set for block %d has hash %s, but the members' votes produce %x",
+			h+1, b.NextValidatorsHash, s.NextValidators.Hash())
 	}
 	if b.signed.NonCanonical {
 		b.flaw = archive.NonCanonical

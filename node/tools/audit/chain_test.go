@@ -169,7 +169,15 @@ func (m *maker) transfers(count int) (txs []types.Tx) {
 // archive writes all blocks but the last into an archive.
 func (m *maker) archive() *archive.Archive {
 	m.t.Helper()
-	w := &archive.Writer{Dir: filepath.Join(m.t.TempDir(), "archive"), Chain: m, Network: m.state.ChainID, Genesis: m.text, RangeBlocks: 10, MayStart: true, Step: func(time.Duration) error { return nil }}
+	w := &archive.Writer{
+		Dir:         filepath.Join(m.t.TempDir(), "archive"),
+		Chain:       m,
+		Network:     m.state.ChainID,
+		Genesis:     m.text,
+		RangeBlocks: 10,
+		MayStart:    true,
+		Step:        func(time.Duration) error { return nil },
+	}
 	if _, err := w.ExtendAll(ledger.Height(m.Height() - 1)); err != nil {
 		m.t.Fatal(err)
 	}

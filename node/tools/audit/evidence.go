@@ -66,7 +66,8 @@ func (a *auditor) verifyEvidence(e types.Evidence, common, trusted *types.LightB
 	case *types.DuplicateVoteEvidence:
 		return evidence.VerifyDuplicateVote(e, now.ChainID, common.ValidatorSet)
 	case *types.LightClientAttackEvidence:
-		return evidence.VerifyLightClientAttack(e, common.SignedHeader, trusted.SignedHeader, common.ValidatorSet, now.LastBlockTime, now.ConsensusParams.Evidence.MaxAgeDuration)
+		return evidence.VerifyLightClientAttack(e, common.SignedHeader, trusted.SignedHeader, common.ValidatorSet,
+			now.LastBlockTime, now.ConsensusParams.Evidence.MaxAgeDuration)
 	}
 	return fmt.Errorf("unknown evidence type %T", e)
 }
@@ -119,7 +120,8 @@ func (a *auditor) earlierBlocks(ctx context.Context, heights []int64) (map[int64
 		return nil, fmt.Errorf("reread block %d to verify evidence: %w", from, err)
 	}
 	for _, height := range heights {
-		if b := found[height]; wanted[height] && (b == nil || !bytes.Equal(hash, last.LastBlockID.Hash) || !bytes.Equal(b.ValidatorSet.Hash(), b.ValidatorsHash)) {
+		if b := found[height]; wanted[height] &&
+			(b == nil || !bytes.Equal(hash, last.LastBlockID.Hash) || !bytes.Equal(b.ValidatorSet.Hash(), b.ValidatorsHash)) {
 			return nil, differs(height, Link, "on rereading, the block or its validators changed")
 		}
 	}

@@ -178,7 +178,11 @@ func TestHomeProvesCombinedFlaws(t *testing.T) {
 	for _, b := range report.FaultyBlocks {
 		got[b.Height] = b.Flaw
 	}
-	if want := (map[ledger.Height]archive.Flaw{3: archive.WrongLastCommit, 6: archive.NonCanonical, 7: archive.WrongLastCommit}); !reflect.DeepEqual(got, want) {
+	if want := (map[ledger.Height]archive.Flaw{
+		3: archive.WrongLastCommit,
+		6: archive.NonCanonical,
+		7: archive.WrongLastCommit,
+	}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

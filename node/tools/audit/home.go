@@ -44,7 +44,8 @@ func (s *Home) checkHeights() error {
 	if state <= last && last <= state+1 && executed <= last && first <= executed+1 {
 		return nil
 	}
-	return differs(min(last, state, executed)+1, Record, "the node has blocks %d to %d, CometBFT's state is at block %d, and the ledger is at block %d, so data is missing: "+
+	return differs(min(last, state, executed)+1, Record, "the node has blocks %d to %d, "+
+		"CometBFT's state is at block %d, and the ledger is at block %d, so data is missing: "+
 		"restore a backup, or join the network again", first, last, state, executed)
 }
 

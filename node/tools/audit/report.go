@@ -91,7 +91,15 @@ type Amounts struct {
 // newReport starts a report. When auditing from the genesis, it counts the genesis events. A successor has
 // none; see Opening.
 func newReport(o *Options) *Report {
-	r := &Report{Source: o.Name, Network: o.Genesis.Doc.ChainID, Genesis: o.Genesis.Hash, First: 1, Assets: []Asset{}, Periods: []*Period{}, Recoveries: []RecoveryStep{}}
+	r := &Report{
+		Source:     o.Name,
+		Network:    o.Genesis.Doc.ChainID,
+		Genesis:    o.Genesis.Hash,
+		First:      1,
+		Assets:     []Asset{},
+		Periods:    []*Period{},
+		Recoveries: []RecoveryStep{},
+	}
 	if o.Start != nil {
 		r.Last = ledger.Height(o.Start.State.LastBlockHeight)
 		r.First = r.Last + 1

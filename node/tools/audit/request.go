@@ -59,7 +59,9 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 		return nil, err
 	}
 	if o.Genesis != nil && o.Genesis.Hash != g.Hash {
-		return nil, fmt.Errorf("the node in %s belongs to network %q (genesis hash %x), but the given genesis document belongs to %q (hash %x)", home, g.Doc.ChainID, g.Hash, o.Genesis.Doc.ChainID, o.Genesis.Hash)
+		return nil, fmt.Errorf("the node in %s belongs to network %q (genesis hash %x), "+
+			"but the given genesis document belongs to %q (hash %x)",
+			home, g.Doc.ChainID, g.Hash, o.Genesis.Doc.ChainID, o.Genesis.Hash)
 	}
 	own, err := snapshot.List(home.SnapshotsDir())
 	if err != nil {

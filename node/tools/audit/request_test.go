@@ -16,8 +16,10 @@ func TestAuditRange(t *testing.T) {
 		from, to ledger.Height
 		says     string
 	}{
-		{0, 0, "block 500 cannot be audited without the state before it, and there is no suitable snapshot: pass --snapshot with a snapshot of a height from 499 to 899,"},
-		{600, 0, "block 600 cannot be audited without the state before it, and there is no suitable snapshot: pass --snapshot with a snapshot of a height from 499 to 599,"},
+		{0, 0, "block 500 cannot be audited without the state before it, and there is no suitable snapshot: " +
+			"pass --snapshot with a snapshot of a height from 499 to 899,"},
+		{600, 0, "block 600 cannot be audited without the state before it, and there is no suitable snapshot: " +
+			"pass --snapshot with a snapshot of a height from 499 to 599,"},
 		{1, 0, "it has blocks 500 to 900, but blocks 1 to 900"},
 		{300, 700, "it has blocks 500 to 900, but blocks 300 to 700"},
 		{600, 901, "it has blocks 500 to 900, but blocks 600 to 901"},

@@ -25,14 +25,17 @@ func pendingRecoveries(e *evidence) (out []Finding) {
 	for _, r := range pending {
 		f := Finding{
 			Severity: Warning,
-			Problem:  fmt.Sprintf("a recovery of the admin account of %s (%s) is pending%s, and replaces its keys at %s", r.Name, r.Admin, when, r.EffectTime()),
-			Cost:     "the new keys will control that member's funds, assets, customers and votes",
-			Remedy:   "confirm over a separate channel that the member requested the recovery. If it did not, it must " + monitor.CancelRecoveryAdvice,
+			Problem: fmt.Sprintf("a recovery of the admin account of %s (%s) is pending%s, and replaces its keys at %s",
+				r.Name, r.Admin, when, r.EffectTime()),
+			Cost: "the new keys will control that member's funds, assets, customers and votes",
+			Remedy: "confirm over a separate channel that the member requested the recovery. " +
+				"If it did not, it must " + monitor.CancelRecoveryAdvice,
 		}
 		if r.Own(e.home) {
 			f.Severity = Failure
 			f.Cost = "this is your member: the new keys will control its funds, assets, customers and votes, and the current keys will stop working"
-			f.Remedy = "check the new keys with `tally member show`. Unless your organisation requested the recovery and has those keys, " + monitor.CancelRecoveryAdvice
+			f.Remedy = "check the new keys with `tally member show`. Unless your organisation requested the recovery " +
+				"and has those keys, " + monitor.CancelRecoveryAdvice
 		}
 		out = append(out, f)
 	}

@@ -27,14 +27,24 @@ func diskSpace(e *evidence) []Finding {
 	if !e.spareKnown {
 		return nil
 	}
-	remedy := "free some disk space or move the home directory to a larger disk (enabling pruning with `storage.keep` frees nothing for one retention period: see docs/PRUNING.md)"
+	remedy := "free some disk space or move the home directory to a larger disk (enabling pruning " +
+		"with `storage.keep` frees nothing for one retention period: see docs/PRUNING.md)"
 	if e.spareBytes == 0 {
-		return []Finding{{Severity: Failure, Problem: "the disk containing " + e.home.DataDir() + " is full, except for the node's reserve",
-			Cost: "the node has stopped, or will stop within seconds, to protect its databases", Remedy: remedy + "; then start the node again. No data has been lost"}}
+		return []Finding{{
+			Severity: Failure,
+			Problem:  "the disk containing " + e.home.DataDir() + " is full, except for the node's reserve",
+			Cost:     "the node has stopped, or will stop within seconds, to protect its databases",
+			Remedy:   remedy + "; then start the node again. No data has been lost",
+		}}
 	}
 	if left, known := e.diskDays(); known && left < minDiskDays {
-		return []Finding{{Severity: Warning, Problem: fmt.Sprintf("at the recent growth rate, the disk containing %s will be full in %s", e.home.DataDir(), formatDays(left)),
-			Cost: "the node will stop before the disk is full", Remedy: remedy}}
+		return []Finding{{
+			Severity: Warning,
+			Problem: fmt.Sprintf("at the recent growth rate, the disk containing %s will be full in %s",
+				e.home.DataDir(), formatDays(left)),
+			Cost:   "the node will stop before the disk is full",
+			Remedy: remedy,
+		}}
 	}
 	return nil
 }

@@ -79,7 +79,11 @@ func (n *network) start(i int, overrides ...func(*config.Config)) {
 	for _, override := range overrides {
 		override(&settings)
 	}
-	started, err := node.New(settings, string(n.Home(i)), node.Options{Logger: devnettest.Log().With("node", i), Version: version, BlockReaders: new(blockreaders.Services)})
+	started, err := node.New(settings, string(n.Home(i)), node.Options{
+		Logger:       devnettest.Log().With("node", i),
+		Version:      version,
+		BlockReaders: new(blockreaders.Services),
+	})
 	if err != nil {
 		n.t.Fatal(err)
 	}

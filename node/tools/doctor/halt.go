@@ -33,10 +33,16 @@ func lastingHalt(e *evidence) []Finding {
 	if s.CatchingUp {
 		cost = "unless only this node is cut off, " + cost
 	}
-	return []Finding{{Severity: Failure, Cost: cost,
-		Problem: fmt.Sprintf("the latest block is from %s, %s ago, and no connected peer reports progress", last.UTC().Format(time.RFC3339), age.Round(time.Minute)),
-		Remedy: "bring the missing validators back, from their keys and a backup if necessary: the chain then resumes automatically. " +
-			"Only if a third or more of the voting power is lost permanently, with its keys, the remaining members can agree to continue the ledger on a successor network: see docs/SUCCESSOR.md"}}
+	return []Finding{{
+		Severity: Failure,
+		Cost:     cost,
+		Problem: fmt.Sprintf("the latest block is from %s, %s ago, and no connected peer reports progress",
+			last.UTC().Format(time.RFC3339), age.Round(time.Minute)),
+		Remedy: "bring the missing validators back, from their keys and a backup if necessary: " +
+			"the chain then resumes automatically. Only if a third or more of the voting power is lost permanently, " +
+			"with its keys, the remaining members can agree to continue the ledger on a successor network: " +
+			"see docs/SUCCESSOR.md",
+	}}
 }
 
 // quorumUnreachable reports whether other members with a third of the voting power have no connected node.

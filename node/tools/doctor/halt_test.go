@@ -31,7 +31,10 @@ func TestLastingHaltPointsToTheRunbook(t *testing.T) {
 		"heartbeats are rare":  {false, func(e *evidence) { e.settings.Consensus.HeartbeatInterval = longHalt }},
 		"restarted, and alone": {true, func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, "no peer is connected yet" }},
 		"restarted a moment ago": {true, func(e *evidence) {
-			e.status.Reason, e.validators = "", &wire.Validators{TotalPower: 3, Items: []wire.Validator{{Power: 1, Member: &crypto.Address{1}, ConsensusAddress: wire.Bytes{1}}}}
+			e.status.Reason, e.validators = "", &wire.Validators{
+				TotalPower: 3,
+				Items:      []wire.Validator{{Power: 1, Member: &crypto.Address{1}, ConsensusAddress: wire.Bytes{1}}},
+			}
 		}},
 		"only the clock is wrong": {false, func(e *evidence) { e.status.Reason = "" }},
 		"a peer is ahead":         {false, func(e *evidence) { e.peers = []wire.Peer{{Height: new(uint64(500))}} }},
@@ -43,7 +46,9 @@ func TestLastingHaltPointsToTheRunbook(t *testing.T) {
 		e.status = &wire.Status{Height: 9, BlockTime: uint64(e.now.Add(-longHalt).Unix()), Reason: "votes are missing from Bank B"}
 		c.cause(e)
 		found := lastingHalt(e)
-		if (len(found) == 1) != c.reported || c.reported && (!strings.HasPrefix(found[0].Remedy, "bring the missing validators back") || !strings.Contains(found[0].Remedy, "docs/SUCCESSOR.md")) {
+		if (len(found) == 1) != c.reported ||
+			c.reported && (!strings.HasPrefix(found[0].Remedy, "bring the missing validators back") ||
+				!strings.Contains(found[0].Remedy, "docs/SUCCESSOR.md")) {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

@@ -75,19 +75,29 @@ func (e *evidence) archiveAhead() bool {
 func configuredArchive(e *evidence) []Finding {
 	a := e.archive
 	if a.err != nil {
-		return []Finding{{Severity: Failure, Problem: fmt.Sprintf("the archive %s (storage.archive) cannot be read: %v", a.dir, a.err),
-			Cost: "blocks are not archived or pruned, and it is unknown whether the archive has later blocks than this node",
-			Remedy: "mount the archive's volume or correct storage.archive, then run `tally archive verify`; if there has never been an archive, run `tally archive create`; " +
-				"do not run `tally resume-votes` until the archive is readable"}}
+		return []Finding{{
+			Severity: Failure,
+			Problem:  fmt.Sprintf("the archive %s (storage.archive) cannot be read: %v", a.dir, a.err),
+			Cost: "blocks are not archived or pruned, and it is unknown whether the archive has later blocks " +
+				"than this node",
+			Remedy: "mount the archive's volume or correct storage.archive, then run `tally archive verify`; " +
+				"if there has never been an archive, run `tally archive create`; " +
+				"do not run `tally resume-votes` until the archive is readable",
+		}}
 	}
 	if !e.archiveAhead() {
 		return nil
 	}
 	height, _ := e.height()
-	return []Finding{{Severity: Failure, Problem: fmt.Sprintf("the archive %s has blocks up to %d, but this node only up to %d", a.dir, a.last, height),
-		Cost: "if validators continue from this node's height, the chain forks and the receipts for the later blocks become invalid",
-		Remedy: fmt.Sprintf("unless the node is fetching these blocks from its peers, stop it and run `tally archive restore --home %s %s`; do not run `tally resume-votes`",
-			e.home, a.dir)}}
+	return []Finding{{
+		Severity: Failure,
+		Problem:  fmt.Sprintf("the archive %s has blocks up to %d, but this node only up to %d", a.dir, a.last, height),
+		Cost: "if validators continue from this node's height, the chain forks and the receipts " +
+			"for the later blocks become invalid",
+		Remedy: fmt.Sprintf("unless the node is fetching these blocks from its peers, "+
+			"stop it and run `tally archive restore --home %s %s`; do not run `tally resume-votes`",
+			e.home, a.dir),
+	}}
 }
 
 // lostData reports whether a stopped node has no blocks although it has stored blocks in the past.

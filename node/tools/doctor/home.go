@@ -47,7 +47,12 @@ func configuration(e *evidence) []Finding {
 		out = append(out, Finding{Severity: Failure, Problem: err.Error(), Cost: "blocks are not archived or pruned", Remedy: remedy})
 	}
 	for _, problem := range logged {
-		out = append(out, Finding{Severity: Warning, Problem: problem, Cost: "clients may be rejected, or secrets may be exposed", Remedy: "follow the advice in the warning, then run `tally config check`"})
+		out = append(out, Finding{
+			Severity: Warning,
+			Problem:  problem,
+			Cost:     "clients may be rejected, or secrets may be exposed",
+			Remedy:   "follow the advice in the warning, then run `tally config check`",
+		})
 	}
 	return out
 }
@@ -73,15 +78,21 @@ func (w *warnings) WithGroup(string) slog.Handler { return w }
 
 // genesisDocument finds a genesis document that is missing, invalid, or from another network.
 func genesisDocument(e *evidence) []Finding {
-	remedy := "get genesis.json from another member, check it with `tally genesis verify`, and install it with `tally genesis install` (founders) or copy it into the home directory"
+	remedy := "get genesis.json from another member, check it with `tally genesis verify`, " +
+		"and install it with `tally genesis install` (founders) or copy it into the home directory"
 	document, err := genesis.Read(e.home.GenesisFile())
 	if err != nil {
 		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: e.startupImpact(), Remedy: remedy}}
 	}
 	if age := e.now.Sub(document.Doc.GenesisTime); e.empty && age > day && !e.lostData() {
-		return []Finding{{Severity: Warning, Problem: "the node has no blocks, but its network's genesis time was " + formatDays(age.Hours()/24) + " ago",
-			Cost:   "if the network is already running, the node must replay every block, which is slow; a validator cannot vote until it has caught up",
-			Remedy: "restore a backup with `tally restore`, or fetch a snapshot from other members with `tally join`; if the network is only starting now, start the node"}}
+		return []Finding{{
+			Severity: Warning,
+			Problem:  "the node has no blocks, but its network's genesis time was " + formatDays(age.Hours()/24) + " ago",
+			Cost: "if the network is already running, the node must replay every block, which is slow; " +
+				"a validator cannot vote until it has caught up",
+			Remedy: "restore a backup with `tally restore`, or fetch a snapshot from other members with `tally join`; " +
+				"if the network is only starting now, start the node",
+		}}
 	}
 	began, err := textfile.Read(e.home.GenesisHashFile(), textfile.MaxBytes)
 	if err != nil { // no blocks yet, or data from an earlier release
@@ -101,8 +112,14 @@ func predecessorState(e *evidence) []Finding {
 		return nil
 	}
 	if err := document.CheckStateFile(); err != nil {
-		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: "the node cannot read its opening balances, which it needs to start from block 1, rebuild its data or serve height 0",
-			Remedy: "copy " + genesis.StateFileName + " into " + string(e.home) + "; every member's copy is identical, and the genesis document has its hash"}}
+		return []Finding{{
+			Severity: Failure,
+			Problem:  err.Error(),
+			Cost: "the node cannot read its opening balances, which it needs to start from block 1, " +
+				"rebuild its data or serve height 0",
+			Remedy: "copy " + genesis.StateFileName + " into " + string(e.home) + "; every member's copy is " +
+				"identical, and the genesis document has its hash",
+		}}
 	}
 	return nil
 }
@@ -110,7 +127,9 @@ func predecessorState(e *evidence) []Finding {
 // The `keys` check finds key files that are missing, damaged, or readable by other users.
 func keys(e *evidence) (out []Finding) {
 	if _, err := nodehome.ReadIdentity(e.home); err != nil {
-		remedy := "restore the keys from your own copy (`tally backup` does not include them), but only if no other machine is running with them: double-signing costs the validator its voting power. If you have no copy, register a new key with `tally member rotate-key`"
+		remedy := "restore the keys from your own copy (`tally backup` does not include them), " +
+			"but only if no other machine is running with them: double-signing costs the validator its voting power. " +
+			"If you have no copy, register a new key with `tally member rotate-key`"
 		if errors.Is(err, nodehome.ErrMoved) {
 			remedy = "set signer.listen, signer.key and signer.id in config.toml for the remote signer that now holds the key"
 		}
@@ -122,8 +141,13 @@ func keys(e *evidence) (out []Finding) {
 			strangers, remedy = othersRead, "chmod 640 "
 		}
 		if readers(string(e.home), e.home.KeysDir(), path)&strangers != 0 {
-			out = append(out, Finding{Severity: Warning, Problem: "other users of this machine can read " + path,
-				Cost: "anyone who has a validator's key can vote in the validator's name, and can make the validator lose its voting power", Remedy: remedy + path})
+			out = append(out, Finding{
+				Severity: Warning,
+				Problem:  "other users of this machine can read " + path,
+				Cost: "anyone who has a validator's key can vote in the validator's name, " +
+					"and can make the validator lose its voting power",
+				Remedy: remedy + path,
+			})
 		}
 	}
 	return out
@@ -170,8 +194,13 @@ func permissions(e *evidence) []Finding {
 		return nil // the node has already opened its files
 	}
 	if err := datadir.CheckPermissions(e.home); err != nil {
-		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: cannotStart,
-			Remedy: "make the node's user the owner of the whole directory (chown -R), grant it write access (chmod -R u+rwX), and always start the node as that user"}}
+		return []Finding{{
+			Severity: Failure,
+			Problem:  err.Error(),
+			Cost:     cannotStart,
+			Remedy: "make the node's user the owner of the whole directory (chown -R), " +
+				"grant it write access (chmod -R u+rwX), and always start the node as that user",
+		}}
 	}
 	return nil
 }
@@ -193,8 +222,14 @@ func ports(e *evidence) (out []Finding) {
 			l.Close()
 		}
 		if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EADDRNOTAVAIL) {
-			out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("%s = %s: %v", server.setting, server.address, err),
-				Cost: cannotStart, Remedy: "stop the process that uses the address, or configure another address. If that process is this same validator running from another directory, do not start this copy: double-signing costs the validator its voting power"})
+			out = append(out, Finding{
+				Severity: Failure,
+				Problem:  fmt.Sprintf("%s = %s: %v", server.setting, server.address, err),
+				Cost:     cannotStart,
+				Remedy: "stop the process that uses the address, or configure another address. " +
+					"If that process is this same validator running from another directory, do not start this copy: " +
+					"double-signing costs the validator its voting power",
+			})
 		}
 	}
 	return out

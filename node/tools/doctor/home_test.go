@@ -118,17 +118,19 @@ func TestProblemsInAStoppedHomeAreFound(t *testing.T) {
 				t.Fatal(err)
 			}
 		}},
-		"a validator that has lost a block": {"votes", []string{"already precommitted block 7", "Continuing without lost blocks"}, func(t *testing.T, home nodehome.Dir) {
-			write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 7, "precommitted": "0x01"}`)
-		}},
+		"a validator that has lost a block": {"votes", []string{"already precommitted block 7", "Continuing without lost blocks"},
+			func(t *testing.T, home nodehome.Dir) {
+				write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 7, "precommitted": "0x01"}`)
+			}},
 		"a restored node that has not started": {"votes", []string{"will pause voting", "restored"}, func(t *testing.T, home nodehome.Dir) {
 			if err := signer.PauseRestored(home.ValidatorPauseFile()); err != nil {
 				t.Fatal(err)
 			}
 		}},
-		"a validator that has lost many blocks": {"votes", []string{"block 4 was committed", "Continuing without lost blocks"}, func(t *testing.T, home nodehome.Dir) {
-			write(t, home.ValidatorPauseFile(), `{"height": 13, "reason": "an old copy", "waiting": 4}`)
-		}},
+		"a validator that has lost many blocks": {"votes", []string{"block 4 was committed", "Continuing without lost blocks"},
+			func(t *testing.T, home nodehome.Dir) {
+				write(t, home.ValidatorPauseFile(), `{"height": 13, "reason": "an old copy", "waiting": 4}`)
+			}},
 		"a validator that has forgotten its votes": {"votes", []string{"has paused voting", "an old copy"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 0}`)
 		}},
@@ -152,7 +154,8 @@ func TestNodeWithoutBlocksOnAnOldNetworkIsReported(t *testing.T) {
 		t.Errorf("a new node: %+v", found)
 	}
 	e.now = e.now.Add(30 * day)
-	if found := genesisDocument(e); len(found) != 1 || !strings.Contains(found[0].Problem, "about 30 days ago") || !strings.Contains(found[0].Remedy, "tally join") {
+	if found := genesisDocument(e); len(found) != 1 || !strings.Contains(found[0].Problem, "about 30 days ago") ||
+		!strings.Contains(found[0].Remedy, "tally join") {
 		t.Errorf("after a month: %+v", found)
 	}
 }

@@ -36,8 +36,13 @@ const (
 // unresponsiveServers finds servers of a running node that do not respond.
 func unresponsiveServers(e *evidence) (out []Finding) {
 	for _, s := range e.serverErrors {
-		f := Finding{Severity: Failure, Problem: fmt.Sprintf("the node is running, but its %s server does not respond: %v", s.server, s.err),
-			Cost: "the server is unavailable, and the checks that need it were skipped", Remedy: "check the node's log: it may still be starting, or a command such as `tally rollback` may be running; otherwise restart the node"}
+		f := Finding{
+			Severity: Failure,
+			Problem:  fmt.Sprintf("the node is running, but its %s server does not respond: %v", s.server, s.err),
+			Cost:     "the server is unavailable, and the checks that need it were skipped",
+			Remedy: "check the node's log: it may still be starting, " +
+				"or a command such as `tally rollback` may be running; otherwise restart the node",
+		}
 		if refused, ok := errors.AsType[*client.Error](s.err); ok && (strings.HasPrefix(refused.Name, "key") || refused.Name == "scopeMissing") {
 			f = Finding{Severity: Unknown, Problem: "the node requires an API key: " + refused.Message, Cost: skippedChecks,
 				Remedy: "pass --api-key-file with a key that has the scopes read and admin"}
@@ -48,7 +53,8 @@ func unresponsiveServers(e *evidence) (out []Finding) {
 			f = Finding{Severity: Unknown, Problem: fmt.Sprintf("cannot query the node's JSON-RPC server over TLS: %v", s.err), Cost: skippedChecks,
 				Remedy: "pass --rpc https://… with the host name in the certificate, and --rpc-ca with the CA certificate to trust"}
 		} else if e.settings.Signer.Listen != "" {
-			f.Remedy = "start the validator's remote signer if it is offline, because a starting node waits for the signer to connect to signer.listen; otherwise check the node's log"
+			f.Remedy = "start the validator's remote signer if it is offline, because a starting node waits " +
+				"for the signer to connect to signer.listen; otherwise check the node's log"
 		}
 		out = append(out, f)
 	}
@@ -150,8 +156,13 @@ func pausedVoting(e *evidence) []Finding {
 	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
 		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up
 	}
-	return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
-		Remedy: "make sure that no other machine runs with this validator's key, then wait: voting resumes after four more blocks; if the chain is halted, " + e.resumeAdvice()}}
+	return []Finding{{
+		Severity: Warning,
+		Problem:  problem + reason,
+		Cost:     notVoting,
+		Remedy: "make sure that no other machine runs with this validator's key, then wait: " +
+			"voting resumes after four more blocks; if the chain is halted, " + e.resumeAdvice(),
+	}}
 }
 
 // unregisteredKey finds a node whose consensus key is not the one that its member registered.
@@ -160,18 +171,25 @@ func unregisteredKey(e *evidence) (out []Finding) {
 	if err != nil || e.status == nil || e.rotatedKeyProblem() != "" {
 		return nil
 	}
-	remedy := "start the node on the machine that has the key registered with `tally member rotate-key`; if there is no such machine, stop this node, install that key as " +
+	remedy := "start the node on the machine that has the key registered with `tally member rotate-key`; " +
+		"if there is no such machine, stop this node, install that key as " +
 		e.home.ValidatorKeyFile() + ", and start the node. Never run two machines with the same key: double-signing costs the validator its voting power"
 	if e.settings.Signer.Listen != "" {
-		remedy = "stop the node and its signer, set signer.key and signer.id for the signer that holds the key registered with `tally member rotate-key`, and start both"
+		remedy = "stop the node and its signer, set signer.key and signer.id for the signer " +
+			"that holds the key registered with `tally member rotate-key`, and start both"
 	}
 	for _, m := range e.members {
 		if m.Member != owner.Admin || slices.Equal(m.ConsensusAddress, e.status.ValidatorAddress) {
 			continue
 		}
 		if v := e.validator(&m); v != nil && v.Signed == 0 { // otherwise another of the member's nodes is voting
-			out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("this node's consensus key has the address 0x%x, but the validator of %s uses 0x%x", []byte(e.status.ValidatorAddress), m.Name, []byte(m.ConsensusAddress)),
-				Cost: notVoting, Remedy: remedy})
+			out = append(out, Finding{
+				Severity: Failure,
+				Problem: fmt.Sprintf("this node's consensus key has the address 0x%x, but the validator of %s uses 0x%x",
+					[]byte(e.status.ValidatorAddress), m.Name, []byte(m.ConsensusAddress)),
+				Cost:   notVoting,
+				Remedy: remedy,
+			})
 		}
 	}
 	return out
@@ -303,10 +321,15 @@ func missingPeers(e *evidence) (out []Finding) {
 func faultyMembers(e *evidence) (out []Finding) {
 	faults := byLastLabel(e.metrics, screen.Metric+"{member")
 	for _, member := range slices.Sorted(maps.Keys(faults)) {
-		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("this node has rejected faulty messages from %s (%.0f since it started)", member, faults[member]),
+		out = append(out, Finding{
+			Severity: Warning,
+			Problem: fmt.Sprintf("this node has rejected faulty messages from %s (%.0f since it started)",
+				member, faults[member]),
 			Cost: "that member's node may be compromised, and could harm nodes of release 0.4.0 or earlier",
-			Remedy: "find the reason in this node's log, under \"rejected a faulty message\", and contact the member; a node of release 0.3.0 or earlier can also relay another member's altered evidence. " +
-				"The members can vote to suspend a faulty member"})
+			Remedy: "find the reason in this node's log, under \"rejected a faulty message\", and contact the member; " +
+				"a node of release 0.3.0 or earlier can also relay another member's altered evidence. " +
+				"The members can vote to suspend a faulty member",
+		})
 	}
 	return out
 }
@@ -374,8 +397,14 @@ func versions(e *evidence) (out []Finding) {
 			Cost: "the installed release is not the one that is running", Remedy: "restart the node with the release that you want"})
 	}
 	if u := e.upgrade; u != nil && len(e.status.Protocols) > 0 && !slices.Contains(e.status.Protocols, u.Version) && e.status.Halted == "" {
-		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("protocol version %d (%s) is scheduled for block %d, but the node's release does not support it", u.Version, u.Name, u.Height),
-			Cost: "the node will halt before that block", Remedy: "before that block, install a release that supports the protocol version and restart the node"})
+		out = append(out, Finding{
+			Severity: Warning,
+			Problem: fmt.Sprintf("protocol version %d (%s) is scheduled for block %d, "+
+				"but the node's release does not support it",
+				u.Version, u.Name, u.Height),
+			Cost:   "the node will halt before that block",
+			Remedy: "before that block, install a release that supports the protocol version and restart the node",
+		})
 	}
 	return out
 }
@@ -390,9 +419,16 @@ func upgradeSupport(e *evidence) []Finding {
 	if s.Unsupported == 0 {
 		severity = Unknown
 	}
-	return []Finding{{Severity: severity, Problem: fmt.Sprintf("not every validator is known to be ready for the upgrade at block %d; %s", u.Height, s.Summary()),
-		Cost:   "outdated validators halt before that block, and so does the chain if they have a third of the voting power",
-		Remedy: fmt.Sprintf("ask the operators of validators with an outdated or unknown release to install release %q, or cancel the upgrade before that block", u.Name)}}
+	return []Finding{{
+		Severity: severity,
+		Problem: fmt.Sprintf("not every validator is known to be ready for the upgrade at block %d; %s",
+			u.Height, s.Summary()),
+		Cost: "outdated validators halt before that block, " +
+			"and so does the chain if they have a third of the voting power",
+		Remedy: fmt.Sprintf("ask the operators of validators with an outdated or unknown release "+
+			"to install release %q, or cancel the upgrade before that block",
+			u.Name),
+	}}
 }
 
 // readiness reports the problems listed by /readyz that no other check has reported.
@@ -407,7 +443,12 @@ func readiness(e *evidence) (out []Finding) {
 		if e.status != nil && strings.HasPrefix(reason, monitor.CommitStuck) && strings.HasPrefix(e.status.Reason, monitor.CommitStuck) {
 			continue // the same reason with a different duration
 		}
-		out = append(out, Finding{Severity: Failure, Problem: "the node is not ready: " + reason, Cost: "clients should not use this node", Remedy: "if the problem persists, check the node's log"})
+		out = append(out, Finding{
+			Severity: Failure,
+			Problem:  "the node is not ready: " + reason,
+			Cost:     "clients should not use this node",
+			Remedy:   "if the problem persists, check the node's log",
+		})
 	}
 	return out
 }

@@ -70,11 +70,16 @@ func TestFindingsForARunningNode(t *testing.T) {
 			e.protocol = ledger.ProtocolAllowances
 			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
 		}},
-		"another member is being recovered": {"recovery", "Bank B (" + crypto.Address{19: 2}.String() + ") is pending, and replaces its keys at 1970-01-01T00:01:00Z; confirm", func(e *evidence) {
-			e.members[1].Recovery = &wire.Recovery{Effect: 60}
+		"another member is being recovered": {"recovery",
+			"Bank B (" + crypto.Address{19: 2}.String() + ") is pending, " +
+				"and replaces its keys at 1970-01-01T00:01:00Z; confirm", func(e *evidence) {
+				e.members[1].Recovery = &wire.Recovery{Effect: 60}
+			}},
+		"its member is being recovered": {"recovery", "Unless your organisation requested the recovery",
+			func(e *evidence) { e.members[0].Recovery = &wire.Recovery{Effect: 60} }},
+		"it is behind": {"chain", "others have block 9", func(e *evidence) {
+			e.status.CatchingUp, e.status.Reason = true, "others have block 9"
 		}},
-		"its member is being recovered": {"recovery", "Unless your organisation requested the recovery", func(e *evidence) { e.members[0].Recovery = &wire.Recovery{Effect: 60} }},
-		"it is behind":                  {"chain", "others have block 9", func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, "others have block 9" }},
 		"its remote signer is disconnected": {"chain", "start the validator's signer", func(e *evidence) {
 			e.status.Reason, e.status.BlockTime = "its remote signer is disconnected", uint64(e.now.Unix())
 		}},
@@ -98,9 +103,15 @@ func TestFindingsForARunningNode(t *testing.T) {
 			e.upgrade = &wire.Upgrade{Version: 7, Height: 900, Name: "v2.0.0"}
 		}},
 		"another release is installed": {"versions", "runs release v0.9.0", func(e *evidence) { e.status.Version = "v0.9.0" }},
-		"its clock is wrong":           {"clocks", "this machine's clock is 50s behind", func(e *evidence) { e.clockOffsets = map[string]time.Duration{self: -50 * time.Second} }},
-		"another's clock is wrong":     {"clocks", other + " of Bank B is 1m0s ahead", func(e *evidence) { e.clockOffsets = map[string]time.Duration{other: time.Minute} }},
-		"a peer that votes is away":    {"members", "since 1970-01-01T00:01:00Z", func(e *evidence) { e.peers, e.disconnectedAt = nil, map[string]time.Time{other: time.Unix(60, 0)} }},
+		"its clock is wrong": {"clocks", "this machine's clock is 50s behind", func(e *evidence) {
+			e.clockOffsets = map[string]time.Duration{self: -50 * time.Second}
+		}},
+		"another's clock is wrong": {"clocks", other + " of Bank B is 1m0s ahead", func(e *evidence) {
+			e.clockOffsets = map[string]time.Duration{other: time.Minute}
+		}},
+		"a peer that votes is away": {"members", "since 1970-01-01T00:01:00Z", func(e *evidence) {
+			e.peers, e.disconnectedAt = nil, map[string]time.Time{other: time.Unix(60, 0)}
+		}},
 		"another's signer is away": {"members", "of Bank B is not signing blocks: it last signed at height 2; ask its operator", func(e *evidence) {
 			e.validators.Height = 2 + longWindow
 			*e.validators.Items[1].LastSigned = 2
@@ -135,10 +146,12 @@ func TestFindingsForARunningNode(t *testing.T) {
 			e.validators.Items[1].LastSigned = nil
 			e.voters = map[string]bool{"\x01": true}
 		}},
-		"another's node is away": {"members", "is not signing blocks: it last signed at height 2. None of its member's nodes is connected (last connected at 1970-01-01T00:01:00Z", func(e *evidence) {
-			*e.validators.Items[1].LastSigned = 2
-			e.peers, e.disconnectedAt = nil, map[string]time.Time{other: time.Unix(60, 0)}
-		}},
+		"another's node is away": {"members",
+			"is not signing blocks: it last signed at height 2. " +
+				"None of its member's nodes is connected (last connected at 1970-01-01T00:01:00Z", func(e *evidence) {
+				*e.validators.Items[1].LastSigned = 2
+				e.peers, e.disconnectedAt = nil, map[string]time.Time{other: time.Unix(60, 0)}
+			}},
 		"it is behind, and knows of old votes only": {"chain", "others have block 9", func(e *evidence) {
 			*e.validators.Items[1].LastSigned = 2
 			e.status.CatchingUp, e.status.Reason = true, "others have block 9"
@@ -153,7 +166,9 @@ func TestFindingsForARunningNode(t *testing.T) {
 			e.validators.Items[0].Signed, e.validators.Items[0].LastSigned = 0, nil
 		}},
 		"another of its member's nodes votes": {"", "", func(e *evidence) { e.members[0].ConsensusAddress = wire.Bytes{9} }},
-		"it stands among its own peers":       {"", "", func(e *evidence) { e.settings.P2P.Peers = append(e.settings.P2P.Peers, self+"@bank-a.example:26656") }},
+		"it stands among its own peers": {"", "", func(e *evidence) {
+			e.settings.P2P.Peers = append(e.settings.P2P.Peers, self+"@bank-a.example:26656")
+		}},
 		"a peer that nobody lists": {"members", "Only if the hashes match, remove", func(e *evidence) {
 			e.settings.P2P.Peers = append(e.settings.P2P.Peers, strings.Repeat("c", 40)+"@bank-c.example:26656")
 		}},
@@ -175,11 +190,25 @@ func TestFindingsForARunningNode(t *testing.T) {
 			}
 			signed, others := uint64(8), uint64(8)
 			e := &evidence{home: home, now: time.Now(), version: "v1.0.0", running: true, settings: config.Default(), responses: responses{
-				ready:  &monitor.Health{OK: true},
-				status: &wire.Status{BlockTime: uint64(time.Now().Add(-time.Minute).Unix()), Height: 9, NodeID: self, Version: "v1.0.0", ValidatorAddress: wire.Bytes{1}, Protocols: []uint64{1}},
+				ready: &monitor.Health{OK: true},
+				status: &wire.Status{
+					BlockTime:        uint64(time.Now().Add(-time.Minute).Unix()),
+					Height:           9,
+					NodeID:           self,
+					Version:          "v1.0.0",
+					ValidatorAddress: wire.Bytes{1},
+					Protocols:        []uint64{1},
+				},
 				members: []wire.Member{
 					{Member: admin, Name: "Bank A", Status: "active", Power: 10, ConsensusAddress: wire.Bytes{1}},
-					{Member: crypto.Address{19: 2}, Name: "Bank B", Status: "active", Power: 10, ConsensusAddress: wire.Bytes{2}, NodeIDs: ledger.NodeIDs{otherID}},
+					{
+						Member:           crypto.Address{19: 2},
+						Name:             "Bank B",
+						Status:           "active",
+						Power:            10,
+						ConsensusAddress: wire.Bytes{2},
+						NodeIDs:          ledger.NodeIDs{otherID},
+					},
 				},
 				peers: []wire.Peer{{NodeID: other}},
 				validators: &wire.Validators{Height: 9, Window: 9, TotalPower: 20, Items: []wire.Validator{
@@ -258,7 +287,8 @@ func TestClockMetrics(t *testing.T) {
 	}))
 	defer server.Close()
 	e := &evidence{}
-	if err := e.queryMetrics(t.Context(), server.URL); err != nil || !e.ready.OK || len(e.clockOffsets) != 1 || e.clockOffsets["abc"] != -50500*time.Millisecond {
+	if err := e.queryMetrics(t.Context(), server.URL); err != nil || !e.ready.OK || len(e.clockOffsets) != 1 ||
+		e.clockOffsets["abc"] != -50500*time.Millisecond {
 		t.Errorf("%v, %+v, %v", e.ready, e.clockOffsets, err)
 	}
 }

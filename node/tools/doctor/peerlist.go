@@ -26,7 +26,9 @@ func noListedPeer(e *evidence) []Finding {
 	}
 	others = slices.DeleteFunc(others, func(id ledger.NodeID) bool { return id.String() == string(key.ID()) })
 	configured := comet.PeerIDs(e.settings.P2P.Peers)
-	if len(others) == 0 || slices.ContainsFunc(others, func(id ledger.NodeID) bool { return slices.Contains(configured, id.String()) }) || !foundedAlone(e.home) {
+	if len(others) == 0 ||
+		slices.ContainsFunc(others, func(id ledger.NodeID) bool { return slices.Contains(configured, id.String()) }) ||
+		!foundedAlone(e.home) {
 		return nil
 	}
 	return []Finding{{Severity: Warning, Problem: "the network has other nodes, but p2p.peers lists none of them",

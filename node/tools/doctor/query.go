@@ -209,7 +209,8 @@ func (e *evidence) queryLastSigned(ctx context.Context, c *client.Client) {
 			e.voters = votersAt(ctx, c, validators.Height-min(validators.Height, longWindow))
 		}
 		if v.LastSigned == nil {
-			v.LastSigned = lastSigned(validators.Height, validators.Window, func(height uint64) (bool, error) { return signedBy(ctx, c, height, v.ConsensusAddress) })
+			v.LastSigned = lastSigned(validators.Height, validators.Window,
+				func(height uint64) (bool, error) { return signedBy(ctx, c, height, v.ConsensusAddress) })
 		}
 		if v.LastSigned == nil {
 			continue

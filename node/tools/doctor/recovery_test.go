@@ -101,7 +101,12 @@ func TestArchiveAndConflicts(t *testing.T) {
 	}
 	move(aside, dir)
 
-	if err := fork.SaveConflict(home.ConflictsDir(), fork.Conflict{Peer: "0123456789012345678901234567890123456789", Height: 2, LocalHash: []byte{1}, PeerHash: []byte{2}}); err != nil {
+	if err := fork.SaveConflict(home.ConflictsDir(), fork.Conflict{
+		Peer:      "0123456789012345678901234567890123456789",
+		Height:    2,
+		LocalHash: []byte{1},
+		PeerHash:  []byte{2},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	expect("a conflict is stored", "history", "0123456789012345678901234567890123456789")

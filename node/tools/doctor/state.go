@@ -64,16 +64,26 @@ func (s *StateSize) text() string {
 // stateGrowth finds a state that is large for the node's memory, and members that are near their daily limit.
 func stateGrowth(e *evidence) (out []Finding) {
 	if s := e.stateSize(); s != nil && s.MemoryLimitBytes > 0 && float64(s.Bytes) > memoryShare*float64(s.MemoryLimitBytes) {
-		out = append(out, Finding{Severity: Warning, Problem: s.text(), Cost: "a node that runs out of memory is killed, and neither a restart nor pruning shrinks the state",
-			Remedy: "add memory, or raise the limit of the node's container or systemd unit; to stop unexpected growth, see docs/TROUBLESHOOTING.md#state-size"})
+		out = append(out, Finding{
+			Severity: Warning,
+			Problem:  s.text(),
+			Cost:     "a node that runs out of memory is killed, and neither a restart nor pruning shrinks the state",
+			Remedy: "add memory, or raise the limit of the node's container or systemd unit; " +
+				"to stop unexpected growth, see docs/TROUBLESHOOTING.md#state-size",
+		})
 	}
 	limit, used := sample(e.metrics, statesize.BudgetMetric), byLastLabel(e.metrics, statesize.BudgetUsedMetric+"{admin")
 	for _, labels := range slices.Sorted(maps.Keys(used)) {
 		if used[labels] > budgetShare*limit {
-			out = append(out, Finding{Severity: Warning,
-				Problem: fmt.Sprintf("%s used %s of today's limit of %s new records", memberInLabels(labels), humanize.Commaf(used[labels]), humanize.Commaf(limit)),
-				Cost:    "at the limit, those accounts cannot create accounts, balances or holds until 00:00 UTC",
-				Remedy:  "if the growth is expected, propose a higher limit with `tally proposal create --set-parameter maxNewRecords=N`; otherwise see docs/TROUBLESHOOTING.md#state-size"})
+			out = append(out, Finding{
+				Severity: Warning,
+				Problem: fmt.Sprintf("%s used %s of today's limit of %s new records",
+					memberInLabels(labels), humanize.Commaf(used[labels]), humanize.Commaf(limit)),
+				Cost: "at the limit, those accounts cannot create accounts, balances or holds until 00:00 UTC",
+				Remedy: "if the growth is expected, " +
+					"propose a higher limit with `tally proposal create --set-parameter maxNewRecords=N`; " +
+					"otherwise see docs/TROUBLESHOOTING.md#state-size",
+			})
 		}
 	}
 	return out

@@ -51,7 +51,10 @@ func TestGrowingMemberIsNamed(t *testing.T) {
 				t.Fatal(err)
 			}
 			backend := n.nodes[0].Backend()
-			tx, _ := ledger.Sign(backend.Network(), ledger.Body{Sender: admin.Address(), Op: &ledger.AdmitAccount{Account: crypto.Address{7, 7}}}, ledger.SchemeBodyHash, admin)
+			tx, _ := ledger.Sign(backend.Network(), ledger.Body{
+				Sender: admin.Address(),
+				Op:     &ledger.AdmitAccount{Account: crypto.Address{7, 7}},
+			}, ledger.SchemeBodyHash, admin)
 			if verdict, err := backend.Submit(t.Context(), tx.Raw); err != nil || verdict.Code != ledger.Applied {
 				t.Fatalf("admit an account: %v, %v", verdict.Code, err)
 			}

@@ -62,7 +62,13 @@ func exposedPowers(e *evidence) []Finding {
 	if warning == "" || protocol >= ledger.ProtocolAllowances {
 		return nil
 	}
-	return []Finding{{Severity: Warning, Problem: warning, Cost: "a delayed block time postpones the expiry of holds and transactions, and an invalid one halts the chain",
-		Remedy: fmt.Sprintf("if the network has members, upgrade it to protocol %d, which makes all voting powers even (docs/UPGRADES.md#protocol-upgrades). "+
-			"Until then, give every validator an even voting power with a proposal (`tally proposal create`)", ledger.ProtocolAllowances)}}
+	return []Finding{{
+		Severity: Warning,
+		Problem:  warning,
+		Cost:     "a delayed block time postpones the expiry of holds and transactions, and an invalid one halts the chain",
+		Remedy: fmt.Sprintf("if the network has members, upgrade it to protocol %d, "+
+			"which makes all voting powers even (docs/UPGRADES.md#protocol-upgrades). "+
+			"Until then, give every validator an even voting power with a proposal (`tally proposal create`)",
+			ledger.ProtocolAllowances),
+	}}
 }

@@ -120,7 +120,10 @@ func verifyFiles(ctx context.Context, home nodehome.Dir, progress backup.Progres
 // verifyChain checks every block in home, whose ledger is at the height `executed`. It then takes the newest
 // signed state root at or below that height, and proves that root from the genesis. A root is signed once two
 // more blocks exist: the first contains the root, and the second contains the signatures.
-func verifyChain(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, g *genesis.Document, m *backup.Manifest, executed ledger.Height, progress backup.Progress) (state sm.State, err error) {
+func verifyChain(
+	ctx context.Context, home nodehome.Dir, chain chaindb.Chain, g *genesis.Document, m *backup.Manifest,
+	executed ledger.Height, progress backup.Progress,
+) (state sm.State, err error) {
 	if last, err := lastStored(chain); err != nil || *last != (Block{m.Height, m.Hash}) {
 		return state, fmt.Errorf("the last stored block is not block %d with hash %s", m.Height, m.Hash)
 	}

@@ -72,4 +72,5 @@ func databaseDirs(home nodehome.Dir) (dirs []string) {
 	return dirs
 }
 
-var errNoBlocks = errors.New("this node has no blocks, so there is nothing to back up: if it has lost its data, recover it with `tally restore` or `tally join`")
+var errNoBlocks = errors.New("this node has no blocks, so there is nothing to back up: if it has lost its data, " +
+	"recover it with `tally restore` or `tally join`")

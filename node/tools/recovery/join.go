@@ -114,7 +114,9 @@ func Join(ctx context.Context, c config.Config, home string, newest bool, log *s
 // The `disconnected` method reports that Join is waiting for a peer, and returns an error after peerTimeout.
 func (r JoinReporter) disconnected(silence time.Duration) error {
 	if silence >= peerTimeout {
-		return fmt.Errorf("no peer is connected, and no snapshot data has arrived for %s: check p2p.peers, make sure that a member lists this node's ID, and then run the command again to resume", peerTimeout)
+		return fmt.Errorf("no peer is connected, and no snapshot data has arrived for %s: "+
+			"check p2p.peers, make sure that a member lists this node's ID, and then run the command again to resume",
+			peerTimeout)
 	}
 	if silence >= peerSilence {
 		r.Progress(fmt.Sprintf("Waiting for a peer to accept the connection (for up to %s).", peerTimeout))

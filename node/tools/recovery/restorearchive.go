@@ -24,7 +24,10 @@ import (
 // have blocks. Each block is verified, saved and executed as if a peer had sent it. Archives of a different
 // history are rejected. RestoreArchives resumes after an interruption, calls `progress` for each height, and
 // returns the node's last block. The node indexes the blocks at its next start, and a validator pauses voting.
-func RestoreArchives(ctx context.Context, c config.Config, home string, archives []*archive.Archive, o Options, progress func(now, last ledger.Height)) (*Block, error) {
+func RestoreArchives(
+	ctx context.Context, c config.Config, home string, archives []*archive.Archive, o Options,
+	progress func(now, last ledger.Height),
+) (*Block, error) {
 	g, err := genesis.Read(nodehome.Dir(home).GenesisFile())
 	if err != nil {
 		return nil, err

@@ -83,9 +83,12 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 	}
 	switch last := uint64(old.highest().Height); {
 	case old.genesis.Hash != p.GenesisHash:
-		return nil, fmt.Errorf("the given data belongs to network %q (genesis hash %x), but the predecessor is %q (%x)", old.genesis.Doc.ChainID, old.genesis.Hash, p.NetworkID, p.GenesisHash[:])
+		return nil, fmt.Errorf("the given data belongs to network %q (genesis hash %x), but the predecessor is %q (%x)",
+			old.genesis.Doc.ChainID, old.genesis.Hash, p.NetworkID, p.GenesisHash[:])
 	case last < p.Height:
-		return nil, fmt.Errorf("the given data ends at block %d, but the successor continues from block %d: use a copy that has that block; an archive has it only after `tally archive create --final`", last, p.Height)
+		return nil, fmt.Errorf("the given data ends at block %d, but the successor continues from block %d: "+
+			"use a copy that has that block; an archive has it only after `tally archive create --final`",
+			last, p.Height)
 	case uint64(o.LastBlock) > p.Height:
 		return nil, fmt.Errorf("%w: it continues from block %d, but --last-block is %d", ErrDiffers, p.Height, o.LastBlock)
 	case last > p.Height:
@@ -130,7 +133,8 @@ func inWorkDir(dir string, use func(dir string) error) error {
 	}
 	defer lock.Close()
 	clean := func() error {
-		return errors.Join(os.RemoveAll(filepath.Join(dir, stagedName)), os.RemoveAll(filepath.Join(dir, auditName)), os.RemoveAll(filepath.Join(dir, snapshotsName)))
+		return errors.Join(os.RemoveAll(filepath.Join(dir, stagedName)), os.RemoveAll(filepath.Join(dir, auditName)),
+			os.RemoveAll(filepath.Join(dir, snapshotsName)))
 	}
 	err := clean()
 	if err == nil {
@@ -159,11 +163,16 @@ func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succe
 		}
 		committed := lastCommitted(p.sources, later)
 		if committed > p.highest().Height && !o.AbandonBlocks {
-			return fmt.Errorf("the sources end at block %d, but their votes show that block %d was committed: add a copy that has it, or run the survivors' old nodes together "+
-				"until they have it and repeat all of step 1 of docs/SUCCESSOR.md; if it is lost everywhere, --abandon-blocks voids the payments after block %[1]d", last.LastBlockHeight, committed)
+			return fmt.Errorf("the sources end at block %d, but their votes show that block %d was committed: "+
+				"add a copy that has it, or run the survivors' old nodes together "+
+				"until they have it and repeat all of step 1 of docs/SUCCESSOR.md; if it is lost everywhere, "+
+				"--abandon-blocks voids the payments after block %[1]d", last.LastBlockHeight, committed)
 		}
 		block := genesis.LastBlock{
-			Height: ledger.Height(last.LastBlockHeight), Hash: crypto.Hash(last.LastBlockID.Hash), Time: ledger.UnixTime(last.LastBlockTime.Unix()), Root: crypto.Hash(last.AppHash),
+			Height: ledger.Height(last.LastBlockHeight),
+			Hash:   crypto.Hash(last.LastBlockID.Hash),
+			Time:   ledger.UnixTime(last.LastBlockTime.Unix()),
+			Root:   crypto.Hash(last.AppHash),
 		}
 		g, err := writeGenesis(dir, terms, p.genesis, block, state)
 		if err != nil {

@@ -184,7 +184,14 @@ func (t *precommitTally) add(message *cmtproto.Vote) {
 		return
 	}
 	if b == nil {
-		b = &LaterBlock{Height: ledger.Height(key.height), Round: key.round, Hash: key.hash, TotalPower: set.TotalVotingPower(), parts: vote.BlockID.PartSetHeader, addedBy: address}
+		b = &LaterBlock{
+			Height:     ledger.Height(key.height),
+			Round:      key.round,
+			Hash:       key.hash,
+			TotalPower: set.TotalVotingPower(),
+			parts:      vote.BlockID.PartSetHeader,
+			addedBy:    address,
+		}
 		t.blocks[key] = b
 		t.unconfirmed[address]++
 	}

@@ -124,7 +124,13 @@ func (r *Report) addMembers(g *genesis.Document, old ledger.Reader) error {
 			return err
 		}
 		if !slices.ContainsFunc(r.MemberChanges, func(c MemberChange) bool { return c.Admin == admin }) {
-			r.Gone = append(r.Gone, &GoneMember{Name: m.Name, Admin: admin, RemovedEarlier: m.Status == ledger.MemberRemoved, Assets: []string{}, Balances: []string{}})
+			r.Gone = append(r.Gone, &GoneMember{
+				Name:           m.Name,
+				Admin:          admin,
+				RemovedEarlier: m.Status == ledger.MemberRemoved,
+				Assets:         []string{},
+				Balances:       []string{},
+			})
 		}
 	}
 	return err
@@ -230,9 +236,12 @@ func (r *Report) markRecovering(admin crypto.Address) {
 func (r *Report) checkAbandoned(consent []crypto.Address) (err error) {
 	for _, m := range r.Gone {
 		if m.Recovering && !slices.Contains(consent, m.Admin) {
-			err = errors.Join(err, fmt.Errorf("%q has no card, and its admin keys were being recovered; a removed member can never be recovered, which would strand its balances (%s) "+
-				"and the issuer's control of its assets (%s): add a card signed by any current key of its admin account, or accept the loss with --abandon-member %s",
-				m.Name, cmp.Or(strings.Join(m.Balances, "; "), "none"), cmp.Or(strings.Join(m.Assets, ", "), "none"), m.Admin))
+			err = errors.Join(err,
+				fmt.Errorf("%q has no card, and its admin keys were being recovered; "+
+					"a removed member can never be recovered, which would strand its balances (%s) "+
+					"and the issuer's control of its assets (%s): add a card signed by any current key of its admin "+
+					"account, or accept the loss with --abandon-member %s",
+					m.Name, cmp.Or(strings.Join(m.Balances, "; "), "none"), cmp.Or(strings.Join(m.Assets, ", "), "none"), m.Admin))
 		}
 	}
 	return err

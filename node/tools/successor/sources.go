@@ -69,7 +69,8 @@ func survey(ctx context.Context, paths []string) (*predecessor, error) {
 			return nil, err
 		}
 		if p.genesis = cmp.Or(p.genesis, g); g.Hash != p.genesis.Hash {
-			return nil, fmt.Errorf("%s belongs to network %q (genesis hash %x), but %s belongs to %q (%x)", path, g.Doc.ChainID, g.Hash, paths[0], p.genesis.Doc.ChainID, p.genesis.Hash)
+			return nil, fmt.Errorf("%s belongs to network %q (genesis hash %x), but %s belongs to %q (%x)",
+				path, g.Doc.ChainID, g.Hash, paths[0], p.genesis.Doc.ChainID, p.genesis.Hash)
 		}
 		p.sources = append(p.sources, s)
 	}
@@ -184,7 +185,9 @@ func (p *predecessor) compare(ctx context.Context) (err error) {
 func (p *predecessor) checkEnd(stated ledger.Height) error {
 	last := p.highest().Height
 	if stated != 0 && stated != last {
-		return fmt.Errorf("--last-block is %d, but the sources end at block %d: check the height, and use a stopped node that has that block, or its `tally archive create --final`", stated, last)
+		return fmt.Errorf("--last-block is %d, but the sources end at block %d: "+
+			"check the height, and use a stopped node that has that block, or its `tally archive create --final`",
+			stated, last)
 	}
 	for _, s := range p.sources {
 		if stated != 0 || s.Height < last || s.Final {
@@ -195,7 +198,8 @@ func (p *predecessor) checkEnd(stated ledger.Height) error {
 			why = "it was archived without --final, from a restored node or by release 0.3.0, which did not record --final"
 		}
 		return fmt.Errorf("%s may lack the last committed blocks and their payments, because %s: use a node that ran until the chain halted, "+
-			"or run this release's `tally archive create --final` on that node; or pass --last-block with the highest height that any member's node, explorer or receipts show", s.Path, why)
+			"or run this release's `tally archive create --final` on that node; "+
+			"or pass --last-block with the highest height that any member's node, explorer or receipts show", s.Path, why)
 	}
 	return nil
 }
@@ -250,11 +254,17 @@ func checkSpace(dir string, space disk.Space, stateBytes uint64) error {
 func (p *predecessor) audit(ctx context.Context, o Options, work string, use func(sm.State, ledger.Reader) error) error {
 	best := p.highest()
 	var failed error
-	request := audit.Request{Genesis: p.genesis, To: best.Height, Dir: filepath.Join(work, auditName), Progress: o.Progress, Finished: func(last sm.State, state ledger.Reader) {
-		if failed = use(last, state); crypto.Hash(last.LastBlockID.Hash) != best.Hash {
-			failed = fmt.Errorf("the record of block %d in %s is damaged", best.Height, best.Path)
-		}
-	}}
+	request := audit.Request{
+		Genesis:  p.genesis,
+		To:       best.Height,
+		Dir:      filepath.Join(work, auditName),
+		Progress: o.Progress,
+		Finished: func(last sm.State, state ledger.Reader) {
+			if failed = use(last, state); crypto.Hash(last.LastBlockID.Hash) != best.Hash {
+				failed = fmt.Errorf("the record of block %d in %s is damaged", best.Height, best.Path)
+			}
+		},
+	}
 	var archives []*archive.Archive
 	first := best.First
 	for _, s := range p.sources {
@@ -275,7 +285,9 @@ func (p *predecessor) audit(ctx context.Context, o Options, work string, use fun
 		_, err = audit.OfHome(ctx, nodehome.Dir(best.Path), request)
 	}
 	if err != nil && ctx.Err() == nil && disk.Advice(err, work) == "" {
-		return fmt.Errorf("the chain in %s could not be verified: %w; if that copy is damaged, use another copy that also has block %d", best.Path, err, best.Height)
+		return fmt.Errorf("the chain in %s could not be verified: %w; if that copy is damaged, "+
+			"use another copy that also has block %d",
+			best.Path, err, best.Height)
 	}
 	return cmp.Or(err, failed)
 }

@@ -44,7 +44,11 @@ func homeWithWAL(t *testing.T, messages ...consensus.Message) *Source {
 	for _, m := range messages {
 		message, err := consensus.MsgToProto(m)
 		must(t, err)
-		record, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: *message.(p2p.Wrapper).Wrap().(*cmtcons.Message)}}})
+		record, err := consensus.WALFromProto(&cmtcons.WALMessage{
+			Sum: &cmtcons.WALMessage_MsgInfo{
+				MsgInfo: &cmtcons.MsgInfo{Msg: *message.(p2p.Wrapper).Wrap().(*cmtcons.Message)},
+			},
+		})
 		must(t, err)
 		must(t, w.Write(record))
 	}
@@ -71,7 +75,8 @@ func TestLaterBlocksAreReported(t *testing.T) {
 	lost := &Source{Path: t.TempDir()}
 	blocks, err := laterBlocks([]*Source{first, lost}, state)
 	must(t, err)
-	if len(blocks) != 1 || blocks[0].Height != 8 || blocks[0].Power != 20 || lastCommitted(nil, blocks) != 7 || blocks[0].Transactions != nil || !first.HasVotes || lost.HasVotes {
+	if len(blocks) != 1 || blocks[0].Height != 8 || blocks[0].Power != 20 || lastCommitted(nil, blocks) != 7 ||
+		blocks[0].Transactions != nil || !first.HasVotes || lost.HasVotes {
 		t.Fatalf("from one WAL: %+v", blocks)
 	}
 	blocks, err = laterBlocks([]*Source{first, homeWithWAL(t, precommit(1), precommit(2), part(1))}, state)
@@ -163,7 +168,8 @@ func TestConflictingHistoriesAreRejected(t *testing.T) {
 }
 
 func TestTooLittleDiskSpace(t *testing.T) {
-	if err := checkSpace("dir", disk.Space{Free: 4 << 20, Reserve: 1 << 20}, 1<<20); err == nil || !strings.Contains(err.Error(), "4.0 MiB free, and the export needs about 5.0 MiB") {
+	if err := checkSpace("dir", disk.Space{Free: 4 << 20, Reserve: 1 << 20}, 1<<20); err == nil ||
+		!strings.Contains(err.Error(), "4.0 MiB free, and the export needs about 5.0 MiB") {
 		t.Errorf("got the error %v", err)
 	}
 	must(t, checkSpace("dir", disk.Space{Free: 5 << 20, Reserve: 1 << 20}, 1<<20))

@@ -47,7 +47,9 @@ type Conflict struct {
 
 // String summarizes the conflict for an operator.
 func (c Conflict) String() string {
-	return fmt.Sprintf("peer %s has block %s at height %d, and this node has block %s; the fork may be at an earlier height", c.Peer, c.PeerHash, c.Height, c.LocalHash)
+	return fmt.Sprintf("peer %s has block %s at height %d, and this node has block %s; "+
+		"the fork may be at an earlier height",
+		c.Peer, c.PeerHash, c.Height, c.LocalHash)
 }
 
 // ReadConflicts returns the evidence stored in dir (nodehome.Dir.ConflictsDir), sorted by

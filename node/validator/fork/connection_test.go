@@ -269,7 +269,8 @@ func TestPeerThatConnectedBeforeTheFork(t *testing.T) {
 			l.expect()
 			conflicts, err := ReadConflicts(l.guard.options.ConflictsDir)
 			must(t, err)
-			if len(conflicts) != 1 || conflicts[0].Peer != peerID || !bytes.Equal(conflicts[0].PeerHash, other.blocks[4].Hash()) || !l.guard.verify(conflicts[0].PeerCommit) {
+			if len(conflicts) != 1 || conflicts[0].Peer != peerID ||
+				!bytes.Equal(conflicts[0].PeerHash, other.blocks[4].Hash()) || !l.guard.verify(conflicts[0].PeerCommit) {
 				t.Errorf("stored %v", conflicts)
 			}
 		})

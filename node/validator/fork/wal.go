@@ -64,7 +64,8 @@ func (g *Guard) CleanWAL(head string) error {
 		if err := block.removeVotes(files); err != nil {
 			return fmt.Errorf("remove a conflicting history from the consensus WAL: %w", err)
 		}
-		g.options.Log.Error("the validators have signed two conflicting histories; the votes for the history that this node does not have were removed from the consensus WAL; "+runbook,
+		g.options.Log.Error("the validators have signed two conflicting histories; "+
+			"the votes for the history that this node does not have were removed from the consensus WAL; "+runbook,
 			"conflict", c.String(), "evidence", g.options.ConflictsDir)
 	}
 	return nil

@@ -29,7 +29,8 @@ func TestOnlyDeviceFailuresAtLoginAreRetried(t *testing.T) {
 		{pkcs11.CKR_VENDOR_DEFINED + 1, false, "the HSM's manual"},
 	} {
 		err := openError(remotesigner.Module{}, loginError(c.code, "/srv/pin"))
-		if errors.Is(err, remotesigner.ErrHSMUnavailable) != c.retry || !strings.Contains(err.Error(), c.says) || c.retry && strings.Contains(err.Error(), "PIN") {
+		if errors.Is(err, remotesigner.ErrHSMUnavailable) != c.retry || !strings.Contains(err.Error(), c.says) ||
+			c.retry && strings.Contains(err.Error(), "PIN") {
 			t.Errorf("got %q, want retry = %t and %q", err, c.retry, c.says)
 		}
 	}

@@ -208,7 +208,9 @@ func (k *key) find(label string) error {
 // object returns the only key of k's type with the given class and label.
 func (k *key) object(class uint, label string) (pkcs11.ObjectHandle, error) {
 	err := k.context.FindObjectsInit(k.session, []*pkcs11.Attribute{
-		pkcs11.NewAttribute(pkcs11.CKA_CLASS, class), pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, k.algorithm.keyType), pkcs11.NewAttribute(pkcs11.CKA_LABEL, label),
+		pkcs11.NewAttribute(pkcs11.CKA_CLASS, class),
+		pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, k.algorithm.keyType),
+		pkcs11.NewAttribute(pkcs11.CKA_LABEL, label),
 	})
 	if err != nil {
 		return 0, err
@@ -257,8 +259,11 @@ func (k *key) generate(label string) error {
 	var problems []error
 	for _, curve := range k.algorithm.curves {
 		public := append(common[:len(common):len(common)],
-			pkcs11.NewAttribute(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), pkcs11.NewAttribute(pkcs11.CKA_VERIFY, true), pkcs11.NewAttribute(pkcs11.CKA_EC_PARAMS, curve))
-		publicHandle, privateHandle, err := k.context.GenerateKeyPair(k.session, []*pkcs11.Mechanism{pkcs11.NewMechanism(k.algorithm.generate, nil)}, public, private)
+			pkcs11.NewAttribute(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY),
+			pkcs11.NewAttribute(pkcs11.CKA_VERIFY, true),
+			pkcs11.NewAttribute(pkcs11.CKA_EC_PARAMS, curve))
+		publicHandle, privateHandle, err := k.context.GenerateKeyPair(k.session,
+			[]*pkcs11.Mechanism{pkcs11.NewMechanism(k.algorithm.generate, nil)}, public, private)
 		if err == nil {
 			k.private = privateHandle
 			return k.read(publicHandle)

@@ -244,7 +244,9 @@ func (c *Client) check(link *connection) error {
 		return fmt.Errorf("%w: %s does not match signer.id, %s; if your signer's ID changes at every start, as Horcrux's does, "+
 			"leave signer.id empty and restrict signer.listen with a firewall", errUnknownSigner, who, c.Signer)
 	}
-	m, err := link.ask(cmtprivval.Message{Sum: &cmtprivval.Message_PubKeyRequest{PubKeyRequest: &cmtprivval.PubKeyRequest{ChainId: c.ChainID}}}, responseTimeout)
+	m, err := link.ask(cmtprivval.Message{
+		Sum: &cmtprivval.Message_PubKeyRequest{PubKeyRequest: &cmtprivval.PubKeyRequest{ChainId: c.ChainID}},
+	}, responseTimeout)
 	if err != nil {
 		return fmt.Errorf("%w: %s did not return its public key: %w", ErrUnreachable, who, err)
 	}
@@ -422,7 +424,11 @@ func (c *Client) SignVote(chainID string, vote *cmtproto.Vote) error {
 // SignProposal implements types.PrivValidator, as SignVote does.
 func (c *Client) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
 	signed := *proposal
-	req := cmtprivval.Message{Sum: &cmtprivval.Message_SignProposalRequest{SignProposalRequest: &cmtprivval.SignProposalRequest{Proposal: proposal, ChainId: chainID}}}
+	req := cmtprivval.Message{
+		Sum: &cmtprivval.Message_SignProposalRequest{
+			SignProposalRequest: &cmtprivval.SignProposalRequest{Proposal: proposal, ChainId: chainID},
+		},
+	}
 	err := c.sign(req, func(answer *cmtprivval.Message) (message, signature []byte, refused *cmtprivval.RemoteSignerError) {
 		a := answer.GetSignedProposalResponse()
 		signed.Timestamp, signed.Signature = a.GetProposal().Timestamp, a.GetProposal().Signature

@@ -177,10 +177,13 @@ func checkNotReplaced(home nodehome.Dir, sealed *SealedKey) error {
 		err = errors.New("the file has no Ed25519 key")
 	}
 	if err != nil {
-		return fmt.Errorf("%s may contain a newer key than the one that was moved, and cannot be read: %w; repair the file or move it elsewhere", home.ValidatorKeyFile(), err)
+		return fmt.Errorf("%s may contain a newer key than the one that was moved, and cannot be read: %w; "+
+			"repair the file or move it elsewhere",
+			home.ValidatorKeyFile(), err)
 	}
 	if fmt.Sprintf("0x%x", stded25519.PrivateKey(key.PrivKey.Bytes()).Public()) != sealed.ConsensusKey {
-		return fmt.Errorf("%w, and a different key has been installed since: to move that key too, first move %s elsewhere", nodehome.ErrMoved, home.MovedKeyFile())
+		return fmt.Errorf("%w, and a different key has been installed since: "+
+			"to move that key too, first move %s elsewhere", nodehome.ErrMoved, home.MovedKeyFile())
 	}
 	return nil
 }
@@ -320,7 +323,8 @@ func (h Home) receive(sealed *SealedKey, m *Module, modules Modules) (Identity, 
 			return Identity{}, err
 		}
 	case len(c.PrivateKey) != stded25519.PrivateKeySize:
-		return Identity{}, errors.New("the key is in an HSM, so only its last-sign state was sent: run `tally-signer receive` with --module and the other HSM flags")
+		return Identity{}, errors.New("the key is in an HSM, so only its last-sign state was sent: " +
+			"run `tally-signer receive` with --module and the other HSM flags")
 	}
 	if public, is := key.Public().(stded25519.PublicKey); !is || !bytes.Equal(public, c.PublicKey) {
 		return Identity{}, fmt.Errorf("the last-sign state belongs to the key 0x%x, but the HSM has a different key", c.PublicKey)

@@ -220,7 +220,9 @@ func (s *Server) mayServe(link *connection, chainID string) error {
 		s.Log.Info("signing for this node", "node", link.other, "address", link.RemoteAddr().String())
 	}
 	if s.serving != link {
-		return fmt.Errorf("this signer serves the node %s at %s, and a validator must have only one node: stop one of them", s.serving.other, s.serving.RemoteAddr())
+		return fmt.Errorf("this signer serves the node %s at %s, "+
+			"and a validator must have only one node: stop one of them",
+			s.serving.other, s.serving.RemoteAddr())
 	}
 	return nil
 }

@@ -45,7 +45,14 @@ func block(n byte) cmtproto.BlockID {
 }
 
 func vote(kind cmtproto.SignedMsgType, height int64, round int32, n byte, second int64) *cmtproto.Vote {
-	return &cmtproto.Vote{Type: kind, Height: height, Round: round, BlockID: block(n), Timestamp: time.Unix(second, 0).UTC(), ValidatorAddress: make([]byte, 20)}
+	return &cmtproto.Vote{
+		Type:             kind,
+		Height:           height,
+		Round:            round,
+		BlockID:          block(n),
+		Timestamp:        time.Unix(second, 0).UTC(),
+		ValidatorAddress: make([]byte, 20),
+	}
 }
 
 func proposal(height int64, round int32, n byte, second int64) *cmtproto.Proposal {
@@ -219,7 +226,8 @@ func TestRemoteSignerSignsAcrossRestarts(t *testing.T) {
 		if !stded25519.Verify(k.Public(), types.VoteSignBytes(chainID, v), v.Signature) {
 			t.Error("the signature is not of the vote")
 		}
-		if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, height, 0, 2, 10)); err == nil || !strings.Contains(err.Error(), "already signed a different") {
+		if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, height, 0, 2, 10)); err == nil ||
+			!strings.Contains(err.Error(), "already signed a different") {
 			t.Errorf("a second vote: %v", err)
 		}
 		if err := stop(); err != nil {
@@ -383,7 +391,8 @@ func TestSignerWithInvalidSignaturesIsReplaced(t *testing.T) {
 	if err := e.client.WaitReady(soon(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, 1, 0, 1, 1)); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "invalid signature") {
+	if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, 1, 0, 1, 1)); !errors.Is(err, ErrUnreachable) ||
+		!strings.Contains(err.Error(), "invalid signature") {
 		t.Errorf("a wrong signature: %v", err)
 	}
 	serve(t, k, ed25519.GenPrivKey(), chainID, e.addressed())
@@ -403,7 +412,8 @@ func TestUnresponsiveSignerIsReplaced(t *testing.T) {
 	k.key = hanging
 	e := newNode(t, k.Public(), "")
 	stop := serve(t, k, ed25519.GenPrivKey(), chainID, e.addressed())
-	if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, 1, 0, 1, 1)); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "did not respond") {
+	if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, 1, 0, 1, 1)); !errors.Is(err, ErrUnreachable) ||
+		!strings.Contains(err.Error(), "did not respond") {
 		t.Errorf("a signer that hangs: %v", err)
 	}
 	close(hanging.stuck)

@@ -22,7 +22,9 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 		return false, err
 	}
 	if damage != nil {
-		s.Log.Warn("the lock record is damaged and is ignored; the node looks for the lock in the last-sign state and the consensus WAL", "file", s.LockFile, "reason", damage)
+		s.Log.Warn("the lock record is damaged and is ignored; "+
+			"the node looks for the lock in the last-sign state and the consensus WAL",
+			"file", s.LockFile, "reason", damage)
 	}
 	known := HRS{last.at.Height, 0, StepPrecommit} // every lock before this signature is accounted for
 	switch sameHeight := record.Request.Height == last.at.Height; {

@@ -35,7 +35,8 @@ func (s *Signer) signProposal(chainID string, proposal *cmtproto.Proposal) error
 		return err
 	}
 	message := func() []byte { return types.ProposalSignBytes(chainID, proposal) }
-	return s.signOnce(Request{HRS: ProposalHRS(proposal)}, message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
+	return s.signOnce(Request{HRS: ProposalHRS(proposal)}, message, &proposal.Signature, &proposal.Timestamp,
+		func() error { return s.Remote.SignProposal(chainID, proposal) })
 }
 
 // checkEncodable rejects the values for which CometBFT panics when it computes the sign bytes.

@@ -229,11 +229,13 @@ func Resume(file string, latest, height int64) error {
 	}
 	switch {
 	case h != nil && h.Restored:
-		return errors.New("this node has not been asked to vote since it was restored: start it, wait until `tally status` shows that voting is paused, and use the height that it shows")
+		return errors.New("this node has not been asked to vote since it was restored: " +
+			"start it, wait until `tally status` shows that voting is paused, and use the height that it shows")
 	case h == nil:
 		return errors.New("voting is not paused: there is nothing to resume")
 	case h.Waiting == 0:
-		return errors.New("this node has withheld no vote, so there is nothing to resume yet: run it with a peer until `tally status` shows that voting is paused, and use the height that it shows")
+		return errors.New("this node has withheld no vote, so there is nothing to resume yet: " +
+			"run it with a peer until `tally status` shows that voting is paused, and use the height that it shows")
 	case h.Waiting <= latest:
 		return fmt.Errorf("this node has received blocks up to %d since voting was paused: start it, and use the height that `tally status` then shows", latest)
 	case h.overridden():
