@@ -16,8 +16,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// keyed is an access that asks for a key, and the keys' secrets by name: one for
-// each set of scopes.
+// keyed returns access rules that require a key, and the secrets by key name. There is one key for each set of
+// scopes.
 func keyed() (jsonrpc.Access, map[string]string) {
 	a, secrets := jsonrpc.Access{KeysRequired: true}, map[string]string{}
 	for s := apikey.Scopes(1); s <= apikey.All; s++ {
@@ -28,13 +28,13 @@ func keyed() (jsonrpc.Access, map[string]string) {
 	return a, secrets
 }
 
-// without is a without the key of a name.
+// without returns the access rules with the named key removed.
 func without(a jsonrpc.Access, name string) jsonrpc.Access {
 	a.Keys = slices.DeleteFunc(slices.Clone(a.Keys), func(k apikey.Key) bool { return k.Name == name })
 	return a
 }
 
-// as sends a body with a key in the header, or without one.
+// as posts a body, with the API key in the header if one is given.
 func (h *harness) as(secret, body string) *httptest.ResponseRecorder {
 	header := map[string]string{}
 	if secret != "" {
@@ -65,9 +65,8 @@ func outcome(t testing.TB, w *httptest.ResponseRecorder) string {
 	return a.Error.Data.Name
 }
 
-// A request without a key that is known gets nowhere, and is told why with a
-// status that no client takes for a reason to try again.
-func TestKeysRefused(t *testing.T) {
+// The response gives the reason, with an HTTP status that clients do not retry.
+func TestMissingOrUnknownAPIKeyIsRejected(t *testing.T) {
 	access, secrets := keyed()
 	good := secrets["read"]
 	h := newHarness(t, jsonrpc.Options{Access: access})
@@ -113,13 +112,13 @@ func TestKeysRefused(t *testing.T) {
 			t.Errorf("%s: HTTP %d %s", path, w.Code, w.Body)
 		}
 	}
-	h.SetAccess(jsonrpc.Access{KeysRequired: true}) // a file without keys: nobody
+	h.SetAccess(jsonrpc.Access{KeysRequired: true}) // an empty key file admits nobody
 	if w := h.as(good, body); w.Code != http.StatusUnauthorized {
 		t.Errorf("without any key: HTTP %d", w.Code)
 	}
 }
 
-func TestKeysTaken(t *testing.T) {
+func TestAPIKeyIsAcceptedInHeaderOrPath(t *testing.T) {
 	access, secrets := keyed()
 	good, body := secrets["read"], request("ledger_status")
 	h := newHarness(t, jsonrpc.Options{Access: access})
@@ -134,7 +133,7 @@ func TestKeysTaken(t *testing.T) {
 			t.Errorf("%s: HTTP %d %s", name, w.Code, w.Body)
 		}
 	}
-	open := newHarness(t, jsonrpc.Options{}) // asks for none, and takes any
+	open := newHarness(t, jsonrpc.Options{}) // requires no key, and accepts any
 	for name, w := range map[string]*httptest.ResponseRecorder{
 		"header": open.as("x", body), "path": open.send("/key/x", body, nil, "192.0.2.1:1"), "none": open.as("", body),
 	} {
@@ -142,7 +141,7 @@ func TestKeysTaken(t *testing.T) {
 			t.Errorf("open node, %s: HTTP %d %s", name, w.Code, w.Body)
 		}
 	}
-	// What tells a person, and a browser, how to call needs no key.
+	// The usage page and CORS preflight requests need no key.
 	for _, method := range []string{http.MethodGet, http.MethodOptions} {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(method, "/", nil))
@@ -152,9 +151,8 @@ func TestKeysTaken(t *testing.T) {
 	}
 }
 
-// Every method, with every set of scopes, singly, in a batch and over WebSocket:
-// it is answered exactly where its scope is among them.
-func TestScopes(t *testing.T) {
+// Each method is called with every set of scopes: singly, in a batch and over WebSocket.
+func TestEveryMethodRequiresItsScope(t *testing.T) {
 	access, secrets := keyed()
 	h := newHarness(t, jsonrpc.Options{Access: access})
 	address := "ws" + strings.TrimPrefix(listening(t, h).URL, "http")
@@ -169,7 +167,7 @@ func TestScopes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range everyMethod {
-			body := request(m.Name, "x") // for most a wrong parameter, which is found out after the scope
+			body := request(m.Name, "x") // invalid for most methods, but the scope is checked first
 			say(t, c, body)
 			var batch []json.RawMessage
 			if err := json.Unmarshal(h.as(secret, "["+body+"]").Body.Bytes(), &batch); err != nil {
@@ -192,9 +190,8 @@ func TestScopes(t *testing.T) {
 	}
 }
 
-// No method that a key without the scope submit may call brings the node a
-// transaction, whatever its row in the table says.
-func TestOnlySubmitSubmits(t *testing.T) {
+// A key without the submit scope cannot submit a transaction through any method, whatever the method table declares.
+func TestSubmissionRequiresSubmitScope(t *testing.T) {
 	access, secrets := keyed()
 	h := newHarness(t, jsonrpc.Options{Access: access})
 	before := h.node.Height()
@@ -220,13 +217,13 @@ func TestOnlySubmitSubmits(t *testing.T) {
 	}
 }
 
-// privateNames are what a method that touches keys, or the node's own machine,
-// might be called: none is served, and no parameter asks for a secret.
+// privateNames matches the likely names of methods that manage keys or the host. No such method may be served, and
+// no parameter may ask for a secret.
 var privateNames = regexp.MustCompile(`(?i)^(personal|admin|debug|miner|txpool|engine|account|clef|keystore|wallet|dev|hardhat|anvil|evm)_|` +
 	`(?i)_(sign|signTransaction|signTypedData.*|unlock.*|lock.*|import.*|export.*|newAccount|ecRecover|sendTransactionAs|start.*|stop.*|add(Peer|Key).*|remove(Peer|Key).*|(set|add|new|list|revoke)(Key|Scope|Access).*|modules)$`)
 
-// Nothing private is served: no method manages keys, of signing or of calling.
-func TestNothingPrivateIsServed(t *testing.T) {
+// This covers both signing keys and API keys.
+func TestNoMethodManagesKeys(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for _, m := range everyMethod {
 		if privateNames.MatchString(m.Name) {

@@ -29,8 +29,7 @@ func dialAs(t *testing.T, url, secret string) *websocket.Conn {
 	return c
 }
 
-// closedByPolicy reads until the connection ends, and checks that it was ended
-// because of a change of rights.
+// closedByPolicy reads until the connection closes, and checks that a permission change was the reason.
 func closedByPolicy(t *testing.T, c *websocket.Conn, why string) {
 	t.Helper()
 	for {
@@ -46,8 +45,7 @@ func closedByPolicy(t *testing.T, c *websocket.Conn, why string) {
 	}
 }
 
-// An open WebSocket loses its rights with its key, at once, and all others go on.
-func TestOpenWebSocketLosesItsRights(t *testing.T) {
+func TestKeyRevocationClosesOnlyItsWebSockets(t *testing.T) {
 	access, secrets := keyed()
 	url := ""
 	begin := func(t *testing.T) (*harness, *websocket.Conn, *websocket.Conn) {
@@ -60,7 +58,7 @@ func TestOpenWebSocketLosesItsRights(t *testing.T) {
 				t.Fatal(a.Error)
 			}
 		}
-		say(t, both, request("ledger_waitReceipt", "0x"+strings.Repeat("ab", 32), hang.Milliseconds())) // it has something to wait for
+		say(t, both, request("ledger_waitReceipt", "0x"+strings.Repeat("ab", 32), hang.Milliseconds())) // leaves a call pending
 		eventually(t, "it waits", func() bool { return h.WaitingCalls.InUse() == 1 })
 		return h, both, other
 	}
@@ -111,7 +109,7 @@ func TestOpenWebSocketLosesItsRights(t *testing.T) {
 func TestHandshakeRefused(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate, access.Burst = 1, 2
-	h, _ := limited(t, access) // whose clock stands
+	h, _ := limited(t, access) // the clock is frozen
 	server := listening(t, h).URL
 	url := "ws" + strings.TrimPrefix(server, "http")
 	for name, header := range map[string]http.Header{"no key": nil, "unknown": {"Authorization": {"Bearer " + apikey.NewSecret()}}} {
@@ -128,8 +126,8 @@ func TestHandshakeRefused(t *testing.T) {
 	}
 }
 
-// A browser asks first, without a key, and is told what it may send.
-func TestPreflight(t *testing.T) {
+// A preflight request needs no key, and its response lists what the browser may send.
+func TestCORSPreflight(t *testing.T) {
 	access, secrets := keyed()
 	access.AllowedOrigins = []string{"https://app.example"}
 	h := newHarness(t, jsonrpc.Options{Access: access})
@@ -151,7 +149,7 @@ func TestPreflight(t *testing.T) {
 			t.Errorf("%s: HTTP %d %v", origin, w.Code, w.Header())
 		}
 	}
-	// A key does not make a page welcome, and a page can read why it is refused.
+	// A valid key does not bypass the origin check, and an allowed origin can read authentication errors.
 	body := request("ledger_status")
 	if w := h.send("/", body, map[string]string{"Origin": "https://evil.example", "Authorization": "Bearer " + secrets["read"]}, "192.0.2.1:1"); w.Code != http.StatusBadRequest {
 		t.Errorf("a strange page with a key: HTTP %d", w.Code)
@@ -165,7 +163,6 @@ func TestPreflight(t *testing.T) {
 	}
 }
 
-// Access may change while calls come.
 func TestAccessChangesUnderLoad(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate = 1_000_000
@@ -202,7 +199,7 @@ func TestAccessChangesUnderLoad(t *testing.T) {
 	callers.Wait()
 }
 
-// late is a body during which something happens.
+// late is a request body that runs a callback while it is being read.
 type late struct {
 	io.Reader
 	happens func()
@@ -214,8 +211,7 @@ func (l *late) Read(p []byte) (int, error) {
 	return l.Reader.Read(p)
 }
 
-// Who loses its key while its body is on the way may not call with it any more.
-func TestKeyIsLostDuringTheBody(t *testing.T) {
+func TestKeyRevokedWhileBodyIsReadIsRejected(t *testing.T) {
 	access, secrets := keyed()
 	lessened := without(access, "read,submit")
 	lessened.Keys = append(lessened.Keys, apikey.Key{Name: "read,submit", Scopes: apikey.Read, Hash: apikey.HashOf(secrets["read,submit"])})

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// clock is a time that a test moves.
+// clock is a fake clock that the test advances.
 type clock struct {
 	mu sync.Mutex
 	at time.Time
@@ -32,13 +32,13 @@ func (c *clock) pass(d time.Duration) {
 	c.at = c.at.Add(d)
 }
 
-// limited is a server with a clock of its own.
+// limited returns a server with a fake clock.
 func limited(t testing.TB, a jsonrpc.Access) (*harness, *clock) {
 	c := &clock{at: time.Unix(1_800_000_000, 0)}
 	return newHarness(t, jsonrpc.Options{Now: c.now, Access: a}), c
 }
 
-func TestRateOfAddress(t *testing.T) {
+func TestRateLimitPerIPAddress(t *testing.T) {
 	h, clock := limited(t, jsonrpc.Access{Rate: 2, Burst: 3})
 	body := request("ledger_status")
 	from := func(address string) string { return outcome(t, h.send("/", body, nil, address)) }
@@ -71,7 +71,7 @@ func TestRateOfAddress(t *testing.T) {
 			t.Errorf("an hour later, call %d: %q", i+1, got)
 		}
 	}
-	// Of IPv6 a /64 is one client, and the next /64 another.
+	// Each IPv6 /64 prefix counts as one client.
 	for i, c := range []struct{ address, want string }{
 		{"[2001:db8:0:1::1]:1", ""}, {"[2001:db8:0:1::2]:1", ""}, {"[2001:db8:0:1:ffff::3]:1", ""},
 		{"[2001:db8:0:1:aaaa:bbbb:cccc:dddd]:1", late}, {"[2001:db8:0:2::1]:1", ""},
@@ -82,9 +82,8 @@ func TestRateOfAddress(t *testing.T) {
 	}
 }
 
-// Each call counts, however it comes: in a batch, over WebSocket, wrong, or
-// waiting, and a message that is no call counts as one.
-func TestWhatCounts(t *testing.T) {
+// This includes batched, WebSocket, invalid and waiting calls. A malformed message counts as one call.
+func TestEveryCallCountsTowardsRateLimit(t *testing.T) {
 	good := request("ledger_status")
 	for _, c := range []struct {
 		name, body string
@@ -113,7 +112,7 @@ func TestWhatCounts(t *testing.T) {
 		}
 	}
 	h, _ := limited(t, jsonrpc.Access{Rate: 1, Burst: 3})
-	ws := dial(t, h) // one
+	ws := dial(t, h) // the handshake counts as one call
 	for i, want := range []string{"", "", "rateLimited"} {
 		say(t, ws, good)
 		a := readAnswer(t, hear(t, ws))
@@ -121,7 +120,7 @@ func TestWhatCounts(t *testing.T) {
 			t.Errorf("message %d over WebSocket: %+v", i+1, a.Error)
 		}
 	}
-	// In a batch those that come too late are refused, each by itself.
+	// In a batch, each call above the limit gets its own error.
 	h, _ = limited(t, jsonrpc.Access{Rate: 1, Burst: 2})
 	var answers []answer
 	if err := json.Unmarshal(h.post("["+good+","+good+","+good+"]").Body.Bytes(), &answers); err != nil || len(answers) != 3 {
@@ -139,14 +138,14 @@ func TestWhatCounts(t *testing.T) {
 	}
 }
 
-// Clients of Ethereum's methods make a call again by themselves for HTTP status 429 and for
-// the code -32005, and a batch as a whole: so nothing of one that comes too often is done.
-func TestRateOfEthereumsMethods(t *testing.T) {
+// Ethereum clients automatically retry a whole batch after HTTP status 429 or code -32005, so no call of a
+// rate-limited batch may be executed.
+func TestRateLimitOfEthereumMethods(t *testing.T) {
 	const late = "rateLimited"
 	h, clock := limited(t, jsonrpc.Access{Rate: 1, Burst: 3})
 	one, other := request("eth_chainId"), request("ledger_status")
 	batch := func(calls ...string) string { return "[" + strings.Join(calls, ",") + "]" }
-	// codes are those of the errors in an answer to a call or a batch; "" for a result.
+	// codes returns the error codes in a single or batch response, with "" for each success.
 	codes := func(raw []byte) (list []string) {
 		parts := []json.RawMessage{raw}
 		if raw[0] == '[' {
@@ -183,7 +182,7 @@ func TestRateOfEthereumsMethods(t *testing.T) {
 	send(other, 200, "-32002")
 	send(batch(one, other), 200, "-32005", "-32002")
 
-	clock.pass(2 * time.Second) // two calls are free
+	clock.pass(2 * time.Second) // allows two more calls
 	_, raw := h.rawTx(t, 0, 1)
 	before := h.node.Height()
 	send(batch(request("eth_sendRawTransaction", raw), one, one), 429, "-32005", "-32005", "-32005")
@@ -194,7 +193,8 @@ func TestRateOfEthereumsMethods(t *testing.T) {
 	clock.pass(2 * time.Second)
 	send(batch(one, one, one, one, one), 429, "-32005", "-32005", "-32005", "-32005", "-32005")
 	clock.pass(time.Second)
-	send(batch(one, one, one, one, one), 200, "", "", "", "", "") // or it never could be made
+	// A full bucket admits a batch larger than the burst, which could otherwise never run.
+	send(batch(one, one, one, one, one), 200, "", "", "", "", "")
 	clock.pass(2 * time.Second)
 	send(one, 429, "-32005")
 	clock.pass(time.Second)
@@ -204,7 +204,7 @@ func TestRateOfEthereumsMethods(t *testing.T) {
 	}
 
 	clock.pass(time.Hour)
-	ws := dial(t, h) // one
+	ws := dial(t, h) // the handshake counts as one call
 	for _, c := range []struct {
 		body string
 		want []string
@@ -216,9 +216,9 @@ func TestRateOfEthereumsMethods(t *testing.T) {
 	}
 }
 
-// A key with a rate of its own is bound by that, from wherever it calls; one
-// without counts for its address; the operator's own is bound by neither.
-func TestRateOfKey(t *testing.T) {
+// A key's own rate limit applies across all addresses. A key without a limit uses that of its address. The
+// operator's key is exempt from both.
+func TestRateLimitPerAPIKey(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate, access.Burst = 1, 1
 	for i := range access.Keys {
@@ -244,8 +244,7 @@ func TestRateOfKey(t *testing.T) {
 			t.Errorf("admin: %q", got)
 		}
 	}
-	// What is spent stays spent over a change of something else, and does not over
-	// a change of the limit.
+	// Usage is reset when the limit changes, but not by other changes to the access rules.
 	h.SetAccess(without(access, "admin"))
 	if own, shared := call("read,submit", "192.0.2.9:1"), call("read", "192.0.2.0:1"); own != "rateLimited" || shared != "rateLimited" {
 		t.Errorf("after a change of something else: %q, %q", own, shared)

@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// trivial admits everything at no cost, so that the server's own is measured.
+// trivial is a backend that admits transactions without any work, so that only the server is measured.
 type trivial struct{ *memory }
 
 func (trivial) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
@@ -34,7 +34,7 @@ func benchServer(b *testing.B) (*Server, string) {
 	return s, request("ledger_sendRawTransaction", raw)
 }
 
-// BenchmarkHandler is one call without a network.
+// BenchmarkHandler measures one call without a network.
 func BenchmarkHandler(b *testing.B) {
 	s, body := benchServer(b)
 	b.ReportAllocs()
@@ -45,7 +45,7 @@ func BenchmarkHandler(b *testing.B) {
 	}
 }
 
-// BenchmarkHTTP is one call over a kept connection, client included.
+// BenchmarkHTTP measures one call over a keep-alive connection, including the client.
 func BenchmarkHTTP(b *testing.B) {
 	s, body := benchServer(b)
 	server := httptest.NewServer(s)
@@ -63,7 +63,7 @@ func BenchmarkHTTP(b *testing.B) {
 	}
 }
 
-// BenchmarkWebSocket is one call of many over one connection, client included.
+// BenchmarkWebSocket measures one call over a reused connection, including the client.
 func BenchmarkWebSocket(b *testing.B) {
 	s, body := benchServer(b)
 	server := httptest.NewServer(s)
@@ -90,7 +90,7 @@ func BenchmarkWebSocket(b *testing.B) {
 	}
 }
 
-// BenchmarkBatch is a batch of calls, and a transfer with many legs in both encodings, without a network.
+// BenchmarkBatch measures a batch of calls, and a transfer with many legs in both encodings, without a network.
 func BenchmarkBatch(b *testing.B) {
 	s, call := benchServer(b)
 	h := newHarness(b, jsonrpc.Options{})

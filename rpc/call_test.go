@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// everyMethod and theDocument are made without a node: nothing is asked of it.
+// everyMethod and theDocument are built without a node, because building them calls no backend method.
 var everyMethod, theDocument = func() ([]*jsonrpc.Method, []byte) {
 	native := native.New(context.Background(), &memory{}, nil)
 	methods := append(slices.Concat(native.Methods(), eth.New(&memory{}, native, "dev", 1, time.Now).Methods()), discoverMethod("dev"))
@@ -36,11 +36,11 @@ var everyMethod, theDocument = func() ([]*jsonrpc.Method, []byte) {
 
 func methodNamed(name string) *jsonrpc.Method { return jsonrpc.MethodIndex(everyMethod)[name] }
 
-// wanted is what a parameter of a method is said to have to be.
+// wanted returns the description of the values that a method's parameter accepts.
 func wanted(method string, i int) string { return methodNamed(method).Params[i].Expects }
 
-// bareErrors are the methods of which web3.py takes every error with an object as data
-// for a contract's revert.
+// bareErrors reports whether a method's errors must omit the data object, which web3.py would mistake for a contract
+// revert.
 func bareErrors(method string) bool { return method == "eth_call" || method == "eth_estimateGas" }
 
 // answer is a JSON-RPC response.
@@ -73,7 +73,7 @@ func readAnswer(t testing.TB, raw []byte) answer {
 	return a
 }
 
-// harness is a server over a memory, and its contract.
+// harness is a server backed by an in-memory node, with the OpenRPC contract that validates its responses.
 type harness struct {
 	*Server
 	node     *memory
@@ -86,7 +86,7 @@ func newHarness(t testing.TB, o jsonrpc.Options) *harness {
 	return newHarnessOf(t, o, newMemory(t))
 }
 
-// hang is when a test gives up what never ends. Nothing but a failure takes so long.
+// hang is the timeout for waits in tests. Only a failing test reaches it.
 const hang = 5 * time.Minute
 
 func newHarnessOf(t testing.TB, o jsonrpc.Options, node *memory) *harness {
@@ -94,9 +94,8 @@ func newHarnessOf(t testing.TB, o jsonrpc.Options, node *memory) *harness {
 	return newHarnessOver(t, o, node, node)
 }
 
-// newHarnessOver serves a backend that is made of a node. It waits for its callers as long as
-// they wait for it, but where o or the test says otherwise: the machine may stand still for a
-// while.
+// newHarnessOver serves a backend that wraps a node. Its timeouts are long unless o or the test overrides them,
+// because the machine may stall.
 func newHarnessOver(t testing.TB, o jsonrpc.Options, node *memory, b Backend) *harness {
 	t.Helper()
 	o.WaitTimeout, o.ReadTimeout = cmp.Or(o.WaitTimeout, hang), cmp.Or(o.ReadTimeout, hang)
@@ -140,7 +139,7 @@ func request(method string, params ...any) string {
 	return string(raw)
 }
 
-// call calls a method, and holds the answer to the contract.
+// call calls a method, and validates the response against the OpenRPC document.
 func (h *harness) call(t testing.TB, method string, params ...any) answer {
 	t.Helper()
 	w := h.post(request(method, params...))
@@ -175,7 +174,7 @@ func (h *harness) refused(t testing.TB, code int, name, method string, params ..
 		t.Fatalf("%s%v: wanted the error %s, got %s", method, params, name, a.Result)
 	}
 	if bareErrors(method) && code != jsonrpc.CodeReverted {
-		name = "" // it has no data
+		name = "" // these errors have no data object
 	}
 	if a.Error.Code != code || a.Error.Data.Name != name {
 		t.Errorf("%s%v: wanted %d %s, got %d %s (%s)", method, params, code, name, a.Error.Code, a.Error.Data.Name, a.Error.Message)

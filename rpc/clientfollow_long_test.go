@@ -42,16 +42,15 @@ func (c *cutter) serve() {
 	}
 }
 
-// Followers whose connections are cut at random points, hundreds of times, and who
-// are thrown from node to node, see every event exactly once by cursor.
-func TestFollowersAreCutAtRandomAndSeeEverythingOnce(t *testing.T) {
+// Connections are cut at hundreds of random points, and the followers switch between nodes.
+func TestFollowersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
 	blocks, least := 200, int64(200)
 	if testing.Short() {
 		blocks, least = 80, 80
 	}
 	h := newHarness(t, jsonrpc.Options{})
 	other := newHarnessOf(t, jsonrpc.Options{}, h.node)
-	h.native.Progress, other.native.Progress = 0, 0 // so that quiet followers come to an end
+	h.native.Progress, other.native.Progress = 0, 0 // so that followers without matches also reach the last block
 	random := rand.New(rand.NewPCG(1, 1))
 	var mu sync.Mutex
 	bytes := func() int64 { mu.Lock(); defer mu.Unlock(); return 200 + random.Int64N(9_000) }
@@ -92,7 +91,7 @@ func TestFollowersAreCutAtRandomAndSeeEverythingOnce(t *testing.T) {
 	}
 }
 
-// dialUntil makes a client of nodes that are cut.
+// dialUntil connects a client, retrying if the connection is cut.
 func dialUntil(t testing.TB, urls ...string) *client.Client {
 	t.Helper()
 	for range 1000 {
@@ -105,7 +104,7 @@ func dialUntil(t testing.TB, urls ...string) *client.Client {
 	return nil
 }
 
-// followUntil follows until everything of a height has been seen.
+// followUntil collects notices up to the end of the block at a height.
 func (h *harness) followUntil(t testing.TB, f *followed, c *client.Client, height uint64) {
 	f.ended = make(chan struct{})
 	ctx, cancel := context.WithTimeout(t.Context(), hang)

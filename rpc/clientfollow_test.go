@@ -19,8 +19,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// cutter stands before a server and cuts each connection after as many bytes as
-// it is told, in the middle of whatever goes over it.
+// cutter is a proxy that closes each connection after a given number of bytes, even within a message.
 type cutter struct {
 	listener net.Listener
 	behind   string // the server's address
@@ -46,7 +45,7 @@ func (c *cutter) pass(in net.Conn) {
 	}
 }
 
-// mixed is some payment or hold.
+// mixed returns a payment or a hold.
 func (h *harness) mixed(nonce uint64, i int) ledger.Body {
 	to, reference := []crypto.Address{bob, {19: 0xca}, {19: 0xda}}[i%3], []string{"one", "two", "", "one"}[i%4]
 	if i%5 == 0 {
@@ -57,18 +56,17 @@ func (h *harness) mixed(nonce uint64, i int) ledger.Body {
 		{From: alice, To: to, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(1), Reference: reference}}}}
 }
 
-// followed is what a follower saw.
+// followed records the notices that a follower received.
 type followed struct {
 	kind    string
 	options wire.SubscribeOptions
 	seen    []wire.Cursor
 	err     error
-	ended   chan struct{} // closed when the rest may be read
+	ended   chan struct{} // closed when the other fields are safe to read
 }
 
-// A program that is slow, is dropped by the node, ends and begins again with the
-// cursor that it kept, sees everything once all the same.
-func TestSlowFollowerGoesOnFromItsCursor(t *testing.T) {
+// A slow client that the node drops, and that restarts from its saved cursor, still sees each event exactly once.
+func TestSlowFollowerResumesFromItsCursor(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.native.MaxBehind, h.native.Progress = 3, 0
 	c, err := client.Dial(t.Context(), listening(t, h).URL)
@@ -89,10 +87,10 @@ func TestSlowFollowerGoesOnFromItsCursor(t *testing.T) {
 			}
 			options.Cursor = &n.Cursor
 			if n.Cursor.Height == uint64(h.node.Height()) {
-				break // the program ends
+				break // simulates the client's exit
 			}
 		}
-		for range 10 { // too many while it is away or slow
+		for range 10 { // overflows the backlog while the client is offline or slow
 			h.block(t, h.mixed(nonce, int(nonce)))
 			nonce++
 		}
@@ -114,8 +112,8 @@ func TestSlowFollowerGoesOnFromItsCursor(t *testing.T) {
 	eventually(t, "nothing is left on the node", func() bool { return h.Subscriptions.InUse() == 0 })
 }
 
-// What no node takes ends the sequence with its reason.
-func TestFollowIsRefused(t *testing.T) {
+// If every node rejects the subscription, the iteration ends with that error.
+func TestFollowReportsRejectedSubscription(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.block(t)
 	c, err := client.Dial(t.Context(), listening(t, h).URL)
@@ -149,7 +147,7 @@ func TestFollowIsRefused(t *testing.T) {
 	cancel()
 	ends(over, client.NameTimeout, client.NewBlocks, wire.SubscribeOptions{Cursor: &wire.Cursor{Height: 2, Index: 0}})
 
-	// A node of another network must not be believed, whatever the cursor says.
+	// A node of another network must be rejected, whatever the cursor is.
 	stranger := newHarness(t, jsonrpc.Options{})
 	stranger.node.net = must(ledger.NewNetwork("another", 888_888, crypto.Address{1}, 2))
 	var who atomic.Pointer[Server]
@@ -173,7 +171,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// handlerOf serves by whichever server stands there.
+// handlerOf forwards each request to the current server.
 func handlerOf(who *atomic.Pointer[Server]) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { who.Load().ServeHTTP(w, r) })
 }

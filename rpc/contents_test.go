@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// whole gathers a block from its parts.
+// whole assembles a block from its parts.
 func (h *harness) whole(t *testing.T, height uint64) (all wire.BlockContents, parts int) {
 	t.Helper()
 	from := uint64(0)
@@ -35,7 +35,7 @@ func (h *harness) whole(t *testing.T, height uint64) (all wire.BlockContents, pa
 	}
 }
 
-// The parts of a block together are the block: genesis, and one with transactions.
+// The parts reassemble into the block, both for the genesis and for a block with transactions.
 func TestBlockContents(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	_, raw := h.rawTx(t, 0, 1)
@@ -56,7 +56,7 @@ func TestBlockContents(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getBlockContents", 2)
 }
 
-// A large block comes in parts, none of which is long: events and bytes are bounded.
+// A large block is returned in parts, each limited in events and bytes.
 func TestBlockContentsInParts(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	done := &feed.BlockResults{Height: 0, Events: make([]ledger.Event, 3*native.ContentsEvents+1)}
@@ -75,7 +75,7 @@ func TestBlockContentsInParts(t *testing.T) {
 	}
 }
 
-// A long signed block comes in parts, which together are the block.
+// A large signed block is returned in parts, which reassemble into the original.
 func TestSignedBlock(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getSignedBlock", 0)
@@ -103,7 +103,7 @@ func TestSignedBlock(t *testing.T) {
 	}
 }
 
-// A state without a provable height is not there yet, and not wrong.
+// Until a height is provable, ledger_getStateProof returns the retryable error catchingUp.
 func TestStateProof(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.refused(t, wire.CodeUnavailable, "catchingUp", "ledger_getStateProof", hexOf([]byte("params")))

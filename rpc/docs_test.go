@@ -38,7 +38,7 @@ func TestDocsAreGenerated(t *testing.T) {
 	golden(t, docsPath, []byte(text))
 }
 
-// doc is as much of the OpenRPC document as the reference shows.
+// doc is the subset of the OpenRPC document that the reference page uses.
 type doc struct {
 	Methods []struct {
 		Name, Summary, Description string

@@ -47,7 +47,7 @@ func rawOf(t testing.TB, tx *types.Transaction) string {
 	return hexOf(raw)
 }
 
-// sendEth sends such a payment and waits for it.
+// sendEth sends a payment built by ethTx, and waits for its receipt.
 func (h *harness) sendEth(t testing.TB, nonce, amount uint64) *types.Transaction {
 	t.Helper()
 	tx := h.ethTx(t, ledger.EnvelopeDynamicFee, nonce, amount)
@@ -68,8 +68,7 @@ func (h *harness) dial(t *testing.T) *ethclient.Client {
 	return client
 }
 
-// The whole life of a wallet with go-ethereum's client: look, send value, wait, send
-// a token, and look at everything again.
+// go-ethereum's client reads the state, sends the coin and a token, and reads the results.
 func TestWalletWithGoEthereum(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, ctx := h.dial(t), context.Background()
@@ -120,7 +119,7 @@ func TestWalletWithGoEthereum(t *testing.T) {
 	h.sendToken(t, c)
 }
 
-// checkBlock looks at a block in every way.
+// checkBlock checks a block through every method that returns it.
 func (h *harness) checkBlock(t *testing.T, c *ethclient.Client, receipt *types.Receipt) {
 	t.Helper()
 	ctx := context.Background()
@@ -166,8 +165,7 @@ func (h *harness) checkBlock(t *testing.T, c *ethclient.Client, receipt *types.R
 	}
 }
 
-// checkGenesis looks at block 0: its logs are those of its one transaction, which every
-// method shows and no native one knows.
+// checkGenesis checks block 0. Its logs belong to one synthetic transaction, which only the Ethereum methods return.
 func (h *harness) checkGenesis(t *testing.T, c *ethclient.Client) {
 	t.Helper()
 	ctx, hash := context.Background(), common.Hash(h.node.done[0].Hash)
@@ -278,7 +276,7 @@ func (h *harness) sendToken(t *testing.T, c *ethclient.Client) {
 	}
 }
 
-// Native transactions stand in blocks that go-ethereum's client reads.
+// go-ethereum's client can read blocks that contain native transactions.
 func TestNativeTransactionsWithGoEthereum(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, ctx := h.dial(t), context.Background()
@@ -334,9 +332,8 @@ func TestRefusedTransactionWithGoEthereum(t *testing.T) {
 	}
 }
 
-// What is left out of the interface is refused with method-not-found, so that viem
-// and others take another way.
-func TestMethodsThatAreNotThere(t *testing.T) {
+// Libraries such as viem fall back to other methods only after a method-not-found error.
+func TestUnsupportedEthMethodsAreNotFound(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for _, method := range []string{
 		"eth_fillTransaction", "eth_sign", "eth_signTransaction", "eth_signTypedData_v4", "eth_sendTransaction", "personal_listAccounts",
@@ -347,8 +344,7 @@ func TestMethodsThatAreNotThere(t *testing.T) {
 	}
 }
 
-// A hundred calls in a batch are answered.
-func TestBatchOfAHundred(t *testing.T) {
+func TestBatchOfAHundredCallsIsAnswered(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := h.dial(t)
 	batch := make([]gethrpc.BatchElem, 100)

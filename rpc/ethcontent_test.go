@@ -20,7 +20,7 @@ func (c *counting) Raw(height ledger.Height) ([][]byte, error) {
 	return c.memory.Raw(height)
 }
 
-// However many ask for receipts of a block, it is translated once.
+// Repeated requests for a block's receipts share one translation.
 func TestBlockIsTranslatedOnce(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	tx := h.sendEth(t, 0, 1)

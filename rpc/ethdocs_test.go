@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// docs/ETHEREUM.md has a row for each of Ethereum's methods that are served, and for
-// none other but those that it calls refused. A row can name several methods.
+// docs/ETHEREUM.md lists every served Ethereum method, and marks any other listed method as refused. A row can name
+// several methods.
 func TestEthereumDocsHaveEveryMethod(t *testing.T) {
 	raw, err := os.ReadFile("../docs/ETHEREUM.md")
 	if err != nil {

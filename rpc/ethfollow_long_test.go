@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Filters that nobody asks end, and make room; what they hold is bounded.
-func TestFiltersEndAndAreBounded(t *testing.T) {
+// The total size of filters is limited. Unpolled filters expire, which frees their capacity.
+func TestFiltersExpireAndAreBounded(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	h := newHarness(t, jsonrpc.Options{Now: func() time.Time { return now }})
 	var asked, silent string
@@ -42,7 +42,7 @@ func TestFiltersEndAndAreBounded(t *testing.T) {
 	}
 	h.refused(t, wire.CodeUnavailable, "tooManyFilters", "eth_newBlockFilter")
 	now = now.Add(eth.FilterTTL + time.Second)
-	for range eth.MaxFilterWords / 2000 { // there is room for as many again
+	for range eth.MaxFilterWords / 2000 { // the full capacity is available again
 		h.result(t, new(string), "eth_newFilter", large)
 	}
 	h.refused(t, wire.CodeUnavailable, "tooManyFilters", "eth_newFilter", large)

@@ -34,7 +34,7 @@ func dialEth(t testing.TB, h *harness) *ethclient.Client {
 	return c
 }
 
-// receive takes what comes next.
+// receive waits for the next value on a channel.
 func receive[T any](t testing.TB, from <-chan T) (v T) {
 	t.Helper()
 	select {
@@ -45,7 +45,7 @@ func receive[T any](t testing.TB, from <-chan T) (v T) {
 	return v
 }
 
-// go-ethereum's client follows heads and logs, and gets what the methods say.
+// The heads and logs that go-ethereum's client receives match those that the query methods return.
 func TestEthSubscribeWithEthclient(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dialEth(t, h)
@@ -79,7 +79,7 @@ func TestEthSubscribeWithEthclient(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, log)
 		}
 	}
-	// What is past does not come, whatever fromBlock says; what is before it neither.
+	// Only the logs of new blocks between fromBlock and toBlock are sent.
 	within := ethereum.FilterQuery{FromBlock: big.NewInt(9), ToBlock: big.NewInt(10)}
 	if _, err := c.SubscribeFilterLogs(t.Context(), within, past); err != nil {
 		t.Fatal(err)
@@ -102,8 +102,7 @@ func TestEthSubscribeWithEthclient(t *testing.T) {
 	eventually(t, "one has ended", func() bool { return h.Subscriptions.InUse() == 2 })
 }
 
-// The header of newHeads is the block's, field by field.
-func TestNewHeadsIsTheHeader(t *testing.T) {
+func TestNewHeadsMatchesBlockHeader(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	s := dial(t, h)
 	say(t, s, request("eth_subscribe", "newHeads"))
@@ -137,7 +136,7 @@ func TestNewHeadsIsTheHeader(t *testing.T) {
 	}
 }
 
-// lateNewest is a node that takes its time to say what was admitted last.
+// lateNewest is a node that is slow to report its latest admitted transaction.
 type lateNewest struct{ *memory }
 
 func (l lateNewest) Admitted(behind uint64, limit int) ([]crypto.Hash, uint64) {
@@ -147,8 +146,8 @@ func (l lateNewest) Admitted(behind uint64, limit int) ([]crypto.Hash, uint64) {
 	return l.memory.Admitted(behind, limit)
 }
 
-// What comes to wait is told once, in order, as hashes or whole; from the answer on.
-func TestPendingTransactionsAreTold(t *testing.T) {
+// Each transaction admitted after subscribing is reported once, in order, as a hash or in full.
+func TestPendingTransactionSubscription(t *testing.T) {
 	node := newMemory(t)
 	node.hold = true
 	h := newHarnessOver(t, jsonrpc.Options{}, node, lateNewest{node})
@@ -166,7 +165,7 @@ func TestPendingTransactionsAreTold(t *testing.T) {
 		h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw)
 		want = append(want, tx.Hash.String())
 		if nonce == 10 {
-			h.node.commit(t) // what came and is in a block already is told as well
+			h.node.commit(t) // a transaction is reported even if it is already committed
 		}
 	}
 	for _, hash := range want {
@@ -194,8 +193,8 @@ func TestPendingTransactionsAreTold(t *testing.T) {
 	}
 }
 
-// A subscription in Ethereum's protocol that falls behind ends with its WebSocket,
-// whose status says to come again: there is no other word for it there.
+// Ethereum's protocol cannot report a lagging subscription, so the server closes the WebSocket with the status "try
+// again later".
 func TestLaggingEthSubscriptionEndsTheWebSocket(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.native.MaxBehind = 5
@@ -245,7 +244,7 @@ func TestEthSubscriptionsRefused(t *testing.T) {
 	}
 }
 
-// Polls at any time give each log and each block once, in order.
+// Polling returns each log and block exactly once and in order, whenever the polls happen.
 func TestFilterChangesGiveEverythingOnce(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.block(t, h.mixed(0, 1)) // before the filters
@@ -318,7 +317,7 @@ func TestFilterChangesGiveEverythingOnce(t *testing.T) {
 	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "eth_newFilter", map[string]any{"blockHash": crypto.Hash{1}})
 }
 
-// One answer is bounded; the next goes on where it ended.
+// Each response is limited in size, and the next poll continues where it ended.
 func TestFilterChangesAreBounded(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var id string

@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// What the filters of subscriptions name is bounded for all of them together, as that
-// of polled filters is: each log is held against each. Who ends makes room.
+// The total size of subscription filters is limited, like that of polled filters, because every log is matched
+// against each filter. Unsubscribing frees capacity.
 func TestFiltersOfSubscriptionsAreBounded(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	s := dial(t, h)
@@ -64,8 +64,8 @@ func TestFiltersOfSubscriptionsAreBounded(t *testing.T) {
 	}
 }
 
-// The order in which a filter names addresses and topics, and whether twice, means nothing.
-func TestOrderInAFilterMeansNothing(t *testing.T) {
+// This applies to both addresses and topics.
+func TestFilterIgnoresOrderAndDuplicates(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.block(t, h.payment(0, 5))
 	var all []json.RawMessage

@@ -20,7 +20,7 @@ import (
 
 func topic(a crypto.Address) common.Hash { return common.BytesToHash(a[:]) }
 
-// grow makes three blocks of movements, after the genesis's two logs.
+// grow commits three blocks of transfers. The genesis already has two logs.
 func (h *harness) grow(t *testing.T) {
 	t.Helper()
 	h.node.hold = true
@@ -48,7 +48,7 @@ func (h *harness) grow(t *testing.T) {
 	h.node.hold = false
 }
 
-// Which logs a filter gets, told by their amounts, in the order of the chain.
+// Each filter returns its logs in chain order. The test identifies logs by their amounts.
 func TestEthLogs(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.grow(t)
@@ -111,7 +111,6 @@ func manyTopics(n int) (out []any) {
 	return out
 }
 
-// Logs found are those of the receipts, whichever way they are looked for.
 func TestEthLogsAgreeWithReceipts(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.grow(t)
@@ -131,7 +130,7 @@ func TestEthLogsAgreeWithReceipts(t *testing.T) {
 	}
 }
 
-func TestEthLogsThatCannotBe(t *testing.T) {
+func TestEthLogsRejectsInvalidRangeAndUnknownBlock(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.grow(t)
 	for _, ends := range [][2]string{{"0x3", "0x1"}, {"0x99", "0x98"}, {"latest", "0x2"}} {
@@ -143,14 +142,14 @@ func TestEthLogsThatCannotBe(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "eth_getLogs", map[string]any{"blockHash": crypto.Hash{1}})
 }
 
-// A node that does not have a block yet does not answer that it has no logs.
+// A query for a block that the node does not have yet must fail, instead of returning no logs.
 func TestEthLogsAboveTheNewestBlock(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.grow(t)
 	for _, filter := range []map[string]any{
 		{"fromBlock": "0x3", "toBlock": "0x4"}, {"fromBlock": "0x4", "toBlock": "0x4"}, {"fromBlock": "0x4"}, {"toBlock": "0x4"},
 		{"fromBlock": "0x4", "toBlock": "latest"}, {"fromBlock": "0x1", "toBlock": "0x99", "address": h.euro()},
-		{"fromBlock": "0x9", "toBlock": "0x99", "topics": []any{common.Hash{1}}}, // which no log has
+		{"fromBlock": "0x9", "toBlock": "0x99", "topics": []any{common.Hash{1}}}, // a topic that matches no log
 	} {
 		calls := map[string]any{"eth_getLogs": filter}
 		id := h.text(t, "eth_newFilter", filter)
@@ -161,12 +160,12 @@ func TestEthLogsAboveTheNewestBlock(t *testing.T) {
 			}
 		}
 		if got := h.call(t, "eth_getFilterChanges", id); string(got.Result) != "[]" {
-			t.Errorf("changes of %v: %s", filter, got.Result) // there are none yet, and will be
+			t.Errorf("changes of %v: %s", filter, got.Result) // polling is valid, because the blocks will arrive later
 		}
 	}
 }
 
-// long is a chain of many blocks that all moved the same.
+// long is a chain of many blocks with identical transfers.
 type long struct {
 	*memory
 	top  ledger.Height

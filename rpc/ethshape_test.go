@@ -13,8 +13,8 @@ import (
 
 const executionAPIs = "eth/testdata/execution-apis.json"
 
-// ethereumResults are the results of Ethereum's methods as Ethereum's own
-// specification has them. Every answer in this package's tests is held to them.
+// ethereumResults has the result schemas from Ethereum's specification. This package's tests validate every response
+// against them.
 func ethereumResults(t testing.TB) map[string]*jsonschema.Schema {
 	t.Helper()
 	raw, err := os.ReadFile(executionAPIs)
@@ -39,9 +39,8 @@ func ethereumResults(t testing.TB) map[string]*jsonschema.Schema {
 	return out
 }
 
-// Every one of Ethereum's methods has its shape there, and each shape refuses
-// something, or it would prove nothing.
-func TestEveryEthereumMethodHasAShape(t *testing.T) {
+// Each schema must also reject some value, or validation would prove nothing.
+func TestEveryEthereumMethodHasAResultSchema(t *testing.T) {
 	shapes := ethereumResults(t)
 	for _, m := range everyMethod {
 		if !jsonrpc.IsEthereum(m.Name) {
@@ -66,9 +65,7 @@ func TestEveryEthereumMethodHasAShape(t *testing.T) {
 	}
 }
 
-// A block, a transaction, a receipt and a log that lack a field, or write one
-// otherwise, are refused.
-func TestShapesRefuse(t *testing.T) {
+func TestEthSchemasRejectMissingAndMalformedFields(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.sendEth(t, 0, 5)
 	shapes := ethereumResults(t)

@@ -25,7 +25,7 @@ func (h *harness) text(t testing.TB, method string, params ...any) string {
 	return s
 }
 
-// Balances are scaled to 18 decimals, at any block, however it is named.
+// Balances are scaled to 18 decimals, for every form of block identifier.
 func TestEthBalances(t *testing.T) {
 	h := newScaled(t)
 	h.sendEth(t, 0, 7)
@@ -54,8 +54,8 @@ func TestEthBalances(t *testing.T) {
 	}
 }
 
-// What is held counts as the holder's, and cannot be sent.
-func TestEthBalanceWithWhatIsHeld(t *testing.T) {
+// Held funds count towards the balance, but cannot be sent.
+func TestEthBalanceIncludesHeldFunds(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	hold := h.signed(t, ledger.Body{Sender: alice, Op: &ledger.CreateHold{
 		From: alice, To: bob, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(999_990), Expiry: genesisTime + 1000,
@@ -87,7 +87,7 @@ func TestEthBalanceWithWhatIsHeld(t *testing.T) {
 	}
 }
 
-// The next nonce: with what waits, without a gap.
+// The pending count includes pending transactions up to the first nonce gap.
 func TestEthTransactionCount(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.sendEth(t, 0, 1)
@@ -114,8 +114,8 @@ func TestEthTransactionCount(t *testing.T) {
 	}
 }
 
-// A block that comes between the look at what waits and the look at the chain does
-// not make a nonce free again that it has spent, nor its transaction unknown.
+// If a block is committed between reading the mempool and reading the chain, its nonces must still appear spent, and
+// its transactions must still be found.
 func TestEthPendingWhileABlockComes(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
@@ -133,7 +133,7 @@ func TestEthPendingWhileABlockComes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.node.followed = func() { // it had left what waits, and here is its block
+		h.node.followed = func() { // commits a transaction that has already left the mempool
 			h.node.followed = nil
 			if _, err := h.node.Submit(t.Context(), binary); err != nil {
 				t.Error(err)
@@ -161,7 +161,7 @@ func TestEthCodeAndStorage(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "eth_getStorageAt", h.euro(), "0x0", "0x9")
 }
 
-// revertReason is what go-ethereum reads out of an error's data.
+// revertReason decodes the revert reason in an error's data with go-ethereum.
 func revertReason(t testing.TB, e *answerError) string {
 	t.Helper()
 	data, err := hexutil.Decode(strings.Trim(string(e.RawData), `"`))
@@ -175,7 +175,7 @@ func revertReason(t testing.TB, e *answerError) string {
 	return reason
 }
 
-// Calls of an asset that only read, through go-ethereum's ABI.
+// An asset's read-only ERC-20 functions work through go-ethereum's ABI package.
 func TestEthCallReads(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for _, c := range []struct {
@@ -200,10 +200,9 @@ func TestEthCallReads(t *testing.T) {
 	}
 }
 
-// What a call or an estimate answers, and why it fails.
 func TestEthCallAndEstimate(t *testing.T) {
 	h := newScaled(t)
-	h.sendEth(t, 0, 1) // the state at height 0 is read, but not simulated on
+	h.sendEth(t, 0, 1) // height 0 supports reads, but not simulation
 	euro := h.euro()
 	data := func(name string, args ...any) string { return hexutil.Encode(packed(t, name, args...)) }
 	to, one := common.Address(bob), big.NewInt(1)
@@ -258,10 +257,9 @@ func TestEthCallAndEstimate(t *testing.T) {
 	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "eth_call", map[string]any{"to": euro}, "latest", map[string]any{alice.String(): map[string]any{"balance": "0x1"}})
 }
 
-// web3.py takes an error of a call or an estimate for a revert where its data is an object.
-// So none has one, wherever it comes from; but for HTTP status 429, which web3.py looks at
-// first. All other methods' errors have theirs.
-func TestErrorsOfCallsHaveNoObject(t *testing.T) {
+// web3.py treats an error of eth_call or eth_estimateGas as a revert if its data is an object. These errors
+// therefore omit the object, except with HTTP status 429, which web3.py checks first. Other methods keep it.
+func TestEthCallErrorsHaveNoDataObject(t *testing.T) {
 	h, _ := limited(t, jsonrpc.Access{Rate: 1, Burst: 6})
 	poor := map[string]any{"from": alice, "to": bob, "value": "0xffffffffffff"}
 	data := func(raw []byte) (all string) {
@@ -292,7 +290,7 @@ func TestErrorsOfCallsHaveNoObject(t *testing.T) {
 	if w := h.post(call); w.Code != http.StatusTooManyRequests || !strings.Contains(data(w.Body.Bytes()), "retryAfterMs") {
 		t.Errorf("above the limit: HTTP %d %s", w.Code, w.Body)
 	}
-	ws := dial(t, h) // one, of another address
+	ws := dial(t, h) // counts as one call, from another IP address
 	say(t, ws, "["+strings.Repeat(request("eth_chainId")+",", 4)+request("eth_chainId")+"]")
 	hear(t, ws)
 	for body, want := range map[string]bool{call: false, "[" + call + "]": false, request("eth_chainId"): true} {
@@ -303,14 +301,13 @@ func TestErrorsOfCallsHaveNoObject(t *testing.T) {
 	}
 }
 
-// What would be refused as a transaction is refused as a call, with the same reason:
-// accounts with keys of their own, frozen, paused and restricted.
-func TestEthCallKnowsTheRules(t *testing.T) {
+// A call fails for the same reasons as a transaction: replaced keys, freezes, pauses and restrictions.
+func TestEthCallAppliesLedgerRules(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	euro := h.euro()
 	pay := map[string]any{"from": alice, "to": euro, "data": hexutil.Encode(packed(t, "transfer", common.Address(alice), big.NewInt(1)))}
 	pay["from"] = bob
-	h.text(t, "eth_estimateGas", pay) // nothing is against it yet
+	h.text(t, "eth_estimateGas", pay) // succeeds before any restriction
 	pause := ledger.Body{Sender: bob, Op: &ledger.PauseAsset{Asset: euro}}
 	tx, code := ledger.Sign(h.node.net, pause, ledger.SchemeBodyHash, bobKey)
 	if code != ledger.Applied {
@@ -356,7 +353,7 @@ func TestEthFees(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "eth_feeHistory", "0x1", "0x9")
 }
 
-func TestEthNode(t *testing.T) {
+func TestEthNodeInformationMethods(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Version: "v1.2.3"})
 	height := uint64(9)
 	h.node.peers = []wire.Peer{{Height: &height}, {}}
@@ -384,7 +381,7 @@ func TestEthNode(t *testing.T) {
 	}
 }
 
-// What an issuer has frozen or restricted fails with the reason, by both methods.
+// eth_call and eth_estimateGas both report an issuer's freeze or restriction as the reason for failure.
 func TestEthCallOfRegulatedAssets(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	share := h.node.net.AssetAddress(bob, 1)

@@ -29,7 +29,7 @@ func newScaled(t testing.TB) *harness {
 	return newHarnessOf(t, jsonrpc.Options{}, newMemoryOf(t, g))
 }
 
-// Every refusal has go-ethereum's words and code, and the ledger's name and number.
+// Every rejection has go-ethereum's message and code, and the ledger's error name and code.
 func TestEthSendRefusals(t *testing.T) {
 	h := newScaled(t)
 	to, euro := common.Address(bob), common.Address(h.euro())
@@ -80,7 +80,7 @@ func TestEthSendRefusals(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, method := range []string{"eth_sendRawTransaction", "eth_sendRawTransactionSync"} {
 				if c.name == "the same bytes, committed" && strings.HasSuffix(method, "Sync") {
-					continue // it is waited for
+					continue // the call would wait for the receipt
 				}
 				e := h.refused(t, wire.CodeInvalidInput, c.code.String(), method, c.raw)
 				if !strings.Contains(e.Message, c.words) || e.Data.Code != uint32(c.code) || e.Data.Hash == nil {
@@ -91,7 +91,7 @@ func TestEthSendRefusals(t *testing.T) {
 	}
 }
 
-// The same bytes while they wait, and others with their nonce.
+// The test resends a pending transaction, and then sends another transaction with the same nonce.
 func TestEthSendPending(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
@@ -111,9 +111,9 @@ func TestEthSendPending(t *testing.T) {
 	}
 }
 
-// A receipt that is about to come is waited for a little, singly and in a batch:
-// on an idle network a library that misses it looks again only at the next block.
-func TestEthReceiptThatIsAboutToCome(t *testing.T) {
+// The call waits briefly, also in a batch. A library that misses the receipt polls again only at the next block,
+// which is slow on an idle network.
+func TestEthReceiptWaitsForPendingTransaction(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		h := newHarness(t, jsonrpc.Options{})
 		h.node.hold = true
@@ -152,7 +152,7 @@ func TestEthReceiptThatIsAboutToCome(t *testing.T) {
 	})
 }
 
-// EIP-7966: the receipt, or code 4 with the hash. Sent again, it is waited for.
+// As in EIP-7966, the call returns the receipt, or code 4 with the hash. A resend also waits for the receipt.
 func TestEthSendSync(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
@@ -173,8 +173,7 @@ func TestEthSendSync(t *testing.T) {
 	}
 }
 
-// The node's own trouble has the code that a retry cures.
-func TestEthTroubleOfTheNode(t *testing.T) {
+func TestEthNodeFailuresAreRetryable(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	raw := rawOf(t, h.ethTx(t, ledger.EnvelopeLegacy, 0, 5))
 	for name, err := range map[string]error{"poolFull": native.ErrPoolFull, "accountQuota": native.ErrAccountQuota, "memberQuota": native.ErrMemberQuota, "catchingUp": native.ErrCatchingUp, "halted": &native.HaltedError{Reason: "block 7 follows other rules"}} {

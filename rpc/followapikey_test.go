@@ -9,9 +9,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A follower shows its key when it opens its WebSocket, is refused with another,
-// and ends with the reason when its key is revoked while it follows.
-func TestFollowersHaveKeys(t *testing.T) {
+// A wrong key is rejected. If the key is revoked later, the follower ends with that reason.
+func TestFollowerAuthenticatesWithAPIKey(t *testing.T) {
 	access, secrets := keyed()
 	h := newHarness(t, jsonrpc.Options{Access: access})
 	h.native.Progress = 0

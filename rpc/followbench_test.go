@@ -16,11 +16,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// BenchmarkBlockWithSubscribers is what a block of one payment costs with so many
-// subscribers, each on a WebSocket of its own and read over loopback by this same
-// process, until all have it. "heads" follow blocks, "quiet" an account that
-// nothing concerns (and so only the server's part of a block is paid), "none" is
-// the block alone.
+// BenchmarkBlockWithSubscribers measures the delivery of a block with one payment to all subscribers. Each
+// subscriber has a loopback WebSocket that this process reads. "heads" subscribes to blocks, "quiet" subscribes to
+// an inactive account and so measures only the server's filtering, and "none" has no subscribers.
 func BenchmarkBlockWithSubscribers(b *testing.B) {
 	quiet := crypto.Address{19: 9}
 	for _, c := range []struct {
@@ -28,14 +26,15 @@ func BenchmarkBlockWithSubscribers(b *testing.B) {
 		count   int
 		kind    string
 		options wire.SubscribeOptions
-		told    int // messages a block and subscriber
+		told    int // messages per block and subscriber
 	}{
 		{"none", 0, "", wire.SubscribeOptions{}, 0},
 		{"heads", 1000, "newBlocks", wire.SubscribeOptions{}, 1},
 		{"quiet", 1000, "receipts", wire.SubscribeOptions{Account: &quiet}, 0},
 	} {
 		b.Run(fmt.Sprintf("%s-%d", c.name, c.count), func(b *testing.B) {
-			h := newHarness(b, jsonrpc.Options{Timeouts: jsonrpc.Timeouts{Rest: 1}}) // the work is measured, not the rest
+			// Excludes the server's pauses from the measurement.
+			h := newHarness(b, jsonrpc.Options{Timeouts: jsonrpc.Timeouts{Rest: 1}})
 			h.block(b, h.payment(0, 1))
 			url := "ws" + strings.TrimPrefix(listening(b, h).URL, "http")
 			var heard atomic.Int64

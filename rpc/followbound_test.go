@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// fresh is a node that reads each block from its disk: two readings share nothing.
+// fresh is a node that returns a new copy of a block for each read, as if from disk.
 type fresh struct{ *memory }
 
 func (f fresh) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
@@ -37,13 +37,13 @@ func (f fresh) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
 	return &copied, nil
 }
 
-// stalling is a listener whose connections take nothing more once it has stalled, as
-// if their peers did not read; but at once, not when buffers are full.
+// stalling is a listener whose connections can be made to block all writes. It simulates clients that stop reading,
+// without having to fill the socket buffers.
 type stalling struct {
 	net.Listener
 	stalled atomic.Bool
-	writes  atomic.Int64  // that wait
-	over    chan struct{} // ends them
+	writes  atomic.Int64  // the number of blocked writes
+	over    chan struct{} // closed to release the blocked writes
 }
 
 type stallingConn struct {
@@ -77,9 +77,8 @@ func dialStalling(t testing.TB, h *harness) (*websocket.Conn, *stalling) {
 	return dialTo(t, server), s
 }
 
-// Subscriptions that wait for a peer that takes nothing hold no blocks, however many
-// they are and wherever they stand.
-func TestSubscriptionsThatWaitForTheirPeerHoldNoBlocks(t *testing.T) {
+// Subscriptions whose client stops reading must not keep blocks in memory, whatever their number and cursors.
+func TestStalledSubscriptionsRetainNoBlocks(t *testing.T) {
 	const count = 50
 	node := newMemory(t)
 	h := newHarnessOver(t, jsonrpc.Options{}, node, fresh{node})
@@ -91,7 +90,7 @@ func TestSubscriptionsThatWaitForTheirPeerHoldNoBlocks(t *testing.T) {
 		hear(t, c)
 	}
 	peer.stalled.Store(true)
-	release := h.node.holdResults() // so that all have begun when the first has something to tell
+	release := h.node.holdResults() // so that all subscriptions start before any has a notification
 	for h.block(t, manyLegs(h, 0)); h.node.Height() < 2*count; {
 		h.node.repeatBlock()
 	}
@@ -99,7 +98,7 @@ func TestSubscriptionsThatWaitForTheirPeerHoldNoBlocks(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	release()
-	// All but the one that writes have what they write next.
+	// One subscription is blocked in a write, and each of the others has a message queued.
 	eventually(t, "all have something to write", func() bool { _, unsent := h.Backlog(); return unsent >= count-1 })
 	runtime.GC()
 	runtime.ReadMemStats(&after)
@@ -110,13 +109,13 @@ func TestSubscriptionsThatWaitForTheirPeerHoldNoBlocks(t *testing.T) {
 	}
 }
 
-// To unsubscribe where the peer takes nothing keeps no place that other calls need.
-func TestUnsubscribingHoldsNoPlace(t *testing.T) {
+// Unsubscribing on a connection whose client does not read must not block other calls.
+func TestStalledUnsubscribeHoldsNoCallSlot(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConcurrent: 2})
 	c, peer := dialStalling(t, h)
 	say(t, c, request("ledger_subscribe", "newBlocks"))
 	id := strings.Split(string(hear(t, c)), `"`)[9]
-	hear(t, c) // where it begins
+	hear(t, c) // the starting cursor
 	peer.stalled.Store(true)
 	h.block(t)
 	eventually(t, "the subscription stands", func() bool { return peer.writes.Load() == 1 })
@@ -134,8 +133,7 @@ type panicking struct{ *memory }
 
 func (panicking) AwaitAdmission(context.Context, uint64) error { panic("a bug") }
 
-// A subscription that crashes ends its WebSocket, and nothing else.
-func TestSubscriptionThatCrashes(t *testing.T) {
+func TestSubscriptionPanicClosesOnlyItsWebSocket(t *testing.T) {
 	node := newMemory(t)
 	h := newHarnessOver(t, jsonrpc.Options{}, node, panicking{node})
 	c := dial(t, h)

@@ -12,9 +12,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// FuzzBody posts anything: the answer is always HTTP 200 and either empty or
-// JSON-RPC, with no code that clients retry by themselves, and never a trace
-// of a crash inside.
+// FuzzBody posts arbitrary bodies. The response must have status 200, be empty or valid JSON-RPC, have no code that
+// clients retry automatically, and show no sign of a panic.
 func FuzzBody(tf *testing.F) {
 	f := fuzztest.New(tf)
 	h := newHarness(f, jsonrpc.Options{WaitTimeout: 1e6, MaxBatch: 20}) // 1 ms

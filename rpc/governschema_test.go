@@ -14,8 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestGoldenBodiesFitTheDocument: what the ledger's golden files hold of bodies and
-// typed data is what the OpenRPC document says they look like.
+// The bodies and typed data in the ledger's golden files match the OpenRPC schemas.
 func TestGoldenBodiesFitTheDocument(t *testing.T) {
 	c := theContract(t)
 	golden, err := os.ReadFile(filepath.Join("..", "ledger", "testdata", "bodies.txt"))
@@ -49,7 +48,7 @@ func TestGoldenBodiesFitTheDocument(t *testing.T) {
 
 var goldenAttribute = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*")`)
 
-// TestGoldenEventsFitTheDocument: so do the events.
+// The events in the ledger's golden files match the OpenRPC schemas.
 func TestGoldenEventsFitTheDocument(t *testing.T) {
 	c := theContract(t)
 	var golden []byte

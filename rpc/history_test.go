@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// historyPageJSON is a page as a client reads it; receipts are kept as they came.
+// historyPageJSON is a history page as a client decodes it, with the receipts as raw JSON.
 type historyPageJSON struct {
 	Items []struct {
 		Height    uint64
@@ -27,7 +27,7 @@ type historyPageJSON struct {
 	Next *string
 }
 
-// pageOf asks for a page.
+// pageOf requests one page of a history.
 func pageOf(limit int, cursor *string) map[string]any {
 	page := map[string]any{"limit": limit}
 	if cursor != nil {
@@ -36,7 +36,7 @@ func pageOf(limit int, cursor *string) map[string]any {
 	return page
 }
 
-// places walks through a whole history by pages of a size.
+// places pages through a whole history, and returns the positions of its items.
 func (h *harness) places(t *testing.T, subject any, limit int) (places []string) {
 	t.Helper()
 	for cursor := (*string)(nil); ; {
@@ -61,8 +61,8 @@ func (h *harness) places(t *testing.T, subject any, limit int) (places []string)
 	}
 }
 
-// newHistory makes a chain: block 1 has two payments with references, block 2 one
-// of another asset and one that is refused, block 3 nothing, block 4 a payment.
+// newHistory builds four blocks. Block 1 has two payments with references, block 2 has a payment in another asset
+// and a refused payment, block 3 is empty, and block 4 has one payment.
 func newHistory(t *testing.T) *harness {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
@@ -84,7 +84,7 @@ func newHistory(t *testing.T) *harness {
 	pay(1, h.node.net.Settlement, aliceKey, strangerAddress, 5, "inv-2")
 	h.node.commit(t)
 	pay(0, eur, bobKey, alice, 50_000, "inv-1")
-	pay(1, eur, bobKey, alice, 1, "inv-3") // refused: nothing is left
+	pay(1, eur, bobKey, alice, 1, "inv-3") // refused: the balance is zero
 	h.node.commit(t)
 	h.node.commit(t)
 	pay(2, h.node.net.Settlement, aliceKey, bob, 7, "")
@@ -92,8 +92,8 @@ func newHistory(t *testing.T) *harness {
 	return h
 }
 
-// The history of every kind of subject, in pages of every size, is everything
-// that concerns it, the newest first, and the genesis last.
+// For every kind of subject and every page size, the history is complete and ordered from the newest item to the
+// genesis.
 func TestHistoryOfEverySubject(t *testing.T) {
 	h := newHistory(t)
 	settlement := h.node.net.Settlement
@@ -121,16 +121,15 @@ func TestHistoryOfEverySubject(t *testing.T) {
 		}
 	}
 	var page historyPageJSON
-	h.result(t, &page, "ledger_getHistory", alice) // without a page
+	h.result(t, &page, "ledger_getHistory", alice) // the page parameter is optional
 	if len(page.Items) != 5 || page.Next != nil {
 		t.Errorf("%d items, next %v", len(page.Items), page.Next)
 	}
 	h.refused(t, wire.CodeNotFound, "noSuchAsset", "ledger_getHistory", map[string]any{"asset": "NONE"})
 }
 
-// A node that has not all blocks shows what it has of a history, and then says that there may
-// be more.
-func TestHistoryWhereBlocksAreGone(t *testing.T) {
+// A pruned node returns the items that it retains, and then reports that older items may be missing.
+func TestHistoryOnPrunedNode(t *testing.T) {
 	h := newHistory(t)
 	h.node.gone = 1
 	for limit, want := range map[int]int{1: 1, 2: 2, 3: 2, 100: 2} {
@@ -161,9 +160,9 @@ func TestDebitsReportMissingBlocks(t *testing.T) {
 	}
 }
 
-// Each item of a transaction has the receipt as ledger_getReceipt gives it, and
-// one of a block the events that concern the subject, and no other.
-func TestHistoryItemsAreWhole(t *testing.T) {
+// A transaction's item has the same receipt as ledger_getReceipt. A block's item has only the events that concern
+// the subject.
+func TestHistoryItemsHaveReceiptsAndEvents(t *testing.T) {
 	h := newHistory(t)
 	var page historyPageJSON
 	h.result(t, &page, "ledger_getHistory", bob)
@@ -193,7 +192,7 @@ func TestHistoryItemsAreWhole(t *testing.T) {
 	}
 }
 
-// A cursor goes on where its page ended, whatever was committed meanwhile.
+// A history cursor continues where its page ended, even if new blocks have been committed.
 func TestAHistoryIsReadWhileBlocksCome(t *testing.T) {
 	h := newHistory(t)
 	before := h.places(t, alice, 100)
@@ -221,19 +220,19 @@ func TestAHistoryIsReadWhileBlocksCome(t *testing.T) {
 	}
 }
 
-func TestHistoryRefusesCursorsOfOthers(t *testing.T) {
+func TestHistoryRejectsMalformedAndFutureCursors(t *testing.T) {
 	h := newHistory(t)
 	for _, cursor := range []string{"0", "1", "1.", ".1", "1.1.1", "1.0.0", "01.1", "1.01", "+1.1", "1.-1", "9007199254740993.1", "1.4294967296", "1.0.2147483648", "1.0.1.1", "1 .1", alice.String()} {
 		h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_getHistory", alice, map[string]any{"cursor": cursor})
 	}
-	// One of a node that is ahead would leave a gap.
+	// A cursor from a node that is ahead would leave a gap.
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getHistory", alice, map[string]any{"cursor": "5.1"})
-	for _, cursor := range []string{"0.0", "0.1", "4.4294967295", "2.0.9999"} { // well formed: what lies below is shown
+	for _, cursor := range []string{"0.0", "0.1", "4.4294967295", "2.0.9999"} { // any well-formed position is accepted
 		h.result(t, new(historyPageJSON), "ledger_getHistory", alice, map[string]any{"cursor": cursor})
 	}
 }
 
-func TestAFailedNodeAnswersNoHistory(t *testing.T) {
+func TestListMethodsReportBackendFailure(t *testing.T) {
 	h := newHistory(t)
 	h.node.fail = fmt.Errorf("disk on fire")
 	for _, method := range []string{"ledger_getHistory", "ledger_pending", "ledger_peers"} {

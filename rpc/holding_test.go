@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// apply sends an operation of alice's and wants it applied.
+// apply sends an operation from alice, which must succeed.
 func (h *harness) apply(t *testing.T, nonce ledger.Nonce, op ledger.Operation) {
 	t.Helper()
 	tx, code := ledger.Sign(h.node.net, ledger.Body{Sender: alice, Nonce: nonce, Op: op}, ledger.SchemeBodyHash, aliceKey)
@@ -23,8 +23,7 @@ func (h *harness) apply(t *testing.T, nonce ledger.Nonce, op ledger.Operation) {
 	}
 }
 
-// What binds accounts and balances reads as it was written.
-func TestReadsOfWhatBinds(t *testing.T) {
+func TestHoldsRestrictionsAndKeysAreReadBack(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	terms := ledger.CreateHold{
 		From: alice, To: bob, Arbiter: strangerAddress, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(70),

@@ -21,8 +21,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Messages that are wrong before any method is reached.
-func TestBrokenMessages(t *testing.T) {
+func TestMalformedJSONRPCMessagesAreRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBatch: 10})
 	for _, c := range []struct {
 		name, body string
@@ -77,7 +76,7 @@ func TestBrokenMessages(t *testing.T) {
 			h.contract.checkError(t, "", a)
 		})
 	}
-	h.result(t, new(wire.Status), "ledger_status") // alive
+	h.result(t, new(wire.Status), "ledger_status") // the server still responds
 }
 
 func TestBatch(t *testing.T) {
@@ -117,8 +116,7 @@ func TestBatch(t *testing.T) {
 	}
 }
 
-// Of a batch that has too many calls none is made, and each gets its own error: clients
-// look for the answers by their ids.
+// No call of an oversized batch is executed. Each call gets its own error, because clients match responses by ID.
 func TestLargeBatch(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBatch: 4})
 	_, raw := h.rawTx(t, 0, 1)
@@ -167,7 +165,7 @@ func TestDiscoverByBothNames(t *testing.T) {
 	}
 }
 
-func TestWaitingCallsOfABatchAreFew(t *testing.T) {
+func TestWaitingCallsPerBatchAreLimited(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var calls []string
 	for range jsonrpc.MaxBatchWaits + 2 {
@@ -216,8 +214,8 @@ func TestNotificationHasNoAnswer(t *testing.T) {
 	h.result(t, new(wire.Receipt), "ledger_getReceipt", tx.Hash)
 }
 
-// What HTTP itself can carry wrong. No status here is one that clients retry.
-func TestHTTP(t *testing.T) {
+// No error here may have a status that clients retry.
+func TestHTTPRequestValidation(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Access: jsonrpc.Access{AllowedOrigins: []string{"https://app.example"}}})
 	good := request("ledger_status")
 	for _, c := range []struct {
@@ -302,7 +300,7 @@ func TestBodiesTooLong(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			response, err := http.Post(server.URL, "application/json", body)
 			if err != nil {
-				if strings.HasPrefix(name, "10 MB") { // more than is read away: the connection may break first
+				if strings.HasPrefix(name, "10 MB") { // more than the server drains, so the connection may break first
 					return
 				}
 				t.Fatal(err)
@@ -342,7 +340,7 @@ func TestSlowBody(t *testing.T) {
 	}
 }
 
-// A connection is used again after a wait that was longer than ReadTimeout.
+// A connection stays reusable after a call that waits for longer than ReadTimeout.
 func TestReadTimeoutIsForTheBodyAlone(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{ReadTimeout: 30 * time.Millisecond})
 	server := listening(t, h)
@@ -354,7 +352,7 @@ func TestReadTimeoutIsForTheBodyAlone(t *testing.T) {
 	}
 }
 
-func TestBodyThatBreaksOff(t *testing.T) {
+func TestTruncatedRequestBodyIsRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	r := httptest.NewRequest(http.MethodPost, "/", io.MultiReader(strings.NewReader("{"), brokenReader{}))
 	r.Header.Set("Content-Type", "application/json")
@@ -393,25 +391,26 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 	eventually(t, "two calls wait", func() bool { return h.WaitingCalls.InUse() == 2 })
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_waitReceipt", tx.Hash, 0)
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_sendRawTransactionSync", raw, 0)
-	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw) // does not wait, and lets the others end
+	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw) // needs no waiting slot, and completes the waiting calls
 	wait.Wait()
 	if h.WaitingCalls.InUse() != 0 {
 		t.Error("a place was not given back")
 	}
 }
 
-// However many search the history, other calls are answered.
+// History searches cannot starve other calls.
 func TestSearchesAreBounded(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConcurrent: 1})
 	h.Searches.TryAcquire()
 	ctx, cancel := context.WithCancel(t.Context())
 	var queue sync.WaitGroup
-	for range 4 { // as many wait for a place as may
+	for range 4 { // fills the queue
 		queue.Go(func() { h.Searches.Acquire(ctx) })
 	}
 	eventually(t, "all wait", func() bool { return h.Searches.Waiting() == 4 })
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_getHistory", alice)
-	h.refused(t, wire.CodeUnavailable, "busy", "eth_getTransactionReceipt", h.node.done[0].Hash) // with all first balances
+	// The genesis receipt, which lists all initial balances.
+	h.refused(t, wire.CodeUnavailable, "busy", "eth_getTransactionReceipt", h.node.done[0].Hash)
 	for _, m := range []string{"eth_getLogs", "eth_getBlockReceipts", "eth_getFilterChanges", "eth_getFilterLogs"} {
 		if !methodNamed(m).Heavy {
 			t.Errorf("%s may search for as long as it likes", m)
@@ -427,8 +426,7 @@ func TestSearchesAreBounded(t *testing.T) {
 	}
 }
 
-// A client that goes away gives its waiting place back.
-func TestHTTPClientGoesAway(t *testing.T) {
+func TestHTTPDisconnectReleasesWaitingSlot(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	server := listening(t, h)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -450,7 +448,7 @@ func TestHTTPClientGoesAway(t *testing.T) {
 	eventually(t, "the call ends", func() bool { return h.WaitingCalls.InUse() == 0 })
 }
 
-func TestShutdownAnswersWhoWaits(t *testing.T) {
+func TestShutdownAnswersWaitingCalls(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	answers := make(chan answer, 1)
 	go func() {

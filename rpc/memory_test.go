@@ -19,10 +19,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// memory is a whole node in one struct: real ledger rules over states kept in
-// maps, one for each height.
+// memory is an in-memory node. It applies the real ledger rules, and keeps the state of each height in a map.
 type memory struct {
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	net      *ledger.Network
 	states   []map[string][]byte
 	blocks   []*wire.Block        // from height 1
@@ -34,19 +33,19 @@ type memory struct {
 	peers    []wire.Peer
 	hold     bool          // keep what is submitted pending until commit is called
 	changed  chan struct{} // closed and replaced by commit
-	fail     error         // what every method answers with, if set
+	fail     error         // if set, every method returns this error
 	crash    bool          // Status panics
-	catching bool          // up with the network
-	pruned   uint64        // up to this height it has no proofs any more
-	gone     ledger.Height // up to this height histories know nothing any more
+	catching bool          // the node is catching up
+	pruned   uint64        // proofs are unavailable up to this height
+	gone     ledger.Height // history is unavailable up to this height
 
 	reading sync.RWMutex // held by holdResults
 	reads   atomic.Int64 // calls of BlockResults
 
 	admitted  []crypto.Hash
-	admission chan struct{} // closed and replaced when there is one more
-	asked     func()        // called when Pending begins; nil for nothing
-	followed  func()        // called by Follow; nil for nothing
+	admission chan struct{} // closed and replaced when a transaction is admitted
+	asked     func()        // if not nil, called at the start of Pending
+	followed  func()        // if not nil, called by Follow
 }
 
 // aliceKey and bobKey are the first keys of the well-known test mnemonic.
@@ -74,7 +73,7 @@ func newMemory(t testing.TB) *memory {
 	return newMemoryOf(t, memoryGenesis())
 }
 
-// memoryGenesis is what a memory begins with.
+// memoryGenesis returns the genesis state of the in-memory node.
 func memoryGenesis() *ledger.Genesis {
 	params := ledger.NewGenesisParams(ledger.DefaultParams())
 	params.AccountPolicy = "open"
@@ -125,7 +124,7 @@ func nonceKey(sender crypto.Address, nonce ledger.Nonce) string {
 	return fmt.Sprintf("%s/%d", sender, nonce)
 }
 
-// commit makes a block of what is pending.
+// commit commits the pending transactions in a new block.
 func (m *memory) commit(t testing.TB) {
 	t.Helper()
 	m.mu.Lock()
@@ -369,10 +368,10 @@ func (m *memory) Raw(height ledger.Height) ([][]byte, error) {
 	return raw, nil
 }
 
-// signedBytes is how long a memory's signed blocks are: they come in three parts.
+// signedBytes is the size of a fake signed block, which is served in three parts.
 const signedBytes = 5 << 19
 
-// SignedBlock makes bytes that are no block, and differ.
+// SignedBlock returns varied placeholder bytes instead of a real block.
 func (m *memory) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -397,7 +396,7 @@ func (m *memory) HaveHistory(addresses []crypto.Address) (have []bool, err error
 	return have, nil
 }
 
-// Places looks at everything that ever happened.
+// Places scans the whole chain.
 func (m *memory) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -449,8 +448,8 @@ func (m *memory) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
 	return one, nil
 }
 
-// Follow has nothing to wait for: commit takes from what waits and adds to the chain
-// in one step. Some tests commit here.
+// Follow does not wait, because commit updates the mempool and the chain atomically. Some tests commit a block from
+// its hook.
 func (m *memory) Follow(context.Context) {
 	if m.followed != nil {
 		m.followed()

@@ -42,7 +42,7 @@ func (m *memory) Prove(key []byte) (*wire.StateProof, error) {
 	return &wire.StateProof{Height: uint64(at), Key: key, Value: value, Proof: wire.Bytes{1}}, nil
 }
 
-// ReceiptProof has the form of a proof, and proves nothing: this node signs nothing.
+// ReceiptProof returns a well-formed but unverifiable proof, because this node signs nothing.
 func (m *memory) ReceiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A client's whole way: look, ask what to sign, sign, send, wait, look again.
+// A client reads the state, requests typed data, signs and sends it, waits for the receipt, and reads the new state.
 func TestTransferFromTypedDataToReceipt(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var status wire.Status
@@ -56,7 +56,7 @@ func TestTransferFromTypedDataToReceipt(t *testing.T) {
 	}
 }
 
-func TestReads(t *testing.T) {
+func TestNativeReadMethods(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	tx, raw := h.rawTx(t, 3, 7)
 	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw)
@@ -70,7 +70,7 @@ func TestReads(t *testing.T) {
 	gold := h.node.net.AssetAddress(alice, 4)
 	blockHash := h.node.blocks[0].Hash
 	for _, c := range []struct {
-		want   string // in the result
+		want   string // a substring of the result
 		Method string
 		params []any
 	}{
@@ -112,7 +112,7 @@ func TestReads(t *testing.T) {
 	}
 }
 
-func TestPendingTransactionHasNoPlace(t *testing.T) {
+func TestPendingTransactionHasNoBlockPosition(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	tx, raw := h.rawTx(t, 0, 1)
@@ -155,8 +155,8 @@ func TestListAssetsInPages(t *testing.T) {
 	}
 }
 
-// Every operation's typed data, and every event, as the document has them.
-func TestEveryOperation(t *testing.T) {
+// This covers each operation's typed data and events.
+func TestEveryOperationMatchesOpenRPCSchemas(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	gold := h.node.net.AssetAddress(alice, 0)
 	for i, op := range []ledger.Operation{
@@ -271,7 +271,7 @@ func TestSendIsRefusedWithTheLedgersCode(t *testing.T) {
 	}
 }
 
-func TestSignaturesThatAreNone(t *testing.T) {
+func TestMalformedSignatureParametersAreRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	body := h.payment(0, 1)
 	good := aliceKey.Sign(h.node.net.BodyHash(&body))
@@ -320,9 +320,7 @@ func TestDuplicateNonceNamesThePendingOne(t *testing.T) {
 	}
 }
 
-// Whatever the node's trouble is, the client gets one retryable code, and
-// learns nothing of the node's inside.
-func TestTroubleOfTheNode(t *testing.T) {
+func TestNodeFailuresAreRetryableAndHideDetails(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	_, raw := h.rawTx(t, 0, 1)
 	calls := map[string][]any{
@@ -377,7 +375,7 @@ func TestTimeoutNamesTheTransaction(t *testing.T) {
 	h.result(t, new(wire.Receipt), "ledger_sendRawTransactionSync", raw, 0)
 }
 
-// The node's longest wait holds, whatever is asked for.
+// A requested timeout is capped at the node's maximum wait.
 func TestTimeoutIsClamped(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{WaitTimeout: 10e6}) // 10 ms
 	for _, timeout := range []any{nil, 60_000, ledger.MaxJSONInteger} {

@@ -45,7 +45,7 @@ func testDocument(t testing.TB) []byte {
 	return document
 }
 
-func TestOpenRPCDocumentIsTheGoldenOne(t *testing.T) {
+func TestOpenRPCDocumentMatchesGoldenFile(t *testing.T) {
 	golden(t, "openrpc.json", append(testDocument(t), '\n'))
 }
 
@@ -67,7 +67,7 @@ func TestDiscoverEqualsTheGeneratedDocument(t *testing.T) {
 	}
 }
 
-// parse reads JSON as the schema library wants it.
+// parse decodes JSON into the form that the schema library expects.
 func parse(t testing.TB, raw []byte) any {
 	t.Helper()
 	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
@@ -88,7 +88,7 @@ func metaSchema(t testing.TB) *jsonschema.Schema {
 		}
 		for _, url := range urls {
 			schema := parse(t, raw).(map[string]any)
-			delete(schema, "$schema") // it names itself
+			delete(schema, "$schema") // the meta-schema refers to itself
 			delete(schema, "$id")
 			if err := c.AddResource(url, schema); err != nil {
 				t.Fatal(err)
@@ -127,8 +127,7 @@ func TestOpenRPCDocumentFollowsTheSpecification(t *testing.T) {
 	}
 }
 
-// Every method of the table is served, under a name of its own.
-func TestTableIsWhatTheServerServes(t *testing.T) {
+func TestEveryMethodIsServedUnderAUniqueName(t *testing.T) {
 	names := map[string]bool{}
 	for _, m := range everyMethod {
 		if m.Handle == nil || names[m.Name] {
@@ -138,8 +137,8 @@ func TestTableIsWhatTheServerServes(t *testing.T) {
 	}
 }
 
-// Optional parameters stand last: positional ones could not be left out else.
-func TestOptionalParametersStandLast(t *testing.T) {
+// Parameters are positional, so only trailing ones can be omitted.
+func TestOptionalParametersComeLast(t *testing.T) {
 	for _, m := range everyMethod {
 		if !slices.IsSortedFunc(m.Params, func(a, b jsonrpc.Param) int {
 			switch {
@@ -155,8 +154,8 @@ func TestOptionalParametersStandLast(t *testing.T) {
 	}
 }
 
-// A name stands for one code, everywhere, but for calls that come too often: those of
-// Ethereum's methods have the code for which its libraries try again.
+// Each error name has one code. The exception is rateLimited, for which Ethereum methods use the code that their
+// libraries retry.
 func TestErrorNamesAreUnique(t *testing.T) {
 	names := openrpc.ErrorNames()
 	slices.Sort(names)
@@ -170,14 +169,12 @@ func TestErrorNamesAreUnique(t *testing.T) {
 	}
 }
 
-// contract checks answers against the document, stricter than it is for
-// clients: no field that it does not name.
+// contract validates responses against the OpenRPC document, and also rejects undocumented fields.
 type contract struct {
 	results map[string]*jsonschema.Schema
 	params  map[string][]*jsonschema.Schema
 	data    *jsonschema.Schema
-	// ethereum are the results of Ethereum's methods as Ethereum's own
-	// specification has them.
+	// ethereum has the result schemas from Ethereum's specification.
 	ethereum map[string]*jsonschema.Schema
 	bytes    *jsonschema.Schema // the data of some errors of Ethereum's methods
 	codes    map[string][]int
@@ -201,7 +198,7 @@ func closeObjects(v any) {
 	}
 }
 
-// compiled is the contract, which is made once: it takes a while, and never changes.
+// compiled caches the contract, which is slow to compile.
 var compiled struct {
 	sync.Once
 	*contract
@@ -267,7 +264,7 @@ func newContract(t testing.TB) *contract {
 	return out
 }
 
-// check judges one answer of a method.
+// check validates one response of a method.
 func (c *contract) check(t testing.TB, method string, a answer) {
 	t.Helper()
 	if a.Error == nil {

@@ -44,7 +44,7 @@ func validParams(t testing.TB, h *harness) map[string][]any {
 	return valid
 }
 
-// badValues are values that no parameter of the form takes.
+// badValues lists invalid values for each form of parameter.
 var badValues = map[string][]string{
 	wanted("ledger_getAccount", 0):         {`""`, `"0x12"`, `"f39Fd6e51aad88F6F4ce6aB8827279cffFb92266"`, `"0xF39fd6e51aad88F6F4ce6aB8827279cffFb92266"`, `"0xg39fd6e51aad88f6f4ce6ab8827279cfffb92266"`, `1`, `true`, `{}`, `[]`, `"EUR"`},
 	wanted("ledger_getReceipt", 0):         {`""`, `"0x"`, `"0x1"`, `"` + strings.Repeat("ab", 32) + `"`, `"0x` + strings.Repeat("zz", 32) + `"`, `0`, `{}`, `["0x"]`},
@@ -132,8 +132,7 @@ func badBodies() []string {
 	}
 }
 
-// Every parameter of every method, with everything it must not be: the error
-// names the parameter and says what is expected.
+// For every invalid value of every parameter, the error names the parameter and the expected form.
 func TestWrongParametersAreNamed(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	valid := validParams(t, h)
@@ -168,9 +167,9 @@ func TestWrongParametersAreNamed(t *testing.T) {
 	}
 }
 
-// Questions may name addresses, hashes and assets as they were pasted; what is signed has
-// them in the one form, and nobody takes a short one.
-func TestPastedParameters(t *testing.T) {
+// Queries accept addresses, hashes and assets as users paste them. Signed data needs the canonical form, and
+// truncated values are always rejected.
+func TestQueriesAcceptNonCanonicalIdentifiers(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	answer := func(method string, params ...any) string {
 		var raw json.RawMessage
@@ -207,8 +206,7 @@ func TestPastedParameters(t *testing.T) {
 	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_typedData", json.RawMessage(strings.ReplaceAll(string(text), `"0x`, `"0X`)))
 }
 
-// The document's schemas and the server take the same parameters, but for what
-// no schema can say.
+// The schemas and the server accept the same parameters, except for rules that JSON Schema cannot express.
 func TestSchemasOfParametersAgreeWithTheServer(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for method, params := range validParams(t, h) {
@@ -257,8 +255,7 @@ func TestTooFewAndTooManyParameters(t *testing.T) {
 	}
 }
 
-// A number of 2^53 - 1 is taken where a height is; the ledger judges bodies.
-func TestLargestNumber(t *testing.T) {
+func TestLargestJSONIntegerParameterIsAccepted(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	a := h.call(t, "ledger_getReceiptByNonce", alice, ledger.MaxJSONInteger)
 	if a.Error != nil || string(a.Result) != "null" {

@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// What waits is listed in the order of arrival, page by page, for all or for one
-// sender, with what it is and why it waits; and no more once it is committed.
+// ledger_pending pages through pending transactions in order of arrival, optionally for one sender, with the reason
+// why each is pending. Committed transactions are omitted.
 func TestPendingIsListed(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
@@ -60,8 +60,8 @@ func TestPendingIsListed(t *testing.T) {
 	}
 }
 
-// Peers are shown with the member that lists them.
-func TestPeersHaveTheirMembers(t *testing.T) {
+// Each peer is shown with the member that registered its node.
+func TestPeerListNamesMembers(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	height := uint64(7)
 	h.node.peers = []wire.Peer{{NodeID: strings.Repeat("cd", 20), Moniker: "<b>", Address: "10.0.0.1:26656", Direction: "out", ConnectedMs: 5, Height: &height}, {NodeID: strings.Repeat("ef", 20), Direction: "in"}}

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A receipt is provable one block later than it is there, and until its block is pruned;
-// each of these is told apart from what is not on the ledger at all.
+// A receipt is provable from the next block until its block is pruned. The responses distinguish not yet provable,
+// pruned and unknown transactions.
 func TestReceiptProof(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	first, raw := h.rawTx(t, 0, 1)

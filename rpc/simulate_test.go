@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// An unsigned transaction is said to do what it then does.
-func TestSimulateSaysWhatHappens(t *testing.T) {
+func TestSimulationMatchesLaterExecution(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.sendEth(t, 0, 1)
 	body := h.payment(1, 250)
@@ -38,8 +37,7 @@ func TestSimulateSaysWhatHappens(t *testing.T) {
 	}
 }
 
-// Who must sign, and why it would not be applied.
-func TestSimulateTellsReasons(t *testing.T) {
+func TestSimulationReportsSignersAndFailures(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.sendEth(t, 0, 1)
 	pays := func(from crypto.Address, amount uint64) ledger.Body {
@@ -56,7 +54,7 @@ func TestSimulateTellsReasons(t *testing.T) {
 		status  string
 		code    ledger.Code
 		signers int
-		keys    int // of the last signer
+		keys    int // the last signer's number of keys
 	}{
 		{"delivered by another", pays(bob, 50), "applied", ledger.Applied, 2, 1},
 		{"too much", pays(bob, 50_001), "refused", ledger.CodeInsufficientBalance, 2, 1},

@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A subscription that was at the newest block and falls behind is ended with its
-// cursor, and going on from there misses nothing.
+// A subscription that catches up and then falls behind is ended with a cursor, from which the client can resume
+// without a gap.
 func TestLaggingSubscriptionIsEndedWithItsCursor(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.native.MaxBehind = 5
@@ -51,8 +51,8 @@ func TestLaggingSubscriptionIsEndedWithItsCursor(t *testing.T) {
 	}
 }
 
-// A peer that takes nothing is cut off. Until then, however much there is to be
-// told, the node holds no more for it than the message that it writes.
+// Until it disconnects the client, the node buffers only the message that it is writing, however large the backlog
+// is.
 func TestSubscriberThatNeverReadsIsDropped(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Timeouts: jsonrpc.Timeouts{Notice: 300 * time.Millisecond}})
 	h.native.MaxBehind = 1 << 40
@@ -94,7 +94,7 @@ func manyLegs(h *harness, nonce ledger.Nonce) ledger.Body {
 	return ledger.Body{Sender: alice, Nonce: nonce, Op: op}
 }
 
-// hearBlocks reads until a height, and finds that everything came in order.
+// hearBlocks reads notices up to a height, and checks their order.
 func hearBlocks(c *websocket.Conn, kind string, last int) error {
 	var seen wire.Cursor
 	for first := true; ; first = false {

@@ -14,11 +14,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// slow is a node that admits nothing until it is open, and notes what it admits in
-// which order, and how many at the same time.
+// slow is a node that blocks admission until `open` is closed. It records the order and concurrency of admissions.
 type slow struct {
 	*memory
-	open      chan struct{} // closed: it begins to admit
+	open      chan struct{} // closed to allow admission
 	now, most atomic.Int64
 
 	mu    sync.Mutex // guards order
@@ -38,9 +37,8 @@ func (s *slow) Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (nati
 	return s.memory.Admit(ctx, tx, code)
 }
 
-// However many transactions come, and over however many ways, few are admitted
-// at a time; and one connection's many do not keep another's one waiting.
-func TestFewAreAdmittedAtATime(t *testing.T) {
+// The limit applies across all transports, and a busy connection cannot starve another.
+func TestConcurrentAdmissionsAreBoundedAndFair(t *testing.T) {
 	m := newMemory(t)
 	node := &slow{memory: m, open: make(chan struct{})}
 	h := newHarnessOver(t, jsonrpc.Options{}, m, node)
@@ -90,8 +88,7 @@ func TestFewAreAdmittedAtATime(t *testing.T) {
 	}
 }
 
-// A turn comes back whatever becomes of the call.
-func TestTurnsComeBack(t *testing.T) {
+func TestAdmissionSlotIsAlwaysReleased(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxWaiting: 1})
 	c := dial(t, h)
 	for range 5 {
@@ -107,7 +104,7 @@ func TestTurnsComeBack(t *testing.T) {
 	}
 	eventually(t, "the turns are back", func() bool { return h.Admissions.InUse() == 0 })
 
-	// Whoever goes away while it waits for a turn takes none.
+	// A client that disconnects while waiting does not acquire a slot.
 	for range admittedAtOnce() {
 		if !h.Admissions.Acquire(t.Context()) {
 			t.Fatal("no turn")
@@ -127,15 +124,15 @@ func TestTurnsComeBack(t *testing.T) {
 	eventually(t, "nobody has a turn", func() bool { return h.Admissions.InUse() == 0 })
 }
 
-// crashing is a node that panics when it is to admit.
+// crashing is a node that panics during admission.
 type crashing struct{ *memory }
 
 func (crashing) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
 	panic("no verdict")
 }
 
-// A call that crashes is answered, and its turn comes back: there may be but one.
-func TestTurnComesBackFromACrash(t *testing.T) {
+// The call also gets a response. A leaked slot could be the server's only one.
+func TestAdmissionSlotIsReleasedAfterPanic(t *testing.T) {
 	node := newMemory(t)
 	h := newHarnessOver(t, jsonrpc.Options{}, node, crashing{node})
 	_, raw := h.rawTx(t, 0, 1)
@@ -145,15 +142,14 @@ func TestTurnComesBackFromACrash(t *testing.T) {
 	}
 }
 
-// Whoever has a turn waits for no place among the calls: those that have the places
-// may all be waiting for a turn.
-func TestTurnWaitsForNoPlace(t *testing.T) {
+// Waiting could deadlock, because the holders of all call slots may be waiting for admission slots.
+func TestAdmissionDoesNotWaitForCallSlot(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConcurrent: 1})
 	c := dial(t, h)
 	for range admittedAtOnce() {
 		h.Admissions.Acquire(t.Context())
 	}
-	if !h.RunningCalls.TryAcquire() { // as a call by HTTP has it that waits for a turn
+	if !h.RunningCalls.TryAcquire() { // simulates an HTTP call that is waiting for an admission slot
 		t.Fatal("no place")
 	}
 	_, raw := h.rawTx(t, 0, 1)
@@ -167,5 +163,5 @@ func TestTurnWaitsForNoPlace(t *testing.T) {
 	h.RunningCalls.Release()
 }
 
-// admittedAtOnce is how many transactions of clients are admitted at a time.
+// admittedAtOnce returns the limit on concurrent admissions.
 func admittedAtOnce() int { return max(runtime.GOMAXPROCS(0)/2, min(runtime.GOMAXPROCS(0), 2)) }

@@ -45,7 +45,7 @@ func noticeSchema(t testing.TB) *jsonschema.Schema {
 	return s
 }
 
-// listen subscribes over a WebSocket of its own.
+// listen subscribes over a new WebSocket.
 func listen(t testing.TB, h *harness, kind string, options any) *listener {
 	t.Helper()
 	l := &listener{t: t, socket: dial(t, h)}
@@ -66,7 +66,7 @@ func (l *listener) subscribe(kind string, options any) {
 	}
 }
 
-// next hears one notice, whatever it says.
+// next reads the next notice.
 func (l *listener) next() wire.Notice {
 	l.t.Helper()
 	return l.read(hear(l.t, l.socket))
@@ -97,8 +97,7 @@ func (l *listener) read(raw []byte) wire.Notice {
 	return n
 }
 
-// until hears notices until the cursor is reached, and returns those that tell
-// something.
+// until reads notices up to the cursor, and returns all except the progress notices.
 func (l *listener) until(end wire.Cursor) (told []wire.Notice) {
 	l.t.Helper()
 	for {
@@ -129,7 +128,7 @@ func (h *harness) block(t testing.TB, bodies ...ledger.Body) {
 	h.node.commit(t)
 }
 
-// eventful makes a chain in which a hold expires, and what else filters look at.
+// eventful builds a chain with events for every kind of filter, including an expired hold.
 func eventful(t testing.TB, h *harness) {
 	t.Helper()
 	tally := h.node.net.Settlement
@@ -150,8 +149,7 @@ func eventful(t testing.TB, h *harness) {
 	h.block(t)
 }
 
-// chosenBy says which of a block's own events, or receipts, an honest and slow
-// reading of the filter's definition chooses.
+// chosenBy is a simple reference implementation of the filter, for block-level events and receipts.
 func chosenBy(t testing.TB, n *memory, height ledger.Height, options wire.SubscribeOptions, sender crypto.Address, events []wire.Event) bool {
 	t.Helper()
 	view, err := n.View(height)
@@ -190,7 +188,7 @@ func chosenBy(t testing.TB, n *memory, height ledger.Height, options wire.Subscr
 	return account && asset && member && reference
 }
 
-// expected is the stream by the definition.
+// expected returns the notices that the reference implementation selects.
 func expected(t testing.TB, n *memory, options wire.SubscribeOptions, behind wire.Cursor) (cursors []wire.Cursor) {
 	t.Helper()
 	for height := range n.Height() + 1 {
@@ -222,12 +220,11 @@ func cursorsOf(notices []wire.Notice) (out []wire.Cursor) {
 	return out
 }
 
-// From every cursor on, every filter gives exactly what stands behind the cursor
-// and fits, in order: nothing is missed, nothing comes twice.
+// For every cursor and filter, a subscription delivers each matching item after the cursor exactly once, in order.
 func TestSubscriptionsFromEveryCursor(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	eventful(t, h)
-	h.native.Progress = 0 // tell the cursor after every block
+	h.native.Progress = 0 // sends a progress notice after every block
 	schema := noticeSchema(t)
 	tally, carol := h.node.net.Settlement, crypto.Address{19: 0xca}
 	one := "one"
@@ -259,7 +256,7 @@ func TestSubscriptionsFromEveryCursor(t *testing.T) {
 	}
 }
 
-// unsubscribe ends the subscription and passes over what came before the answer.
+// unsubscribe ends the subscription, and skips the notices that precede the response.
 func (l *listener) unsubscribe(want bool) {
 	l.t.Helper()
 	say(l.t, l.socket, request("ledger_unsubscribe", l.id))
@@ -275,8 +272,7 @@ func (l *listener) unsubscribe(want bool) {
 	}
 }
 
-// What a notice has is what the methods have.
-func TestNoticesAreTheReceipts(t *testing.T) {
+func TestNoticesMatchQueryResults(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	l := listen(t, h, "receipts", nil)
 	l.schema = noticeSchema(t)
@@ -347,7 +343,6 @@ func TestSubscribeToBlocks(t *testing.T) {
 	}
 }
 
-// go-ethereum's client, and so whatever is built on it, can subscribe.
 func TestSubscribeWithGethsClient(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, err := gethrpc.Dial("ws" + strings.TrimPrefix(listening(t, h).URL, "http"))
@@ -360,7 +355,7 @@ func TestSubscribeWithGethsClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	<-notices // where it begins
+	<-notices // the starting cursor
 	h.block(t)
 	if n := <-notices; n.Block == nil || n.Block.Height != 1 {
 		t.Errorf("%+v", n)
@@ -389,7 +384,8 @@ func TestSubscriptionsRefused(t *testing.T) {
 	refused(c, "["+request("ledger_subscribe", "newBlocks")+"]", "webSocketOnly")
 	refused(c, request("ledger_subscribe", "newBlocks", wire.SubscribeOptions{Account: &alice}), "invalidParams")
 	for _, l := range []*listener{{t: t, socket: c}, {t: t, socket: c}} {
-		l.subscribe("receipts", wire.SubscribeOptions{Cursor: &wire.Cursor{Height: native.MaxAhead, Index: 0}}) // ahead, and may wait
+		// A cursor slightly ahead of the node is accepted.
+		l.subscribe("receipts", wire.SubscribeOptions{Cursor: &wire.Cursor{Height: native.MaxAhead, Index: 0}})
 		l.next()
 	}
 	refused(c, request("ledger_subscribe", "newBlocks"), "tooManySubscriptions")
@@ -401,18 +397,17 @@ func TestSubscriptionsRefused(t *testing.T) {
 		t.Errorf("an unknown one: %s %+v", a.Result, a.Error)
 	}
 	h.node.mu.Lock()
-	h.node.done[1] = nil // no longer kept
+	h.node.done[1] = nil // prunes block 1
 	h.node.mu.Unlock()
 	other.unsubscribe(true)
-	fresh := dial(t, newHarnessOf(t, jsonrpc.Options{}, h.node)) // a server that has not seen it
+	fresh := dial(t, newHarnessOf(t, jsonrpc.Options{}, h.node)) // a server that has not cached that block
 	refused(fresh, request("ledger_subscribe", "receipts", wire.SubscribeOptions{Cursor: &wire.Cursor{Height: 1, Index: -1}}), "notKept")
 	c.Close()
 	other.socket.Close()
 	eventually(t, "all places are given back", func() bool { return h.Subscriptions.InUse() == 0 && h.WebSockets.InUse() == 0 })
 }
 
-// A subscription tells its cursor now and then although nothing fits, so that
-// going on from there reads no history.
+// A subscription without matches periodically reports its cursor, so that resuming does not rescan old blocks.
 func TestProgressOfAQuietSubscription(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.native.Progress = 0
@@ -425,7 +420,7 @@ func TestProgressOfAQuietSubscription(t *testing.T) {
 		}
 	}
 	h = newHarness(t, jsonrpc.Options{})
-	h.native.Progress = time.Hour // not yet
+	h.native.Progress = time.Hour // suppresses progress notices
 	l = listen(t, h, "receipts", wire.SubscribeOptions{Account: &strangerAddress})
 	l.next()
 	for range 5 {
@@ -439,7 +434,7 @@ func TestProgressOfAQuietSubscription(t *testing.T) {
 	}
 }
 
-// The end of the server ends subscriptions, with the status that says so.
+// The WebSocket's close status reports the shutdown.
 func TestShutdownEndsSubscriptions(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	l := listen(t, h, "newBlocks", nil)
@@ -457,7 +452,7 @@ func TestShutdownEndsSubscriptions(t *testing.T) {
 	}
 }
 
-// counted is what a counter stands at.
+// counted returns the value of a counter metric.
 func (h *harness) counted(t testing.TB, name, label string) float64 {
 	t.Helper()
 	families, err := h.metrics.Gather()
@@ -474,8 +469,7 @@ func (h *harness) counted(t testing.TB, name, label string) float64 {
 	return 0
 }
 
-// Going on from far back costs what there is to tell, not what lies between.
-func TestFarBackReadsOnlyWhatFits(t *testing.T) {
+func TestResumeFromOldCursorReadsOnlyMatchingBlocks(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	carol := crypto.Address{19: 0xca}
 	paid := h.payment(0, 1)
@@ -501,7 +495,7 @@ func TestFarBackReadsOnlyWhatFits(t *testing.T) {
 		{wire.SubscribeOptions{Reference: &inv, Account: &bob}, []uint64{302}},
 		{wire.SubscribeOptions{Account: &strangerAddress}, nil},
 	} {
-		h := newHarnessOf(t, jsonrpc.Options{}, h.node) // which has read nothing yet
+		h := newHarnessOf(t, jsonrpc.Options{}, h.node) // a server with an empty cache
 		h.native.Progress = 0
 		c.options.Cursor = &begin
 		before := h.node.reads.Load()
@@ -519,7 +513,7 @@ func TestFarBackReadsOnlyWhatFits(t *testing.T) {
 	}
 }
 
-// One WebSocket can have a thousand subscriptions, and each is told everything.
+// Each of the subscriptions receives every notice.
 func TestThousandSubscriptionsOfOneWebSocket(t *testing.T) {
 	count, blocks := 1000, uint64(5)
 	if testing.Short() {

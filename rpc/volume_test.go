@@ -20,9 +20,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A block's own events come in items of bounded length, in their order and each
-// once, whatever the size of the pages.
-func TestManyOwnEventsAreServedInParts(t *testing.T) {
+// Items are limited in size. Each event appears once and in order, whatever the page size.
+func TestManyBlockLevelEventsAreServedInParts(t *testing.T) {
 	h := newHistory(t)
 	const count = 2*native.HistoryEvents + 3
 	settlement := h.node.net.Settlement
@@ -59,9 +58,8 @@ func TestManyOwnEventsAreServedInParts(t *testing.T) {
 	}
 }
 
-// However long receipts are, an answer is not much longer than its bound, and
-// nothing is left out.
-func TestAHistoryOfLongReceiptsIsServedInShortAnswers(t *testing.T) {
+// A page exceeds the size limit only slightly, and no item is omitted.
+func TestHistoryPagesOfLargeReceiptsAreBounded(t *testing.T) {
 	h := newHistory(t)
 	event := wire.Event{Event: ledger.Event{Type: ledger.EventTransfer, From: alice, To: bob, Asset: h.node.net.Settlement, Reference: strings.Repeat("x", ledger.MaxReferenceBytes)}}
 	block := h.node.done[3]
@@ -92,8 +90,7 @@ func TestAHistoryOfLongReceiptsIsServedInShortAnswers(t *testing.T) {
 	}
 }
 
-// Too much for one answer is an error that names a range which is answered, and with
-// such ranges one after another nothing is missed.
+// An oversized query fails with a suggested range. Following the suggestions returns every log.
 func TestEthLogsInParts(t *testing.T) {
 	for _, c := range []struct {
 		top    ledger.Height
@@ -142,7 +139,7 @@ func TestEthLogsInParts(t *testing.T) {
 	}
 }
 
-// A thousand subscribers get everything, each what it asked for.
+// Each subscriber receives all the notices that match its filter.
 func TestThousandSubscribers(t *testing.T) {
 	count, blocks := 1000, 20
 	if testing.Short() {

@@ -53,7 +53,6 @@ func hear(t testing.TB, c *websocket.Conn) []byte {
 	return raw
 }
 
-// go-ethereum's own client, as other tools are built on it.
 func TestWebSocketWithGethsClient(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, err := gethrpc.Dial("ws" + strings.TrimPrefix(listening(t, h).URL, "http"))
@@ -74,7 +73,7 @@ func TestWebSocketWithGethsClient(t *testing.T) {
 	}
 }
 
-// Wrong messages are answered, and the connection goes on.
+// An invalid message gets an error response, and the connection stays open.
 func TestWebSocketSurvivesWrongMessages(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBodyBytes: 10_000})
 	c := dial(t, h)
@@ -89,7 +88,7 @@ func TestWebSocketSurvivesWrongMessages(t *testing.T) {
 			t.Errorf("%.40q: %+v", m.text, a.Error)
 		}
 	}
-	say(t, c, `{"jsonrpc":"2.0","method":"ledger_status"}`) // has no answer
+	say(t, c, `{"jsonrpc":"2.0","method":"ledger_status"}`) // a notification, which gets no response
 	say(t, c, `[{"jsonrpc":"2.0","method":"ledger_status"}]`)
 	say(t, c, `{"jsonrpc":"2.0","id":9,"method":"rpc.discover"}`)
 	if a := readAnswer(t, hear(t, c)); string(a.ID) != "9" || a.Error != nil {
@@ -102,9 +101,8 @@ func TestWebSocketSurvivesWrongMessages(t *testing.T) {
 	}
 }
 
-// One connection carries many waiting calls at the same time; the answers come
-// when the block does, whatever was sent later.
-func TestManyWaitOverOneWebSocket(t *testing.T) {
+// Waiting calls do not block later calls, and are answered when their block is committed.
+func TestConcurrentWaitsOverOneWebSocket(t *testing.T) {
 	calls := 1000
 	if testing.Short() {
 		calls = 100
@@ -163,8 +161,8 @@ func TestZeroTimeoutOverWebSocket(t *testing.T) {
 	}
 }
 
-// A peer that goes away gives its places back, waiting ones and its own.
-func TestWebSocketPeerGoesAway(t *testing.T) {
+// This covers the connection's slot and those of its waiting calls.
+func TestWebSocketDisconnectReleasesSlots(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dial(t, h)
 	for range 5 {
@@ -176,10 +174,9 @@ func TestWebSocketPeerGoesAway(t *testing.T) {
 	eventually(t, "all end", func() bool { return h.WaitingCalls.InUse() == 0 && h.WebSockets.InUse() == 0 })
 }
 
-// A peer that answers no ping is gone, though its connection stands.
-func TestWebSocketPeerIsSilent(t *testing.T) {
+func TestWebSocketThatIgnoresPingsIsClosed(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Timeouts: jsonrpc.Timeouts{Ping: time.Millisecond, Silence: 10 * time.Millisecond}})
-	dial(t, h) // and does not read, which is what answers pings
+	dial(t, h) // a client that does not read never answers pings
 	eventually(t, "it is cut off", func() bool { return h.WebSockets.InUse() == 0 })
 }
 
@@ -206,7 +203,7 @@ func TestWebSocketOrigin(t *testing.T) {
 	}
 }
 
-// A message far beyond the limit ends the connection, and nothing else.
+// A message far above the size limit closes only its own connection.
 func TestWebSocketMessageFarTooLong(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBodyBytes: 1000})
 	c := dial(t, h)
@@ -217,7 +214,7 @@ func TestWebSocketMessageFarTooLong(t *testing.T) {
 	h.result(t, new(wire.Status), "ledger_status")
 }
 
-// Shutdown answers what waits, closes in order, and takes nothing more.
+// Shutdown answers waiting calls, closes connections cleanly, and rejects new ones.
 func TestShutdownOfWebSockets(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dial(t, h)
@@ -237,8 +234,8 @@ func TestShutdownOfWebSockets(t *testing.T) {
 	h.refused(t, wire.CodeUnavailable, "shuttingDown", "ledger_status")
 }
 
-// A backend that does not heed its context cannot hold Shutdown for ever.
-func TestShutdownIsCutOff(t *testing.T) {
+// A backend that ignores its context cannot block Shutdown indefinitely.
+func TestShutdownTimesOutOnBlockedBackend(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.mu.Lock() // every call of the backend waits for this
 	done := make(chan struct{})

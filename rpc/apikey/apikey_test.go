@@ -17,7 +17,7 @@ const (
 	hashB = "2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" // of "foo"
 )
 
-// with is a file of one key in which one text is replaced.
+// with returns a file of one key, with a substring replaced.
 func with(old, new string) string {
 	const good = "[[key]]\nname = \"bank-a\"\nscopes = [\"read\", \"submit\"]\nsha256 = \"" + hashA + "\"\nrate = 200\nburst = 400\n"
 	if old != "" && !strings.Contains(good, old) {
@@ -31,7 +31,7 @@ const account = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 // bound returns a file of one key whose accounts field has the given value.
 func bound(accounts string) string { return with("", "") + "accounts = " + accounts + "\n" }
 
-func TestRefusedFiles(t *testing.T) {
+func TestInvalidAPIKeyFilesAreRejected(t *testing.T) {
 	secret := NewSecret()
 	for _, c := range []struct{ name, text, want string }{
 		{"no TOML", "[[key]", "line 1"},
@@ -121,8 +121,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// What is written as an entry is read back as it was.
-func TestEntry(t *testing.T) {
+func TestAPIKeyEntryRoundTrip(t *testing.T) {
 	var text string
 	var want []Key
 	for i := range 8 {
@@ -141,7 +140,7 @@ func TestEntry(t *testing.T) {
 	}
 }
 
-func TestSecrets(t *testing.T) {
+func TestNewSecretIsWellFormedAndUnique(t *testing.T) {
 	form := regexp.MustCompile(`^tally_[0-9A-Za-z_-]{43}$`)
 	seen := map[string]bool{}
 	for range 1000 {
@@ -153,8 +152,7 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-// FuzzParse reads anything: what is accepted has names that are safe to log, and
-// is the same when written and read again.
+// FuzzParse checks that an accepted file has names that are safe to log, and survives a round trip.
 func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add([]byte(with("", "")))

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// through writes v as JSON and lets go-ethereum read it.
+// through encodes v as JSON and decodes it into a go-ethereum type.
 func through[T any](t testing.TB, v any) *T {
 	t.Helper()
 	text, err := json.Marshal(v)
@@ -36,9 +36,8 @@ func newBlock(t testing.TB, net *ledger.Network, c *Content) *Block {
 	return b
 }
 
-// go-ethereum takes the header, and derives the same roots and filter from
-// receipts that it has read.
-func TestHeaderIsWhatItsPartsSay(t *testing.T) {
+// go-ethereum decodes the header, and derives the same roots and bloom filter from the receipts.
+func TestHeaderRootsAndBloomMatchReceipts(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	b := newBlock(t, f.Net, c)
@@ -66,8 +65,7 @@ func TestHeaderIsWhatItsPartsSay(t *testing.T) {
 	}
 }
 
-// Where all envelopes are Ethereum's, the root of transactions is what any client
-// derives from the transactions shown.
+// If a block has only Ethereum envelopes, clients can derive its transaction root from the returned transactions.
 func TestTransactionsRootOfEthereumEnvelopes(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.block(t,
@@ -88,8 +86,7 @@ func TestTransactionsRootOfEthereumEnvelopes(t *testing.T) {
 	}
 }
 
-// The empty roots stand for an empty block and for no other.
-func TestEmptyRoots(t *testing.T) {
+func TestOnlyEmptyBlockHasEmptyRoots(t *testing.T) {
 	f, genesis := newFixture(t)
 	for name, c := range map[string]*Content{"genesis": genesis, "empty": f.block(t)} {
 		h := newBlock(t, f.Net, c).Header
@@ -103,7 +100,7 @@ func TestEmptyRoots(t *testing.T) {
 	}
 }
 
-func TestContentOfTwoBlocksIsRefused(t *testing.T) {
+func TestMismatchedReceiptsAndTransactionsAreRejected(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	for name, spoil := range map[string]func(*Content){
@@ -123,7 +120,6 @@ func TestContentOfTwoBlocksIsRefused(t *testing.T) {
 	}
 }
 
-// A block says the same whenever it is asked.
 func TestTranslationIsDeterministic(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
@@ -133,8 +129,8 @@ func TestTranslationIsDeterministic(t *testing.T) {
 	}
 }
 
-// What no ledger would have in a block is shown without failing.
-func TestBytesThatAreNoTransaction(t *testing.T) {
+// Translation must not fail, although no valid block contains such bytes.
+func TestUndecodableTransactionIsTranslated(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	for _, raw := range [][]byte{{}, {0x54}, {0xff, 1}, {0x02, 0xc0}, {0x03}} {

@@ -8,9 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What is kept is bounded in blocks and in transactions, and what was asked for last
-// stays.
-func TestKeptBlocksAreBounded(t *testing.T) {
+// The cache limits both blocks and transactions, and keeps the most recently used block.
+func TestEthBlockCacheIsBounded(t *testing.T) {
 	c := newBlockCache()
 	at := func(h ledger.Height) blockKey { return blockKey{height: h} }
 	for h := range ledger.Height(3 * maxCachedBlocks) {
@@ -23,12 +22,12 @@ func TestKeptBlocksAreBounded(t *testing.T) {
 	large := func(n int) *Block { return &Block{Hashes: make([]common.Hash, n)} }
 	for h := range ledger.Height(50) {
 		c.put(at(10_000+h), large(maxCachedTransactions/10))
-		c.put(at(10_000+h), large(maxCachedTransactions/10)) // again: it is there
+		c.put(at(10_000+h), large(maxCachedTransactions/10)) // already cached
 	}
 	if c.transactions > maxCachedTransactions || c.transactions < maxCachedTransactions/2 || c.get(at(10_049)) == nil || c.get(at(10_000)) != nil {
 		t.Errorf("%d transactions are kept", c.transactions)
 	}
-	c.put(at(20_000), large(2*maxCachedTransactions)) // larger than all that may be kept
+	c.put(at(20_000), large(2*maxCachedTransactions)) // larger than the whole cache
 	if c.get(at(20_000)) == nil || c.blocks.Len() != 1 {
 		t.Errorf("%d blocks beside one that is too large", c.blocks.Len())
 	}

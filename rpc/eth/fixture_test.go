@@ -29,7 +29,7 @@ func newFixture(t testing.TB) (*fixture, *Content) {
 	return f, &Content{BlockResults: feed.BlockResults{Hash: f.last, Time: f.Time, Events: built.Events}}
 }
 
-// block applies transactions and collects what is known of the block.
+// block applies transactions and returns the resulting block's content.
 func (f *fixture) block(t testing.TB, txs ...*ledger.Tx) *Content {
 	t.Helper()
 	result := f.Apply(t, txs...)
@@ -92,7 +92,7 @@ func (f *fixture) envelope(t testing.TB, name string, kind ledger.Envelope, nonc
 	return tx
 }
 
-// mixed is a block of every envelope, one of them refused.
+// mixed returns a block with one transaction of each envelope type, including a refused transaction.
 func (f *fixture) mixed(t testing.TB) *Content {
 	t.Helper()
 	issuer := f.native(t, "issuer", 0, &ledger.Issue{Asset: f.Asset("GOLD"), To: carol, Amount: ledger.NewAmount(3)})

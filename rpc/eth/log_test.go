@@ -11,9 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Logs stand in the order of the block, under the transaction that made them, and
-// receipts have the same ones.
-func TestLogsHaveTheirPlaces(t *testing.T) {
+func TestLogsAreInBlockOrderAndMatchReceipts(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	logs, b := NewLogs(&c.BlockResults), newBlock(t, f.Net, c)
@@ -45,8 +43,8 @@ func TestLogsHaveTheirPlaces(t *testing.T) {
 	}
 }
 
-// Issue comes from the zero address, and the amount is in the asset's own unit.
-func TestIssueComesFromNowhere(t *testing.T) {
+// The amount is in the asset's own unit.
+func TestIssueLogIsFromZeroAddress(t *testing.T) {
 	f, _ := newFixture(t)
 	logs := NewLogs(&f.mixed(t).BlockResults)
 	last := logs[len(logs)-1]
@@ -56,7 +54,7 @@ func TestIssueComesFromNowhere(t *testing.T) {
 	}
 }
 
-// What the network began with are logs of block 0, under its hash.
+// Genesis balances appear as logs of block 0, with the block hash as their transaction hash.
 func TestGenesisBalancesAreLogs(t *testing.T) {
 	f, genesis := newFixture(t)
 	logs := NewLogs(&genesis.BlockResults)
@@ -74,8 +72,7 @@ func TestGenesisBalancesAreLogs(t *testing.T) {
 	}
 }
 
-// A receipt of another block has no place here.
-func TestReceiptOutOfPlace(t *testing.T) {
+func TestReceiptOfAnotherBlockIsRejected(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	b := newBlock(t, f.Net, c)

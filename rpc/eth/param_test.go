@@ -46,7 +46,7 @@ func TestParseBlockID(t *testing.T) {
 	}
 }
 
-// What go-ethereum reads is read here, and what it refuses is refused.
+// The parser accepts and rejects the same filters as go-ethereum.
 func FuzzBlockID(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, seed := range []string{`"latest"`, `"0x1"`, `{"blockHash":"0x00"}`, `"0x` + strings.Repeat("ab", 32) + `"`, `"\u006catest"`, `"0X` + strings.Repeat("ab", 32) + `"`} {
@@ -113,7 +113,7 @@ func TestParseFilter(t *testing.T) {
 	}
 }
 
-// The holders that a filter names are those that each of its logs concerns.
+// A filter's parties are the accounts that every matching log must involve.
 func TestFilterParties(t *testing.T) {
 	for _, c := range []struct {
 		topics [][]common.Hash
@@ -191,7 +191,7 @@ func FuzzCall(tf *testing.F) {
 	})
 }
 
-// token is an asset of the test, whose balances are those of a view.
+// token is a test asset whose balances come from a state view.
 var token = &erc20{&wire.Asset{Name: "Euro, über", Symbol: "EUR", Decimals: 2, Supply: ledger.MaxAmount}, balances{}, nil, 0}
 
 type balances struct{ native.View }
@@ -215,7 +215,7 @@ const tokenABI = `[
  {"type":"function","name":"increaseAllowance","inputs":[{"type":"address"},{"type":"uint256"}]},
  {"type":"function","name":"mint","inputs":[{"type":"uint256"}]}]`
 
-// go-ethereum's ABI asks and understands the answers.
+// Calls are encoded, and their results decoded, with go-ethereum's ABI package.
 func TestTokenFunctions(t *testing.T) {
 	contract, err := abi.JSON(strings.NewReader(tokenABI))
 	if err != nil {
@@ -272,9 +272,8 @@ func TestTokenFunctions(t *testing.T) {
 	}
 }
 
-// A call that its function cannot take reverts with a reason; a failure of the node
-// is none.
-func TestTokenCallsThatAreWrong(t *testing.T) {
+// An invalid call reverts with a reason, but a node failure is not reported as a revert.
+func TestInvalidTokenCallsRevert(t *testing.T) {
 	balanceOf := selectorOf("balanceOf(address)")
 	short := append(balanceOf[:], make([]byte, 31)...)
 	dirty := append(balanceOf[:], bytes.Repeat([]byte{1}, 32)...)
@@ -294,8 +293,7 @@ func TestTokenCallsThatAreWrong(t *testing.T) {
 	}
 }
 
-// go-ethereum reads the reason out of what a call reverts with.
-func TestRevert(t *testing.T) {
+func TestGoEthereumDecodesRevertReason(t *testing.T) {
 	for _, reason := range []string{"", "no", strings.Repeat("é", 40), strings.Repeat("x", 32)} {
 		got, err := abi.UnpackRevert(Revert(reason))
 		if err != nil || got != reason {

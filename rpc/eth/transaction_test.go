@@ -21,9 +21,8 @@ func shownOf(t testing.TB, net *ledger.Network, c *Content) ([]*Transaction, []*
 	return shown, *through[[]*types.Transaction](t, shown)
 }
 
-// An Ethereum envelope comes back to a strict client as it was signed: same hash,
-// and the sender that its signature gives.
-func TestEthereumEnvelopesAreExact(t *testing.T) {
+// A strict client recomputes the original hash and sender from the returned transaction.
+func TestEthereumEnvelopeKeepsHashAndSender(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	shown, read := shownOf(t, f.Net, c)
@@ -45,8 +44,8 @@ func TestEthereumEnvelopesAreExact(t *testing.T) {
 
 func quantityOf(v uint64) (q [4]uint64) { return [4]uint64{v} }
 
-// A native transaction is read by a strict client, with its own hash and sender
-// beside what the client computes.
+// A strict Ethereum client can decode a native transaction. The JSON has the native hash and sender, which differ
+// from those that the client computes.
 func TestNativeTransactionsAreAdapted(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
@@ -80,8 +79,7 @@ func TestNativeTransactionsAreAdapted(t *testing.T) {
 	}
 }
 
-// A leg that somebody else pays is not shown as the sender's.
-func TestLegOfAnotherIsNotTheSenders(t *testing.T) {
+func TestOtherPayersLegIsNotShownAsSenders(t *testing.T) {
 	f, _ := newFixture(t)
 	foreign := f.native(t, "alice", 0, &ledger.Transfer{Legs: []ledger.Leg{
 		{From: bob, To: carol, Asset: f.Net.Settlement, Amount: ledger.NewAmount(1)},
@@ -98,7 +96,7 @@ func TestLegOfAnotherIsNotTheSenders(t *testing.T) {
 	}
 }
 
-// While a transaction is pending it has no place, and its sender is recovered.
+// A pending transaction has no block or index, but has a recovered sender.
 func TestPendingTransaction(t *testing.T) {
 	f, _ := newFixture(t)
 	for _, tx := range []*ledger.Tx{

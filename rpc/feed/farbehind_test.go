@@ -13,13 +13,12 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// stuck is a chain whose old blocks are slow to be read, and whose members are
-// slow to be found.
+// stuck is a chain with slow reads of old blocks and slow member lookups.
 type stuck struct {
 	*chain
 	release chan struct{}
-	asked   atomic.Int64 // members being looked for
-	most    atomic.Int64 // of them at once
+	asked   atomic.Int64 // member lookups in progress
+	most    atomic.Int64 // the peak of `asked`
 }
 
 func (s *stuck) BlockResults(height ledger.Height) (*BlockResults, error) {
@@ -34,13 +33,11 @@ func (s *stuck) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 	if n := s.asked.Add(1); n > s.most.Load() {
 		s.most.Store(n)
 	}
-	time.Sleep(time.Millisecond) // in a bubble: until all have come in that may
+	time.Sleep(time.Millisecond) // in virtual time, this lets every permitted lookup start
 	return crypto.Address{}, nil
 }
 
-// Whoever reads the past, in whatever numbers, does not stand before those who
-// follow the newest block.
-func TestNewestBlockWaitsForNoOldOne(t *testing.T) { clocktest.Run(t, newestBlock) }
+func TestOldBlockReadsDoNotDelayNewestBlock(t *testing.T) { clocktest.Run(t, newestBlock) }
 
 func newestBlock(t *testing.T) {
 	s := &stuck{chain: newChain(1000), release: make(chan struct{})}
@@ -62,8 +59,8 @@ func newestBlock(t *testing.T) {
 	wait.Wait()
 }
 
-// However many ask for a member from far back, few look through blocks at once.
-func TestFewLookThroughThePastAtOnce(t *testing.T) { clocktest.Run(t, fewLook) }
+// Only a few readers scan old blocks for a member at a time.
+func TestConcurrentMemberScansAreBounded(t *testing.T) { clocktest.Run(t, fewLook) }
 
 func fewLook(t *testing.T) {
 	s := &stuck{chain: newChain(300), release: make(chan struct{})}
@@ -86,8 +83,8 @@ func fewLook(t *testing.T) {
 	}
 }
 
-// What was returned is returned again, whether or not more of the block was.
-func TestReaderGoesBack(t *testing.T) {
+// After Return, the reader repeats the items that follow the cursor, even within a block.
+func TestReaderReturnRewinds(t *testing.T) {
 	f := New(t.Context(), newChain(5))
 	r := f.Read(everything, wire.Cursor{Height: 3, Index: wire.IndexBlockBegin})
 	items, _, err := r.Next(t.Context())

@@ -13,16 +13,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// chain is a source whose blocks each have as many receipts as their height says.
+// chain is a source in which block n has n receipts.
 type chain struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	top     ledger.Height
 	changed chan struct{}
 	gone    map[ledger.Height]bool
 	fail    error
 
 	reads atomic.Int64
-	hold  sync.RWMutex // keeps BlockResults from answering
+	hold  sync.RWMutex // blocks BlockResults while locked
 }
 
 func newChain(top ledger.Height) *chain {
@@ -87,8 +87,8 @@ func (c *chain) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 
 func everything(b *Block, after int64) ([]Item, error) { return b.Notices(new(Filter), after) }
 
-// Many readers at different places each see the whole rest, whether it was there
-// or comes while they wait, and a block is read once for all of them.
+// Readers at different cursors each receive all later items, from both existing and new blocks. Each block is loaded
+// once for all readers.
 func TestReadersSeeEverythingOnce(t *testing.T) {
 	c := newChain(5)
 	f := New(t.Context(), c)
@@ -143,8 +143,8 @@ func readAll(ctx context.Context, f *Feed, behind wire.Cursor, last ledger.Heigh
 	}
 }
 
-// What is kept is bounded, and what is not kept is read again.
-func TestKeptBlocksAreBounded(t *testing.T) {
+// An evicted block is loaded again.
+func TestFeedBlockCacheIsBounded(t *testing.T) {
 	c := newChain(maxKept + 50)
 	f := New(t.Context(), c)
 	for height := range c.Height() + 1 {
@@ -164,13 +164,13 @@ func TestKeptBlocksAreBounded(t *testing.T) {
 	if _, err := f.Block(t.Context(), 3); err != nil || c.reads.Load() != before+1 {
 		t.Errorf("%v, %d reads", err, c.reads.Load()-before)
 	}
-	c.top = 40_000 // one block that is larger than all that may be kept
+	c.top = 40_000 // this block is larger than the whole cache
 	if _, err := f.Block(t.Context(), c.top); err != nil || f.order.Len() != 1 {
 		t.Errorf("%v, %d blocks kept beside a huge one", err, f.order.Len())
 	}
 }
 
-func TestBlocksThatAreGoneOrFail(t *testing.T) {
+func TestFeedReportsPrunedAndUnreadableBlocks(t *testing.T) {
 	c := newChain(5)
 	c.gone[2] = true
 	f := New(t.Context(), c)
@@ -200,8 +200,8 @@ func TestBlocksThatAreGoneOrFail(t *testing.T) {
 	}
 }
 
-// Who stops waiting leaves nothing behind, and the end of the feed ends all.
-func TestWaitingEnds(t *testing.T) {
+// A cancelled wait is unregistered, and stopping the feed ends all waits.
+func TestFeedWaitEndsOnCancellation(t *testing.T) {
 	c := newChain(5)
 	ctx, stop := context.WithCancel(t.Context())
 	f := New(ctx, c)

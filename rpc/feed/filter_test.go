@@ -6,8 +6,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A subscription to a reference is told of it in whatever form its letters are written.
-func TestReferenceIsChosenByItsLetters(t *testing.T) {
+func TestReferenceFilterIgnoresUnicodeNormalForm(t *testing.T) {
 	composed, decomposed := "Caf\u00e9 7", "Cafe\u0301 7"
 	f := Filter{Reference: &composed}
 	for reference, want := range map[string]bool{composed: true, decomposed: true, "Cafe 7": false, "": false} {

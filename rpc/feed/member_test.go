@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// moved is a chain in which an account passes from one member to another at height 3,
-// and at height 4 a block's own events are about each of them, and about an account.
+// moved is a chain in which an account changes its sponsoring member at height 3. Block 4 has block-level events for
+// each member and for an account.
 type moved struct{ *chain }
 
 var account, former, present, payee = crypto.Address{1}, crypto.Address{2}, crypto.Address{3}, crypto.Address{4}
@@ -41,14 +41,14 @@ func (m moved) Member(height ledger.Height, a crypto.Address) (crypto.Address, e
 	return present, nil
 }
 
-// A member is told of what its accounts did while they were its own, and of itself;
-// whatever becomes of the accounts, the same cursor means the same.
-func TestMemberAsOfTheBlock(t *testing.T) {
+// A member filter matches the member, and the accounts that it sponsored at the time of the block. A cursor
+// therefore keeps its meaning if an account later moves.
+func TestMemberFilterUsesSponsorAtEachBlock(t *testing.T) {
 	f := New(t.Context(), moved{newChain(5)})
 	for _, c := range []struct {
 		filter Filter
 		want   []wire.Cursor
-		own    int // of the own events of block 4
+		own    int // the number of matching block-level events in block 4
 	}{
 		{Filter{Member: &former}, []wire.Cursor{{Height: 1}, {Height: 2}, {Height: 4, Index: -1}}, 1},
 		{Filter{Member: &present}, []wire.Cursor{{Height: 3}, {Height: 4, Index: -1}, {Height: 4}, {Height: 5}}, 2},

@@ -31,13 +31,13 @@ func (r *racing) WaitHeight(ctx context.Context, height ledger.Height) error {
 	return r.chain.WaitHeight(ctx, height)
 }
 
-// A reader that begins to wait while its block comes, and others have been woken for
-// it, is not left asleep until the next one, which on an idle chain takes long.
-func TestBlockThatComesWhileAReaderBeginsToWait(t *testing.T) { clocktest.Run(t, blockComes) }
+// A block may arrive just as a reader starts to wait. The reader must not sleep until the next block, which is slow
+// on an idle chain.
+func TestReaderDoesNotMissWakeUp(t *testing.T) { clocktest.Run(t, blockComes) }
 
 func blockComes(t *testing.T) {
 	r := &racing{chain: newChain(5)}
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute) // over at once when all sleep
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute) // virtual time: expires once all goroutines block
 	defer stop()
 	f := New(ctx, r)
 	other := make(chan error, 1)

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// Of a batch whose caller has gone, or has lost its rights, no further call is made. A caller
-// that has only closed its side of the connection is told which were.
-func TestBatchEndsWithItsCaller(t *testing.T) {
+// A batch also stops if its caller loses a permission. A caller that has only half-closed the connection learns
+// which calls were executed.
+func TestBatchStopsWhenCallerDisconnects(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
 		t.Fatal(err)

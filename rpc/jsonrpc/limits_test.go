@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// Which pages are of the reader's own machine.
-func TestLocalPages(t *testing.T) {
+func TestLoopbackOriginsAreRecognised(t *testing.T) {
 	o := newOrigins(nil, true)
 	for origin, want := range map[string]bool{
 		"http://localhost:5173": true, "http://localhost": true, "https://LOCALHOST:3000": true, "http://shop.localhost:8080": true,

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-// Even what a WebSocket says between the change and its end is judged anew.
+// A message that arrives after a revocation, but before the WebSocket closes, is checked against the new rules.
 func TestMessageAfterRevocation(t *testing.T) {
 	key := apikey.Key{Name: "a", Scopes: apikey.Read, Hash: apikey.HashOf(apikey.NewSecret())}
 	s, err := NewServer(Options{Access: Access{KeysRequired: true, Keys: []apikey.Key{key}}})
@@ -30,12 +30,12 @@ func TestMessageAfterRevocation(t *testing.T) {
 	}
 }
 
-// FuzzSender reads any headers, path and addresses: whoever is not a trusted proxy
-// counts for its own address, and no text but the key itself is the key.
+// FuzzSender tries arbitrary headers, paths and addresses. Only a trusted proxy may override the client's address,
+// and only the exact key may authenticate.
 func FuzzSender(tf *testing.F) {
 	f := fuzztest.New(tf)
 	access := Access{KeysRequired: true, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}
-	good := apikey.Prefix + strings.Repeat("a", 43) // a seed is always the same
+	good := apikey.Prefix + strings.Repeat("a", 43) // fixed, because fuzz seeds must be deterministic
 	access.Keys = append(access.Keys, apikey.Key{Name: "seed", Scopes: apikey.All, Hash: apikey.HashOf(good)})
 	s, err := NewServer(Options{Access: access})
 	if err != nil {
@@ -66,7 +66,7 @@ func FuzzSender(tf *testing.F) {
 	})
 }
 
-// BenchmarkCharge is what a limit adds to a call.
+// BenchmarkCharge measures the overhead of rate limiting per call.
 func BenchmarkCharge(b *testing.B) {
 	secret := apikey.NewSecret()
 	access := Access{KeysRequired: true, Rate: 1_000_000, Keys: []apikey.Key{

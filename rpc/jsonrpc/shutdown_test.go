@@ -12,7 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// hijacked does something while a WebSocket is being opened.
+// hijacked runs a callback during the WebSocket upgrade.
 type hijacked struct {
 	http.ResponseWriter
 	meanwhile func()
@@ -24,7 +24,7 @@ func (h hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(h.ResponseWriter).Hijack()
 }
 
-// A WebSocket that is being opened when the server ends is not left open.
+// Shutdown also closes a WebSocket whose handshake is in progress.
 func TestShutdownWhileWebSocketOpens(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
@@ -41,7 +41,7 @@ func TestShutdownWhileWebSocketOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	_ = c.WriteMessage(websocket.TextMessage, []byte(`{}`)) // which is answered where it is read
+	_ = c.WriteMessage(websocket.TextMessage, []byte(`{}`)) // a server that is still reading would respond
 	if _, answer, err := c.ReadMessage(); err == nil {
 		t.Errorf("after the end comes the answer %s", answer)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// Where clients take no answers, no more long ones are made, and short ones are.
-func TestAnswersThatAreHeldAreBounded(t *testing.T) {
+// While clients do not read their responses, the server refuses large results but still serves small ones.
+func TestUnsentResponsesAreBounded(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -69,9 +69,8 @@ func TestAnswersThatAreHeldAreBounded(t *testing.T) {
 	}
 }
 
-// A client that makes many calls at once gets all answers, however long they are together: they
-// are made as it takes them.
-func TestAnswersAreMadeAsTheyAreTaken(t *testing.T) {
+// The client gets every response, whatever their total size, because the server produces them as the client reads.
+func TestPipelinedCallsAreAnsweredWithBackpressure(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// writes is a connection that remembers each write.
+// writes is a connection that records each write.
 type writes struct {
 	net.Conn
 	all [][]byte
@@ -19,8 +19,7 @@ func (w *writes) Write(b []byte) (int, error) {
 	return len(b), w.err
 }
 
-// What is held goes out with what follows, in order, and nothing stays behind.
-func TestHeldConn(t *testing.T) {
+func TestBufferedWritesAreFlushedInOrder(t *testing.T) {
 	w := &writes{}
 	c := &writeBuffer{Conn: w}
 	write := func(s string, hold bool) {
@@ -37,7 +36,7 @@ func TestHeldConn(t *testing.T) {
 	write("e", false)
 	large := string(make([]byte, maxBuffered))
 	write("f", true)
-	write(large, true) // too much to hold
+	write(large, true) // exceeds the buffer
 	write("g", false)
 	want := []string{"a", "bcd", "e", "f" + large, "g"}
 	if len(w.all) != len(want) {

@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A part of a block ends before it gets long, but has a transaction at least.
-func TestTransactionsOfAPart(t *testing.T) {
+// A part always has at least one transaction, even if that exceeds the limit.
+func TestBlockContentsPartIsLimitedInSize(t *testing.T) {
 	raw, receipts := make([][]byte, 9), make([]*wire.Receipt, 9)
 	for i := range raw {
 		raw[i], receipts[i] = make([]byte, contentsBytes/4), &wire.Receipt{Events: make([]wire.Event, 10)}

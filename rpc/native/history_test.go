@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-// FuzzHistoryCursor: what is taken for a cursor is one, to the byte.
+// FuzzHistoryCursor checks that only the canonical form of a cursor is accepted.
 func FuzzHistoryCursor(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, text := range []string{"0.0", "1.1", "3.0.1000", "9007199254740991.4294967295", "", "1.1.1", "01.1"} {

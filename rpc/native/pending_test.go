@@ -9,8 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Every reason has its words, and no other's.
-func TestPendingReasonsHaveWords(t *testing.T) {
+func TestPendingReasonsHaveDistinctMessages(t *testing.T) {
 	seen := map[string]bool{}
 	for _, r := range wire.PendingReasons {
 		if seen[r.Name] || seen[r.Meaning] || r.Meaning == "" {

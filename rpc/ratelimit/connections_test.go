@@ -2,7 +2,7 @@ package ratelimit
 
 import "testing"
 
-func TestConnections(t *testing.T) {
+func TestConnectionLimitRespectsOpenFileLimit(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ most, files, want int }{
 		{4096, 0, 4096}, {4096, 1 << 20, 4096}, {4096, 256, 64}, {10, 256, 10}, {4096, 3, 1},

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Who calls is what the connection says, unless it is of a trusted proxy.
+// The client's address is the connection's remote address, unless that is a trusted proxy.
 func TestAddressOf(t *testing.T) {
 	networks := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
 	for _, c := range []struct {
@@ -46,8 +46,7 @@ func TestAddressOf(t *testing.T) {
 	}
 }
 
-// The limits of addresses take a bounded memory, and of those remembered none
-// begins anew.
+// The limiter tracks a bounded number of addresses, and does not reset the usage of those that it keeps.
 func TestAddressesAreBounded(t *testing.T) {
 	limits := NewLimits(1, 1)
 	now := time.Unix(1_800_000_000, 0)

@@ -11,8 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A receipt, and an item of a history, is written as encoding/json writes it, to
-// the byte.
+// Receipts and history items are encoded to exactly the same bytes as with encoding/json.
 func TestAppendReceipt(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		hash := func(name string) (h crypto.Hash) {

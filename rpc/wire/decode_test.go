@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// fullEvent draws an event with every field that its type carries.
+// fullEvent generates a random event with every field of its type.
 func fullEvent(t *rapid.T) ledger.Event {
 	address := func(label string) crypto.Address {
 		return crypto.Address(rapid.SliceOfN(rapid.Byte(), 20, 20).Draw(t, label))
@@ -54,7 +54,7 @@ func fullEvent(t *rapid.T) ledger.Event {
 	return event
 }
 
-// fillMembership draws what the events of accounts and members carry.
+// fillMembership generates the fields of account and member events.
 func fillMembership(t *rapid.T, e *ledger.Event, member crypto.Address) {
 	switch e.Type {
 	case ledger.EventAuthorityChanged, ledger.EventRecoveryStarted:
@@ -68,7 +68,7 @@ func fillMembership(t *rapid.T, e *ledger.Event, member crypto.Address) {
 	e.Other = member
 }
 
-func TestEventComesBack(t *testing.T) {
+func TestWireEventJSONRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := fullEvent(t)
 		text, err := json.Marshal(Event{want})
@@ -82,7 +82,7 @@ func TestEventComesBack(t *testing.T) {
 	})
 }
 
-func TestEventRefused(t *testing.T) {
+func TestInvalidWireEventIsRejected(t *testing.T) {
 	good := `{"type":"accountCreated","account":"0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed"}`
 	var e Event
 	if err := json.Unmarshal([]byte(good), &e); err != nil {

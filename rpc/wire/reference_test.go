@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestReferencesAreComparedByLetters(t *testing.T) {
+func TestReferencesAreComparedInUnicodeNormalForm(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		same bool
