@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestFuzzTargetsAreWidened: a fuzz target without fuzztest would try its seeds alone.
-func TestFuzzTargetsAreWidened(t *testing.T) {
+// Without package fuzztest, a fuzz target would try only its seeds.
+func TestFuzzTargetsUseFuzztest(t *testing.T) {
 	count := 0
 	for _, s := range sources(t, ".", parser.SkipObjectResolution) {
 		if !s.test {
@@ -24,8 +24,8 @@ func TestFuzzTargetsAreWidened(t *testing.T) {
 	}
 }
 
-// bareTargets names the functions of file that call a method of their *testing.F,
-// in place of handing it to fuzztest.New or to another function.
+// bareTargets returns the functions in file that call a method of their *testing.F directly, instead of passing it
+// to fuzztest.New or another function.
 func bareTargets(file *ast.File) (names []string) {
 	for _, declared := range file.Decls {
 		f, ok := declared.(*ast.FuncDecl)
@@ -52,7 +52,7 @@ func bareTargets(file *ast.File) (names []string) {
 	return names
 }
 
-// isSelector reports whether node is of.name.
+// isSelector reports whether node is the selector expression `of.name`.
 func isSelector(node ast.Node, of, name string) bool {
 	s, ok := node.(*ast.SelectorExpr)
 	if !ok || s.Sel.Name != name {

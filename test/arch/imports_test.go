@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestImportsFollowTheArrows(t *testing.T) {
+func TestPackagesHaveOnlyAllowedImports(t *testing.T) {
 	for _, s := range sources(t, ".", parser.ImportsOnly) {
 		if s.test {
 			continue
@@ -22,8 +22,7 @@ func TestImportsFollowTheArrows(t *testing.T) {
 	}
 }
 
-// violation returns what is wrong with code of the package directory dir importing
-// the path imported, or "".
+// violation returns the reason why the package in dir may not import `imported`, or "" if it may.
 func violation(dir, imported string) string {
 	from, ok := packageOf(dir)
 	if !ok {
@@ -64,11 +63,10 @@ func libraryViolation(from pkg, imported string) string {
 		from.path, imported, strings.Join(rule.packages, ", "), rule.why)
 }
 
-// The rule itself: what it must refuse, and what it must not.
-func TestJudge(t *testing.T) {
+func TestImportViolation(t *testing.T) {
 	cases := []struct {
 		dir, imported string
-		want          string // part of the refusal, "" for none
+		want          string // a substring of the violation; empty if the import is allowed
 	}{
 		{"ledger", module + "/crypto", ""},
 		{"crypto/keystore", module + "/crypto", ""},
@@ -113,7 +111,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestTableIsSound(t *testing.T) {
+func TestImportTableIsConsistent(t *testing.T) {
 	names := map[string]bool{}
 	for _, r := range packages {
 		if r.why == "" || names[r.path] {

@@ -92,10 +92,10 @@ var packages = []pkg{
 		"scripts drive the binaries, not the code"},
 }
 
-// A library that only some packages may import, in code and not in tests.
+// A library is a dependency that only some packages may import. Tests are exempt.
 type library struct {
 	path string
-	// packages may import the path and what is below it.
+	// packages may import the path and its subpackages.
 	packages []string
 	why      string
 }
@@ -133,8 +133,7 @@ var libraries = []library{
 		"only commands have flags"},
 }
 
-// ledgerMay are the packages that the ledger's own code may import, each known
-// to give the same answer everywhere and at any time.
+// ledgerMay lists the packages that the ledger may import. All are deterministic.
 var ledgerMay = map[string]string{
 	"bytes": "", "cmp": "", "errors": "", "fmt": "", "iter": "", "maps": "", "math": "", "math/big": "",
 	"math/bits": "", "regexp": "", "slices": "", "sort": "", "strconv": "", "strings": "",
@@ -158,7 +157,7 @@ var ledgerMay = map[string]string{
 	module + "/crypto":                               "addresses and signatures",
 }
 
-// ledgerMayNot names the reason for what is most tempting.
+// ledgerMayNot gives the reasons for the most likely forbidden imports.
 var ledgerMayNot = map[string]string{
 	"time":         "block time is an argument; a clock differs between validators",
 	"os":           "the ledger does no I/O and reads no environment",

@@ -25,7 +25,7 @@ func TestLedgerIsPure(t *testing.T) {
 	}
 }
 
-// impurities lists what could make two validators disagree.
+// impurities lists the possible sources of nondeterminism.
 func impurities(file *ast.File, imports []string) []string {
 	var problems []string
 	for _, imported := range imports {
@@ -48,7 +48,7 @@ func impurities(file *ast.File, imports []string) []string {
 	return problems
 }
 
-// impureSyntax names a construct that the ledger does without.
+// impureSyntax names a language construct that is forbidden in the ledger.
 func impureSyntax(node ast.Node) string {
 	switch n := node.(type) {
 	case *ast.GoStmt:

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/internal/repotest"
 )
 
-// root is the repository, seen from this directory, where tests run.
+// root is the repository's root, relative to this directory.
 const root = "../.."
 
 // A source is one Go file.
@@ -21,7 +21,7 @@ type source struct {
 	path    string // slash-separated, from the repository's root
 	test    bool
 	imports []string
-	syntax  *ast.File // its declarations too only where parsed with bodies
+	syntax  *ast.File // has only the imports, unless the whole file was parsed
 }
 
 // sources parses every Go file below dir: import clauses only, or all of it.
@@ -71,12 +71,12 @@ func packageOf(dir string) (pkg, bool) {
 	return best, best.path != ""
 }
 
-// within reports whether name is place or below it.
+// within reports whether the path `name` equals `place` or is below it.
 func within(name, place string) bool {
 	return name == place || strings.HasPrefix(name, place+"/")
 }
 
-// forTests reports whether a package of ours is there for tests only.
+// forTests reports whether one of our packages is test-only.
 func forTests(dir string) bool {
 	return strings.HasSuffix(path.Base(dir), "test")
 }

@@ -10,9 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The rules themselves must have against each wrong block what is written
-// beside it, and must have nothing against the same without the wrong.
-func TestMisdeeds(t *testing.T) {
+// The ledger must reject each invalid block with the listed code, and accept the same block without the fault.
+func TestLedgerRejectsEachMisdeed(t *testing.T) {
 	net, genesis := build(t)
 	const now = 1_800_000_000
 	names := map[string]bool{}
@@ -46,7 +45,7 @@ func TestMisdeeds(t *testing.T) {
 	}
 }
 
-// build makes a small network like that of the tests that run the program.
+// build creates a small network like that of the multi-process tests.
 func build(t *testing.T) (*ledger.Network, ledger.MapState) {
 	t.Helper()
 	params := ledger.DefaultParams()
@@ -87,7 +86,7 @@ func decode(net *ledger.Network, block [][]byte) []*ledger.Tx {
 	return txs
 }
 
-// verdict is what speaks against a block on a state.
+// verdict returns the result of validating a block against a state.
 func verdict(t *testing.T, net *ledger.Network, s ledger.MapState, now ledger.UnixTime, block [][]byte) ledger.Code {
 	t.Helper()
 	v, err := ledger.CheckBlock(net, ledger.Block{Height: 1, Time: now, Txs: decode(net, block)}, s)

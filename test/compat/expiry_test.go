@@ -28,7 +28,7 @@ type expiry struct {
 	recent, expiring types.Evidence // owned by turn, whose calls the attack serialises
 
 	read  int64   // the last height that committed has read
-	found []int64 // its result
+	found []int64 // the heights that `committed` has found
 }
 
 func newExpiry(m *exposed, recipients []*cometrpc.HTTP) *expiry {

@@ -37,7 +37,7 @@ import (
 
 const (
 	anyPort = "127.0.0.1:0"
-	// patience ends a wait for what never comes.
+	// patience is the timeout for every wait.
 	patience = 5 * time.Minute
 )
 
@@ -52,7 +52,7 @@ type opened struct {
 	client    *client.Client
 	rpc       string
 	explorer  string
-	told      chan wire.Notice // by the webhook
+	told      chan wire.Notice // the notices that the webhook delivered
 
 	predecessor *homes.Recording // nil unless the home is the successor's
 }
@@ -113,7 +113,7 @@ func (n *opened) start() {
 	t.Cleanup(n.client.Close)
 }
 
-// record is a log that may be written and read at the same time.
+// record is a log buffer that is safe for concurrent use.
 type record struct {
 	sync.Mutex
 	text bytes.Buffer
@@ -187,8 +187,7 @@ const zeroPayer = "the body of a wallet's transfer had the zero address as its p
 
 const uncountedHolds = "an asset that was listed or found by its symbol always had 0 open holds"
 
-// ask asks again what was asked of the released program, and wants the same answers, but
-// where they were wrong.
+// ask repeats the recorded requests, and expects the release's responses, except for those listed in `corrected`.
 func (n *opened) ask(which func(homes.Question) bool) {
 	n.t.Helper()
 	asked := 0
@@ -230,7 +229,7 @@ func (n *opened) compareCursors(path string, now, was any) {
 	delete(recorded, "next")
 }
 
-// answer is what the node says to a question now.
+// answer returns the current node's response to a recorded request.
 func (n *opened) answer(q homes.Question) json.RawMessage {
 	n.t.Helper()
 	if q.Method == "" {
@@ -248,8 +247,7 @@ func (n *opened) answer(q homes.Question) json.RawMessage {
 	return response.Result
 }
 
-// page returns a page of the explorer's API. Where it says that it was asked too much,
-// it is asked again, as a reader does.
+// page returns a response of the explorer's API. It retries if it is rate limited.
 func (n *opened) page(path string) json.RawMessage {
 	n.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
@@ -264,8 +262,8 @@ func (n *opened) page(path string) json.RawMessage {
 	}
 }
 
-// do sends a request, and again where the connection was closed on it: servers hang up on
-// who is silent, as this process is when the machine stands still.
+// do sends a request, and retries if the server closes the connection. A stalled machine can trigger the server's
+// read timeout.
 func (n *opened) do(method, url, body string) (status int, answer []byte) {
 	n.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
@@ -313,10 +311,10 @@ func (n *opened) explorerAt(height uint64) {
 	}
 }
 
-// mark is a word of proposal 1 in the explorer's search, which no block gives it.
+// mark is a search term that the test adds to proposal 1. No block contains it.
 const mark = "unmadebyblocks"
 
-// markExplorer writes what is lost where the explorer's index is made anew.
+// markExplorer adds a marker to the explorer's index. A rebuild would lose the marker.
 func (n *opened) markExplorer() {
 	n.t.Helper()
 	db, err := sql.Open("sqlite", filepath.Join(n.home, "data", "explorer.db"))
@@ -329,7 +327,7 @@ func (n *opened) markExplorer() {
 	}
 }
 
-// sameExplorer checks that the explorer goes on with the index that it had.
+// sameExplorer checks that the explorer's index was not rebuilt.
 func (n *opened) sameExplorer() {
 	n.t.Helper()
 	var found struct{ Items []json.RawMessage }
@@ -341,7 +339,7 @@ func (n *opened) sameExplorer() {
 	}
 }
 
-// decode reads JSON with its numbers as they are written.
+// decode parses JSON, and preserves the text of its numbers.
 func decode(t *testing.T, data json.RawMessage) any {
 	t.Helper()
 	d := json.NewDecoder(bytes.NewReader(data))
@@ -353,8 +351,8 @@ func decode(t *testing.T, data json.RawMessage) any {
 	return value
 }
 
-// covers tells where now says something else than was, or less; "" where it does not. An
-// object may have further fields. at is the place of both in the answer.
+// covers describes a value of `was` that is changed or missing in `now`, or returns "". Objects may gain fields.
+// `at` is the path of both values in the response.
 func covers(now, was any, at string) string {
 	switch was := was.(type) {
 	case map[string]any:

@@ -28,8 +28,8 @@ func (n *opened) proposeAtRecordedTime() {
 	n.options.Application.Propose = func(request *abci.RequestPrepareProposal) [][]byte { return request.Txs }
 }
 
-// TestStopped shows that today's program goes on where the released one was stopped: it
-// gives every answer that the released one gave, and what was left open can be ended.
+// The current code resumes in the home of a release that was stopped cleanly.
+// It gives all of the release's responses, and can complete the operations that were left open.
 func TestStopped(t *testing.T) { forEach(t, released.All, testStopped) }
 
 func testStopped(t *testing.T, r released.Release) {
@@ -82,8 +82,7 @@ func TestRebuiltExplorerAnswersAsReleased(t *testing.T) {
 	})
 }
 
-// TestVote shows that a proposal which was open can still be decided, with the admin key
-// that lies in the home.
+// A proposal that a release left open can still be decided, with the admin key in the recorded home.
 func TestVote(t *testing.T) { forEach(t, released.All, testVote) }
 
 func testVote(t *testing.T, r released.Release) {
@@ -119,7 +118,7 @@ func testKilled(t *testing.T, r released.Release) {
 	n.explorerAt(n.pay())
 }
 
-// TestCovers shows what an answer may differ in.
+// A response may gain fields, but must not change or lose any.
 func TestCovers(t *testing.T) {
 	const was = `{"a": 1, "b": [{"c": null}], "d": "1"}`
 	for now, same := range map[string]bool{

@@ -94,8 +94,8 @@ func testMixed(t *testing.T, old []released.Release) {
 	load.WaitReceipts(200)
 	m.allPropose()
 	load.WaitReceipts(50)
-	// While there is load: on an idle network each transaction takes two blocks, so that
-	// only every other validator would ever propose one with a transaction.
+	// This must run under load. On an idle network each transaction takes two blocks, so only every second validator
+	// would propose transactions.
 	for i := range old {
 		m.gossip(i, 2, 3)
 		m.gossip(2, i)
@@ -123,12 +123,12 @@ func testMixed(t *testing.T, old []released.Release) {
 // payer has an account that the load does not use.
 const payer = "payer"
 
-// mixed is a network of validators of both programs.
+// mixed is a network of released and current validators.
 type mixed struct {
 	*network.Network
 	t         *testing.T
-	nonces    map[string]ledger.Nonce // the next, by sender
-	proposals uint64                  // how many have been made
+	nonces    map[string]ledger.Nonce // the next nonce, by sender
+	proposals uint64                  // the number of proposals so far
 }
 
 // useRelease switches validator i to a released binary, and removes the settings that the
@@ -168,7 +168,7 @@ func (m *mixed) settings(file string) (settings map[string]any) {
 	return settings
 }
 
-// retain deletes from settings what known does not have.
+// retain deletes the settings that are not in `known`.
 func retain(settings, known map[string]any) {
 	for name, value := range settings {
 		other, ok := known[name]
@@ -202,7 +202,7 @@ func (m *mixed) proposer(height uint64) int {
 	return 0
 }
 
-// allPropose waits until each validator has proposed a block that the network took.
+// allPropose waits until each validator has proposed a committed block.
 func (m *mixed) allPropose() {
 	m.t.Helper()
 	seen, looked := map[int]bool{}, uint64(0)
@@ -235,8 +235,8 @@ func (m *mixed) connected() {
 	})
 }
 
-// gossip sends transactions to one validator alone until one of others has proposed a
-// block with one of them: it can only have it by gossip.
+// gossip sends transactions to a single validator until one of `others` proposes one, which proves that gossip
+// delivered it.
 func (m *mixed) gossip(from int, others ...int) {
 	m.t.Helper()
 	m.Until(fmt.Sprintf("a transaction goes from validator %d to one of %v", from, others), func() error {
@@ -359,8 +359,8 @@ func (m *mixed) upgrade() (height uint64) {
 	return height
 }
 
-// goOnWithout has the operators agree to go on without the upgrade at a height: all run
-// today's program, and each names the height.
+// goOnWithout skips the upgrade at a height: every validator runs the current code, and is configured to skip that
+// height.
 func (m *mixed) goOnWithout(today string, height uint64) {
 	m.t.Helper()
 	for _, i := range m.All() {

@@ -1,5 +1,4 @@
-// A node that asks for API keys, limits calls and lets one web page call, as
-// published libraries meet it. They know nothing of this project.
+// Unmodified Ethereum libraries use a node that has API keys, rate limits and one allowed origin.
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,7 +15,7 @@ const socket = `ws://127.0.0.1:${base}`;
 const keysFile = () => path.join(dir, "keys.toml");
 let dir, node, log = "";
 
-// tally runs a command that ends by itself, and returns what it prints.
+// tally runs a command to completion, and returns its output.
 function tally(...args) {
   const done = spawnSync(binary, args, { encoding: "utf8" });
   assert.equal(done.status, 0, done.stderr);
@@ -31,7 +30,7 @@ const keys = {};
 before(async () => {
   dir = mkdtempSync(path.join(tmpdir(), "tally-access-"));
   const net = path.join(dir, "net");
-  // A devnet of one, made and stopped: its directory is that of an ordinary node.
+  // Start and stop a one-validator devnet, which leaves the home directory of an ordinary node.
   const devnet = spawn(binary, ["devnet", "--json", "--validators", "1", "--dir", net, "--base-port", String(base)], {
     stdio: ["ignore", "pipe", "inherit"],
   });
@@ -67,7 +66,7 @@ after(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-// counted is viem's HTTP transport, with the number of its requests.
+// counted returns viem's HTTP transport with a request counter.
 function counted(address, key) {
   const count = { requests: 0 };
   const transport = http(address, {
@@ -90,7 +89,7 @@ test("viem sends a key as a header or in the path, over HTTP and WebSocket", asy
   }
 });
 
-test("viem does not try again what no retry cures", async () => {
+test("viem does not retry permanent errors", async () => {
   const wrong = [
     [counted(url), "keyMissing"],
     [counted(url, "tally_wrong"), "keyUnknown"],
@@ -109,9 +108,9 @@ test("viem does not try again what no retry cures", async () => {
   assert.equal(count.requests, 1);
 });
 
-test("viem is told of a limit once, and when to come again", async () => {
+test("viem gets one rate limit error, with the retry delay", async () => {
   const { client, count } = counted(url, keys.slow);
-  // All at once: one after another they might come no faster than the limit.
+  // Sequential calls might be too slow to exceed the limit.
   const together = Array.from({ length: 20 }, () => client.request({ method: "ledger_status", params: [] }));
   const late = (await Promise.allSettled(together)).findLast((a) => a.status === "rejected").reason;
   assert.equal(count.requests, together.length);
@@ -123,7 +122,7 @@ test("viem is told of a limit once, and when to come again", async () => {
   await client.request({ method: "ledger_status", params: [] });
 });
 
-test("ethers and viem wait for a limit of Ethereum's methods by themselves", async () => {
+test("ethers and viem automatically retry rate-limited Ethereum methods", async () => {
   const request = new FetchRequest(`${url}/key/${keys.steady}`);
   const provider = new JsonRpcProvider(request, Network.from(7), { staticNetwork: true, batchMaxCount: 1 });
   const viem = createClient({ transport: http(request.url, { timeout: patience }) });
@@ -152,7 +151,7 @@ test("ethers sends a key as a header or in the path, and gives up without one", 
   without.provider.destroy();
 });
 
-test("a web page that is allowed may send a key, and no other", async () => {
+test("only an allowed origin may send a key", async () => {
   const ask = (origin) =>
     again(() => fetch(url, {
       method: "OPTIONS",
@@ -164,7 +163,7 @@ test("a web page that is allowed may send a key, and no other", async () => {
   assert.equal((await ask("https://evil.example")).status, 400);
 });
 
-test("SIGHUP revokes a key: an open WebSocket ends, and others go on", async () => {
+test("SIGHUP revokes a key, and closes only that key's WebSocket", async () => {
   const network = Network.from(7);
   const open = (key) => new WebSocketProvider(`${socket}/key/${key}`, network, { staticNetwork: network });
   const [gone, stays] = [open(keys.revoked), open(keys.reader)];

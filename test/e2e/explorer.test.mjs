@@ -1,7 +1,6 @@
-// The explorer of a real devnet under load, as a reader's browser has it: every page in
-// both themes, on a phone and a wide screen, with and without JavaScript, by axe, with
-// nothing wrong on the console and nothing asked of others. TALLY_SCREENSHOTS=DIR leaves
-// pictures there.
+// Tests the explorer of a devnet under load in a browser: every page in both themes, on narrow and wide screens,
+// with and without JavaScript. Pages must pass axe, log no console errors and make no third-party requests. Set
+// TALLY_SCREENSHOTS=DIR to save screenshots.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -64,7 +63,7 @@ after(async () => {
   assert.equal(await devnet?.stop(), 0);
 });
 
-// newContext is as new as a browser that was never used, and patient.
+// newContext returns a fresh browser context with long timeouts.
 async function newContext(options) {
   const context = await browser.newContext(options);
   context.setDefaultTimeout(patience);
@@ -73,8 +72,8 @@ async function newContext(options) {
 
 const gone = (name) => name.startsWith("missing");
 
-// watched opens a page whose faults are kept: what its console says, what it asks
-// others for. Only that a page which is not there is not there is no fault.
+// watched opens a page, and records its console errors and third-party requests. It ignores the expected 404 of a
+// missing page.
 async function watched(options) {
   const context = await newContext(options);
   const page = await context.newPage();
@@ -85,7 +84,7 @@ async function watched(options) {
   return { context, page, faults };
 }
 
-// keep leaves a picture for a person to look at.
+// keep saves a screenshot for manual review.
 async function keep(page, name, fullPage = true) {
   if (!pictures) return;
   mkdirSync(pictures, { recursive: true });
@@ -94,7 +93,7 @@ async function keep(page, name, fullPage = true) {
 
 // No page may be wider than any of these screens. axe checks pages at two of the widths.
 const everyWidth = { large: 1920, wide: 1280, phone: 390, small: 320 };
-const everyRule = { resultTypes: ["violations"], preload: false }; // that is for rules about media, of which there are none
+const everyRule = { resultTypes: ["violations"], preload: false }; // only media rules need preloading, and the pages have no media
 const colours = { ...everyRule, runOnly: ["color-contrast", "link-in-text-block"] };
 
 // axe is slow, so each width normally gets one theme. A campaign, or a run that saves screenshots, checks both.
@@ -127,7 +126,7 @@ async function copies(page, name) {
   const buttons = page.locator("main button.copy");
   const last = (await buttons.count()) - 1;
   for (const i of last < 0 ? [] : new Set([0, last])) {
-    await buttons.nth(i).focus(); // in tables they appear for the pointer and the keyboard
+    await buttons.nth(i).focus(); // in tables, the buttons appear on hover or focus
     const want = await page.evaluate(() => document.activeElement.dataset.copy);
     assert.match(want, /^(0x)?[0-9a-fA-F]{40,}$/, name);
     await page.keyboard.press("Enter");
@@ -136,7 +135,7 @@ async function copies(page, name) {
   return bare.map((hash) => `${name}: no button for ${hash}`);
 }
 
-test("every page keeps to its policy, is small, fits every screen, has nothing that axe finds, and copies its hashes", async () => {
+test("every page obeys its security policy, is small, fits every screen, passes axe, and copies its hashes", async () => {
   const { context, page, faults } = await watched({ permissions: ["clipboard-read", "clipboard-write"] });
   await context.addInitScript(axe);
   const wrong = [];
@@ -158,7 +157,7 @@ test("every page keeps to its policy, is small, fits every screen, has nothing t
   await context.close();
 });
 
-test("new blocks and transactions come by themselves, and can be paused", async () => {
+test("new blocks and transactions appear automatically, and updates can be paused", async () => {
   const { context, page, faults } = await watched({});
   await page.goto(site);
   const top = () => page.locator("#live-blocks a").first().textContent();
@@ -250,7 +249,7 @@ test("an open page says that blocks have stopped", async () => {
   await context.close();
 });
 
-// freePort is one that nothing listens on.
+// freePort returns an unused port.
 const freePort = () =>
   new Promise((resolve) => {
     const server = createServer().listen(0, "127.0.0.1", () => {
@@ -259,7 +258,7 @@ const freePort = () =>
     });
   });
 
-test("live updates go on by themselves after the server was away, without a gap", async () => {
+test("live updates resume without a gap after a server restart", async () => {
   const dir = mkdtempSync(path.join(tmpdir(), "tally-explorer-"));
   const port = await freePort();
   const own = `http://127.0.0.1:${port}`;
@@ -269,7 +268,7 @@ test("live updates go on by themselves after the server was away, without a gap"
     child = spawn(binary, ["explorer", "--rpc", devnet.info.rpc[0], "--db", path.join(dir, "explorer.db"), "--listen", `127.0.0.1:${port}`], { stdio: ["ignore", "ignore", "inherit"] });
     await until("the explorer is ready and up to date", async () => {
       const status = await api("/status", own).catch(() => undefined);
-      return status?.behind === false && status.height >= height; // it is not behind before it has asked the node either
+      return status?.behind === false && status.height >= height; // `behind` is also false before the first request to the node
     });
   };
   const stop = async () => {
@@ -291,7 +290,7 @@ test("live updates go on by themselves after the server was away, without a gap"
     await until("the page says that it is not connected", async () => (await page.locator("#livestatus").textContent()) === "Reconnecting…");
     await start();
     const { height } = await api("/status");
-    await until("blocks that came after", async () => (await top()) > height); // and with it those of meanwhile
+    await until("blocks that came after", async () => (await top()) > height); // the missed blocks arrive first
     const shown = (await page.locator("#live-blocks a").allTextContents()).map((t) => Number(t.replaceAll(",", "")));
     assert.deepEqual(shown, shown.map((_, i) => shown[0] - i), "a block is missing or stands twice");
     assert.ok(await page.evaluate(() => globalThis.unbroken), "the page was loaded again");
@@ -331,7 +330,7 @@ test("a newcomer goes from search to transfer, block, account, member and propos
   await context.close();
 });
 
-test("a refused transaction says why, and an address that is not there says so", async () => {
+test("a refused transaction shows its reason, and an unknown address is reported", async () => {
   const { context, page } = await watched({});
   await page.goto(site + paths.refused);
   assert.match(await page.locator(".verdict-refused").textContent(), /^Refused in block \d+, [^:]+:\d\d:\d\d UTC: \S.{10,}/);
@@ -340,7 +339,7 @@ test("a refused transaction says why, and an address that is not there says so",
   await context.close();
 });
 
-test("search finds things of every kind, says what each is, and goes to what is certain", async () => {
+test("search finds and labels every kind of object, and redirects on an unambiguous match", async () => {
   const { context, page, faults } = await watched({});
   const look = async (words) => {
     await page.getByRole("searchbox").fill(words);
@@ -371,7 +370,7 @@ test("search finds things of every kind, says what each is, and goes to what is 
   await context.close();
 });
 
-test("without JavaScript everything is there, the theme too", async () => {
+test("pages and themes work without JavaScript", async () => {
   const { context, page } = await watched({ javaScriptEnabled: false });
   for (const [name, where] of Object.entries(paths)) {
     const response = await page.goto(site + where);
@@ -395,7 +394,7 @@ test("without JavaScript everything is there, the theme too", async () => {
   await context.close();
 });
 
-test("times are in UTC, as days are typed, with the reader's own on hover", async () => {
+test("times are in UTC, like date inputs, and show the local time on hover", async () => {
   const { context, page } = await watched({ timezoneId: "Asia/Tokyo", locale: "en-GB" });
   await page.goto(site + paths.transaction);
   const time = page.locator(".verdict time");
@@ -407,7 +406,7 @@ test("times are in UTC, as days are typed, with the reader's own on hover", asyn
   await context.close();
 });
 
-test("a statement is whole on paper", async () => {
+test("a printed statement is not cut off", async () => {
   const { context, page } = await watched({ viewport: { width: 718, height: 1000 } }); // A4 between its margins
   const statement = `${paths.account}/statement?asset=USD`;
   await page.emulateMedia({ media: "print", colorScheme: "dark" });
@@ -422,7 +421,7 @@ test("a statement is whole on paper", async () => {
   await context.close();
 });
 
-test("within a text the copy button comes to the pointer, and is there for a finger", async () => {
+test("an inline copy button appears on hover, and is always visible on a touch screen", async () => {
   const permissions = ["clipboard-read", "clipboard-write"];
   const wide = await watched({ permissions, viewport: { width: 1280, height: 900 } });
   for (const [name, where] of [["transaction", ".sentences"], ["transactions", ".flow"]]) {
@@ -462,7 +461,7 @@ test("within a text the copy button comes to the pointer, and is there for a fin
   for (const name of ["home", "transaction", "transactions", "account", "asset", "hold", "member", "propose"]) {
     const { page } = phone;
     await page.goto(site + paths[name]);
-    await keep(page, `touch-light-${name}`, false); // Chromium has a mouse while it takes a whole page
+    await keep(page, `touch-light-${name}`, false); // a full-page screenshot would turn off touch emulation
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
     assert.ok((await page.locator("main button.copy").count()) > 1, `${name}: there are buttons`);
     const hidden = await page.evaluate(() => [...document.querySelectorAll("main button.copy")].filter((b) => getComputedStyle(b).opacity !== "1" || !b.getBoundingClientRect().width).length);
@@ -476,7 +475,7 @@ test("within a text the copy button comes to the pointer, and is there for a fin
 test("the QR code of an account is its address", async () => {
   const { context, page } = await watched({ bypassCSP: true, colorScheme: "dark" });
   await page.goto(site + paths.account);
-  // The drawing goes onto a canvas, whose pixels a decoder that is not ours reads.
+  // Draw the code on a canvas, so that an independent decoder can read its pixels.
   const { data, size } = await page.evaluate(async () => {
     const drawing = document.querySelector("svg.qr").cloneNode(true);
     const size = 400;
@@ -529,7 +528,7 @@ test("the keyboard alone is enough: skip, search, go to a transaction, change th
   await context.close();
 });
 
-// verify runs the program on a file, with what it knows of the network.
+// verify verifies a proof file with tally.
 function verify(file, ...flags) {
   try {
     return { code: 0, out: execFileSync(binary, ["receipt", "verify", file, "--json", ...flags], { encoding: "utf8", stdio: "pipe" }) };
@@ -538,7 +537,7 @@ function verify(file, ...flags) {
   }
 }
 
-test("a receipt proof is saved by the page's link, with and without JavaScript, and holds by the genesis document alone", async () => {
+test("a receipt proof downloads with and without JavaScript, and verifies against the genesis document alone", async () => {
   const dir = mkdtempSync(path.join(tmpdir(), "tally-proof-"));
   const tx = await until("a transfer two blocks ago", async () => {
     const { height } = await api("/status");

@@ -1,5 +1,5 @@
-// Keys go from here to ethers, and to the library by which MetaMask imports key
-// files (its KeyringController uses ethereumjs-wallet), and back.
+// Key files are exchanged in both directions with ethers and with ethereumjs-wallet, which MetaMask's
+// KeyringController uses for imports.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ after(() => rmSync(dir, { recursive: true, force: true }));
 
 const passphrase = "correct horse é";
 
-// tally runs a command with the passphrase, and keys in a directory of that name.
+// tally runs a command with the test passphrase and the named key directory.
 function tally(keys, ...args) {
   return execFileSync(process.env.TALLY_BINARY, [...args, "--keys", path.join(dir, keys)], {
     encoding: "utf8",
@@ -53,12 +53,11 @@ test("MetaMask's library opens what tally exports, and tally what it writes", as
   }
 });
 
-// With the words in the file that ethers writes beside the key (x-ethers), or
-// without, and whether it writes "crypto" or "Crypto".
+// The file may include an encrypted mnemonic (x-ethers), and may spell its field "crypto" or "Crypto".
 test("tally imports what ethers writes", async () => {
   const scrypt = { N: 1024, r: 8, p: 1 };
   const words = HDNodeWallet.createRandom();
-  const mnemonic = { path: words.path, locale: "en", entropy: words.mnemonic.entropy }; // as words.encrypt has it
+  const mnemonic = { path: words.path, locale: "en", entropy: words.mnemonic.entropy }; // the form that words.encrypt uses
   const plain = Wallet.createRandom();
   for (const [name, wallet, json] of [
     ["words", words, await encryptKeystoreJson({ address: words.address, privateKey: words.privateKey, mnemonic }, passphrase, { scrypt })],
@@ -71,7 +70,7 @@ test("tally imports what ethers writes", async () => {
   }
 });
 
-test("words give the same addresses", () => {
+test("tally and ethers derive the same addresses from a mnemonic", () => {
   for (const count of [12, 15, 18, 21, 24]) {
     const made = JSON.parse(tally(`new${count}`, "key", "new", "--light", "--words", String(count), "--json"));
     assert.equal(made.mnemonic.split(" ").length, count);

@@ -22,19 +22,19 @@ test("no changed byte verifies", () => {
     const bytes = read(name);
     for (let i = bytes.indexOf(from); i < (to ? bytes.indexOf(to) : bytes.length); i += stride) {
       const was = bytes[i];
-      bytes[i] ^= i % 2 ? 1 : 32; // another digit, and another case
+      bytes[i] ^= i % 2 ? 1 : 32; // changes a digit or a letter's case
       assert.throws(() => verifyReceiptProof(bytes, genesisHash), `byte ${i}`);
       bytes[i] = was;
     }
   }
 });
 
-test("bytes that are no text are not read as the character for such bytes", () => {
+test("invalid UTF-8 is not read as the replacement character", () => {
   const { genesisHash } = vectors.find((v) => v.file === "events.json");
   const bytes = read("events.json");
   const at = bytes.indexOf("\ufffd");
   assert.ok(at > 0);
-  bytes[at] = 0xf0; // the beginning of another character, without its end
+  bytes[at] = 0xf0; // a truncated UTF-8 sequence
   assert.throws(() => verifyReceiptProof(bytes, genesisHash));
 });
 

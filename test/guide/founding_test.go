@@ -22,8 +22,8 @@ import (
 
 func TestMain(m *testing.M) { network.Main(m) }
 
-// TestFounding runs every command of docs/FOUNDING.md, in its order, in one shell,
-// with the real program. Only the ports are others: those of the guide may be taken.
+// TestFounding runs every command of docs/FOUNDING.md in one shell, with the real binary. It replaces the guide's
+// ports, which may be in use.
 func TestFounding(t *testing.T) {
 	t.Parallel()
 	blocks := commands(t, "../../docs/FOUNDING.md")
@@ -46,7 +46,7 @@ func TestFounding(t *testing.T) {
 		{"applied  transfer", 1},
 		{"12.34", 1},
 		{"bank-e is now a node of eu-clearing-1", 1},
-		{"Bank E ", 1}, // in the list of members, which its own node gives
+		{"Bank E ", 1}, // in the member list from Bank E's own node
 		{"each with a card that has three valid signatures", 3},
 	} {
 		if got := strings.Count(out, want.text); got < want.times {
@@ -97,13 +97,12 @@ func freshPorts(t *testing.T, script string) string {
 	})
 }
 
-// run runs a script in an empty directory, and ends what it has started, whatever
-// becomes of it: all of it is in a process group of its own.
+// run runs a script in an empty directory and a separate process group, which it always kills afterwards.
 func run(t *testing.T, script string) string {
 	t.Helper()
 	dir := t.TempDir()
 	ctx := t.Context()
-	if deadline, ok := t.Deadline(); ok { // what hangs ends in time to show what it said
+	if deadline, ok := t.Deadline(); ok { // stops a hung script early enough to print its output
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-20*time.Second))
 		defer cancel()
@@ -120,7 +119,7 @@ func run(t *testing.T, script string) string {
 		t.Fatal(err)
 	}
 	err := cmd.Wait()
-	// Nodes that a failed script has left. None is left by one that worked.
+	// Kill any remaining nodes. A successful script must leave none.
 	left := syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) == nil
 	if err != nil {
 		t.Fatalf("the guide's commands failed: %v\n%s\n%s", err, out.String(), logs(dir))
@@ -131,7 +130,7 @@ func run(t *testing.T, script string) string {
 	return out.String()
 }
 
-// environment is this process's, without what tally would obey.
+// environment returns this process's environment without the variables that affect tally.
 func environment() []string {
 	var kept []string
 	for _, variable := range os.Environ() {
@@ -142,7 +141,7 @@ func environment() []string {
 	return kept
 }
 
-// logs are the ends of the nodes' logs.
+// logs returns the end of each node's log.
 func logs(dir string) string {
 	const shown = 2000
 	var b strings.Builder

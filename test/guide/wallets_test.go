@@ -12,8 +12,7 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// TestWallets runs every command of docs/WALLETS.md, in its order, in one shell.
-// Only the ports are others.
+// TestWallets runs every command of docs/WALLETS.md in one shell, on other ports.
 func TestWallets(t *testing.T) {
 	t.Parallel()
 	var script strings.Builder
@@ -26,7 +25,7 @@ func TestWallets(t *testing.T) {
 		text  string
 		times int
 	}{
-		{"network     devnet-", 5}, // status, and what is said before signing
+		{"network     devnet-", 5}, // printed by status, and before signing
 		{"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266", 5},
 		{"words    ", 1},
 		{"pays 12.34 USD to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8, reference \"invoice-17\"", 1},
@@ -48,9 +47,8 @@ func TestWallets(t *testing.T) {
 	}
 }
 
-// The settings of MetaMask that the guide names are those that it shows, and the
-// guide has a command for each.
-func TestWalletsNamesWhatStatusShows(t *testing.T) {
+// The guide must include the commands that a reader needs to set up MetaMask.
+func TestWalletsGuideHasTheSetupCommands(t *testing.T) {
 	blocks := strings.Join(commands(t, "../../docs/WALLETS.md"), "")
 	for _, want := range []string{"tally status", "tally asset show", "tally asset list", "tally key export", "tally key import"} {
 		if !regexp.MustCompile(`(?m)^` + want + " ").MatchString(blocks) {

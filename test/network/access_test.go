@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// hangUp sends validator i SIGHUP, and waits until its log says something again.
+// hangUp sends SIGHUP to validator i, and waits for a new occurrence of a log message.
 func (n *Network) hangUp(i int, said string) {
 	n.t.Helper()
 	before := strings.Count(n.Log(i), said)
@@ -39,9 +39,8 @@ func (n *Network) hangUp(i int, said string) {
 	})
 }
 
-// A real node with TLS and keys: the program answers whoever has a key, health
-// checks go on, SIGHUP revokes a key on an open WebSocket, takes a new
-// certificate, survives wrong files, and the log holds no secret.
+// A node with TLS serves clients with API keys, and health checks still work. SIGHUP revokes the key of an open
+// WebSocket, loads a new certificate and tolerates invalid files. No secret is logged.
 func TestAccess(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{Config: func(_ int, c *config.Config) {
@@ -76,7 +75,7 @@ func TestAccess(t *testing.T) {
 	})
 	defer b.Close()
 
-	// The program itself, and the container's health check.
+	// Check the command line and the container's health check.
 	write(t, filepath.Join(home, "ca.pem"), string(a.PEM))
 	write(t, filepath.Join(home, "secret"), secrets["bank-a"]+"\n")
 	for _, c := range []struct {
@@ -104,7 +103,7 @@ func TestAccess(t *testing.T) {
 
 	t.Run("explorer", func(t *testing.T) { explorerWithKey(t, n, url, home+"/ca.pem", secrets["bank-b"]) })
 
-	// A WebSocket of the one that will be revoked.
+	// Open a WebSocket with the key that will be revoked.
 	dialer := websocket.Dialer{TLSClientConfig: client.Options{Authorities: a.Pool()}.TLS(), HandshakeTimeout: stallTimeout}
 	socket, _, err := dialer.Dial("wss"+strings.TrimPrefix(url, "https")+"/key/"+secrets["bank-a"], nil)
 	if err != nil {
@@ -121,7 +120,7 @@ func TestAccess(t *testing.T) {
 		t.Fatalf("%s, %v", raw, err)
 	}
 
-	// Wrong files change nothing.
+	// Reloading invalid files changes nothing.
 	write(t, filepath.Join(home, "keys.toml"), "[[key]]\n")
 	n.hangUp(0, "the new configuration was rejected")
 	if err := socket.WriteMessage(websocket.TextMessage, []byte(`{"jsonrpc":"2.0","id":2,"method":"ledger_status"}`)); err != nil {
@@ -137,7 +136,7 @@ func TestAccess(t *testing.T) {
 	if _, _, err := socket.ReadMessage(); !websocket.IsCloseError(err, websocket.ClosePolicyViolation) {
 		t.Errorf("the WebSocket of the revoked key: %v", err)
 	}
-	// What is tried again below is a call that a standstill has cut off.
+	// The calls below are retried only because a stalled machine can interrupt them.
 	n.Until("the revoked key is refused on a new WebSocket", func() error {
 		_, response, err := dialer.Dial("wss"+strings.TrimPrefix(url, "https"), http.Header{"Authorization": {"Bearer " + secrets["bank-a"]}})
 		if err == nil {
@@ -187,7 +186,7 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// accessDamages are wrong files of access: the node names them and does not start.
+// accessDamages lists invalid TLS and API key files. The node must refuse to start, and name the file.
 var accessDamages = []damage{
 	{"certificate without a key", setting(`tls_cert = ""`, `tls_cert = "cert.pem"`), []string{"rpc.tls_cert", "rpc.tls_key", "set both"}},
 	{"no certificate", setting("tls_cert = \"\"", "tls_cert = \"cert.pem\"", "tls_key = \"\"", "tls_key = \"key.pem\""), []string{"rpc.tls_cert", "cert.pem"}},
@@ -205,7 +204,7 @@ var accessDamages = []damage{
 	{"a page without a scheme", setting("allowed_origins = []", "allowed_origins = [\"app.example\"]"), []string{"rpc.allowed_origins", "app.example"}},
 }
 
-// setting replaces texts of the configuration, one after the other.
+// setting replaces strings in the configuration file, in order.
 func setting(pairs ...string) func(*testing.T, nodehome.Dir) {
 	return func(t *testing.T, home nodehome.Dir) {
 		t.Helper()

@@ -271,7 +271,7 @@ func (s *installation) runUnattended() {
 		}
 		return nil
 	})
-	time.Sleep(time.Duration(s.random.IntN(2500)) * time.Millisecond) // a random moment of whatever it does
+	time.Sleep(time.Duration(s.random.IntN(2500)) * time.Millisecond) // picks a random point in the node's work
 	s.runJobs()
 	s.Kill(s.All()...)
 	for i := range s.All() {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// Under load a validator writes its archive, killed meanwhile. Another one, whose disk is lost,
-// is filled from it, killed again and again, and votes as before.
+// One validator is killed while it archives under load. Another loses its disk, is restored from that archive
+// despite repeated kills, and votes again.
 func TestArchiveOfANetwork(t *testing.T) {
 	t.Parallel()
 	const lost = 3
@@ -25,7 +25,7 @@ func TestArchiveOfANetwork(t *testing.T) {
 	n.Start(lost)
 	n.WaitCaughtUp(lost)
 	n.tally(0, "archive", "create", "--home", string(n.Home(lost)), archive)
-	n.tally(0, "archive", "create", "--home", string(n.Home(0)), archive) // the same for every node
+	n.tally(0, "archive", "create", "--home", string(n.Home(0)), archive) // any node can extend the same archive
 	n.tally(0, "archive", "verify", "--genesis", n.Home(1).GenesisFile(), archive)
 
 	n.Kill(lost)
@@ -53,14 +53,14 @@ func TestArchiveOfANetwork(t *testing.T) {
 	n.Start(lost)
 	n.WaitCaughtUp(lost)
 	n.saysInLog(lost, "voting has resumed")
-	n.Stop(0) // then the others need its vote
+	n.Stop(0) // the chain now needs the restored validator's vote
 	load.WaitReceipts(50)
 	load.Stop()
 	load.Verify(1, lost)
 	n.VotedOnce()
 }
 
-// sizeOf is how much the files below a directory have, while they change.
+// sizeOf returns the total size of the files below a directory. The files may change concurrently.
 func sizeOf(t *testing.T, dir string) (size int64) {
 	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {

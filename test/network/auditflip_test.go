@@ -19,8 +19,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// A bit of a stopped node's chain or state, or of an archive, turns round. An audit says where
-// something is wrong, or it comes to the report that it came to before.
+// The test flips a bit in a stopped node's blocks or state, or in an archive. The audit must locate the damage, or
+// produce an unchanged report.
 func TestAuditFlips(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -35,7 +35,7 @@ func TestAuditFlips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, home.GenesisHashFile(), fmt.Sprintf("%x\n", sha256.Sum256(genesis))) // which a node writes when it begins
+	write(t, home.GenesisHashFile(), fmt.Sprintf("%x\n", sha256.Sum256(genesis))) // normally written at a node's first start
 	options := func() audit.Request {
 		return audit.Request{Dir: filepath.Join(dir, "audit"), Progress: func(_, _ ledger.Height) {}}
 	}
@@ -83,7 +83,7 @@ func TestAuditFlips(t *testing.T) {
 	t.Logf("%d flips harmless, %d found", harmless, found)
 }
 
-// said is a report without how long it took.
+// said returns a report without its duration.
 func said(t *testing.T, r *audit.Report) string {
 	t.Helper()
 	if r != nil {

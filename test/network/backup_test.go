@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// backUp copies validator i, and returns how many bytes the backup has and had to copy.
+// backUp backs up validator i, and returns the backup's total size and the number of bytes copied.
 func (n *Network) backUp(i int, dir string) (all, copied int64) {
 	n.t.Helper()
 	var made struct{ Bytes, Copied int64 }
@@ -20,7 +20,7 @@ func (n *Network) backUp(i int, dir string) (all, copied int64) {
 	return made.Bytes, made.Copied
 }
 
-// killBackup ends a backup of validator i, which runs, once there is something to copy.
+// killBackup starts a backup of the running validator i, and kills it once it has data to copy.
 func (n *Network) killBackup(i int, dir string) {
 	n.t.Helper()
 	v := n.validators[i]
@@ -35,7 +35,7 @@ func (n *Network) killBackup(i int, dir string) {
 		}
 		return nil
 	})
-	_ = p.cmd.Process.Kill() // unless it was faster
+	_ = p.cmd.Process.Kill() // it may have finished already
 	<-p.done
 	n.Until("the node has removed what the backup left", func() error {
 		if left, err := os.ReadDir(checkpoint); err != nil || len(left) > 1 {
@@ -45,8 +45,8 @@ func (n *Network) killBackup(i int, dir string) {
 	})
 }
 
-// A validator is backed up under load, also after a backup was killed. Its home is lost, it comes
-// back, and the network can then do without another one. At last all undo a block and go on.
+// A validator is backed up under load, also after a killed backup. It loses its home and is restored, after which
+// the chain survives another validator's stop. Finally, all validators roll back one block and continue.
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	const lost = 3

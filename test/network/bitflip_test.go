@@ -18,18 +18,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A bit of any file of a validator's data turns round while it is down, in each store at
-// least once. Then either it refuses to start, or stops, and says why, or it goes on as if
-// nothing had happened; what it answers is always right. (Not so
-// priv_validator_state.json: it is text for people to read and mend, and has no
-// checksum.)
+// The test flips a bit in each store of a stopped validator. The validator must then either exit with a reason or
+// work normally, and must never give a wrong response. priv_validator_state.json is excluded, because it is a text
+// file that operators may edit.
 func TestBitFlips(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.StartAll()
 	random := Random(t)
 	load := n.StartLoad(LoadOptions{Seed: random.Uint64()})
-	for range 3 { // a database moves what it holds from its log to tables when it is opened
+	for range 3 { // opening a database flushes its write-ahead log to tables
 		load.WaitReceipts(80)
 		n.Stop(0)
 		n.Start(0)
@@ -76,7 +74,7 @@ func putBack(t *testing.T, home nodehome.Dir, good string) {
 	}
 }
 
-// storesOf lists what stands in a validator's data directory, each a store of its own.
+// storesOf lists the stores in a validator's data directory.
 func storesOf(t *testing.T, home nodehome.Dir) (stores []string) {
 	t.Helper()
 	entries, err := os.ReadDir(home.DataDir())
@@ -94,7 +92,7 @@ func storesOf(t *testing.T, home nodehome.Dir) (stores []string) {
 	return stores
 }
 
-// flipBit turns a random bit of a random file of a store round, and says which.
+// flipBit flips a random bit in a store, and returns its location.
 func flipBit(t *testing.T, store string, random *rand.Rand) string {
 	t.Helper()
 	which, flip := bitOf(t, store, random)
@@ -102,7 +100,7 @@ func flipBit(t *testing.T, store string, random *rand.Rand) string {
 	return which
 }
 
-// bitOf chooses a random bit of a random file of a store, and says which. flip turns it round.
+// bitOf chooses a random bit in a store. It returns the bit's location and a function that flips it.
 func bitOf(t *testing.T, store string, random *rand.Rand) (which string, flip func()) {
 	t.Helper()
 	var paths []string
@@ -135,8 +133,8 @@ func bitOf(t *testing.T, store string, random *rand.Rand) (which string, flip fu
 	}
 }
 
-// goesOnOrSaysWhy waits until validator 0 either has made a payment, and answers
-// everything as before, or has ended with a reason. No answer on the way may be wrong.
+// goesOnOrSaysWhy waits until validator 0 either commits a payment and repeats its earlier responses, or exits with
+// a reason. Any wrong response fails the test.
 func (n *Network) goesOnOrSaysWhy(load *Load) (outcome string) {
 	n.t.Helper()
 	payment := Ask("ledger_sendRawTransactionSync", wire.Bytes(n.Transfer(loadAccounts, load.nonces[loadAccounts], 1, 0)), receiptWithin)
@@ -169,7 +167,7 @@ func (n *Network) goesOnOrSaysWhy(load *Load) (outcome string) {
 	if errors.As(err, &wrong) {
 		n.t.Fatal(err)
 	}
-	for _, one := range kept { // the answers that are still given must be right
+	for _, one := range kept { // every successful response must be correct
 		if errors.As(load.compare(context.Background(), 0, []answer{one}), &wrong) {
 			n.t.Fatal(wrong)
 		}
@@ -177,7 +175,7 @@ func (n *Network) goesOnOrSaysWhy(load *Load) (outcome string) {
 	return "goes on, but " + err.Error()
 }
 
-// reason is why validator 0 has ended: the last line of its log.
+// reason returns the last log line of validator 0, which explains its exit.
 func (n *Network) reason() string {
 	n.t.Helper()
 	p := n.validators[0].process.Load()

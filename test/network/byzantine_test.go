@@ -22,7 +22,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// turn is a line of the record that the dishonest validator keeps.
+// turn is one proposal in the faulty validator's record file.
 type turn struct {
 	Height  int64         `json:"height"`
 	Misdeed string        `json:"misdeed"`
@@ -30,13 +30,12 @@ type turn struct {
 	Txs     []crypto.Hash `json:"txs"`
 }
 
-// misdeedCount is how many misdeeds test/byzantine knows, and shortCount
-// how many of them a short run waits for.
+// misdeedCount is the number of kinds of invalid block in test/byzantine. A short run waits for only shortCount of
+// them.
 const misdeedCount, shortCount = 25, 6
 
-// A validator that proposes wrong blocks of every kind is refused by all
-// honest ones, for the right reason, which go on; and nothing of what it tried
-// leaves a trace.
+// The honest validators reject every kind of invalid block for the right reason, and continue. None of the invalid
+// transactions has any effect.
 func TestByzantineProposer(t *testing.T) {
 	t.Parallel()
 	const liar = 3
@@ -54,8 +53,8 @@ func TestByzantineProposer(t *testing.T) {
 		Config: func(_ int, c *config.Config) {
 			slowBlocks(0, c)
 			c.Log.Format = "json"
-			// A block that is late is voted down without a look; one that is wrong
-			// is voted down at once.
+			// A late block is rejected without validation. A long timeout prevents that, and does not delay the
+			// rejection of invalid blocks.
 			c.Consensus.TimeoutPropose = 5 * time.Second
 		},
 	})
@@ -65,7 +64,7 @@ func TestByzantineProposer(t *testing.T) {
 	n.Until("every honest validator has refused every misdeed", func() error {
 		t.Helper()
 		load.check()
-		if turns := readProposals(t, record); len(turns) > looked { // the logs are long
+		if turns := readProposals(t, record); len(turns) > looked { // the logs are long, so read them only after a new proposal
 			looked, missing = len(turns), n.refused(turns, liar, honest)
 		}
 		return missing
@@ -84,8 +83,7 @@ func TestByzantineProposer(t *testing.T) {
 	}
 }
 
-// smallBlocks bounds a block so that it is soon too large, and makes an
-// account of three keys.
+// smallBlocks lowers the block limits so that they are easy to exceed, and creates an account with three keys.
 func smallBlocks(g *ledger.Genesis) {
 	g.Params.MaxBlockBytes = 1 << 20
 	g.Params.MaxBlockSignatures = ledger.MaxSignatures
@@ -111,7 +109,7 @@ func readProposals(t *testing.T, record string) (turns []turn) {
 	for line := range bytes.Lines(data) {
 		var one turn
 		if !bytes.HasSuffix(line, []byte("\n")) {
-			break // it is being written
+			break // the last line is incomplete
 		}
 		if err := json.Unmarshal(line, &one); err != nil {
 			t.Fatalf("the record has %q: %v", line, err)
@@ -129,9 +127,8 @@ type rejection struct {
 	Name     string `json:"name"`
 }
 
-// refused returns nil once every misdeed has been proposed, and been refused
-// for the right reason by every honest validator. (Not every time: a block
-// that comes too late is voted down without being looked at.)
+// refused returns nil once every honest validator has rejected each misdeed for the right reason at least once. Late
+// blocks are rejected without validation, so not every proposal counts.
 func (n *Network) refused(turns []turn, liar int, honest []int) error {
 	n.t.Helper()
 	done := map[string]int{}
@@ -168,7 +165,7 @@ func (n *Network) refused(turns []turn, liar int, honest []int) error {
 	return nil
 }
 
-// noTrace checks that no block has a transaction of a misdeed, and none twice.
+// noTrace checks that no invalid transaction was committed, and that no transaction was committed twice.
 func (n *Network) noTrace(turns []turn, height uint64) {
 	n.t.Helper()
 	wrong := map[crypto.Hash]string{}

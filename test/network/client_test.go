@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// serve answers every request with what respond says to its body.
+// serve starts a server that answers each request by passing its body to `respond`.
 func serve(t *testing.T, respond func(body string) (status int, answer string)) *Client {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -29,7 +29,7 @@ func serve(t *testing.T, respond func(body string) (status int, answer string)) 
 	return newClient(strings.TrimPrefix(server.URL, "http://"), nil)
 }
 
-func TestCallKeepsBytes(t *testing.T) {
+func TestCallReturnsRawResult(t *testing.T) {
 	client := serve(t, func(body string) (int, string) {
 		const want = `{"jsonrpc":"2.0","id":0,"method":"ledger_getBlock","params":[7]}`
 		if body != want {
@@ -43,7 +43,7 @@ func TestCallKeepsBytes(t *testing.T) {
 	}
 }
 
-func TestCallRefuses(t *testing.T) {
+func TestCallFailsOnErrorOrMalformedResponse(t *testing.T) {
 	for name, c := range map[string]struct {
 		status int
 		answer string
@@ -64,7 +64,7 @@ func TestCallRefuses(t *testing.T) {
 	}
 }
 
-func TestCallAllRefuses(t *testing.T) {
+func TestCallAllFailsOnInvalidBatchResponse(t *testing.T) {
 	for name, answer := range map[string]string{
 		"too few":       `[{"id":0,"result":1}]`,
 		"too many":      `[{"id":0,"result":1},{"id":1,"result":1},{"id":1,"result":1}]`,
@@ -81,8 +81,7 @@ func TestCallAllRefuses(t *testing.T) {
 	}
 }
 
-// Answers come in any order, and more questions than fit in one batch are
-// asked in several.
+// CallAll splits its calls into batches, and accepts responses in any order.
 func TestCallAll(t *testing.T) {
 	batches := 0
 	client := serve(t, func(body string) (int, string) {
@@ -120,7 +119,7 @@ func TestCallAll(t *testing.T) {
 	}
 }
 
-// loadOf is a load on a network of one validator that is a fake.
+// loadOf returns a Load for a network with one fake validator.
 func loadOf(t *testing.T, respond func(string) (int, string)) *Load {
 	t.Helper()
 	n := &Network{t: t, validators: []*validator{{client: serve(t, respond)}}}
@@ -139,7 +138,7 @@ func TestKeepFindsChangedAnswer(t *testing.T) {
 	} {
 		load := loadOf(t, nil)
 		load.keep(0, Ask("m", 1), json.RawMessage(`{"a":1}`))
-		load.keep(0, Ask("m", 2), json.RawMessage(`{"a":9}`)) // another question
+		load.keep(0, Ask("m", 2), json.RawMessage(`{"a":9}`)) // a different request, so no conflict
 		load.keep(0, Ask("m", 1), json.RawMessage(c.second))
 		if (load.problem != nil) != c.bad {
 			t.Errorf("%s: problem %v", name, load.problem)
@@ -171,8 +170,7 @@ func TestCompareFindsChangedAnswer(t *testing.T) {
 	}
 }
 
-// What a validator may answer to a transfer without being wrong.
-func TestFailedJudges(t *testing.T) {
+func TestLoadToleratesOnlyTransientErrors(t *testing.T) {
 	for name, c := range map[string]struct {
 		err error
 		bad bool
@@ -206,7 +204,7 @@ func TestRounds(t *testing.T) {
 	}
 }
 
-func TestRandomRepeats(t *testing.T) {
+func TestRandomIsReproducibleFromSeed(t *testing.T) {
 	t.Setenv("CAMPAIGN_SEED", "7")
 	if a, b := Random(t).Uint64(), Random(t).Uint64(); a != b {
 		t.Errorf("the same seed gave %d and %d", a, b)

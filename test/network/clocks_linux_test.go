@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// A validator whose clock is wrong says so, all others name it, and nobody names another.
+// Every validator, including the affected one, warns about a wrong clock. No correct clock is reported.
 func TestWrongClock(t *testing.T) {
 	t.Parallel()
 	const wrong = 2
 	n := New(t, 4, Options{Program: map[int][]string{wrong: {buildWrongClock(t), "start"}}})
 	for _, i := range n.All() {
-		n.Start(i, clockAhead(-50*time.Second)) // which the others do not read
+		n.Start(i, clockAhead(-50*time.Second)) // only the wrong-clock build reads this variable
 	}
 	n.waitClockNamed(wrong)
 	n.onlyClocksNamed(wrong)
@@ -127,10 +127,10 @@ func (n *Network) waitBetweenBlocks(validators ...int) {
 	})
 }
 
-// clockWarning is what the log says of this machine's clock, or of the node's that it names.
+// clockWarning matches a logged warning about the local clock or a peer's clock.
 var clockWarning = regexp.MustCompile(`this machine's clock differs|another node's clock is wrong.* node="?(validator\d+)`)
 
-// clocksNamed lists the validators whose clocks validator i has ever said to be wrong.
+// clocksNamed lists the validators whose clocks validator i has reported as wrong.
 func (n *Network) clocksNamed(i int) (named []int) {
 	n.t.Helper()
 	for _, warning := range clockWarning.FindAllStringSubmatch(n.FullLog(i), -1) {
@@ -158,7 +158,7 @@ func (n *Network) waitClockNamed(i int) {
 	}
 }
 
-// onlyClocksNamed checks that no validator has ever said that other clocks are wrong.
+// onlyClocksNamed checks that only the given validators' clocks were ever reported as wrong.
 func (n *Network) onlyClocksNamed(wrong ...int) {
 	n.t.Helper()
 	for _, i := range n.All() {

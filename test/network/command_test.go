@@ -9,18 +9,17 @@ import (
 	"strings"
 )
 
-// passphrase is that of every keystore here.
+// passphrase encrypts every keystore in these tests.
 const passphrase = "x"
 
-// Exit codes of commands that no node has answered in time, or one that says that it has
-// made no block for long.
+// The exit codes for a node that does not respond in time, or that reports a stalled chain.
 const (
 	unhealthy   = 4
 	unreachable = 5
 )
 
-// tally runs a command of the program, wants an exit code, and returns what it
-// printed: its standard output, and after a failure that of errors.
+// tally runs a command and checks its exit code. It returns the standard output, or the error output after a
+// failure.
 func (n *Network) tally(want int, arguments ...string) string {
 	n.t.Helper()
 	out, problems := n.tallyWith(nil, want, "", arguments...)
@@ -30,8 +29,8 @@ func (n *Network) tally(want int, arguments ...string) string {
 	return out
 }
 
-// tallyWith is tally with more in the environment, for a command that must say
-// something. One that came at a bad time is run again, as a user would.
+// tallyWith is like tally, with additional environment variables and an expected output. It retries after a
+// transient failure, as a user would.
 func (n *Network) tallyWith(env []string, want int, says string, arguments ...string) (out, problems string) {
 	n.t.Helper()
 	n.Until("tally "+strings.Join(arguments, " "), func() error {

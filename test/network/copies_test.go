@@ -16,9 +16,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// A validator that removes old blocks is killed at random moments: while it takes a snapshot,
-// writes an archive, is backed up, joins after its disk was lost, or is restored. Nothing is left
-// broken: it comes back each time, votes never twice, and at last the others need its vote.
+// A pruning validator is killed at random points of a snapshot, an archive, a backup, a join and a restore. It must
+// recover each time, never double sign, and finally vote again.
 func TestCopiesKilled(t *testing.T) {
 	t.Parallel()
 	const who = 3
@@ -67,7 +66,7 @@ func TestCopiesKilled(t *testing.T) {
 	rounds := Rounds(t, few, few, kills) / len(deeds) * len(deeds) // the last one must be a restore, which pauses voting
 	for round := range rounds {
 		deeds[round%len(deeds)]()
-		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond) // a random moment of whatever it does
+		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond) // picks a random point in the operation
 		n.Kill(who)
 		n.Start(who)
 		n.WaitCaughtUp(who)
@@ -75,7 +74,7 @@ func TestCopiesKilled(t *testing.T) {
 		load.WaitReceipts(10)
 	}
 	n.saysInLog(who, "voting has resumed")
-	n.Stop(0) // then the others need its vote
+	n.Stop(0) // the chain now needs the recovered validator's vote
 	load.WaitReceipts(50)
 	load.Stop()
 	load.Verify(1, 2)
@@ -109,7 +108,7 @@ func (n *Network) loseDisk(i int) {
 	}
 }
 
-// forgetEarly has a genesis document ask for evidence of the last seconds only.
+// forgetEarly shortens the evidence age in a genesis document to a few seconds.
 func forgetEarly(t *testing.T, file string) {
 	t.Helper()
 	document, err := os.ReadFile(file)

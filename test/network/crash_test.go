@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// crashPoints is how many crash points CometBFT passes for a block: at each of the two
-// own votes, around saving the block, its end in the log, the results, the application's
-// commit and the state. Of these, fetchPoints are passed for a block that is fetched.
+// crashPoints is the number of CometBFT's crash points per block: at the validator's two votes, and around saving
+// the block, the WAL's end marker, the results, the application's commit and the state. Block sync passes only
+// fetchPoints of them.
 const crashPoints, fetchPoints = 11, 4
 
 // crashAt starts validator i so that it dies at a crash point, and waits until
@@ -24,7 +24,7 @@ func (n *Network) crashAt(i, point int) {
 	}
 }
 
-// A validator dies at every crash point and comes back with nothing lost.
+// A validator recovers from a crash at every crash point without losing data.
 func TestCrashPoints(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
@@ -65,9 +65,8 @@ func (n *Network) crashInConsensus(t *testing.T, load *Load) {
 	n.WaitCaughtUp(away)
 }
 
-// crashCatchingUp: the others go on without the one that crashes, so it meets the points
-// in blocks that it fetches. It is not given the time to recover in between, so that it
-// crashes while it recovers, too.
+// crashCatchingUp crashes a validator during block sync, while the others continue. The crashes follow each other
+// immediately, so some happen during recovery.
 func (n *Network) crashCatchingUp(t *testing.T) {
 	t.Helper()
 	const crashes = 1
@@ -75,7 +74,7 @@ func (n *Network) crashCatchingUp(t *testing.T) {
 	height := n.WaitHeight(crashes, 11).Height
 	n.Kill(crashes)
 	for point := range points {
-		height += uint64(1 + points/fetchPoints) // they are all behind
+		height += uint64(1 + points/fetchPoints) // enough blocks to reach every crash point during block sync
 		n.WaitHeight(0, height)
 		n.crashAt(crashes, point)
 	}

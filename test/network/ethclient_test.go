@@ -25,20 +25,19 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// gethWallet is go-ethereum's own client, with a key, against two real validators.
+// gethWallet is a wallet that uses go-ethereum's client with two real validators.
 type gethWallet struct {
 	t       *testing.T
 	n       *Network
 	ctx     context.Context
 	http    *ethclient.Client
-	socket  *ethclient.Client // of the other validator
+	socket  *ethclient.Client // connected to the other validator
 	key     *ecdsa.PrivateKey
 	address common.Address
 	euro    common.Address
 }
 
-// The whole life of a wallet that is made with go-ethereum's ethclient, which has
-// no special case for this ledger.
+// All wallet operations work with go-ethereum's unmodified ethclient.
 func TestEthclient(t *testing.T) {
 	t.Parallel()
 	n := New(t, 2, Options{People: []string{"alice"}})
@@ -170,7 +169,7 @@ func (w *gethWallet) coin(t *testing.T) {
 	}
 }
 
-// transferData is the call of an ERC-20's transfer.
+// transferData encodes an ERC-20 transfer call.
 func transferData(to common.Address, amount int64) []byte {
 	return append(append(gethcrypto.Keccak256([]byte("transfer(address,uint256)"))[:4],
 		common.LeftPadBytes(to[:], 32)...), common.LeftPadBytes(big.NewInt(amount).Bytes(), 32)...)
@@ -292,8 +291,8 @@ func (w *gethWallet) native(t *testing.T) {
 	}
 }
 
-// everyBlock reads the whole chain as go-ethereum reads a block: with all its
-// transactions and its header, whose roots it checks where they are empty.
+// everyBlock reads each block with go-ethereum, which checks that empty roots in the header match empty lists in the
+// body.
 func (w *gethWallet) everyBlock(t *testing.T) {
 	top, err := w.http.BlockNumber(w.ctx)
 	if err != nil {

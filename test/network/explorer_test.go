@@ -13,11 +13,9 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// An explorer apart from four validators under load: it serves pages and API, says
-// when its node is away and what it lags, goes on by itself when the node is back,
-// from where it was after kill -9, from a height that it is given, and from another
-// node where there is one. At the end its tables are those of an explorer to which
-// nothing has happened.
+// A standalone explorer follows four validators under load, and serves its pages and API. It reports an unreachable
+// node and its lag, reconnects automatically, resumes after kill -9, starts from a given height, and fails over to
+// another node. Its final tables must equal those of an undisturbed explorer.
 func TestExplorerApart(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
@@ -103,7 +101,7 @@ func TestExplorerApart(t *testing.T) {
 	t.Run("another network's database", func(t *testing.T) { otherNetwork(t, n, e.db, second) })
 }
 
-// otherNetwork gives an explorer a database of a network of another name.
+// otherNetwork gives an explorer the database of a different network.
 func otherNetwork(t *testing.T, n *Network, db, url string) {
 	other := openIndex(t, db)
 	if _, err := other.Exec("UPDATE progress SET network_id = 'elsewhere', network_hash = ?", make([]byte, 32)); err != nil {
@@ -128,7 +126,7 @@ func openIndex(t *testing.T, file string) *sql.DB {
 	return db
 }
 
-// sameIndex compares what two indexes have of the blocks that both have.
+// sameIndex compares two indexes over their common blocks.
 func sameIndex(t *testing.T, a, b string) {
 	t.Helper()
 	one, other := openIndex(t, a), openIndex(t, b)
@@ -176,9 +174,9 @@ func rowsOf(t *testing.T, db *sql.DB, table, columns string, top uint64) (out []
 	return out
 }
 
-// explorerWithKey has an explorer follow validator 0, which has TLS and API keys: the key,
-// out of its environment, and the authority's certificates are all that it needs, for
-// calls and the subscription. Without a key it says what is missing, and shows none.
+// explorerWithKey runs an explorer against validator 0, which requires TLS and API keys. A key in the environment
+// and the CA certificate must suffice for calls and the subscription. The explorer must report a missing key, and
+// never print a key.
 func explorerWithKey(t *testing.T, n *Network, url, authority, secret string) {
 	stranger, e := n.NewExplorer(""), n.NewExplorer("")
 	stranger.env = []string{"TALLY_RPC_CA=" + authority}
@@ -202,7 +200,7 @@ func explorerWithKey(t *testing.T, n *Network, url, authority, secret string) {
 	}
 }
 
-// explorerRefuses: what cannot work is said at once, with what to do.
+// explorerRefuses checks that an unusable configuration fails immediately, with advice.
 func explorerRefuses(t *testing.T, n *Network) {
 	dir := t.TempDir()
 	url := "http://" + n.validators[0].rpc
@@ -235,7 +233,7 @@ func explorerRefuses(t *testing.T, n *Network) {
 			t.Errorf("tally explorer %v shows the password: %q", c.args, said)
 		}
 	}
-	// A second one on the same database.
+	// Start a second explorer on the same database.
 	e, twin := n.NewExplorer(filepath.Join(dir, "shared.db")), n.NewExplorer(filepath.Join(dir, "shared.db"))
 	e.Start([]string{url})
 	e.Until("there is a block", func(s ExplorerStatus) bool { return s.Height > 0 })

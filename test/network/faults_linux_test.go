@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// fault is something that happens to a network of four under load.
+// fault is a failure that is injected into a network of four validators under load.
 type fault struct {
 	name string
-	// do returns when it is over, or when the validators must help themselves. who are
-	// the validators, in any order. What lets nobody go on lasts so long, or a part of it.
+	// do injects the fault, and returns when recovery can start. `who` lists the validators in random order. A fault
+	// that halts the chain lasts for at most `long`.
 	do func(n *Network, load *Load, who []int, long time.Duration)
 }
 
@@ -56,28 +56,25 @@ var faults = []fault{
 	}},
 }
 
-// meanwhile is how many transfers the others must go on to make while a fault lasts that
-// leaves enough of them connected.
+// meanwhile is the number of transfers that must be committed during a fault that leaves a quorum connected.
 const meanwhile = 50
 
-// underWay is how many blocks may still be made of what was sent before a fault. Much
-// more would be made soon if there were none: late is for a validator that was slow to
-// show them.
+// underWay is the number of blocks that messages sent before a fault may still commit. late is a looser limit, for a
+// validator that was slow to report its blocks. A running chain would soon exceed both.
 const underWay, late = 3, 20
 
-// Hosts are cut off from each other, lose packets and connections, move and stand still,
-// under load. Each time blocks go on, all validators get where the network is, and
-// whatever any of them has answered about the past all of them answer.
+// Under load, hosts are partitioned, lose packets and connections, change address and pause. After each fault the
+// chain must resume, and all validators must catch up and repeat every recorded response.
 //
-// How long it takes is logged. A campaign has many networks, some of them at once, other
-// orders of faults, and those of machines too.
+// The test logs the recovery times. A campaign runs many networks, some concurrently, varies the order of the
+// faults, and adds machine faults.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
 	faults := faults
 	if InCampaign() {
 		faults = slices.Concat(faults, machineFaults)
-		buildWrongClock(t) // while nothing else runs
+		buildWrongClock(t) // built before the networks compete for the CPU
 	}
 	var sum totals
 	t.Run("networks", func(t *testing.T) {
@@ -116,14 +113,14 @@ func TestFaults(t *testing.T) {
 	sum.log(t)
 }
 
-// faultsEach is how many faults, each another one, a network has.
+// faultsEach is the number of distinct faults per network.
 const faultsEach = 8
 
-// totals are those of all networks.
+// totals accumulates the results of all networks.
 type totals struct {
 	mu                                                  sync.Mutex
 	networks, blocks, transfers, payments, reads, votes int
-	goOn                                                map[string][]time.Duration // by fault: until blocks went on
+	goOn                                                map[string][]time.Duration // the time until the chain resumed, by fault
 }
 
 func (s *totals) recovered(from string, after time.Duration) {
@@ -146,7 +143,7 @@ func (s *totals) add(blocks, transfers, payments, reads, votes int) {
 	s.votes += votes
 }
 
-// log has a line for each fault, and one that scripts/campaign shows in its summary.
+// log prints one line per fault, and a summary line for scripts/campaign.
 func (s *totals) log(t *testing.T) {
 	count := 0
 	for _, name := range slices.Sorted(maps.Keys(s.goOn)) {
@@ -158,7 +155,7 @@ func (s *totals) log(t *testing.T) {
 		s.networks, count, s.transfers, s.blocks, s.payments, s.reads, s.votes)
 }
 
-// stands lets time pass in which no block can be made, as one validator sees it.
+// stands waits for a time, and checks on one validator that the chain is halted.
 func (n *Network) stands(witness int, d time.Duration) {
 	n.t.Helper()
 	before := n.WaitHeight(witness, 1).Height
@@ -168,8 +165,8 @@ func (n *Network) stands(witness int, d time.Duration) {
 	}
 }
 
-// recovers waits until blocks go on and all validators take part again, logs how long that
-// took, and returns how long the blocks.
+// recovers waits until the chain resumes and all validators participate. It logs the times, and returns the time
+// until the chain resumed.
 func (n *Network) recovers(from string) (goOn time.Duration) {
 	n.t.Helper()
 	began := time.Now()

@@ -24,13 +24,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// told is what a follower has been told, by cursor.
+// told holds the notices that a follower has received, in cursor order.
 type told struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	notices []wire.Notice
 }
 
-// take keeps a notice. With again, it may come once more.
+// take records a notice. Duplicates are allowed only if `again` is true.
 func (s *told) take(n wire.Notice, again bool) error {
 	if n.Block == nil && n.Own == nil && n.Receipt == nil {
 		return nil
@@ -53,14 +53,13 @@ func (s *told) all() []wire.Notice {
 	return slices.Clone(s.notices)
 }
 
-// mortal follows until ctx ends, and dies after some notices: what comes after it goes
-// on from the cursor that it has left.
+// mortal follows the chain until ctx ends. Every few notices, it restarts from its last cursor.
 func (s *told) mortal(ctx context.Context, t testing.TB, urls []string, kind string, options wire.SubscribeOptions, random *rand.Rand) {
 	for ctx.Err() == nil {
 		c, err := client.Dial(ctx, urls...)
 		if err != nil {
 			pause(ctx, retryDelay)
-			continue // no node answers just now
+			continue // no node is reachable at the moment
 		}
 		life := 1 + random.IntN(200)
 		for n, err := range c.Follow(ctx, kind, options) {
@@ -82,8 +81,7 @@ func (s *told) mortal(ctx context.Context, t testing.TB, urls []string, kind str
 	}
 }
 
-// hooked writes the webhooks file of a validator, for a receiver that fails now and
-// then and keeps what it takes over.
+// hooked configures a validator's webhook. The receiver fails occasionally, and records the notices that it accepts.
 func (s *told) hooked(t testing.TB, n *Network, i int) {
 	secret := []byte("0123456789abcdef0123456789abcdef")
 	count := 0
@@ -121,14 +119,14 @@ func (s *told) hooked(t testing.TB, n *Network, i int) {
 	}
 }
 
-// followers are all who are told what happens on a network.
+// followers holds all the subscribers of a network.
 type followers struct {
 	posted, everything, some, blocks told
-	account                          crypto.Address // whom some is about
+	account                          crypto.Address // the account that the follower `some` filters by
 	stop                             func()
 }
 
-// start begins to follow, from the genesis on, over the validators that urls name.
+// start subscribes from the genesis, through the validators at urls.
 func (f *followers) start(t testing.TB, urls []string, random *rand.Rand) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
@@ -152,8 +150,7 @@ func (f *followers) start(t testing.TB, urls []string, random *rand.Rand) {
 	}
 }
 
-// verify waits until each has been told all that the network has now, and checks that
-// it was everything, once, in order.
+// verify waits for each follower to catch up, and checks that it received every notice exactly once, in order.
 func (f *followers) verify(t *testing.T, n *Network, height uint64) {
 	t.Helper()
 	want := n.transactions(height)
@@ -210,7 +207,7 @@ func hashesOf(notices []wire.Notice) (hashes []crypto.Hash) {
 	return hashes
 }
 
-// concerning are the notices in which an account is named.
+// concerning returns the notices that involve an account.
 func concerning(notices []wire.Notice, account crypto.Address) (out []wire.Notice) {
 	for _, n := range notices {
 		var events []wire.Event

@@ -11,11 +11,9 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// BenchmarkFollowers measures what a thousand WebSockets that follow every block on
-// one of four validators cost consensus: the receipts a second of sixteen accounts
-// that each wait for a receipt before they send the next transfer, and the blocks a
-// second, without followers and with them by turns. The followers' own work, to take
-// what comes off the wire, is done on the same machine.
+// BenchmarkFollowers measures how a thousand WebSocket subscribers on one of four validators slow consensus. It
+// alternates between runs with and without subscribers, and reports receipts and blocks per second. Sixteen accounts
+// each send one transfer at a time. The subscribers run on the same machine.
 //
 //	go test -tags long ./test/network -run '^$' -bench Followers -benchtime 8x
 func BenchmarkFollowers(b *testing.B) {
@@ -52,8 +50,7 @@ func BenchmarkFollowers(b *testing.B) {
 	}
 }
 
-// follow opens so many WebSockets to a validator that follow every block, and lets
-// what comes fall on the floor, but for how much it is.
+// follow opens WebSockets that subscribe to every block of a validator. It counts and discards the received bytes.
 func (n *Network) follow(b *testing.B, count int, bytes *atomic.Int64) (stop func()) {
 	b.Helper()
 	var open []*websocket.Conn
@@ -74,7 +71,7 @@ func (n *Network) follow(b *testing.B, count int, bytes *atomic.Int64) (stop fun
 	}
 	return func() {
 		for _, c := range open {
-			_ = c.Close() // it may be gone
+			_ = c.Close() // it may be closed already
 		}
 	}
 }

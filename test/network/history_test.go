@@ -8,8 +8,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// What a ledger can do, and what none can: each history has one answer that makes the
-// difference.
+// The model accepts consistent histories and rejects inconsistent ones. One response decides each case.
 func TestLedgerModel(t *testing.T) {
 	t.Parallel()
 	const here, there = 0, 1

@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// What faults between hosts do to plain connections: what they drop is dropped in
-// silence, so that it arrives after all when the fault is over, and all else passes.
-func TestHosts(t *testing.T) {
+// TCP delivers the dropped data once the fault ends. Other traffic is unaffected.
+func TestHostFaultsDropPacketsSilently(t *testing.T) {
 	t.Parallel()
 	n := New(t, 2, Options{Hosts: true})
 	const here, there = 0, 1
@@ -27,7 +26,7 @@ func TestHosts(t *testing.T) {
 		name  string
 		begin func()
 		end   func()
-		heard bool // there, but the answer does not come
+		heard bool // the byte arrives, but its echo is dropped
 	}{
 		{"cut", func() { n.Cut([]int{here}, []int{there}) }, n.Heal, false},
 		{"cut on the way there", func() { n.CutOneWay([]int{here}, []int{there}) }, n.Heal, false},
@@ -67,12 +66,12 @@ func TestHosts(t *testing.T) {
 	n.inside(n.validators[here].host, "", "grep", n.validators[there].address()+" "+n.validators[there].name(), "/etc/hosts")
 }
 
-// shortly is for how long tests look whether something arrives that must not.
+// shortly is how long a test waits to confirm that nothing arrives.
 const shortly = 300 * time.Millisecond
 
 const echoPort = 7
 
-// echo answers on the host of a validator with what it hears, and tells of each byte.
+// echo runs an echo server on a validator's host, and reports each byte that it receives.
 func (n *Network) echo(i int) <-chan byte {
 	n.t.Helper()
 	heard := make(chan byte, 16)
@@ -109,15 +108,15 @@ func (n *Network) echo(i int) <-chan byte {
 	return heard
 }
 
-// line is a connection to an echo.
+// line is a connection to an echo server.
 type line struct {
 	net.Conn
 	t     testing.TB
-	heard <-chan byte // by the echo
-	said  byte        // the last
+	heard <-chan byte // the bytes that the server received
+	said  byte        // the last byte sent
 }
 
-// connect connects the hosts of two validators, where the second has an echo.
+// connect connects one validator's host to an echo server on another's.
 func (n *Network) connect(from, to int, heard <-chan byte) *line {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), stallTimeout)
@@ -130,7 +129,7 @@ func (n *Network) connect(from, to int, heard <-chan byte) *line {
 	return &line{Conn: c, t: n.t, heard: heard}
 }
 
-// vanishes checks that who dials an address from a validator's host hears nothing.
+// vanishes checks that dialling an address from a validator's host gets no response.
 func (n *Network) vanishes(from int, address, why string) {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), shortly)
@@ -150,7 +149,7 @@ func (l *line) say() {
 	}
 }
 
-// isHeard waits until the last byte is there.
+// isHeard waits until the server has received the last byte.
 func (l *line) isHeard() {
 	l.t.Helper()
 	select {
@@ -175,7 +174,7 @@ func (l *line) answer() {
 	}
 }
 
-// answers checks that the other end hears and answers.
+// answers checks that the server receives and echoes a byte.
 func (l *line) answers() {
 	l.t.Helper()
 	l.say()

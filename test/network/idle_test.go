@@ -14,8 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// An idle network makes a block each heartbeat and no more, after load and
-// after a transaction has died in the pool.
+// An idle network makes only heartbeat blocks, also after load and after a pending transaction has expired.
 func TestIdle(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{})
@@ -46,8 +45,7 @@ func TestIdle(t *testing.T) {
 	n.SameChain(n.All()...)
 }
 
-// idles watches an idle network: blocks must take at least a heartbeat each,
-// by their own times.
+// idles checks that the block times of an idle network are at least one heartbeat apart.
 func (n *Network) idles() {
 	n.t.Helper()
 	const blocks = 4
@@ -64,15 +62,14 @@ func (n *Network) idles() {
 		}
 		times = append(times, b.Time)
 	}
-	// Times are whole seconds, and that of a block is when the one before was agreed on.
+	// A block's time is the commit time of its parent, in whole seconds.
 	if passed, want := times[blocks]-times[1], uint64((blocks-1)*heartbeat/time.Second)-1; passed < want {
 		n.t.Fatalf("%d empty blocks span %d s by their times %d, with a heartbeat of %s", blocks, passed, times, heartbeat)
 	}
 }
 
-// submitExpiring submits a transfer to validator i that is still valid on the
-// committed state and no longer in the next block. A block may be made in
-// between, so it is tried again with the new time.
+// submitExpiring sends validator i a transfer that is valid now, but expires before the next block. It retries if a
+// block is committed first.
 func (n *Network) submitExpiring(i int) (hash crypto.Hash) {
 	n.t.Helper()
 	const account, farNonce = 5, 900
@@ -90,7 +87,7 @@ func (n *Network) submitExpiring(i int) (hash crypto.Hash) {
 	return hash
 }
 
-// neverStood checks that no validator knows a transaction any more.
+// neverStood checks that a transaction is neither pending nor committed on any validator.
 func (n *Network) neverStood(hash crypto.Hash) {
 	n.t.Helper()
 	for _, i := range n.All() {

@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// A validator whose disk is lost comes back with `tally join`, killed at each of its steps, though
-// no validator has the key of the genesis any more. The network can then do without another one.
+// A validator that lost its disk recovers with `tally join`, although it is killed at each step and all genesis keys
+// have been rotated. The chain then survives another validator's stop.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	const lost = 3
@@ -69,8 +69,8 @@ func TestJoin(t *testing.T) {
 	n.explorerOverJoined(lost, 0)
 }
 
-// explorerOverJoined has an explorer follow a node that began with a snapshot. It says what it lacks,
-// and with an archive of another node, which is stopped, it has every block.
+// explorerOverJoined runs an explorer against a node that joined from a snapshot. The explorer must report the
+// missing blocks, and then fill them in from a stopped node's archive.
 func (n *Network) explorerOverJoined(joined, other int) {
 	n.t.Helper()
 	archive := filepath.Join(n.t.TempDir(), "archive")

@@ -11,16 +11,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Validators are killed under load, one after the other and then all at once, and
-// stopped. The others do not miss one that is gone, and it comes back with nothing lost:
-// whatever any of them has ever answered about the past, all of them answer again, byte
-// for byte. All kinds of users are there meanwhile:
-//   - a load that sends each transfer until there is a receipt;
-//   - payers that use the client, and notice nothing;
-//   - a storm of transactions (a thousand in a campaign), each sent from sixteen connections
-//     to all validators, and each with exactly one outcome;
-//   - followers over two of the nodes, which die too, and a webhook of a third: each is
-//     told of every event exactly once by cursor, from the genesis on.
+// Validators are killed under load, singly and then all at once, and are also stopped cleanly. The chain continues
+// while one is down, and every validator later repeats all recorded responses exactly. These clients run throughout:
+//   - a load that resends each transfer until it has a receipt;
+//   - payers that use the Go client, and must see no error;
+//   - a storm of transactions (a thousand in a campaign), each sent over sixteen connections to all validators, and
+//     each with exactly one outcome;
+//   - restarting followers of two nodes, and a webhook of a third, which must each receive every event since the
+//     genesis exactly once by cursor.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	const hooked = 2
@@ -82,8 +80,8 @@ func TestKilled(t *testing.T) {
 	t.Logf("%d transfers in %d blocks", load.Receipts()+int(pay.receipts.Load())+count*len(storms), height)
 }
 
-// stopsUnderLoad stops validator i while clients wait for receipts and one has sent half
-// of a request, which the server would read for longer than the test waits.
+// stopsUnderLoad stops validator i while clients are waiting for receipts. One client has sent half a request, whose
+// read timeout exceeds the test's timeout.
 func (n *Network) stopsUnderLoad(i int) {
 	n.t.Helper()
 	n.Until(n.validators[i].name()+" stops clean", func() error {

@@ -17,11 +17,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// BenchmarkLatency measures four validators with their usual timing, next to each other and
-// far apart: the time from sending a payment until its receipt, for clients near each
-// validator, and under load the time from one block to the next and the rounds that a block
-// takes. An iteration takes two seconds. What takes long without any latency is for want of
-// processors.
+// BenchmarkLatency runs four validators with default timeouts, with and without network delay. It measures the time
+// from payment to receipt at each validator, and the block interval and rounds per block under load. An iteration
+// takes two seconds. Slow results without delay indicate a lack of CPU.
 //
 //	go test -tags long ./test/network -run '^$' -bench Latency -benchtime 50x
 func BenchmarkLatency(b *testing.B) {
@@ -40,20 +38,20 @@ func BenchmarkLatency(b *testing.B) {
 	}
 }
 
-// usualTiming is an Options.Config: what a node has that nobody has set anything for.
+// usualTiming is an Options.Config that restores the default timing.
 func usualTiming(_ int, c *config.Config) { c.Consensus = config.Default().Consensus }
 
-// payments come from all accounts and go to all validators in turn.
+// payments sends transfers from all accounts, to each validator in turn.
 type payments struct {
 	n    *Network
 	sent int
 }
 
-// measure sends so many payments in every two seconds.
+// measure sends the given number of payments every two seconds.
 func (p *payments) measure(b *testing.B, count int) {
 	const iteration = 2 * time.Second
 	var took []time.Duration
-	var late int // had no receipt within 30 s
+	var late int // payments without a receipt after 30 s
 	var why error
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -96,7 +94,7 @@ func (p *payments) measure(b *testing.B, count int) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// furtherRounds is how many rounds after the first of their height a validator has begun.
+// furtherRounds returns the number of rounds above round 0 that a validator has started.
 func (n *Network) furtherRounds() (count float64) {
 	n.t.Helper()
 	metrics, err := n.Monitor(0, "/metrics")

@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// wrongClock is the fault after which a validator's clock is named.
+// wrongClock names the fault that must cause a clock warning.
 const wrongClock = "one clock wrong by 10 to 50 s"
 
-// machineFaults are those of one validator's machine. Only a campaign has them.
+// machineFaults affect one validator's machine. They run only in a campaign.
 var machineFaults = []fault{
 	{wrongClock, func(n *Network, load *Load, who []int, long time.Duration) {
 		ahead := 10*time.Second + long
@@ -38,7 +38,7 @@ var machineFaults = []fault{
 	{"one disk full", fillDisk},
 }
 
-// restart has validator i run another program.
+// restart restarts validator i with another command line.
 func (n *Network) restart(i int, program []string, env ...string) {
 	n.t.Helper()
 	n.Stop(i)
@@ -46,16 +46,14 @@ func (n *Network) restart(i int, program []string, env ...string) {
 	n.Start(i, env...)
 }
 
-// diskSize is some times what a validator takes in one test, most of it ahead of need. A
-// twentieth of it is what a validator leaves free.
+// diskSize is several times a validator's disk use in one test, most of which is preallocated. A validator keeps 5%
+// of its disk free.
 const diskSize = 1 << 30
 
-// fillDisk moves what a validator stores to a small disk, on which something else then
-// leaves it less room than it needs, or none. The validator must stop by itself and say why.
-// Then its data is moved back.
+// fillDisk moves a validator's data to a small disk, and fills that disk almost or completely. The validator must
+// exit with the reason. Its data is then moved back.
 //
-// The disk is memory, mounted on the validator's host alone, and vanishes with that, however
-// the test ends.
+// The disk is in memory and mounted only on the validator's host, so it disappears however the test ends.
 func fillDisk(n *Network, load *Load, who []int, long time.Duration) {
 	n.t.Helper()
 	v := n.validators[who[0]]
@@ -68,7 +66,7 @@ func fillDisk(n *Network, load *Load, who []int, long time.Duration) {
 	run(fmt.Sprint("mkdir $disk; mount -t tmpfs -o size=", diskSize, " disk $disk; cp -a $data/. $disk; mount --bind $disk $data"))
 	n.Start(v.index)
 	n.WaitCaughtUp(v.index)
-	left := int64(diskSize / 20 * max(0, long.Seconds()/20-1)) // half of the time nothing
+	left := int64(diskSize / 20 * max(0, long.Seconds()/20-1)) // zero in half of the runs
 	n.Until(fmt.Sprintf("%s stops with %d bytes left on its disk", v.name(), left), func() error {
 		if err := v.host.do(func() error { return leaveFree(disk, left) }); err != nil {
 			n.t.Fatal(err)
@@ -83,7 +81,7 @@ func fillDisk(n *Network, load *Load, who []int, long time.Duration) {
 	n.Start(v.index)
 }
 
-// leaveFree has a file grow until there is no more than so many bytes left on its disk.
+// leaveFree grows a file until its disk has at most the given number of free bytes.
 func leaveFree(disk string, left int64) error {
 	ballast, err := os.OpenFile(filepath.Join(disk, "ballast"), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -98,7 +96,7 @@ func leaveFree(disk string, left int64) error {
 	if more := int64(now.Bavail)*now.Bsize - left; err == nil && more > 0 {
 		err = syscall.Fallocate(int(ballast.Fd()), 0, size, more)
 	}
-	if errors.Is(err, syscall.ENOSPC) { // the validator was faster
+	if errors.Is(err, syscall.ENOSPC) { // the validator used the space first
 		return nil
 	}
 	return err

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/test/byzantine"
 )
 
-// asLiar is the first argument by which this program is a validator that lies, and no test.
+// asLiar is the first argument that makes the test binary run as a Byzantine validator.
 const asLiar = "byzantine"
 
 func TestMain(m *testing.M) {

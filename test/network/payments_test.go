@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// payer pays one unit after the other through the client, until told to stop.
+// payer repeatedly pays one unit through the Go client, until it is stopped.
 type payer struct {
 	account int
 	paid    int
@@ -57,9 +57,8 @@ func (p *payer) pay(ctx context.Context, c *client.Client, body ledger.Body, sig
 	return nil
 }
 
-// payers pay through one client over all validators, and notice nothing of those that
-// die in the middle of a call and come back: each payment gives its receipt, and
-// happens once.
+// payers share one client for all validators. Each payment must return a receipt and be applied once, even if a
+// validator is killed during the call.
 type payers struct {
 	n        *Network
 	all      []payer
@@ -92,7 +91,7 @@ func (n *Network) startPayers(t testing.TB) *payers {
 	return p
 }
 
-// more waits for so many more payments.
+// more waits for the given number of additional payments.
 func (p *payers) more(count int64) {
 	p.n.t.Helper()
 	want := p.receipts.Load() + count
@@ -104,7 +103,7 @@ func (p *payers) more(count int64) {
 	})
 }
 
-// stop lets the payments under way end, none of which may have failed.
+// stop waits for the payments in flight, and checks that none has failed.
 func (p *payers) stop() {
 	p.n.t.Helper()
 	p.stopping.Store(true)

@@ -25,10 +25,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestRotateKey: a member gives its validator another consensus key by the
-// steps that `tally member rotate-key --help` names. The set of validators changes
-// two blocks after the transaction's, the node signs blocks with the new key, and
-// the old one proposes and signs none any more.
+// A member rotates its consensus key, following `tally member rotate-key --help`. The validator set changes two
+// blocks after the transaction. From then on, only the new key proposes and signs.
 func TestRotateKey(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
@@ -40,7 +38,7 @@ func TestRotateKey(t *testing.T) {
 	receipt, fresh := n.rotateKey(who, old, keys)
 	n.waitNewKey(fresh, receipt)
 
-	// Another one, too soon.
+	// A second rotation within the cooldown is rejected.
 	another := nodehome.Dir(filepath.Join(t.TempDir(), "another"))
 	n.tally(0, "init", "--home", string(another))
 	out := n.tally(7, "member", "rotate-key", "--key-file", another.ValidatorKeyFile(), "--keys", keys, "--yes", "--rpc", n.RPC(0).url)
@@ -81,8 +79,8 @@ func (n *Network) rotateKey(who int, old []byte, keys string) (receipt wire.Rece
 	return receipt, fresh
 }
 
-// announceKey gives a member's validator another key on the ledger, as --proof or --key-file says, and
-// waits until it is the one that votes.
+// announceKey registers a new consensus key on the ledger with --proof or --key-file, and waits until that key is in
+// the validator set.
 func (n *Network) announceKey(old, fresh []byte, keys string, key ...string) (receipt wire.Receipt) {
 	n.t.Helper()
 	command := append([]string{"member", "rotate-key", "--keys", keys, "--yes", "--rpc", n.RPC(0).url, "--timeout", "1h", "--json"}, key...)
@@ -126,7 +124,7 @@ func (n *Network) keysOf(i int) string {
 	return dir
 }
 
-// consensusAddress is that of validator i as it was laid out.
+// consensusAddress returns the original consensus address of validator i.
 func (n *Network) consensusAddress(i int) []byte {
 	n.t.Helper()
 	address, err := hex.DecodeString(n.Identity(i).ValidatorAddress)
@@ -136,8 +134,7 @@ func (n *Network) consensusAddress(i int) []byte {
 	return address
 }
 
-// validatorSet is who votes on the next block as validator i knows it, by
-// consensus address.
+// validatorSet returns the next block's validators as validator i reports them, by consensus address.
 func (n *Network) validatorSet(i int) map[string]*wire.Validator {
 	n.t.Helper()
 	var answer wire.Validators
@@ -149,7 +146,7 @@ func (n *Network) validatorSet(i int) map[string]*wire.Validator {
 	return set
 }
 
-// proposed reports whether a validator proposed one of the blocks from to to.
+// proposed reports whether a validator proposed a block between the heights `from` and `to`.
 func (n *Network) proposed(address []byte, from, to uint64) bool {
 	n.t.Helper()
 	for _, raw := range n.Blocks(0, from, to) {
@@ -164,10 +161,9 @@ func (n *Network) proposed(address []byte, from, to uint64) bool {
 	return false
 }
 
-// handedOver checks in the block store of validator i, which does not run, that
-// the set of validators changes at height from and at no other up to to, and that
-// of two keys only the first signs and proposes before it, and only the second
-// from it on.
+// handedOver checks a key rotation in the block store of the stopped validator i. Up to height `to`, the validator
+// set must change only at `from`. Only the old key may sign and propose before that height, and only the new key
+// afterwards.
 func (n *Network) handedOver(i int, from, to uint64, before, after []byte) {
 	n.t.Helper()
 	db, err := cosmosdb.NewPebbleDB("blockstore", n.Home(i).DataDir(), nil)

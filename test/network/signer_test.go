@@ -29,18 +29,18 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// apart is a validator's signer: a process of its own with the key.
+// apart is a validator's remote signer process.
 type apart struct {
 	n       *Network
-	of      int // the validator
+	of      int // the validator's index
 	home    nodehome.Dir
 	log     string
-	command []string // which runs it
+	command []string // the signer's command line
 	env     []string
 	process *process
 }
 
-// signerIdentity is what `tally signer` says of a signer.
+// signerIdentity is a signer's identity, as `tally signer` prints it.
 type signerIdentity struct{ SignerID, ConsensusKey string }
 
 func (n *Network) readSigner(out []byte) (made signerIdentity) {
@@ -51,11 +51,10 @@ func (n *Network) readSigner(out []byte) (made signerIdentity) {
 	return made
 }
 
-// signerHome is where the signer of validator i is.
+// signerHome returns the home directory of validator i's signer.
 func (n *Network) signerHome(i int) string { return string(n.Home(i)) + "-signer" }
 
-// keyApart sets validator i, which must not run, and the signer in a home so that they know each
-// other.
+// keyApart pairs the stopped validator i with the signer in a home directory.
 func (n *Network) keyApart(i int, home string, made signerIdentity, program []string, env []string) *apart {
 	n.t.Helper()
 	v := n.validators[i]
@@ -107,7 +106,7 @@ func (s *apart) kill() {
 	}
 }
 
-// signed is where the signer has signed last.
+// signed returns the signer's last-sign state.
 func (s *apart) signed() (at privval.FilePVLastSignState) {
 	s.n.t.Helper()
 	data, err := os.ReadFile(s.home.ValidatorStateFile())
@@ -120,12 +119,12 @@ func (s *apart) signed() (at privval.FilePVLastSignState) {
 	return at
 }
 
-// waitSigned waits until it has signed so many times more.
+// waitSigned waits for the given number of additional signatures.
 func (s *apart) waitSigned(times int) {
 	s.n.t.Helper()
 	last := s.signed()
 	deadline := time.Now().Add(stallTimeout)
-	for times > 0 { // without Until, which would see too few of the moments
+	for times > 0 { // Until polls too slowly, and would miss signatures
 		if now := s.signed(); !bytes.Equal(now.Signature, last.Signature) {
 			last = now
 			times--
@@ -137,8 +136,7 @@ func (s *apart) waitSigned(times int) {
 	}
 }
 
-// A validator whose key is in a hardware module, which is SoftHSM, never signs twice, however
-// often its signer and its node are killed.
+// A validator whose key is in SoftHSM never double signs, however often its signer and node are killed.
 func TestSignerKilled(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
@@ -176,7 +174,7 @@ func TestSignerKilled(t *testing.T) {
 	t.Logf("%d kills in %s, and %d second votes refused", kills, time.Since(began).Round(time.Second), strings.Count(string(text), "already signed a different"))
 }
 
-// softHSM has the key of a validator in a token of SoftHSM, and nowhere else.
+// softHSM moves a validator's key into a SoftHSM token, and leaves no other copy.
 func (n *Network) softHSM(who int) *apart {
 	n.t.Helper()
 	library := "/usr/lib/softhsm/libsofthsm2.so"
@@ -225,8 +223,8 @@ func (n *Network) softHSM(who int) *apart {
 	return n.keyApart(who, home, n.readSigner(out), []string{program}, env)
 }
 
-// The steps that move a key from a node to a signer, and what a node says of a signer that
-// cannot be its own, or does not answer.
+// The test moves a key from a node to a remote signer, and checks how the node reports a wrong or unreachable
+// signer.
 func TestSigner(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
@@ -264,7 +262,8 @@ func TestSigner(t *testing.T) {
 	n.WaitCaughtUp(who)
 	s.waitSigned(5)
 
-	// While the signer is away the node goes on without its votes, and votes again once it is back.
+	// While the signer is offline, the node follows the chain without voting. It votes again when the signer
+	// returns.
 	s.kill()
 	n.Until("the node says that it cannot vote", func() error {
 		if log := n.Log(who); !strings.Contains(log, "remote signer disconnected") {
@@ -277,7 +276,7 @@ func TestSigner(t *testing.T) {
 	s.start()
 	s.waitSigned(5)
 
-	// All wait for this validator and another one, and their votes come late.
+	// With another validator down, the chain halts until the signer returns.
 	n.Kill(2)
 	s.kill()
 	top := n.Height()
@@ -308,9 +307,8 @@ func TestSigner(t *testing.T) {
 	n.forgotNothing()
 }
 
-// A member gives its validator another consensus key, and both are with signers: the steps of
-// `tally member rotate-key --help`.
-func TestRotateKeyApart(t *testing.T) {
+// Both the old and the new key are in remote signers. The test follows `tally member rotate-key --help`.
+func TestSignerRotation(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	const who = 2
@@ -342,7 +340,7 @@ func TestRotateKeyApart(t *testing.T) {
 	n.handedOver(0, receipt.Height+2, top, old, fresh)
 }
 
-// addressOf is that of a consensus key.
+// addressOf returns the address of a consensus key.
 func addressOf(t *testing.T, key string) []byte {
 	t.Helper()
 	public, err := hex.DecodeString(strings.TrimPrefix(key, "0x"))
@@ -352,7 +350,7 @@ func addressOf(t *testing.T, key string) []byte {
 	return ed25519.PubKey(public).Address()
 }
 
-// listensToo has another node ask the same signer, which begins anew for it.
+// listensToo connects a second node to the same signer, which it restarts.
 func (s *apart) listensToo(twin int) (undo func()) {
 	n := s.n
 	n.t.Helper()
@@ -372,8 +370,8 @@ func (s *apart) listensToo(twin int) (undo func()) {
 	return func() { s.command = before }
 }
 
-// CometBFT's own signer, in place of tmkms and its like, signs for a node by signer.listen, and by
-// CometBFT's own setting, with which the node's guards are off.
+// CometBFT's signer stands in for signers such as tmkms. It connects through signer.listen, and through CometBFT's
+// own setting, which bypasses the node's signing guards.
 func TestOtherSigners(t *testing.T) {
 	t.Parallel()
 	const raw, ours = 2, 3
@@ -413,7 +411,7 @@ func TestOtherSigners(t *testing.T) {
 	}
 	n.StartAll()
 	n.saysInLog(ours, "set signer.id")
-	n.Kill(0) // the others need each other
+	n.Kill(0) // the chain now needs every remaining vote
 	n.WaitCaughtUp(1, raw, ours)
 	n.Start(0)
 	n.WaitCaughtUp(n.All()...)

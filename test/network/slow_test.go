@@ -13,12 +13,11 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// Clients that say half of what they have to say, or nothing, and never read,
-// hinder nobody else, and are not waited for without end.
+// Clients that send half a request or nothing, and never read, must time out without delaying other clients.
 func TestSlowClients(t *testing.T) {
 	t.Parallel()
-	// One reads a request for longer than the test waits: whoever had to wait for that
-	// would wait in vain. The other gives up soon.
+	// The patient node's read timeout exceeds the test's timeout, so any blocked client fails the test. The strict
+	// node times out quickly.
 	const patient, strict = 0, 1
 	n := New(t, 2, Options{Config: func(i int, c *config.Config) {
 		if i == strict {
@@ -41,7 +40,7 @@ func TestSlowClients(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer connection.Close()
-			_, _ = connection.Write([]byte(halves[i%len(halves)])) // who is dropped already has been slow enough
+			_, _ = connection.Write([]byte(halves[i%len(halves)])) // the node may have disconnected already
 			slow[to] = append(slow[to], connection)
 		}
 	}

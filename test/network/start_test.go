@@ -16,11 +16,11 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// damage is something wrong in a validator's directory.
+// damage is a way to corrupt a validator's home directory.
 type damage struct {
 	name string
 	do   func(t *testing.T, home nodehome.Dir)
-	want []string // all of which the error must say
+	want []string // substrings that the error must contain
 }
 
 func replace(path func(nodehome.Dir) string, old, new string) func(*testing.T, nodehome.Dir) {
@@ -115,9 +115,8 @@ func appendTo(t *testing.T, path, text string) {
 	write(t, path, string(data)+text)
 }
 
-// A validator, or an explorer, that cannot start as it should does not start: it says
-// why, with an exit code, and leaves its directory as it was. What was wrong once mended,
-// the validator goes on.
+// A misconfigured or damaged validator or explorer exits with a reason and an exit code, and leaves its directory
+// unchanged. The validator starts once the damage is repaired.
 func TestRefusesToStart(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
@@ -157,8 +156,7 @@ func TestRefusesToStart(t *testing.T) {
 	load.Verify(0)
 }
 
-// contents holds every file of a home but those of the databases, which may
-// tidy themselves up when they are opened.
+// contents reads every file of a home except the databases, which may change when they are opened.
 func contents(t *testing.T, home nodehome.Dir) map[string]string {
 	t.Helper()
 	files := map[string]string{}
@@ -182,7 +180,7 @@ func contents(t *testing.T, home nodehome.Dir) map[string]string {
 	return files
 }
 
-// restore puts back what contents held.
+// restore writes back the files that `contents` returned.
 func restore(t *testing.T, home nodehome.Dir, files map[string]string) {
 	t.Helper()
 	for _, path := range changed(files, contents(t, home)) {
@@ -197,7 +195,7 @@ func restore(t *testing.T, home nodehome.Dir, files map[string]string) {
 	}
 }
 
-// changed lists the files that are not the same in both.
+// changed lists the files that differ between two results of `contents`.
 func changed(before, after map[string]string) (paths []string) {
 	for path, text := range before {
 		if now, is := after[path]; !is || now != text {
@@ -213,7 +211,7 @@ func changed(before, after map[string]string) (paths []string) {
 	return paths
 }
 
-// secondProcess: a second process on a home is refused by the lock, and the first goes on.
+// secondProcess checks that the home's lock rejects a second process, and that the first keeps running.
 func secondProcess(t *testing.T, n *Network) {
 	second, err := launch(starts, filepath.Join(t.TempDir(), "second.log"), []string{Build(t), "start", "--home", string(n.Home(0))}, nil)
 	if err != nil {
@@ -229,8 +227,7 @@ func secondProcess(t *testing.T, n *Network) {
 	}
 }
 
-// A validator whose consensus cannot go on ends, with an exit code, and says
-// why. When the cause is gone it goes on where it was.
+// The validator exits with a reason and an exit code, and resumes once the cause is removed.
 func TestConsensusFailureEndsProcess(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
@@ -239,8 +236,7 @@ func TestConsensusFailureEndsProcess(t *testing.T) {
 	load.WaitReceipts(20)
 	const victim = 2
 	state := n.Home(victim).ValidatorStateFile()
-	// A directory where the file was: what the validator signs can no longer be
-	// noted, so it must not sign.
+	// Replace the last-sign state with a directory. The validator cannot save the state, so it must not sign.
 	kept := state + ".kept"
 	for {
 		if err := os.Rename(state, kept); err != nil {
@@ -250,7 +246,7 @@ func TestConsensusFailureEndsProcess(t *testing.T) {
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, fs.ErrExist) { // it has just been written again
+		if !errors.Is(err, fs.ErrExist) { // ErrExist means that the validator has just rewritten the file
 			t.Fatal(err)
 		}
 	}

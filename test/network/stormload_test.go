@@ -21,19 +21,19 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// storm is a fixed set of transactions, sent as a whole from many connections to
-// all validators at once: each of them arrives everywhere, many times over.
+// storm is a fixed set of transactions. Many connections send the whole set concurrently, so every validator
+// receives each transaction several times.
 type storm struct {
 	n       *Network
 	txs     []stormTx
-	methods []string // by which raw bytes are sent
+	methods []string // the methods that submit raw transactions
 	sent    atomic.Int64
 
 	mu      sync.Mutex
-	problem error // the first answer that was wrong; mu
+	problem error // the first wrong response; guarded by mu
 }
 
-// stormTx is one of them, and what must become of it.
+// stormTx is a transaction of a storm, with its expected outcome.
 type stormTx struct {
 	raw      []byte
 	hash     crypto.Hash
@@ -42,13 +42,12 @@ type stormTx struct {
 	amount   uint64
 }
 
-// stormConnections is from how many connections each transaction is sent: as
-// many to each validator, by HTTP and by WebSocket.
+// stormConnections is the number of connections that send each transaction. They are divided equally among the
+// validators, and between HTTP and WebSocket.
 const stormConnections = 16
 
-// newStorm signs so many transactions, which begin at the nonces given and move
-// them on. They are of every kind: signed over typed data, over the body hash,
-// and Ethereum's own.
+// newStorm signs transactions starting at the given nonces, which it advances. It mixes typed-data signatures,
+// body-hash signatures and Ethereum envelopes.
 func (n *Network) newStorm(count int, nonces *[accounts]ledger.Nonce) *storm {
 	s := &storm{n: n, methods: []string{"ledger_sendRawTransaction"}}
 	for i := range count {
@@ -92,15 +91,14 @@ func (n *Network) nativeTransfer(t stormTx, scheme ledger.Scheme) []byte {
 	return tx.Raw
 }
 
-// ethereumTransfer is the same as a wallet's Send button makes it.
+// ethereumTransfer is like nativeTransfer, but encodes an Ethereum transaction, as a wallet does.
 func (n *Network) ethereumTransfer(t stormTx) []byte {
 	return ledgertest.EthereumRaw(n.Ledger, key(t.from), ledgertest.EthereumInner(n.Ledger, ledger.EnvelopeDynamicFee,
 		t.nonce, address(t.to), n.Ledger.Settlement, ledger.NewAmount(t.amount)))
 }
 
-// rage sends everything from every connection, until each has handed over each
-// transaction. meanwhile runs beside it, in the test's goroutine, and may kill
-// and start validators; all must run when it returns.
+// rage sends every transaction over every connection. `meanwhile` runs concurrently in the test's goroutine. It may
+// kill validators, but must restart them before it returns.
 func (s *storm) rage(seed uint64, meanwhile func()) {
 	s.n.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -114,10 +112,10 @@ func (s *storm) rage(seed uint64, meanwhile func()) {
 	s.check()
 }
 
-// total is how often a transaction is handed over in all.
+// total returns the number of submissions over all connections.
 func (s *storm) total() int64 { return int64(stormConnections * len(s.txs)) }
 
-// connection sends all transactions in an order of its own to one validator.
+// connection sends all transactions to one validator, in a random order.
 func (s *storm) connection(ctx context.Context, i int, random *rand.Rand) {
 	validators := len(s.n.validators)
 	v := s.n.validators[i%validators]
@@ -160,8 +158,8 @@ func (s *storm) handOver(ctx context.Context, conn *rpc.Client, method string, t
 	return err == nil
 }
 
-// isThere reports whether an error of Ethereum's method says that this very
-// transaction waits or stands in a block: go-ethereum's clients want to be told so.
+// isThere reports whether an Ethereum method's error means that the same transaction is already pending or
+// committed. go-ethereum's clients expect an error in that case.
 func (t *stormTx) isThere(no rpc.Error) bool {
 	with, ok := no.(rpc.DataError)
 	if !ok {
@@ -175,7 +173,7 @@ func (t *stormTx) isThere(no rpc.Error) bool {
 	return *data.Hash == t.hash && (data.Name == "alreadyKnown" || data.Name == ledger.CodeNonceSpent.String())
 }
 
-// wrong keeps the first problem.
+// wrong records the first problem.
 func (s *storm) wrong(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,7 +191,7 @@ func (s *storm) check() {
 	}
 }
 
-// waitSent waits until so many more have been handed over, or all.
+// waitSent waits for the given number of additional submissions, or for the storm's end.
 func (s *storm) waitSent(more int64) {
 	s.n.t.Helper()
 	want := min(s.sent.Load()+more, s.total())
@@ -207,9 +205,8 @@ func (s *storm) waitSent(more int64) {
 	})
 }
 
-// settle has the client see to it that each transaction has its receipt: a
-// validator that was killed has lost what only it had, and the same bytes do no
-// harm. It returns the receipts, in the order of the transactions.
+// settle resends each transaction until it has a receipt, because a killed validator loses its mempool. It returns
+// the receipts in the order of the transactions.
 func (s *storm) settle() []*wire.Receipt {
 	s.n.t.Helper()
 	urls := make([]string, len(s.n.validators))
@@ -239,8 +236,7 @@ func (s *storm) settle() []*wire.Receipt {
 	return receipts
 }
 
-// outcomes checks that there is exactly one outcome of each transaction on each
-// validator: one place in one block, one receipt, the same everywhere.
+// outcomes checks that each transaction was committed exactly once, and has the same receipt on every validator.
 func (s *storm) outcomes(receipts []*wire.Receipt) {
 	s.n.t.Helper()
 	var top uint64
@@ -300,8 +296,8 @@ func (s *storm) onceInBlocks(v int, top uint64) {
 	}
 }
 
-// settledBalances checks every account's balance and nonce on every validator,
-// after storms that have moved so much.
+// settledBalances checks every account's balance and nonce on every validator, given the amounts that the storms
+// transferred.
 func (n *Network) settledBalances(nonces [accounts]ledger.Nonce, storms ...*storm) {
 	n.t.Helper()
 	var want [accounts]int64

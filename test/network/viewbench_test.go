@@ -20,12 +20,10 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// BenchmarkViewers measures what a thousand browsers that watch the explorer of one of
-// four validators cost consensus: the receipts a second of sixteen accounts that each
-// wait for a receipt before they send the next transfer, and the blocks a second,
-// without viewers and with them by turns. The index is kept in both. The viewers' own
-// work, to take what comes off the wire, is done on the same machine. They come through
-// one proxy, which names each by an address of its own.
+// BenchmarkViewers measures how a thousand live viewers of one validator's explorer slow a network of four. It
+// alternates between runs with and without viewers, both with indexing, and reports receipts and blocks per second.
+// Sixteen accounts each send one transfer at a time. The viewers run on the same machine, and appear as separate
+// addresses behind one proxy.
 //
 //	go test -tags long ./test/network -run '^$' -bench Viewers -benchtime 8x
 func BenchmarkViewers(b *testing.B) {
@@ -74,8 +72,7 @@ func BenchmarkViewers(b *testing.B) {
 	}
 }
 
-// view opens so many live streams of an explorer, and lets what comes fall on the
-// floor, but for how much it is.
+// view opens live streams of an explorer. It counts and discards the received data.
 func (n *Network) view(b *testing.B, listen string, count int, events, bytes *atomic.Int64) (stop func()) {
 	b.Helper()
 	var open []net.Conn
@@ -97,12 +94,12 @@ func (n *Network) view(b *testing.B, listen string, count int, events, bytes *at
 	}
 	return func() {
 		for _, c := range open {
-			_ = c.Close() // it may be gone
+			_ = c.Close() // it may be closed already
 		}
 	}
 }
 
-// countEvents counts a viewer's bytes, and the blocks that they tell of, until it is closed.
+// countEvents counts the bytes and block events of a stream until it is closed.
 func countEvents(from io.Reader, events, told *atomic.Int64) {
 	buffer := make([]byte, 16<<10)
 	for {
@@ -115,7 +112,7 @@ func countEvents(from io.Reader, events, told *atomic.Int64) {
 	}
 }
 
-// memory is what validator i takes now, in millions of bytes.
+// memory returns the current memory use of validator i, in MB.
 func (n *Network) memory(b *testing.B, i int) float64 {
 	b.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.validators[i].process.Load().cmd.Process.Pid))
@@ -130,16 +127,16 @@ func (n *Network) memory(b *testing.B, i int) float64 {
 	return kilobytes / 1e3
 }
 
-// processor is the seconds of a processor that validator i has used.
+// processor returns the CPU time of validator i, in seconds.
 func (n *Network) processor(b *testing.B, i int) float64 {
 	b.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.validators[i].process.Load().cmd.Process.Pid))
 	if err != nil {
 		b.Fatal(err)
 	}
-	const ticks = 100 // a second, on every Linux
+	const ticks = 100 // clock ticks per second on Linux
 	_, rest, _ := strings.Cut(string(text), ") ")
-	fields := strings.Fields(rest) // from the third on
+	fields := strings.Fields(rest) // starts at field 3
 	user, err := strconv.ParseFloat(fields[11], 64)
 	if err != nil {
 		b.Fatal(err)

@@ -14,14 +14,14 @@ import (
 	"github.com/tallystick/tallystick/node/monitor"
 )
 
-// Whatever happens to a validator's directory, it never votes for two blocks at one height,
-// round and step; and the network goes on by itself.
+// Whatever happens to its directory, a validator never votes for two blocks at one height, round and step. The
+// network recovers automatically.
 func TestVotesOnce(t *testing.T) {
 	t.Parallel()
 	const copied = 3
 	n := New(t, 4, Options{Config: slowBlocks, Power: func(i int) uint64 {
-		// The others can just do without it, and yet it begins to vote before it has fetched
-		// their blocks, as CometBFT has it for one that the network may need.
+		// The others barely have a quorum without this validator. CometBFT still considers it necessary, and so lets
+		// it vote without block sync.
 		if i == copied {
 			return 1_500_001
 		}
@@ -31,7 +31,7 @@ func TestVotesOnce(t *testing.T) {
 	load := n.StartLoad(LoadOptions{})
 	load.WaitReceipts(50)
 
-	// All lose their power, and with it their last records.
+	// Simulate a power cut in which every validator's last-sign state loses its latest updates.
 	records := map[int][]byte{}
 	for i := range n.All() {
 		records[i] = n.record(i)
@@ -45,7 +45,7 @@ func TestVotesOnce(t *testing.T) {
 	n.WaitCaughtUp(n.All()...)
 	n.forgotNothing()
 
-	// One comes back from an old copy, while the others have gone on.
+	// Restore one validator from an old copy, while the others have advanced.
 	n.Kill(copied)
 	old := n.CopyData(copied)
 	n.Start(copied)
@@ -61,7 +61,7 @@ func TestVotesOnce(t *testing.T) {
 	load.Verify(n.All()...)
 	n.VotedOnce()
 
-	// All come back from copies of one moment: nobody knows what came after it.
+	// Restore all validators from copies of the same moment, so that none has the later blocks.
 	n.Kill(n.All()...)
 	copies := map[int]string{}
 	for i := range n.All() {
@@ -77,7 +77,7 @@ func TestVotesOnce(t *testing.T) {
 	n.WaitCaughtUp(n.All()...)
 	n.VotedOnce()
 
-	// One home runs on two machines. The later one notices.
+	// Run two copies of one home. The second copy must detect the first.
 	n.Kill(n.All()...)
 	twin := n.Twin(copied)
 	n.Connect(0, 1, 2, copied)
@@ -101,8 +101,8 @@ func TestVotesOnce(t *testing.T) {
 	n.VotedOnce()
 }
 
-// forgotNothing checks that no validator has voted twice, nor ever held its votes back: as
-// long as its data are its own, it has no reason to.
+// forgotNothing checks that no validator has double signed or paused voting. A validator with intact data has no
+// reason to pause.
 func (n *Network) forgotNothing() {
 	n.t.Helper()
 	n.VotedOnce()
@@ -113,7 +113,7 @@ func (n *Network) forgotNothing() {
 	}
 }
 
-// record is what validator i, which may run, has signed last.
+// record returns the last-sign state of validator i, which may be running.
 func (n *Network) record(i int) (data []byte) {
 	n.t.Helper()
 	n.Until("the record can be read", func() (err error) {
@@ -135,7 +135,7 @@ func (n *Network) saysInLog(i int, what string) {
 	})
 }
 
-// unready is why validator i is not ready for clients.
+// unready returns the reason why validator i is not ready.
 func (n *Network) unready(i int) []string {
 	n.t.Helper()
 	var h monitor.Health
@@ -150,8 +150,8 @@ func (n *Network) unready(i int) []string {
 	return h.Reasons
 }
 
-// Where the network needs validators that have forgotten votes, it stands still, they say
-// why, and it goes on when their operators say so.
+// If the quorum needs validators that have lost their last-sign state, the chain halts and they report why. It
+// continues once their operators resume voting.
 func TestResumeVotes(t *testing.T) {
 	t.Parallel()
 	n := New(t, 3, Options{Config: slowBlocks})

@@ -16,8 +16,8 @@ import (
 	"unsafe"
 )
 
-// clockAhead has a program of buildWrongClock read a clock that is wrong by so much, in whole
-// seconds. The time that passes is right.
+// clockAhead returns the environment variable that offsets the clock of a binary from buildWrongClock, in whole
+// seconds. Durations are unaffected.
 func clockAhead(d time.Duration) string { return "WRONG_CLOCK_AHEAD=" + d.String() }
 
 // sharedClock is a wrong clock that several running programs of buildWrongClock read, and that the test can advance.
@@ -55,8 +55,8 @@ func (c *sharedClock) now() time.Time { return time.Unix(time.Now().Unix()+c.ahe
 // advanceTo sets the clock to the given time, unless the clock has already passed it.
 func (c *sharedClock) advanceTo(at time.Time) { c.ahead.Add(max(at.Unix()-c.now().Unix(), 0)) }
 
-// wrongClockSource is added to the program tally. Go asks the system for the time through a
-// function whose address it keeps: here that of another one, which asks the first.
+// wrongClockSource is compiled into tally. Go reads the system time through a function pointer, which this code
+// redirects to a wrapper that adds the offset.
 const wrongClockSource = `package main
 
 /*
@@ -124,8 +124,8 @@ var fixedSeconds C.int64_t
 
 var buildingWrongClock sync.Mutex
 
-// buildWrongClock returns the path of the program tally, built so that its clock is wrong.
-// Where there is no C compiler it skips the test.
+// buildWrongClock returns the path of a tally binary with an adjustable clock. It skips the test if there is no C
+// compiler.
 func buildWrongClock(t testing.TB) string {
 	t.Helper()
 	dir := Dir(t)
@@ -158,7 +158,7 @@ func buildWrongClock(t testing.TB) string {
 			t.Fatal(err)
 		}
 	}
-	// As in Build, go run has the linked program cached.
+	// As in Build, go run caches the linked binary.
 	if out, err := exec.Command("go", "run", "-overlay", overlay, "-exec", "cp", tally, file).CombinedOutput(); err != nil {
 		t.Fatalf("build %s with a wrong clock: %v\n%s", tally, err, out)
 	}

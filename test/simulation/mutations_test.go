@@ -25,7 +25,8 @@ type mutation struct {
 
 type edit struct{ File, Old, New string }
 
-// lessPatience accompanies each mutation that a test must notice, because many tests fail by waiting in vain.
+// lessPatience shortens the timeouts for each mutation that a test must detect, because many tests fail by timing
+// out.
 var lessPatience = edit{"node/devnet/devnettest/devnettest.go", "Patience = 5 * time.Minute", "Patience = time.Minute"}
 
 func readFile(t *testing.T, path string) []byte {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// newSample makes a program with a bit of everything.
+// newSample returns a sample program with each kind of command and flag.
 func newSample(change func(root, do *cobra.Command)) func() *cobra.Command {
 	return func() *cobra.Command {
 		root := &cobra.Command{Use: "p"}
@@ -25,8 +25,7 @@ func newSample(change func(root, do *cobra.Command)) func() *cobra.Command {
 	}
 }
 
-// Each of these changes breaks a script, or breaks none.
-func TestCommandRules(t *testing.T) {
+func TestBreakingCommandLineChangesAreDetected(t *testing.T) {
 	codes := map[int]string{1: "failed"}
 	old := DescribeCommands(t, newSample(func(_, _ *cobra.Command) {}), codes, "P_HOME")
 	for _, c := range []struct {

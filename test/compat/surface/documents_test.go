@@ -12,14 +12,13 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// strictly are the components that the released commit's own readers read strictly,
-// besides those that the OpenRPC document closes: client/proof takes no field that it
-// does not know.
+// strictly lists the components in which released clients reject unknown fields, as client/proof does. Objects that
+// the OpenRPC document closes are also strict.
 var strictly = []string{"ReceiptProof", "FullReceiptProof"}
 
-// Calls that were written by the released OpenRPC document are answered as it says.
+// The current API is compatible with each release's OpenRPC document.
 func TestJSONRPCStays(t *testing.T) {
-	// The tests of package rpc hold that the file is what a node answers with.
+	// The tests of package rpc check that this file matches the node's responses.
 	now, err := os.ReadFile("../../../rpc/openrpc.json")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +43,7 @@ func compareOpenRPC(old, now object) []string {
 		}
 		changes = append(changes, c.method(name, before[name], after[name])...)
 	}
-	// What subscriptions send no method returns.
+	// No method returns a Notice, so it is compared separately.
 	changes = append(changes, c.compare("Notice", in(old, "components", "schemas", "Notice"), in(now, "components", "schemas", "Notice"), received, false)...)
 	errors, today := in(old, "components", "errors"), in(now, "components", "errors")
 	for _, key := range slices.Sorted(maps.Keys(errors)) {
@@ -97,14 +96,14 @@ func (c *comparison) method(name string, old, now object) []string {
 	return changes
 }
 
-// named are the members of a list by their names.
+// named indexes the items of a list by name.
 func named(list any) map[string]object {
 	found := map[string]object{}
 	values, _ := list.([]any)
 	for _, v := range values {
 		o := v.(object)
 		name, _ := o["name"].(string)
-		if where, has := o["in"].(string); has { // a parameter of OpenAPI's
+		if where, has := o["in"].(string); has { // an OpenAPI parameter
 			name = where + " " + name
 		}
 		found[name] = o
@@ -112,13 +111,13 @@ func named(list any) map[string]object {
 	return found
 }
 
-// unique leaves out what is said twice: components are compared wherever they stand.
+// unique removes duplicates, which arise because a component is compared at each use.
 func unique(changes []string) []string {
 	slices.Sort(changes)
 	return slices.Compact(changes)
 }
 
-// Requests that were written by the released OpenAPI document are answered as it says.
+// The current API is compatible with each release's OpenAPI document.
 func TestRESTStays(t *testing.T) {
 	now := api.New(api.Options{Version: "dev"}).Document()
 	checkReleases(t, REST, func(r released.Release) []string {
@@ -186,8 +185,7 @@ func (c *comparison) operation(name string, old, now object) []string {
 	return changes
 }
 
-// Each of these changes breaks who relies on the documents, or breaks nobody.
-func TestDocumentRules(t *testing.T) {
+func TestBreakingAPIDocumentChangesAreDetected(t *testing.T) {
 	const rpc = `{"methods":[{"name":"a","params":[{"name":"x","required":true,"schema":{}},{"name":"y","schema":{}}],"result":{"schema":{"type":"string"}},"x-scope":"read"}],
 		"components":{"schemas":{"Notice":{"type":"string"}},"errors":{"E":{"code":-1,"data":{"schema":{},"names":["n","m"]}}}}}`
 	const rest = `{"paths":{"/a":{"get":{"parameters":[{"name":"q","in":"query","schema":{"type":"string"}}],

@@ -13,11 +13,10 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// The bytes and JSON that the released commit wrote are written still: addresses,
-// digests, bodies, results and records of the ledger, and members' cards. The golden
-// tests of those packages hold the code to their files, which can be rewritten; this
-// one holds the files to what they were. What is new has lines of its own.
-func TestGoldenFilesStay(t *testing.T) {
+// The encodings of addresses, digests, bodies, results, ledger records and member cards must not change. Their
+// packages' golden files can be regenerated, so this test compares those files with each release's. Lines may only
+// be added.
+func TestGoldenFilesKeepReleasedLines(t *testing.T) {
 	checkReleases(t, Formats, func(r released.Release) []string { return changedGoldenFiles(t, r) })
 }
 
@@ -52,7 +51,7 @@ func lostLines(name string, old, now []byte) []string {
 		}
 		all := strings.Split(strings.TrimSpace(string(text)), "\n")
 		for i := range all {
-			if filepath.Base(name) == "codes.txt" { // what is said of a code may be said better
+			if filepath.Base(name) == "codes.txt" { // a code's description may change
 				all[i], _, _ = strings.Cut(all[i], ": ")
 			}
 		}

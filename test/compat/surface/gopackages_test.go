@@ -28,7 +28,7 @@ const (
 	moduleRoot = "../../.."
 )
 
-// promised are the Go packages that programs outside may build on.
+// promised lists the Go packages that have a compatibility guarantee.
 var promised = []string{
 	"client", "client/proof", "rpc/wire", "ledger",
 	"crypto", "crypto/keystore", "crypto/mnemonic", "crypto/pasted", "crypto/smt",
@@ -84,8 +84,8 @@ func cryptoPackages(t *testing.T, tree fs.FS) []string {
 	return unique(names)
 }
 
-// Programs that were written for the released packages compile with today's.
-func TestGoPackagesStay(t *testing.T) {
+// Programs that use the released packages must compile with the current ones.
+func TestGoPackagesStayCompatible(t *testing.T) {
 	importers := map[released.Release]*sourceImporter{}
 	var paths []string
 	for _, r := range released.All {
@@ -121,7 +121,7 @@ func changedPackages(t *testing.T, before *sourceImporter, today map[string]*typ
 	return changes
 }
 
-// incompatible lists what of a package would break who uses it.
+// incompatible lists the breaking changes of a package.
 func incompatible(name string, old, now *types.Package) []string {
 	var changes []string
 	for _, c := range apidiff.Changes(old, now).Changes {
@@ -137,8 +137,7 @@ func incompatible(name string, old, now *types.Package) []string {
 	return changes
 }
 
-// load returns the types of packages as they are today, by path. Those that cannot be
-// loaded are missing.
+// load returns the types of the current packages, by path. It omits packages that fail to load.
 func load(t *testing.T, paths []string) map[string]*types.Package {
 	t.Helper()
 	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadTypes &^ packages.NeedImports, Context: t.Context(), Dir: moduleRoot}, paths...)
@@ -157,9 +156,8 @@ func load(t *testing.T, paths []string) map[string]*types.Package {
 	return found
 }
 
-// sourceImporter makes the types of the released packages from their source, with everything
-// that is not ours as it is today. Source is kept, and not the compiler's export data,
-// because that depends on Go's version, and because a person can read it.
+// sourceImporter type-checks the released packages from source, against the current dependencies. The fixtures hold
+// source because export data depends on the Go version and is not human-readable.
 type sourceImporter struct {
 	archive  *zip.ReadCloser
 	files    *token.FileSet
@@ -175,7 +173,7 @@ func (r *sourceImporter) Import(importPath string) (*types.Package, error) {
 		if p := r.others[importPath]; p != nil {
 			return p, nil
 		}
-		// Only functions' bodies may have needed it: they are not looked at.
+		// Only function bodies can need this import, and they are not checked.
 		p := types.NewPackage(importPath, path.Base(importPath))
 		p.MarkComplete()
 		return p, nil
@@ -188,12 +186,12 @@ func (r *sourceImporter) Import(importPath string) (*types.Package, error) {
 		return nil, err
 	}
 	config := types.Config{Importer: r, IgnoreFuncBodies: true, Error: func(err error) { r.problems = append(r.problems, err.Error()) }}
-	p, _ := config.Check(importPath, r.files, files, nil) // its errors are among the problems
+	p, _ := config.Check(importPath, r.files, files, nil) // the error handler collects the errors
 	r.done[importPath] = p
 	return p, nil
 }
 
-// parse reads the files of a package that belong to this machine.
+// parse parses the files of a package that match this platform's build constraints.
 func (r *sourceImporter) parse(dir string) ([]*ast.File, error) {
 	entries, err := fs.ReadDir(r.archive, dir)
 	if err != nil {

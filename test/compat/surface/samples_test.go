@@ -29,8 +29,7 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// samples are what programs are sent in forms that no document describes whole: a
-// webhook's delivery, live updates, and an export.
+// samples holds the outputs that no schema fully describes: a webhook delivery, live updates and an export.
 func samples(t *testing.T) object {
 	made := object{"webhook": delivery(t), "events": events(t), "statement.csv": columns(t)}
 	text, err := json.Marshal(made)
@@ -40,7 +39,7 @@ func samples(t *testing.T) object {
 	return decode(t, string(text))
 }
 
-// hang ends what would wait for ever. Nothing that works comes near it.
+// hang is the timeout for waits. Only a failing test reaches it.
 const hang = 5 * time.Minute
 
 // oneBlock is a ledger of one block with one receipt.
@@ -67,7 +66,7 @@ func (oneBlock) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 
 func (oneBlock) Seek(_ *feed.Filter, from ledger.Height) (ledger.Height, error) { return from, nil }
 
-// delivery is what a webhook's receiver gets, and a signature with all that it is of.
+// delivery returns a sample webhook request, and a signature with its inputs.
 func delivery(t *testing.T) object {
 	type request struct {
 		header http.Header
@@ -78,7 +77,7 @@ func delivery(t *testing.T) object {
 		body, _ := io.ReadAll(r.Body)
 		select {
 		case got <- request{r.Header, body}:
-		default: // it is sent again where the first answer was late
+		default: // a retry after a slow response
 		}
 	}))
 	defer receiver.Close()
@@ -111,7 +110,7 @@ func delivery(t *testing.T) object {
 	}
 }
 
-// compared is an index that was compared with its node, and found to differ in so many places.
+// compared is an index whose status reports a given number of differences from its node.
 type compared struct {
 	*query.Reader
 	differences atomic.Uint64
@@ -125,8 +124,7 @@ func (c *compared) Status(ctx context.Context) (*query.Status, error) {
 	return s, err
 }
 
-// events are live updates by their names: that blocks were left out, a block, and
-// that the status is another one.
+// events returns one live update of each kind, by name: skipped blocks, a new block and a status change.
 func events(t *testing.T) object {
 	chain, db := explorertest.New(t, 1), explorertest.SQLite(t).Open(t)
 	for range 1200 {
@@ -143,7 +141,7 @@ func events(t *testing.T) object {
 	defer func() { stop(); <-ran }()
 	seen := object{}
 	for len(seen) < 3 && ctx.Err() == nil {
-		// A viewer that was away for long is cut off, and comes back.
+		// A viewer that is far behind is disconnected, and reconnects.
 		view(t, ctx, server.URL+"?after=1", seen, func() {
 			index.differences.Add(1)
 			chain.Block()
@@ -153,8 +151,8 @@ func events(t *testing.T) object {
 	return seen
 }
 
-// view reads a stream until it has seen events of three names or the stream ends. It
-// calls block for each block, before which the hub has told of its first status.
+// view reads a stream until it ends or has had three kinds of event. It calls `block` for each block event, which
+// always follows the hub's first status.
 func view(t *testing.T, ctx context.Context, address string, seen object, block func()) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -181,8 +179,7 @@ func view(t *testing.T, ctx context.Context, address string, seen object, block 
 	}
 }
 
-// form is a JSON value with the names of types in place of texts and numbers, which are
-// others each time.
+// form replaces the strings and numbers in a JSON value with their type names, because the values vary between runs.
 func form(value any) any {
 	switch value := value.(type) {
 	case object:
@@ -201,7 +198,7 @@ func form(value any) any {
 	return fmt.Sprintf("%T", value)
 }
 
-// columns are those of an account's exported statement.
+// columns returns the column names of an exported account statement.
 func columns(t *testing.T) string {
 	w := httptest.NewRecorder()
 	api.New(api.Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), explorertest.New(t, 1))}).ServeHTTP(w, httptest.NewRequest(http.MethodGet,
@@ -213,16 +210,15 @@ func columns(t *testing.T) string {
 	return string(head)
 }
 
-// What receivers of webhooks, live updates and exports were written for is there.
-func TestSamplesStay(t *testing.T) {
+func TestWebhooksStreamsAndExportsStayCompatible(t *testing.T) {
 	now := samples(t)
 	checkReleases(t, Messages, func(r released.Release) []string {
 		return missing("", decode(t, string(baseline(t, r, "samples.json"))), now)
 	})
 }
 
-// missing lists what of a JSON value is not in another one. What is more in that passes,
-// in objects and at the end of texts: of columns, that is.
+// missing lists the parts of a JSON value that another value lacks. It allows new fields in objects, and suffixes on
+// strings, such as appended columns.
 func missing(place string, old, now any) []string {
 	switch old := old.(type) {
 	case object:
@@ -257,7 +253,7 @@ func missing(place string, old, now any) []string {
 	return []string{place + ": it was " + written(old) + ", and is " + written(now)}
 }
 
-func TestMissing(t *testing.T) {
+func TestMissingListsRemovedJSONValues(t *testing.T) {
 	for _, c := range []struct{ old, now, want string }{
 		{`{"a":1}`, `{"a":1,"b":2}`, ""},
 		{`{"a":{"b":1,"c":2}}`, `{"a":{"b":1}}`, "/a/c: it is gone"},

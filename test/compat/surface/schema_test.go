@@ -13,27 +13,26 @@ import (
 // object is a JSON object.
 type object = map[string]any
 
-// direction says who writes what a schema describes.
+// direction says whether clients send or receive a value.
 type direction bool
 
 const (
-	sent     direction = false // by callers of the released commit: what it took must be taken
-	received direction = true  // by them, from today's program: what it writes must be readable
+	sent     direction = false // the server must still accept what a release accepted
+	received direction = true  // a release's clients must be able to read the current output
 )
 
-// comparison compares the JSON Schemas of two documents. TestSchemaRules has its rules.
+// comparison compares the JSON Schemas of two documents. TestBreakingSchemaChangesAreDetected has its rules.
 type comparison struct {
 	old, now object // the documents, for references
-	// strict are the components that the released commit's readers read strictly, with
-	// all that is in them.
+	// strict lists the components in which released clients reject unknown fields, at any depth.
 	strict []string
-	// closed says that so are objects which the document closes (additionalProperties).
+	// closed also treats objects with additionalProperties false as strict.
 	closed bool
 	found  map[string][]string // the changes of each component
 }
 
-// compare lists what today's schema breaks. place names the value in messages; within
-// a component it begins with the component's name, so that each change is said once.
+// compare lists the breaking changes in the current schema. `place` names the value in messages. Within a component
+// it starts with the component's name, so that each change is reported once.
 func (c *comparison) compare(place string, old, now any, d direction, strict bool) []string {
 	name, was := resolve(c.old, old)
 	other, is := resolve(c.now, now)
@@ -52,7 +51,7 @@ func (c *comparison) compare(place string, old, now any, d direction, strict boo
 
 // resolve follows references, and names the last component.
 func resolve(document object, schema any) (name string, resolved object) {
-	resolved, _ = schema.(object) // true is any value, as {} is
+	resolved, _ = schema.(object) // the schema `true` accepts any value, like {}
 	for {
 		path, refers := resolved["$ref"].(string)
 		if !refers {
@@ -66,7 +65,7 @@ func resolve(document object, schema any) (name string, resolved object) {
 	}
 }
 
-// in finds an object within an object.
+// in returns the nested object at a path of keys.
 func in(o object, path ...string) object {
 	for _, key := range path {
 		o, _ = o[key].(object)
@@ -74,8 +73,7 @@ func in(o object, path ...string) object {
 	return o
 }
 
-// values compares schemas without references: what they say of every value, and the
-// alternatives that they give.
+// values compares two resolved schemas: their common constraints, and their alternatives.
 func (c *comparison) values(place string, old, now object, d direction, strict bool) []string {
 	oldRest, was := alternatives(old)
 	newRest, is := alternatives(now)
@@ -90,7 +88,7 @@ func (c *comparison) values(place string, old, now object, d direction, strict b
 	return append(c.plain(place, oldRest, newRest, d, strict), c.choices(place, was, is, d, strict)...)
 }
 
-// alternatives takes a schema apart. Several types are alternatives too.
+// alternatives splits a schema into its alternatives. A list of types also counts as alternatives.
 func alternatives(schema object) (rest object, list []any) {
 	for _, keyword := range []string{"anyOf", "oneOf"} {
 		if list, ok := schema[keyword].([]any); ok {
@@ -111,8 +109,8 @@ func alternatives(schema object) (rest object, list []any) {
 	return object{}, list
 }
 
-// choices compares alternatives: what was sent needs one that takes it, and what is
-// received one that knew it.
+// choices compares alternatives. Each old alternative of a request must match a current one, and each current
+// alternative of a response must match an old one.
 func (c *comparison) choices(place string, was, is []any, d direction, strict bool) []string {
 	var changes []string
 	each := was
@@ -126,7 +124,7 @@ func (c *comparison) choices(place string, was, is []any, d direction, strict bo
 		verb = "may now be"
 	}
 	for _, one := range each {
-		var nearest []string // the changes of the alternative that is meant
+		var nearest []string // the changes in the corresponding alternative
 		fits := slices.ContainsFunc(others, func(other any) bool {
 			old, now := one, other
 			if d == received {
@@ -177,7 +175,7 @@ func (c *comparison) plain(place string, old, now object, d direction, strict bo
 	}
 	for _, keyword := range []string{"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "minProperties", "maxProperties"} {
 		lower := strings.HasPrefix(keyword, "min")
-		// Readers bound numbers, by their types, and not lengths.
+		// In responses only numeric bounds matter, because clients' types limit numbers but not lengths.
 		limit, has := wide[keyword].(float64)
 		value, bounded := narrow[keyword].(float64)
 		if has && (d == sent || strings.HasSuffix(keyword, "imum")) && (!bounded || lower && value < limit || !lower && value > limit) {
@@ -241,7 +239,7 @@ func (c *comparison) members(place string, old, now object, d direction, strict 
 	return changes
 }
 
-// enumeration lists the values that a schema names, as JSON, or is nil.
+// enumeration returns a schema's enumerated values as JSON, or nil if it has none.
 func enumeration(schema object) []any {
 	if value, has := schema["const"]; has {
 		return []any{value}
@@ -260,7 +258,7 @@ func texts(list any) []string {
 	return found
 }
 
-// written is a value in a message.
+// written formats a value for a message.
 func written(v any) string {
 	if v == nil {
 		return "anything"
@@ -278,8 +276,8 @@ func decode(t testing.TB, text string) object {
 	return o
 }
 
-// What may change in a schema, by who writes the value. "" passes.
-func TestSchemaRules(t *testing.T) {
+// Each case has the expected message for each direction. An empty message means that the change is compatible.
+func TestBreakingSchemaChangesAreDetected(t *testing.T) {
 	const components = `"components":{"schemas":{
 		"Name":{"type":"string","maxLength":5},
 		"Proof":{"type":"object","properties":{"of":{"type":"string","enum":["a"]},"in":{"type":"object","properties":{}}}},

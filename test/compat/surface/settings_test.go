@@ -22,9 +22,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// A configuration that was written for the released commit means the same: whole in a
-// file, left to the defaults, or in the environment.
-func TestSettingsStay(t *testing.T) {
+// This covers a complete file, the defaults and environment variables.
+func TestReleasedSettingsKeepTheirMeaning(t *testing.T) {
 	checkReleases(t, Settings, func(r released.Release) (changes []string) {
 		// A subtest, so that one release's environment variables are unset before the next.
 		t.Run(r.Name, func(t *testing.T) { changes = changedSettings(t, r) })
@@ -66,7 +65,7 @@ func changedSettings(t *testing.T, r released.Release) []string {
 	return append(changes, different(t, "in the environment", noKeys, full)...)
 }
 
-// different loads a configuration file and lists the settings that are not as wanted.
+// different loads a configuration file, and lists the settings that differ from the expected values.
 func different(t *testing.T, how, file string, want map[string]any) []string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "config.toml")
@@ -115,8 +114,7 @@ func flat(t *testing.T, text []byte) map[string]any {
 	return found
 }
 
-// Files of API keys and of webhooks, with every field that there was, mean the same.
-func TestOperatorsFilesStay(t *testing.T) {
+func TestReleasedKeyAndWebhookFilesKeepTheirMeaning(t *testing.T) {
 	var changes []string
 	hash := apikey.HashOf("a secret")
 	keys, err := apikey.Parse(fmt.Appendf(nil, `

@@ -11,7 +11,7 @@ func TestAllowances(t *testing.T) {
 	table := []allowance{{REST, "a: it is gone", "it was wrong"}, {REST, "b: it is gone", ""}, {JSONRPC, "c: it is gone", "another area's"}}
 	for _, c := range []struct {
 		changes string
-		want    []string // what each problem has in it
+		want    []string // a substring of each problem
 	}{
 		{"a: it is gone", []string{`allowance "b: it is gone"`}},
 		{"a: it is gone,b: it is gone", []string{`allowance "b: it is gone" is unused or has no reason`}},

@@ -19,7 +19,7 @@ after(async () => {
 
 const wallet = (i) => new Wallet(info.accounts[i].privateKey, provider);
 
-test("the network", async () => {
+test("ethers identifies the network", async () => {
   assert.equal((await provider.getNetwork()).chainId, BigInt(info.chainId));
   assert.equal(await provider.send("net_version", []), String(info.chainId));
   assert.ok((await provider.getBlockNumber()) > 0);
@@ -28,7 +28,7 @@ test("the network", async () => {
   for (const fee of [fees.gasPrice, fees.maxFeePerGas, fees.maxPriorityFeePerGas]) assert.ok(!fee, "nothing is charged");
 });
 
-test("the coin is sent, and what it cost is nothing", async () => {
+test("ethers sends the coin without a fee", async () => {
   const from = wallet(0);
   const to = Wallet.createRandom().address;
   const before = await provider.getBalance(from.address);
@@ -89,7 +89,7 @@ test("ethers approves a spender, which then pays", async () => {
   assert.deepEqual(logs.map((l) => [l.args.value, l.transactionHash]), [[100n, approved.hash]]);
 });
 
-test("what is not there is null", async () => {
+test("ethers gets null for missing objects", async () => {
   const nowhere = "0x" + "12".repeat(32);
   assert.equal(await provider.getTransaction(nowhere), null);
   assert.equal(await provider.getTransactionReceipt(nowhere), null);
@@ -97,7 +97,7 @@ test("what is not there is null", async () => {
   assert.equal(await provider.getBlock(1_000_000_000), null);
 });
 
-test("a wallet hears over a WebSocket", async () => {
+test("ethers receives notifications over a WebSocket", async () => {
   const heads = [];
   const transfers = [];
   const pending = [];
@@ -148,7 +148,7 @@ test("ethers understands every refusal", async () => {
   }
 });
 
-test("the same bytes again do no harm", async () => {
+test("resending a transaction is harmless", async () => {
   const from = wallet(7);
   const raw = await from.signTransaction(await from.populateTransaction({ to: info.accounts[8].address, value: 3n }));
   const [first, second] = await Promise.allSettled([
@@ -173,7 +173,7 @@ test("a thousand calls in a batch", async () => {
   for (const a of answers) assert.match(a.result, /^0x[1-9a-f][0-9a-f]*$/, "an unpadded quantity");
 });
 
-test("ethers reads what was signed natively", async () => {
+test("ethers reads native transactions", async () => {
   const sender = wallet(1);
   const to = Wallet.createRandom().address;
   const leg = (asset, amount) => ({ from: sender.address, to, asset, amount });

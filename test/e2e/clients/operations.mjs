@@ -55,7 +55,7 @@ const event = (receipt, type) => {
 
 const balance = (of, asset) => call(node, "ledger_getBalance", of.address, asset);
 
-test("a regulated asset lives its whole life", async () => {
+test("every operation on a regulated asset", async () => {
   const [issuer, alice, bob, heir] = accounts;
   const created = await operate(
     { createAsset: { symbol: "REG", name: "Regulated", decimals: 2, cap: "1000000", flags: flags.freezable | flags.clawback | flags.restricted } },
@@ -126,7 +126,7 @@ test("an account changes its keys, and the new ones sign", async () => {
   assert.equal((await call(node, "ledger_waitReceipt", hash, 60000)).status, "applied");
 });
 
-test("a registrar looks after an account", async () => {
+test("a registrar manages an account", async () => {
   const account = Wallet.createRandom().address;
   await operate({ admitAccount: { account } }, admins[0]);
   await operate({ freezeAccount: { account, reference: "case 3" } }, admins[0]);
@@ -161,7 +161,7 @@ test("members start a recovery, and the current key cancels it", async () => {
   assert.equal(event(await operate({ cancelRecovery: {} }, admins[3]), "recoveryEnded").cause, "cancelled");
 });
 
-test("members decide, and look after their own", async () => {
+test("members vote on proposals and manage their own membership", async () => {
   const propose = { propose: { actions: [{ resolution: { text: "We meet in spring.", hash: keccak256(toUtf8Bytes("minutes")) } }], votingPeriod: 3600, delay: 0 } };
   const { proposal } = event(await operate(propose, admins[0]), "proposalCreated");
   await operate({ castVote: { proposal, choice: 1 } }, admins[1]);

@@ -27,7 +27,7 @@ const someone = () => privateKeyToAccount(generatePrivateKey()).address;
 // cause finds an error of the given class in an error's chain of causes.
 const cause = (e, kind) => e instanceof BaseError && e.walk((inner) => inner instanceof kind) instanceof kind;
 
-test("the network", async () => {
+test("viem identifies the network", async () => {
   assert.equal(await client.getChainId(), info.chainId);
   assert.equal(await client.getGasPrice(), 0n);
   assert.equal(await client.estimateMaxPriorityFeePerGas(), 0n);
@@ -150,7 +150,7 @@ test("viem understands every refusal, and retries none", async () => {
   );
 });
 
-test("the node's blocks say what typed clients need, whoever signed", async () => {
+test("blocks have the fields that viem needs, for native and Ethereum transactions", async () => {
   // Blocks include native transactions alongside Ethereum ones.
   const sender = account(6);
   const { nextNonce } = await call(info.rpc[0], "ledger_getAccount", sender.address);

@@ -32,7 +32,7 @@ async function settle(hash, to, asset, amount) {
   return receipt;
 }
 
-// without EIP712Domain: ethers derives that type itself.
+// Omit EIP712Domain, because ethers derives that type itself.
 function structTypes(types) {
   const { EIP712Domain, ...rest } = types;
   assert.ok(EIP712Domain, "eth_signTypedData_v4 wants the domain's type");

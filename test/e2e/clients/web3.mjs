@@ -12,7 +12,7 @@ for (const a of info.accounts) web3.eth.accounts.wallet.add(a.privateKey);
 const listening = new Web3(info.rpc[1].replace("http", "ws"));
 after(() => listening.currentProvider.disconnect());
 
-test("the network", async () => {
+test("web3.js identifies the network", async () => {
   assert.equal(await web3.eth.getChainId(), BigInt(info.chainId));
   assert.equal(await web3.eth.net.getId(), BigInt(info.chainId));
   assert.equal(await web3.eth.net.isListening(), true);
@@ -82,7 +82,7 @@ test("a filter is polled", async () => {
   assert.equal(await ask("eth_uninstallFilter", id), true);
 });
 
-test("a refusal is told", async () => {
+test("web3.js reports a rejection", async () => {
   const from = info.accounts[4].address;
   await assert.rejects(web3.eth.sendTransaction({ from, to: info.accounts[5].address, value: 10n ** 30n }), (e) => /insufficient/i.test(e.reason));
 });
