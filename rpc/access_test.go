@@ -175,7 +175,9 @@ func TestEveryMethodRequiresItsScope(t *testing.T) {
 			}
 			for way, raw := range map[string][]byte{"single": h.as(secret, body).Body.Bytes(), "batch": batch[0], "WebSocket": hear(t, c)} {
 				a := readAnswer(t, raw)
-				refused := a.Error != nil && (a.Error.Data.Name == "scopeMissing" || bareErrors(m.Name) && strings.Contains(a.Error.Message, "API key with the scope"))
+				refused := a.Error != nil &&
+					(a.Error.Data.Name == "scopeMissing" ||
+						bareErrors(m.Name) && strings.Contains(a.Error.Message, "API key with the scope"))
 				if refused == scopes.Has(m.NeededScope()) {
 					t.Errorf("%s with %s by %s: %s", m.Name, name, way, raw)
 				}

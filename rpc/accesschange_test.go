@@ -151,10 +151,13 @@ func TestCORSPreflight(t *testing.T) {
 	}
 	// A valid key does not bypass the origin check, and an allowed origin can read authentication errors.
 	body := request("ledger_status")
-	if w := h.send("/", body, map[string]string{"Origin": "https://evil.example", "Authorization": "Bearer " + secrets["read"]}, "192.0.2.1:1"); w.Code != http.StatusBadRequest {
+	if w := h.send("/", body,
+		map[string]string{"Origin": "https://evil.example", "Authorization": "Bearer " + secrets["read"]},
+		"192.0.2.1:1"); w.Code != http.StatusBadRequest {
 		t.Errorf("a strange page with a key: HTTP %d", w.Code)
 	}
-	if w := h.send("/", body, map[string]string{"Origin": "https://app.example"}, "192.0.2.1:1"); w.Code != http.StatusUnauthorized || w.Header().Get("Access-Control-Allow-Origin") == "" {
+	if w := h.send("/", body, map[string]string{"Origin": "https://app.example"}, "192.0.2.1:1"); w.Code != http.StatusUnauthorized ||
+		w.Header().Get("Access-Control-Allow-Origin") == "" {
 		t.Errorf("an allowed page without a key: HTTP %d %v", w.Code, w.Header())
 	}
 	h.SetAccess(jsonrpc.Access{AllowedOrigins: []string{"https://other.example"}})

@@ -69,7 +69,8 @@ func TestBoundKeyGrantsUsesAndRevokes(t *testing.T) {
 		body := k.body(step.sender, step.op)
 		s := askFor[wire.Simulation](k, step.sender, "ledger_simulate", body)
 		r := askFor[wire.Receipt](k, step.sender, "ledger_sendRawTransactionSync", wire.Bytes(k.sign(body).Raw))
-		if k.nonces[step.sender]++; s.Code != 0 || r.Code != 0 || len(s.Authorisers) != 1 || s.Events[0].Type != r.Events[0].Type || s.Events[0].Remaining != r.Events[0].Remaining {
+		if k.nonces[step.sender]++; s.Code != 0 || r.Code != 0 || len(s.Authorisers) != 1 ||
+			s.Events[0].Type != r.Events[0].Type || s.Events[0].Remaining != r.Events[0].Remaining {
 			t.Errorf("%s: the simulation is %+v, and the receipt is %+v", step.op.Kind(), s, r)
 		}
 	}

@@ -296,7 +296,8 @@ func TestBoundEthDoesNotSayWhyAPayeeCannotReceive(t *testing.T) {
 	raw := w.supplierPaysEuro(rival)
 	for method, param := range map[string]any{"eth_call": call, "eth_estimateGas": call, "eth_sendRawTransaction": hexOf(raw)} {
 		got, staff := w.ask(t, "supplier", method, param).Error, w.ask(t, "staff", method, param).Error
-		if got == nil || !strings.Contains(got.Message, "the recipient cannot receive") || !strings.Contains(staff.Message, "frozen") || got.Code != staff.Code {
+		if got == nil || !strings.Contains(got.Message, "the recipient cannot receive") ||
+			!strings.Contains(staff.Message, "frozen") || got.Code != staff.Code {
 			t.Errorf("%s: the customer gets %+v, and staff get %+v", method, got, staff)
 		}
 	}

@@ -208,7 +208,8 @@ func TestCoSignersOutcomeIgnoresTheSendersNonces(t *testing.T) {
 	if o := askFor[wire.Outcome](k, k.shop, "ledger_getOutcome", refused.Body); o.Reason != wire.ReasonRefused {
 		t.Errorf("the outcome of a refused transaction is %+v", o)
 	}
-	if askFor[wire.Receipt](k, k.shop, "ledger_getReceipt", refused.Hash) == nil || askFor[wire.Receipt](k, k.notary, "ledger_getReceipt", refused.Hash) != nil {
+	if askFor[wire.Receipt](k, k.shop, "ledger_getReceipt", refused.Hash) == nil ||
+		askFor[wire.Receipt](k, k.notary, "ledger_getReceipt", refused.Hash) != nil {
 		t.Error("a refused transaction must be visible to its co-signer, and not to its payee")
 	}
 	k.harness = newHarnessOver(t, k.options, k.node, withoutHistory{k.node})

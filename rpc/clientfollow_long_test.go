@@ -61,7 +61,9 @@ func TestFollowersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
 	carol, one := crypto.Address{19: 0xca}, "one"
 	begin := wire.Cursor{Height: 0, Index: wire.IndexBlockBegin}
 	var followers []*followed
-	for _, options := range []wire.SubscribeOptions{{}, {Account: &carol}, {Reference: &one}, {Asset: &h.node.net.Settlement}, {Account: &bob, Reference: &one}} {
+	for _, options := range []wire.SubscribeOptions{
+		{}, {Account: &carol}, {Reference: &one}, {Asset: &h.node.net.Settlement}, {Account: &bob, Reference: &one},
+	} {
 		options.Cursor = &begin
 		f := &followed{kind: client.Receipts, options: options}
 		followers = append(followers, f)

@@ -50,7 +50,18 @@ func (h *harness) mixed(nonce uint64, i int) ledger.Body {
 	to, reference := []crypto.Address{bob, {19: 0xca}, {19: 0xda}}[i%3], []string{"one", "two", "", "one"}[i%4]
 	if i%5 == 0 {
 		expiry := ledger.UnixTime(genesisTime + uint64(h.node.Height()) + 4)
-		return ledger.Body{Sender: alice, Nonce: ledger.Nonce(nonce), Op: &ledger.CreateHold{From: alice, To: to, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(5), Expiry: expiry, Reference: reference}}
+		return ledger.Body{
+			Sender: alice,
+			Nonce:  ledger.Nonce(nonce),
+			Op: &ledger.CreateHold{
+				From:      alice,
+				To:        to,
+				Asset:     h.node.net.Settlement,
+				Amount:    ledger.NewAmount(5),
+				Expiry:    expiry,
+				Reference: reference,
+			},
+		}
 	}
 	return ledger.Body{Sender: alice, Nonce: ledger.Nonce(nonce), Op: &ledger.Transfer{Legs: []ledger.Leg{
 		{From: alice, To: to, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(1), Reference: reference}}}}

@@ -45,7 +45,8 @@ func TestBlockContents(t *testing.T) {
 		t.Fatalf("the genesis is %+v", zero)
 	}
 	one, _ := h.whole(t, 1)
-	if one.Params != nil || len(one.Transactions) != 1 || hexOf(one.Transactions[0].Raw) != raw || len(one.Transactions[0].Events) != 1 || one.Block.Hash != h.node.blocks[0].Hash || len(one.Votes) != 1 {
+	if one.Params != nil || len(one.Transactions) != 1 || hexOf(one.Transactions[0].Raw) != raw ||
+		len(one.Transactions[0].Events) != 1 || one.Block.Hash != h.node.blocks[0].Hash || len(one.Votes) != 1 {
 		t.Fatalf("block 1 is %+v", one)
 	}
 	var behind wire.BlockContents

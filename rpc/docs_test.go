@@ -25,7 +25,11 @@ func TestDocsAreGenerated(t *testing.T) {
 	}
 	text := string(raw)
 	for mark, content := range map[string]string{
-		"methods": methodReference(t, false), "ethereum": methodReference(t, true), "types": typeReference(t), "errors": errorReference(), "codes": codeReference(),
+		"methods":  methodReference(t, false),
+		"ethereum": methodReference(t, true),
+		"types":    typeReference(t),
+		"errors":   errorReference(),
+		"codes":    codeReference(),
 	} {
 		begin, end := "<!-- begin "+mark+" -->\n", "<!-- end "+mark+" -->"
 		head, rest, found := strings.Cut(text, begin)
@@ -240,7 +244,10 @@ func errorReference() string {
 	for _, k := range jsonrpc.ErrorKinds {
 		fmt.Fprintf(&out, "| %d | `%s` | %s | %s |\n", k.Code, k.Name, cell(k.Meaning), cell(k.Hint))
 	}
-	fmt.Fprintf(&out, "| %d | the ledger's code | the ledger rejected the transaction; see below | follow the hint; sign under a new nonce only if ledger_getOutcome says failed |\n", wire.CodeRejected)
+	fmt.Fprintf(&out,
+		"| %d | the ledger's code | the ledger rejected the transaction; see below | follow the hint; "+
+			"sign under a new nonce only if ledger_getOutcome says failed |\n",
+		wire.CodeRejected)
 	return out.String()
 }
 

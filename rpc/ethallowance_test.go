@@ -94,7 +94,12 @@ func (w *walletNode) bobAllows(t testing.TB, spender crypto.Address, block any) 
 func wantTokenLogs(t testing.TB, logs []*eth.Log, want string) {
 	t.Helper()
 	names := map[common.Hash]string{
-		eth.ApprovalTopic: "Approval", eth.TransferTopic: "Transfer", topic(alice): "alice", topic(bob): "bob", topic(supplier): "supplier", topic(rival): "rival",
+		eth.ApprovalTopic: "Approval",
+		eth.TransferTopic: "Transfer",
+		topic(alice):      "alice",
+		topic(bob):        "bob",
+		topic(supplier):   "supplier",
+		topic(rival):      "rival",
 	}
 	var lines []string
 	for _, l := range logs {
@@ -258,7 +263,8 @@ func TestEthAllowanceRejections(t *testing.T) {
 	} {
 		meaning := c.want.Info().Meaning
 		w.wantRevert(t, w.euroCall(c.key.Address(), c.data), meaning)
-		if e := w.refused(t, wire.CodeInvalidInput, c.want.String(), "eth_sendRawTransaction", w.signEuroCall(c.key, c.data)); !strings.HasPrefix(e.Message, meaning) {
+		if e := w.refused(t, wire.CodeInvalidInput, c.want.String(),
+			"eth_sendRawTransaction", w.signEuroCall(c.key, c.data)); !strings.HasPrefix(e.Message, meaning) {
 			t.Errorf("%s: %s", c.want, e.Message)
 		}
 	}
@@ -287,7 +293,9 @@ func TestEthAllowancesNeedAnUpgrade(t *testing.T) {
 		call := w.euroCall(bob, data)
 		w.wantRevert(t, call, name+" is not possible: "+hint)
 		call["to"] = alice
-		if reason := revertReason(t, w.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_estimateGas", call)); reason != ledger.CodeUnsupportedCall.Info().Meaning {
+		if reason := revertReason(t,
+			w.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_estimateGas", call),
+		); reason != ledger.CodeUnsupportedCall.Info().Meaning {
 			t.Errorf("%s on an account: %s", name, reason)
 		}
 	}
@@ -357,7 +365,10 @@ func TestBoundKeysSeeOnlyTheirAllowances(t *testing.T) {
 	}
 	walletResult[common.Hash](t, w, "supplier", "eth_call", read(supplier, bob))
 	for _, call := range []map[string]any{
-		read(bob, supplier), read(bob, alice), w.euroCall(bob, tokenData(t, "approve", rival, 1)), w.euroCall(supplier, tokenData(t, "transferFrom", bob, rival, 1)),
+		read(bob, supplier),
+		read(bob, alice),
+		w.euroCall(bob, tokenData(t, "approve", rival, 1)),
+		w.euroCall(supplier, tokenData(t, "transferFrom", bob, rival, 1)),
 	} {
 		if a := w.ask(t, "rival", "eth_call", call); a.Error == nil || a.Error.Message != jsonrpc.KindBound.Plain().Message {
 			t.Errorf("%v: %s %+v", call, a.Result, a.Error)

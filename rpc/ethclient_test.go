@@ -99,11 +99,20 @@ func TestWalletWithGoEthereum(t *testing.T) {
 	must(err)
 	nonce, err := c.PendingNonceAt(ctx, common.Address(alice))
 	must(err)
-	tx := h.ethTxOf(t, aliceKey, &types.DynamicFeeTx{ChainID: chain, Nonce: nonce, Gas: gas, To: &to, Value: big.NewInt(5), GasTipCap: tip, GasFeeCap: new(big.Int).Add(price, tip)})
+	tx := h.ethTxOf(t, aliceKey, &types.DynamicFeeTx{
+		ChainID:   chain,
+		Nonce:     nonce,
+		Gas:       gas,
+		To:        &to,
+		Value:     big.NewInt(5),
+		GasTipCap: tip,
+		GasFeeCap: new(big.Int).Add(price, tip),
+	})
 	must(c.SendTransaction(ctx, tx))
 	receipt, err := c.TransactionReceipt(ctx, tx.Hash())
 	must(err)
-	if receipt.Status != 1 || receipt.GasUsed != 21_000 || receipt.EffectiveGasPrice.Sign() != 0 || len(receipt.Logs) != 1 || receipt.Logs[0].TxHash != tx.Hash() {
+	if receipt.Status != 1 || receipt.GasUsed != 21_000 || receipt.EffectiveGasPrice.Sign() != 0 ||
+		len(receipt.Logs) != 1 || receipt.Logs[0].TxHash != tx.Hash() {
 		t.Errorf("%+v", receipt)
 	}
 	h.checkBlock(t, c, receipt)
@@ -191,7 +200,9 @@ func (h *harness) checkGenesis(t *testing.T, c *ethclient.Client) {
 		t.Error(err)
 	}
 	receipts, err := c.BlockReceipts(ctx, gethrpc.BlockNumberOrHashWithNumber(0))
-	if err != nil || len(receipts) != 1 || types.DeriveSha(types.Receipts(receipts), trie.NewStackTrie(nil)) != block.ReceiptHash() || receipts[0].CumulativeGasUsed != block.GasUsed() {
+	if err != nil || len(receipts) != 1 ||
+		types.DeriveSha(types.Receipts(receipts), trie.NewStackTrie(nil)) != block.ReceiptHash() ||
+		receipts[0].CumulativeGasUsed != block.GasUsed() {
 		t.Fatal(receipts, err)
 	}
 	receipt, err := c.TransactionReceipt(ctx, hash)
@@ -258,7 +269,8 @@ func (h *harness) sendToken(t *testing.T, c *ethclient.Client) {
 	if err := c.SendTransaction(ctx, tx); err != nil {
 		t.Fatal(err)
 	}
-	if held, err := c.CallContract(ctx, ethereum.CallMsg{To: &euro, Data: packed(t, "balanceOf", common.Address(alice))}, nil); err != nil || new(big.Int).SetBytes(held).Int64() != 700 {
+	if held, err := c.CallContract(ctx, ethereum.CallMsg{To: &euro, Data: packed(t, "balanceOf", common.Address(alice))}, nil); err != nil ||
+		new(big.Int).SetBytes(held).Int64() != 700 {
 		t.Error(held, err)
 	}
 	logs, err := c.FilterLogs(ctx, ethereum.FilterQuery{FromBlock: big.NewInt(0), Addresses: []common.Address{euro}})

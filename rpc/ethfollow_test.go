@@ -53,7 +53,10 @@ func TestEthSubscribeWithEthclient(t *testing.T) {
 	logs := make(chan types.Log, 100)
 	past := make(chan types.Log, 100)
 	carol := crypto.Address{19: 0xca}
-	toCarol := ethereum.FilterQuery{Addresses: []common.Address{common.Address(h.node.net.Settlement)}, Topics: [][]common.Hash{nil, nil, {common.BytesToHash(carol[:])}}}
+	toCarol := ethereum.FilterQuery{
+		Addresses: []common.Address{common.Address(h.node.net.Settlement)},
+		Topics:    [][]common.Hash{nil, nil, {common.BytesToHash(carol[:])}},
+	}
 	if _, err := c.SubscribeNewHead(t.Context(), heads); err != nil {
 		t.Fatal(err)
 	}
@@ -298,7 +301,8 @@ func TestFilterChangesGiveEverythingOnce(t *testing.T) {
 		}
 	}
 	var whole []eth.Log
-	if h.result(t, &whole, "eth_getFilterLogs", some); !reflect.DeepEqual(whole, logs(map[string]any{"fromBlock": "0x0", "address": h.node.net.Settlement, "topics": topics})) {
+	if h.result(t, &whole, "eth_getFilterLogs", some); !reflect.DeepEqual(whole,
+		logs(map[string]any{"fromBlock": "0x0", "address": h.node.net.Settlement, "topics": topics})) {
 		t.Errorf("eth_getFilterLogs: %d logs", len(whole))
 	}
 	h.refused(t, wire.CodeInvalidInput, "filterNotFound", "eth_getFilterLogs", blocks)

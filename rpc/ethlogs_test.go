@@ -30,7 +30,11 @@ func (h *harness) grow(t *testing.T) {
 	}
 	euro := h.euro()
 	pay := func(nonce uint64, to crypto.Address, amount uint64) *ledger.Tx {
-		b := ledger.Body{Sender: bob, Nonce: ledger.Nonce(nonce), Op: &ledger.Transfer{Legs: []ledger.Leg{{From: bob, To: to, Asset: euro, Amount: ledger.NewAmount(amount)}}}}
+		b := ledger.Body{
+			Sender: bob,
+			Nonce:  ledger.Nonce(nonce),
+			Op:     &ledger.Transfer{Legs: []ledger.Leg{{From: bob, To: to, Asset: euro, Amount: ledger.NewAmount(amount)}}},
+		}
 		tx, code := ledger.Sign(h.node.net, b, ledger.SchemeBodyHash, bobKey)
 		if code != ledger.Applied {
 			t.Fatal(code)
@@ -181,7 +185,15 @@ func (l *long) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
 	}
 	r := &wire.Receipt{Height: uint64(height), Hash: crypto.Hash{1}}
 	for range l.logs {
-		r.Events = append(r.Events, wire.Event{Event: ledger.Event{Type: ledger.EventTransfer, Asset: crypto.Address{7}, From: alice, To: bob, Amount: ledger.NewAmount(1)}})
+		r.Events = append(r.Events, wire.Event{
+			Event: ledger.Event{
+				Type:   ledger.EventTransfer,
+				Asset:  crypto.Address{7},
+				From:   alice,
+				To:     bob,
+				Amount: ledger.NewAmount(1),
+			},
+		})
 	}
 	if l.logs > 0 {
 		d.Receipts = append(d.Receipts, r)

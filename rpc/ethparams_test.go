@@ -23,8 +23,10 @@ func validEthParams(t testing.TB, h *harness) map[string][]any {
 		"eth_getBlockTransactionCountByNumber": {"0x0"}, "eth_getBlockTransactionCountByHash": {hash}, "eth_getUncleCountByBlockNumber": {"0x0"},
 		"eth_getUncleCountByBlockHash": {hash}, "eth_getUncleByBlockNumberAndIndex": {"0x0", "0x0"}, "eth_getUncleByBlockHashAndIndex": {hash, "0x0"},
 		"eth_getTransactionByHash": {hash}, "eth_getTransactionByBlockNumberAndIndex": {"0x0", "0x0"}, "eth_getTransactionByBlockHashAndIndex": {hash, "0x0"},
-		"eth_getTransactionReceipt": {hash}, "eth_getBlockReceipts": {"safe"}, "eth_getLogs": {map[string]any{"fromBlock": "0x0", "address": h.euro(), "topics": []any{nil, []any{hash}}}},
-		"eth_sendRawTransaction": {raw}, "eth_sendRawTransactionSync": {raw, 100}, "ledger_simulate": {h.payment(1, 1), "latest"},
+		"eth_getTransactionReceipt": {hash},
+		"eth_getBlockReceipts":      {"safe"},
+		"eth_getLogs":               {map[string]any{"fromBlock": "0x0", "address": h.euro(), "topics": []any{nil, []any{hash}}}},
+		"eth_sendRawTransaction":    {raw}, "eth_sendRawTransactionSync": {raw, 100}, "ledger_simulate": {h.payment(1, 1), "latest"},
 		"ledger_getOutcome": {h.payment(1, 1), h.node.net.BodyHash(new(h.payment(1, 1)))},
 	}
 }
@@ -45,14 +47,24 @@ func init() {
 	tags := []string{`1`, `-1`, `true`, `[]`, `""`, `"0x"`, `"0x01"`, `"1"`, `"newest"`, `"LATEST"`, `"0x1g"`, `"0x` + strings.Repeat("1", 17) + `"`}
 	objects := []string{`{}`, `{"blockNumber":1}`, `{"blockHash":"0x1"}`, `{"blockNumber":` + hash + `}`, `{"blockHash":"latest"}`}
 	for expects, values := range map[string][]string{
-		wanted("eth_getBalance", 0):             {`""`, `"0x12"`, `"f39Fd6e51aad88F6F4ce6aB8827279cffFb92266"`, `"0xg39fd6e51aad88f6f4ce6ab8827279cfffb92266"`, `1`, `true`, `{}`, `[]`, `"EUR"`},
-		wanted("eth_getBalance", 1):             append(append([]string{}, tags...), objects...),
-		wanted("eth_getBlockByNumber", 0):       append(append([]string{hash}, tags...), objects...),
-		wanted("eth_feeHistory", 0):             {`-1`, `1.5`, `1e3`, `"0x"`, `"0x01"`, `"x"`, `""`, `true`, `{}`, `[]`, `"0x1g"`},
-		wanted("eth_getBlockByNumber", 1):       {`"true"`, `1`, `{}`, `[]`},
-		wanted("eth_call", 0):                   {`[]`, `7`, `"0x"`, `{"to":"0x1"}`, `{"from":7}`, `{"value":16}`, `{"value":"0x01"}`, `{"data":"01"}`, `{"data":"0x1"}`, `{"input":7}`},
-		wanted("eth_call", 2):                   {`[]`, `7`, `"latest"`, `{"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266":{"balance":"0x1"}}`},
-		wanted("eth_getLogs", 0):                {`[]`, `7`, `"latest"`, `{"topics":{}}`, `{"topics":["0x1"]}`, `{"topics":[7]}`, `{"topics":[null,null,null,null,null]}`, `{"address":7}`, `{"address":["0x1"]}`, `{"fromBlock":1}`, `{"toBlock":"newest"}`, `{"blockHash":"0x1"}`},
+		wanted("eth_getBalance", 0): {
+			`""`, `"0x12"`, `"f39Fd6e51aad88F6F4ce6aB8827279cffFb92266"`,
+			`"0xg39fd6e51aad88f6f4ce6ab8827279cfffb92266"`, `1`, `true`, `{}`, `[]`, `"EUR"`,
+		},
+		wanted("eth_getBalance", 1):       append(append([]string{}, tags...), objects...),
+		wanted("eth_getBlockByNumber", 0): append(append([]string{hash}, tags...), objects...),
+		wanted("eth_feeHistory", 0):       {`-1`, `1.5`, `1e3`, `"0x"`, `"0x01"`, `"x"`, `""`, `true`, `{}`, `[]`, `"0x1g"`},
+		wanted("eth_getBlockByNumber", 1): {`"true"`, `1`, `{}`, `[]`},
+		wanted("eth_call", 0): {
+			`[]`, `7`, `"0x"`, `{"to":"0x1"}`, `{"from":7}`, `{"value":16}`, `{"value":"0x01"}`, `{"data":"01"}`,
+			`{"data":"0x1"}`, `{"input":7}`,
+		},
+		wanted("eth_call", 2): {`[]`, `7`, `"latest"`, `{"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266":{"balance":"0x1"}}`},
+		wanted("eth_getLogs", 0): {
+			`[]`, `7`, `"latest"`, `{"topics":{}}`, `{"topics":["0x1"]}`, `{"topics":[7]}`,
+			`{"topics":[null,null,null,null,null]}`, `{"address":7}`, `{"address":["0x1"]}`, `{"fromBlock":1}`,
+			`{"toBlock":"newest"}`, `{"blockHash":"0x1"}`,
+		},
 		wanted("eth_feeHistory", 2):             {`{}`, `7`, `["a"]`, `[101]`, `[-1]`, `[` + strings.Repeat(`1,`, 100) + `1]`},
 		wanted("eth_getStorageAt", 1):           {`1`, `""`, `"0x"`, `"12"`, `"0xg"`, `"0x` + strings.Repeat("0", 65) + `"`},
 		wanted("eth_sendRawTransactionSync", 1): {`-1`, `0.5`, `1e9`, `"0x"`, `"x"`, `{}`, `true`},

@@ -70,14 +70,23 @@ func TestEthSchemasRejectMissingAndMalformedFields(t *testing.T) {
 	h.sendEth(t, 0, 5)
 	shapes := ethereumResults(t)
 	for method, params := range map[string][]any{
-		"eth_getBlockByNumber": {"0x1", true}, "eth_getTransactionByBlockNumberAndIndex": {"0x1", "0x0"}, "eth_getBlockReceipts": {"0x1"}, "eth_getLogs": {map[string]any{"fromBlock": "0x1"}},
+		"eth_getBlockByNumber":                    {"0x1", true},
+		"eth_getTransactionByBlockNumberAndIndex": {"0x1", "0x0"},
+		"eth_getBlockReceipts":                    {"0x1"},
+		"eth_getLogs":                             {map[string]any{"fromBlock": "0x1"}},
 	} {
 		answer := h.call(t, method, params...)
 		text := string(answer.Result)
 		if shapes[method].Validate(parse(t, []byte(text))) != nil {
 			t.Fatalf("%s: %s", method, text)
 		}
-		for from, to := range map[string]string{`"blockNumber":"0x1"`: `"blockNumber":"0x01"`, `"number":"0x1"`: `"number":1`, `"hash":"0x`: `"hash":"`, `"logIndex":`: `"index":`, `"status":"0x1"`: `"status":"0x2"`} {
+		for from, to := range map[string]string{
+			`"blockNumber":"0x1"`: `"blockNumber":"0x01"`,
+			`"number":"0x1"`:      `"number":1`,
+			`"hash":"0x`:          `"hash":"`,
+			`"logIndex":`:         `"index":`,
+			`"status":"0x1"`:      `"status":"0x2"`,
+		} {
 			if bad := strings.Replace(text, from, to, 1); bad != text && shapes[method].Validate(parse(t, []byte(bad))) == nil {
 				t.Errorf("%s may have %s", method, to)
 			}

@@ -34,9 +34,13 @@ func TestEthBalances(t *testing.T) {
 		block any
 		want  string
 	}{
-		{nil, "0xde0b055d6e09000"}, {"latest", "0xde0b055d6e09000"}, {"pending", "0xde0b055d6e09000"}, {"safe", "0xde0b055d6e09000"}, {"finalized", "0xde0b055d6e09000"},
+		{nil, "0xde0b055d6e09000"}, {"latest", "0xde0b055d6e09000"}, {"pending", "0xde0b055d6e09000"},
+		{"safe", "0xde0b055d6e09000"}, {"finalized", "0xde0b055d6e09000"},
 		{"0x1", "0xde0b055d6e09000"}, {hash, "0xde0b055d6e09000"}, {map[string]any{"blockHash": hash}, "0xde0b055d6e09000"},
-		{"earliest", "0xde0b6b3a7640000"}, {"0x0", "0xde0b6b3a7640000"}, {map[string]any{"blockNumber": "0x0"}, "0xde0b6b3a7640000"}, {h.node.done[0].Hash, "0xde0b6b3a7640000"},
+		{"earliest", "0xde0b6b3a7640000"},
+		{"0x0", "0xde0b6b3a7640000"},
+		{map[string]any{"blockNumber": "0x0"}, "0xde0b6b3a7640000"},
+		{h.node.done[0].Hash, "0xde0b6b3a7640000"},
 	} {
 		if got := h.text(t, "eth_getBalance", alice, c.block); got != c.want {
 			t.Errorf("%v: %s", c.block, got)
@@ -68,7 +72,9 @@ func TestEthBalanceIncludesHeldFunds(t *testing.T) {
 	if e.Message != "execution reverted: "+ledger.CodeInsufficientBalance.Info().Meaning {
 		t.Error(e.Message)
 	}
-	for amount, words := range map[uint64]string{100: ledger.CodeInsufficientBalance.Info().Meaning, 1_000_001: "insufficient funds for gas * price + value: "} {
+	for amount, words := range map[uint64]string{
+		100: ledger.CodeInsufficientBalance.Info().Meaning, 1_000_001: "insufficient funds for gas * price + value: ",
+	} {
 		raw := rawOf(t, h.ethTx(t, ledger.EnvelopeDynamicFee, 1, amount))
 		for _, method := range []string{"eth_sendRawTransaction", "eth_sendRawTransactionSync"} {
 			if e := h.refused(t, wire.CodeInvalidInput, "insufficientBalance", method, raw); !strings.HasPrefix(e.Message, words) {
@@ -220,20 +226,51 @@ func TestEthCallAndEstimate(t *testing.T) {
 		{"nothing", map[string]any{"from": alice, "to": bob}, "0x", "", "0x5208", ""},
 		{"nothing, from nobody", map[string]any{"to": bob, "value": "0x0"}, "0x", "", "0x5208", ""},
 		{"nine tenths of it all", map[string]any{"from": alice, "to": bob, "value": "0xc7d7069bdabd800"}, "", meaning(ledger.CodeInexactValue), "0x5208", ""},
-		{"a little more", map[string]any{"from": alice, "to": bob, "value": "0xc7d7069bdabd801"}, "", meaning(ledger.CodeInexactValue), "", meaning(ledger.CodeInexactValue)},
+		{
+			"a little more", map[string]any{"from": alice, "to": bob, "value": "0xc7d7069bdabd801"},
+			"", meaning(ledger.CodeInexactValue), "", meaning(ledger.CodeInexactValue),
+		},
 		{"a cancel", map[string]any{"from": alice, "to": alice, "value": "0x0"}, "0x", "", "0x5208", ""},
 		{"data to nobody", map[string]any{"from": alice, "to": to, "data": "0x01020304"}, "0x", "", "", meaning(ledger.CodeUnsupportedCall)},
-		{"data and value", map[string]any{"from": alice, "to": to, "data": "0x01", "value": "0xe8d4a51000"}, "", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall)},
+		{
+			"data and value", map[string]any{"from": alice, "to": to, "data": "0x01", "value": "0xe8d4a51000"},
+			"", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall),
+		},
 		{"a contract", map[string]any{"from": alice, "data": "0x6000"}, "", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall)},
-		{"more token than there is", map[string]any{"from": alice, "to": euro, "data": pay}, "", meaning(ledger.CodeInsufficientBalance), "", meaning(ledger.CodeInsufficientBalance)},
+		{
+			"more token than there is", map[string]any{"from": alice, "to": euro, "data": pay},
+			"", meaning(ledger.CodeInsufficientBalance), "", meaning(ledger.CodeInsufficientBalance),
+		},
 		{"from nobody", map[string]any{"to": euro, "data": pay}, "", meaning(ledger.CodeUnknownSender), "", meaning(ledger.CodeUnknownSender)},
-		{"value to an asset", map[string]any{"from": alice, "to": euro, "value": "0xe8d4a51000"}, "", meaning(ledger.CodeRecipientIsAsset), "", meaning(ledger.CodeRecipientIsAsset)},
-		{"a token and value", map[string]any{"from": bob, "to": euro, "data": pay, "value": "0x1"}, "", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall)},
-		{"a token to a token", map[string]any{"from": bob, "to": euro, "data": data("transfer", common.Address(euro), one)}, "", meaning(ledger.CodeRecipientIsAsset), "", meaning(ledger.CodeRecipientIsAsset)},
-		{"transfer cut short", map[string]any{"from": bob, "to": euro, "data": pay[:len(pay)-2]}, "", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall)},
+		{
+			"value to an asset", map[string]any{"from": alice, "to": euro, "value": "0xe8d4a51000"},
+			"", meaning(ledger.CodeRecipientIsAsset), "", meaning(ledger.CodeRecipientIsAsset),
+		},
+		{
+			"a token and value", map[string]any{"from": bob, "to": euro, "data": pay, "value": "0x1"},
+			"", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall),
+		},
+		{
+			"a token to a token",
+			map[string]any{"from": bob, "to": euro, "data": data("transfer", common.Address(euro), one)},
+			"",
+			meaning(ledger.CodeRecipientIsAsset),
+			"",
+			meaning(ledger.CodeRecipientIsAsset),
+		},
+		{
+			"transfer cut short", map[string]any{"from": bob, "to": euro, "data": pay[:len(pay)-2]},
+			"", meaning(ledger.CodeUnsupportedCall), "", meaning(ledger.CodeUnsupportedCall),
+		},
 		{"approve", map[string]any{"from": bob, "to": euro, "data": data("approve", to, one)}, "", "approve is not possible", "", "approve is not possible"},
-		{"transferFrom", map[string]any{"from": bob, "to": euro, "data": data("transferFrom", to, to, one)}, "", "transferFrom is not possible", "", "transferFrom is not possible"},
-		{"no such function", map[string]any{"from": bob, "to": euro, "data": "0x01020304"}, "", "an asset has no function 0x01020304", "", "an asset has no function 0x01020304"},
+		{
+			"transferFrom", map[string]any{"from": bob, "to": euro, "data": data("transferFrom", to, to, one)},
+			"", "transferFrom is not possible", "", "transferFrom is not possible",
+		},
+		{
+			"no such function", map[string]any{"from": bob, "to": euro, "data": "0x01020304"},
+			"", "an asset has no function 0x01020304", "", "an asset has no function 0x01020304",
+		},
 		{"no function", map[string]any{"from": bob, "to": euro}, "", "the call data has 0 bytes", "", meaning(ledger.CodeRecipientIsAsset)},
 		{"reading in a transaction", map[string]any{"from": bob, "to": euro, "data": data("symbol")}, "*", "", "", meaning(ledger.CodeUnsupportedCall)},
 	} {
@@ -242,19 +279,24 @@ func TestEthCallAndEstimate(t *testing.T) {
 				if got := h.text(t, "eth_call", c.call, "latest"); c.answer != "*" && got != c.answer {
 					t.Errorf("called: %s", got)
 				}
-			} else if reason := revertReason(t, h.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_call", c.call, "latest")); !strings.Contains(reason, c.reason) {
+			} else if reason := revertReason(t,
+				h.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_call", c.call, "latest"),
+			); !strings.Contains(reason, c.reason) {
 				t.Errorf("called: %s", reason)
 			}
 			if c.refusal == "" {
 				if got := h.text(t, "eth_estimateGas", c.call); got != c.gas {
 					t.Errorf("estimated: %s", got)
 				}
-			} else if reason := revertReason(t, h.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_estimateGas", c.call)); !strings.Contains(reason, c.refusal) {
+			} else if reason := revertReason(t,
+				h.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_estimateGas", c.call),
+			); !strings.Contains(reason, c.refusal) {
 				t.Errorf("estimated: %s", reason)
 			}
 		})
 	}
-	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "eth_call", map[string]any{"to": euro}, "latest", map[string]any{alice.String(): map[string]any{"balance": "0x1"}})
+	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "eth_call",
+		map[string]any{"to": euro}, "latest", map[string]any{alice.String(): map[string]any{"balance": "0x1"}})
 }
 
 // web3.py treats an error of eth_call or eth_estimateGas as a revert if its data is an object. These errors
@@ -280,8 +322,11 @@ func TestEthCallErrorsHaveNoDataObject(t *testing.T) {
 	}
 	call, estimate := request("eth_call", poor), request("eth_estimateGas", poor)
 	for name, raw := range map[string][]byte{
-		"a call": h.post(call).Body.Bytes(), "an estimate": h.post(estimate).Body.Bytes(), "too many parameters": h.post(request("eth_call", 1, 2, 3, 4, 5)).Body.Bytes(),
-		"a batch": h.post("[" + call + "," + estimate + "]").Body.Bytes(), "a batch too long": h.post("[" + strings.Repeat(call+",", 1000) + call + "]").Body.Bytes(),
+		"a call":              h.post(call).Body.Bytes(),
+		"an estimate":         h.post(estimate).Body.Bytes(),
+		"too many parameters": h.post(request("eth_call", 1, 2, 3, 4, 5)).Body.Bytes(),
+		"a batch":             h.post("[" + call + "," + estimate + "]").Body.Bytes(),
+		"a batch too long":    h.post("[" + strings.Repeat(call+",", 1000) + call + "]").Body.Bytes(),
 	} {
 		if got := data(raw); got != "" {
 			t.Errorf("%s: %.300s", name, got)
@@ -319,10 +364,15 @@ func TestEthCallAppliesLedgerRules(t *testing.T) {
 			t.Error(method, reason)
 		}
 	}
-	keys := h.signed(t, ledger.Body{Sender: alice, Op: &ledger.SetKeys{Threshold: 2, Keys: []ledger.Key{{Address: bob, Weight: 1}, {Address: alice, Weight: 1}}}})
+	keys := h.signed(t, ledger.Body{
+		Sender: alice,
+		Op:     &ledger.SetKeys{Threshold: 2, Keys: []ledger.Key{{Address: bob, Weight: 1}, {Address: alice, Weight: 1}}},
+	})
 	h.result(t, new(wire.Receipt), "ledger_sendRawTransactionSync", hexOf(keys.Raw))
 	value := map[string]any{"from": alice, "to": bob, "value": "0x1"}
-	if reason := revertReason(t, h.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_estimateGas", value)); reason != ledger.CodeUnauthorized.Info().Meaning {
+	if reason := revertReason(t,
+		h.refused(t, jsonrpc.CodeReverted, "executionReverted", "eth_estimateGas", value),
+	); reason != ledger.CodeUnauthorized.Info().Meaning {
 		t.Error(reason)
 	}
 }
@@ -340,8 +390,14 @@ func TestEthFees(t *testing.T) {
 	}{
 		{[]any{"0x2", "latest", []float64{}}, `{"oldestBlock":"0x1","baseFeePerGas":["0x0","0x0","0x0"],"gasUsedRatio":[0,0]}`},
 		{[]any{"0x2", "latest"}, `{"oldestBlock":"0x1","baseFeePerGas":["0x0","0x0","0x0"],"gasUsedRatio":[0,0]}`},
-		{[]any{2, "0x1", []float64{10, 50.5, 90}}, `{"oldestBlock":"0x0","baseFeePerGas":["0x0","0x0","0x0"],"gasUsedRatio":[0,0],"reward":[["0x0","0x0","0x0"],["0x0","0x0","0x0"]]}`},
-		{[]any{"5", "latest", []float64{1}}, `{"oldestBlock":"0x0","baseFeePerGas":["0x0","0x0","0x0","0x0"],"gasUsedRatio":[0,0,0],"reward":[["0x0"],["0x0"],["0x0"]]}`},
+		{
+			[]any{2, "0x1", []float64{10, 50.5, 90}},
+			`{"oldestBlock":"0x0","baseFeePerGas":["0x0","0x0","0x0"],"gasUsedRatio":[0,0],"reward":[["0x0","0x0","0x0"],["0x0","0x0","0x0"]]}`,
+		},
+		{
+			[]any{"5", "latest", []float64{1}},
+			`{"oldestBlock":"0x0","baseFeePerGas":["0x0","0x0","0x0","0x0"],"gasUsedRatio":[0,0,0],"reward":[["0x0"],["0x0"],["0x0"]]}`,
+		},
 		{[]any{"0x7fffffff", "earliest"}, `{"oldestBlock":"0x0","baseFeePerGas":["0x0","0x0"],"gasUsedRatio":[0]}`},
 		{[]any{"0x0", "latest"}, `{"oldestBlock":"0x0","baseFeePerGas":[],"gasUsedRatio":[]}`},
 	} {
@@ -357,7 +413,8 @@ func TestEthNodeInformationMethods(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Version: "v1.2.3"})
 	height := uint64(9)
 	h.node.peers = []wire.Peer{{Height: &height}, {}}
-	if h.text(t, "net_peerCount") != "0x2" || h.text(t, "net_version") != "777777" || h.text(t, "eth_chainId") != "0xbde31" || h.text(t, "eth_blockNumber") != "0x0" {
+	if h.text(t, "net_peerCount") != "0x2" || h.text(t, "net_version") != "777777" ||
+		h.text(t, "eth_chainId") != "0xbde31" || h.text(t, "eth_blockNumber") != "0x0" {
 		t.Error("the node is another")
 	}
 	if v := h.text(t, "web3_clientVersion"); !strings.HasPrefix(v, "Tallystick/v1.2.3/") || strings.Count(v, "/") != 3 {

@@ -58,19 +58,60 @@ func TestEthSendRefusals(t *testing.T) {
 		{"spent nonce", signed(aliceKey, value(0, new(big.Int).Mul(unit, big.NewInt(2)))), "nonce too low: next nonce 1, tx nonce 0", ledger.CodeNonceSpent},
 		{"the same bytes, committed", rawOf(t, spent), "nonce too low: next nonce 1, tx nonce 0", ledger.CodeNonceSpent},
 		{"far nonce", signed(aliceKey, value(5000, unit)), "nonce too high: next nonce 1, tx nonce 5000", ledger.CodeNonceTooHigh},
-		{"more than there is", signed(aliceKey, value(1, new(big.Int).Mul(unit, big.NewInt(2_000_000)))), "insufficient funds for gas * price + value", ledger.CodeInsufficientBalance},
-		{"more than anybody has", signed(aliceKey, value(1, new(big.Int).Exp(big.NewInt(10), big.NewInt(60), nil))), "insufficient funds for gas * price + value", ledger.CodeAmountOutOfRange},
+		{
+			"more than there is",
+			signed(aliceKey, value(1, new(big.Int).Mul(unit, big.NewInt(2_000_000)))),
+			"insufficient funds for gas * price + value",
+			ledger.CodeInsufficientBalance,
+		},
+		{
+			"more than anybody has",
+			signed(aliceKey, value(1, new(big.Int).Exp(big.NewInt(10), big.NewInt(60), nil))),
+			"insufficient funds for gas * price + value",
+			ledger.CodeAmountOutOfRange,
+		},
 		{"no account", signed(stranger, value(0, unit)), "insufficient funds for gas * price + value", ledger.CodeUnknownSender},
 		{"more token than there is", signed(bobKey, poorToken), ledger.CodeInsufficientBalance.Info().Meaning, ledger.CodeInsufficientBalance},
-		{"another chain", hexOf(ledgertest.EthereumRaw(&elsewhere, aliceKey, value(1, unit))), "invalid chain id for signer: have 778 want 777777", ledger.CodeWrongNetwork},
-		{"unprotected", hexOf(ledgertest.UnprotectedRaw(aliceKey, value(1, unit))), "only replay-protected (EIP-155) transactions allowed over RPC", ledger.CodeWrongNetwork},
-		{"type 1", signed(aliceKey, &types.AccessListTx{ChainID: chain, Nonce: 1, To: &to, Value: unit}), "transaction type not supported", ledger.CodeUnsupportedType},
-		{"an access list", signed(aliceKey, &types.DynamicFeeTx{ChainID: chain, Nonce: 1, To: &to, Value: unit, AccessList: types.AccessList{{}}}), "transaction type not supported", ledger.CodeUnsupportedType},
+		{
+			"another chain",
+			hexOf(ledgertest.EthereumRaw(&elsewhere, aliceKey, value(1, unit))),
+			"invalid chain id for signer: have 778 want 777777",
+			ledger.CodeWrongNetwork,
+		},
+		{
+			"unprotected",
+			hexOf(ledgertest.UnprotectedRaw(aliceKey, value(1, unit))),
+			"only replay-protected (EIP-155) transactions allowed over RPC",
+			ledger.CodeWrongNetwork,
+		},
+		{
+			"type 1",
+			signed(aliceKey, &types.AccessListTx{ChainID: chain, Nonce: 1, To: &to, Value: unit}),
+			"transaction type not supported",
+			ledger.CodeUnsupportedType,
+		},
+		{
+			"an access list",
+			signed(aliceKey, &types.DynamicFeeTx{
+				ChainID:    chain,
+				Nonce:      1,
+				To:         &to,
+				Value:      unit,
+				AccessList: types.AccessList{{}},
+			}),
+			"transaction type not supported",
+			ledger.CodeUnsupportedType,
+		},
 		{"type 3", "0x03c0", "transaction type not supported", ledger.CodeUnsupportedType},
 		{"type 4", "0x04c0", "transaction type not supported", ledger.CodeUnsupportedType},
 		{"a contract", signed(aliceKey, call([]byte{1}, nil)), ledger.CodeUnsupportedCall.Info().Meaning, ledger.CodeUnsupportedCall},
 		{"a call", signed(aliceKey, call([]byte{1, 2, 3, 4}, &to)), ledger.CodeUnsupportedCall.Info().Meaning, ledger.CodeUnsupportedCall},
-		{"approve", signed(aliceKey, call(packed(t, "approve", to, big.NewInt(1)), &euro)), ledger.CodeUnsupportedCall.Info().Meaning, ledger.CodeUnsupportedCall},
+		{
+			"approve",
+			signed(aliceKey, call(packed(t, "approve", to, big.NewInt(1)), &euro)),
+			ledger.CodeUnsupportedCall.Info().Meaning,
+			ledger.CodeUnsupportedCall,
+		},
 		{"to be rounded", signed(aliceKey, value(1, new(big.Int).Add(unit, common.Big1))), ledger.CodeInexactValue.Info().Meaning, ledger.CodeInexactValue},
 		{"nothing", signed(aliceKey, value(1, new(big.Int))), ledger.CodeZeroAmount.Info().Meaning, ledger.CodeZeroAmount},
 		{"noise", "0xff", ledger.CodeMalformed.Info().Meaning, ledger.CodeMalformed},
@@ -176,7 +217,13 @@ func TestEthSendSync(t *testing.T) {
 func TestEthNodeFailuresAreRetryable(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	raw := rawOf(t, h.ethTx(t, ledger.EnvelopeLegacy, 0, 5))
-	for name, err := range map[string]error{"poolFull": native.ErrPoolFull, "accountQuota": native.ErrAccountQuota, "memberQuota": native.ErrMemberQuota, "catchingUp": native.ErrCatchingUp, "halted": &native.HaltedError{Reason: "block 7 follows other rules"}} {
+	for name, err := range map[string]error{
+		"poolFull":     native.ErrPoolFull,
+		"accountQuota": native.ErrAccountQuota,
+		"memberQuota":  native.ErrMemberQuota,
+		"catchingUp":   native.ErrCatchingUp,
+		"halted":       &native.HaltedError{Reason: "block 7 follows other rules"},
+	} {
 		h.node.fail = err
 		for method, params := range validEthParamsOf(t, raw) {
 			h.refused(t, wire.CodeUnavailable, name, method, params...)

@@ -222,7 +222,10 @@ func TestAHistoryIsReadWhileBlocksCome(t *testing.T) {
 
 func TestHistoryRejectsMalformedAndFutureCursors(t *testing.T) {
 	h := newHistory(t)
-	for _, cursor := range []string{"0", "1", "1.", ".1", "1.1.1", "1.0.0", "01.1", "1.01", "+1.1", "1.-1", "9007199254740993.1", "1.4294967296", "1.0.2147483648", "1.0.1.1", "1 .1", alice.String()} {
+	for _, cursor := range []string{
+		"0", "1", "1.", ".1", "1.1.1", "1.0.0", "01.1", "1.01", "+1.1", "1.-1", "9007199254740993.1", "1.4294967296",
+		"1.0.2147483648", "1.0.1.1", "1 .1", alice.String(),
+	} {
 		h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_getHistory", alice, map[string]any{"cursor": cursor})
 	}
 	// A cursor from a node that is ahead would leave a gap.

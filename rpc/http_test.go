@@ -50,14 +50,28 @@ func TestMalformedJSONRPCMessagesAreRejected(t *testing.T) {
 		{"id as an object", `{"jsonrpc":"2.0","id":{},"method":"ledger_status"}`, jsonrpc.CodeInvalidRequest, "invalidRequest", "null"},
 		{"id as a boolean", `{"jsonrpc":"2.0","id":true,"method":"ledger_status"}`, jsonrpc.CodeInvalidRequest, "invalidRequest", "null"},
 		{"method twice", `{"jsonrpc":"2.0","id":1,"method":"ledger_status","method":"ledger_status"}`, jsonrpc.CodeInvalidRequest, "invalidRequest", "null"},
-		{"params twice, once escaped", `{"jsonrpc":"2.0","id":1,"method":"ledger_status","params":[],"par\u0061ms":[]}`, jsonrpc.CodeInvalidRequest, "invalidRequest", "null"},
+		{
+			"params twice, once escaped",
+			`{"jsonrpc":"2.0","id":1,"method":"ledger_status","params":[],"par\u0061ms":[]}`,
+			jsonrpc.CodeInvalidRequest, "invalidRequest", "null",
+		},
 		{"a response", `{"jsonrpc":"2.0","id":1,"result":7}`, jsonrpc.CodeInvalidRequest, "invalidRequest", "1"},
 		{"an unknown method", `{"jsonrpc":"2.0","id":1,"method":"ledger_mint"}`, jsonrpc.CodeMethodNotFound, "methodNotFound", "1"},
 		{"the dispatcher's own method", `{"jsonrpc":"2.0","id":1,"method":"rpc_modules"}`, jsonrpc.CodeMethodNotFound, "methodNotFound", "1"},
-		{"the internal method", `{"jsonrpc":"2.0","id":1,"method":"rpc_refuse","params":[{"code":1,"message":"x","data":{}}]}`, jsonrpc.CodeMethodNotFound, "methodNotFound", "1"},
+		{
+			"the internal method",
+			`{"jsonrpc":"2.0","id":1,"method":"rpc_refuse","params":[{"code":1,"message":"x","data":{}}]}`,
+			jsonrpc.CodeMethodNotFound,
+			"methodNotFound",
+			"1",
+		},
 		{"a subscription", `{"jsonrpc":"2.0","id":1,"method":"ledger_subscribe","params":["newBlocks"]}`, wire.CodeInvalidInput, "webSocketOnly", "1"},
 		{"an end of a subscription", `{"jsonrpc":"2.0","id":1,"method":"ledger_unsubscribe","params":["0x1"]}`, wire.CodeInvalidInput, "webSocketOnly", "1"},
-		{"the dispatcher's own subscription", `{"jsonrpc":"2.0","id":1,"method":"rpc_subscribe","params":["newBlocks"]}`, jsonrpc.CodeMethodNotFound, "methodNotFound", "1"},
+		{
+			"the dispatcher's own subscription",
+			`{"jsonrpc":"2.0","id":1,"method":"rpc_subscribe","params":["newBlocks"]}`, jsonrpc.CodeMethodNotFound,
+			"methodNotFound", "1",
+		},
 		{"a method's name in capitals", `{"jsonrpc":"2.0","id":1,"method":"LEDGER_STATUS"}`, jsonrpc.CodeMethodNotFound, "methodNotFound", "1"},
 		{"a very long method", `{"jsonrpc":"2.0","id":1,"method":"` + strings.Repeat("m", 100_000) + `"}`, jsonrpc.CodeMethodNotFound, "methodNotFound", "1"},
 		{"named params", `{"jsonrpc":"2.0","id":1,"method":"ledger_getReceipt","params":{"hash":"0x"}}`, jsonrpc.CodeInvalidParams, "invalidParams", "1"},
@@ -150,14 +164,20 @@ func TestLargeBatch(t *testing.T) {
 	}
 	h = newHarness(t, jsonrpc.Options{})
 	var answers []answer
-	if w := h.post("[" + strings.Repeat(request("eth_chainId")+",", 999) + request("eth_chainId") + "]"); json.Unmarshal(w.Body.Bytes(), &answers) != nil || len(answers) != 1000 || answers[999].Error != nil {
+	if w := h.post(
+		"[" + strings.Repeat(request("eth_chainId")+",", 999) + request("eth_chainId") + "]",
+	); json.Unmarshal(w.Body.Bytes(), &answers) != nil || len(answers) != 1000 || answers[999].Error != nil {
 		t.Errorf("1000 calls: %.300s", w.Body)
 	}
 }
 
 func TestDiscoverByBothNames(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Version: "v9"})
-	for _, body := range []string{`{"jsonrpc":"2.0","id":1,"method":"rpc.discover"}`, `{"jsonrpc":"2.0","id":1,"method":"rpc_discover"}`, `{"method":"rpc\u002ediscover","id":1,"jsonrpc":"2.0","params":[]}`} {
+	for _, body := range []string{
+		`{"jsonrpc":"2.0","id":1,"method":"rpc.discover"}`,
+		`{"jsonrpc":"2.0","id":1,"method":"rpc_discover"}`,
+		`{"method":"rpc\u002ediscover","id":1,"jsonrpc":"2.0","params":[]}`,
+	} {
 		a := readAnswer(t, h.post(body).Body.Bytes())
 		if a.Error != nil || !strings.Contains(string(a.Result), `"version":"v9"`) {
 			t.Errorf("%s: %.200s %+v", body, a.Result, a.Error)
@@ -233,7 +253,11 @@ func TestHTTPRequestValidation(t *testing.T) {
 		{"another path", "POST", "/rpc", good, nil, 404, "invalidRequest"},
 		{"JSON with a charset", "POST", "/", good, map[string]string{"Content-Type": "application/json; charset=utf-8"}, 200, "chainId"},
 		{"JSON-RPC", "POST", "/", good, map[string]string{"Content-Type": "application/json-rpc"}, 200, "chainId"},
-		{"curl's default type", "POST", "/", good, map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, 415, "content-type: application/json"},
+		{
+			"curl's default type", "POST", "/", good,
+			map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, 415,
+			"content-type: application/json",
+		},
 		{"a web page's type", "POST", "/", good, map[string]string{"Content-Type": "text/plain"}, 415, "content-type: application/json"},
 		{"no type", "POST", "/", good, map[string]string{"Content-Type": ""}, 415, "content-type: application/json"},
 		{"a broken type", "POST", "/", good, map[string]string{"Content-Type": ";;;"}, 415, "content-type: application/json"},
@@ -241,7 +265,11 @@ func TestHTTPRequestValidation(t *testing.T) {
 		{"a strange page", "POST", "/", good, map[string]string{"Origin": "https://evil.example"}, 400, "invalidRequest"},
 		{"a page on this host", "POST", "/", good, map[string]string{"Origin": "http://localhost:3000"}, 400, "invalidRequest"},
 		{"a page without a name", "POST", "/", good, map[string]string{"Origin": "null"}, 400, "invalidRequest"},
-		{"its preflight", "OPTIONS", "/", "", map[string]string{"Origin": "https://evil.example", "Access-Control-Request-Method": "POST"}, 400, "invalidRequest"},
+		{
+			"its preflight", "OPTIONS", "/", "",
+			map[string]string{"Origin": "https://evil.example", "Access-Control-Request-Method": "POST"}, 400,
+			"invalidRequest",
+		},
 		{"an allowed page", "POST", "/", good, map[string]string{"Origin": "https://App.example"}, 200, "chainId"},
 		{"its preflight", "OPTIONS", "/", "", map[string]string{"Origin": "https://app.example", "Access-Control-Request-Method": "POST"}, 204, ""},
 		{"a wallet's extension", "POST", "/", good, map[string]string{"Origin": "chrome-extension://abc"}, 200, "chainId"},
@@ -310,7 +338,8 @@ func TestBodiesTooLong(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if a := readAnswer(t, raw); response.StatusCode != 200 || a.Error == nil || a.Error.Data.Name != "requestTooLarge" || a.Error.Code != jsonrpc.CodeInvalidRequest {
+			if a := readAnswer(t, raw); response.StatusCode != 200 || a.Error == nil ||
+				a.Error.Data.Name != "requestTooLarge" || a.Error.Code != jsonrpc.CodeInvalidRequest {
 				t.Errorf("HTTP %d %s", response.StatusCode, raw)
 			}
 		})
@@ -430,7 +459,8 @@ func TestHTTPDisconnectReleasesWaitingSlot(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	server := listening(t, h)
 	ctx, cancel := context.WithCancel(context.Background())
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, server.URL, strings.NewReader(request("ledger_waitReceipt", crypto.Hash{1}, hang.Milliseconds())))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		server.URL, strings.NewReader(request("ledger_waitReceipt", crypto.Hash{1}, hang.Milliseconds())))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -504,7 +534,10 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestOptionsOutOfRange(t *testing.T) {
-	for _, o := range []jsonrpc.Options{{MaxBodyBytes: -1}, {MaxBatch: -1}, {MaxWaiting: -1}, {MaxConcurrent: -1}, {MaxConnections: -1}, {WaitTimeout: -1}, {ReadTimeout: -1}} {
+	for _, o := range []jsonrpc.Options{
+		{MaxBodyBytes: -1}, {MaxBatch: -1}, {MaxWaiting: -1}, {MaxConcurrent: -1}, {MaxConnections: -1},
+		{WaitTimeout: -1}, {ReadTimeout: -1},
+	} {
 		if _, err := NewServer(newMemory(t), o); err == nil {
 			t.Errorf("%+v is accepted", o)
 		}

@@ -42,7 +42,10 @@ func TestRejectionNamesLegAndAddress(t *testing.T) {
 		{batch(func(l *ledger.Leg) { l.Amount = ledger.NewAmount(1 << 60) }), ledger.CodeInsufficientBalance, "legs[417], payer", &failing, alice},
 		{batch(func(l *ledger.Leg) { l.Amount = ledger.Amount{} }), ledger.CodeZeroAmount, "legs[417], recipient", &failing, bob},
 		{batch(func(l *ledger.Leg) { l.From = unknown }), ledger.CodeUnauthorized, "legs[417], account", &failing, unknown},
-		{&ledger.Settle{Legs: []ledger.Leg{{From: alice, To: asset, Asset: asset, Amount: one}}}, ledger.CodeRecipientIsAsset, "legs[0], recipient", &first, asset},
+		{
+			&ledger.Settle{Legs: []ledger.Leg{{From: alice, To: asset, Asset: asset, Amount: one}}},
+			ledger.CodeRecipientIsAsset, "legs[0], recipient", &first, asset,
+		},
 		{&ledger.Settle{Legs: []ledger.Leg{good}, Holds: []ledger.Hold{hold, badHold}}, ledger.CodeRecipientIsAsset, "holds[1], recipient", nil, asset},
 		{&ledger.Settle{Captures: []ledger.Capture{{Hold: unknown, By: alice, Amount: one}}}, ledger.CodeUnknownHold, "captures[0], hold", nil, unknown},
 		{&ledger.CaptureHold{Hold: h.node.net.HoldID(alice, 0, 0), Amount: one}, ledger.CodeNotHoldParty, "account", nil, alice},

@@ -50,9 +50,10 @@ type memory struct {
 
 // aliceKey and bobKey are the first keys of the well-known test mnemonic.
 var (
-	aliceKey, bobKey = mustKey("ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80"), mustKey("59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d")
-	alice, bob       = aliceKey.Address(), bobKey.Address()
-	strangerAddress  = crypto.Address{19: 7}
+	aliceKey, bobKey = mustKey("ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80"),
+		mustKey("59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d")
+	alice, bob      = aliceKey.Address(), bobKey.Address()
+	strangerAddress = crypto.Address{19: 7}
 )
 
 func mustKey(text string) *crypto.PrivateKey {

@@ -56,8 +56,13 @@ func (m *memory) ReceiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
 		return nil, native.ErrBlockPruned
 	}
 	return &wire.ReceiptProof{
-		Format: wire.ReceiptProofFormat, Hash: hash, Raw: m.raws[hash].Raw, Network: &wire.ProofNetwork{ChainID: m.net.ChainID}, Code: r.Code, BodyHash: r.BodyHash,
-		Events: r.Events, Outcome: wire.Bytes{1}, TransactionPath: []wire.MerkleStep{}, ResultPath: []wire.MerkleStep{},
+		Format:   wire.ReceiptProofFormat,
+		Hash:     hash,
+		Raw:      m.raws[hash].Raw,
+		Network:  &wire.ProofNetwork{ChainID: m.net.ChainID},
+		Code:     r.Code,
+		BodyHash: r.BodyHash,
+		Events:   r.Events, Outcome: wire.Bytes{1}, TransactionPath: []wire.MerkleStep{}, ResultPath: []wire.MerkleStep{},
 		Header: wire.ProofHeader{Height: r.Height}, NextHeader: wire.ProofHeader{Height: r.Height + 1}, Validators: []wire.ProofValidator{},
 	}, nil
 }

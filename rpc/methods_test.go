@@ -329,7 +329,12 @@ func TestNodeFailuresAreRetryableAndHideDetails(t *testing.T) {
 		"ledger_getBlock": {"latest"}, "ledger_getAccount": {alice}, "ledger_getBalance": {alice, bob}, "ledger_getAsset": {"EUR"}, "ledger_listAssets": nil,
 	}
 	for name, err := range map[string]error{
-		"poolFull": fmt.Errorf("submit: %w", native.ErrPoolFull), "accountQuota": native.ErrAccountQuota, "memberQuota": native.ErrMemberQuota, "catchingUp": native.ErrCatchingUp, "halted": &native.HaltedError{Reason: "block 7 follows other rules"}, "internal": errors.New("disk on fire at /secret/path"),
+		"poolFull":     fmt.Errorf("submit: %w", native.ErrPoolFull),
+		"accountQuota": native.ErrAccountQuota,
+		"memberQuota":  native.ErrMemberQuota,
+		"catchingUp":   native.ErrCatchingUp,
+		"halted":       &native.HaltedError{Reason: "block 7 follows other rules"},
+		"internal":     errors.New("disk on fire at /secret/path"),
 	} {
 		h.node.fail = err
 		for method, params := range calls {

@@ -64,10 +64,21 @@ func TestPendingIsListed(t *testing.T) {
 func TestPeerListNamesMembers(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	height := uint64(7)
-	h.node.peers = []wire.Peer{{NodeID: strings.Repeat("cd", 20), Moniker: "<b>", Address: "10.0.0.1:26656", Direction: "out", ConnectedMs: 5, Height: &height}, {NodeID: strings.Repeat("ef", 20), Direction: "in"}}
+	h.node.peers = []wire.Peer{
+		{
+			NodeID:      strings.Repeat("cd", 20),
+			Moniker:     "<b>",
+			Address:     "10.0.0.1:26656",
+			Direction:   "out",
+			ConnectedMs: 5,
+			Height:      &height,
+		},
+		{NodeID: strings.Repeat("ef", 20), Direction: "in"},
+	}
 	var peers wire.Peers
 	h.result(t, &peers, "ledger_peers")
-	if len(peers.Items) != 2 || peers.Items[0].Member != nil || peers.NodeID != strings.Repeat("ab", 20) || *peers.Items[0].Height != 7 || peers.Items[1].Height != nil {
+	if len(peers.Items) != 2 || peers.Items[0].Member != nil || peers.NodeID != strings.Repeat("ab", 20) ||
+		*peers.Items[0].Height != 7 || peers.Items[1].Height != nil {
 		t.Errorf("%+v", peers)
 	}
 	h.node.peers = nil

@@ -191,7 +191,9 @@ func TestNoTransactionOfThePredecessorIsValidOnTheSuccessor(t *testing.T) {
 	}
 	// A legacy transaction without a chain ID is valid on neither network, so its rejection is definite.
 	key, _ := ethcrypto.ToECDSA(aliceKey.Bytes())
-	unprotected := rawOf(t, types.MustSignNewTx(key, types.HomesteadSigner{}, ledgertest.EthereumInner(net, ledger.EnvelopeLegacy, 5001, bob, net.Settlement, ledger.NewAmount(1))))
+	unprotected := rawOf(t,
+		types.MustSignNewTx(key, types.HomesteadSigner{},
+			ledgertest.EthereumInner(net, ledger.EnvelopeLegacy, 5001, bob, net.Settlement, ledger.NewAmount(1))))
 	for _, h := range []*harness{old, h} {
 		h.refused(t, wire.CodeRejected, "wrongNetwork", "ledger_sendRawTransaction", unprotected)
 	}

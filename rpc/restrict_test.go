@@ -65,7 +65,10 @@ func (k *bank) refusesEverywhere(raw []byte, message string) {
 			continue
 		case m.Name == "ledger_sendTransaction":
 			s := tx.Signatures[0]
-			call = request(m.Name, map[string]any{"tx": tx.Body, "signatures": []any{map[string]any{"scheme": s.Scheme, "signature": wire.Bytes(s.Signature[:])}}})
+			call = request(m.Name, map[string]any{
+				"tx":         tx.Body,
+				"signatures": []any{map[string]any{"scheme": s.Scheme, "signature": wire.Bytes(s.Signature[:])}},
+			})
 		}
 		for _, text := range []string{call, "[" + call + "]"} {
 			say(k.t, socket, text)
@@ -82,7 +85,11 @@ func (k *bank) refusesEverywhere(raw []byte, message string) {
 }
 
 func (k *bank) bobsTokenCall(name string, args ...any) []byte {
-	return ledgertest.EthereumRaw(k.node.net, bobKey, &types.LegacyTx{Gas: eth.GasCall, To: new(common.Address(k.node.net.Settlement)), Data: tokenData(k.t, name, args...)})
+	return ledgertest.EthereumRaw(k.node.net, bobKey, &types.LegacyTx{
+		Gas:  eth.GasCall,
+		To:   new(common.Address(k.node.net.Settlement)),
+		Data: tokenData(k.t, name, args...),
+	})
 }
 
 func (k *bank) bobsHolds(n int) *ledger.Settle {
@@ -129,7 +136,8 @@ func TestLegRate(t *testing.T) {
 	next := wire.Bytes(k.sign(k.body(bob, transferOfLegs(k.leg(bob, alice, 1, "")))).Raw)
 	k.refusesEverywhere(next, "10 legs and holds per second")
 	k.refusesEverywhere(k.bobsTokenCall("transfer", alice, 1), "10 legs and holds per second")
-	if w := k.as(k.secrets[bob], request("eth_sendRawTransaction", next)); w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), "-32005") {
+	if w := k.as(k.secrets[bob], request("eth_sendRawTransaction", next)); w.Code != http.StatusTooManyRequests ||
+		!strings.Contains(w.Body.String(), "-32005") {
 		t.Errorf("a wallet gets %d %s", w.Code, w.Body)
 	}
 	// The error does not reveal that a stranger's transaction exists.

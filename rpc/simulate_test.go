@@ -19,7 +19,8 @@ func TestSimulationMatchesLaterExecution(t *testing.T) {
 	if s.Code != 0 || s.Status != "applied" || s.Message != "" || s.Height != 1 || s.BodyHash != h.node.net.BodyHash(&body) {
 		t.Fatalf("%+v", s)
 	}
-	if len(s.Authorisers) != 1 || s.Authorisers[0].Account != alice || s.Authorisers[0].Threshold != 1 || s.Authorisers[0].Keys[0] != (ledger.Key{Address: alice, Weight: 1}) {
+	if len(s.Authorisers) != 1 || s.Authorisers[0].Account != alice || s.Authorisers[0].Threshold != 1 ||
+		s.Authorisers[0].Keys[0] != (ledger.Key{Address: alice, Weight: 1}) {
 		t.Errorf("%+v", s.Authorisers)
 	}
 	var receipt wire.Receipt

@@ -138,7 +138,18 @@ func eventful(t testing.TB, h *harness) {
 			{From: alice, To: to, Asset: tally, Amount: ledger.NewAmount(1), Reference: reference}}}}
 	}
 	hold := func(nonce ledger.Nonce, to crypto.Address, expiry ledger.UnixTime) ledger.Body {
-		return ledger.Body{Sender: alice, Nonce: nonce, Op: &ledger.CreateHold{From: alice, To: to, Asset: tally, Amount: ledger.NewAmount(5), Expiry: expiry, Reference: "hold"}}
+		return ledger.Body{
+			Sender: alice,
+			Nonce:  nonce,
+			Op: &ledger.CreateHold{
+				From:      alice,
+				To:        to,
+				Asset:     tally,
+				Amount:    ledger.NewAmount(5),
+				Expiry:    expiry,
+				Reference: "hold",
+			},
+		}
 	}
 	h.block(t, pay(0, carol, "one"), pay(1, dave, "two"))
 	h.block(t)
@@ -231,13 +242,19 @@ func TestSubscriptionsFromEveryCursor(t *testing.T) {
 	holdText := "hold"
 	none := "none"
 	end := wire.Cursor{Height: 7, Index: -1}
-	begins := []wire.Cursor{{Height: 0, Index: wire.IndexBlockBegin}, {Height: 3, Index: wire.IndexBlockEnd}, {Height: 5, Index: wire.IndexBlockBegin}, {Height: 6, Index: 900}}
+	begins := []wire.Cursor{
+		{Height: 0, Index: wire.IndexBlockBegin},
+		{Height: 3, Index: wire.IndexBlockEnd},
+		{Height: 5, Index: wire.IndexBlockBegin},
+		{Height: 6, Index: 900},
+	}
 	begins = append(begins, expected(t, h.node, wire.SubscribeOptions{}, begins[0])...)
 	l := &listener{t: t, socket: dial(t, h), schema: schema}
 	told := 0
 	for _, options := range []wire.SubscribeOptions{
 		{}, {Account: &alice}, {Account: &carol}, {Account: &strangerAddress}, {Asset: &tally}, {Asset: &bob}, {Reference: &one}, {Reference: &holdText},
-		{Reference: &none}, {Account: &carol, Reference: &one}, {Account: &carol, Asset: &tally, Reference: &holdText}, {Member: &alice}, {Member: &carol, Account: &alice},
+		{Reference: &none}, {Account: &carol, Reference: &one},
+		{Account: &carol, Asset: &tally, Reference: &holdText}, {Member: &alice}, {Member: &carol, Account: &alice},
 		{Member: &strangerAddress},
 	} {
 		for _, begin := range begins {
@@ -304,7 +321,8 @@ func TestNoticesMatchQueryResults(t *testing.T) {
 	}
 	carol := crypto.Address{19: 0xca}
 	l.subscribe("receipts", wire.SubscribeOptions{Account: &carol, Cursor: &wire.Cursor{Height: 4, Index: wire.IndexBlockEnd}})
-	if told := l.until(wire.Cursor{Height: 5, Index: 0}); len(told) != 2 || told[0].Own == nil || len(told[0].Own.Events) != 1 || told[0].Own.Events[0].To != carol {
+	if told := l.until(wire.Cursor{Height: 5, Index: 0}); len(told) != 2 || told[0].Own == nil ||
+		len(told[0].Own.Events) != 1 || told[0].Own.Events[0].To != carol {
 		t.Errorf("carol's hold expired: %+v", told)
 	}
 }

@@ -61,7 +61,15 @@ func TestManyBlockLevelEventsAreServedInParts(t *testing.T) {
 // A page exceeds the size limit only slightly, and no item is omitted.
 func TestHistoryPagesOfLargeReceiptsAreBounded(t *testing.T) {
 	h := newHistory(t)
-	event := wire.Event{Event: ledger.Event{Type: ledger.EventTransfer, From: alice, To: bob, Asset: h.node.net.Settlement, Reference: strings.Repeat("x", ledger.MaxReferenceBytes)}}
+	event := wire.Event{
+		Event: ledger.Event{
+			Type:      ledger.EventTransfer,
+			From:      alice,
+			To:        bob,
+			Asset:     h.node.net.Settlement,
+			Reference: strings.Repeat("x", ledger.MaxReferenceBytes),
+		},
+	}
 	block := h.node.done[3]
 	for i := range 9 {
 		receipt := *h.node.done[1].Receipts[0]
@@ -126,7 +134,8 @@ func TestEthLogsInParts(t *testing.T) {
 				}
 				var low, high uint64
 				at := strings.LastIndexByte(a.Error.Message, '[')
-				if _, err := fmt.Sscanf(a.Error.Message[at:], "[0x%x, 0x%x].", &low, &high); err != nil || low != uint64(next) || high < low || high >= uint64(to) {
+				if _, err := fmt.Sscanf(a.Error.Message[at:], "[0x%x, 0x%x].", &low, &high); err != nil ||
+					low != uint64(next) || high < low || high >= uint64(to) {
 					t.Fatal(a.Error.Message, err)
 				}
 				to = ledger.Height(high)

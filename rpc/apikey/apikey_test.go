@@ -111,7 +111,8 @@ func TestParse(t *testing.T) {
 	}
 	keys, err := Parse([]byte(with("", "") + "[[key]]\nname = \"ops\"\nscopes = [\"admin\"]\nsha256 = \"" + hashB + "\"\n"))
 	want := []Key{
-		{Name: "bank-a", Scopes: Read | Submit, Hash: HashOf("test"), Rate: 200, Burst: 400}, {Name: "ops", Scopes: Admin, Hash: HashOf("foo"), Rate: 0, Burst: 0},
+		{Name: "bank-a", Scopes: Read | Submit, Hash: HashOf("test"), Rate: 200, Burst: 400},
+		{Name: "ops", Scopes: Admin, Hash: HashOf("foo"), Rate: 0, Burst: 0},
 	}
 	if err != nil || !reflect.DeepEqual(keys, want) {
 		t.Errorf("%+v, %v", keys, err)

@@ -36,7 +36,9 @@ func (t *erc20) checkNeverGranted() error {
 	if protocol, err := t.node.ProtocolAt(t.height); err != nil || protocol < ledger.ProtocolAllowances {
 		return err
 	}
-	return jsonrpc.KindUnknownHeight.With("historical state is not available: this node no longer has the allowances of block %d; request a recent block", t.height)
+	return jsonrpc.KindUnknownHeight.With(
+		"historical state is not available: this node no longer has the allowances of block %d; request a recent block",
+		t.height)
 }
 
 // upgradeHint is native.UpgradeHint for the latest state.

@@ -171,5 +171,7 @@ func (l *logSearch) collect(ctx context.Context, heights iter.Seq[ledger.Height]
 // first height that exceeded the limits.
 func tooManyLogs(from, first ledger.Height) *jsonrpc.Error {
 	last := max(first-1, from)
-	return jsonrpc.KindManyLogs.With("query returned more than %d results, or spans too many blocks. Try with this block range [%#x, %#x].", maxLogs, uint64(from), uint64(last))
+	return jsonrpc.KindManyLogs.With(
+		"query returned more than %d results, or spans too many blocks. Try with this block range [%#x, %#x].",
+		maxLogs, uint64(from), uint64(last))
 }

@@ -34,7 +34,8 @@ func TestLogsAreInBlockOrderAndMatchReceipts(t *testing.T) {
 		if (shown.Status == 0) != refused || refused && len(shown.Logs) != 0 || shown.Logs == nil {
 			t.Errorf("receipt %d: %+v", i, shown)
 		}
-		if read := through[types.Receipt](t, shown); read.TxHash != common.Hash(r.Hash) || read.TransactionIndex != uint(i) || len(read.Logs) != len(shown.Logs) {
+		if read := through[types.Receipt](t, shown); read.TxHash != common.Hash(r.Hash) ||
+			read.TransactionIndex != uint(i) || len(read.Logs) != len(shown.Logs) {
 			t.Errorf("receipt %d is read as %+v", i, read)
 		}
 	}
@@ -62,7 +63,8 @@ func TestGenesisBalancesAreLogs(t *testing.T) {
 		t.Fatalf("%d logs", len(logs))
 	}
 	for i, l := range logs {
-		if l.BlockNumber != 0 || l.BlockHash != common.Hash(genesis.Hash) || l.TransactionHash != l.BlockHash || int(l.LogIndex) != i || l.Topics[1] != (common.Hash{}) {
+		if l.BlockNumber != 0 || l.BlockHash != common.Hash(genesis.Hash) || l.TransactionHash != l.BlockHash ||
+			int(l.LogIndex) != i || l.Topics[1] != (common.Hash{}) {
 			t.Errorf("%+v", l)
 		}
 	}

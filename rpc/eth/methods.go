@@ -151,7 +151,12 @@ func (a *API) Methods() []*jsonrpc.Method {
 		{Name: "net_version", Handle: a.version, Bound: jsonrpc.Allow},
 		{Name: "net_listening", Handle: constant(true), Bound: jsonrpc.Allow},
 		{Name: "net_peerCount", Handle: a.peerCount, Bound: jsonrpc.Deny},
-		{Name: "web3_clientVersion", Handle: constant(fmt.Sprintf("Tallystick/%s/%s-%s/%s", a.program, runtime.GOOS, runtime.GOARCH, runtime.Version())), Bound: jsonrpc.Allow},
+		{
+			Name: "web3_clientVersion",
+			Handle: constant(
+				fmt.Sprintf("Tallystick/%s/%s-%s/%s", a.program, runtime.GOOS, runtime.GOARCH, runtime.Version())),
+			Bound: jsonrpc.Allow,
+		},
 		{
 			Name: "web3_sha3", Handle: jsonrpc.Answer1((*jsonrpc.Request).Bytes, keccak),
 			Params: []jsonrpc.Param{jsonrpc.Required("data", formData)}, Bound: jsonrpc.Allow,

@@ -30,7 +30,11 @@ func TestParseBlockID(t *testing.T) {
 			t.Errorf("%s: %+v, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{`"` + hash.String() + `"`, `{"blockHash":"` + hash.String() + `"}`, `{"blockHash":"` + hash.String() + `","requireCanonical":true}`} {
+	for _, text := range []string{
+		`"` + hash.String() + `"`,
+		`{"blockHash":"` + hash.String() + `"}`,
+		`{"blockHash":"` + hash.String() + `","requireCanonical":true}`,
+	} {
 		if got, err := ParseBlockID([]byte(text)); err != nil || got.Hash == nil || *got.Hash != hash {
 			t.Errorf("%s: %+v, %v", text, got, err)
 		}
@@ -49,7 +53,10 @@ func TestParseBlockID(t *testing.T) {
 // The parser accepts and rejects the same filters as go-ethereum.
 func FuzzBlockID(tf *testing.F) {
 	f := fuzztest.New(tf)
-	for _, seed := range []string{`"latest"`, `"0x1"`, `{"blockHash":"0x00"}`, `"0x` + strings.Repeat("ab", 32) + `"`, `"\u006catest"`, `"0X` + strings.Repeat("ab", 32) + `"`} {
+	for _, seed := range []string{
+		`"latest"`, `"0x1"`, `{"blockHash":"0x00"}`, `"0x` + strings.Repeat("ab", 32) + `"`, `"\u006catest"`,
+		`"0X` + strings.Repeat("ab", 32) + `"`,
+	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
@@ -155,7 +162,9 @@ func FuzzFilter(tf *testing.F) {
 func TestParseCall(t *testing.T) {
 	const chain = 777
 	to := common.Address(bob).Hex()
-	c, err := ParseCall([]byte(`{"from":"`+to+`","to":"`+strings.ToLower(to)+`","value":"0x10","data":"0x01","input":"0x01","gas":"0x1","nonce":"0x7","chainId":"0x309","accessList":[],"type":"0x2"}`), chain)
+	c, err := ParseCall([]byte(`{"from":"`+to+`","to":"`+strings.ToLower(to)+
+		`","value":"0x10","data":"0x01","input":"0x01","gas":"0x1","nonce":"0x7","chainId":"0x309","accessList":[],"type":"0x2"}`),
+		chain)
 	if err != nil || c.From != common.Address(bob) || *c.To != c.From || c.Value.Uint64() != 16 || !bytes.Equal(c.Data, []byte{1}) {
 		t.Fatalf("%+v, %v", c, err)
 	}
@@ -164,8 +173,10 @@ func TestParseCall(t *testing.T) {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	for _, text := range []string{
-		``, `[]`, `7`, `{"to":"0x1"}`, `{"to":7}`, `{"from":"bob"}`, `{"value":"16"}`, `{"value":16}`, `{"value":"0x010"}`, `{"value":"0x1` + strings.Repeat("0", 64) + `"}`,
-		`{"data":"01"}`, `{"data":"0x1"}`, `{"data":"0x01","input":"0x02"}`, `{"chainId":"0x1"}`, `{"authorizationList":[{}]}`, `{"blobVersionedHashes":["0x01"]}`,
+		``, `[]`, `7`, `{"to":"0x1"}`, `{"to":7}`, `{"from":"bob"}`, `{"value":"16"}`, `{"value":16}`,
+		`{"value":"0x010"}`, `{"value":"0x1` + strings.Repeat("0", 64) + `"}`,
+		`{"data":"01"}`, `{"data":"0x1"}`, `{"data":"0x01","input":"0x02"}`, `{"chainId":"0x1"}`,
+		`{"authorizationList":[{}]}`, `{"blobVersionedHashes":["0x01"]}`,
 		`{"gasPrice":"0x1","maxFeePerGas":"0x1"}`,
 	} {
 		if c, err := ParseCall([]byte(text), chain); err == nil {

@@ -76,7 +76,13 @@ func (f *Fragment) Get(render func() ([]byte, error)) ([]byte, error) {
 }
 
 func newBlock(source Source, done *BlockResults) *Block {
-	b := &Block{BlockResults: *done, source: source, receipts: make([]Fragment, len(done.Receipts)), events: make([]Fragment, len(done.Events)), memos: map[string]any{}}
+	b := &Block{
+		BlockResults: *done,
+		source:       source,
+		receipts:     make([]Fragment, len(done.Receipts)),
+		events:       make([]Fragment, len(done.Events)),
+		memos:        map[string]any{},
+	}
 	b.mentions = sync.OnceValue(b.findMentions)
 	b.members = sync.OnceValues(b.findMembers)
 	return b

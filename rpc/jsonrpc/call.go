@@ -224,7 +224,9 @@ func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e 
 }
 
 // acquireSlot acquires a slot of a pool within the key's quota. `full` is the error message if the pool stays full.
-func acquireSlot(ctx context.Context, pool Semaphore, wait time.Duration, quota *apikey.Quota, key *apikey.Key, limit int, full string) (leave func(), e *Error) {
+func acquireSlot(
+	ctx context.Context, pool Semaphore, wait time.Duration, quota *apikey.Quota, key *apikey.Key, limit int, full string,
+) (leave func(), e *Error) {
 	release, err := quota.Acquire(key, limit)
 	if err != nil {
 		return nil, KindBusy.With("%s", err)

@@ -39,7 +39,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "private, no-store")
 	}
 	if !access.origins.admit(w, r) {
-		s.refuseHTTP(w, r, http.StatusBadRequest, KindRequest.With("the origin %s is not allowed: ask the node's operator to add it to rpc.allowed_origins", Quote(r.Header.Get("Origin"))))
+		s.refuseHTTP(w, r, http.StatusBadRequest,
+			KindRequest.With("the origin %s is not allowed: ask the node's operator to add it to rpc.allowed_origins",
+				Quote(r.Header.Get("Origin"))))
 		return
 	}
 	switch {

@@ -12,7 +12,12 @@ func TestLoopbackOriginsAreRecognised(t *testing.T) {
 		"http://localhost:5173": true, "http://localhost": true, "https://LOCALHOST:3000": true, "http://shop.localhost:8080": true,
 		"http://127.0.0.1:8080": true, "http://127.9.9.9": true, "http://[::1]:80": true,
 		"http://localhost.evil.example": false, "http://evil.example:80/localhost": false, "http://notlocalhost": false, "http://localhost@evil.example": false,
-		"http://127.0.0.1.evil.example": false, "http://192.168.1.2": false, "null": false, "file://localhost": false, "https://evil.example": false, "http://": false,
+		"http://127.0.0.1.evil.example": false,
+		"http://192.168.1.2":            false,
+		"null":                          false,
+		"file://localhost":              false,
+		"https://evil.example":          false,
+		"http://":                       false,
 	} {
 		if o.allow(origin) != want {
 			t.Errorf("%s: %v", origin, !want)

@@ -221,7 +221,9 @@ func (c *call) problem(who caller, waits *int) *Error {
 	}
 	if m.Waits && waits != nil {
 		if *waits++; *waits > MaxBatchWaits {
-			return KindBatchWaits.With("the calls of a batch run one after another, so at most %d of them may wait; this is waiting call %d", MaxBatchWaits, *waits)
+			return KindBatchWaits.With(
+				"the calls of a batch run one after another, so at most %d of them may wait; this is waiting call %d",
+				MaxBatchWaits, *waits)
 		}
 	}
 	return c.readArgs()

@@ -133,13 +133,17 @@ func TestSuspendedCallsEndOnceAndReleaseEverything(t *testing.T) {
 		start   func(deliver func(any)) error
 		want    []string
 	}{
-		"delivered twice before it is parked": {time.Hour, func(deliver func(any)) error { deliver("first"); deliver("second"); return nil }, []string{`"first"`}},
-		"delivered concurrently":              {time.Hour, func(deliver func(any)) error { go deliver("a"); go deliver("a"); return nil }, []string{`"a"`}},
-		"delivered as it times out":           {0, func(deliver func(any)) error { go deliver("a"); return nil }, []string{`"a"`, "deadline exceeded"}},
-		"timed out":                           {time.Millisecond, never, []string{"deadline exceeded"}},
-		"the watch fails":                     {time.Hour, func(func(any)) error { return errors.New("disk") }, []string{"disk"}},
-		"the watch panics":                    {time.Hour, func(func(any)) error { panic("bug") }, []string{`"internal"`}},
-		"the result cannot be encoded":        {time.Hour, func(deliver func(any)) error { deliver(func() {}); return nil }, []string{`"internal"`}},
+		"delivered twice before it is parked": {
+			time.Hour,
+			func(deliver func(any)) error { deliver("first"); deliver("second"); return nil },
+			[]string{`"first"`},
+		},
+		"delivered concurrently":       {time.Hour, func(deliver func(any)) error { go deliver("a"); go deliver("a"); return nil }, []string{`"a"`}},
+		"delivered as it times out":    {0, func(deliver func(any)) error { go deliver("a"); return nil }, []string{`"a"`, "deadline exceeded"}},
+		"timed out":                    {time.Millisecond, never, []string{"deadline exceeded"}},
+		"the watch fails":              {time.Hour, func(func(any)) error { return errors.New("disk") }, []string{"disk"}},
+		"the watch panics":             {time.Hour, func(func(any)) error { panic("bug") }, []string{`"internal"`}},
+		"the result cannot be encoded": {time.Hour, func(deliver func(any)) error { deliver(func() {}); return nil }, []string{`"internal"`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSuspender(t, c.timeout, c.start)

@@ -7,16 +7,18 @@ const askOutcome = "sign under a new nonce only if ledger_getOutcome says failed
 
 // Hints tell the user what to do next, for result codes whose description does not make that obvious.
 var Hints = map[ledger.Code]string{
-	ledger.CodeMalformed:           "encode the transaction as specified in docs/FORMATS.md, or use ledger_sendTransaction",
-	ledger.CodeWrongNetwork:        "ledger_status returns this network's chainId",
-	ledger.CodeUnknownSender:       "check the sender's address; an account is created when it first receives funds or a member admits it",
-	ledger.CodeNonceSpent:          "data.hash, if present, is the transaction that spent the nonce, which may be this same payment with different signatures; " + askOutcome,
-	ledger.CodeDuplicateNonce:      "data.hash is the pending transaction with this nonce, and either it or yours may be committed; " + askOutcome,
-	ledger.CodeNonceTooLow:         "the transaction may have been paid earlier; " + askOutcome,
-	ledger.CodeNonceTooHigh:        "the node may be lagging, and the nonce can become usable later: resend the same bytes, and " + askOutcome,
-	ledger.CodeExpired:             "signing again with a later validUntil (Unix seconds) and the same nonce is safe; " + askOutcome,
-	ledger.CodeInvalidSignature:    "a signature is 65 bytes, r ‖ s ‖ v, with low s",
-	ledger.CodeUnauthorized:        "sign the result of ledger_typedData for exactly this transaction, with the keys of the sender and of every paying account; under an allowance, only the sender signs",
+	ledger.CodeMalformed:     "encode the transaction as specified in docs/FORMATS.md, or use ledger_sendTransaction",
+	ledger.CodeWrongNetwork:  "ledger_status returns this network's chainId",
+	ledger.CodeUnknownSender: "check the sender's address; an account is created when it first receives funds or a member admits it",
+	ledger.CodeNonceSpent: "data.hash, if present, is the transaction that spent the nonce, " +
+		"which may be this same payment with different signatures; " + askOutcome,
+	ledger.CodeDuplicateNonce:   "data.hash is the pending transaction with this nonce, and either it or yours may be committed; " + askOutcome,
+	ledger.CodeNonceTooLow:      "the transaction may have been paid earlier; " + askOutcome,
+	ledger.CodeNonceTooHigh:     "the node may be lagging, and the nonce can become usable later: resend the same bytes, and " + askOutcome,
+	ledger.CodeExpired:          "signing again with a later validUntil (Unix seconds) and the same nonce is safe; " + askOutcome,
+	ledger.CodeInvalidSignature: "a signature is 65 bytes, r ‖ s ‖ v, with low s",
+	ledger.CodeUnauthorized: "sign the result of ledger_typedData for exactly this transaction, " +
+		"with the keys of the sender and of every paying account; under an allowance, only the sender signs",
 	ledger.CodeInsufficientBalance: "ledger_getBalance returns the available balance",
 	ledger.CodeUnknownAsset:        "ledger_listAssets lists the assets and their addresses",
 

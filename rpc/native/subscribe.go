@@ -69,7 +69,9 @@ func (a *API) CursorOf(ctx context.Context, given *wire.Cursor) (wire.Cursor, er
 		return block.End(), nil
 	}
 	if given.Height > uint64(top)+MaxAhead {
-		return wire.Cursor{}, jsonrpc.KindCatchingUp.With("the cursor is at height %d, but this node is at %d: the node is lagging, or the cursor belongs to another network", given.Height, top)
+		return wire.Cursor{}, jsonrpc.KindCatchingUp.With(
+			"the cursor is at height %d, but this node is at %d: the node is lagging, or the cursor belongs to another network",
+			given.Height, top)
 	}
 	first := ledger.Height(given.Height)
 	if given.Index >= wire.IndexBlockEnd {

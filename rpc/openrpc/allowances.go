@@ -25,7 +25,8 @@ func addAllowances() {
 		"Event_allowanceGranted.payees": fixed(pattern("The permitted payees, comma-separated, in ascending order; `any` if every payee is permitted",
 			"^(any|(0x[0-9a-f]{40}(,|$))+)$")),
 		"Event_allowanceEnded.cause": fixed(enumOf(ledger.AllowanceRevoked, ledger.AllowanceExpired, ledger.AllowanceExhausted, ledger.AllowanceRecovered)),
-		"Event_recoveryEnded.cause":  fixed(enumOf(ledger.RecoveryCompleted, ledger.RecoveryCancelled, ledger.RecoveryKeysChanged, ledger.RecoveryMemberInactive)),
+		"Event_recoveryEnded.cause": fixed(enumOf(
+			ledger.RecoveryCompleted, ledger.RecoveryCancelled, ledger.RecoveryKeysChanged, ledger.RecoveryMemberInactive)),
 	})
 }
 

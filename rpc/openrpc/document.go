@@ -26,10 +26,14 @@ type errorComponent struct {
 
 var (
 	errorInvalidParams = errorComponent{"InvalidParams", jsonrpc.CodeInvalidParams, "a parameter is missing, unexpected or in the wrong format"}
-	errorInvalidInput  = errorComponent{"InvalidInput", wire.CodeInvalidInput, "the request is too large or not allowed with this API key; for eth_* methods, also: the ledger rejected the transaction"}
-	errorNotFound      = errorComponent{"NotFound", wire.CodeNotFound, "the height or asset does not exist, or has been pruned"}
-	errorUnavailable   = errorComponent{"Unavailable", wire.CodeUnavailable, "temporarily unavailable: retry later or on another node"}
-	errorRejected      = errorComponent{"Rejected", wire.CodeRejected, "the ledger rejected the transaction"}
+	errorInvalidInput  = errorComponent{
+		"InvalidInput",
+		wire.CodeInvalidInput,
+		"the request is too large or not allowed with this API key; for eth_* methods, also: the ledger rejected the transaction",
+	}
+	errorNotFound    = errorComponent{"NotFound", wire.CodeNotFound, "the height or asset does not exist, or has been pruned"}
+	errorUnavailable = errorComponent{"Unavailable", wire.CodeUnavailable, "temporarily unavailable: retry later or on another node"}
+	errorRejected    = errorComponent{"Rejected", wire.CodeRejected, "the ledger rejected the transaction"}
 
 	// Only for Ethereum methods.
 	errorReverted    = errorComponent{"Reverted", jsonrpc.CodeReverted, "execution reverted: the transaction would be refused; data is the ABI's Error(string)"}
@@ -71,7 +75,13 @@ func Document(methodTable []*jsonrpc.Method, version string) ([]byte, error) {
 		{"openrpc", openRPCVersion},
 		{"info", schema{
 			{"title", "Tallystick"}, {"version", version},
-			{"description", "The JSON-RPC API of a Tallystick node, with native and Ethereum methods. Parameters are positional. Ethereum methods use Ethereum's formats. In native methods, hashes, addresses and raw bytes are 0x hex; amounts are decimal strings in the asset's smallest unit; heights and times (Unix seconds) are numbers."},
+			{
+				"description",
+				"The JSON-RPC API of a Tallystick node, with native and Ethereum methods. Parameters are positional. " +
+					"Ethereum methods use Ethereum's formats. " +
+					"In native methods, hashes, addresses and raw bytes are 0x hex; " +
+					"amounts are decimal strings in the asset's smallest unit; heights and times (Unix seconds) are numbers.",
+			},
 			{"license", schema{{"name", "Apache-2.0"}}},
 		}},
 		{"methods", methods},

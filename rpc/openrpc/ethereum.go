@@ -56,7 +56,11 @@ func addEthereum() {
 	leafSchemas["BlockNonce"] = fixed(pattern("8 bytes of zeros", "^0x0{16}$"))
 	leafSchemas["NoAccessList"] = fixed(emptyList(schema{{"type", "object"}}))
 	leafSchemas["NoAccounts"] = func(g *schemas) schema { return emptyList(refTo[crypto.Address](g)) }
-	leafSchemas["Percentiles"] = fixed(schema{{"type", "array"}, {"items", schema{{"type", "number"}, {"minimum", 0}, {"maximum", 100}}}, {"maxItems", eth.MaxPercentiles}})
+	leafSchemas["Percentiles"] = fixed(schema{
+		{"type", "array"},
+		{"items", schema{{"type", "number"}, {"minimum", 0}, {"maximum", 100}}},
+		{"maxItems", eth.MaxPercentiles},
+	})
 	leafSchemas["EthOverrides"] = fixed(schema{{"type", "object"}, {"description", "Always empty"}, {"maxProperties", 0}})
 	leafSchemas["Syncing"] = func(g *schemas) schema {
 		return schema{{"oneOf", []schema{{{"type", "boolean"}, {"const", false}}, refTo[eth.SyncProgress](g)}}}
@@ -64,10 +68,22 @@ func addEthereum() {
 	leafSchemas["EthTimeout"] = func(g *schemas) schema {
 		return schema{{"oneOf", []schema{named("TimeoutMs")(g), named("Quantity")(g)}}}
 	}
-	leafSchemas["EthBlockNumber"] = fixed(schema{{"oneOf", []schema{pattern("A tag; every tag except earliest means the latest block", tagPattern), pattern("A height", numberPattern)}}})
+	leafSchemas["EthBlockNumber"] = fixed(schema{
+		{
+			"oneOf",
+			[]schema{
+				pattern("A tag; every tag except earliest means the latest block", tagPattern),
+				pattern("A height", numberPattern),
+			},
+		},
+	})
 	leafSchemas["EthBlockID"] = func(g *schemas) schema {
 		byNumber := schema{{"type", "object"}, {"properties", schema{{"blockNumber", named("EthBlockNumber")(g)}}}, {"required", []string{"blockNumber"}}}
-		byHash := schema{{"type", "object"}, {"properties", schema{{"blockHash", named("Hash")(g)}, {"requireCanonical", named("Flag")(g)}}}, {"required", []string{"blockHash"}}}
+		byHash := schema{
+			{"type", "object"},
+			{"properties", schema{{"blockHash", named("Hash")(g)}, {"requireCanonical", named("Flag")(g)}}},
+			{"required", []string{"blockHash"}},
+		}
 		return schema{{"anyOf", []schema{named("EthBlockNumber")(g), named("Hash")(g), byNumber, byHash}}}
 	}
 	leafSchemas["EthCall"] = ethCallSchema
@@ -93,7 +109,11 @@ func ethFilterSchema(g *schemas) schema {
 	hash, block := named("Hash")(g), named("EthBlockNumber")(g)
 	some := func(one schema) schema { return schema{{"type", "array"}, {"items", one}, {"maxItems", 1000}} }
 	address := refTo[crypto.Address](g)
-	return schema{{"type", "object"}, {"description", "A filter for the logs of one block or a range. A log must match one of the addresses, and one of the topics at each position."}, {"properties", schema{
+	return schema{{"type", "object"}, {
+		"description",
+		"A filter for the logs of one block or a range. A log must match one of the addresses, " +
+			"and one of the topics at each position.",
+	}, {"properties", schema{
 		{"fromBlock", block}, {"toBlock", block}, {"blockHash", hash},
 		{"address", schema{{"anyOf", []schema{address, some(address)}}}},
 		{"topics", schema{{"type", "array"}, {"items", schema{{"anyOf", []schema{{{"type", "null"}}, hash, some(nullable(hash))}}}}, {"maxItems", 4}}},

@@ -62,11 +62,12 @@ var ethereumDocs = map[string]methodDoc{
 		errors:  noSuchHeight,
 	},
 	"eth_getTransactionCount": {
-		summary:     "The next nonce to use.",
-		description: "The result is the account's highest spent nonce plus one, because nonces may be spent in any order. With \"pending\", it also skips nonces used by this node's pending transactions.",
-		params:      []paramDoc{paramEthAddress, paramEthBlock},
-		result:      resultEthQuantity,
-		errors:      noSuchHeight,
+		summary: "The next nonce to use.",
+		description: "The result is the account's highest spent nonce plus one, because nonces may be spent " +
+			"in any order. With \"pending\", it also skips nonces used by this node's pending transactions.",
+		params: []paramDoc{paramEthAddress, paramEthBlock},
+		result: resultEthQuantity,
+		errors: noSuchHeight,
 	},
 	"eth_getCode": {
 		summary: "The code at an address. An asset has a few bytes of code that always revert; any other address returns 0x.",
@@ -168,10 +169,11 @@ var ethereumDocs = map[string]methodDoc{
 		result:  resultEthTransaction,
 	},
 	"eth_getTransactionReceipt": {
-		summary:     "The receipt of a transaction.",
-		description: "If the transaction is pending on this node, the call returns the receipt or null after 250 ms. Without this delay, libraries that poll once per block could wait for an extra block, or reuse a cached nonce.",
-		params:      []paramDoc{paramHash},
-		result:      returnsOrNull("receipt", "no committed transaction has this hash", schemaOf[eth.Receipt]()),
+		summary: "The receipt of a transaction.",
+		description: "If the transaction is pending on this node, the call returns the receipt or null after 250 ms. " +
+			"Without this delay, libraries that poll once per block could wait for an extra block, or reuse a cached nonce.",
+		params: []paramDoc{paramHash},
+		result: returnsOrNull("receipt", "no committed transaction has this hash", schemaOf[eth.Receipt]()),
 	},
 	"eth_getBlockReceipts": {
 		summary: "The receipts of a block.",
@@ -194,9 +196,16 @@ var ethereumDocs = map[string]methodDoc{
 	"eth_sendRawTransactionSync": {
 		summary:     "Submit a signed transaction and wait for its receipt (EIP-7966).",
 		description: "Resubmitting the same bytes waits for the original transaction. At most 4 calls in a batch may wait.",
-		params:      []paramDoc{paramRaw, paramDoc{"timeoutMs", schemaNamed("EthTimeout"), "How long to wait; 10000 if omitted or 0. It is capped at the node's maximum wait."}},
-		result:      returns("receipt", schemaOf[eth.Receipt]()),
-		errors:      []int{jsonrpc.CodeSyncTimeout},
+		params: []paramDoc{
+			paramRaw,
+			paramDoc{
+				"timeoutMs",
+				schemaNamed("EthTimeout"),
+				"How long to wait; 10000 if omitted or 0. It is capped at the node's maximum wait.",
+			},
+		},
+		result: returns("receipt", schemaOf[eth.Receipt]()),
+		errors: []int{jsonrpc.CodeSyncTimeout},
 	},
 	"net_version": {
 		summary: "The chain ID in decimal.",
@@ -222,11 +231,18 @@ var ethereumDocs = map[string]methodDoc{
 
 	// Subscriptions and filters.
 	"eth_subscribe": {
-		summary:     "Follow new blocks, logs or transactions over this WebSocket.",
-		description: "Returns the subscription ID, then sends eth_subscription notifications. Logs are sent only for new blocks in the range fromBlock to toBlock. Past logs are never sent, because some clients pass fromBlock 0x0 without wanting them. A client that falls far behind is disconnected with status 1013; only ledger_subscribe can resume without a gap.",
+		summary: "Follow new blocks, logs or transactions over this WebSocket.",
+		description: "Returns the subscription ID, then sends eth_subscription notifications. " +
+			"Logs are sent only for new blocks in the range fromBlock to toBlock. " +
+			"Past logs are never sent, because some clients pass fromBlock 0x0 without wanting them. " +
+			"A client that falls far behind is disconnected with status 1013; only ledger_subscribe can resume without a gap.",
 		params: []paramDoc{
 			paramDoc{"kind", schemaNamed("EthSubscriptionKind"), "The type of subscription."},
-			paramDoc{"choice", schemaNamed("EthSubscriptionChoice"), "For logs, a filter. For newPendingTransactions, true to send full transactions instead of hashes."},
+			paramDoc{
+				"choice",
+				schemaNamed("EthSubscriptionChoice"),
+				"For logs, a filter. For newPendingTransactions, true to send full transactions instead of hashes.",
+			},
 		},
 		result: resultEthID,
 	},

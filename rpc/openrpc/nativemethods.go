@@ -10,24 +10,32 @@ var (
 	paramHash    = paramDoc{"hash", schemaOf[crypto.Hash](), "The transaction hash."}
 	paramRaw     = paramDoc{"raw", schemaOf[wire.Bytes](), "The signed transaction: the native envelope, or a legacy or type 2 Ethereum transaction."}
 	paramTimeout = paramDoc{"timeoutMs", schemaNamed("TimeoutMs"), "How long to wait. Defaults to 10000, and is capped at the node's rpc.wait_timeout."}
-	paramHeight  = paramDoc{"height", schemaNamed("StateHeight"), "Use the state after this block. Defaults to the latest block. A node keeps the state of at least its last 128 blocks."}
-	paramPage    = paramDoc{"page", schemaOf[wire.Page](), "The page to return. Defaults to the first 100 items."}
-	paramFrom    = paramDoc{"from", schemaNamed("Height"), "The `next` field of the previous part. Defaults to 0."}
+	paramHeight  = paramDoc{
+		"height",
+		schemaNamed("StateHeight"),
+		"Use the state after this block. Defaults to the latest block. A node keeps the state of at least its last 128 blocks.",
+	}
+	paramPage = paramDoc{"page", schemaOf[wire.Page](), "The page to return. Defaults to the first 100 items."}
+	paramFrom = paramDoc{"from", schemaNamed("Height"), "The `next` field of the previous part. Defaults to 0."}
 )
 
 // nativeDocs documents the methods in rpc/native/methods.go.
 var nativeDocs = map[string]methodDoc{
 	"ledger_status": {
-		summary:     "Get the node's status and latest height.",
-		description: "All other methods can return data up to this height. earliestHeight and earliestBlockTime identify the oldest block that the node retains with its receipts; both are omitted if the node has no blocks yet. predecessor is present only on a successor network, and identifies the network and block whose state it continues.",
-		result:      returns("status", schemaOf[wire.Status]()),
+		summary: "Get the node's status and latest height.",
+		description: "All other methods can return data up to this height. " +
+			"earliestHeight and earliestBlockTime identify the oldest block that the node retains with its receipts; " +
+			"both are omitted if the node has no blocks yet. predecessor is present only on a successor network, " +
+			"and identifies the network and block whose state it continues.",
+		result: returns("status", schemaOf[wire.Status]()),
 	},
 	"ledger_typedData": {
-		summary:     "Get the data to sign for an unsigned transaction.",
-		description: "For scheme 0, pass typedData to eth_signTypedData_v4. For scheme 1, sign bodyHash. A transaction that could never be included is rejected.",
-		params:      []paramDoc{{"tx", schemaOf[ledger.Body](), "The unsigned transaction."}},
-		result:      returns("typedData", schemaOf[wire.TypedData]()),
-		errors:      []int{wire.CodeRejected},
+		summary: "Get the data to sign for an unsigned transaction.",
+		description: "For scheme 0, pass typedData to eth_signTypedData_v4. For scheme 1, sign bodyHash. " +
+			"A transaction that could never be included is rejected.",
+		params: []paramDoc{{"tx", schemaOf[ledger.Body](), "The unsigned transaction."}},
+		result: returns("typedData", schemaOf[wire.TypedData]()),
+		errors: []int{wire.CodeRejected},
 	},
 	"ledger_sendTransaction": {
 		summary:     "Submit a transaction in JSON with its signatures.",
@@ -37,11 +45,13 @@ var nativeDocs = map[string]methodDoc{
 		errors:      []int{wire.CodeRejected},
 	},
 	"ledger_sendRawTransaction": {
-		summary:     "Submit a signed transaction.",
-		description: "Returns once the transaction is admitted. Resending a pending or committed transaction returns the same hash, unless the node has pruned its block. An error does not prove that the transaction was not paid: use ledger_getOutcome.",
-		params:      []paramDoc{paramRaw},
-		result:      returns("hash", schemaOf[crypto.Hash]()),
-		errors:      []int{wire.CodeRejected},
+		summary: "Submit a signed transaction.",
+		description: "Returns once the transaction is admitted. " +
+			"Resending a pending or committed transaction returns the same hash, unless the node has " +
+			"pruned its block. An error does not prove that the transaction was not paid: use ledger_getOutcome.",
+		params: []paramDoc{paramRaw},
+		result: returns("hash", schemaOf[crypto.Hash]()),
+		errors: []int{wire.CodeRejected},
 	},
 	"ledger_sendRawTransactionSync": {
 		summary:     "Submit a signed transaction and wait for its receipt.",
@@ -51,44 +61,62 @@ var nativeDocs = map[string]methodDoc{
 		errors:      []int{wire.CodeRejected},
 	},
 	"ledger_waitReceipt": {
-		summary:     "Wait for the receipt of a transaction.",
-		description: "The node does not need to know the transaction yet. On a timeout the error's data.hash is the transaction hash. At most 4 calls of a batch may wait.",
-		params:      []paramDoc{paramHash, paramTimeout},
-		result:      returns("receipt", schemaOf[wire.Receipt]()),
+		summary: "Wait for the receipt of a transaction.",
+		description: "The node does not need to know the transaction yet. " +
+			"On a timeout the error's data.hash is the transaction hash. At most 4 calls of a batch may wait.",
+		params: []paramDoc{paramHash, paramTimeout},
+		result: returns("receipt", schemaOf[wire.Receipt]()),
 	},
 	"ledger_getReceipt": {
-		summary:     "Get a transaction's receipt.",
-		description: "Once a node has returned a receipt, every later read from it sees the transaction's effects. A null result does not prove that the transaction was not paid, because the node may be pruned or lagging: use ledger_getOutcome.",
-		params:      []paramDoc{paramHash},
-		result:      returnsOrNull("receipt", "no block that this node retains includes the transaction", schemaOf[wire.Receipt]()),
+		summary: "Get a transaction's receipt.",
+		description: "Once a node has returned a receipt, every later read from it sees the transaction's effects. " +
+			"A null result does not prove that the transaction was not paid, because the node may be pruned " +
+			"or lagging: use ledger_getOutcome.",
+		params: []paramDoc{paramHash},
+		result: returnsOrNull("receipt", "no block that this node retains includes the transaction", schemaOf[wire.Receipt]()),
 	},
 	"ledger_getReceiptByNonce": {
-		summary:     "Get the receipt of the transaction that spent a nonce.",
-		description: "Sender and nonce together are an idempotency key: once this method returns a receipt, the result never changes. The error notKept means that the nonce may have been spent in a pruned block, or on the network's predecessor.",
+		summary: "Get the receipt of the transaction that spent a nonce.",
+		description: "Sender and nonce together are an idempotency key: once this method returns a receipt, " +
+			"the result never changes. The error notKept means that the nonce may have been spent in a pruned block, " +
+			"or on the network's predecessor.",
 		params: []paramDoc{
 			{"sender", schemaOf[crypto.Address](), "The transaction's sender."}, {"nonce", schemaNamed("Nonce"), "The transaction's nonce."},
 		},
 		result: returnsOrNull("receipt", "the sender has not spent this nonce", schemaOf[wire.Receipt]()),
 	},
 	"ledger_getOutcome": {
-		summary:     "Find out whether a transaction was paid, can never be paid, or is undecided.",
-		description: "Call this after any error from a submission. The outcomes `paid` and `failed` are final, even from a pruned or lagging node. Sign the payment under a new nonce only if the outcome is `failed`. The transaction is identified by its body, regardless of who signed it.",
+		summary: "Find out whether a transaction was paid, can never be paid, or is undecided.",
+		description: "Call this after any error from a submission. The outcomes `paid` and `failed` are final, " +
+			"even from a pruned or lagging node. Sign the payment under a new nonce only if the outcome is `failed`. " +
+			"The transaction is identified by its body, regardless of who signed it.",
 		params: []paramDoc{
 			{"tx", schemaOf[ledger.Body](), "The transaction exactly as it was signed, without its signatures."},
-			{"bodyHash", schemaOf[crypto.Hash](), "The body hash that was stored when the transaction was signed, which identifies its network. If omitted, a successor network reports `failed` only for a transaction that one of its blocks refused."},
+			{
+				"bodyHash",
+				schemaOf[crypto.Hash](),
+				"The body hash that was stored when the transaction was signed, which identifies its network. " +
+					"If omitted, a successor network reports `failed` only for a transaction that one of its blocks refused.",
+			},
 		},
 		result: returns("outcome", schemaOf[wire.Outcome]()),
 		errors: []int{wire.CodeRejected, wire.CodeNotFound},
 	},
 	"ledger_findPayment": {
 		summary: "Find a sender's applied or pending payment by its contents.",
-		description: "Call this before signing under an idempotency key. It finds only transactions whose memo ends with a key's tag: `idem:` and 32 lowercase hex digits. " +
+		description: "Call this before signing under an idempotency key. " +
+			"It finds only transactions whose memo ends with a key's tag: `idem:` and 32 lowercase hex digits. " +
 			"It returns the earliest applied transaction that the node retains, or else the latest in its mempool. Refused transactions do not count. " +
 			"A node that knows that it is behind, or is still indexing, returns the error catchingUp or halted instead of `none`. " +
 			"The status `none` does not cover pruned blocks, other nodes' mempools or a predecessor network.",
 		params: []paramDoc{
 			{"sender", schemaOf[crypto.Address](), "The transaction's sender."},
-			{"contentHash", schemaOf[crypto.Hash](), "The body hash of the transaction with `nonce`, `validUntil` and the `expiry` of createHold or grantAllowance set to 0."},
+			{
+				"contentHash",
+				schemaOf[crypto.Hash](),
+				"The body hash of the transaction with `nonce`, `validUntil` and the `expiry` of createHold " +
+					"or grantAllowance set to 0.",
+			},
 		},
 		result: returns("payment", schemaOf[wire.FoundPayment]()),
 	},
@@ -121,11 +149,12 @@ var nativeDocs = map[string]methodDoc{
 		errors: []int{wire.CodeNotFound},
 	},
 	"ledger_listBalances": {
-		summary:     "List an account's nonzero balances, sorted by asset.",
-		description: "The list is empty if the account does not exist. A page can have fewer than `limit` items, so continue until `next` is null. Pass a height to read all pages from the same state.",
-		params:      []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramPage, paramHeight},
-		result:      returns("page", schemaOf[wire.BalancePage]()),
-		errors:      []int{wire.CodeNotFound},
+		summary: "List an account's nonzero balances, sorted by asset.",
+		description: "The list is empty if the account does not exist. A page can have fewer than `limit` items, " +
+			"so continue until `next` is null. Pass a height to read all pages from the same state.",
+		params: []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramPage, paramHeight},
+		result: returns("page", schemaOf[wire.BalancePage]()),
+		errors: []int{wire.CodeNotFound},
 	},
 	"ledger_getBalance": {
 		summary:     "Get an account's balance of one asset.",
@@ -180,10 +209,11 @@ var nativeDocs = map[string]methodDoc{
 		result:      returnsOrNull("allowance", "there is no such allowance, or it has ended", schemaOf[wire.Allowance]()),
 	},
 	"ledger_listAllowances": {
-		summary:     "List the allowances that an owner has granted or a spender has received.",
-		description: "The list is sorted by spender, owner, asset and purpose. Expired allowances are omitted, so a page can have fewer than `limit` items: continue until `next` is null.",
-		params:      []paramDoc{{"filter", schemaOf[wire.AllowanceFilter](), "The owner, the spender, or both."}, paramPage},
-		result:      returns("page", schemaOf[wire.AllowancePage]()),
+		summary: "List the allowances that an owner has granted or a spender has received.",
+		description: "The list is sorted by spender, owner, asset and purpose. " +
+			"Expired allowances are omitted, so a page can have fewer than `limit` items: continue until `next` is null.",
+		params: []paramDoc{{"filter", schemaOf[wire.AllowanceFilter](), "The owner, the spender, or both."}, paramPage},
+		result: returns("page", schemaOf[wire.AllowancePage]()),
 	},
 
 	// Members and their votes.
@@ -198,8 +228,10 @@ var nativeDocs = map[string]methodDoc{
 		result:  returnsOrNull("member", "there is no member with this admin account", schemaOf[wire.Member]()),
 	},
 	"ledger_getSponsored": {
-		summary:     "Count the accounts that a member sponsors, and list the assets that they issue.",
-		description: "Each call reads up to `limit` of the ledger's accounts and assets, whoever sponsors them. Add up the parts until `next` is null. Each part uses the latest state, so the total can miss changes made between the calls.",
+		summary: "Count the accounts that a member sponsors, and list the assets that they issue.",
+		description: "Each call reads up to `limit` of the ledger's accounts and assets, whoever sponsors them. " +
+			"Add up the parts until `next` is null. " +
+			"Each part uses the latest state, so the total can miss changes made between the calls.",
 		params: []paramDoc{
 			{"member", schemaOf[crypto.Address](), "The member: the address of its admin account."},
 			{"page", schemaOf[wire.Page](), "The part to return. Defaults to the first 100 records."},
@@ -234,11 +266,16 @@ var nativeDocs = map[string]methodDoc{
 	// History, pending transactions and peers.
 	"ledger_getHistory": {
 		summary: "List the history of an account, asset or reference with full receipts, newest first.",
-		description: "An item with a `receipt` is a transaction. An item without one contains block-level events, such as expired holds; at height 0, these describe the genesis state. " +
-			"An account's history includes the transactions that it sent, even refused ones, and every event that names it. Holds and members also have histories. " +
+		description: "An item with a `receipt` is a transaction. An item without one contains block-level events, " +
+			"such as expired holds; at height 0, these describe the genesis state. " +
+			"An account's history includes the transactions that it sent, even refused ones, " +
+			"and every event that names it. Holds and members also have histories. " +
 			"The history of an asset or reference is based on events, so it excludes refused transactions. " +
-			"Pages are limited in size, so a page can have fewer than `limit` items, and a block's events can span several items. The cursor in `next` stays valid as new blocks arrive. " +
-			"A pruned node returns the items that it retains, and then the error notKept for the following page. On a successor network, every search by reference ends in the same way, because the predecessor's transactions are missing.",
+			"Pages are limited in size, so a page can have fewer than `limit` items, " +
+			"and a block's events can span several items. The cursor in `next` stays valid as new blocks arrive. " +
+			"A pruned node returns the items that it retains, and then the error notKept for the following page. " +
+			"On a successor network, every search by reference ends in the same way, " +
+			"because the predecessor's transactions are missing.",
 		params: []paramDoc{
 			{"subject", schemaNamed("HistorySubject"), "The account, asset or reference."},
 			{"page", schemaOf[wire.Page](), "The page to return. Defaults to the newest 100 items."},
@@ -248,8 +285,10 @@ var nativeDocs = map[string]methodDoc{
 	},
 	"ledger_listDebits": {
 		summary: "List the transactions that transferred an asset from an account, newest first.",
-		description: "The items are those of ledger_getHistory that have a `transfer` event from the account, including payments by its spenders. Captures, redemptions and clawbacks are not transfers. " +
-			"Each call examines up to `limit` transactions that the account sent or that debited it, so incoming payments cost nothing. A page can therefore be empty; continue until `next` is null. " +
+		description: "The items are those of ledger_getHistory that have a `transfer` event from the account, " +
+			"including payments by its spenders. Captures, redemptions and clawbacks are not transfers. " +
+			"Each call examines up to `limit` transactions that the account sent or that debited it, " +
+			"so incoming payments cost nothing. A page can therefore be empty; continue until `next` is null. " +
 			"A pruned node returns the error notKept after its last item, unless it has found an item older than `since`.",
 		params: []paramDoc{
 			{"address", schemaOf[crypto.Address](), "The debited account."},
@@ -286,8 +325,10 @@ var nativeDocs = map[string]methodDoc{
 
 	// Subscriptions.
 	"ledger_subscribe": {
-		summary:     "Subscribe to blocks or receipts on this WebSocket.",
-		description: "Returns the subscription's id. The node then sends ledger_subscription notifications, each with a Notice (see Subscriptions). Notifications start after the given cursor, which can be of any age. Without a cursor, they start after the latest block.",
+		summary: "Subscribe to blocks or receipts on this WebSocket.",
+		description: "Returns the subscription's id. The node then sends ledger_subscription notifications, " +
+			"each with a Notice (see Subscriptions). Notifications start after the given cursor, " +
+			"which can be of any age. Without a cursor, they start after the latest block.",
 		params: []paramDoc{
 			{"kind", schemaNamed("SubscriptionKind"), "newBlocks for every block, or receipts for the receipts and block-level events that match the options."},
 			{"options", schemaOf[wire.SubscribeOptions](), "The filters and the starting cursor."},
@@ -305,18 +346,21 @@ var nativeDocs = map[string]methodDoc{
 	// These methods return block data for indexers and auditors, and proofs for clients that trust no node.
 	"ledger_getBlockContents": {
 		summary: "Get a block with its transactions, results and events, in parts of bounded size.",
-		description: "Returns the header, the votes for the previous block, the block-level events, and each transaction with its result. Height 0 is the genesis state. " +
-			"A large block is returned in parts: pass `next` as `from` to get the following part. Both are item offsets, which count block-level events first and then transactions.",
+		description: "Returns the header, the votes for the previous block, the block-level events, " +
+			"and each transaction with its result. Height 0 is the genesis state. " +
+			"A large block is returned in parts: pass `next` as `from` to get the following part. " +
+			"Both are item offsets, which count block-level events first and then transactions.",
 		params: []paramDoc{{"height", schemaNamed("Height"), "The block's height."}, paramFrom},
 		result: returns("contents", schemaOf[wire.BlockContents]()),
 		errors: []int{wire.CodeNotFound},
 	},
 	"ledger_getSignedBlock": {
-		summary:     "Get a raw block with the validators' signatures.",
-		description: "Use this to verify and replay the chain, as `tally audit --rpc` does. A large block is returned in parts, and `next` is the byte offset of the following part.",
-		params:      []paramDoc{{"height", schemaNamed("Height"), "The block's height, from 1."}, paramFrom},
-		result:      returns("block", schemaOf[wire.SignedBlock]()),
-		errors:      []int{wire.CodeNotFound},
+		summary: "Get a raw block with the validators' signatures.",
+		description: "Use this to verify and replay the chain, as `tally audit --rpc` does. " +
+			"A large block is returned in parts, and `next` is the byte offset of the following part.",
+		params: []paramDoc{{"height", schemaNamed("Height"), "The block's height, from 1."}, paramFrom},
+		result: returns("block", schemaOf[wire.SignedBlock]()),
+		errors: []int{wire.CodeNotFound},
 	},
 	"ledger_getStateProof": {
 		summary:     "Get a state value with a Merkle proof, or a proof of its absence.",
@@ -326,7 +370,8 @@ var nativeDocs = map[string]methodDoc{
 	},
 	"ledger_getReceiptProof": {
 		summary: "Get a transaction's receipt with a proof that can be verified offline.",
-		description: "The proof contains the transaction, its result, their Merkle paths to two consecutive headers, and the validators' signatures on the second header. " +
+		description: "The proof contains the transaction, its result, their Merkle paths to two consecutive headers, " +
+			"and the validators' signatures on the second header. " +
 			"The hash of the result appears in the following block's header, so the method returns the error notYetProvable until that block exists. " +
 			"Verify the proof with `tally receipt verify`, or as specified in docs/FORMATS.md.",
 		params: []paramDoc{paramHash},
@@ -335,7 +380,8 @@ var nativeDocs = map[string]methodDoc{
 	},
 	"ledger_getFullReceiptProof": {
 		summary: "Get a receipt proof that can be verified with only the genesis hash.",
-		description: "Adds the genesis document to the receipt proof, with the signed headers that link the genesis validators to those that signed the receipt. " +
+		description: "Adds the genesis document to the receipt proof, with the signed headers " +
+			"that link the genesis validators to those that signed the receipt. " +
 			"The proof grows with the number of validator set changes. The errors are the same as for ledger_getReceiptProof.",
 		params: []paramDoc{paramHash},
 		result: returnsOrNull("proof", "no committed transaction has this hash", schemaOf[wire.FullReceiptProof]()),

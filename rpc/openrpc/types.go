@@ -20,8 +20,10 @@ var fieldSchemas map[string]func(*schemas) schema
 
 func init() { // in init, because the maps refer to themselves through named
 	leafSchemas = map[string]func(*schemas) schema{
-		"Hash":           fixed(pattern("32 bytes, 0x hex; returned in lower case", "^0x[0-9a-fA-F]{64}$")),
-		"Address":        fixed(pattern("20 bytes, 0x hex; results have an EIP-55 checksum; parameters must have that checksum or be all in one case", "^0x[0-9a-fA-F]{40}$")),
+		"Hash": fixed(pattern("32 bytes, 0x hex; returned in lower case", "^0x[0-9a-fA-F]{64}$")),
+		"Address": fixed(pattern(
+			"20 bytes, 0x hex; results have an EIP-55 checksum; parameters must have that checksum or be all in one case",
+			"^0x[0-9a-fA-F]{40}$")),
 		"Bytes":          fixed(pattern("Raw bytes, 0x hex; returned in lower case", "^0x([0-9a-fA-F]{2})*$")),
 		"Amount":         fixed(pattern("A whole number of the asset's smallest unit, decimal, below 2^128", "^(0|[1-9][0-9]{0,38})$")),
 		"DecimalUint64":  fixed(pattern("A whole number below 2^64, decimal", "^(0|[1-9][0-9]{0,19})$")),
@@ -229,7 +231,10 @@ func eventField(g *schemas, t ledger.EventType, key string) schema {
 	case "text":
 		return textSchema(1, ledger.MaxResolutionBytes)
 	case "keys":
-		return pattern("The new keys as comma-separated address=weight pairs, in ascending order; empty if the account has returned to its own key", "^(0x[0-9a-f]{40}=[1-9][0-9]{0,9}(,|$))*$")
+		return pattern(
+			"The new keys as comma-separated address=weight pairs, in ascending order; "+
+				"empty if the account has returned to its own key",
+			"^(0x[0-9a-f]{40}=[1-9][0-9]{0,9}(,|$))*$")
 	case "key":
 		return pattern("The Ed25519 key of the member's validator; empty for none", "^(0x[0-9a-f]{64})?$")
 	case "validator":
@@ -303,7 +308,11 @@ func addHistory() {
 			return schema{{"type", "object"}, {"properties", schema{{key, of}}}, {"required", []string{key}}, {"additionalProperties", false}}
 		}
 		return schema{
-			{"description", "Selects the history of an account, member, hold, asset or reference. An asset is given by address or symbol. A reference can be in any Unicode normalisation form"},
+			{
+				"description",
+				"Selects the history of an account, member, hold, asset or reference. " +
+					"An asset is given by address or symbol. A reference can be in any Unicode normalisation form",
+			},
 			{"oneOf", []schema{
 				refTo[crypto.Address](g), one("account", refTo[crypto.Address](g)), one("asset", named("AssetSelector")(g)),
 				one("reference", textSchema(1, ledger.MaxReferenceBytes)),
@@ -323,7 +332,11 @@ func addHistory() {
 
 func addSubscriptions() {
 	index := schema{{"type", "integer"}, {"minimum", wire.IndexBlockBegin}, {"maximum", wire.IndexBlockEnd},
-		{"description", "The receipt's index in the block. Index -1 refers to the block-level events, which precede the receipts. Index -2 refers to the start of the block"}}
+		{
+			"description",
+			"The receipt's index in the block. Index -1 refers to the block-level events, which precede the receipts. " +
+				"Index -2 refers to the start of the block",
+		}}
 	maps.Copy(leafSchemas, map[string]func(*schemas) schema{
 		"SubscriptionKind": fixed(oneOf(native.FollowBlocks, native.FollowReceipts)),
 		"SubscriptionID":   fixed(pattern("A subscription ID", "^0x[1-9a-f][0-9a-f]*$")),
@@ -332,7 +345,12 @@ func addSubscriptions() {
 				{"properties", schema{{"height", named("Height")(g)}, {"index", index}}}, {"required", []string{"height"}}, {"additionalProperties", false}}
 		},
 		"SubscribeOptions": func(g *schemas) schema {
-			text := schema{{"type", "string"}, {"description", "An event's reference, 1 to 35 bytes of UTF-8"}, {"minLength", 1}, {"maxLength", ledger.MaxReferenceBytes}}
+			text := schema{
+				{"type", "string"},
+				{"description", "An event's reference, 1 to 35 bytes of UTF-8"},
+				{"minLength", 1},
+				{"maxLength", ledger.MaxReferenceBytes},
+			}
 			address := refTo[crypto.Address](g)
 			return schema{{"type", "object"}, {"description", typeTexts["SubscribeOptions"]},
 				{"properties", schema{{"account", address}, {"asset", address}, {"member", address}, {"reference", text}, {"cursor", named("SentCursor")(g)}}},

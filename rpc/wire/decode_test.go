@@ -59,7 +59,11 @@ func fillMembership(t *rapid.T, e *ledger.Event, member crypto.Address) {
 	switch e.Type {
 	case ledger.EventAuthorityChanged, ledger.EventRecoveryStarted:
 		e.Number = rapid.Uint64Max(1<<33).Draw(t, "threshold")
-		e.Keys = rapid.SampledFrom([]string{"", "0x00000000000000000000000000000000000000aa=7", "0x00000000000000000000000000000000000000aa=1,0x00000000000000000000000000000000000000ab=4294967295"}).Draw(t, "keys")
+		e.Keys = rapid.SampledFrom([]string{
+			"",
+			"0x00000000000000000000000000000000000000aa=7",
+			"0x00000000000000000000000000000000000000aa=1,0x00000000000000000000000000000000000000ab=4294967295",
+		}).Draw(t, "keys")
 	case ledger.EventMemberAdmitted:
 		e.Flags, e.Number = rapid.Uint32Max(15).Draw(t, "roles"), rapid.Uint64Max(ledger.MaxPower).Draw(t, "power")
 		e.Keys = rapid.SampledFrom([]string{"", "0x" + strings.Repeat("5a", 32)}).Draw(t, "key")
@@ -122,7 +126,10 @@ func TestInvalidWireEventIsRejected(t *testing.T) {
 		"flags null":        {created("2", "null"), "not a number"},
 		"expiry a string":   {held(`"5"`), "not a number"},
 		"expiry too late":   {held("9007199254740992"), "value"},
-		"cause of nothing":  {`{"type":"holdReleased","hold":"0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed",` + parties + `,"amount":"1","cause":"lost"}`, "value"},
+		"cause of nothing": {
+			`{"type":"holdReleased","hold":"0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed",` + parties + `,"amount":"1","cause":"lost"}`,
+			"value",
+		},
 		"amount not a number": {`{"type":"issue",` + asset +
 			`,"to":"0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed","amount":"-1","reference":""}`, "value"},
 	} {

@@ -21,44 +21,123 @@ var descriptors = map[ledger.Kind]struct {
 	traits      Traits
 	description string
 }{
-	ledger.KindTransfer:            {Customer | Simulated, "Moves assets in one or more legs, atomically."},
-	ledger.KindCreateAsset:         {Simulated, "Creates an asset whose issuer is the sender."},
-	ledger.KindIssue:               {Shown | Simulated, "Creates an amount of an asset; the sender must be its issuer."},
-	ledger.KindRedeem:              {Shown | Simulated, "Destroys an amount of an asset; the sender must be its issuer, and the `from` account must authorise it."},
-	ledger.KindPauseAsset:          {Simulated, "Stops every movement of an asset; the sender must be its issuer."},
-	ledger.KindResumeAsset:         {Simulated, "Resumes a paused asset; the sender must be its issuer."},
-	ledger.KindSetKeys:             {Customer | Simulated, "Replaces the sender's keys. An empty list with a threshold of 0 restores the account's own key."},
-	ledger.KindAdmitAccount:        {Shown, "Creates an account sponsored by the sender's member, or takes over an account of a removed member; the sender must be a registrar."},
-	ledger.KindFreezeAccount:       {Shown, "Freezes an account, so that it cannot send or receive. The sender's member must be a registrar and must sponsor the account."},
-	ledger.KindUnfreezeAccount:     {Shown, "Lifts a registrar's freeze of an account. A freeze imposed by the members' vote stays in effect. The sender must be the registrar."},
-	ledger.KindCloseAccount:        {Shown, "Permanently closes an empty account sponsored by the sender's member, which must be a registrar."},
-	ledger.KindRetireAsset:         {0, "Permanently retires an asset, after which it can only be redeemed or clawed back. The sender must be the asset's issuer."},
-	ledger.KindChangeIssuer:        {Shown | Simulated, "Makes another account the issuer of an asset; the sender must be its issuer, and the `to` account must authorise it."},
-	ledger.KindSetMetadata:         {Simulated, "Sets the URI and hash of an asset's terms; an empty URI and a zero hash clear them. The sender must be the asset's issuer."},
-	ledger.KindApproveHolder:       {Shown, "Lets an account receive a restricted asset. The sender must be the asset's issuer."},
-	ledger.KindRevokeHolder:        {Shown, "Revokes a holder's approval; the account keeps its balance. The sender must be the asset's issuer."},
-	ledger.KindFreezeHolder:        {Shown, "Stops an account from spending and receiving a freezable asset. The sender must be the asset's issuer."},
-	ledger.KindUnfreezeHolder:      {Shown, "Reverses freezeHolder; the sender must be the asset's issuer."},
-	ledger.KindFreezeBalance:       {Shown, "Sets the amount of a freezable asset that an account must keep available; 0 removes the freeze. The sender must be the asset's issuer."},
-	ledger.KindClawback:            {Shown, "Moves an asset with the clawback flag from one account to another, even if the funds are frozen. The sender must be the asset's issuer."},
-	ledger.KindCreateHold:          {Customer | Shown | Simulated, "Reserves an amount for the `to` account until expiry. The `from` account must authorise it."},
-	ledger.KindCaptureHold:         {Customer | Shown, "Pays all or part of a hold to its payee; the sender must be the arbiter, or the payee if there is no arbiter."},
-	ledger.KindReleaseHold:         {Customer | Shown, "Ends a hold and returns its remaining amount to the payer. The sender must be the payee, the arbiter, or the issuer of an asset with the clawback flag."},
-	ledger.KindSettle:              {Customer, "Atomically applies captures, then legs, then new holds. The three lists must have 1 to 4096 items in total, and an empty list can be omitted."},
-	ledger.KindPropose:             {0, "Proposes actions that the members vote on and that apply atomically. The sender must be a member's admin account, and its proposal counts as a yes vote."},
-	ledger.KindCastVote:            {0, "Casts a member's vote: 1 (yes) or 2 (no) on an open proposal, or 3 (veto) on a passed proposal during its delay. A vote cannot be changed."},
-	ledger.KindWithdrawProposal:    {0, "Withdraws the sender's open proposal."},
-	ledger.KindRotateValidatorKey:  {0, "Replaces the consensus key of the sender's validator with a key that has never been used."},
-	ledger.KindSetNodes:            {0, "Replaces the list of the sender's nodes that may connect to the network."},
-	ledger.KindGrantAllowance:      {Customer | Shown, "Lets the spender pay from the sender's balance, issue the sender's asset, or admit accounts for the sender's member. The amount renews every `period` seconds (at least 60), every calendar month in UTC if `monthly` is true, or never. Either `anyPayee` or `payees`, in ascending order, is required. `asset` is omitted for `admit`. Replaces an allowance with the same spender, purpose and asset. Needs protocol 3."},
+	ledger.KindTransfer:    {Customer | Simulated, "Moves assets in one or more legs, atomically."},
+	ledger.KindCreateAsset: {Simulated, "Creates an asset whose issuer is the sender."},
+	ledger.KindIssue:       {Shown | Simulated, "Creates an amount of an asset; the sender must be its issuer."},
+	ledger.KindRedeem: {
+		Shown | Simulated,
+		"Destroys an amount of an asset; the sender must be its issuer, and the `from` account must authorise it.",
+	},
+	ledger.KindPauseAsset:  {Simulated, "Stops every movement of an asset; the sender must be its issuer."},
+	ledger.KindResumeAsset: {Simulated, "Resumes a paused asset; the sender must be its issuer."},
+	ledger.KindSetKeys:     {Customer | Simulated, "Replaces the sender's keys. An empty list with a threshold of 0 restores the account's own key."},
+	ledger.KindAdmitAccount: {
+		Shown,
+		"Creates an account sponsored by the sender's member, or takes over an account of a removed member; " +
+			"the sender must be a registrar.",
+	},
+	ledger.KindFreezeAccount: {
+		Shown,
+		"Freezes an account, so that it cannot send or receive. " +
+			"The sender's member must be a registrar and must sponsor the account.",
+	},
+	ledger.KindUnfreezeAccount: {
+		Shown,
+		"Lifts a registrar's freeze of an account. A freeze imposed by the members' vote stays in effect. " +
+			"The sender must be the registrar.",
+	},
+	ledger.KindCloseAccount: {Shown, "Permanently closes an empty account sponsored by the sender's member, which must be a registrar."},
+	ledger.KindRetireAsset: {
+		0,
+		"Permanently retires an asset, after which it can only be redeemed or clawed back. " +
+			"The sender must be the asset's issuer.",
+	},
+	ledger.KindChangeIssuer: {
+		Shown | Simulated,
+		"Makes another account the issuer of an asset; the sender must be its issuer, and the `to` account must authorise it.",
+	},
+	ledger.KindSetMetadata: {
+		Simulated,
+		"Sets the URI and hash of an asset's terms; an empty URI and a zero hash clear them. " +
+			"The sender must be the asset's issuer.",
+	},
+	ledger.KindApproveHolder:  {Shown, "Lets an account receive a restricted asset. The sender must be the asset's issuer."},
+	ledger.KindRevokeHolder:   {Shown, "Revokes a holder's approval; the account keeps its balance. The sender must be the asset's issuer."},
+	ledger.KindFreezeHolder:   {Shown, "Stops an account from spending and receiving a freezable asset. The sender must be the asset's issuer."},
+	ledger.KindUnfreezeHolder: {Shown, "Reverses freezeHolder; the sender must be the asset's issuer."},
+	ledger.KindFreezeBalance: {
+		Shown,
+		"Sets the amount of a freezable asset that an account must keep available; 0 removes the freeze. " +
+			"The sender must be the asset's issuer.",
+	},
+	ledger.KindClawback: {
+		Shown,
+		"Moves an asset with the clawback flag from one account to another, even if the funds are frozen. " +
+			"The sender must be the asset's issuer.",
+	},
+	ledger.KindCreateHold: {
+		Customer | Shown | Simulated,
+		"Reserves an amount for the `to` account until expiry. The `from` account must authorise it.",
+	},
+	ledger.KindCaptureHold: {
+		Customer | Shown,
+		"Pays all or part of a hold to its payee; the sender must be the arbiter, or the payee if there is no arbiter.",
+	},
+	ledger.KindReleaseHold: {
+		Customer | Shown,
+		"Ends a hold and returns its remaining amount to the payer. The sender must be the payee, the arbiter, " +
+			"or the issuer of an asset with the clawback flag.",
+	},
+	ledger.KindSettle: {
+		Customer,
+		"Atomically applies captures, then legs, then new holds. The three lists must have 1 to 4096 items in total, " +
+			"and an empty list can be omitted.",
+	},
+	ledger.KindPropose: {
+		0,
+		"Proposes actions that the members vote on and that apply atomically. " +
+			"The sender must be a member's admin account, and its proposal counts as a yes vote.",
+	},
+	ledger.KindCastVote: {
+		0,
+		"Casts a member's vote: 1 (yes) or 2 (no) on an open proposal, or 3 (veto) on a passed proposal " +
+			"during its delay. A vote cannot be changed.",
+	},
+	ledger.KindWithdrawProposal:   {0, "Withdraws the sender's open proposal."},
+	ledger.KindRotateValidatorKey: {0, "Replaces the consensus key of the sender's validator with a key that has never been used."},
+	ledger.KindSetNodes:           {0, "Replaces the list of the sender's nodes that may connect to the network."},
+	ledger.KindGrantAllowance: {
+		Customer | Shown,
+		"Lets the spender pay from the sender's balance, issue the sender's asset, " +
+			"or admit accounts for the sender's member. The amount renews every `period` seconds (at least 60), " +
+			"every calendar month in UTC if `monthly` is true, or never. " +
+			"Either `anyPayee` or `payees`, in ascending order, is required. `asset` is omitted for `admit`. " +
+			"Replaces an allowance with the same spender, purpose and asset. Needs protocol 3.",
+	},
 	ledger.KindRevokeAllowance:     {Customer | Shown | Simulated, "Ends one of the sender's allowances. Needs protocol 3."},
 	ledger.KindRevokeAllAllowances: {Customer | Shown | Simulated, "Ends every allowance that the sender has granted. Needs protocol 3."},
-	ledger.KindApprove:             {Customer | Shown, "ERC-20's approve: sets the remaining amount of a `pay` allowance that permits any payee and expires after 366 days. An amount of 0 revokes the allowance. Needs protocol 3."},
-	ledger.KindTransferFrom:        {Customer, "Moves assets in one or more legs, atomically. Each leg uses the `pay` allowance that its `from` account granted to the sender, so only the sender signs. Needs protocol 3."},
-	ledger.KindIssueFor:            {Shown, "Issues an asset under the `issue` allowance that its issuer (`owner`) granted to the sender. Needs protocol 3."},
-	ledger.KindAdmitFor:            {Shown, "Creates an account under the `admit` allowance that a member's admin account (`owner`) granted to the sender. Needs protocol 3."},
-	ledger.KindProposeRecovery:     {0, "Proposes to replace the keys of a member's admin account. If the proposal passes, the keys are replaced after seven days, unless the current keys cancel the recovery. Needs protocol 3."},
-	ledger.KindCancelRecovery:      {Simulated, "Cancels the pending recovery of the sender's account. Needs protocol 3."},
+	ledger.KindApprove: {
+		Customer | Shown,
+		"ERC-20's approve: sets the remaining amount of a `pay` allowance that permits any payee " +
+			"and expires after 366 days. An amount of 0 revokes the allowance. Needs protocol 3.",
+	},
+	ledger.KindTransferFrom: {
+		Customer,
+		"Moves assets in one or more legs, atomically. Each leg uses the `pay` allowance that its `from` account " +
+			"granted to the sender, so only the sender signs. Needs protocol 3.",
+	},
+	ledger.KindIssueFor: {Shown, "Issues an asset under the `issue` allowance that its issuer (`owner`) granted to the sender. Needs protocol 3."},
+	ledger.KindAdmitFor: {
+		Shown,
+		"Creates an account under the `admit` allowance that a member's admin account (`owner`) " +
+			"granted to the sender. Needs protocol 3.",
+	},
+	ledger.KindProposeRecovery: {
+		0,
+		"Proposes to replace the keys of a member's admin account. If the proposal passes, " +
+			"the keys are replaced after seven days, unless the current keys cancel the recovery. Needs protocol 3.",
+	},
+	ledger.KindCancelRecovery: {Simulated, "Cancels the pending recovery of the sender's account. Needs protocol 3."},
 }
 
 // Has reports whether an operation has the trait. An operation without a descriptor has none.
