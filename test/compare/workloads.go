@@ -35,9 +35,24 @@ var workloads = []workload{
 	{name: "light-16", title: "Sixteen validators at 5 transfers/s", validators: 16, load: steady(5)},
 	{name: "pay-4", title: "Four validators, tally pay", validators: 4, long: true, load: payFile},
 	{name: "explorer-1m", title: "One validator, a million accounts", validators: 1, separate: true, long: true, prepare: prepareExplorer, load: explorerTurn},
-	{name: "accounts-1m", title: "Four validators, a million accounts", validators: 4, separate: true, long: true, load: manyAccounts(plan{accounts: 1_000_000, transfers: 120_000})},
+	{
+		name:       "accounts-1m",
+		title:      "Four validators, a million accounts",
+		validators: 4,
+		separate:   true,
+		long:       true,
+		load:       manyAccounts(plan{accounts: 1_000_000, transfers: 120_000}),
+	},
 	// Under protocol 4, the default limit on state growth would allow under two million accounts a day.
-	{name: "accounts-10m", title: "One validator, ten million accounts", validators: 1, protocol: "3", separate: true, long: true, load: withOperations(manyAccounts(plan{accounts: 10_000_000, transfers: 300_000, sorted: true}))},
+	{
+		name:       "accounts-10m",
+		title:      "One validator, ten million accounts",
+		validators: 1,
+		protocol:   "3",
+		separate:   true,
+		long:       true,
+		load:       withOperations(manyAccounts(plan{accounts: 10_000_000, transfers: 300_000, sorted: true})),
+	},
 	{name: "ten-million", title: "One validator, ten million transfers", validators: 1, long: true, load: tenMillion},
 }
 

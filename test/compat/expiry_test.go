@@ -73,7 +73,8 @@ func (e *expiry) deliver(node int, height int64) (evidence types.Evidence, err e
 		if err != nil {
 			return err
 		}
-		if evidence, err = types.NewDuplicateVoteEvidence(e.vote(node, result.Block, "a"), e.vote(node, result.Block, "b"), result.Block.Time, e.set); err != nil {
+		if evidence, err = types.NewDuplicateVoteEvidence(e.vote(node, result.Block, "a"),
+			e.vote(node, result.Block, "b"), result.Block.Time, e.set); err != nil {
 			return err
 		}
 		_, err = rpc.BroadcastEvidence(ctx, evidence)

@@ -41,7 +41,9 @@ func testUpgradeFrom020(t *testing.T, old string) {
 	}
 
 	height := m.vote(ledger.ProtocolAllowances, "with allowances")
-	m.prints(`(?s)release 0\.2\.0 \(inferred\): would halt at protocol version 3.*WARNING \(versions\): [^\n]*would halt the chain`, "doctor", "--home", string(m.Home(3)))
+	m.prints(
+		`(?s)release 0\.2\.0 \(inferred\): would halt at protocol version 3.*WARNING \(versions\): [^\n]*would halt the chain`,
+		"doctor", "--home", string(m.Home(3)))
 	load := m.StartLoad(network.LoadOptions{})
 	load.WaitReceipts(20)
 	m.install(1)

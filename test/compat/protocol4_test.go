@@ -96,7 +96,9 @@ func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string, strict b
 		terms.Cards = append(terms.Cards, c)
 	}
 	output := filepath.Join(t.TempDir(), "out")
-	_, err := successor.Export(t.Context(), successor.Options{Sources: []string{string(old)}, AbandonBlocks: true, Progress: func(_, _ ledger.Height) {}}, terms, output)
+	_, err := successor.Export(t.Context(),
+		successor.Options{Sources: []string{string(old)}, AbandonBlocks: true, Progress: func(_, _ ledger.Height) {}},
+		terms, output)
 	check(t, err)
 	for _, i := range m.All() {
 		_, err = genesis.Install(m.Home(i), filepath.Join(output, successor.GenesisName), false)

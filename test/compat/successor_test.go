@@ -108,7 +108,8 @@ func TestSuccessorOfARelease(t *testing.T) {
 		output, again := filepath.Join(t.TempDir(), "out"), filepath.Join(t.TempDir(), "out")
 		report, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, homes.Killed), terms, output)
 		check(t, err)
-		if report.Predecessor.Height <= n.was.Height || report.Protocol != r.Protocol || report.Holds == 0 || len(report.DroppedProposals) == 0 || !report.Sources[1].Compared {
+		if report.Predecessor.Height <= n.was.Height || report.Protocol != r.Protocol || report.Holds == 0 ||
+			len(report.DroppedProposals) == 0 || !report.Sources[1].Compared {
 			t.Errorf("unexpected report: %+v, %+v", report, report.Report)
 		}
 		if !maps.Equal(before, digests(t, n.dir)) {

@@ -73,7 +73,12 @@ func useEveryOperation(t *testing.T, n *network.Network) (h history) {
 	do(gone, &ledger.CloseAccount{Account: at("closed")})
 	do(gone, &ledger.FreezeAccount{Account: at("frozen")})
 
-	h.bond = n.Ledger.AssetAddress(at(bank), do(bank, &ledger.CreateAsset{Symbol: "BOND", Name: "Bond", Flags: ledger.FlagFreezable | ledger.FlagClawback | ledger.FlagRestricted}).Nonce)
+	h.bond = n.Ledger.AssetAddress(at(bank),
+		do(bank, &ledger.CreateAsset{
+			Symbol: "BOND",
+			Name:   "Bond",
+			Flags:  ledger.FlagFreezable | ledger.FlagClawback | ledger.FlagRestricted,
+		}).Nonce)
 	do(bank, &ledger.SetMetadata{Asset: h.bond, URI: "https://example.org/bond"})
 	for _, name := range []string{"alice", "bob"} {
 		do(bank, &ledger.ApproveHolder{Asset: h.bond, Account: at(name)})
@@ -117,7 +122,16 @@ func useEveryOperation(t *testing.T, n *network.Network) (h history) {
 		}
 	}
 	// A member without voting power rotates its key, so that all four validators keep voting.
-	do(bank, &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{&ledger.AdmitMemberAction{Admin: at("observer"), Name: "Observer", Roles: ledger.RoleNames(ledger.RoleValidator)}}})
+	do(bank, &ledger.Propose{
+		VotingPeriod: 3600,
+		Actions: ledger.ActionList{
+			&ledger.AdmitMemberAction{
+				Admin: at("observer"),
+				Name:  "Observer",
+				Roles: ledger.RoleNames(ledger.RoleValidator),
+			},
+		},
+	})
 	do("validator1", &ledger.CastVote{Proposal: 4, Choice: ledger.ChoiceYes})
 	do(gone, &ledger.CastVote{Proposal: 4, Choice: ledger.ChoiceYes})
 	do("observer", &ledger.RotateValidatorKey{ConsensusKey: ledgertest.ConsensusKey("observer")})

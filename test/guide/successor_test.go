@@ -49,7 +49,14 @@ func TestSuccessor(t *testing.T) {
 	past := useEveryOperation(t, old)
 	first := must(client.Dial(t.Context(), old.RPC(0).URL()))(t)
 	apply(t, first, &ledger.Transfer{Legs: []ledger.Leg{leg("alice", "validator3", first.Network().Settlement, 123)}}, "alice")
-	apply(t, first, &ledger.ProposeRecovery{Member: ledgertest.Address("validator2"), Threshold: 1, Keys: []ledger.Key{{Address: ledgertest.Address("officer"), Weight: 1}}, VotingPeriod: 3600}, "validator1")
+	apply(t, first,
+		&ledger.ProposeRecovery{
+			Member:       ledgertest.Address("validator2"),
+			Threshold:    1,
+			Keys:         []ledger.Key{{Address: ledgertest.Address("officer"), Weight: 1}},
+			VotingPeriod: 3600,
+		},
+		"validator1")
 	first.Close()
 	old.Until("validator 0 has pruned", func() error {
 		status, err := old.RPC(0).Status(t.Context())
@@ -74,7 +81,10 @@ func TestSuccessor(t *testing.T) {
 	export := "export_state " + consent
 	printed := a.run(export)
 	b.run(export + "; verify; cmp successor/genesis.json ../validator0/successor/genesis.json; cp -r successor ../new2; cp -r successor ../new3")
-	for _, want := range []string{`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "2 customer accounts", "unfreeze BOND without", "(open): resolution", "pending recovery", "can never be recovered"} {
+	for _, want := range []string{
+		`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "2 customer accounts",
+		"unfreeze BOND without", "(open): resolution", "pending recovery", "can never be recovered",
+	} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("the report lacks %q:\n%s", want, printed)
 		}
@@ -177,7 +187,10 @@ func newSuccession(t *testing.T, old *network.Network) *succession {
 	s.functions = freshPorts(t, s.functions)
 	root := t.TempDir()
 	for i, name := range []string{"validator0", "validator1", "new2", "new3"} {
-		b := &bank{s, filepath.Join(root, name), name, devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t)}
+		b := &bank{
+			s, filepath.Join(root, name), name, devnettest.FreeAddress(t), devnettest.FreeAddress(t),
+			devnettest.FreeAddress(t), devnettest.FreeAddress(t),
+		}
 		s.banks = append(s.banks, b)
 		must(0, os.Mkdir(b.dir, 0o700))(t)
 		b.run("mkdir -p srv mnt/offline ../cards; ln -s ../cards cards")

@@ -62,7 +62,11 @@ func startValidator(t *testing.T, founding genesis.Founding, addressBook string)
 		}
 		return txs
 	}
-	v.Node = must(node.New(settings(), string(home), node.Options{BlockReaders: &v.readers, Logger: devnettest.Log(), Application: app.Options{Propose: propose}}))
+	v.Node = must(node.New(settings(), string(home), node.Options{
+		BlockReaders: &v.readers,
+		Logger:       devnettest.Log(),
+		Application:  app.Options{Propose: propose},
+	}))
 	t.Cleanup(func() {
 		close(v.blocks)
 		if err := v.Stop(context.Background()); err != nil {

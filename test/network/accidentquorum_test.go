@@ -218,7 +218,8 @@ func (s *totalLoss) resumeAll(next int64) (resumed bool) {
 		var vote cmtproto.CanonicalVote
 		if last.Height > next {
 			code, says = 1, "the network has reached height"
-		} else if last.Height == next && last.Step == signer.StepPrecommit && protoio.UnmarshalDelimited(last.SignBytes, &vote) == nil && vote.BlockID != nil && !s.hasLockedBlock(i) {
+		} else if last.Height == next && last.Step == signer.StepPrecommit &&
+			protoio.UnmarshalDelimited(last.SignBytes, &vote) == nil && vote.BlockID != nil && !s.hasLockedBlock(i) {
 			code, says = 1, fmt.Sprint("already precommitted block ", next)
 		}
 		if code != 0 {

@@ -147,7 +147,8 @@ func (s *installation) verifyArchive() int64 {
 	var verified struct{ First, Last int64 }
 	s.check(json.Unmarshal(out, &verified))
 	found := blockSet{}
-	if err := found.addArchive(s.archive); err != nil || found.top() != verified.Last || verified.Last > 0 && int64(len(found)) != verified.Last-verified.First+1 {
+	if err := found.addArchive(s.archive); err != nil || found.top() != verified.Last ||
+		verified.Last > 0 && int64(len(found)) != verified.Last-verified.First+1 {
 		s.t.Fatalf("the check passed blocks %d to %d, but the archive has %d blocks up to %d: %v", verified.First, verified.Last, len(found), found.top(), err)
 	}
 	if verified.First > 1 {

@@ -222,7 +222,8 @@ func (d *recoveryDrill) waitBlockTime(at time.Time) {
 // grantAllowance lets load account 0 pay from the admin account for a year.
 func (d *recoveryDrill) grantAllowance() {
 	d.t.Helper()
-	d.book.shell(d.keys[lost], "tally allowance grant --spender "+address(0).String()+" --asset "+Settlement+" --amount 1 --any-payee --expires-in 365d").wants(0, "applied")
+	d.book.shell(d.keys[lost], "tally allowance grant --spender "+address(0).String()+" --asset "+Settlement+
+		" --amount 1 --any-payee --expires-in 365d").wants(0, "applied")
 	if granted := d.allowances(); len(granted) != 1 {
 		d.t.Fatalf("the admin account has granted %+v, want one allowance", granted)
 	}

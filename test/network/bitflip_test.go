@@ -82,7 +82,8 @@ func storesOf(t *testing.T, home nodehome.Dir) (stores []string) {
 		t.Fatal(err)
 	}
 	for _, entry := range entries {
-		if path := filepath.Join(home.DataDir(), entry.Name()); path != home.ValidatorStateFile() && path != home.CheckpointDir() && path != control.Dir(home.DataDir()) {
+		if path := filepath.Join(home.DataDir(), entry.Name()); path != home.ValidatorStateFile() &&
+			path != home.CheckpointDir() && path != control.Dir(home.DataDir()) {
 			stores = append(stores, path)
 		}
 	}

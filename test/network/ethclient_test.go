@@ -246,7 +246,8 @@ func (w *gethWallet) subscriptions(t *testing.T) {
 
 func (w *gethWallet) refusals(t *testing.T) {
 	to := common.Address(ledgertest.Address("nobody in particular"))
-	if _, err := w.http.EstimateGas(w.ctx, ethereum.CallMsg{From: w.address, To: &to, Value: big.NewInt(2 * funds)}); err == nil || !strings.Contains(err.Error(), "insufficient funds") {
+	if _, err := w.http.EstimateGas(w.ctx, ethereum.CallMsg{From: w.address, To: &to, Value: big.NewInt(2 * funds)}); err == nil ||
+		!strings.Contains(err.Error(), "insufficient funds") {
 		t.Errorf("too much: %v", err)
 	}
 	approve := append(gethcrypto.Keccak256([]byte("approve(address,uint256)"))[:4], transferData(to, 1)[4:]...)

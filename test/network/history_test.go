@@ -33,7 +33,11 @@ func TestLedgerModel(t *testing.T) {
 		{"a nonce goes to one", true, []porcupine.Operation{pays, call(there, payment{0, 7}, taken, 1, 2)}},
 		{"not to two", false, []porcupine.Operation{pays, call(there, payment{0, 7}, applied, 1, 2)}},
 		{"nor to none", false, []porcupine.Operation{call(there, payment{0, 7}, taken, 1, 2)}},
-		{"payments happen between call and receipt", false, []porcupine.Operation{call(here, payment{1, 7}, applied, 1, 2), call(there, payment{0, 10}, applied, 3, 4)}},
+		{
+			"payments happen between call and receipt",
+			false,
+			[]porcupine.Operation{call(here, payment{1, 7}, applied, 1, 2), call(there, payment{0, 10}, applied, 3, 4)},
+		},
 		{"nobody pays what is not there", true, []porcupine.Operation{call(here, payment{0, funds + 1}, short, 1, 2), call(here, read{}, before, 3, 4)}},
 		{"that is no payment", false, []porcupine.Operation{call(here, payment{0, funds + 1}, applied, 1, 2)}},
 		{"what is there can be paid", false, []porcupine.Operation{call(here, payment{0, funds}, short, 1, 2)}},

@@ -221,7 +221,10 @@ func (n *Network) runIntents(intents []*intent) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
 	keyless, keyed := make(chan struct{}, intentSenders), make(chan struct{}, keyedSenders)
-	isolated := []string{"TALLY_P2P_LISTEN=" + devnettest.FreeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + devnettest.FreeAddress(n.t)}
+	isolated := []string{
+		"TALLY_P2P_LISTEN=" + devnettest.FreeAddress(n.t),
+		"TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + devnettest.FreeAddress(n.t),
+	}
 	for i, in := range intents {
 		switch i % 300 {
 		case 50:

@@ -54,7 +54,10 @@ func (b *backOffice) writeFile(rows int) string {
 }
 
 func (b *backOffice) command(file string, more ...string) *exec.Cmd {
-	arguments := []string{"pay", file, "--asset", Second, "--yes", "--rpc", b.url, "--keys", filepath.Join(b.home, "keys"), "--journal-dir", filepath.Join(b.home, "journals")}
+	arguments := []string{
+		"pay", file, "--asset", Second, "--yes", "--rpc", b.url, "--keys", filepath.Join(b.home, "keys"),
+		"--journal-dir", filepath.Join(b.home, "journals"),
+	}
 	cmd := exec.Command(Build(b.t), append(arguments, more...)...)
 	cmd.Env, cmd.Stderr = append(cleanEnvironment(), "TALLY_PASSPHRASE="+passphrase, "HOME="+b.home), &bytes.Buffer{}
 	return cmd

@@ -42,7 +42,11 @@ func TestRotateKey(t *testing.T) {
 	another := nodehome.Dir(filepath.Join(t.TempDir(), "another"))
 	n.tally(0, "init", "--home", string(another))
 	out := n.tally(7, "member", "rotate-key", "--key-file", another.ValidatorKeyFile(), "--keys", keys, "--yes", "--rpc", n.RPC(0).url)
-	for _, want := range []string{"the member changed its consensus key too recently; the key was last rotated at 20", "can be rotated again from 20", "keyRotationCooldown is 86400 seconds"} {
+	for _, want := range []string{
+		"the member changed its consensus key too recently; the key was last rotated at 20",
+		"can be rotated again from 20",
+		"keyRotationCooldown is 86400 seconds",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the refusal does not say %q: %s", want, out)
 		}

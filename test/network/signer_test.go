@@ -171,7 +171,8 @@ func TestSignerKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d kills in %s, and %d second votes refused", kills, time.Since(began).Round(time.Second), strings.Count(string(text), "already signed a different"))
+	t.Logf("%d kills in %s, and %d second votes refused",
+		kills, time.Since(began).Round(time.Second), strings.Count(string(text), "already signed a different"))
 }
 
 // softHSM moves a validator's key into a SoftHSM token, and leaves no other copy.

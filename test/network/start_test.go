@@ -68,8 +68,16 @@ var damages = []damage{
 	{"genesis is an array", overwrite(nodehome.Dir.GenesisFile, "[1, 2]"), []string{"genesis.json"}},
 	{"misspelt field", replace(nodehome.Dir.GenesisFile, `"genesis_time"`, `"genesisTime"`), []string{"genesis.json", "genesisTime"}},
 	{"misspelt field of the ledger", replace(nodehome.Dir.GenesisFile, `"settlement"`, `"setlement"`), []string{"genesis.json", "setlement"}},
-	{"no genesis time", replace(nodehome.Dir.GenesisFile, `"genesis_time": "2`, `"genesis_time": "0001-01-01T00:00:00Z", "app_hash": "2`), []string{"genesis.json"}},
-	{"two names of the network", replace(nodehome.Dir.GenesisFile, `"chain_id": "test-`, `"chain_id": "toast-`), []string{"genesis.json", "chain_id", "networkId"}},
+	{
+		"no genesis time",
+		replace(nodehome.Dir.GenesisFile, `"genesis_time": "2`, `"genesis_time": "0001-01-01T00:00:00Z", "app_hash": "2`),
+		[]string{"genesis.json"},
+	},
+	{
+		"two names of the network",
+		replace(nodehome.Dir.GenesisFile, `"chain_id": "test-`, `"chain_id": "toast-`),
+		[]string{"genesis.json", "chain_id", "networkId"},
+	},
 	{"validator without power", replace(nodehome.Dir.GenesisFile, `"power": "1000000"`, `"power": "0"`), []string{"genesis.json", "power"}},
 	{"negative power", replace(nodehome.Dir.GenesisFile, `"power": "1000000"`, `"power": "-5"`), []string{"genesis.json", "power"}},
 	{"blocks bounded twice", replace(nodehome.Dir.GenesisFile, `"max_bytes": "-1"`, `"max_bytes": "1000"`), []string{"genesis.json", "max_bytes"}},
@@ -83,7 +91,11 @@ var damages = []damage{
 		}
 		replace(nodehome.Dir.GenesisFile, fmt.Sprintf(`"chainId": %d`, g.Ledger.ChainID), `"chainId": 1`)(t, home)
 	}, []string{"genesis.json", "Ethereum"}},
-	{"another genesis", replace(nodehome.Dir.GenesisFile, `"1000000000000"`, `"1000000000001"`), []string{"genesis.json", "not the one", "test-", "tally genesis verify"}},
+	{
+		"another genesis",
+		replace(nodehome.Dir.GenesisFile, `"1000000000000"`, `"1000000000001"`),
+		[]string{"genesis.json", "not the one", "test-", "tally genesis verify"},
+	},
 
 	{"no configuration", remove(nodehome.Dir.ConfigFile), []string{"tally init"}},
 	{"configuration is no TOML", overwrite(nodehome.Dir.ConfigFile, "rpc = [\n"), []string{"config.toml"}},
@@ -103,7 +115,11 @@ var damages = []damage{
 	{"no validator key", remove(nodehome.Dir.ValidatorKeyFile), []string{"priv_validator_key.json"}},
 	{"validator key is no key", overwrite(nodehome.Dir.ValidatorKeyFile, "{}"), []string{"priv_validator_key.json"}},
 	{"validator key is garbage", overwrite(nodehome.Dir.ValidatorKeyFile, "\x00\x01"), []string{"priv_validator_key.json"}},
-	{"validator key of two bytes", overwrite(nodehome.Dir.ValidatorKeyFile, `{"priv_key":{"type":"tendermint/PrivKeyEd25519","value":"AAE="}}`), []string{"priv_validator_key.json"}},
+	{
+		"validator key of two bytes",
+		overwrite(nodehome.Dir.ValidatorKeyFile, `{"priv_key":{"type":"tendermint/PrivKeyEd25519","value":"AAE="}}`),
+		[]string{"priv_validator_key.json"},
+	},
 }
 
 func appendTo(t *testing.T, path, text string) {

@@ -20,7 +20,9 @@ func TestTallyNode(t *testing.T) {
 	home := string(n.Home(0))
 
 	// It rejects a missing service before it writes anything, with the exit code that systemd does not retry.
-	for variable, setting := range map[string]string{"TALLY_EXPLORER_LISTEN=127.0.0.1:0": "explorer.listen", "TALLY_WEBHOOKS_FILE=hooks.toml": "webhooks.file"} {
+	for variable, setting := range map[string]string{
+		"TALLY_EXPLORER_LISTEN=127.0.0.1:0": "explorer.listen", "TALLY_WEBHOOKS_FILE=hooks.toml": "webhooks.file",
+	} {
 		n.Start(0, variable)
 		if code, log := n.WaitExit(0); code != 3 || !strings.Contains(log, setting+" is set") || !strings.Contains(log, "`tally start`") {
 			t.Errorf("with %s: exit code %d:\n%s", variable, code, log)

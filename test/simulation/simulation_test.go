@@ -99,7 +99,13 @@ func (m mutation) expectNotice(t *testing.T) {
 		t.Logf("noticed by %s: %s", m.Test, regexp.MustCompile(`\w+_test\.go:\d+: .*`).Find(output))
 		return
 	}
-	s := search{binary: buildSimulator(t, m.overlay(t)), episodes: mutationEpisodes, scenario: cmp.Or(*scenarioFlag, m.Scenario), kinds: m.Failure, maxFailures: 1}
+	s := search{
+		binary:      buildSimulator(t, m.overlay(t)),
+		episodes:    mutationEpisodes,
+		scenario:    cmp.Or(*scenarioFlag, m.Scenario),
+		kinds:       m.Failure,
+		maxFailures: 1,
+	}
 	if s.run(t); len(s.failed) == 0 {
 		t.Fatalf("%d episodes had no failure of the kind %s", s.finished, m.Failure)
 	}
@@ -191,7 +197,8 @@ func (s *search) simulate(t *testing.T, seed uint64, episodes int) error {
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, s.binary, "-dir", dir, "-seed", fmt.Sprint(seed), "-episodes", fmt.Sprint(episodes), "-scenario", s.scenario, "-find", s.kinds)
+	cmd := exec.CommandContext(ctx, s.binary, "-dir", dir,
+		"-seed", fmt.Sprint(seed), "-episodes", fmt.Sprint(episodes), "-scenario", s.scenario, "-find", s.kinds)
 	var stderr strings.Builder
 	cmd.Stderr, cmd.Cancel = &stderr, func() error { return cmd.Process.Signal(syscall.SIGQUIT) }
 	var r report.Report

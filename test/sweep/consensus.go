@@ -37,7 +37,12 @@ func signedSubjects() []*subject {
 			d.expect(piece)
 			d.proposeValidBlock()
 		}),
-		scripted[cmtproto.LightClientAttackEvidence](subject{name: "light-attack", route: Peer, channel: evidenceChannel, refused: true}, func(d *delivery) error {
+		scripted[cmtproto.LightClientAttackEvidence](subject{
+			name:    "light-attack",
+			route:   Peer,
+			channel: evidenceChannel,
+			refused: true,
+		}, func(d *delivery) error {
 			d.sendEvidence(asEvidence(changed(d, d.lightAttack())))
 			return nil
 		}),
@@ -126,7 +131,12 @@ func roundSubjects() []*subject {
 			return &cmtcons.VoteSetMaj23{Height: d.height(), Type: cmtproto.PrecommitType, BlockID: d.validProposal().id}
 		}),
 		inRound("vote-bits", voteBitsChannel, func(d *delivery) *cmtcons.VoteSetBits {
-			return &cmtcons.VoteSetBits{Height: d.height(), Type: cmtproto.PrevoteType, BlockID: d.validProposal().id, Votes: cmtbits.BitArray{Bits: validatorCount}}
+			return &cmtcons.VoteSetBits{
+				Height:  d.height(),
+				Type:    cmtproto.PrevoteType,
+				BlockID: d.validProposal().id,
+				Votes:   cmtbits.BitArray{Bits: validatorCount},
+			}
 		}),
 		inRound("proof-of-lock", dataChannel, func(d *delivery) *cmtcons.ProposalPOL {
 			step, p := d.roundStep(), d.validProposal().signed // the message counts only after a proposal that names its round

@@ -168,10 +168,16 @@ func (d *delivery) serveSnapshot(offer *ssproto.SnapshotsResponse, edit func(*ss
 		var m ssproto.Message
 		_ = m.Unmarshal(data) // the node is honest
 		if q := m.GetChunkRequest(); q != nil {
-			chunk := &ssproto.ChunkResponse{Height: q.Height, Format: q.Format, Index: q.Index, Chunk: must(d.Snapshot.Chunk(int(q.Index) % d.Snapshot.Chunks()))}
+			chunk := &ssproto.ChunkResponse{
+				Height: q.Height,
+				Format: q.Format,
+				Index:  q.Index,
+				Chunk:  must(d.Snapshot.Chunk(int(q.Index) % d.Snapshot.Chunks())),
+			}
 			edit(chunk)
 			l.send(chunkChannel, chunk)
-			l.send(chunkChannel, &ssproto.ChunkResponse{Height: q.Height, Format: q.Format, Index: q.Index, Missing: true}) // ends the request if the case was ignored
+			// This ends the request if the case was ignored.
+			l.send(chunkChannel, &ssproto.ChunkResponse{Height: q.Height, Format: q.Format, Index: q.Index, Missing: true})
 			d.answered.Store(true)
 		} else if !offered {
 			l.send(snapshotChannel, offer)
@@ -201,7 +207,8 @@ func (d *delivery) serveProof() (err error) {
 		}
 	}()
 	read := func(data []byte) (*chainproof.Proof, error) {
-		p, _, err := chainproof.Read(func() io.Reader { return bytes.NewReader(data) }, int64(d.Snapshot.Height), d.Genesis.ChainID, d.founders.Copy(), *d.Genesis.ConsensusParams)
+		p, _, err := chainproof.Read(func() io.Reader { return bytes.NewReader(data) },
+			int64(d.Snapshot.Height), d.Genesis.ChainID, d.founders.Copy(), *d.Genesis.ConsensusParams)
 		return p, err
 	}
 	valid := must(io.ReadAll(d.Snapshot.Proof()))

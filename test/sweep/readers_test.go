@@ -57,7 +57,10 @@ func (n *testnet) checkAPIs(heights affected) {
 	explorer.Start([]string{n.RPC(1).URL()})
 	defer explorer.Kill()
 	explorer.CaughtUp(n.t)
-	for _, path := range []string{"/", "/blocks", "/validators", "/members", "/network", "/api/v1/validators", "/api/v1/outages", fmt.Sprintf("/validators/0x%x", n.member.address)} {
+	for _, path := range []string{
+		"/", "/blocks", "/validators", "/members", "/network", "/api/v1/validators", "/api/v1/outages",
+		fmt.Sprintf("/validators/0x%x", n.member.address),
+	} {
 		explorer.Page(path)
 	}
 	for height, cases := range heights {

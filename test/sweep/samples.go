@@ -45,7 +45,15 @@ type proposal struct {
 func (m *Member) proposalOf(b *cmtproto.Block) (p proposal) {
 	parts := types.NewPartSetFromData(marshal(b), types.BlockPartSizeBytes)
 	p.id = cmtproto.BlockID{Hash: headerHash(&b.Header), PartSetHeader: cmtproto.PartSetHeader{Total: parts.Total(), Hash: parts.Hash()}}
-	p.signed = &cmtcons.Proposal{Proposal: cmtproto.Proposal{Type: cmtproto.ProposalType, Height: m.height(), PolRound: -1, BlockID: p.id, Timestamp: time.Now().UTC()}}
+	p.signed = &cmtcons.Proposal{
+		Proposal: cmtproto.Proposal{
+			Type:      cmtproto.ProposalType,
+			Height:    m.height(),
+			PolRound:  -1,
+			BlockID:   p.id,
+			Timestamp: time.Now().UTC(),
+		},
+	}
 	m.seal(p.signed, func() {})
 	for i := range int(parts.Total()) {
 		p.parts = append(p.parts, &cmtcons.BlockPart{Height: m.height(), Part: *must(parts.GetPart(i).ToProto())})

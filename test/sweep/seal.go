@@ -76,7 +76,14 @@ func (m *Member) signVote(v *cmtproto.Vote) {
 
 func (m *Member) signCommit(c *cmtproto.Commit) {
 	for i, s := range c.Signatures[:min(len(c.Signatures), 2*validatorCount)] {
-		v := cmtproto.Vote{Type: cmtproto.PrecommitType, Height: c.Height, Round: c.Round, Timestamp: s.Timestamp, ValidatorAddress: s.ValidatorAddress, Signature: s.Signature}
+		v := cmtproto.Vote{
+			Type:             cmtproto.PrecommitType,
+			Height:           c.Height,
+			Round:            c.Round,
+			Timestamp:        s.Timestamp,
+			ValidatorAddress: s.ValidatorAddress,
+			Signature:        s.Signature,
+		}
 		if s.BlockIdFlag == cmtproto.BlockIDFlagCommit {
 			v.BlockID = c.BlockID
 		}

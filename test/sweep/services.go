@@ -99,7 +99,9 @@ func historySubjects() []*subject {
 		return subject{name: name, route: Peer, channel: syncChannel, older: true, answers: true}
 	}
 	return []*subject{
-		plain(subject{name: "history-request", channel: historyChannel}, func(d *delivery) *historyRequest { return &historyRequest{kindRequest, d.height() - 1} }),
+		plain(subject{name: "history-request", channel: historyChannel}, func(d *delivery) *historyRequest {
+			return &historyRequest{kindRequest, d.height() - 1}
+		}),
 		scripted[historyResponse](subject{name: "history", route: Peer, channel: historyChannel, answers: true}, (*delivery).answerHistory),
 		plain(subject{name: "older-status", channel: syncChannel, older: true}, (*delivery).status),
 		scripted[bcproto.BlockResponse](older("older-block"), func(d *delivery) error {

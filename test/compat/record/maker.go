@@ -144,7 +144,9 @@ func (m *maker) newAPIKey(name, scopes string, flags ...string) string {
 func (m *maker) configureNode() {
 	m.apiKey = m.newAPIKey("all", "read,submit,admin")
 	m.write(m.homeName+"/erp.secret", "a secret that nobody needs to keep\n")
-	m.write(m.homeName+"/webhooks.toml", fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n", local(webhookPort)))
+	m.write(m.homeName+"/webhooks.toml",
+		fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n",
+			local(webhookPort)))
 	m.configure(map[string]string{
 		"p2p.peers": `[]`, "p2p.listen": `"` + local(p2pPort) + `"`, "rpc.listen": `"` + local(rpcPort) + `"`, "rpc.keys_file": `"apikeys.toml"`,
 		"metrics.listen": `"` + local(metricsPort) + `"`, "explorer.listen": `"` + local(explorerPort) + `"`,

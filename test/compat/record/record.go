@@ -207,7 +207,10 @@ func (r recorder) past() {
 func (r recorder) state() {
 	for name := range r.keys {
 		address := r.address(name)
-		for _, method := range []string{"ledger_getAccount", "ledger_getAccountInfo", "ledger_listBalances", "ledger_getAuthority", "ledger_getMember", "ledger_getHistory"} {
+		for _, method := range []string{
+			"ledger_getAccount", "ledger_getAccountInfo", "ledger_listBalances", "ledger_getAuthority",
+			"ledger_getMember", "ledger_getHistory",
+		} {
 			r.ask(true, method, address)
 		}
 		r.ask(true, "ledger_listAllowances", object{"owner": address})
@@ -232,7 +235,10 @@ func (r recorder) state() {
 	for n := range r.proposal {
 		r.ask(true, "ledger_getProposal", n+1)
 	}
-	for _, method := range []string{"ledger_listAssets", "ledger_listMembers", "ledger_listProposals", "ledger_listValidators", "ledger_getParams", "eth_chainId", "eth_blockNumber"} {
+	for _, method := range []string{
+		"ledger_listAssets", "ledger_listMembers", "ledger_listProposals", "ledger_listValidators",
+		"ledger_getParams", "eth_chainId", "eth_blockNumber",
+	} {
 		r.ask(true, method)
 	}
 }

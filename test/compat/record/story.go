@@ -311,7 +311,14 @@ func (m *maker) assetsAndHolders() {
 	m.send("Bank A", "freezeHolder", gold("alice"))
 	m.send("Bank A", "unfreezeHolder", gold("alice"))
 	m.send("Bank A", "freezeBalance", object{"asset": m.assets["GOLD"], "account": m.address("alice"), "amount": "1000", "reference": "order 3"})
-	m.send("Bank A", "clawback", object{"asset": m.assets["GOLD"], "from": m.address("alice"), "to": m.address("Bank A"), "amount": "500", "reason": 3, "reference": "order 4"})
+	m.send("Bank A", "clawback", object{
+		"asset":     m.assets["GOLD"],
+		"from":      m.address("alice"),
+		"to":        m.address("Bank A"),
+		"amount":    "500",
+		"reason":    3,
+		"reference": "order 4",
+	})
 	terms := sha256.Sum256([]byte("terms"))
 	m.send("Bank A", "setMetadata", object{"asset": m.assets["GOLD"], "uri": "https://example.org/gold.pdf", "hash": crypto.Hash(terms).String()})
 	m.send("Bank B", "issue", object{"asset": m.assets["NOTE"], "to": m.address("bob"), "amount": "700"})
@@ -372,7 +379,16 @@ func (m *maker) governance(resolution func(string) object) {
 	gina, alone := m.address("gina"), m.address("erin")
 	m.send("Bank B", "setNodes", object{"nodeIds": []string{"0101010101010101010101010101010101010101", "0202020202020202020202020202020202020202"}})
 	all := m.propose("Bank A", 3600, 0,
-		object{"admitMember": object{"admin": gina, "name": "Gina's House", "roles": []string{"auditor"}, "consensusKey": "", "power": 0, "nodeIds": []string{}}},
+		object{
+			"admitMember": object{
+				"admin":        gina,
+				"name":         "Gina's House",
+				"roles":        []string{"auditor"},
+				"consensusKey": "",
+				"power":        0,
+				"nodeIds":      []string{},
+			},
+		},
 		object{"setRoles": object{"member": gina, "roles": []string{"registrar", "auditor"}}},
 		object{"suspendMember": object{"member": gina}}, object{"reinstateMember": object{"member": gina}},
 		object{"removeMember": object{"member": gina}},

@@ -48,7 +48,11 @@ func TestBreakingCommandLineChangesAreDetected(t *testing.T) {
 			do.Flags().String("hsm", "", "")
 			do.MarkFlagsOneRequired("key", "hsm")
 		}, "p do --hsm: new constraint one_required key hsm\np do --key: new constraint one_required key hsm"},
-		{"a command less", func(root, do *cobra.Command) { root.RemoveCommand(do); root.AddCommand(&cobra.Command{Use: "also"}) }, "p do: the command was removed"},
+		{
+			"a command less",
+			func(root, do *cobra.Command) { root.RemoveCommand(do); root.AddCommand(&cobra.Command{Use: "also"}) },
+			"p do: the command was removed",
+		},
 		{"another name", func(_, do *cobra.Command) { do.Use = "make"; do.Aliases = nil }, "p do: the command was removed"},
 		{"an alias less", func(_, do *cobra.Command) { do.Aliases = nil }, "p do: the alias make was removed"},
 		{"only a group", func(_, do *cobra.Command) { do.Run = nil }, "p do: the command is no longer runnable"},

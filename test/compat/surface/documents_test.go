@@ -156,7 +156,8 @@ func (c *comparison) operation(name string, old, now object) []string {
 		if is["required"] == true && was["required"] != true {
 			changes = append(changes, fmt.Sprintf("%s: the parameter %s was optional, and is required", name, key))
 		}
-		if written([]any{was["style"], was["explode"], in(was, "schema")["default"]}) != written([]any{is["style"], is["explode"], in(is, "schema")["default"]}) {
+		if written([]any{was["style"], was["explode"], in(was, "schema")["default"]}) !=
+			written([]any{is["style"], is["explode"], in(is, "schema")["default"]}) {
 			changes = append(changes, fmt.Sprintf("%s: the parameter %s has another form or default", name, key))
 		}
 		changes = append(changes, c.compare(fmt.Sprintf("%s: %s", name, key), was["schema"], is["schema"], sent, false)...)
@@ -197,7 +198,12 @@ func TestBreakingAPIDocumentChangesAreDetected(t *testing.T) {
 		{rpc, `{"name":"y","schema":{}}`, `{"name":"y","required":true,"schema":{}}`, "a(y): the parameter was optional, and is required"},
 		{rpc, `,{"name":"y","schema":{}}`, ``, "a: parameter 2 was y, and is anything"},
 		{rpc, `"name":"x"`, `"name":"y"`, `a: parameter 1 was x, and is "y"`},
-		{rpc, `{"name":"x","required":true,"schema":{}}`, `{"name":"x","required":true,"schema":{"type":"string"}}`, `a(x): type was anything, and is "string"`},
+		{
+			rpc,
+			`{"name":"x","required":true,"schema":{}}`,
+			`{"name":"x","required":true,"schema":{"type":"string"}}`,
+			`a(x): type was anything, and is "string"`,
+		},
 		{rpc, `"result":{"schema":{"type":"string"}}`, `"result":{"schema":{"type":"integer"}}`, `a answers: type was "string", and is "integer"`},
 		{rpc, `"x-scope":"read"`, `"x-scope":"admin"`, "a: the scope that a key needs was read, and is admin"},
 		{rpc, `"Notice":{"type":"string"}`, `"Notice":{"type":"integer"}`, `Notice: type was "string", and is "integer"`},
@@ -212,7 +218,12 @@ func TestBreakingAPIDocumentChangesAreDetected(t *testing.T) {
 		{rest, `"schema":{"type":"string"}}],`, `"schema":{"type":"string","maxLength":2}}],`, "GET /a: query q: maxLength was anything, and is 2"},
 		{rest, `application/json`, `text/html`, "GET /a answers 200 application/json: it is gone"},
 		{rest, `"H"`, `"I"`, "GET /a answers 200: the header H is gone"},
-		{rest, `{"schema":{"type":"string"}}}}}}}}}`, `{"schema":{"type":"integer"}}}}}}}}}`, `GET /a answers 200 application/json: type was "string", and is "integer"`},
+		{
+			rest,
+			`{"schema":{"type":"string"}}}}}}}}}`,
+			`{"schema":{"type":"integer"}}}}}}}}}`,
+			`GET /a answers 200 application/json: type was "string", and is "integer"`,
+		},
 	} {
 		changed := strings.Replace(c.document, c.from, c.to, 1)
 		if changed == c.document {
