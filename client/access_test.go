@@ -19,7 +19,7 @@ import (
 
 const goodKey = "tally_good"
 
-// newKeyed is a fake node that asks for goodKey, and never takes one in the path.
+// newKeyed starts a fake node that requires goodKey, and rejects a key in the URL path.
 func newKeyed(t *testing.T, secure bool) (*fakeNode, *testca.Authority) {
 	t.Helper()
 	n := newFake(t, "net-a")
@@ -46,7 +46,7 @@ func newKeyed(t *testing.T, secure bool) (*fakeNode, *testca.Authority) {
 	})
 	n.Server.Close()
 	n.Server = httptest.NewUnstartedServer(handler)
-	n.Config.ErrorLog = log.New(bytes.NewBuffer(nil), "", 0) // refused handshakes
+	n.Config.ErrorLog = log.New(bytes.NewBuffer(nil), "", 0) // discards the logs of failed handshakes
 	a := testca.New(t)
 	if !secure {
 		n.Start()
@@ -98,8 +98,7 @@ func TestKeyIsSent(t *testing.T) {
 	}
 }
 
-// A certificate of an authority that one does not know is not trusted.
-func TestAuthorities(t *testing.T) {
+func TestCertificateNeedsATrustedAuthority(t *testing.T) {
 	n, _ := newKeyed(t, true)
 	stranger := testca.New(t)
 	for _, url := range []string{n.URL, "ws" + strings.TrimPrefix(n.URL, "http")} {
@@ -112,8 +111,7 @@ func TestAuthorities(t *testing.T) {
 	}
 }
 
-// The key is in no error, however the node fails.
-func TestKeyIsInNoError(t *testing.T) {
+func TestErrorsNeverContainTheAPIKey(t *testing.T) {
 	for _, url := range []string{
 		closedPort(t), "ftp://127.0.0.1", "http://127.0.0.1:1",
 		"127.0.0.1:8545", "node.example", "http//127.0.0.1:8545", "http://127.0.0.1:1/behind/a/proxy", "http://[::1", "http://me:tally_secret@127.0.0.1:1",
@@ -158,9 +156,8 @@ func TestSplitKey(t *testing.T) {
 	}
 }
 
-// A read waits as long as a node asks that was called too often, and no longer
-// than it is worth.
-func TestReadsHeedTheRate(t *testing.T) {
+// A rate-limited read waits for the delay that the node requests, unless that delay is too long.
+func TestReadsRespectTheRateLimit(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	var calls atomic.Int32

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// closedPort is an address where nobody listens.
+// closedPort returns an address with no listener.
 func closedPort(t *testing.T) string {
 	t.Helper()
 	return "http://" + devnettest.FreeAddress(t)
@@ -43,7 +43,7 @@ func TestDialLearnsTheNetwork(t *testing.T) {
 	}
 }
 
-func TestDialRefuses(t *testing.T) {
+func TestDialRejectsUnusableNodes(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-b")
 	html := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>")) }))
 	t.Cleanup(html.Close)
@@ -91,7 +91,7 @@ func TestDialNeedsOneNode(t *testing.T) {
 	}
 }
 
-func TestReadsMoveOn(t *testing.T) {
+func TestReadsFailOverToTheNextNode(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	for _, name := range []string{"busy", "catchingUp", "gone"} {
@@ -114,7 +114,7 @@ func TestReadsMoveOn(t *testing.T) {
 	}
 }
 
-func TestReadsDoNotMoveOnFromADefiniteAnswer(t *testing.T) {
+func TestReadsDoNotFailOverAfterADefiniteError(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	c.current.Store(0)
@@ -149,7 +149,7 @@ func TestNullIsNotFound(t *testing.T) {
 	}
 }
 
-func TestAllAssetsStops(t *testing.T) {
+func TestAllAssetsRejectsARepeatedCursor(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.on("ledger_listAssets", func(params []json.RawMessage) (any, *fakeError) {
 		next := "again"

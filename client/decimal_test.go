@@ -30,7 +30,7 @@ func TestParseDecimal(t *testing.T) {
 	}
 }
 
-func TestParseDecimalRefused(t *testing.T) {
+func TestParseDecimalRejectsInvalidAmounts(t *testing.T) {
 	for _, c := range []struct {
 		text     string
 		decimals uint8
@@ -48,7 +48,7 @@ func TestParseDecimalRefused(t *testing.T) {
 	}
 }
 
-func TestDecimalComesBack(t *testing.T) {
+func TestDecimalFormatAndParseRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bytes := rapid.SliceOfN(rapid.Byte(), 0, 16).Draw(t, "amount")
 		for len(bytes) > 0 && bytes[0] == 0 {

@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// startDevnet runs a network of two validators in this process, and returns
-// their addresses and what ends it.
+// startDevnet runs a network of two validators in this process, and returns their URLs and a function that stops it.
 func startDevnet() (urls []string, stop func()) {
 	dir, err := os.MkdirTemp("", "client-example-")
 	if err != nil {

@@ -70,9 +70,8 @@ func Example() {
 	// 12.34 USD invoice-17
 }
 
-// A key in AWS KMS, of the kind ECC_SECG_P256K1. publicKey is what GetPublicKey
-// answers with, kmsSign calls Sign with the SigningAlgorithm ECDSA_SHA_256 and the
-// MessageType DIGEST, and returns its Signature.
+// This example signs with an AWS KMS key of type ECC_SECG_P256K1. publicKey is the result of GetPublicKey. kmsSign
+// calls Sign with the SigningAlgorithm ECDSA_SHA_256 and the MessageType DIGEST, and returns its Signature.
 func ExampleNewExternalSigner() {
 	var (
 		publicKey []byte
@@ -80,7 +79,7 @@ func ExampleNewExternalSigner() {
 	)
 	address, err := crypto.AddressFromPKIX(publicKey)
 	if err != nil {
-		return // it is of another curve
+		return // the key is on another curve
 	}
 	signer := client.NewExternalSigner(address, client.FormDER, func(ctx context.Context, digest crypto.Hash) ([]byte, error) {
 		return kmsSign(ctx, digest[:])

@@ -16,7 +16,7 @@ import (
 
 const admit = "ledger_sendRawTransaction"
 
-// hashOf is an answer with the hash of the bytes.
+// hashOf is a handler that returns the submitted transaction's hash.
 func hashOf(params []json.RawMessage) (any, *fakeError) {
 	var raw wire.Bytes
 	if json.Unmarshal(params[0], &raw) != nil {
@@ -25,8 +25,7 @@ func hashOf(params []json.RawMessage) (any, *fakeError) {
 	return crypto.Keccak256(raw), nil
 }
 
-// deafen makes a node take calls of a method and say nothing, as one does whose
-// machine has stopped.
+// deafen makes a node accept calls of a method but never respond, as if its machine had frozen.
 func deafen(t *testing.T, n *fakeNode, method string) {
 	t.Helper()
 	release := make(chan struct{})
@@ -34,9 +33,8 @@ func deafen(t *testing.T, n *fakeNode, method string) {
 	n.on(method, func([]json.RawMessage) (any, *fakeError) { <-release; return nil, nil })
 }
 
-// What is no node is passed over while there is another, and said where there
-// is none.
-func TestWhatIsNoNodeIsPassedOver(t *testing.T) {
+// A server that is not a Tallystick node is skipped. It is reported as an error only if no other node is available.
+func TestServerThatIsNotANodeIsSkipped(t *testing.T) {
 	for name, page := range map[string]http.HandlerFunc{
 		"a web page":  func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>")) },
 		"not found":   http.NotFound,
@@ -82,9 +80,9 @@ func TestWhatIsNoNodeIsPassedOver(t *testing.T) {
 	}
 }
 
-// A node that was away when the client was made, and turns out to be of another
-// network, is believed in nothing: neither its refusals nor what it has.
-func TestALateNodeOfAnotherNetwork(t *testing.T) {
+// If a node was offline during Dial and turns out to be on another network, neither its rejections nor its data are
+// trusted.
+func TestReturningNodeOnAnotherNetworkIsIgnored(t *testing.T) {
 	good, foreign := newFake(t, "net-a"), newFake(t, "net-b")
 	away := atomic.Bool{}
 	away.Store(true)
@@ -125,9 +123,8 @@ func TestALateNodeOfAnotherNetwork(t *testing.T) {
 	}
 }
 
-// A node that does not serve this client's key is passed over, and said where no
-// other is left.
-func TestANodeWithAnotherKeyIsPassedOver(t *testing.T) {
+// A node that rejects the API key is skipped. The rejection is reported only if no other node is available.
+func TestNodeThatRejectsTheAPIKeyIsSkipped(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	tx := signed(t, c)
@@ -145,8 +142,7 @@ func TestANodeWithAnotherKeyIsPassedOver(t *testing.T) {
 	}
 }
 
-// A node that comes back of the same network serves again.
-func TestALateNodeIsUsed(t *testing.T) {
+func TestReturningNodeOnTheSameNetworkIsUsed(t *testing.T) {
 	late, good := newFake(t, "net-a"), newFake(t, "net-a")
 	late.fails("ledger_status", wire.CodeUnavailable, wire.ErrorData{Name: "catchingUp"})
 	c := dial(t, late, good)
@@ -165,9 +161,8 @@ func TestALateNodeIsUsed(t *testing.T) {
 	}
 }
 
-// A node that takes the bytes and falls silent costs what one of several is waited
-// for, not all of the time there is.
-func TestASilentNodeIsLeft(t *testing.T) {
+// A node that receives a transaction but never responds delays it only by the failover timeout.
+func TestSubmissionFailsOverFromAnUnresponsiveNode(t *testing.T) {
 	one, slack := failoverWait, answerSlack
 	t.Cleanup(func() { failoverWait, answerSlack = one, slack })
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
@@ -177,15 +172,14 @@ func TestASilentNodeIsLeft(t *testing.T) {
 	b.gives(ledger.Applied)
 	c.current.Store(0)
 	failoverWait, answerSlack = 100*time.Millisecond, 100*time.Millisecond
-	if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != tx.Hash { // if need be, after several rounds
+	if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != tx.Hash { // may take several rounds
 		t.Errorf("%+v, %v", r, err)
 	}
 }
 
-// After a node was lost in doubt, the next says that another transaction waits
-// with the same nonce. Ours may still be the one that is committed, and the
-// error must not deny it.
-func TestDoubtOutlivesADuplicateNonce(t *testing.T) {
+// The first node fails with an unknown outcome, and the next reports another pending transaction with the same nonce.
+// Our transaction may still be committed, so the error must not report it as failed.
+func TestOutcomeStaysUnknownAfterADuplicateNonce(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	a.Config.ErrorLog = quiet()
 	c := dial(t, a, b)
@@ -208,10 +202,10 @@ func TestDoubtOutlivesADuplicateNonce(t *testing.T) {
 	}
 }
 
-// All nodes refuse connections: nothing was sent, and nothing is in doubt.
-func TestNothingSentIsNoDoubt(t *testing.T) {
+// If all nodes refuse connections, nothing was sent, so the transaction cannot be pending.
+func TestUnsentTransactionIsNotPending(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
-	for _, n := range []*fakeNode{a, b} { // else something may be sent to a connection that is no more
+	for _, n := range []*fakeNode{a, b} { // otherwise a request may be written to a stale connection
 		n.Server.Config.SetKeepAlivesEnabled(false)
 	}
 	c := dial(t, a, b)
@@ -224,8 +218,7 @@ func TestNothingSentIsNoDoubt(t *testing.T) {
 	}
 }
 
-// The bytes that are sent are the same on every attempt, to whichever node.
-func TestTheSameBytesEverywhere(t *testing.T) {
+func TestEveryAttemptSendsIdenticalBytes(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	tx := signed(t, c)
@@ -260,8 +253,7 @@ func TestTheSameBytesEverywhere(t *testing.T) {
 	wants(t, err, ledger.CodeInvalidSignature.String())
 }
 
-// A node that takes a connection and never opens the WebSocket is passed over too.
-func TestSilentHandshakeIsPassedOver(t *testing.T) {
+func TestNodeWithAStalledWebSocketHandshakeIsSkipped(t *testing.T) {
 	usual := handshakeTimeout
 	t.Cleanup(func() { handshakeTimeout = usual })
 	handshakeTimeout = 100 * time.Millisecond

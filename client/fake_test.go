@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// fakeNode is a node that says what a test wants.
+// fakeNode is a node whose responses are set by the test.
 type fakeNode struct {
 	*httptest.Server
 	mu     sync.Mutex
@@ -106,7 +106,7 @@ func dial(t *testing.T, nodes ...*fakeNode) *Client {
 	return c
 }
 
-// signed is a transaction of the fake network.
+// signed returns a signed transaction for the fake network.
 func signed(t *testing.T, c *Client) *ledger.Tx {
 	t.Helper()
 	key, err := crypto.PrivateKeyFromBytes(append(make([]byte, 31), 1))

@@ -13,8 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A notice that is larger than a client takes comes again from every node, so
-// following ends and says so. It must not ask for the same again and again.
+// Every node would send the same oversized notification, so following must stop with an error instead of retrying.
 func TestFollowEndsAtANoticeThatIsTooLarge(t *testing.T) {
 	var upgrader websocket.Upgrader
 	large := `{"jsonrpc":"2.0","method":"ledger_subscription","params":{"subscription":"0x1","result":{"cursor":{"height":0,"index":-1},"padding":"` +
@@ -46,7 +45,7 @@ func TestFollowEndsAtANoticeThatIsTooLarge(t *testing.T) {
 				return
 			}
 			if call.Method == "ledger_subscribe" {
-				_ = c.WriteMessage(websocket.TextMessage, []byte(large)) // the peer gives up before its end
+				_ = c.WriteMessage(websocket.TextMessage, []byte(large)) // the client disconnects during the message
 			}
 		}
 	}))

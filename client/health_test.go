@@ -16,7 +16,7 @@ func setStatusLifetime(t *testing.T, lifetime time.Duration) {
 	statusLifetime = lifetime
 }
 
-func TestReadsLeaveANodeThatFallsBehind(t *testing.T) {
+func TestReadsSwitchAwayFromALaggingNode(t *testing.T) {
 	setStatusLifetime(t, 0)
 	nodes := []*fakeNode{newFake(t, "net-a"), newFake(t, "net-a")}
 	c := dial(t, nodes...)

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// historyNode serves a history of 5 blocks, two items a page, and counts on.
+// historyNode serves a history of 5 blocks, two items per page, and records each call's parameters in seen.
 func historyNode(t *testing.T, seen *[]string) *fakeNode {
 	n := newFake(t, "net-a")
 	n.on("ledger_getHistory", func(params []json.RawMessage) (any, *fakeError) {
@@ -26,7 +26,7 @@ func historyNode(t *testing.T, seen *[]string) *fakeNode {
 			out.Items = append(out.Items, wire.HistoryItem{Height: height, Hash: &hash, Index: &index, Events: []wire.Event{},
 				Receipt: &wire.Receipt{Hash: hash, Height: height, Events: []wire.Event{{Event: ledger.Event{Type: ledger.EventTransfer, Reference: "r"}}}}})
 		}
-		if from == 1 { // the genesis ends it
+		if from == 1 { // the genesis is the last item
 			out.Items = append(out.Items, wire.HistoryItem{Events: []wire.Event{{Event: ledger.Event{Type: ledger.EventAccountCreated, Account: settlement}}}})
 		} else {
 			next := map[uint64]string{5: "4.1", 3: "2.1"}[from]
@@ -37,7 +37,7 @@ func historyNode(t *testing.T, seen *[]string) *fakeNode {
 	return n
 }
 
-// A history is read page by page, whole and only as far as it is wanted.
+// The history is read page by page, until it ends or the caller stops.
 func TestWholeHistory(t *testing.T) {
 	var asked []string
 	c := dial(t, historyNode(t, &asked))
@@ -68,8 +68,7 @@ func TestWholeHistory(t *testing.T) {
 	}
 }
 
-// An error ends a history, and so does a node that would never end it.
-func TestWholeHistoryEnds(t *testing.T) {
+func TestWholeHistoryStopsOnAnErrorOrEndlessPaging(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	read := func() (errs []error) {

@@ -192,7 +192,7 @@ func TestPayWithReadOnlyKeySendsNothing(t *testing.T) {
 	if e := wants(t, err, "scopeMissing"); e.Outcome != wire.OutcomeFailed || e.Submitted != nil || readOnly.count(sync_) != 0 {
 		t.Errorf("with a read-only key: %#v", e)
 	}
-	// The other node denies the payment only once it has the bytes, which proves nothing.
+	// The other node denies permission only after it has received the transaction, which does not prove failure.
 	for range 2 {
 		_, err = c.Pay(t.Context(), key.Address(), op, PayOptions{}, NewLocalSigner(key))
 		if e := wants(t, err, "scopeMissing"); e.Outcome != wire.OutcomeUnknown || other.count(probe) != 1 {

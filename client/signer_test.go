@@ -27,8 +27,8 @@ func testKey(t testing.TB, n byte) *crypto.PrivateKey {
 	return key
 }
 
-// hsm is a hardware module with one key. It answers from a goroutine of its own,
-// with (r, s) and s in the upper half, as half of all signatures come.
+// hsm is a fake HSM with one key. It responds from a separate goroutine with (r, s), where s is always high, as it is
+// in half of all real signatures.
 type hsm struct {
 	key   *crypto.PrivateKey
 	calls atomic.Int32
@@ -36,7 +36,7 @@ type hsm struct {
 
 var curveOrder, _ = new(big.Int).SetString("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141", 16)
 
-// numbers are r and s, which is high.
+// numbers signs the digest and returns r and the high form of s.
 func (h *hsm) numbers(digest crypto.Hash) (r, s *big.Int) {
 	made := h.key.Sign(digest)
 	r, s = new(big.Int).SetBytes(made[:32]), new(big.Int).SetBytes(made[32:64])
@@ -79,7 +79,7 @@ func payment(key *crypto.PrivateKey) ledger.Body {
 	return ledger.Body{Sender: key.Address(), Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
 }
 
-// Every kind of signer makes the very transaction that the key in memory makes.
+// Every kind of signer produces the same transaction as an in-memory key.
 func TestSignersAgree(t *testing.T) {
 	c, key := dial(t, newFake(t, "net-a")), testKey(t, 1)
 	module := &hsm{key: key}
@@ -131,7 +131,7 @@ func TestSignersOfSeveralKinds(t *testing.T) {
 	}
 }
 
-// wrongSigner answers with something that is not its own signature.
+// wrongSigner returns a signature that is invalid for its address.
 type wrongSigner struct {
 	address crypto.Address
 	answer  func(crypto.Hash) crypto.Signature
@@ -145,7 +145,7 @@ func (s wrongSigner) SignDigest(_ context.Context, digest crypto.Hash) (crypto.S
 
 var errModule = errors.New("slot 3: no token")
 
-// Whatever a signer does wrong, nothing is signed, and the error says who.
+// If a signer misbehaves, Sign fails with an error that names the signer.
 func TestSignRefusesWrongSigners(t *testing.T) {
 	c := dial(t, newFake(t, "net-a"))
 	key := testKey(t, 1)
@@ -158,7 +158,7 @@ func TestSignRefusesWrongSigners(t *testing.T) {
 	}
 	for name, c2 := range map[string]struct {
 		signer Signer
-		want   error // nil: any
+		want   error // nil accepts any error
 		text   string
 	}{
 		"another key": {wrong(other.Sign), nil, "recovers to " + other.Address().String()},
@@ -197,8 +197,7 @@ func TestSignRefusesWrongSigners(t *testing.T) {
 	}
 }
 
-// A module that never answers does not hold up who has a deadline, even where it
-// does not listen to the context.
+// Sign returns at the deadline, even if the HSM never responds and ignores the context.
 func TestSignEndsWithItsContext(t *testing.T) {
 	c, key := dial(t, newFake(t, "net-a")), testKey(t, 1)
 	never := make(chan struct{})
@@ -220,8 +219,7 @@ func TestSignEndsWithItsContext(t *testing.T) {
 	wants(t, err, NameSigner)
 }
 
-// Nobody is asked to sign what can never be right.
-func TestSignAsksNobodyInVain(t *testing.T) {
+func TestSignValidatesBeforeCallingSigners(t *testing.T) {
 	c, key := dial(t, newFake(t, "net-a")), testKey(t, 1)
 	module := &hsm{key: key}
 	s := NewExternalSigner(key.Address(), FormDER, module.der)
@@ -238,7 +236,7 @@ func TestSignAsksNobodyInVain(t *testing.T) {
 	if n := module.calls.Load(); n != 0 {
 		t.Errorf("the module was asked %d times", n)
 	}
-	// The same key twice gives a transaction that is refused here.
+	// Signing twice with the same key is rejected locally.
 	_, err = c.Sign(t.Context(), payment(key), ledger.SchemeTypedData, s, s)
 	wants(t, err, ledger.CodeSignatureOrder.String())
 }
@@ -286,7 +284,7 @@ func TestKeystoreSigner(t *testing.T) {
 	}
 }
 
-func TestOpenKeystoreRefuses(t *testing.T) {
+func TestOpenKeystoreErrors(t *testing.T) {
 	dir, ask := t.TempDir(), func(context.Context, crypto.Address) (string, error) { return "x", nil }
 	path, err := keystore.Store(dir, testKey(t, 1), "x", true)
 	if err != nil {
@@ -320,7 +318,7 @@ func TestOpenKeystoreRefuses(t *testing.T) {
 	if s, err := OpenKeystore(nameless, one, ask); err != nil || s.Unlock(t.Context()) != nil {
 		t.Errorf("a file without an address: %v", err)
 	}
-	// What the file says of its address, or the caller, is proved by the key.
+	// The address that the file or the caller states is verified against the decrypted key.
 	for name, file := range map[string]string{"nameless": nameless, "false": write("false", strings.Replace(string(data), digits(one), digits(two), 1))} {
 		s, err := OpenKeystore(file, two, ask)
 		if err != nil {

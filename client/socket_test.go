@@ -10,7 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// serveSocket has a fake node answer the calls of a WebSocket.
+// serveSocket forwards the calls on a WebSocket to a fake node.
 func serveSocket(t *testing.T, n *fakeNode, w http.ResponseWriter, r *http.Request) {
 	upgrader := websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}
 	c, err := upgrader.Upgrade(w, r, nil)
@@ -22,7 +22,7 @@ func serveSocket(t *testing.T, n *fakeNode, w http.ResponseWriter, r *http.Reque
 	for {
 		_, call, err := c.ReadMessage()
 		if err != nil {
-			return // the client has gone
+			return // the client disconnected
 		}
 		answer := httptest.NewRecorder()
 		n.serve(answer, httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(call)))

@@ -16,7 +16,7 @@ const (
 	receipt = "ledger_getReceipt"
 )
 
-// gives makes a node give the receipt of every transaction that it is sent.
+// gives makes a node return a receipt with the given code for every submitted transaction.
 func (n *fakeNode) gives(code ledger.Code) {
 	n.on(sync_, func(params []json.RawMessage) (any, *fakeError) {
 		var raw wire.Bytes
@@ -38,8 +38,8 @@ func TestSubmitAndWait(t *testing.T) {
 	}
 }
 
-// Whatever the first node does short of refusing, the same bytes reach the next.
-func TestSubmitAndWaitMovesOn(t *testing.T) {
+// After any failure of the first node except a rejection, the same bytes are sent to the next node.
+func TestSubmitAndWaitFailsOver(t *testing.T) {
 	for name, spoil := range map[string]func(*fakeNode){
 		"gone":       func(n *fakeNode) { n.Server.Close() },
 		"busy":       func(n *fakeNode) { n.fails(sync_, wire.CodeUnavailable, wire.ErrorData{Name: "busy"}) },
@@ -67,8 +67,8 @@ func TestSubmitAndWaitMovesOn(t *testing.T) {
 	}
 }
 
-// Where every node stands, its reason is told at once: waiting helps nobody.
-func TestSubmitAndWaitWhereAllStand(t *testing.T) {
+// If every node is halted, the reason is returned immediately, because retrying would not help.
+func TestSubmitAndWaitStopsIfAllNodesAreHalted(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	for _, n := range []*fakeNode{a, b} {
@@ -80,7 +80,7 @@ func TestSubmitAndWaitWhereAllStand(t *testing.T) {
 	}
 }
 
-func TestSubmitAndWaitRefused(t *testing.T) {
+func TestSubmitAndWaitReportsARefusal(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	c.current.Store(0)
@@ -93,9 +93,8 @@ func TestSubmitAndWaitRefused(t *testing.T) {
 	}
 }
 
-// A refusal after an attempt in doubt: the first attempt may have been the one
-// that was committed.
-func TestSubmitAndWaitSearchesAfterDoubt(t *testing.T) {
+// A rejection can follow an attempt with an unknown outcome because that attempt was committed.
+func TestSubmitAndWaitLooksUpAnUncertainAttempt(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	c.current.Store(0)
@@ -138,7 +137,7 @@ func TestSubmitAndWaitEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestDoubt(t *testing.T) {
+func TestSubmissionStaysPendingAfterAnAmbiguousError(t *testing.T) {
 	s := &submission{hash: crypto.Hash{1}}
 	step := func(e *Error, want bool) {
 		t.Helper()
@@ -161,7 +160,7 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
-func TestSubmitAndWaitTakesNoNull(t *testing.T) {
+func TestSubmitAndWaitRejectsANullResult(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, nil })
 	n.on(receipt, func([]json.RawMessage) (any, *fakeError) { return nil, nil })
@@ -194,7 +193,7 @@ func TestSubmit(t *testing.T) {
 	}
 }
 
-func TestSignRefuses(t *testing.T) {
+func TestClientSignRejectsInvalidInput(t *testing.T) {
 	c := dial(t, newFake(t, "net-a"))
 	tx := signed(t, c)
 	body := tx.Body

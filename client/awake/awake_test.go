@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// Time awake ends to the moment, and nothing is left of what ends before.
+// The context expires exactly at its timeout, and ends earlier if it or its parent is cancelled.
 func TestWithTimeout(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		began := time.Now()

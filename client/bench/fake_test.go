@@ -18,7 +18,7 @@ import (
 
 var settlement = crypto.Address{19: 7}
 
-// fakeLedger is a ledger of one asset in memory, which some fake nodes share.
+// fakeLedger is an in-memory ledger with one asset, shared by several fake nodes.
 type fakeLedger struct {
 	mu       sync.Mutex
 	network  *ledger.Network
@@ -42,8 +42,8 @@ func newLedger(t *testing.T, funder crypto.Address) *fakeLedger {
 	}
 }
 
-// commit puts a transaction in a block of its own, once. A code other than
-// Applied refuses it.
+// commit includes a transaction in a new block, unless it is already committed. A code other than Applied marks it as
+// refused.
 func (l *fakeLedger) commit(raw []byte, code ledger.Code) (*wire.Receipt, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,7 +84,7 @@ func (l *fakeLedger) move(leg ledger.Leg) {
 	to.Add(to, leg.Amount.Uint256())
 }
 
-// rpcError is an error as a node gives it.
+// rpcError is a node's JSON-RPC error.
 type rpcError struct {
 	code int
 	data wire.ErrorData
@@ -110,18 +110,18 @@ type fakeNode struct {
 	mu    sync.Mutex
 	sent  int // transactions that arrived
 	conns []net.Conn
-	// hook, if set, is asked before the n-th transaction is committed, from 1:
-	// an error is the answer, a code other than Applied the receipt's.
+	// hook, if set, is called before the n-th transaction (counting from 1) is committed. Its error is returned to the
+	// client, and its code goes into the receipt.
 	hook func(n int, raw []byte) (ledger.Code, error)
-	// lie, if set, changes a balance that is shown.
+	// lie, if set, falsifies a reported balance.
 	lie func(account crypto.Address, available *uint256.Int)
-	// gone is the last height of which it has removed the block.
+	// gone is the highest pruned height.
 	gone uint64
 	// fork, if set, is the app hash of every block.
 	fork crypto.Hash
 }
 
-// start serves at an address of its own.
+// start runs a fake node at a new address.
 func (l *fakeLedger) start(t *testing.T) *fakeNode {
 	t.Helper()
 	address := pipes.address()
@@ -161,7 +161,7 @@ func (n *fakeNode) serve(t *testing.T, listener net.Listener) {
 	})
 }
 
-// hangUp breaks every connection.
+// hangUp closes every connection.
 func (n *fakeNode) hangUp() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -171,7 +171,7 @@ func (n *fakeNode) hangUp() {
 	n.conns = nil
 }
 
-// api are the methods of a fake node.
+// api implements a fake node's RPC methods.
 type api struct{ node *fakeNode }
 
 func (a *api) Status() wire.Status {

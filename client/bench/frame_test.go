@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// response is what a node writes for a receipt.
+// response returns a node's JSON-RPC response for a receipt.
 func response(t testing.TB, id uint64, r wire.Receipt) []byte {
 	t.Helper()
 	body, err := json.Marshal(r)
@@ -22,7 +22,7 @@ func response(t testing.TB, id uint64, r wire.Receipt) []byte {
 	return fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%d,"result":%s}`, id, body)
 }
 
-// tricky is a receipt whose texts look like the members that are scanned for.
+// tricky returns a receipt whose strings resemble the JSON fields that the scanner searches for.
 func tricky() wire.Receipt {
 	transfer := ledger.Event{Type: ledger.EventTransfer, Reference: `,"code":9,"height":9,"events":`}
 	return wire.Receipt{
@@ -69,7 +69,7 @@ func TestParseAnswer(t *testing.T) {
 	}
 }
 
-func TestParseAnswerRefused(t *testing.T) {
+func TestParseAnswerRejectsInvalidResponses(t *testing.T) {
 	for text, want := range map[string]string{
 		``:                                      "invalid response",
 		`[]`:                                    "invalid response",
@@ -90,8 +90,7 @@ func TestParseAnswerRefused(t *testing.T) {
 	}
 }
 
-// What the scanner takes from the nodes' own layout, the JSON decoder reads
-// too.
+// The scanner agrees with the JSON decoder on receipts in the node's encoding.
 func FuzzScanReceipt(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add("reference", uint64(1), uint32(0), uint64(9))
@@ -108,7 +107,7 @@ func FuzzScanReceipt(tf *testing.F) {
 	})
 }
 
-// Bytes from a hostile node are refused or read, and nothing else.
+// Parsing an arbitrary response never panics.
 func FuzzParseAnswer(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add(response(f, 7, tricky()))

@@ -12,9 +12,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// The nodes of these tests are reached through pipes and not through sockets, so that
-// the time of a run can be fake: it passes when all that run together only wait, and a
-// run of two seconds takes as long as its work.
+// These tests connect to nodes through pipes instead of sockets, so that they can use fake time. Fake time advances
+// whenever all goroutines are blocked, so a two-second run does not take two real seconds.
 func init() {
 	http.DefaultTransport.(*http.Transport).DialContext = pipes.dial
 }
@@ -35,7 +34,7 @@ type pipeNet struct {
 
 var pipes = pipeNet{listeners: map[string]*pipeListener{}}
 
-// address returns an address that nobody has, here or on the machine.
+// address returns an unused address.
 func (p *pipeNet) address() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,7 +73,7 @@ type pipeListener struct {
 	net     *pipeNet
 	address string
 	conns   chan net.Conn
-	closed  chan struct{} // closed when it is no longer in net
+	closed  chan struct{} // closed when the listener is removed from net
 }
 
 func (l *pipeListener) Accept() (net.Conn, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// testPlan is a plan on a network of its own.
+// testPlan returns a plan for a test network.
 func testPlan(t testing.TB, accounts, legs int, scheme Scheme) *plan {
 	t.Helper()
 	network, err := ledger.NewNetwork("plan", 7077, settlement, 6)
@@ -28,8 +28,8 @@ func testPlan(t testing.TB, accounts, legs int, scheme Scheme) *plan {
 	return p
 }
 
-// The ledger reads every transaction as the plan means it, whatever the scheme.
-func TestPlanIsWhatTheLedgerReads(t *testing.T) {
+// The ledger decodes every transaction as planned, under every signature scheme.
+func TestPlannedTransactionsDecodeCorrectly(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		scheme := Scheme(rapid.IntRange(0, 2).Draw(rt, "scheme"))
 		legs := 1
@@ -57,8 +57,8 @@ func TestPlanIsWhatTheLedgerReads(t *testing.T) {
 	})
 }
 
-// No two transactions share a sender and a nonce, and an account's nonces are
-// dense, which is what keeps many in flight inside the ledger's window.
+// No two transactions share a sender and a nonce. An account's nonces have no gaps, so that many in-flight transactions
+// fit in the ledger's nonce window.
 func TestPlanNoncesAreDense(t *testing.T) {
 	p := testPlan(t, 7, 1, SchemeBodyHash)
 	seen := map[crypto.Address]ledger.Nonce{}
@@ -75,7 +75,7 @@ func TestPlanNoncesAreDense(t *testing.T) {
 	}
 }
 
-func TestPlanPaysWithinItsNeed(t *testing.T) {
+func TestPlannedPaymentsDoNotExceedTheFunding(t *testing.T) {
 	p := testPlan(t, 5, 9, SchemeBodyHash)
 	p.total = 1003
 	need := p.need(&Config{})
@@ -90,7 +90,7 @@ func TestPlanPaysWithinItsNeed(t *testing.T) {
 	}
 }
 
-func TestSeedsDoNotMeet(t *testing.T) {
+func TestDifferentSeedsShareNoAccount(t *testing.T) {
 	seen := map[crypto.Address]string{}
 	for _, seed := range []string{"", "a", "b", "a\x00"} {
 		for i := range 3 {

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// small is a run of 60 transactions in two seconds over two nodes of one ledger.
+// small configures a run of 60 transactions in two seconds, against two nodes that share a ledger.
 func small(t *testing.T) (Config, *fakeLedger, []*fakeNode) {
 	t.Helper()
 	funder, err := deriveKey("funder", 0)
@@ -98,8 +98,8 @@ func TestRunInFlight(t *testing.T) {
 	})
 }
 
-// The same seed again goes on where the accounts are.
-func TestRunAgain(t *testing.T) {
+// A second run with the same seed continues from the accounts' current state.
+func TestRunCanReuseASeed(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, l, _ := small(t)
 		run(t, cfg)
@@ -114,8 +114,8 @@ func TestRefusalsAreCounted(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, _, nodes := small(t)
 		cfg.URLs = cfg.URLs[:1]
-		// The first is the funding; of the rest a third is refused at the door and
-		// a third in a block.
+		// The first transaction funds the accounts. Of the rest, a third is rejected at admission and a third is
+		// refused in a block.
 		nodes[0].hook = func(n int, _ []byte) (ledger.Code, error) {
 			switch {
 			case n > 1 && n%3 == 0:
@@ -135,9 +135,8 @@ func TestRefusalsAreCounted(t *testing.T) {
 	})
 }
 
-// A node that says "not now", or breaks off before or after it has committed,
-// loses nothing.
-func TestNothingIsLostByANodeThatFails(t *testing.T) {
+// No transaction is lost if a node is temporarily unavailable, or disconnects before or after the commit.
+func TestNodeFailuresLoseNoTransactions(t *testing.T) {
 	for name, hook := range map[string]func(*fakeNode) func(int, []byte) (ledger.Code, error){
 		"busy": func(*fakeNode) func(int, []byte) (ledger.Code, error) {
 			return func(n int, _ []byte) (ledger.Code, error) {
@@ -180,9 +179,8 @@ func TestNothingIsLostByANodeThatFails(t *testing.T) {
 	}
 }
 
-// A transaction that no node answers is lost, unless it is found on the ledger
-// in the end.
-func TestLost(t *testing.T) {
+// A transaction without a response counts as lost, unless the final lookup finds it on the ledger.
+func TestUnansweredTransactionIsLostUnlessCommitted(t *testing.T) {
 	for name, committed := range map[string]bool{"swallowed": false, "committed without a word": true} {
 		t.Run(name, func(t *testing.T) {
 			inTime(t, func(t *testing.T) {
@@ -226,13 +224,13 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// What no node has taken when the run ends is not looked for, and not called lost.
-func TestNotTaken(t *testing.T) {
+// A transaction that no node has accepted by the end of the run is neither looked up nor counted as lost.
+func TestUnacceptedTransactionsAreNotCountedAsLost(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, _, nodes := small(t)
 		cfg.URLs, cfg.Grace = cfg.URLs[:1], time.Second
 		nodes[0].hook = func(n int, _ []byte) (ledger.Code, error) {
-			if n > 21 { // the first is the funding
+			if n > 21 { // the first transaction funds the accounts
 				return 0, unavailable("poolFull")
 			}
 			return ledger.Applied, nil
@@ -243,7 +241,7 @@ func TestNotTaken(t *testing.T) {
 	})
 }
 
-// What is due while no node can be reached waits, and its clock runs.
+// Latency includes the time that a scheduled transaction waits while no node is reachable.
 func TestLatencyRunsFromTheDueTime(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		const away = time.Second
@@ -259,8 +257,8 @@ func TestLatencyRunsFromTheDueTime(t *testing.T) {
 		if r.Committed != 60 {
 			t.Fatalf("result %+v", r)
 		}
-		// The first was due at 0 and the last at 0.2 s: all of them waited 0.8 s, and the
-		// first of them all the time.
+		// The transactions were due between 0 and 0.2 s, so each waited at least 0.8 s, and the first waited for the
+		// whole outage.
 		if r.LatencyMs.P50 < 800 || r.LatencyMs.Max < 1000 {
 			t.Errorf("latencies %+v leave out the time for which no node could be reached", r.LatencyMs)
 		}
@@ -332,7 +330,7 @@ func TestVerifyFindsDifferences(t *testing.T) {
 	}
 }
 
-func TestRunRefuses(t *testing.T) {
+func TestRunRejectsAnInvalidSetup(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Config)
 		want   string

@@ -19,7 +19,7 @@ var (
 	gold = crypto.Address{19: 2}
 )
 
-// informed is the describer of who knows one asset, one hold, one proposal and its proposer.
+// informed is a Describer that knows one asset, one hold, one proposal and its proposer.
 var informed = Describer{
 	findAllowance: Offline.findAllowance,
 	findAsset: func(a crypto.Address) *wire.Asset {
@@ -48,9 +48,8 @@ var informed = Describer{
 	},
 }
 
-// Nothing is signed unsaid: whatever changes in a transaction, in any field of
-// any operation or action, changes the words.
-func TestEveryFieldIsSaid(t *testing.T) {
+// Changing any field of any operation or action changes the statement, so the signer sees everything that is signed.
+func TestEveryFieldAffectsTheStatement(t *testing.T) {
 	network, err := ledger.NewNetwork("test-net", 7077, usd, 2)
 	if err != nil {
 		t.Fatal(err)
@@ -71,8 +70,7 @@ func TestEveryFieldIsSaid(t *testing.T) {
 	}
 }
 
-// fill gives every field below v a value that follows from seed. Lists get two
-// items.
+// fill recursively sets every field of v to a value derived from seed. Lists get two items.
 func fill(v reflect.Value, seed byte) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -106,7 +104,7 @@ func fill(v reflect.Value, seed byte) {
 	}
 }
 
-// everyChange changes one field after the other and wants other words each time.
+// everyChange changes each field in turn, and checks that the description changes too.
 func everyChange(t *testing.T, path string, v reflect.Value, words func() string) {
 	t.Helper()
 	before := reflect.New(v.Type()).Elem()
@@ -142,7 +140,7 @@ func everyChange(t *testing.T, path string, v reflect.Value, words func() string
 	}
 }
 
-// another gives v a value that it does not have.
+// another sets v to a different value.
 func another(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Array:
@@ -160,7 +158,7 @@ func another(v reflect.Value) {
 	}
 }
 
-// What a person reads before signing, whole.
+// Checks the complete text that a user reads before signing.
 func TestStatement(t *testing.T) {
 	network, err := ledger.NewNetwork("bank-net", 7077, usd, 2)
 	if err != nil {
@@ -191,7 +189,7 @@ permanent   the payer cannot reverse a payment
 	}
 }
 
-func TestHoldsAndProposalsAreSaid(t *testing.T) {
+func TestHoldsAndProposalsAreDescribed(t *testing.T) {
 	for _, c := range []struct {
 		op   ledger.Operation
 		want string
@@ -227,7 +225,7 @@ func TestExpiryText(t *testing.T) {
 	}
 }
 
-// tricks are texts that would show as something else than they are.
+// tricks are strings that would display misleadingly if they were not escaped.
 var tricks = map[string]string{
 	"moves the cursor up":      "rent\x1b[1A\x1b[2Kpays 1 USD",
 	"ends the line":            "rent\r  0xAA pays 1 USD to",
@@ -244,9 +242,8 @@ var tricks = map[string]string{
 	"bell and backspace":       "rent\a\b\b\b\b",
 }
 
-// No text that somebody else chose can move, hide or turn around what stands
-// beside it, or look like a line of this program's.
-func TestTextsCannotFoolTheReader(t *testing.T) {
+// Untrusted text cannot move, hide or reverse the surrounding text, or imitate a line of the statement.
+func TestUntrustedTextCannotSpoofTheStatement(t *testing.T) {
 	network, err := ledger.NewNetwork("bank-net", 7077, usd, 2)
 	if err != nil {
 		t.Fatal(err)
@@ -282,9 +279,9 @@ func TestTextsCannotFoolTheReader(t *testing.T) {
 	}
 }
 
-// Whoever signs a pause, be it by a vote, or a retirement reads what it does to others,
-// with numbers where a node knows them.
-func TestWarnings(t *testing.T) {
+// Pausing an asset (also by a vote) or retiring it shows a warning about the effect on holders, with figures if a node
+// provides them.
+func TestPauseAndRetirementShowWarnings(t *testing.T) {
 	gold := crypto.Address{19: 1}
 	bond := crypto.Address{19: 2}
 	own := crypto.Address{19: 3}
@@ -331,7 +328,7 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-// Nobody signs what is not said in words: every operation and action has some.
+// Every operation and action has a description to show before signing.
 func TestEverythingIsSaid(t *testing.T) {
 	for _, kind := range ledger.Kinds() {
 		op := ledger.NewOperation(kind)
@@ -354,9 +351,8 @@ func TestEverythingIsSaid(t *testing.T) {
 	}
 }
 
-// An event's amount is in the unit that people write, and what did not fail says
-// nothing of failures.
-func TestEventWords(t *testing.T) {
+// Amounts use the asset's decimals if they are known, and only a failed proposal mentions a failure.
+func TestDescriberEvent(t *testing.T) {
 	usd := crypto.Address{19: 1}
 	knows := Describer{findAsset: func(a crypto.Address) *wire.Asset {
 		if a != usd {

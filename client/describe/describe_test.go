@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// known names one asset and one member.
+// known provides the names of one asset and one member.
 type known struct{}
 
 func (known) Asset(a crypto.Address) (AssetName, bool) {
@@ -26,7 +26,7 @@ func (known) Hold(a crypto.Address) (crypto.Address, bool) {
 	return crypto.Address{19: 1}, a == crypto.Address{19: 4}
 }
 
-// Every operation, action and event that there is has a sentence of its own.
+// Every kind of operation, action and event has a dedicated description.
 func TestEverythingIsSaid(t *testing.T) {
 	describer := Describer{known{}}
 	for _, kind := range ledger.Kinds() {
@@ -85,8 +85,8 @@ func TestSentences(t *testing.T) {
 	}
 }
 
-// What a refused transaction asked for is told in the asset's own unit, of holds too.
-func TestCapturesAreAmountsOfTheirAsset(t *testing.T) {
+// A capture's amount is shown in the held asset's unit, even if the transaction was refused.
+func TestCapturesUseTheUnitOfTheHeldAsset(t *testing.T) {
 	amount := ledger.NewAmount(123450)
 	there := crypto.Address{19: 4}
 	gone := crypto.Address{19: 5}
@@ -104,14 +104,14 @@ func TestCapturesAreAmountsOfTheirAsset(t *testing.T) {
 	}
 }
 
-// What somebody else wrote is never among the sentence's own words.
-func TestForeignTextIsSetApart(t *testing.T) {
+// User-supplied text never appears in a plain Text part of a sentence.
+func TestUserTextIsSeparateFromSentenceText(t *testing.T) {
 	const foreign = "FOREIGN"
 	describer := Describer{known{}}
 	for _, kind := range ledger.EventTypes() {
 		e := ledger.Event{Type: kind, Reference: foreign, Name: foreign}
 		for _, p := range describer.Event(&e) {
-			own := kind == ledger.EventProposalEnded || kind == ledger.EventParameterChanged || kind == ledger.EventThresholdChanged // the ledger's own names
+			own := kind == ledger.EventProposalEnded || kind == ledger.EventParameterChanged || kind == ledger.EventThresholdChanged // the ledger defines these names
 			if strings.Contains(p.Text, foreign) && p.Kind == Text && !own {
 				t.Errorf("%s: %q is plain text", kind.Name(), p.Text)
 			}
@@ -144,8 +144,8 @@ func TestDecimal(t *testing.T) {
 	}
 }
 
-// Settings are written as what they mean; those that are numbers stay numbers.
-func TestSettings(t *testing.T) {
+// Policies and durations are shown in words. Other settings remain numbers.
+func TestSettingFormatsParameterValues(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		value uint64
@@ -170,7 +170,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestLengthsOfTime(t *testing.T) {
+func TestDurationsAreFormattedInWords(t *testing.T) {
 	for seconds, want := range map[uint64]string{0: "0 seconds", 1: "1 second", 61: "1 minute 1 second", 3600: "1 hour", 90061: "1 day 1 hour", 86401: "1 day"} {
 		if got := Lasting(seconds); got != want {
 			t.Errorf("%d: %s, want %s", seconds, got, want)

@@ -71,7 +71,7 @@ func TestNoCheckedHeaderIsHiddenByAnother(t *testing.T) {
 	}
 }
 
-func TestInvoiceTextsAreThoseThatJournalsStore(t *testing.T) {
+func TestInvoiceTextHeadersMatchExistingJournals(t *testing.T) {
 	// Release 0.4.0 used this pattern.
 	stored := regexp.MustCompile(`^((payment|invoice)?(description|memo|text|purpose|narrative|details)|remittance\w*|(invoice|bill)(no|number|id)?|` +
 		`rechnung(snummer|snr)?|verwendungszweck|libelle|communication|concepto|causale|omschrijving)$`)

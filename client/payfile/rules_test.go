@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/config/csvfile"
 )
 
-// A generator makes the cases of a rule.
+// A generator produces random test cases for a rule.
 type generator struct{ *rand.Rand }
 
 // forSeeds tests a rule with --asset EUR, and prints the first seed that fails.
@@ -31,7 +31,7 @@ func (g generator) respell(text string) string {
 
 func (g generator) word(w words) string { return g.respell(g.pick(split(w.list)...)) }
 
-// header returns a header with one of the meanings that is never read.
+// header returns a header that has one of the given meanings, but whose column is not read as payment data.
 func (g generator) header(among ...int) string {
 	for {
 		m := meanings[among[g.IntN(len(among))]]
@@ -165,7 +165,7 @@ func TestStrictRejectsOnlyUnknownColumns(t *testing.T) {
 	})
 }
 
-func TestPlainNumbersAreReadAsThePatternReadsThem(t *testing.T) {
+func TestPlainNumberParsingMatchesTheRegexp(t *testing.T) {
 	forSeeds(t, func(g generator, _ Options) {
 		for range 200 {
 			number := ""

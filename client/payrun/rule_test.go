@@ -146,7 +146,7 @@ func TestResolvingConflictsPaysExactlyTheNewInvoices(t *testing.T) {
 	})
 }
 
-func TestRowsRepeatWhateverTheirTexts(t *testing.T) {
+func TestRepeatedRowsIgnoresInvoiceTexts(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		plan := drawPlan(t)
 		equal := func(a, b int) bool {

@@ -24,16 +24,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// chain signs two blocks of a network as four validators do, and proves what stands in
-// the first. A test changes it before it is made: package node proves receipts of a
-// network that nobody changed.
+// chain signs two blocks with four validators, and builds proofs for the transactions in the first. Tests can change
+// its fields before signing. Package node tests the proofs of a real network.
 type chain struct {
 	network *ledger.Network
 	keys    []ed25519.PrivKey // in any order
 	power   int64
-	nils    int  // how many of them vote for no block
-	missing int  // how many do not vote
-	oddly   bool // some votes are such as only a dishonest validator casts
+	nils    int  // the number of validators that vote nil
+	missing int  // the number of validators that do not vote
+	oddly   bool // include unusual votes that only a dishonest validator would cast
 	txs     [][]byte
 	results []ledger.TxResult
 	height  int64 // of the first block
@@ -47,7 +46,7 @@ var payer = func() *crypto.PrivateKey {
 	return k
 }()
 
-// newChain has as many transactions as given, of which each third one is refused.
+// newChain returns a chain with the given number of transactions. Every third one is refused.
 func newChain(t testing.TB, transactions int) *chain {
 	t.Helper()
 	network, err := ledger.NewNetwork("proof-test", 777_777, crypto.Address{9}, 2)
@@ -90,7 +89,7 @@ func (c *chain) set() (*types.ValidatorSet, map[string]ed25519.PrivKey) {
 	return types.NewValidatorSet(list), byAddress
 }
 
-// trust is in the validators that sign.
+// trust returns a Trust for the chain's validator set.
 func (c *chain) trust() proof.Trust {
 	t := proof.Trust{Network: c.network}
 	for _, k := range c.keys {
@@ -111,7 +110,7 @@ func (c *chain) header(height int64, set *types.ValidatorSet) types.Header {
 	}
 }
 
-// prove signs the blocks and proves what became of a transaction.
+// prove signs the blocks and returns the receipt proof of the transaction at the given index.
 func (c *chain) prove(t testing.TB, at int) *wire.ReceiptProof {
 	t.Helper()
 	set, keys := c.set()
@@ -169,8 +168,8 @@ func (c *chain) sign(t testing.TB, p *wire.ReceiptProof, next *types.Header, set
 	}
 }
 
-// signOddly makes a signature that holds by ZIP 215, as CometBFT checks it, and not by RFC 8032 as
-// most libraries do: a point of order two is added to its first half.
+// signOddly returns a signature that is valid under ZIP 215, which CometBFT uses, but not under RFC 8032 as most
+// libraries implement it. It adds a point of order two to R.
 func signOddly(key ed25519.PrivKey, message []byte) ([]byte, error) {
 	secret := sha512.Sum512(key[:32])
 	r, err1 := scalar.NewFromBytesModOrderWide(secret[:])
@@ -199,7 +198,7 @@ func signOddly(key ed25519.PrivKey, message []byte) ([]byte, error) {
 	return append(first, second...), err
 }
 
-// steps names the sides of a path from a leaf of a tree, by RFC 6962's recursion.
+// steps labels each hash of a Merkle path as a left or right sibling, following RFC 6962.
 func steps(at, total int, aunts [][]byte) []wire.MerkleStep {
 	if total == 1 {
 		return []wire.MerkleStep{}
@@ -225,7 +224,7 @@ func written(h *types.Header) wire.ProofHeader {
 	}
 }
 
-// copied is a proof that can be changed by itself.
+// copied returns a deep copy of a proof.
 func copied(t testing.TB, p *wire.ReceiptProof) *wire.ReceiptProof {
 	t.Helper()
 	data, err := json.Marshal(p)

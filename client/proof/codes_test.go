@@ -9,8 +9,7 @@ import (
 	"github.com/tallystick/tallystick/client/proof"
 )
 
-// A proof comes back from its QR codes in any order, and from less than all of them not.
-func TestCodes(t *testing.T) {
+func TestQRCodesDecodeInAnyOrderButOnlyIfComplete(t *testing.T) {
 	file := mustJSON(t, newHistory(t, 4, 2).full(t, 0))
 	codes := proof.Codes(file)
 	t.Logf("%d bytes are %d codes", len(file), len(codes))

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/client/proof"
 )
 
-// No byte of a full proof's file can be another one.
+// Changing any byte of a full proof's file makes it invalid.
 func TestNoChangedByteVerifies(t *testing.T) {
 	h := newHistory(t, 4, 2)
 	data := append(mustJSON(t, h.full(t, 0)), '\n')
@@ -24,7 +24,7 @@ func TestNoChangedByteVerifies(t *testing.T) {
 		t.Fatalf("%d links: %v", len(h.links), err)
 	}
 	for i, was := range data {
-		data[i] = was ^ []byte{1, 0x20}[i%2] // another digit, and another case
+		data[i] = was ^ []byte{1, 0x20}[i%2] // alternately changes a digit or a letter's case
 		if check(data) == nil {
 			t.Errorf("byte %d of %d may be %q in place of %q", i, len(data), data[i], was)
 		}

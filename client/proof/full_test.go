@@ -32,13 +32,13 @@ import (
 
 var update = flag.Bool("update", false, "write the vectors anew")
 
-// history is a chain from its genesis on.
+// history is a chain with its genesis and all its validator set changes.
 type history struct {
 	*chain
 	genesis string
 	all     []wire.ProofLink // the last block of each set of validators
-	links   []wire.ProofLink // what a node leaves of them, and of their votes
-	whole   []wire.ProofLink // the same with all votes
+	links   []wire.ProofLink // the links and votes that chainproof.Shorten keeps
+	whole   []wire.ProofLink // the same links with all their votes
 }
 
 func (h *history) hash() [32]byte { return sha256.Sum256([]byte(h.genesis)) }
@@ -47,7 +47,7 @@ func keyOf(i int) ed25519.PrivKey {
 	return ed25519.GenPrivKeyFromSecret(fmt.Appendf(nil, "validator %d", i))
 }
 
-// newHistory is one of a network with some validators, of whom one after the other was replaced.
+// newHistory returns a history in which validators are replaced one at a time.
 func newHistory(t testing.TB, validators, replaced int) *history {
 	t.Helper()
 	g := ledgertest.Genesis(ledger.PolicyOpen, "alice")
@@ -95,7 +95,7 @@ func newHistory(t testing.TB, validators, replaced int) *history {
 	return h
 }
 
-// withVotesOf is a link without the votes that a commit lacks.
+// withVotesOf returns a copy of link with only the votes that are present in commit.
 func withVotesOf(link wire.ProofLink, commit *types.Commit) wire.ProofLink {
 	link.Validators = slices.Clone(link.Validators)
 	for i, s := range commit.Signatures {
@@ -109,7 +109,7 @@ func withVotesOf(link wire.ProofLink, commit *types.Commit) wire.ProofLink {
 	return link
 }
 
-// add has a set sign a header.
+// add signs a header with a validator set, and appends it to the history.
 func (h *history) add(t testing.TB, signed *[]*types.LightBlock, header *types.Header, set *types.ValidatorSet, keys map[string]ed25519.PrivKey) {
 	t.Helper()
 	var votes wire.ReceiptProof
@@ -131,7 +131,7 @@ func (h *history) full(t testing.TB, at int) *wire.FullReceiptProof {
 	return &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: h.genesis, Links: append([]wire.ProofLink{}, h.links...), Receipt: *h.prove(t, at)}
 }
 
-// everyEvent has one of each type.
+// everyEvent returns one event of each type.
 func everyEvent(t testing.TB) (out []ledger.Event) {
 	key := "0x" + strings.Repeat("5a", 32)
 	for _, kind := range ledger.EventTypes() {
@@ -165,15 +165,15 @@ func everyEvent(t testing.TB) (out []ledger.Event) {
 	return out
 }
 
-// vector is a proof for other implementations, and what to say of it.
+// vector describes a test proof for other implementations, and its expected result.
 type vector struct {
 	File    string `json:"file"`
 	Genesis string `json:"genesisHash"`
-	Proves  string `json:"proves"` // the transaction's hash; empty: it must be refused
+	Proves  string `json:"proves"` // the transaction's hash, or empty if the proof must be rejected
 	What    string `json:"what"`
 }
 
-// vectors are all of them, with their proofs.
+// vectors returns all test vectors and their proofs.
 func vectors(t testing.TB) (list []vector, proofs []*wire.FullReceiptProof) {
 	add := func(h *history, file, what string, valid bool, p *wire.FullReceiptProof) {
 		v := vector{File: file + ".json", Genesis: fmt.Sprintf("%x", h.hash()), What: what}
@@ -225,7 +225,7 @@ func vectors(t testing.TB) (list []vector, proofs []*wire.FullReceiptProof) {
 	return list, proofs
 }
 
-// ethereumValue makes a transaction one that moves plain Ethereum value.
+// ethereumValue replaces a transaction with a plain Ethereum value transfer.
 func (c *chain) ethereumValue(t testing.TB, at int) {
 	t.Helper()
 	key, err := ethcrypto.HexToECDSA("ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80")
@@ -247,8 +247,8 @@ func (c *chain) ethereumValue(t testing.TB, at int) {
 	c.results[at] = ledger.TxResult{BodyHash: tx.BodyHash}
 }
 
-// TestVectors: the proofs in testdata are those that are made here, and are taken or refused as
-// their list says. Other implementations read them too.
+// The proofs in testdata match the generated ones, and are accepted or rejected as vectors.json specifies. Other
+// implementations use them too.
 func TestVectors(t *testing.T) {
 	const dir = "testdata/full"
 	list, proofs := vectors(t)
@@ -288,7 +288,7 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// Nor can a value of it be, or a link be missing, or stand in another order.
+// Changing a value, removing a link or reordering the links makes a full proof invalid.
 func TestEveryChangeOfAFullProofIsRefused(t *testing.T) {
 	h := newHistory(t, 3, 2)
 	p, hash := h.full(t, 0), h.hash()
@@ -313,8 +313,7 @@ func TestEveryChangeOfAFullProofIsRefused(t *testing.T) {
 	}
 }
 
-// Who knows one format says so of the other.
-func TestFormatsApart(t *testing.T) {
+func TestReadAndReadFullRejectEachOthersFormat(t *testing.T) {
 	h := newHistory(t, 4, 0)
 	full, short := mustJSON(t, h.full(t, 0)), mustJSON(t, h.prove(t, 0))
 	if _, err := proof.Read(full); err == nil || !strings.Contains(err.Error(), wire.FullReceiptProofFormat) {
@@ -325,9 +324,8 @@ func TestFormatsApart(t *testing.T) {
 	}
 }
 
-// A receipt of a chain whose validators have changed wholly ten times is a file of moderate size, with
-// sixteen validators too.
-func TestSizeOfTenSets(t *testing.T) {
+// A full proof stays below 200 kB after a set of 16 validators has been completely replaced ten times.
+func TestFullProofSizeAfterTenValidatorSets(t *testing.T) {
 	h := newHistory(t, 16, 160)
 	data := mustJSON(t, h.full(t, 0))
 	p, err := proof.ReadFull(data)
@@ -339,8 +337,8 @@ func TestSizeOfTenSets(t *testing.T) {
 	}
 }
 
-// A file that was laid out anew is known for what it was, and one with Windows' line end is as good.
-func TestFullProofSavedAgain(t *testing.T) {
+// A reformatted file is recognised as a full proof, so that the error can explain the problem.
+func TestReadFullAcceptsCRLFButNotReformatting(t *testing.T) {
 	data := mustJSON(t, newHistory(t, 4, 0).full(t, 0))
 	if _, err := proof.ReadFull(append(slices.Clone(data), "\r\n"...)); err != nil {
 		t.Error(err)
@@ -359,7 +357,7 @@ func TestFullProofSavedAgain(t *testing.T) {
 	}
 }
 
-// Whatever a file has, reading it takes not much more memory than its length.
+// Reading any file allocates little more memory than the file's size.
 func TestReadTakesLittleMemory(t *testing.T) {
 	const length = 1 << 20
 	full := string(mustJSON(t, newHistory(t, 4, 2).full(t, 0)))
@@ -395,7 +393,7 @@ func TestReadTakesLittleMemory(t *testing.T) {
 	}
 }
 
-// BenchmarkTenSets checks a receipt of a chain whose validators have changed wholly ten times.
+// BenchmarkTenSets verifies a full proof of a chain whose validator set was completely replaced ten times.
 func BenchmarkTenSets(b *testing.B) {
 	for _, validators := range []int{4, 7, 16} {
 		h := newHistory(b, validators, 10*validators)

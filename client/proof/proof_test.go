@@ -19,8 +19,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Every transaction of blocks of all small sizes is provable, and its proof shows what
-// became of it and nothing else.
+// For each small block size, every transaction has a valid proof that shows exactly its outcome.
 func TestVerify(t *testing.T) {
 	for size := 1; size <= 17; size++ {
 		c := newChain(t, size)
@@ -37,8 +36,8 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// What became of one transaction cannot be given out for another's, even of one body.
-func TestOutcomeOfAnother(t *testing.T) {
+// One transaction's outcome cannot be presented as another's, even if both have the same body.
+func TestProofWithAnotherTransactionsOutcomeIsRejected(t *testing.T) {
 	c := newChain(t, 5)
 	a, b := c.prove(t, 0), c.prove(t, 1)
 	a.ResultPath = b.ResultPath
@@ -51,9 +50,8 @@ func TestOutcomeOfAnother(t *testing.T) {
 	}
 }
 
-// changes walks over every value of a proof and gives each of them other ones: numbers
-// one more and one less, texts and bytes with a bit flipped, shorter and longer, lists
-// without an item, with one twice, and in another order.
+// changes mutates each value of a proof in turn, and calls try. Numbers are incremented and decremented. Strings and
+// bytes are bit-flipped, shortened and extended. List items are removed, duplicated and reordered.
 func changes(v reflect.Value, path string, try func(path string)) {
 	set := func(name string, to reflect.Value) {
 		old := reflect.New(v.Type()).Elem()
@@ -105,8 +103,7 @@ func changes(v reflect.Value, path string, try func(path string)) {
 	}
 }
 
-// No value of a proof can be another one: a proof in which one was changed is refused,
-// whoever is trusted.
+// Changing any value makes a proof invalid, whichever validators are trusted.
 func TestEveryChangeIsRefused(t *testing.T) {
 	for _, at := range []int{1, 2} { // applied, and refused
 		c := newChain(t, 6)
@@ -138,9 +135,8 @@ func mustJSON(t testing.TB, v any) []byte {
 	return data
 }
 
-// Two thirds of the power must have signed, no less: votes for no block do not count,
-// and one that is missing may be.
-func TestTwoThirds(t *testing.T) {
+// Nil votes and missing votes are allowed, but do not count towards the quorum.
+func TestProofNeedsOverTwoThirdsOfTheVotingPower(t *testing.T) {
 	for _, c := range []struct {
 		nils, missing int
 		holds         bool
@@ -154,9 +150,8 @@ func TestTwoThirds(t *testing.T) {
 	}
 }
 
-// A set that has changed since is believed as far as those who are trusted signed: more
-// than a third of their power.
-func TestChangedSet(t *testing.T) {
+// A changed validator set is accepted if its signers have more than a third of the trusted set's power.
+func TestChangedSetNeedsOverAThirdOfTheTrustedPower(t *testing.T) {
 	for replaced := range 5 {
 		c := newChain(t, 2)
 		trust := c.trust()
@@ -184,8 +179,8 @@ func TestChangedSet(t *testing.T) {
 	}
 }
 
-// Another network is another one by its ID, and by its chain ID.
-func TestOtherNetwork(t *testing.T) {
+// Both the network ID and the chain ID must match.
+func TestProofFromAnotherNetworkIsRejected(t *testing.T) {
 	c := newChain(t, 2)
 	p := c.prove(t, 0)
 	for _, other := range []struct {
@@ -203,8 +198,8 @@ func TestOtherNetwork(t *testing.T) {
 	}
 }
 
-// Plain Ethereum value needs to be told the settlement asset, which the body hash binds.
-func TestEthereumValue(t *testing.T) {
+// The proof of a plain Ethereum value transfer must state the settlement asset, because the body hash depends on it.
+func TestEthereumValueProofNeedsTheSettlementAsset(t *testing.T) {
 	c := newChain(t, 2)
 	c.ethereumValue(t, 1)
 	p := c.prove(t, 1)
@@ -229,8 +224,8 @@ func TestEthereumValue(t *testing.T) {
 	}
 }
 
-// Bytes that are no transaction may stand in a block, and did nothing.
-func TestUnreadableBytes(t *testing.T) {
+// A block can contain bytes that do not decode as a transaction. Their proof shows that they had no effect.
+func TestProofOfAnUndecodableTransaction(t *testing.T) {
 	c := newChain(t, 2)
 	c.txs[1], c.results[1] = []byte{0x99}, ledger.TxResult{Code: ledger.CodeMalformed}
 	p := c.prove(t, 1)
@@ -243,8 +238,7 @@ func TestUnreadableBytes(t *testing.T) {
 	}
 }
 
-// What no network can have is refused, and nothing panics.
-func TestHostileProofs(t *testing.T) {
+func TestMalformedProofsAreRejectedWithoutPanic(t *testing.T) {
 	c := newChain(t, 2)
 	for name, spoil := range map[string]func(*wire.ReceiptProof){
 		"nothing":             func(p *wire.ReceiptProof) { *p = wire.ReceiptProof{} },
@@ -279,9 +273,9 @@ func TestHostileProofs(t *testing.T) {
 	}
 }
 
-// A genesis document without members says whom to trust by its own list. Packages node and
-// cmd/tally read one with members, of a real network.
-func TestGenesisOfListedValidators(t *testing.T) {
+// If a genesis document has no members, its validator list is trusted. Packages node and cmd/tally test real documents
+// with members.
+func TestGenesisWithoutMembersUsesItsValidatorList(t *testing.T) {
 	c := newChain(t, 1)
 	var list []types.GenesisValidator
 	for _, k := range c.keys {
@@ -313,8 +307,7 @@ func TestGenesisOfListedValidators(t *testing.T) {
 	}
 }
 
-// What is no genesis document gives no trust.
-func TestGenesisRefused(t *testing.T) {
+func TestInvalidGenesisIsNotTrusted(t *testing.T) {
 	for name, text := range map[string]string{
 		"nothing": "", "not JSON": "x", "an array": "[]", "no state": `{"chain_id":"a"}`, "no such state": `{"chain_id":"a","app_state":{"networkId":1}}`,
 	} {
@@ -324,8 +317,7 @@ func TestGenesisRefused(t *testing.T) {
 	}
 }
 
-// FuzzVerifyReceiptProof: no JSON makes it panic, and none is taken that shows anything
-// but what the signatures stand for.
+// Verification never panics, and an accepted proof shows only what the validators signed.
 func FuzzVerifyReceiptProof(tf *testing.F) {
 	f := fuzztest.New(tf)
 	c := newChain(f, 3)
@@ -353,9 +345,9 @@ func FuzzVerifyReceiptProof(tf *testing.F) {
 	})
 }
 
-// A file may be spaced and ordered as one likes. Of what a person and a decoder may
-// read differently, nothing is taken.
-func TestReadIsExact(t *testing.T) {
+// White space and field order do not matter, but JSON that a person and a decoder could interpret differently is
+// rejected.
+func TestReadRejectsAmbiguousProofJSON(t *testing.T) {
 	c := newChain(t, 2)
 	data, err := json.Marshal(c.prove(t, 0))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// network is a real ledger, of whose validators only some are running.
+// network is a real ledger in which only some validators are running.
 type network struct {
 	*ledgertest.Council
 	running map[ledger.ConsensusKey]ledger.NodeID // the node that votes with each key

@@ -30,7 +30,7 @@ func FuzzEscape(tf *testing.F) {
 	})
 }
 
-// Ordinary text of all the world stays as it is.
+// Ordinary text in any script is unchanged.
 func TestEscapeKeepsText(t *testing.T) {
 	for _, text := range []string{"", "Rechnung für März, 12 €", "請求書", "חשבונית", "فاتورة", "счёт №7", "a\nb\n", "emoji 🙂"} {
 		if got := Escape(text); got != text {
@@ -39,8 +39,7 @@ func TestEscapeKeepsText(t *testing.T) {
 	}
 }
 
-// isShown is told apart from the code that it judges: ranges of Unicode written
-// out, not those of a library.
+// isShown lists Unicode ranges explicitly, so that it is independent of the code under test.
 func isShown(r rune) bool {
 	hidden := [][2]rune{{0x7f, 0x9f}, {0xad, 0xad}, {0x115f, 0x1160}, {0x200b, 0x200f}, {0x2028, 0x202e}, {0x2060, 0x206f},
 		{0x2800, 0x2800}, {0x3164, 0x3164}, {0xfeff, 0xfeff}, {0xffa0, 0xffa0}, {0xe0000, 0xe007f}}

@@ -26,7 +26,7 @@ import (
 
 var _ client.TypedDataSigner = (*Program)(nil)
 
-// patience ends a test that hangs. It measures nothing.
+// patience is a timeout for hung tests, not a performance limit.
 const patience = 5 * time.Minute
 
 var digest = crypto.Keccak256([]byte("a transaction"))
@@ -181,7 +181,7 @@ func TestAnInterruptEndsTheWait(t *testing.T) {
 	}
 }
 
-func TestStartRejects(t *testing.T) {
+func TestStartingASignerProgramReportsErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		" ": "on one line", "a\nb": "on one line", `a "b`: "on one line", `a --b="c d"`: "on one line",
 		`""`: "cannot start", "./missing --pin secret": "cannot start",

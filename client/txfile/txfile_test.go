@@ -179,7 +179,7 @@ func TestARecordBelongsToOneWriter(t *testing.T) {
 	}
 }
 
-func TestParseRejects(t *testing.T) {
+func TestParseRejectsInvalidTransactionFiles(t *testing.T) {
 	good, file := signedFile(t)
 	if _, err := Parse(good); err != nil {
 		t.Fatal(err)
@@ -212,7 +212,7 @@ func TestParseRejects(t *testing.T) {
 	}
 }
 
-// Whatever a file holds, it is refused or can be shown, counted and written again.
+// Any input is either rejected, or yields a file that can be displayed, checked for signatures and encoded again.
 func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	good, _ := signedFile(f)

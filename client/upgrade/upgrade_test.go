@@ -94,7 +94,7 @@ func TestWarningNamesOutdatedPrograms(t *testing.T) {
 	}{
 		{unknown, []uint64{known}, "not supported by this binary or the connected node."},
 		{unknown, []uint64{known, unknown}, "not supported by this binary."},
-		{unknown, nil, "this binary or the connected node"}, // a node of a release that does not say
+		{unknown, nil, "this binary or the connected node"}, // an older node that does not report its protocol versions
 		{known, nil, ""},
 	} {
 		got := Chain{Height: 1000, Interval: 10 * time.Second, Protocols: c.node}.Warning(&ledger.ScheduleUpgradeAction{Version: c.version, Height: 9640, Name: "v2"})
