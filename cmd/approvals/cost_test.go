@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-func TestPagesCostTheSameWhateverOthersCreate(t *testing.T) {
+func TestPageCostIsIndependentOfOtherUsersRecords(t *testing.T) {
 	f := newSerialFixture(t) // other tests make proposals
 	draft := f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusSeeOther, "").url
 	form := "/new?form=" + f.openForm()

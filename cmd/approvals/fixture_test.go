@@ -244,7 +244,7 @@ func (f *fixture) restart() {
 type reply struct {
 	status         int
 	raw, text, url string
-	cookie         string // that the response sets
+	cookie         string // the cookie that the response sets
 }
 
 // request makes a request without following redirects. headers alternates between names and values.

@@ -88,7 +88,7 @@ func TestCorrectionReplacesAWithdrawnDraft(t *testing.T) {
 	f.expect(f.request("GET", pathOf(wrong), ""), http.StatusOK, "0.90 USD")
 }
 
-func TestUnreadableSpenderIsNotCalledHarmless(t *testing.T) {
+func TestUnreadableNonceSpenderCausesAWarning(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.payOutside(f.draftFile(f.file(draft).Body.Nonce, "7"))
@@ -98,7 +98,7 @@ func TestUnreadableSpenderIsNotCalledHarmless(t *testing.T) {
 	f.expect(r, http.StatusBadGateway, "The duplicate check is incomplete")
 }
 
-func TestLongerValidity(t *testing.T) {
+func TestDraftCanHaveALongerValidity(t *testing.T) {
 	f := newFixture(t)
 	form, earliest := f.form("1"), expiryAfter(7*day)
 	form.Set("days", "7")

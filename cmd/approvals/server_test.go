@@ -122,7 +122,7 @@ func TestMalformedSignatures(t *testing.T) {
 	f.expect(f.request("POST", "/votes", "member="+f.account.String()+"&proposal=1&choice=yes"), http.StatusUnprocessableEntity, "member")
 }
 
-func TestTextStaysText(t *testing.T) {
+func TestApprovalPagesEscapeUserText(t *testing.T) {
 	f := newFixture(t)
 	file := f.draftFile(1, "1")
 	file.Body.Memo = `"></form><b>memo</b>`

@@ -26,7 +26,7 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// asProgram has this program be tally-signer, and no test.
+// asProgram is the environment variable that makes the test binary run as tally-signer.
 const asProgram = "TEST_AS_TALLY_SIGNER"
 
 func TestMain(m *testing.M) {
@@ -37,13 +37,13 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	library = "/usr/lib/softhsm/libsofthsm2.so" // Debian's
+	library = "/usr/lib/softhsm/libsofthsm2.so" // the path on Debian
 	chainID = "test"
-	// patience ends what hangs. It measures nothing.
+	// patience is a timeout for hung tests, not a performance limit.
 	patience = 5 * time.Minute
 )
 
-// token is a directory with a token of SoftHSM.
+// token is a directory with a SoftHSM token.
 type token struct {
 	t           *testing.T
 	dir, pin    string
@@ -72,7 +72,7 @@ func newToken(t *testing.T) *token {
 	return k
 }
 
-// run runs tally-signer to its end.
+// run runs tally-signer and waits for it to exit.
 func (k *token) run(arguments ...string) (code int, out, problems string) {
 	k.t.Helper()
 	ctx, cancel := context.WithTimeout(k.t.Context(), patience)
@@ -87,12 +87,12 @@ func (k *token) run(arguments ...string) (code int, out, problems string) {
 	return c.ProcessState.ExitCode(), o.String(), e.String()
 }
 
-// module are the flags for the token's key.
+// module returns the flags that select the token's key.
 func (k *token) module(more ...string) []string {
 	return append([]string{"--module", library, "--token", "tally", "--pin-file", k.pin}, more...)
 }
 
-// init makes a signer.
+// init creates a signer in home and returns its public key.
 func (k *token) init(home string) (public ed25519.PublicKey) {
 	k.t.Helper()
 	code, out, problems := k.run(append([]string{"init", "--json", "--home", home}, k.module()...)...)
@@ -107,8 +107,8 @@ func (k *token) init(home string) (public ed25519.PublicKey) {
 	return public
 }
 
-// What a module has not, and one that is gone, is named, and nothing is signed.
-func TestBadModules(t *testing.T) {
+// If the HSM is misconfigured or unavailable, the error names the problem and nothing is signed.
+func TestMisconfiguredHSM(t *testing.T) {
 	k := newToken(t)
 	wrong, noLibrary := filepath.Join(k.dir, "wrong"), filepath.Join(k.dir, "library.so")
 	if err := errors.Join(os.WriteFile(wrong, []byte("4321"), 0o600), os.WriteFile(noLibrary, []byte("text"), 0o600)); err != nil {
@@ -138,7 +138,7 @@ func TestBadModules(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(k.dir, "tokens")); err != nil {
 		t.Fatal(err)
 	}
-	refused("a module that is gone", 1, "HSM "+library, start...) // which may come back, while nobody is there
+	refused("a module that is gone", 1, "HSM "+library, start...) // the HSM may return without an operator's help
 }
 
 func TestProveKeyInHSM(t *testing.T) {
@@ -151,14 +151,14 @@ func TestProveKeyInHSM(t *testing.T) {
 	}
 }
 
-// soon ends after patience.
+// soon returns a context that times out after patience.
 func soon(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// vote is one for some block, at some time.
+// vote returns a vote for the given height and block.
 func vote(height int64, block byte) *cmtproto.Vote {
 	hash := bytes.Repeat([]byte{block}, 32)
 	return &cmtproto.Vote{
@@ -167,8 +167,7 @@ func vote(height int64, block byte) *cmtproto.Vote {
 	}
 }
 
-// A signer that is killed while it signs, by a node that forgets what it asked and asks for
-// something else, gives no second signature.
+// A signer that is killed while signing never double-signs, even if the node then requests a vote for another block.
 func TestKilled(t *testing.T) {
 	k := newToken(t)
 	home := filepath.Join(k.dir, "home")
@@ -182,7 +181,7 @@ func TestKilled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		options.Listen = client.Address() // the next one is found there
+		options.Listen = client.Address() // the next listener reuses the address
 		return client
 	}
 	client := listen()
@@ -199,7 +198,7 @@ func TestKilled(t *testing.T) {
 	signer := start()
 	stop := func() {
 		_ = signer.Process.Kill()
-		_ = signer.Wait() // that it was killed is known
+		_ = signer.Wait() // the error only reports the kill
 	}
 	defer func() { stop() }()
 
@@ -233,13 +232,13 @@ func TestKilled(t *testing.T) {
 			defer close(asked)
 			ask(1)
 		}()
-		for moment := time.Now().Add(time.Duration(random.Int64N(int64(8 * time.Millisecond)))); time.Now().Before(moment); { // of the request, or just after it
+		for moment := time.Now().Add(time.Duration(random.Int64N(int64(8 * time.Millisecond)))); time.Now().Before(moment); { // wait until a random time during or just after the request
 		}
 		if i%3 != 0 {
 			stop()
 		}
 		if i%3 != 1 {
-			_ = client.Close() // the node is gone, and asks for another block when it is back
+			_ = client.Close() // simulates a node that restarts and then requests another block
 			<-asked
 			client = listen()
 		}

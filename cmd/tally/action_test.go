@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A card and its fields written out make the same admission; a card that was
-// tampered with, or that is for another network, makes none.
+// A member card and the equivalent JSON fields give the same action. A card that was altered or is for another network
+// is rejected.
 func TestParseAdmission(t *testing.T) {
 	home, network := nodehome.Dir(t.TempDir()+"/node"), &ledger.Network{ID: "clearing"}
 	if _, err := nodehome.Init(home, config.Default()); err != nil {
@@ -56,11 +56,10 @@ func TestParseAdmission(t *testing.T) {
 	}
 }
 
-// Every action has a flag.
 func TestEveryActionHasAFlag(t *testing.T) {
 	c := newProposalCreate()
 	for _, kind := range ledger.ActionKinds() {
-		var flag strings.Builder // suspendMember: suspend; setPower: set-power
+		var flag strings.Builder // the kind in kebab case, such as set-power for setPower
 		for _, letter := range kind.String() {
 			if letter >= 'A' && letter <= 'Z' {
 				flag.WriteByte('-')

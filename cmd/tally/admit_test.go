@@ -9,7 +9,7 @@ import (
 )
 
 func TestAdmitRejectsFlagsThatDoNotApply(t *testing.T) {
-	t.Setenv(apiKeyVariable, "invalid key") // a line that passes by mistake fails before it connects
+	t.Setenv(apiKeyVariable, "invalid key") // if validation wrongly passes, the command still fails before it connects
 	for flags, want := range map[string]string{
 		"--yes":                        "give either the argument ACCOUNT or --file",
 		"ADDRESS --file a.csv":         "give either the argument ACCOUNT or --file",

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Only what was shown is signed: no other file of this program signs anything but
-// identity cards and consensus keys, which are no transactions.
+// All transaction signing goes through the code that first shows the transaction. Other source files may sign only
+// member cards and consensus key proofs.
 func TestOnlyWhatWasShownIsSigned(t *testing.T) {
 	signs := regexp.MustCompile(`\.(Pay|Sign|SignRandomized|SignDigest|SignHash|SignTypedData)\(`)
 	files, err := filepath.Glob("*.go")

@@ -22,8 +22,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// startDevnet runs a devnet of one validator in this process and in a directory, until
-// the test ends, and returns its RPC address.
+// startDevnet runs an in-process devnet of one validator in dir until the test ends, and returns its RPC address.
 func startDevnet(t *testing.T, dir string, more ...string) string {
 	t.Helper()
 	reader, writer := io.Pipe()
@@ -63,8 +62,8 @@ func sourceAt(t *testing.T, url string) *remote.Source {
 	return remote.New(node)
 }
 
-// listenToBlocks listens as an explorer does, and returns what checks in the end that
-// the blocks which came meanwhile were announced: it never asks for the node's height.
+// listenToBlocks subscribes to blocks as an explorer does. The returned function checks that every block since then was
+// announced through the subscription, without polling.
 func listenToBlocks(t *testing.T, url string) (check func()) {
 	listening, cancel := context.WithCancel(t.Context())
 	s := sourceAt(t, url)
@@ -84,15 +83,15 @@ func listenToBlocks(t *testing.T, url string) (check func()) {
 			t.Fatalf("no block came after %d: %d, %v", first, top, err)
 		}
 		for head := first; head < top; head, _ = s.Heard() {
-			if err := s.WaitHeight(ctx, top); err != nil { // nil, too, where no news came for a while
+			if err := s.WaitHeight(ctx, top); err != nil { // also returns nil after a period without notifications
 				t.Fatalf("of %d blocks %d were announced: %v", top, head, err)
 			}
 		}
 	}
 }
 
-// A real node serves the scripts, each of which has accounts of its own, who has a receipt
-// proved, and an explorer.
+// The scripts, the receipt proof test and an explorer's subscription share one real node. Each script uses separate
+// accounts.
 func TestAgainstANode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "devnet")
 	url := startDevnet(t, dir)
@@ -118,8 +117,8 @@ func TestAgainstANode(t *testing.T) {
 	})
 }
 
-// TestDevnetSkipsUpgrade has a devnet agree on an upgrade that this program does not know,
-// stand, and go on without it, all by commands.
+// Using only commands, a devnet schedules an upgrade that this release does not support, halts, and resumes by skipping
+// it.
 func TestDevnetSkipsUpgrade(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "x")
 	t.Setenv("HOME", t.TempDir())
@@ -130,7 +129,7 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 	if err := os.WriteFile(words, []byte(layout.Mnemonic), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runs(t, exitOK, "key", "import", "--light", "--keys", member, "--index", "100", words) // the only member's
+	runs(t, exitOK, "key", "import", "--light", "--keys", member, "--index", "100", words) // the only member's admin key
 	runs(t, exitOK, "key", "import", "--light", "--keys", payer, "--index", "0", words)
 	pay := []string{"transfer", "--keys", payer, "--to", "0x70997970C51812dc3A010C7d01b50e0d17dc79C8", "--asset", "USD", "--amount", "1", "--yes", "--rpc"}
 
@@ -151,7 +150,7 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 		}
 		height = top() + 8
 		runs(t, exitOK, "proposal", "create", "--keys", member, "--yes", "--rpc", url, "--upgrade-notice", "0", "--schedule-upgrade", fmt.Sprintf("99@%d:v2", height))
-		for top() < height-1 { // the last payment may be too late for a block
+		for top() < height-1 { // the chain may halt before the last payment is committed
 			_ = execute(t.Context(), append(pay, url, "--timeout", "1s"), io.Discard, io.Discard)
 		}
 		advice := fmt.Sprintf("consensus.skip_upgrades = [%d]", height)

@@ -14,7 +14,7 @@ import (
 )
 
 // docs/CLI.md names every top-level command and every exit code. The examples are in each command's help.
-func TestDocumented(t *testing.T) {
+func TestCommandsAndExitCodesAreDocumented(t *testing.T) {
 	data, err := os.ReadFile("../../docs/CLI.md")
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestDocumented(t *testing.T) {
 	}
 }
 
-// Every command explains itself, with an example that begins as it does.
+// Every command has help text, and an example that starts with the command's name.
 func TestEveryCommandHasAnExample(t *testing.T) {
 	eachCommand(newRoot(), func(c *cobra.Command) {
 		if c.Short == "" || !strings.HasPrefix(strings.TrimSpace(c.Example), c.CommandPath()) {
@@ -42,7 +42,7 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 	})
 }
 
-// Commands that messages and comments name are there, and say what to do by themselves.
+// Every command mentioned in a message or comment exists, and needs no further subcommand.
 func TestNamedCommandsExist(t *testing.T) {
 	named, seen := regexp.MustCompile("`tally ([a-z][^`]*)`"), 0
 	for _, path := range repotest.Files(t, "../..") {

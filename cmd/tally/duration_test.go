@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestDays(t *testing.T) {
+func TestDurationsCanBeGivenInDays(t *testing.T) {
 	for text, want := range map[string]uint64{"0": 0, "90s": 90, "7d": 7 * 86400, "72h": 72 * 3600, "0d": 0} {
 		var d secondsFlag
 		if err := d.Set(text); err != nil || d.seconds() != want {

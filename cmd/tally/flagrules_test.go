@@ -77,7 +77,7 @@ func commandLine(line string) []string {
 
 func TestAmbiguousCommandLinesExit2(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
-	t.Setenv(apiKeyVariable, "invalid key") // a line that passes by mistake fails before it connects
+	t.Setenv(apiKeyVariable, "invalid key") // if validation wrongly passes, the command still fails before it connects
 	for _, c := range [][2]string{
 		{"hold capture ADDRESS --amount EMPTY", "--amount is empty"},
 		{"hold create MONEY --to ADDRESS --expires-in 1h --arbiter EMPTY", "--arbiter is empty"},

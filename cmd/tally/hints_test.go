@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What a node says in the words of its methods a command says in those of its own. The
-// errors of eth_* reach no command.
+// A node's hints that mention RPC methods are replaced with hints that mention commands. Commands never receive eth_*
+// errors.
 func TestHintsNameCommands(t *testing.T) {
 	data, err := os.ReadFile("../../docs/RPC.md")
 	if err != nil {
@@ -35,8 +35,8 @@ func TestHintsNameCommands(t *testing.T) {
 	}
 }
 
-// Only a measurement has the flag --registrar.
-func TestHintOfAccountsThatAreNotAdmitted(t *testing.T) {
+// Only tally bench has the flag --registrar.
+func TestOnlyBenchSuggestsTheRegistrarFlag(t *testing.T) {
 	refused := &client.Error{Name: ledger.CodeRecipientNotAdmitted.String()}
 	for err, bench := range map[error]bool{fromClient(refused): false, withRegistrarHint(refused): true} {
 		if f := asFailure(err); strings.Contains(f.hint, "--registrar") != bench || strings.Contains(f.hint, "tally account admit") == bench {

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Who takes a busy account for a hold is told so without reading all that it ever did.
-func TestNoHoldWithALongHistory(t *testing.T) {
+// If a busy account's address is given as a hold, the command fails without reading the account's whole history.
+func TestHoldLookupDoesNotReadAWholeAccountHistory(t *testing.T) {
 	pages := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var call struct {
@@ -49,8 +49,7 @@ func TestNoHoldWithALongHistory(t *testing.T) {
 	}
 }
 
-// A hold until a day is open all of that day.
-func TestExpiryOfADay(t *testing.T) {
+func TestHoldExpiryDateIncludesTheWholeDay(t *testing.T) {
 	for text, want := range map[string]ledger.UnixTime{"2027-01-31": 1_801_440_000, "2027-01-31T12:00:00Z": 1_801_396_800} {
 		if got, err := expiry(0, text); err != nil || got != want {
 			t.Errorf("%s: %d, %v; want %d", text, got, err, want)

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// The environment may name the peers, as it may any setting.
+// Like any setting, the peers can come from the environment.
 func TestJoinPeersInEnvironment(t *testing.T) {
 	const peer = "0123456789012345678901234567890123456789@127.0.0.1:1"
 	t.Setenv(peersVariable, peer)
@@ -26,7 +26,7 @@ func TestJoinPeersInEnvironment(t *testing.T) {
 	}
 }
 
-// documentWithoutCards is the file of a genesis document that names no nodes.
+// documentWithoutCards writes a genesis document that lists no nodes, and returns its path.
 func documentWithoutCards(t *testing.T) (path string) {
 	t.Helper()
 	text, err := os.ReadFile("../../test/compat/testdata/b3fdabc/homes/genesis.json")
@@ -48,8 +48,8 @@ func documentWithoutCards(t *testing.T) (path string) {
 	return path
 }
 
-// What cannot join leaves no home behind, which the next try would take for a node.
-func TestJoinRefused(t *testing.T) {
+// A rejected join must not leave a home directory, which the next attempt would mistake for an existing node.
+func TestRejectedJoinLeavesNoHome(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err != nil {

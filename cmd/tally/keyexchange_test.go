@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// tallyHere runs a command in this process and wants it to work.
+// tallyHere runs a command in this process, and fails the test if the command fails.
 func tallyHere(t *testing.T, arguments ...string) string {
 	t.Helper()
 	var out, errs bytes.Buffer
@@ -24,9 +24,9 @@ func tallyHere(t *testing.T, arguments ...string) string {
 	return out.String()
 }
 
-// What `tally key export` prints, geth's own key store imports and signs with;
-// and what geth has made and exported, `tally key import` reads.
-func TestKeysGoToGethAndBack(t *testing.T) {
+// geth's keystore can import and sign with the output of `tally key export`, and `tally key import` reads geth's
+// exported keys.
+func TestKeyFilesAreCompatibleWithGeth(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "correct horse é")
 	dir := t.TempDir()
 	ours := filepath.Join(dir, "ours")
@@ -62,7 +62,7 @@ func TestKeysGoToGethAndBack(t *testing.T) {
 	backToUs(t, dir, geth, account)
 }
 
-// backToUs imports what geth exports, and what it keeps in its directory.
+// backToUs imports geth's exported keys and the files in its keystore directory.
 func backToUs(t *testing.T, dir string, geth *gethkeystore.KeyStore, known gethaccounts.Account) {
 	t.Helper()
 	fresh, err := gethcrypto.GenerateKey()
@@ -88,7 +88,7 @@ func backToUs(t *testing.T, dir string, geth *gethkeystore.KeyStore, known getha
 		t.Errorf("imported %s, want %s", out, account.Address.Hex())
 	}
 	tallyHere(t, "key", "show", "--check", "--keys", theirs, account.Address.Hex())
-	// geth's directory can be used as it stands.
+	// geth's keystore directory can be used directly.
 	list := tallyHere(t, "key", "list", "--keys", filepath.Join(dir, "geth"))
 	if !strings.Contains(list, account.Address.Hex()) || !strings.Contains(list, known.Address.Hex()) {
 		t.Errorf("of geth's directory it lists\n%s", list)

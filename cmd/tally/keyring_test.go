@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A person who is asked may leave with Ctrl-C.
-func TestTypedEndsWithItsContext(t *testing.T) {
+// Ctrl-C must interrupt a prompt.
+func TestPromptEndsWhenItsContextIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	end := make(chan struct{})
 	defer close(end)

@@ -12,14 +12,13 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 )
 
-// Each command has a man page. They are written into $TALLY_MAN_PAGES, where scripts/release
-// takes them.
+// Each command has a man page. The test writes the pages to $TALLY_MAN_PAGES for scripts/release.
 func TestManPages(t *testing.T) {
 	dir := os.Getenv("TALLY_MAN_PAGES")
 	if dir == "" {
 		dir = t.TempDir()
 	}
-	// The defaults of flags are to name nobody's directory.
+	// Flag defaults must not contain a real home directory.
 	t.Setenv("HOME", "~")
 	t.Setenv(nodecmd.HomeVariable, "")
 	root := newRoot()

@@ -27,9 +27,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// twoMembers is a network of two members, whose admin accounts are the first
-// two of the devnet's mnemonic. Bank A has the only validator, issues, admits
-// accounts and answers for the eight accounts that follow.
+// twoMembers returns a genesis with two members, whose admin accounts are the first two of the devnet's mnemonic. Bank
+// A has the only validator and the issuer and registrar roles, and sponsors the next eight accounts.
 func twoMembers(t *testing.T, consensusKey []byte) ledger.Genesis {
 	t.Helper()
 	g := ledger.Genesis{
@@ -121,8 +120,7 @@ func awaitBlock(t *testing.T, url string) {
 	t.Fatal("the node makes no blocks")
 }
 
-// The scripts talk to the validator of a network that its members govern. Each
-// has accounts of its own.
+// The scripts run against the validator of a member-governed network. Each script uses separate accounts.
 func TestScriptsAgainstAMember(t *testing.T) {
 	runMemberScripts(t, "testdata/member", startMembers(t))
 }

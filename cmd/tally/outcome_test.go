@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/program"
 )
 
-// A shell reads a hint's path as the path.
+// A path in a hint is quoted so that a shell reads it literally.
 func TestShellWord(t *testing.T) {
 	for text, want := range map[string]string{
 		"/srv/tally-1/config.toml": "/srv/tally-1/config.toml", "Bänk": "Bänk",

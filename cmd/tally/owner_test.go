@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestRootLeavesAHomeToItsOwner(t *testing.T) {
+func TestRootPreservesHomeOwnership(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can change owners")
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// A person gets a receipt proof of a real node, and another checks it with the genesis
-// document, or with the validators' hash, or with nothing; a changed file, another
-// network's document and another set are refused, each with what to do.
+// testReceipt fetches a receipt proof from a real node, and verifies it with the genesis document, with the validator
+// set's hash, and with neither. An altered file, another network's genesis and another validator set are each rejected
+// with a hint.
 func testReceipt(t *testing.T, devnet, url string) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("TALLY_PASSPHRASE", "x")

@@ -9,10 +9,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What is said of a proof is no more than it shows: whoever hands it on can take a vote
-// out, so a missing one does not show that somebody did not sign. And nobody is asked for
-// what they gave.
-func TestProvenTextClaimsNoMore(t *testing.T) {
+// Anyone can remove a vote from a proof, so the output must not claim that a validator did not sign. It also must not
+// suggest --validators if that flag was given.
+func TestProvenTextClaimsOnlyWhatIsProven(t *testing.T) {
 	p := &proof.Proven{Power: 4, Signed: 3, Signers: []proof.Signer{{Power: 3, Vote: "signed"}, {Power: 1, Vote: "missing"}}}
 	trust := &proof.Trust{Network: &ledger.Network{ID: "n"}}
 	text := provenText(p, trust)
@@ -25,8 +24,8 @@ func TestProvenTextClaimsNoMore(t *testing.T) {
 	}
 }
 
-// A proof does not have the decimals of an asset, so it is said what its amounts count.
-func TestProvenUnits(t *testing.T) {
+// If a proof does not include an asset's decimals, the output explains that amounts are in smallest units.
+func TestProvenTextExplainsSmallestUnits(t *testing.T) {
 	const hint = "with 2 decimals, 250 units are 2.50"
 	paid := &proof.Proven{Events: []ledger.Event{{Type: ledger.EventIssue, Amount: ledger.NewAmount(250)}}}
 	if text := provenText(paid, &proof.Trust{}); strings.Count(text, hint) != 1 {

@@ -13,8 +13,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Every command is there once, and says what it is for.
-func TestCommandsOnce(t *testing.T) {
+func TestCommandsAreUniqueAndHaveADescription(t *testing.T) {
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
 		names := map[string]bool{}
@@ -29,8 +28,8 @@ func TestCommandsOnce(t *testing.T) {
 	walk(newRoot())
 }
 
-// A private key or mnemonic that is typed where something else belongs is not repeated.
-func TestNoTypedKeyIsRepeated(t *testing.T) {
+// A private key or mnemonic that is passed as another argument by mistake never appears in the output.
+func TestErrorsDoNotEchoMisplacedSecrets(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	digits := strings.Repeat("0b", 31) + "0c"
 	mnemonic := "test test test test test test test test test test test junk"
@@ -61,7 +60,7 @@ func TestNoTypedKeyIsRepeated(t *testing.T) {
 	}
 }
 
-// Only a flag that may have been meant is suggested.
+// A flag is suggested only if it is similar to the mistyped one.
 func TestNearestFlag(t *testing.T) {
 	for line, want := range map[string]string{
 		"tx build --from x":           "",
@@ -79,8 +78,7 @@ func TestNearestFlag(t *testing.T) {
 	}
 }
 
-// Ctrl-C is told in our words.
-func TestInterrupted(t *testing.T) {
+func TestCancelledCommandReportsInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &cobra.Command{Use: "wait"}
 	c.SetContext(ctx)

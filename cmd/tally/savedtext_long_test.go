@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/crypto/keystore"
 )
 
-// A new key opens with the passphrase that a person sees in the file and types.
-func TestPassphraseIsWhatIsTyped(t *testing.T) {
+// A key created with a passphrase file can be unlocked by typing the file's visible text.
+func TestPassphraseFileMatchesTheTypedPassphrase(t *testing.T) {
 	const typed = "correct horse é"
 	files := saved(t, typed+"\r\na second line")
 	files["spaces"] = "\t" + typed + " \n"
@@ -34,8 +34,8 @@ func TestPassphraseIsWhatIsTyped(t *testing.T) {
 	}
 }
 
-// Keys that were encrypted with the bytes of the file open with that file still.
-func TestPassphraseAsItStands(t *testing.T) {
+// A key that was encrypted with a passphrase file's raw bytes can still be unlocked with that file.
+func TestUnnormalisedPassphraseStillUnlocksItsKey(t *testing.T) {
 	key, err := crypto.ParsePrivateKey(strings.Repeat("0b", 32))
 	if err != nil {
 		t.Fatal(err)
@@ -55,9 +55,9 @@ func TestPassphraseAsItStands(t *testing.T) {
 	}
 }
 
-// A private key is read as it was pasted. Where it is none, the message says why and repeats
-// nothing of it.
-func TestPrivateKeyAsItIsPasted(t *testing.T) {
+// A pasted private key is accepted despite quotes and stray spaces. For an invalid key, the error gives the reason
+// without echoing the input.
+func TestPastedPrivateKeyIsNormalised(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	digits := strings.Repeat("0b", 31) + "0c"
 	key, err := crypto.ParsePrivateKey(digits)
@@ -82,7 +82,8 @@ func TestPrivateKeyAsItIsPasted(t *testing.T) {
 	}
 }
 
-// Any passphrase of a mnemonic gives keys, so its bytes stay, and the person is told.
+// Normalising a mnemonic's passphrase would silently derive different keys, so its bytes are kept and the user is
+// warned.
 func TestPassphraseOfWordsStays(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	words := fileWith(t, "\ufefftest, test, test, test, test, test, test, test, test, test, test, junk")

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// saved is a text as Windows' editors and PowerShell save it.
+// saved returns text in the encodings that Windows editors and PowerShell use.
 func saved(t *testing.T, text string) map[string]string {
 	t.Helper()
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
@@ -21,7 +21,7 @@ func saved(t *testing.T, text string) map[string]string {
 	return map[string]string{"mark": "\ufeff" + text, "utf16": wide}
 }
 
-// fileWith writes a file in a directory of its own.
+// fileWith writes a file in a new temporary directory, and returns its path.
 func fileWith(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
@@ -31,9 +31,8 @@ func fileWith(t *testing.T, content string) string {
 	return path
 }
 
-// Documents say the same however they were saved: the hash of the genesis is that of the
-// other members, too.
-func TestDocumentsAsTheyAreSaved(t *testing.T) {
+// A document's encoding does not affect how it is read, so all members get the same genesis hash.
+func TestDocumentsAreReadInWindowsEncodings(t *testing.T) {
 	released := func(name string) string {
 		return filepath.Join("../../test/compat/testdata/b3fdabc/homes", name)
 	}
@@ -61,8 +60,8 @@ func TestDocumentsAsTheyAreSaved(t *testing.T) {
 	}
 }
 
-// Files that are no keys are named with the reason, and the node's own keys are not.
-func TestKeyListNamesOthers(t *testing.T) {
+// Files that are not key files are reported with a reason, except for the node's own keys.
+func TestKeyListReportsUnrecognisedFiles(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	keys := t.TempDir()
 	address := strings.Fields(tallyHere(t, "key", "new", "--light", "--keys", keys))[1]
@@ -94,9 +93,9 @@ func TestKeyListNamesOthers(t *testing.T) {
 	}
 }
 
-// Where all files are for one key, none has to be named: a link or a copy is no other key,
-// and a hidden file is one, too.
-func TestOnlyKeyInSeveralFiles(t *testing.T) {
+// If all files contain the same key, it is selected automatically. Links and copies do not count as other keys, and
+// hidden files are included.
+func TestCopiesOfAKeyCountAsOneKey(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	f := keyFlags{dir: t.TempDir()}
 	tallyHere(t, "key", "new", "--light", "--keys", f.dir)

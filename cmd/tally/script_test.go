@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// patience ends what hangs. It measures nothing: the machine may stand still for a while.
+// patience is a timeout for hung tests. It is generous because the machine may stall.
 const patience = 5 * time.Minute
 
 func TestMain(m *testing.M) {
@@ -41,7 +41,7 @@ func runScripts(t *testing.T, pattern string) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits,
 			"field": field,
-			"recorded": func(ts *testscript.TestScript, _ bool, _ []string) { // the homes of a validator
+			"recorded": func(ts *testscript.TestScript, _ bool, _ []string) { // unpacks a validator's recorded home directories
 				_, err := homes.Unpack(released+".tar.zst", ts.MkAbs("."))
 				ts.Check(err)
 			},
@@ -55,7 +55,7 @@ func runScripts(t *testing.T, pattern string) {
 	})
 }
 
-// exits runs a program and wants a certain exit code: exits 2 tally frobnicate.
+// exits runs a program and checks its exit code: exits 2 tally frobnicate.
 func exits(ts *testscript.TestScript, neg bool, arguments []string) {
 	if neg || len(arguments) < 2 {
 		ts.Fatalf("usage: exits code program [argument...]")
@@ -75,7 +75,7 @@ func exits(ts *testscript.TestScript, neg bool, arguments []string) {
 	}
 }
 
-// field sets a variable to a field of the JSON that was written last: field NODE nodeId.
+// field sets a variable to a field of the last command's JSON output: field NODE nodeId.
 func field(ts *testscript.TestScript, neg bool, arguments []string) {
 	if neg || len(arguments) != 2 {
 		ts.Fatalf("usage: field variable name")

@@ -56,7 +56,7 @@ func serveTestKey(index uint32, fault string, healthy int) {
 
 func TestSignerPrograms(t *testing.T) { runMemberScripts(t, "testdata/signer", startMembers(t)) }
 
-// The token is set up, and takes over an account, by the commands in the guide.
+// The guide's commands set up the token and give its key control of an account.
 func TestSoftHSMPaysAndVotes(t *testing.T) {
 	if _, err := exec.LookPath("softhsm2-util"); err != nil {
 		t.Skip("it needs SoftHSM: apt-get install softhsm2")

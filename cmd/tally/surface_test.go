@@ -13,14 +13,14 @@ import (
 	"github.com/tallystick/tallystick/test/compat/surface"
 )
 
-// Command lines that were written for the released commit work.
+// Command lines written for the last release still work.
 func TestCommandLineStays(t *testing.T) {
 	surface.CheckCommands(t, surface.DescribeCommands(t, newRoot, exitNames,
 		nodecmd.HomeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable, signerVariable))
 }
 
-// Several people sign one transaction with the programs that each of them has: a file
-// goes from the released commit's to today's and back. Both read it strictly.
+// Co-signers may use different releases, which all parse strictly. A transaction file must therefore be compatible with
+// the last release in both directions.
 func TestTransactionFileStays(t *testing.T) {
 	var changes []string
 	old := surface.Baseline(t, "transaction.json")
@@ -34,7 +34,7 @@ func TestTransactionFileStays(t *testing.T) {
 	surface.Check(t, surface.Transaction, changes)
 }
 
-// sampleTx is a transaction that one has signed.
+// sampleTx returns a transaction file with one signature.
 func sampleTx(t *testing.T) *txfile.File {
 	t.Helper()
 	key, err := crypto.PrivateKeyFromBytes(bytes.Repeat([]byte{1}, 32))

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openTerminal makes a pseudo-terminal: what a program uses, and the other end.
+// openTerminal opens a pseudo-terminal, and returns the program's end and the user's end.
 func openTerminal(t *testing.T) (terminal, person *os.File) {
 	t.Helper()
 	person, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -35,9 +35,8 @@ func openTerminal(t *testing.T) (terminal, person *os.File) {
 	return terminal, person
 }
 
-// onTerminal runs tally in dir with a person at a terminal who waits for the
-// question and gives an answer. It returns what stood on the terminal, and the
-// exit code.
+// onTerminal runs tally in dir on a pseudo-terminal, waits for the prompt and types the answer. It returns the
+// terminal's output and the exit code.
 func onTerminal(t *testing.T, dir, answer string, redirect bool, arguments ...string) (screen string, code int) {
 	t.Helper()
 	terminal, person := openTerminal(t)
@@ -62,7 +61,7 @@ func onTerminal(t *testing.T, dir, answer string, redirect bool, arguments ...st
 	}
 	kill := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
 	defer kill.Stop()
-	terminal.Close() // so that reading ends with the program
+	terminal.Close() // so that reads fail once the program exits
 	var seen strings.Builder
 	answered := false
 	buffer := make([]byte, 4096)
@@ -79,12 +78,12 @@ func onTerminal(t *testing.T, dir, answer string, redirect bool, arguments ...st
 			break
 		}
 	}
-	_ = cmd.Wait() // the exit code says it
+	_ = cmd.Wait() // the caller checks the exit code
 	return seen.String(), cmd.ProcessState.ExitCode()
 }
 
-// At a terminal nothing is signed before the words were shown and a yes was
-// typed; anything else is a no.
+// At a terminal, a transaction is signed only after it has been shown and the user has typed yes. Any other answer
+// declines.
 func TestConfirmationAtATerminal(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {

@@ -15,7 +15,7 @@ import (
 )
 
 // A missing transaction has an unknown outcome, and pruned nodes are named.
-func TestUnknownTransactionOfOldBlocks(t *testing.T) {
+func TestMissingTransactionErrorNamesPrunedNodes(t *testing.T) {
 	for kept, want := range map[bool]string{true: "was not found", false: "the blocks from 861 on"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var call struct {

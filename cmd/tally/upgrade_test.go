@@ -11,8 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The ledger's refusal of an upgrade height states the minimum.
-func TestRefusedUpgradeSaysHowFar(t *testing.T) {
+func TestRefusedUpgradeStatesTheMinimumHeight(t *testing.T) {
 	c := newStatus()
 	c.SetOut(io.Discard)
 	err := reportOutcome(c, clearsign.Offline, &wire.Receipt{Height: 41, Code: uint32(ledger.CodeUpgradeHeight), Status: "refused"}, nil, nil)
@@ -21,7 +20,7 @@ func TestRefusedUpgradeSaysHowFar(t *testing.T) {
 	}
 }
 
-// runs runs commands, which it wants to end with an exit code, and returns what they say.
+// runs runs a command, checks its exit code, and returns its output.
 func runs(t *testing.T, wanted int, arguments ...string) string {
 	t.Helper()
 	var out bytes.Buffer
