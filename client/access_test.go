@@ -37,7 +37,11 @@ func newKeyed(t *testing.T, secure bool) (*fakeNode, *testca.Authority) {
 			t.Errorf("the path %s was asked for", r.URL.Path)
 		case name != "":
 			w.WriteHeader(http.StatusUnauthorized)
-			_ = json.NewEncoder(w).Encode(map[string]any{"jsonrpc": "2.0", "id": nil, "error": fakeError{wire.CodeInvalidInput, "because " + name, wire.ErrorData{Name: name, Hint: "do"}}})
+			_ = json.NewEncoder(w).Encode(map[string]any{
+				"jsonrpc": "2.0",
+				"id":      nil,
+				"error":   fakeError{wire.CodeInvalidInput, "because " + name, wire.ErrorData{Name: name, Hint: "do"}},
+			})
 		case websocket.IsWebSocketUpgrade(r):
 			serveSocket(t, n, w, r)
 		default:

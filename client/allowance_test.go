@@ -58,7 +58,9 @@ func TestSponsoredAddsUpTheParts(t *testing.T) {
 	n := newFake(t, "net-a")
 	c, assets := dial(t, n), []crypto.Address{{1}, {2}}
 	n.pages("ledger_getSponsored", map[string]any{
-		"": wire.Sponsored{Accounts: 3, Next: new("a")}, "a": wire.Sponsored{Accounts: 4, Assets: assets[:1], Next: new("b")}, "b": wire.Sponsored{Assets: assets[1:]},
+		"":  wire.Sponsored{Accounts: 3, Next: new("a")},
+		"a": wire.Sponsored{Accounts: 4, Assets: assets[:1], Next: new("b")},
+		"b": wire.Sponsored{Assets: assets[1:]},
 	})
 	n.returns("ledger_getMember", nil)
 	if _, err := c.Sponsored(t.Context(), crypto.Address{9}); !hasName(err, NameNotFound) {

@@ -39,7 +39,10 @@ func TestParseDecimalRejectsInvalidAmounts(t *testing.T) {
 		{"", 2, "digits before"}, {".5", 2, "digits before"}, {"5.", 2, "digits before"}, {"1.234", 2, "3 decimals, but this asset allows only 2"},
 		{"1.0", 0, "no decimals"}, {"-1", 2, "neither"}, {"+1", 2, "neither"}, {"1,5", 2, "neither"}, {"1e3", 2, "neither"},
 		{" 1", 2, "neither"}, {"1 ", 2, "neither"}, {"0x10", 2, "neither"}, {"1.2.3", 6, "neither"}, {"01", 2, "leading zero"},
-		{"00.5", 2, "leading zero"}, {"１", 2, "'１' is neither"}, {"12.50\r", 2, `'\r' is neither`}, {"3402823669209384634633746074317682114.56", 2, "too large"},
+		{"00.5", 2, "leading zero"},
+		{"１", 2, "'１' is neither"},
+		{"12.50\r", 2, `'\r' is neither`},
+		{"3402823669209384634633746074317682114.56", 2, "too large"},
 		{strings.Repeat("9", 100), 2, "too large"},
 	} {
 		if got, err := ParseDecimal(c.text, c.decimals); err == nil || !strings.Contains(err.Error(), c.want) {

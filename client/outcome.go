@@ -142,7 +142,8 @@ func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o 
 	// If twin shares a signature with tx, twin may be this payment: anyone can copy signatures from tx.
 	shared := slices.ContainsFunc(twin.Signatures, func(s ledger.Signature) bool { return slices.Contains(tx.Signatures, s) })
 	if (shared || id == byEnvelope) && o.Outcome == wire.OutcomePaid {
-		o.Outcome, o.Message = wire.OutcomeUnknown, fmt.Sprintf("transaction %s made an identical payment under the same nonce, and may be this payment", twin.Hash)
+		o.Outcome, o.Message = wire.OutcomeUnknown,
+			fmt.Sprintf("transaction %s made an identical payment under the same nonce, and may be this payment", twin.Hash)
 	} else {
 		o.Outcome, o.Message = wire.OutcomeFailed, fmt.Sprintf("nonce %d was spent by another sender's identical transaction, %s", tx.Nonce, twin.Hash)
 	}

@@ -108,7 +108,11 @@ func TestATwinIsAnotherPaymentUnlessItSharesASignature(t *testing.T) {
 		tx, _ := ledger.Sign(c.network, body, ledger.SchemeBodyHash, keys...)
 		return tx
 	}
-	for want, committed := range map[string]*ledger.Tx{wire.OutcomePaid: signedBy(1, 2), wire.OutcomeUnknown: signedBy(2, 3), wire.OutcomeFailed: signedBy(3, 4)} {
+	for want, committed := range map[string]*ledger.Tx{
+		wire.OutcomePaid:    signedBy(1, 2),
+		wire.OutcomeUnknown: signedBy(2, 3),
+		wire.OutcomeFailed:  signedBy(3, 4),
+	} {
 		n.returns("ledger_getOutcome", wire.OutcomeOf(committed.BodyHash, receiptOf(committed, ledger.Applied)))
 		n.returns("ledger_getTransaction", wire.Transaction{Tx: body, Raw: committed.Raw})
 		if o, err := c.PaymentOutcome(t.Context(), signedBy(1, 2).Raw); err != nil || o.Outcome != want {
@@ -159,7 +163,9 @@ func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
 		}
 
 		sent := n.count(sync_)
-		_, err = c.Pay(t.Context(), key.Address(), signed(t, c).Op, PayOptions{Record: func(*ledger.Tx) error { return errors.New("disk full") }}, NewLocalSigner(key))
+		_, err = c.Pay(t.Context(), key.Address(), signed(t, c).Op, PayOptions{
+			Record: func(*ledger.Tx) error { return errors.New("disk full") },
+		}, NewLocalSigner(key))
 		if e := wants(t, err, NameRecord); e.Outcome != wire.OutcomeFailed || n.count(sync_) != sent {
 			t.Errorf("a transaction that could not be recorded: %#v", e)
 		}

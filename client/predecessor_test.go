@@ -28,7 +28,8 @@ func TestPredecessorsPaymentIsUnknownAndNotResent(t *testing.T) {
 	for i, c := range []*Client{running, restarted} {
 		_, err := c.ResumePayment(t.Context(), tx.Raw)
 		e, _ := errors.AsType[*Error](err)
-		if e == nil || e.Name != NamePredecessor || e.Outcome != wire.OutcomeUnknown || !e.Pending || e.Temporary() || n.count("ledger_sendRawTransactionSync") != i+1 {
+		if e == nil || e.Name != NamePredecessor || e.Outcome != wire.OutcomeUnknown ||
+			!e.Pending || e.Temporary() || n.count("ledger_sendRawTransactionSync") != i+1 {
 			t.Errorf("client %d: %#v", i, e)
 		}
 	}
@@ -57,7 +58,8 @@ func TestBodyHashIsSentOnlyIfTheNetworkIsKnown(t *testing.T) {
 	bare, err1 := c.Outcome(t.Context(), tx.Body)
 	named, err2 := c.OutcomeOn(t.Context(), c.Network(), tx.Body)
 	stored, err3 := c.PaymentOutcome(t.Context(), tx.Raw)
-	if err := errors.Join(err1, err2, err3); err != nil || bare.Outcome != wire.OutcomeUnknown || named.Outcome != wire.OutcomeFailed || stored.Outcome != wire.OutcomeFailed {
+	if err := errors.Join(err1, err2, err3); err != nil || bare.Outcome != wire.OutcomeUnknown ||
+		named.Outcome != wire.OutcomeFailed || stored.Outcome != wire.OutcomeFailed {
 		t.Errorf("%+v, %+v, %+v, %v", bare, named, stored, err)
 	}
 }

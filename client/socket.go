@@ -45,8 +45,10 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 			return nil, refused
 		}
 		if response.StatusCode < 500 && response.StatusCode != http.StatusTooManyRequests {
-			return nil, &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: WebSocket handshake failed: HTTP status %s", n.url, response.Status), Node: n.url,
-				Hint: endpointHint, cause: err}
+			return nil, &Error{Name: NameAnswer,
+				Message: fmt.Sprintf("node %s: WebSocket handshake failed: HTTP status %s", n.url, response.Status),
+				Node:    n.url,
+				Hint:    endpointHint, cause: err}
 		}
 	}
 	if err != nil {

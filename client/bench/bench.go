@@ -79,7 +79,8 @@ func (c *Config) Check() error {
 	case c.Duration <= 0 || c.Duration > MaxDuration:
 		return fmt.Errorf("duration %s: must be above 0 and at most %s", c.Duration, MaxDuration)
 	case c.Rate*c.Duration.Seconds() > maxPresigned:
-		return fmt.Errorf("%.0f transactions: at most %d can be signed before the run; lower the rate or the duration", c.Rate*c.Duration.Seconds(), maxPresigned)
+		return fmt.Errorf("%.0f transactions: at most %d can be signed before the run; lower the rate or the duration",
+			c.Rate*c.Duration.Seconds(), maxPresigned)
 	case c.Funder == nil:
 		return fmt.Errorf("no key for the funding account")
 	}

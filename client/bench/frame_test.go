@@ -56,12 +56,22 @@ func TestUsualReceiptIsScanned(t *testing.T) {
 
 func TestParseAnswer(t *testing.T) {
 	for text, want := range map[string]answer{
-		`{"id":3,"jsonrpc":"2.0","result":{"code":0,"height":4,"hash":"0x"}}`:                                                             {id: 3, height: 4},
-		`{"jsonrpc":"2.0","id":3,"error":{"code":-32002,"message":"m","data":{"name":"busy"}}}`:                                           {id: 3, failed: true, rpc: -32002, name: "busy", text: "m"},
-		`{"jsonrpc":"2.0","id":3,"error":{"code":-32003,"message":"m","data":{"name":"nonceSpent","code":22}}}`:                           {id: 3, failed: true, rpc: -32003, name: "nonceSpent", code: 22, text: "m"},
-		`{"jsonrpc":"2.0","id":3,"error":{"code":-32601,"message":"no method"}}`:                                                          {id: 3, failed: true, rpc: -32601, text: "no method"},
-		`{"jsonrpc":"2.0","id":18446744073709551615,"result":{"hash":"0x1","height":5,"code":7,"events":[]}}`:                             {id: 1<<64 - 1, height: 5, code: 7},
-		`{"jsonrpc":"2.0","id":5,"result":{"hash":"0x1","bodyHash":"0x2","height":5,"kind":"transfer","code":7,"status":"","events":[]}}`: {id: 5, height: 5, code: 7},
+		`{"id":3,"jsonrpc":"2.0","result":{"code":0,"height":4,"hash":"0x"}}`: {id: 3, height: 4},
+		`{"jsonrpc":"2.0","id":3,"error":{"code":-32002,"message":"m","data":{"name":"busy"}}}`: {
+			id: 3, failed: true, rpc: -32002, name: "busy", text: "m",
+		},
+		`{"jsonrpc":"2.0","id":3,"error":{"code":-32003,"message":"m","data":{"name":"nonceSpent","code":22}}}`: {
+			id: 3, failed: true, rpc: -32003, name: "nonceSpent", code: 22, text: "m",
+		},
+		`{"jsonrpc":"2.0","id":3,"error":{"code":-32601,"message":"no method"}}`: {
+			id: 3, failed: true, rpc: -32601, text: "no method",
+		},
+		`{"jsonrpc":"2.0","id":18446744073709551615,"result":{"hash":"0x1","height":5,"code":7,"events":[]}}`: {
+			id: 1<<64 - 1, height: 5, code: 7,
+		},
+		`{"jsonrpc":"2.0","id":5,"result":{"hash":"0x1","bodyHash":"0x2","height":5,"kind":"transfer","code":7,"status":"","events":[]}}`: {
+			id: 5, height: 5, code: 7,
+		},
 	} {
 		if got, err := parseAnswer([]byte(text)); err != nil || got != want {
 			t.Errorf("%s is %+v, %v; want %+v", text, got, err, want)

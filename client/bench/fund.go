@@ -53,7 +53,8 @@ func (p *plan) fund(ctx context.Context, c *client.Client, cfg *Config) error {
 		}
 	}
 	if len(unfunded) > 0 && share.Lt(need.Uint256()) {
-		return fmt.Errorf("account %s has %s %s, and the run needs %s for each of %d accounts: use a funding account with a higher balance (--mnemonic, --keystore), another asset, or a shorter run",
+		return fmt.Errorf("account %s has %s %s, and the run needs %s for each of %d accounts: "+
+			"use a funding account with a higher balance (--mnemonic, --keystore), another asset, or a shorter run",
 			funder, client.FormatDecimal(b.Available, p.asset.Decimals), p.asset.Symbol,
 			client.FormatDecimal(need, p.asset.Decimals), len(p.accounts))
 	}

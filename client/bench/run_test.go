@@ -300,8 +300,16 @@ func TestVerifyFindsDifferences(t *testing.T) {
 				}
 			}
 		}, "balance of", 1},
-		"a node has another app hash":                               {func(_ *fakeLedger, n []*fakeNode) { n[1].fork = crypto.Hash{1} }, "app hash in block", 50},
-		"a node has another app hash, and the other not all blocks": {func(_ *fakeLedger, n []*fakeNode) { n[1].fork, n[0].gone = crypto.Hash{1}, 30 }, "app hash in block", 20},
+		"a node has another app hash": {
+			func(_ *fakeLedger, n []*fakeNode) { n[1].fork = crypto.Hash{1} },
+			"app hash in block",
+			50,
+		},
+		"a node has another app hash, and the other not all blocks": {
+			func(_ *fakeLedger, n []*fakeNode) { n[1].fork, n[0].gone = crypto.Hash{1}, 30 },
+			"app hash in block",
+			20,
+		},
 		"all nodes agree on what no receipt says": {func(l *fakeLedger, n []*fakeNode) {
 			n[0].hook = func(count int, _ []byte) (ledger.Code, error) {
 				if count == 10 {
@@ -371,7 +379,15 @@ func TestRunRejectsAnInvalidSetup(t *testing.T) {
 }
 
 func TestResultJSON(t *testing.T) {
-	text, err := json.Marshal(Result{Submitted: 4, Committed: 2, Refused: 1, Lost: 1, TransfersPerSecond: 2.5, LatencyMs: LatencyMs{1, 2, 3, 4}, Retries: map[string]uint64{"busy": 1}})
+	text, err := json.Marshal(Result{
+		Submitted:          4,
+		Committed:          2,
+		Refused:            1,
+		Lost:               1,
+		TransfersPerSecond: 2.5,
+		LatencyMs:          LatencyMs{1, 2, 3, 4},
+		Retries:            map[string]uint64{"busy": 1},
+	})
 	want := `{"submitted":4,"committed":2,"refused":1,"lost":1,"transfersPerSecond":2.5,"latencyMs":{"p50":1,"p90":2,"p99":3,"max":4}}`
 	if err != nil || string(text) != want {
 		t.Errorf("%s, %v; want %s", text, err, want)

@@ -179,7 +179,12 @@ func (v *verifier) compare(node int, have, want any, format string, args ...any)
 	v.comparing.Lock()
 	defer v.comparing.Unlock()
 	if have != want && len(v.differences) < maxDifferences {
-		v.differences = append(v.differences, Difference{Node: v.client.URLs()[node], What: fmt.Sprintf(format, args...), Have: fmt.Sprint(have), Want: fmt.Sprint(want)})
+		v.differences = append(v.differences, Difference{
+			Node: v.client.URLs()[node],
+			What: fmt.Sprintf(format, args...),
+			Have: fmt.Sprint(have),
+			Want: fmt.Sprint(want),
+		})
 	}
 }
 

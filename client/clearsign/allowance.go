@@ -48,7 +48,8 @@ func (d Describer) exposure(body *ledger.Body, now time.Time) string {
 	}
 	if found := d.findAllowance(ledger.AllowanceID{Owner: body.Sender, Spender: terms.Spender, Purpose: terms.Purpose, Asset: terms.Asset}); found != nil {
 		old := found.Record()
-		return text + fmt.Sprintf("replaces    the current allowance to %s; already used: %s\n", d.AllowanceTerms(&old.AllowanceTerms), d.Quantity(old.Spent, old.Asset))
+		return text + fmt.Sprintf("replaces    the current allowance to %s; already used: %s\n",
+			d.AllowanceTerms(&old.AllowanceTerms), d.Quantity(old.Spent, old.Asset))
 	}
 	return text + "replaces    the owner's current allowance for this spender, purpose and asset, if there is one\n"
 }

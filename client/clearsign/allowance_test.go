@@ -71,7 +71,10 @@ func TestStatementsOfAllowancesAndRecoveries(t *testing.T) {
 		&ledger.Approve{Spender: other, Asset: usd, Amount: amount}: {"for 366 days", "at most 12.5 USD before the expiry\n", "can choose itself"},
 		&ledger.Approve{Spender: other, Asset: usd}:                 {"revokes the allowance of OTHER to pay USD"},
 		&ledger.TransferFrom{Legs: []ledger.Leg{
-			{From: owner, Asset: usd, Amount: amount}, {From: other, Asset: usd, Amount: amount}, {From: owner, Asset: gold, Amount: amount}, {From: owner, Asset: usd, Amount: amount},
+			{From: owner, Asset: usd, Amount: amount},
+			{From: other, Asset: usd, Amount: amount},
+			{From: owner, Asset: gold, Amount: amount},
+			{From: owner, Asset: usd, Amount: amount},
 		}}: {"total       OWNER pays 25 USD and 1250 units of asset GOLD under its allowance\ntotal       OTHER pays 12.5 USD under its allowance\nasset"},
 		recovery: recoveryTexts,
 		&ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}: recoveryTexts,

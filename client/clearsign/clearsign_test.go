@@ -32,7 +32,14 @@ var informed = Describer{
 		if id != (crypto.Address{19: 5}) {
 			return nil
 		}
-		return &wire.OpenHold{Expiry: ledger.MaxJSONInteger, Hold: id, From: crypto.Address{19: 6}, To: crypto.Address{19: 7}, Asset: usd, Amount: ledger.NewAmount(5000)}
+		return &wire.OpenHold{
+			Expiry: ledger.MaxJSONInteger,
+			Hold:   id,
+			From:   crypto.Address{19: 6},
+			To:     crypto.Address{19: 7},
+			Asset:  usd,
+			Amount: ledger.NewAmount(5000),
+		}
 	},
 	findMember: func(a crypto.Address) *wire.Member {
 		if a != (crypto.Address{19: 8}) {
@@ -195,11 +202,24 @@ func TestHoldsAndProposalsAreDescribed(t *testing.T) {
 		want string
 	}{
 		{&ledger.CaptureHold{Hold: crypto.Address{19: 5}, Amount: ledger.NewAmount(1234), Reference: "part"},
-			"0x000000000000000000000000000000000000000A captures 12.34 USD of the hold 0x0000000000000000000000000000000000000005 (payer 0x0000000000000000000000000000000000000006, payee 0x0000000000000000000000000000000000000007, 50 USD remaining), reference \"part\""},
-		{&ledger.ReleaseHold{Hold: crypto.Address{19: 5}}, "releases the hold 0x0000000000000000000000000000000000000005 (payer 0x0000000000000000000000000000000000000006, payee 0x0000000000000000000000000000000000000007, 50 USD remaining)"},
-		{&ledger.CaptureHold{Hold: crypto.Address{19: 4}, Amount: ledger.NewAmount(1234)}, "1,234 smallest units of the hold 0x0000000000000000000000000000000000000004 (details unavailable)"},
+			"0x000000000000000000000000000000000000000A captures 12.34 USD of the hold " +
+				"0x0000000000000000000000000000000000000005 (payer 0x0000000000000000000000000000000000000006, " +
+				"payee 0x0000000000000000000000000000000000000007, 50 USD remaining), reference \"part\""},
+		{
+			&ledger.ReleaseHold{Hold: crypto.Address{19: 5}},
+			"releases the hold 0x0000000000000000000000000000000000000005 (payer 0x0000000000000000000000000000000000000006, " +
+				"payee 0x0000000000000000000000000000000000000007, 50 USD remaining)",
+		},
+		{
+			&ledger.CaptureHold{Hold: crypto.Address{19: 4}, Amount: ledger.NewAmount(1234)},
+			"1,234 smallest units of the hold 0x0000000000000000000000000000000000000004 (details unavailable)",
+		},
 		{&ledger.ReleaseHold{Hold: crypto.Address{19: 4}}, "details unavailable"},
-		{&ledger.CastVote{Proposal: 3, Choice: ledger.ChoiceNo}, "votes no on proposal 3 by 0x0000000000000000000000000000000000000008 (\"Bank\\u202e \\\"A\\\"\"):\n    Resolve \"We meet.\""},
+		{
+			&ledger.CastVote{Proposal: 3, Choice: ledger.ChoiceNo},
+			"votes no on proposal 3 by 0x0000000000000000000000000000000000000008 (\"Bank\\u202e \\\"A\\\"\"):\n" +
+				"    Resolve \"We meet.\"",
+		},
 		{&ledger.WithdrawProposal{Proposal: 4}, "withdraws proposal 4 (details unavailable)"},
 	} {
 		if got := informed.Operation(crypto.Address{19: 10}, c.op); !strings.Contains(got, c.want) {
@@ -368,8 +388,20 @@ func TestDescriberEvent(t *testing.T) {
 			"12.34 USD was issued to " + usd.String() + `, reference "mint 7"`},
 		{ledger.Event{Type: ledger.EventIssue, Asset: crypto.Address{1}, To: usd, Amount: ledger.NewAmount(1234)},
 			"1234 units of asset " + crypto.Address{1}.String() + " was issued to " + usd.String()},
-		{ledger.Event{Type: ledger.EventAssetCreated, Account: usd, Asset: usd, Symbol: "USD", Name: "US Dollar", Decimals: 2, Amount: ledger.NewAmount(123400), Flags: 5},
-			usd.String() + " created the asset USD (" + usd.String() + `), named "US Dollar", with 2 decimals, a supply cap of 1,234.00, and the flags freezable, restricted`},
+		{
+			ledger.Event{
+				Type:     ledger.EventAssetCreated,
+				Account:  usd,
+				Asset:    usd,
+				Symbol:   "USD",
+				Name:     "US Dollar",
+				Decimals: 2,
+				Amount:   ledger.NewAmount(123400),
+				Flags:    5,
+			},
+			usd.String() + " created the asset USD (" + usd.String() +
+				`), named "US Dollar", with 2 decimals, a supply cap of 1,234.00, and the flags freezable, restricted`,
+		},
 		{ledger.Event{Type: ledger.EventMemberSuspended, Other: usd}, "The member " + usd.String() + " was suspended"},
 		{ledger.Event{Type: ledger.EventAuthorityChanged, Account: usd, Number: 3, Keys: strings.ToLower(usd.String()) + "=3"},
 			usd.String() + " is now controlled by these keys, with a threshold of 3: " + usd.String() + " (weight 3)"},

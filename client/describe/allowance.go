@@ -24,7 +24,8 @@ func (d Describer) allowanceOperation(sender Part, op ledger.Operation) Sentence
 	case *ledger.RevokeAllAllowances:
 		return compose("% revokes every allowance that it has granted", sender)
 	case *ledger.IssueFor:
-		return compose("% issues % to %, under an allowance from %", sender, d.money(o.Amount, o.Asset), d.account(o.To), d.account(o.Owner)).referring(o.Reference)
+		return compose("% issues % to %, under an allowance from %",
+			sender, d.money(o.Amount, o.Asset), d.account(o.To), d.account(o.Owner)).referring(o.Reference)
 	case *ledger.AdmitFor:
 		return compose("% admits the account %, under an allowance from %", sender, d.account(o.Account), d.account(o.Owner))
 	}
@@ -37,7 +38,8 @@ func (d Describer) revocation(owner Part, spender crypto.Address, purpose ledger
 
 // delegatedLeg describes a leg of a TransferFrom.
 func (d Describer) delegatedLeg(spender crypto.Address, l ledger.Leg) Sentence {
-	return compose("% pays % from % to %, under an allowance", d.account(spender), d.money(l.Amount, l.Asset), d.account(l.From), d.account(l.To)).referring(l.Reference)
+	return compose("% pays % from % to %, under an allowance",
+		d.account(spender), d.money(l.Amount, l.Asset), d.account(l.From), d.account(l.To)).referring(l.Reference)
 }
 
 // right names what an allowance is for, as in "pay USD".

@@ -91,8 +91,10 @@ func TestCapturesUseTheUnitOfTheHeldAsset(t *testing.T) {
 	there := crypto.Address{19: 4}
 	gone := crypto.Address{19: 5}
 	for want, op := range map[string]ledger.Operation{
-		"First Bank captures 1,234.50 USD of the hold " + there.String():          &ledger.CaptureHold{Hold: there, Amount: amount},
-		"First Bank captures 123,450 smallest units of the hold " + gone.String(): &ledger.Settle{Captures: []ledger.Capture{{Hold: gone, By: crypto.Address{19: 2}, Amount: amount}}},
+		"First Bank captures 1,234.50 USD of the hold " + there.String(): &ledger.CaptureHold{Hold: there, Amount: amount},
+		"First Bank captures 123,450 smallest units of the hold " + gone.String(): &ledger.Settle{
+			Captures: []ledger.Capture{{Hold: gone, By: crypto.Address{19: 2}, Amount: amount}},
+		},
 	} {
 		if list, _ := (Describer{known{}}).Operation(crypto.Address{19: 2}, op); list[0].String() != want {
 			t.Errorf("%s\nwant %s", list[0], want)
@@ -111,7 +113,8 @@ func TestUserTextIsSeparateFromSentenceText(t *testing.T) {
 	for _, kind := range ledger.EventTypes() {
 		e := ledger.Event{Type: kind, Reference: foreign, Name: foreign}
 		for _, p := range describer.Event(&e) {
-			own := kind == ledger.EventProposalEnded || kind == ledger.EventParameterChanged || kind == ledger.EventThresholdChanged // the ledger defines these names
+			own := kind == ledger.EventProposalEnded || kind == ledger.EventParameterChanged ||
+				kind == ledger.EventThresholdChanged // the ledger defines these names
 			if strings.Contains(p.Text, foreign) && p.Kind == Text && !own {
 				t.Errorf("%s: %q is plain text", kind.Name(), p.Text)
 			}
@@ -151,7 +154,10 @@ func TestSettingFormatsParameterValues(t *testing.T) {
 		value uint64
 		want  string
 	}{
-		{"accountPolicy", 1, "admitted accounts only"}, {"accountPolicy", 2, "open to every account"}, {"accountPolicy", 3, "3"}, {"keyRotationCooldown", 86_400, "1 day"},
+		{"accountPolicy", 1, "admitted accounts only"},
+		{"accountPolicy", 2, "open to every account"},
+		{"accountPolicy", 3, "3"},
+		{"keyRotationCooldown", 86_400, "1 day"},
 		{"maxMultiPartyLifetime", 90_061, "1 day 1 hour 1 minute 1 second"}, {"minProposalDelay", 0, "none"}, {"maxBlockBytes", 4 << 20, "4 MiB"},
 		{"maxBlockBytes", 1_000_000, "1,000,000 bytes"}, {"maxNewAccounts", 10_000, "10,000"},
 	} {
@@ -160,7 +166,8 @@ func TestSettingFormatsParameterValues(t *testing.T) {
 		}
 	}
 	for _, name := range ledger.ParameterNames() {
-		if length := strings.HasSuffix(name, "Lifetime") || strings.HasSuffix(name, "Delay") || strings.HasSuffix(name, "Cooldown"); length && Setting(name, 86_400) != "1 day" {
+		if length := strings.HasSuffix(name, "Lifetime") || strings.HasSuffix(name, "Delay") ||
+			strings.HasSuffix(name, "Cooldown"); length && Setting(name, 86_400) != "1 day" {
 			t.Errorf("%s is a number of seconds: %s", name, Setting(name, 86_400))
 		}
 	}
@@ -171,7 +178,14 @@ func TestSettingFormatsParameterValues(t *testing.T) {
 }
 
 func TestDurationsAreFormattedInWords(t *testing.T) {
-	for seconds, want := range map[uint64]string{0: "0 seconds", 1: "1 second", 61: "1 minute 1 second", 3600: "1 hour", 90061: "1 day 1 hour", 86401: "1 day"} {
+	for seconds, want := range map[uint64]string{
+		0:     "0 seconds",
+		1:     "1 second",
+		61:    "1 minute 1 second",
+		3600:  "1 hour",
+		90061: "1 day 1 hour",
+		86401: "1 day",
+	} {
 		if got := Lasting(seconds); got != want {
 			t.Errorf("%d: %s, want %s", seconds, got, want)
 		}

@@ -55,7 +55,8 @@ var events = map[ledger.EventType]string{
 	ledger.EventNodesChanged:        "{member} set its authorised nodes to: {nodes}",
 	ledger.EventValidatorPunished:   "The validator of {member} double-signed and lost its voting power",
 
-	ledger.EventRecoveryStarted:   "A recovery of the admin account of {member} started: at {until}, unless its current keys cancel the recovery, they are replaced with these keys, with a threshold of {number}: {keys}",
+	ledger.EventRecoveryStarted: "A recovery of the admin account of {member} started: at {until}, " +
+		"unless its current keys cancel the recovery, they are replaced with these keys, with a threshold of {number}: {keys}",
 	ledger.EventRecoveryPostponed: "The recovery of the admin account of {member} was postponed until {until}, because the chain was halted",
 	ledger.EventRecoveryEnded:     "The recovery of the admin account of {member} {recoveryEnd}",
 

@@ -114,7 +114,8 @@ func (d Describer) moneyOperation(sender Part, op ledger.Operation) Sentence {
 	case *ledger.Redeem:
 		return compose("% redeems % held by %", sender, d.money(o.Amount, o.Asset), d.account(o.From)).referring(o.Reference)
 	case *ledger.Clawback:
-		return compose("% claws % back from % to %, reason %", sender, d.money(o.Amount, o.Asset), d.account(o.From), d.account(o.To), plain(o.Reason)).referring(o.Reference)
+		return compose("% claws % back from % to %, reason %", sender, d.money(o.Amount, o.Asset),
+			d.account(o.From), d.account(o.To), plain(o.Reason)).referring(o.Reference)
 	case *ledger.CreateHold:
 		return d.newHold((*ledger.Hold)(o))
 	case *ledger.CaptureHold:
@@ -193,7 +194,8 @@ func (d Describer) Action(action ledger.Action) Sentence {
 		if !a.ConsensusKey.IsZero() {
 			key = a.ConsensusKey.String()
 		}
-		return append(compose("Admit % as a member, with the admin account %, ", quote(a.Name), d.account(a.Admin)), membership(ledger.Roles(a.Roles), a.Power, key, a.NodeIDs)...)
+		return append(compose("Admit % as a member, with the admin account %, ", quote(a.Name), d.account(a.Admin)),
+			membership(ledger.Roles(a.Roles), a.Power, key, a.NodeIDs)...)
 	case *ledger.SuspendMemberAction:
 		return compose("Suspend the member %", d.account(a.Member))
 	case *ledger.ReinstateMemberAction:
@@ -213,7 +215,8 @@ func (d Describer) Action(action ledger.Action) Sentence {
 	case *ledger.ResumeAssetAction:
 		return compose("Resume the asset %", d.asset(a.Asset))
 	case *ledger.RecoverAdminAction:
-		s := compose("Recover the admin account of the member %: after %, unless its current keys cancel the recovery, replace them with these keys, with a threshold of %: ",
+		s := compose("Recover the admin account of the member %: after %, "+
+			"unless its current keys cancel the recovery, replace them with these keys, with a threshold of %: ",
 			d.account(a.Member), plain(Duration(ledger.RecoveryDelay)), plain(a.Threshold))
 		return append(s, keys(a.Keys)...)
 	}

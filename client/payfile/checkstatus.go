@@ -28,7 +28,8 @@ var (
 		"beglichen, ausgeglichen, in zahlung, payé, payée, réglé, réglée, soldé, soldée, pagado, pagada, pagato, pagata, saldato, saldata, betaald, voldaan")
 	sentWords   = newWords("complete, completed, processed, executed, sent, success, successful, succeeded, cleared, reconciled, ausgeführt")
 	resultWords = newWords("skipped, duplicate, unknown")
-	partlyWords = newWords("partial, partially, partly, in part, partially paid, partly paid, part paid, debit note issued, teilweise bezahlt, teilbezahlt, partiellement payé, " +
+	partlyWords = newWords("partial, partially, partly, in part, partially paid, partly paid, " +
+		"part paid, debit note issued, teilweise bezahlt, teilbezahlt, partiellement payé, " +
 		"partiellement payée, partiellement réglé, pagado parcialmente, parcialmente pagado, parzialmente pagato, gedeeltelijk betaald, deels betaald")
 	withheldWords = newWords("cancel, cancelled, canceled, void, voided, deleted, reversed, rejected, denied, written off, hold, on hold, held, " +
 		"payment hold, blocked, disputed, in dispute, do not pay, not approved, unapproved, " +

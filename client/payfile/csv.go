@@ -152,7 +152,8 @@ func (r *reader) rowPayee(cells []string) (crypto.Address, error) {
 		return crypto.Address{}, err
 	}
 	to, err := r.payee(identifiers...)
-	if err != nil && cells[columnAddress] != "" && addressbook.KindOf(cells[columnAddress]) == addressbook.KindName && cells[columnPayee]+cells[columnName] != "" {
+	if err != nil && cells[columnAddress] != "" && addressbook.KindOf(cells[columnAddress]) == addressbook.KindName &&
+		cells[columnPayee]+cells[columnName] != "" {
 		err = fmt.Errorf("%w; if the column has postal addresses, pass %s HEADER=ignore", err, r.Columns.Flag)
 	}
 	return to, err

@@ -28,7 +28,10 @@ func TestAmounts(t *testing.T) {
 		"1.2E+3": "exponent", "1e3": "exponent", "#REF!": "formula", "=A1*2": "formula",
 		"1,2,3": "not a number", "12,34.5": "not a number", "1.200.5": "not a number", "1 2": "not a number", "5.": "not a number",
 		"0012": "not a number", "10%": "not a number", "2026-03-01": "not a number", "NaN": "not a number",
-		"$5": "the amount is in $, but the asset is EUR", "5 USD": "--asset is EUR, but the file names a different asset", "5 JPY": "the amount is in JPY", "5k": `"k" is not a currency`,
+		"$5":                    "the amount is in $, but the asset is EUR",
+		"5 USD":                 "--asset is EUR, but the file names a different asset",
+		"5 JPY":                 "the amount is in JPY",
+		"5k":                    `"k" is not a currency`,
 		strings.Repeat("9", 40): "too large", strings.Repeat("9", 200): "not a number",
 	} {
 		expect(t, "to;amount\nBob;"+amount, o, want)

@@ -23,7 +23,9 @@ func TestTheDocumentedTablesAreTheOnesInUse(t *testing.T) {
 	values := "| Meaning | Values |\n| --- | --- |\n"
 	for _, row := range [][2]string{
 		{"Payable", payableWords.list}, {"Paid", settledWords.list}, {"Paid, in `payment status` or `paid`", sentWords.list},
-		{"Result of an earlier run, in lower case under `status`", resultWords.list}, {"Partly paid", partlyWords.list}, {"Cancelled or held", withheldWords.list},
+		{"Result of an earlier run, in lower case under `status`", resultWords.list},
+		{"Partly paid", partlyWords.list},
+		{"Cancelled or held", withheldWords.list},
 		{"Payable, in `approval status`", approvedWords.list},
 		{"Credit note", creditWords.list}, {"Warning, in `type`", doubtfulTypes.list},
 		{"Yes", yesWords.list}, {"No", noWords.list}, {"No, in `hold`", emptyWords.list},

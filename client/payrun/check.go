@@ -148,7 +148,8 @@ func (c *checker) checkAllowance(ctx context.Context, total Total) (usable bool,
 		return false, err
 	}
 	if total.exceeds(a.Remaining) {
-		problem := fmt.Sprintf("the rows add up to %s, but only %s remains of the allowance", total.Text(), Total{Asset: total.Asset, Amount: a.Remaining}.Text())
+		problem := fmt.Sprintf("the rows add up to %s, but only %s remains of the allowance",
+			total.Text(), Total{Asset: total.Asset, Amount: a.Remaining}.Text())
 		if a.Renews != nil && *a.Renews < a.Expiry {
 			problem += " until it renews at " + describe.UTC(*a.Renews)
 		}

@@ -47,7 +47,12 @@ func (r *Run) findEarlierRun(p *ledger.Predecessor, o ReviewOptions) (*EarlierRu
 			case result.Status == Unknown:
 				r.Results[row].Reason = wire.SignedEarlier(network)
 			case result.Status == Paid && afterExport(p, network, old.paidAt[row]):
-				r.Results[row] = Result{Unknown, result.Hash, "the transaction may have been paid after the last block that this network continues, so the balances may not include it"}
+				r.Results[row] = Result{
+					Unknown,
+					result.Hash,
+					"the transaction may have been paid after the last block that this network continues, " +
+						"so the balances may not include it",
+				}
 			}
 		}
 		return &EarlierRun{network.ID, old.journal.path, old.Started}, nil

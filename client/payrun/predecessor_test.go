@@ -24,7 +24,11 @@ func (o *office) interruptBeforeOutage(plan Plan, longer time.Duration) (path st
 	stopped := time.Now().Add(-longer)
 	now := uint64(stopped.Unix())
 	old := must(ledger.NewNetwork("old", 7001, o.Network().Settlement, o.Network().SettlementDecimals))
-	o.predecessor = &ledger.Predecessor{NetworkIDs: ledger.NetworkIDs{NetworkID: old.ID, ChainID: old.ChainID}, BlockTime: ledger.UnixTime(now - 60), Outage: 30 + uint64(longer/time.Second)}
+	o.predecessor = &ledger.Predecessor{
+		NetworkIDs: ledger.NetworkIDs{NetworkID: old.ID, ChainID: old.ChainID},
+		BlockTime:  ledger.UnixTime(now - 60),
+		Outage:     30 + uint64(longer/time.Second),
+	}
 	j := &journal{path: filepath.Join(journalDir(o.dir, old, plan.Payer), plan.id()+journalSuffix)}
 	if err := errors.Join(os.MkdirAll(filepath.Dir(j.path), 0o700), j.begin(header{Started: stopped})); err != nil {
 		o.t.Fatal(err)

@@ -64,7 +64,11 @@ func newChainOf(t testing.TB, network *ledger.Network, transactions int) *chain 
 	}
 	for i := range transactions {
 		leg := ledger.Leg{From: payer.Address(), To: crypto.Address{1}, Asset: crypto.Address{2}, Amount: ledger.NewAmount(uint64(i + 1)), Reference: "invoice"}
-		tx, code := ledger.Sign(network, ledger.Body{Sender: payer.Address(), Nonce: ledger.Nonce(i), Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}, ledger.SchemeBodyHash, payer)
+		tx, code := ledger.Sign(network, ledger.Body{
+			Sender: payer.Address(),
+			Nonce:  ledger.Nonce(i),
+			Op:     &ledger.Transfer{Legs: []ledger.Leg{leg}},
+		}, ledger.SchemeBodyHash, payer)
 		if code != ledger.Applied {
 			t.Fatal(code)
 		}
@@ -143,7 +147,15 @@ func (c *chain) sign(t testing.TB, p *wire.ReceiptProof, next *types.Header, set
 	p.Commit = wire.ProofCommit{Round: 2, Parts: wire.ProofParts{Total: 3, Hash: wire.Bytes(id.PartSetHeader.Hash)}}
 	for i, v := range set.Validators {
 		out := wire.ProofValidator{PublicKey: v.PubKey.Bytes(), Power: uint64(v.VotingPower), Vote: "signed", Signature: wire.Bytes{}}
-		vote := types.Vote{Type: cmtproto.PrecommitType, Height: next.Height, Round: 2, BlockID: id, Timestamp: blockTime.Add(time.Duration(i+1) * time.Millisecond), ValidatorAddress: v.Address, ValidatorIndex: int32(i)}
+		vote := types.Vote{
+			Type:             cmtproto.PrecommitType,
+			Height:           next.Height,
+			Round:            2,
+			BlockID:          id,
+			Timestamp:        blockTime.Add(time.Duration(i+1) * time.Millisecond),
+			ValidatorAddress: v.Address,
+			ValidatorIndex:   int32(i),
+		}
 		switch {
 		case i < c.missing:
 			out.Vote = "missing"
@@ -217,7 +229,13 @@ func steps(at, total int, aunts [][]byte) []wire.MerkleStep {
 func written(h *types.Header) wire.ProofHeader {
 	return wire.ProofHeader{
 		BlockVersion: h.Version.Block, AppVersion: h.Version.App, ChainID: h.ChainID, Height: uint64(h.Height), Time: h.Time.Format(time.RFC3339Nano),
-		LastBlockID:    wire.ProofBlockID{Hash: wire.Bytes(h.LastBlockID.Hash), Parts: wire.ProofParts{Total: h.LastBlockID.PartSetHeader.Total, Hash: wire.Bytes(h.LastBlockID.PartSetHeader.Hash)}},
+		LastBlockID: wire.ProofBlockID{
+			Hash: wire.Bytes(h.LastBlockID.Hash),
+			Parts: wire.ProofParts{
+				Total: h.LastBlockID.PartSetHeader.Total,
+				Hash:  wire.Bytes(h.LastBlockID.PartSetHeader.Hash),
+			},
+		},
 		LastCommitHash: wire.Bytes(h.LastCommitHash), DataHash: wire.Bytes(h.DataHash), ValidatorsHash: wire.Bytes(h.ValidatorsHash),
 		NextValidatorsHash: wire.Bytes(h.NextValidatorsHash), ConsensusHash: wire.Bytes(h.ConsensusHash), AppHash: wire.Bytes(h.AppHash),
 		LastResultsHash: wire.Bytes(h.LastResultsHash), EvidenceHash: wire.Bytes(h.EvidenceHash), ProposerAddress: wire.Bytes(h.ProposerAddress),

@@ -20,7 +20,10 @@ func TestQRCodesDecodeInAnyOrderButOnlyIfComplete(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"one missing": strings.Join(codes[1:], "\n"), "nothing": "", "something else": "https://example.org",
-		"of two proofs": strings.Join(codes, "\n") + "\nTALLYSTICK:1/1:AA", "cut": strings.Join(codes, "\n")[:3000], "a huge count": "TALLYSTICK:1/9999999:AA", "not packed": "TALLYSTICK:1/1:AAAA1",
+		"of two proofs": strings.Join(codes, "\n") + "\nTALLYSTICK:1/1:AA",
+		"cut":           strings.Join(codes, "\n")[:3000],
+		"a huge count":  "TALLYSTICK:1/9999999:AA",
+		"not packed":    "TALLYSTICK:1/1:AAAA1",
 	} {
 		if got, err := proof.FromCodes([]byte(text)); err == nil {
 			t.Errorf("%s: %d bytes", name, len(got))

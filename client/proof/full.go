@@ -44,7 +44,8 @@ func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 		end = []byte("\r\n")
 	}
 	if !bytes.Equal(bytes.TrimSuffix(data, end), own) {
-		return nil, fmt.Errorf("full receipt proof: the file is not in canonical %s form: it was edited, or reformatted by a tool such as jq; save it exactly as the node returns it", wire.FullReceiptProofFormat)
+		return nil, fmt.Errorf("full receipt proof: the file is not in canonical %s form: it was edited, "+
+			"or reformatted by a tool such as jq; save it exactly as the node returns it", wire.FullReceiptProofFormat)
 	}
 	return &p, nil
 }
@@ -139,7 +140,8 @@ func (at *verifiedChain) step(height int64, signed *Proven) error {
 			}
 		}
 		if known <= at.total*2/3 {
-			return fmt.Errorf("%w: block %d has a different validator set than block %d announced, and its signers have only %d of the earlier set's %d voting power",
+			return fmt.Errorf("%w: block %d has a different validator set than block %d announced, "+
+				"and its signers have only %d of the earlier set's %d voting power",
 				ErrNotTrusted, height, at.height, known, at.total)
 		}
 	}

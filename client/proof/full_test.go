@@ -128,15 +128,36 @@ func (h *history) add(t testing.TB, signed *[]*types.LightBlock, header *types.H
 
 func (h *history) full(t testing.TB, at int) *wire.FullReceiptProof {
 	t.Helper()
-	return &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: h.genesis, Links: append([]wire.ProofLink{}, h.links...), Receipt: *h.prove(t, at)}
+	return &wire.FullReceiptProof{
+		Format:  wire.FullReceiptProofFormat,
+		Genesis: h.genesis,
+		Links:   append([]wire.ProofLink{}, h.links...),
+		Receipt: *h.prove(t, at),
+	}
 }
 
 // everyEvent returns one event of each type.
 func everyEvent(t testing.TB) (out []ledger.Event) {
 	key := "0x" + strings.Repeat("5a", 32)
 	for _, kind := range ledger.EventTypes() {
-		e := ledger.Event{Type: kind, Account: crypto.Address{0xab}, From: crypto.Address{0xcd, 1}, To: crypto.Address{0xef, 2}, Asset: crypto.Address{0xfa, 3}, Amount: ledger.NewAmount(1 << 63),
-			Reference: "é <&> \"\\ \ufffd", Symbol: "EUR", Name: "a name", Decimals: 2, Flags: 5, Other: crypto.Address{0xdc, 4}, Number: 2, Until: 1 << 40, Hash: crypto.Hash{5}, Nodes: strings.Repeat("0b", 20)}
+		e := ledger.Event{
+			Type:      kind,
+			Account:   crypto.Address{0xab},
+			From:      crypto.Address{0xcd, 1},
+			To:        crypto.Address{0xef, 2},
+			Asset:     crypto.Address{0xfa, 3},
+			Amount:    ledger.NewAmount(1 << 63),
+			Reference: "é <&> \"\\ \ufffd",
+			Symbol:    "EUR",
+			Name:      "a name",
+			Decimals:  2,
+			Flags:     5,
+			Other:     crypto.Address{0xdc, 4},
+			Number:    2,
+			Until:     1 << 40,
+			Hash:      crypto.Hash{5},
+			Nodes:     strings.Repeat("0b", 20),
+		}
 		switch kind {
 		case ledger.EventAuthorityChanged, ledger.EventRecoveryStarted:
 			e.Keys = "0x00000000000000000000000000000000000000aa=2"
@@ -233,7 +254,14 @@ func (c *chain) ethereumValue(t testing.TB, at int) {
 		t.Fatal(err)
 	}
 	to := common.Address{1}
-	signed, err := ethtypes.SignNewTx(key, ethtypes.LatestSignerForChainID(new(big.Int).SetUint64(c.network.ChainID)), &ethtypes.LegacyTx{Nonce: 1, To: &to, Value: big.NewInt(1e16), Gas: 21000, GasPrice: big.NewInt(1)})
+	signed, err := ethtypes.SignNewTx(key,
+		ethtypes.LatestSignerForChainID(new(big.Int).SetUint64(c.network.ChainID)), &ethtypes.LegacyTx{
+			Nonce:    1,
+			To:       &to,
+			Value:    big.NewInt(1e16),
+			Gas:      21000,
+			GasPrice: big.NewInt(1),
+		})
 	if err != nil {
 		t.Fatal(err)
 	}

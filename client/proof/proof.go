@@ -257,7 +257,8 @@ func (out *Proven) read(n *wire.ProofNetwork) error {
 		}
 	}
 	if tx.BodyHash != out.BodyHash {
-		return fmt.Errorf("on the network %q with chain ID %d the transaction has the body hash %s, not %s", out.NetworkID, n.ChainID, tx.BodyHash, out.BodyHash)
+		return fmt.Errorf("on the network %q with chain ID %d the transaction has the body hash %s, not %s",
+			out.NetworkID, n.ChainID, tx.BodyHash, out.BodyHash)
 	}
 	out.Tx = tx
 	return nil

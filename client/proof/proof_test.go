@@ -211,7 +211,11 @@ func TestEthereumValueProofNeedsTheSettlementAsset(t *testing.T) {
 	if err != nil || got.Tx == nil || got.Tx.Sender != payer.Address() {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	for _, wrong := range []wire.ProofSettlement{{Asset: crypto.Address{8}, Decimals: 2}, {Asset: c.network.Settlement, Decimals: 3}, {Asset: c.network.Settlement, Decimals: 200}} {
+	for _, wrong := range []wire.ProofSettlement{
+		{Asset: crypto.Address{8}, Decimals: 2},
+		{Asset: c.network.Settlement, Decimals: 3},
+		{Asset: c.network.Settlement, Decimals: 200},
+	} {
 		p.Network.Settlement = &wrong
 		if got, err := proof.Verify(p, proof.Trust{}); err == nil {
 			t.Errorf("%+v: %+v", wrong, got)
@@ -266,7 +270,13 @@ func TestMalformedProofsAreRejectedWithoutPanic(t *testing.T) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
-	for name, text := range map[string]string{"not JSON": "x", "an array": "[]", "another field": `{"format":"x","more":1}`, "two": "{} {}", "too long": strings.Repeat(" ", proof.MaxBytes+1)} {
+	for name, text := range map[string]string{
+		"not JSON":      "x",
+		"an array":      "[]",
+		"another field": `{"format":"x","more":1}`,
+		"two":           "{} {}",
+		"too long":      strings.Repeat(" ", proof.MaxBytes+1),
+	} {
 		if p, err := proof.Read([]byte(text)); err == nil {
 			t.Errorf("%s: %+v", name, p)
 		}
@@ -300,7 +310,11 @@ func TestGenesisWithoutMembersUsesItsValidatorList(t *testing.T) {
 	}
 	weak := append([]types.GenesisValidator{}, list...)
 	weak[1].Power = 0
-	for name, text := range map[string][]byte{"another ID": document("another", list), "no validators": document("proof-test", nil), "no power": document("proof-test", weak)} {
+	for name, text := range map[string][]byte{
+		"another ID":    document("another", list),
+		"no validators": document("proof-test", nil),
+		"no power":      document("proof-test", weak),
+	} {
 		if trust, err := proof.Genesis(text); err == nil {
 			t.Errorf("%s: %+v", name, trust)
 		}
@@ -339,7 +353,8 @@ func FuzzVerifyReceiptProof(tf *testing.F) {
 			return
 		}
 		want, ok := known[got.Hash]
-		if !ok || got.Code != want.Code || got.BodyHash != want.BodyHash || got.Height != 7 || len(got.Events) != len(want.Events) || len(want.Events) > 0 && !reflect.DeepEqual(got.Events, want.Events) {
+		if !ok || got.Code != want.Code || got.BodyHash != want.BodyHash || got.Height != 7 ||
+			len(got.Events) != len(want.Events) || len(want.Events) > 0 && !reflect.DeepEqual(got.Events, want.Events) {
 			t.Fatalf("taken: %+v, and true is %+v", got, want)
 		}
 	})

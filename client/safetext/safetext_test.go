@@ -11,7 +11,16 @@ import (
 
 func FuzzEscape(tf *testing.F) {
 	f := fuzztest.New(tf)
-	for _, text := range []string{"a\x1b[1A\r\a\b", "a\u009b2K", "a\u202e1\u202c\u2066\u2069\u2028", "a\u200b\ufeff\u2060\u00ad", "a\U000e0041", "a\u3164\u115f\u2800", "a\xff\xfe", "a\"\nb"} {
+	for _, text := range []string{
+		"a\x1b[1A\r\a\b",
+		"a\u009b2K",
+		"a\u202e1\u202c\u2066\u2069\u2028",
+		"a\u200b\ufeff\u2060\u00ad",
+		"a\U000e0041",
+		"a\u3164\u115f\u2800",
+		"a\xff\xfe",
+		"a\"\nb",
+	} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -112,7 +112,11 @@ func TestMerge(t *testing.T) {
 }
 
 func TestProgress(t *testing.T) {
-	keys := []ledger.Key{{Address: ledgertest.Address("one"), Weight: 1}, {Address: ledgertest.Address("two"), Weight: 2}, {Address: ledgertest.Address("three"), Weight: 3}}
+	keys := []ledger.Key{
+		{Address: ledgertest.Address("one"), Weight: 1},
+		{Address: ledgertest.Address("two"), Weight: 2},
+		{Address: ledgertest.Address("three"), Weight: 3},
+	}
 	slices.SortFunc(keys, func(a, b ledger.Key) int { return a.Address.Compare(b.Address) })
 	authority := func(context.Context, crypto.Address) (*wire.Authority, error) {
 		return &wire.Authority{Threshold: 3, Keys: keys}, nil
@@ -189,13 +193,17 @@ func TestParseRejectsInvalidTransactionFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ old, new, want string }{
-		"signed twice":        {string(one), string(one) + "," + string(one), "has already signed"},
-		"another nonce":       {`"nonce":3`, `"nonce":4`, "changed after it was signed"},
-		"another amount":      {`"1250"`, `"1251"`, "changed after it was signed"},
-		"another network":     {`"test-net"`, `"test-net2"`, "changed after it was signed"},
-		"another chain":       {`7077`, `7078`, "changed after it was signed"},
-		"another scheme":      {`"scheme":0`, `"scheme":1`, "changed after it was signed"},
-		"another signer":      {`"signer":"` + file.Signatures[0].Signer.String(), `"signer":"` + ledgertest.Address("bob").String(), "changed after it was signed"},
+		"signed twice":    {string(one), string(one) + "," + string(one), "has already signed"},
+		"another nonce":   {`"nonce":3`, `"nonce":4`, "changed after it was signed"},
+		"another amount":  {`"1250"`, `"1251"`, "changed after it was signed"},
+		"another network": {`"test-net"`, `"test-net2"`, "changed after it was signed"},
+		"another chain":   {`7077`, `7078`, "changed after it was signed"},
+		"another scheme":  {`"scheme":0`, `"scheme":1`, "changed after it was signed"},
+		"another signer": {
+			`"signer":"` + file.Signatures[0].Signer.String(),
+			`"signer":"` + ledgertest.Address("bob").String(),
+			"changed after it was signed",
+		},
 		"a digest of its own": {`"networkId"`, `"digest":"0x00","networkId"`, "unknown field"},
 		"a short signature":   {`"signature":"0x`, `"signature":"0x00`, "65 bytes"},
 		"an unknown format":   {`"networkId"`, `"format":"other","networkId"`, "does not support"},

@@ -97,8 +97,13 @@ func TestWarningNamesOutdatedPrograms(t *testing.T) {
 		{unknown, nil, "this binary or the connected node"}, // an older node that does not report its protocol versions
 		{known, nil, ""},
 	} {
-		got := Chain{Height: 1000, Interval: 10 * time.Second, Protocols: c.node}.Warning(&ledger.ScheduleUpgradeAction{Version: c.version, Height: 9640, Name: "v2"})
-		if !strings.Contains(got, "height 9640 will be reached in about 24 hours") || !strings.Contains(got, c.want) || strings.Contains(got, "warning") != (c.want != "") {
+		got := Chain{
+			Height:    1000,
+			Interval:  10 * time.Second,
+			Protocols: c.node,
+		}.Warning(&ledger.ScheduleUpgradeAction{Version: c.version, Height: 9640, Name: "v2"})
+		if !strings.Contains(got, "height 9640 will be reached in about 24 hours") ||
+			!strings.Contains(got, c.want) || strings.Contains(got, "warning") != (c.want != "") {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
