@@ -76,11 +76,13 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 			open++
 		}
 	}
-	const otherNonce = "unless that is the same payment or an earlier version of it, submit the form again, or build the file again with a nonce from `tally approvals nonce`"
+	const otherNonce = "unless that is the same payment or an earlier version of it, " +
+		"submit the form again, or build the file again with a nonce from `tally approvals nonce`"
 	switch {
 	case d.Cancels != nil: // it shares a nonce by design
 	case holder.File != nil && holder.active() && earlier == nil:
-		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; to replace that draft, withdraw it and submit this file again; %s", body.Nonce, holder.ID, otherNonce)
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; "+
+			"to replace that draft, withdraw it and submit this file again; %s", body.Nonce, holder.ID, otherNonce)
 	case holder.File != nil:
 		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; %s", body.Nonce, holder.ID, otherNonce)
 	case open >= maxOpen:
@@ -91,7 +93,10 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 
 // build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.
 // It refuses an operation that the ledger would not apply now.
-func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Operation, validFor time.Duration, form string, earlier func(draft) bool) (d draft, err error) {
+func (s *Service) build(
+	ctx context.Context, sender crypto.Address, op ledger.Operation,
+	validFor time.Duration, form string, earlier func(draft) bool,
+) (d draft, err error) {
 	if d, err := s.store.find(earlier); err == nil { // before the simulation, which can fail once that draft is paid
 		return d, nil
 	}
@@ -113,7 +118,8 @@ func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Op
 func (s *Service) cancel(r *http.Request, d draft) (draft, error) {
 	body, network := d.File.Body, s.Node.Network()
 	if !d.Withdrawn || d.Outcome != "" || !s.owns(body.Sender) {
-		return d, reject(http.StatusConflict, "only a withdrawn draft from one of this service's accounts can be cancelled, and only until it is paid or has failed")
+		return d, reject(http.StatusConflict,
+			"only a withdrawn draft from one of this service's accounts can be cancelled, and only until it is paid or has failed")
 	}
 	body.Memo = "Cancels " + d.ID.String()
 	body.Op = &ledger.Transfer{Legs: []ledger.Leg{{From: body.Sender, To: body.Sender, Asset: network.Settlement}}}
@@ -140,7 +146,8 @@ func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err 
 		return d, err
 	}
 	if o.Reason != wire.ReasonOpen {
-		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s%s", o.Outcome, o.Message, s.spenderAdvice(ctx, f, o))
+		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s%s",
+			o.Outcome, o.Message, s.spenderAdvice(ctx, f, o))
 	}
 	if d = (draft{File: f}); keys.Sufficient(f.Signers()) {
 		d.request(s.now(), nil)

@@ -86,7 +86,11 @@ func TestFormOfADeletedDraftMakesNoSecondDraft(t *testing.T) {
 	f.waitFor(paid, inState("paid"))
 	st.mu.Lock()
 	for i := range maxFinished { // only the last one is written, which deletes the paid draft
-		d := draft{ID: crypto.Keccak256([]byte(strconv.Itoa(i))), File: f.draftFile(ledger.Nonce(100+i), "1"), state: state{Outcome: "failed", Finished: time.Now()}}
+		d := draft{
+			ID:    crypto.Keccak256([]byte(strconv.Itoa(i))),
+			File:  f.draftFile(ledger.Nonce(100+i), "1"),
+			state: state{Outcome: "failed", Finished: time.Now()},
+		}
 		if st.drafts[d.ID] = d; i == maxFinished-1 {
 			check(t, st.write(draft{}, d))
 		}

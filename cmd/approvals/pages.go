@@ -28,7 +28,13 @@ var (
 	embedded                    embed.FS
 	explorerPath, explorerFiles = web.StaticFiles()
 
-	templates = template.Must(template.New("").Funcs(template.FuncMap{"file": explorerPath, "visible": safetext.Escape, "utc": describe.UTC, "short": shortID, "duration": clearsign.RoundDuration}).ParseFS(embedded, "templates/*.html"))
+	templates = template.Must(template.New("").Funcs(template.FuncMap{
+		"file":     explorerPath,
+		"visible":  safetext.Escape,
+		"utc":      describe.UTC,
+		"short":    shortID,
+		"duration": clearsign.RoundDuration,
+	}).ParseFS(embedded, "templates/*.html"))
 )
 
 // handovers warns of the operations that give someone else lasting control.
@@ -68,7 +74,15 @@ type page struct {
 // newPage reads the address book each time, so that a removed payee cannot be chosen.
 func (s *Service) newPage(r *http.Request, name, title string) *page {
 	key := keyOf(r.Context())
-	p := &page{Service: s, Request: r, Name: name, Title: title, User: key.Name, Clerk: key.Scopes.Has(apikey.Submit), authorities: map[crypto.Address]*wire.Authority{}}
+	p := &page{
+		Service:     s,
+		Request:     r,
+		Name:        name,
+		Title:       title,
+		User:        key.Name,
+		Clerk:       key.Scopes.Has(apikey.Submit),
+		authorities: map[crypto.Address]*wire.Authority{},
+	}
 	p.assets = map[string]*wire.Asset{}
 	if r.Method == http.MethodGet {
 		p.LostForm = r.URL.Query().Get("lost")
@@ -152,7 +166,13 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 	ctx, body := p.Request.Context(), &d.File.Body
 	sentences, more := describe.Describer{Names: p}.Operation(body.Sender, body.Op)
 	shown := min(limit, len(sentences))
-	s = &summary{draft: d, Status: statusOf(d), Expiry: clearsign.ExpiryText(body.ValidUntil, time.Now()), Sentences: sentences[:shown], More: more + len(sentences) - shown}
+	s = &summary{
+		draft:     d,
+		Status:    statusOf(d),
+		Expiry:    clearsign.ExpiryText(body.ValidUntil, time.Now()),
+		Sentences: sentences[:shown],
+		More:      more + len(sentences) - shown,
+	}
 	if d.Outcome != "" {
 		return s, nil
 	}
@@ -163,7 +183,9 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 			return s, err
 		}
 		s.Sentences = append(s.Sentences, p.Actions(proposal.Actions)...)
-		if vote.Choice == ledger.ChoiceYes && slices.ContainsFunc(proposal.Actions, func(a ledger.Action) bool { return a.ActionKind() == ledger.ActionRecoverAdmin }) {
+		if vote.Choice == ledger.ChoiceYes && slices.ContainsFunc(proposal.Actions, func(a ledger.Action) bool {
+			return a.ActionKind() == ledger.ActionRecoverAdmin
+		}) {
 			s.Warning = handovers[ledger.KindProposeRecovery]
 		}
 	}

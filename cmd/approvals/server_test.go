@@ -23,7 +23,10 @@ import (
 func TestOtherSitesCannotUseAKeylessService(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
-	posts := []string{draft + "/withdraw", draft + "/sign", draft + "/cancel", draft + "/send", draft + "/decline", "/new?form=" + f.openForm(), "/votes", DraftsPath, NoncesPath + f.account.String()}
+	posts := []string{
+		draft + "/withdraw", draft + "/sign", draft + "/cancel", draft + "/send", draft + "/decline",
+		"/new?form=" + f.openForm(), "/votes", DraftsPath, NoncesPath + f.account.String(),
+	}
 	for _, headers := range [][]string{
 		{"Host", "rebound.test", "Origin", "http://rebound.test", "Sec-Fetch-Site", "same-origin"},
 		{"Host", "127.0.0.1.rebound.test:8090"},
@@ -34,7 +37,12 @@ func TestOtherSitesCannotUseAKeylessService(t *testing.T) {
 		f.expect(f.request("GET", draft+"/file", "", headers...), http.StatusForbidden, "only direct requests")
 		f.expect(f.request("POST", posts[0], "", headers...), http.StatusForbidden, "only direct requests")
 	}
-	for _, headers := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "http://127.0.0.1:1"}, {"Origin", "null"}} {
+	for _, headers := range [][]string{
+		{"Sec-Fetch-Site", "cross-site"},
+		{"Sec-Fetch-Site", "same-site"},
+		{"Origin", "http://127.0.0.1:1"},
+		{"Origin", "null"},
+	} {
 		for _, target := range posts {
 			f.expect(f.request("POST", target, f.form("1").Encode(), headers...), http.StatusForbidden, "another site")
 		}
@@ -162,7 +170,13 @@ func TestRecoveryHasAWarningAndCanBeVetoed(t *testing.T) {
 	admin := client.NewLocalSigner(must(mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin)))
 	f.template.Accounts = append(f.template.Accounts, admin.Address())
 	f.restart()
-	recovery := &ledger.ProposeRecovery{Member: admin.Address(), Threshold: 1, Keys: []ledger.Key{{Address: f.payee, Weight: 1}}, VotingPeriod: 86400, Delay: 86400}
+	recovery := &ledger.ProposeRecovery{
+		Member:       admin.Address(),
+		Threshold:    1,
+		Keys:         []ledger.Key{{Address: f.payee, Weight: 1}},
+		VotingPeriod: 86400,
+		Delay:        86400,
+	}
 	must(node.Pay(t.Context(), admin.Address(), recovery, client.PayOptions{}, admin))
 	id, warning := must(node.AllProposals(t.Context()))[0].Proposal, handovers[ledger.KindProposeRecovery]
 

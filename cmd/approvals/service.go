@@ -101,7 +101,8 @@ func (s *Service) checkSigners(ctx context.Context, f *txfile.File) (*txfile.Pro
 	}
 	keys, err := f.Progress(ctx, s.Node.Authority)
 	if err == nil && slices.ContainsFunc(f.Signers(), func(key crypto.Address) bool { return !keys.Lists(key) }) {
-		err = reject(http.StatusForbidden, "the signature was not accepted: either its key cannot sign for this account, or it signs something other than this draft")
+		err = reject(http.StatusForbidden, "the signature was not accepted: "+
+			"either its key cannot sign for this account, or it signs something other than this draft")
 	}
 	return keys, err
 }

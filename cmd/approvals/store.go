@@ -141,7 +141,9 @@ func (s *store) read(d *draft, network *ledger.Network) error {
 // checkNetwork rejects a file for another network. f can be nil.
 func checkNetwork(f *txfile.File, n *ledger.Network) error {
 	if f != nil && (f.Network.ID != n.ID || f.Network.ChainID != n.ChainID) {
-		return reject(http.StatusBadRequest, "the file is for the network %s (chain %d), but the service's node is on %s (chain %d)", f.Network.ID, f.Network.ChainID, n.ID, n.ChainID)
+		return reject(http.StatusBadRequest,
+			"the file is for the network %s (chain %d), but the service's node is on %s (chain %d)",
+			f.Network.ID, f.Network.ChainID, n.ID, n.ChainID)
 	}
 	return nil
 }

@@ -83,16 +83,19 @@ func (f *moduleFlags) module() (*remotesigner.Module, error) {
 
 func (p binary) init() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "init",
-		Short:   "Create a signer with a new consensus key",
-		Long:    "Create a remote signer in --home, with a validator's consensus key and an identity key that authenticates the signer to its node. The consensus key leaves this machine only through `" + p.name + " send`. The output shows how to configure the node.",
+		Use:   "init",
+		Short: "Create a signer with a new consensus key",
+		Long: "Create a remote signer in --home, with a validator's consensus key and an identity key " +
+			"that authenticates the signer to its node. The consensus key leaves this machine only through `" +
+			p.name + " send`. The output shows how to configure the node.",
 		Example: "  " + p.name + " init --home /srv/signer",
 	}
 	module := p.moduleFlags(c)
 	signed := int64(remotesigner.Unknown)
 	if p.modules != nil {
 		c.Example += "\n  " + p.name + " init --home /srv/signer --module /usr/lib/softhsm/libsofthsm2.so --token tally --pin-file /srv/pin"
-		c.Flags().Int64Var(&signed, "signed-up-to", signed, "use the existing key on the token, which has signed nothing above this `HEIGHT`; pass 0 if it has never signed")
+		c.Flags().Int64Var(&signed, "signed-up-to", signed,
+			"use the existing key on the token, which has signed nothing above this `HEIGHT`; pass 0 if it has never signed")
 	}
 	return withHome(c, func(home string, _ []string) error {
 		m, err := module.module()
@@ -101,7 +104,8 @@ func (p binary) init() *cobra.Command {
 		}
 		identity, err := remotesigner.Init(remotesigner.Home(home), m, p.modules, signed)
 		if errors.Is(err, remotesigner.ErrKeyExists) {
-			return program.Error(program.ExitConfig, err, "choose another --key-label, or reuse this key by passing --signed-up-to with the greatest height that it may have signed")
+			return program.Error(program.ExitConfig, err, "choose another --key-label, "+
+				"or reuse this key by passing --signed-up-to with the greatest height that it may have signed")
 		}
 		if err != nil {
 			return homeFailure(err)
@@ -129,16 +133,20 @@ func (p binary) start() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start",
 		Short: "Run the signer for a node",
-		Long: "Connect to the node's signer.listen address and sign for it until Ctrl-C, reconnecting whenever the connection is lost. The signer connects only to the nodes given with --node, and signs for one at a time.\n\n" +
+		Long: "Connect to the node's signer.listen address and sign for it until Ctrl-C, " +
+			"reconnecting whenever the connection is lost. " +
+			"The signer connects only to the nodes given with --node, and signs for one at a time.\n\n" +
 			"To prevent double signing, the last-sign state is written to disk before the node receives each signature.",
 		Example: "  " + p.name + " start --home /srv/signer --network eu-clearing --node 3b5ac5d0a9d4d1d8e2d9b1f0b2f5d7f3a1c2e4f6@10.0.0.2:26659",
 	}
 	network := c.Flags().String("network", "", "the `ID` of the network to sign for; if omitted, only member cards are signed and the validator cannot vote")
 	nodes := c.Flags().StringArray("node", nil, "the node's ID and signer.listen address, as `ID@HOST:PORT`; may be repeated")
-	signed := c.Flags().Int64("signed-up-to", 0, "refuse to sign at or below this `HEIGHT`; if the last-sign state is lost, pass the greatest height that the key may have signed")
+	signed := c.Flags().Int64("signed-up-to", 0, "refuse to sign at or below this `HEIGHT`; "+
+		"if the last-sign state is lost, pass the greatest height that the key may have signed")
 	return withHome(c, func(home string, _ []string) error {
 		if len(*nodes) == 0 {
-			return program.Error(program.ExitUsage, errors.New("--node: missing"), "pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
+			return program.Error(program.ExitUsage, errors.New("--node: missing"),
+				"pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
 		}
 		var serve []remotesigner.Node
 		for _, text := range *nodes {
@@ -164,9 +172,10 @@ func (p binary) start() *cobra.Command {
 
 func (p binary) prove() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "prove",
-		Short:   "Print a proof of possession of a consensus key",
-		Long:    "Print the public consensus key with a signature by that key, for `tally member rotate-key --proof`. --home is the home of a signer, or of a node that holds its own key. The proof contains no secrets.",
+		Use:   "prove",
+		Short: "Print a proof of possession of a consensus key",
+		Long: "Print the public consensus key with a signature by that key, for `tally member rotate-key --proof`. " +
+			"--home is the home of a signer, or of a node that holds its own key. The proof contains no secrets.",
 		Example: "  " + p.name + " prove --home /srv/signer-next > proof.json",
 	}
 	return withHome(c, func(home string, _ []string) error {
@@ -187,7 +196,8 @@ func homeFailure(err error) error {
 	case errors.Is(err, remotesigner.ErrInUse), errors.Is(err, remotesigner.ErrHSMUnavailable): // temporary
 		return program.Error(program.ExitFailed, err, "")
 	case errors.Is(err, remotesigner.ErrNoSignState):
-		return program.Error(program.ExitConfig, err, "the signer cannot start without its last-sign state: restore the file if your copy is the latest, or wait until the network "+
+		return program.Error(program.ExitConfig, err, "the signer cannot start without its last-sign state: "+
+			"restore the file if your copy is the latest, or wait until the network "+
 			"is beyond every height that this key may have signed, then pass the network's height with --signed-up-to")
 	case errors.Is(err, nodehome.ErrMoved):
 		return program.Error(program.ExitConfig, err, "start the signer on the machine to which the key was sent")
@@ -199,7 +209,8 @@ func (p binary) invite() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "invite",
 		Short: "Start moving a key to this machine",
-		Long: "Prepare a new signer's home to receive a validator's key from another machine, and print an invitation. Moving a key takes three steps, which ensure that only one machine can sign at a time:\n\n" +
+		Long: "Prepare a new signer's home to receive a validator's key from another machine, and print an invitation. " +
+			"Moving a key takes three steps, which ensure that only one machine can sign at a time:\n\n" +
 			"  1. On the new machine, run `" + p.name + " invite`.\n" +
 			"  2. On the old machine, stop the signer or node, and run `" + p.name + " send`.\n" +
 			"  3. On the new machine, run `" + p.name + " receive` on the output of step 2.",
@@ -211,7 +222,10 @@ func (p binary) invite() *cobra.Command {
 			return program.Error(program.ExitConfig, err, "")
 		}
 		checksum := remotesigner.InvitationChecksum(invitation)
-		return show(c, map[string]string{"invitation": invitation, "checksum": checksum}, fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, and run this command, with DIR set to that signer's or node's home:\n\n  tally signer send --home DIR --to %s --checksum %s > key.json\n", invitation, checksum))
+		return show(c, map[string]string{"invitation": invitation, "checksum": checksum},
+			fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, "+
+				"and run this command, with DIR set to that signer's or node's home:\n\n"+
+				"  tally signer send --home DIR --to %s --checksum %s > key.json\n", invitation, checksum))
 	})
 }
 
@@ -219,9 +233,11 @@ func (p binary) send() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "send",
 		Short: "Export this machine's key to another machine",
-		Long: "Print the validator's key and last-sign state, encrypted for the machine that created the invitation. --home is the home of a stopped signer, or of a stopped node that holds its own key.\n\n" +
+		Long: "Print the validator's key and last-sign state, encrypted for the machine that created the invitation. " +
+			"--home is the home of a stopped signer, or of a stopped node that holds its own key.\n\n" +
 			"Afterwards, the key can no longer sign on this machine. Repeating the command prints the same output.",
-		Example: "  " + p.name + " send --home /srv/signer --to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c --checksum a305eaef > key.json",
+		Example: "  " + p.name + " send --home /srv/signer " +
+			"--to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c --checksum a305eaef > key.json",
 	}
 	to := c.Flags().String("to", "", "the `INVITATION` printed by "+p.name+" invite on the new machine")
 	checksum := c.Flags().String("checksum", "", "the `CHECKSUM` printed with the invitation; if omitted, a mistyped invitation destroys the key")
@@ -230,7 +246,8 @@ func (p binary) send() *cobra.Command {
 			return program.Error(program.ExitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
 		}
 		if *checksum != "" && !strings.EqualFold(*checksum, remotesigner.InvitationChecksum(*to)) {
-			return program.Error(program.ExitUsage, errors.New("--to does not match --checksum, so nothing was sent"), "run `"+p.name+" invite` on the new machine again, and copy both values")
+			return program.Error(program.ExitUsage, errors.New("--to does not match --checksum, so nothing was sent"),
+				"run `"+p.name+" invite` on the new machine again, and copy both values")
 		}
 		sealed, err := remotesigner.Send(nodehome.Dir(home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
 		if err != nil {

@@ -232,7 +232,8 @@ func TestKilled(t *testing.T) {
 			defer close(asked)
 			ask(1)
 		}()
-		for moment := time.Now().Add(time.Duration(random.Int64N(int64(8 * time.Millisecond)))); time.Now().Before(moment); { // wait until a random time during or just after the request
+		// Wait until a random time during or just after the request.
+		for moment := time.Now().Add(time.Duration(random.Int64N(int64(8 * time.Millisecond)))); time.Now().Before(moment); {
 		}
 		if i%3 != 0 {
 			stop()

@@ -19,14 +19,19 @@ import (
 )
 
 func newAccount() *cobra.Command {
-	return group("account", "Show and manage accounts and their keys", newAccountShow(), group("keys", "Show and change an account's signing keys", newAccountKeysSet(), newAccountKeysShow()), newAccountHistory(),
+	return group("account", "Show and manage accounts and their keys",
+		newAccountShow(),
+		group("keys", "Show and change an account's signing keys", newAccountKeysSet(), newAccountKeysShow()),
+		newAccountHistory(),
 		newAccountAdmit(),
-		sendCommandWithReference(registrarCommand("freeze", "Block a sponsored account from sending and receiving"), func(o *operationBuilder, reference string) ledger.Operation {
-			return &ledger.FreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
-		}),
-		sendCommandWithReference(registrarCommand("unfreeze", "Unfreeze an account that your member sponsors"), func(o *operationBuilder, reference string) ledger.Operation {
-			return &ledger.UnfreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
-		}),
+		sendCommandWithReference(registrarCommand("freeze", "Block a sponsored account from sending and receiving"),
+			func(o *operationBuilder, reference string) ledger.Operation {
+				return &ledger.FreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
+			}),
+		sendCommandWithReference(registrarCommand("unfreeze", "Unfreeze an account that your member sponsors"),
+			func(o *operationBuilder, reference string) ledger.Operation {
+				return &ledger.UnfreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
+			}),
 		sendCommand(registrarCommand("close", "Permanently close an empty account that your member sponsors"), func(o *operationBuilder) ledger.Operation {
 			return &ledger.CloseAccount{Account: o.address(o.arguments[0])}
 		}))
@@ -43,9 +48,10 @@ func registrarCommand(verb, short string) *cobra.Command {
 
 func newAccountShow() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "show ADDRESS",
-		Short:   "Show an account and its balances",
-		Example: "  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --height 12 --json",
+		Use:   "show ADDRESS",
+		Short: "Show an account and its balances",
+		Example: "  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n" +
+			"  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --height 12 --json",
 	}
 	height := c.Flags().Uint64("height", 0, "show the state after block `N`; defaults to the latest block")
 	var page wire.Page
@@ -210,7 +216,11 @@ func newAccountKeysSet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set",
 		Short: "Replace the signing keys of the sender's account",
-		Long:  "Replace the signing keys of the sender's account. The account keeps its address, and its current keys must sign this change. Afterwards, each transaction needs signatures whose weights add up to --threshold. Check the addresses carefully: a wrong one can lock the account permanently.\n\nThe allowances that the account has granted stay valid, and the command lists them.",
+		Long: "Replace the signing keys of the sender's account. " +
+			"The account keeps its address, and its current keys must sign this change. " +
+			"Afterwards, each transaction needs signatures whose weights add up to --threshold. " +
+			"Check the addresses carefully: a wrong one can lock the account permanently.\n\n" +
+			"The allowances that the account has granted stay valid, and the command lists them.",
 		Example: "  tally account keys set --threshold 2 --key 0xf39F…=1 --key 0x7099…=1 --key 0x3C44…=1\n" +
 			"  tally account keys set --own-key",
 	}

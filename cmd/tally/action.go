@@ -52,28 +52,37 @@ func (f *actionFlags) add(c *cobra.Command) {
 	add := func(name, form, usage string, parse func(string) (actionBuilder, error)) {
 		c.Flags().Var(&actionFlag{f, form, parse}, name, usage)
 	}
-	add("admit", "FILE", "admit a member from the file that 'tally member card' wrote, or from JSON {admin, name, roles, consensusKey, power, nodeIds}", fileActions(parseAdmission))
-	add("suspend", "MEMBER", "suspend a member's vote, voting power and rights until it is reinstated", addressAction(func(m crypto.Address) ledger.Action { return &ledger.SuspendMemberAction{Member: m} }))
-	add("reinstate", "MEMBER", "reinstate a suspended member", addressAction(func(m crypto.Address) ledger.Action { return &ledger.ReinstateMemberAction{Member: m} }))
+	add("admit", "FILE", "admit a member from the file that 'tally member card' wrote, "+
+		"or from JSON {admin, name, roles, consensusKey, power, nodeIds}", fileActions(parseAdmission))
+	add("suspend", "MEMBER", "suspend a member's vote, voting power and rights until it is reinstated",
+		addressAction(func(m crypto.Address) ledger.Action { return &ledger.SuspendMemberAction{Member: m} }))
+	add("reinstate", "MEMBER", "reinstate a suspended member",
+		addressAction(func(m crypto.Address) ledger.Action { return &ledger.ReinstateMemberAction{Member: m} }))
 	add("remove", "MEMBER", "remove a member permanently", addressAction(func(m crypto.Address) ledger.Action { return &ledger.RemoveMemberAction{Member: m} }))
 	add("set-roles", "MEMBER=ROLE,…", "replace a member's roles; the roles are validator, issuer, registrar and auditor", fixedAction(parseSetRoles))
-	add("set-power", "MEMBER=POWER", "set a validator's voting power to 0, or to at least 1000000; from protocol 3, the power must be even", fixedAction(parseSetPower))
+	add("set-power", "MEMBER=POWER", "set a validator's voting power to 0, or to at least 1000000; "+
+		"from protocol 3, the power must be even", fixedAction(parseSetPower))
 	add("set-parameter", "NAME=VALUE", "set a parameter: "+strings.Join(ledger.AllParameterNames(), ", "), fixedAction(parseSetParameter))
-	add("set-threshold", "ACTION=N/D", "require more than N/D of the active members to approve a kind of action, such as setPower", fixedAction(parseSetThreshold))
-	add("freeze", "ACCOUNT[:REFERENCE]", "freeze an account, overriding its sponsor", referenceAction(func(account crypto.Address, reference string) ledger.Action {
-		return &ledger.FreezeAccountAction{Account: account, Reference: reference}
-	}))
+	add("set-threshold", "ACTION=N/D",
+		"require more than N/D of the active members to approve a kind of action, such as setPower",
+		fixedAction(parseSetThreshold))
+	add("freeze", "ACCOUNT[:REFERENCE]", "freeze an account, overriding its sponsor",
+		referenceAction(func(account crypto.Address, reference string) ledger.Action {
+			return &ledger.FreezeAccountAction{Account: account, Reference: reference}
+		}))
 	add("unfreeze", "ACCOUNT[:REFERENCE]", "lift a freeze imposed by vote", referenceAction(func(account crypto.Address, reference string) ledger.Action {
 		return &ledger.UnfreezeAccountAction{Account: account, Reference: reference}
 	}))
-	add("pause", "ASSET", "pause an asset, overriding its issuer", assetAction(func(a crypto.Address) ledger.Action { return &ledger.PauseAssetAction{Asset: a} }))
+	add("pause", "ASSET", "pause an asset, overriding its issuer",
+		assetAction(func(a crypto.Address) ledger.Action { return &ledger.PauseAssetAction{Asset: a} }))
 	add("resume", "ASSET", "lift a pause imposed by vote", assetAction(func(a crypto.Address) ledger.Action { return &ledger.ResumeAssetAction{Asset: a} }))
 	add("schedule-upgrade", "VERSION@HEIGHT:NAME", "activate a protocol version at a height; NAME is the release that supports it", fixedAction(parseUpgrade))
 	add("cancel-upgrade", "VERSION", "cancel the scheduled upgrade to this version", fixedAction(func(text string) (ledger.Action, error) {
 		version, err := parseJSONInteger(text)
 		return &ledger.CancelUpgradeAction{Version: version}, err
 	}))
-	add("resolution", "TEXT", "record a resolution of the members", fixedAction(func(text string) (ledger.Action, error) { return &ledger.ResolutionAction{Text: text}, nil }))
+	add("resolution", "TEXT", "record a resolution of the members",
+		fixedAction(func(text string) (ledger.Action, error) { return &ledger.ResolutionAction{Text: text}, nil }))
 	add("file", "FILE", "read actions from a JSON list such as [{\"setPower\": {…}}, …]; - for standard input", fileActions(parseActions))
 }
 

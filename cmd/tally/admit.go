@@ -26,7 +26,9 @@ type admitFlags struct {
 func newAccountAdmit() *cobra.Command {
 	c := registrarCommand("admit", "Create accounts sponsored by your member")
 	c.Use = "admit [ACCOUNT]"
-	c.Long += " With --owner, the sender needs only an allowance from that account.\n\nWith --file, the command checks every row, asks once, and sends one transaction for each account. If any row is invalid, nothing is sent. " +
+	c.Long += " With --owner, the sender needs only an allowance from that account.\n\n" +
+		"With --file, the command checks every row, asks once, and sends one transaction for each account. " +
+		"If any row is invalid, nothing is sent. " +
 		"Accounts that your member already sponsors are skipped, so running the command again finishes an interrupted run. " +
 		"The result of each row is printed as CSV. Only addresses are sent to the ledger; other columns are ignored."
 	c.Example += "\n  tally account admit --file customers.csv --dry-run\n  tally account admit --file customers.csv > results.csv"

@@ -90,7 +90,8 @@ func (f *admitFlags) report(c *cobra.Command, list *admission.List, stopped erro
 	case count(admission.Failed) > 0:
 		return exitError(exitRefused, errors.New(summary), "the results give the reason for each failed row")
 	case count(admission.Unverified) > 0:
-		return exitError(exitConfig, errors.New(summary), "another member may sponsor the unverified accounts; to check, add --dry-run and use an API key that is not bound to accounts")
+		return exitError(exitConfig, errors.New(summary), "another member may sponsor the unverified accounts; "+
+			"to check, add --dry-run and use an API key that is not bound to accounts")
 	case f.dryRun:
 		summary = "Dry run: nothing was signed"
 	}

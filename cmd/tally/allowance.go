@@ -64,9 +64,12 @@ func newAllowanceGrant() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "grant",
 		Short: "Grant or change an allowance",
-		Long: "Let another account, the spender, act for the sender within limits. The spender can pay from the sender's balance, issue the sender's asset, or admit new accounts for the sender's member. " +
+		Long: "Let another account, the spender, act for the sender within limits. The spender can pay " +
+			"from the sender's balance, issue the sender's asset, or admit new accounts for the sender's member. " +
 			"It then adds --owner to `tally transfer`, `tally pay`, `tally asset issue` or `tally account admit`.\n\n" +
-			"An amount, an expiry, and either --payee or --any-payee are required. A grant replaces the allowance for the same spender, purpose and asset. If that allowance is periodic, the amount spent in its current period still counts.",
+			"An amount, an expiry, and either --payee or --any-payee are required. " +
+			"A grant replaces the allowance for the same spender, purpose and asset. " +
+			"If that allowance is periodic, the amount spent in its current period still counts.",
 		Example: "  tally allowance grant --spender 0x7099… --asset USD --amount 50 --period month --payee 0x7099… --expires-in 365d\n" +
 			"  tally allowance grant --spender 0x3C44… --purpose issue --asset USD --amount 10000 --period 24h --any-payee --expiry 2030-12-31\n" +
 			"  tally allowance grant --spender 0x90F7… --purpose admit --amount 500 --any-payee --expires-in 90d",
@@ -74,8 +77,10 @@ func newAllowanceGrant() *cobra.Command {
 	f := &grantFlags{rightFlags: addRightFlags(c)}
 	flags := c.Flags()
 	flags.StringVar(&f.amount, "amount", "", "decimal `AMOUNT` for each period, or in total; a number of accounts if the purpose is admit")
-	flags.StringVar(&f.period, "period", "", "`PERIOD` after which the amount renews: a duration such as 24h or 7d, or month for each calendar month (UTC); if omitted, the amount never renews")
-	flags.StringArrayVar(&f.payees, "payee", nil, fmt.Sprintf("`ACCOUNT` that the spender may pay, issue to or admit; can be repeated for up to %d accounts", ledger.MaxPayees))
+	flags.StringVar(&f.period, "period", "", "`PERIOD` after which the amount renews: "+
+		"a duration such as 24h or 7d, or month for each calendar month (UTC); if omitted, the amount never renews")
+	flags.StringArrayVar(&f.payees, "payee", nil, fmt.Sprintf("`ACCOUNT` that the spender may pay, issue to or admit; "+
+		"can be repeated for up to %d accounts", ledger.MaxPayees))
 	flags.BoolVar(&f.anyPayee, "any-payee", false, "let the spender choose any account, including itself, instead of --payee")
 	addExpiryFlags(c, "allowance", &f.expiresIn, &f.expiry)
 	required(c, "spender", "amount")
@@ -125,7 +130,8 @@ func parsePeriod(text string) (seconds uint64, monthly bool, err error) {
 		return 0, text != "", nil
 	}
 	if _, err := strconv.ParseUint(strings.TrimSuffix(text, "m"), 10, 64); err == nil && strings.HasSuffix(text, "m") {
-		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: could mean minutes or months", text), "use month for each calendar month, or give days (90d) or seconds (60s)")
+		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: could mean minutes or months", text),
+			"use month for each calendar month, or give days (90d) or seconds (60s)")
 	}
 	var period secondsFlag
 	if period.Set(text) != nil || period.seconds() < ledger.MinAllowancePeriod || period.seconds() > ledger.MaxAllowancePeriod {
@@ -138,9 +144,12 @@ func newAllowanceRevoke() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke",
 		Short: "Revoke one allowance, or all of them",
-		Long: "Revoke an allowance that the sender has granted, or all of them with --all. This also works while the asset is paused. The spender can use the allowance until the revocation is committed.\n\n" +
+		Long: "Revoke an allowance that the sender has granted, or all of them with --all. " +
+			"This also works while the asset is paused. " +
+			"The spender can use the allowance until the revocation is committed.\n\n" +
 			"If the owner's keys were replaced, pass its address with --from and its keys with --also-sign.",
-		Example: "  tally allowance revoke --spender 0x7099… --asset USD\n  tally allowance revoke --spender 0x90F7… --purpose admit\n  tally allowance revoke --all",
+		Example: "  tally allowance revoke --spender 0x7099… --asset USD\n" +
+			"  tally allowance revoke --spender 0x90F7… --purpose admit\n  tally allowance revoke --all",
 	}
 	f := addRightFlags(c)
 	all := c.Flags().Bool("all", false, "revoke every allowance that the sender has granted")

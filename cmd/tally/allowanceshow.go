@@ -21,9 +21,10 @@ import (
 
 func newAllowanceList() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "list",
-		Short:   "List the allowances of an owner or a spender",
-		Example: "  tally allowance list --owner 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266\n  tally allowance list --spender 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --json",
+		Use:   "list",
+		Short: "List the allowances of an owner or a spender",
+		Example: "  tally allowance list --owner 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266\n" +
+			"  tally allowance list --spender 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --json",
 	}
 	f := addBookFlag(c)
 	owner := c.Flags().String("owner", "", "list the allowances that this `ACCOUNT` has granted")
@@ -58,9 +59,10 @@ func newAllowanceList() *cobra.Command {
 
 func newAllowanceShow() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "show",
-		Short:   "Show an allowance and its remaining amount",
-		Example: "  tally allowance show --owner 0xf39F… --spender 0x7099… --asset USD\n  tally allowance show --owner 0xf39F… --spender 0x90F7… --purpose admit",
+		Use:   "show",
+		Short: "Show an allowance and its remaining amount",
+		Example: "  tally allowance show --owner 0xf39F… --spender 0x7099… --asset USD\n" +
+			"  tally allowance show --owner 0xf39F… --spender 0x90F7… --purpose admit",
 	}
 	f := addRightFlags(c)
 	owner := c.Flags().String("owner", "", "`ACCOUNT` that granted the allowance")

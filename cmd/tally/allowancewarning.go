@@ -53,7 +53,8 @@ func warnOfSurvivingAllowances(ctx context.Context, c *cobra.Command, node *clie
 	}
 	advice := "If a key was stolen, change the keys and then run `" + revokeAllCommand(owner, newKeys) + "`."
 	if lines, err := grantedAllowances(ctx, node, owner); err != nil {
-		warn(c, "allowances stay valid after a change of keys, and this account's allowances could not be read (%v); check them with `tally allowance list --owner %s`. %s", err, owner, advice)
+		warn(c, "allowances stay valid after a change of keys, and this account's allowances could not be read (%v); "+
+			"check them with `tally allowance list --owner %s`. %s", err, owner, advice)
 	} else if len(lines) > 0 {
 		warn(c, "changing the keys does not revoke the account's %s:\n%sRevoke any that you no longer trust with `tally allowance revoke`. %s",
 			countOf(len(lines), "allowance"), strings.Join(lines, ""), advice)

@@ -60,13 +60,18 @@ func newAPIKeyNew() *cobra.Command {
 	}
 	var f apiKeyFlags
 	c.Flags().StringVar(&f.name, "name", "", "the key's `NAME` in the keys file and the log")
-	c.Flags().StringSliceVar(&f.scopes, "scope", []string{"read"}, "comma-separated `SCOPES`: read, submit (send transactions) or admin (for the operator; exempt from limits)")
+	c.Flags().StringSliceVar(&f.scopes, "scope", []string{"read"},
+		"comma-separated `SCOPES`: read, submit (send transactions) or admin (for the operator; exempt from limits)")
 	// A StringSlice flag would ignore an empty value, such as an unset shell variable.
-	c.Flags().StringArrayVar(&f.accounts, "account", nil, "bind the key to the account with this `ADDRESS`, so that it sees no other customer's payments; can be repeated")
-	c.Flags().StringVar(&f.expires, "expires", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z; a date, which means the end of that day (UTC); or a duration, such as 90d")
-	c.Flags().IntVar(&f.rate, "rate", 0, "the `NUMBER` of calls per second allowed for the key, from all addresses together; if omitted, calls count towards the limit of the client's IP address")
+	c.Flags().StringArrayVar(&f.accounts, "account", nil,
+		"bind the key to the account with this `ADDRESS`, so that it sees no other customer's payments; can be repeated")
+	c.Flags().StringVar(&f.expires, "expires", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z; "+
+		"a date, which means the end of that day (UTC); or a duration, such as 90d")
+	c.Flags().IntVar(&f.rate, "rate", 0, "the `NUMBER` of calls per second allowed for the key, "+
+		"from all addresses together; if omitted, calls count towards the limit of the client's IP address")
 	c.Flags().IntVar(&f.burst, "burst", 0, "the `NUMBER` of calls allowed in a burst; defaults to --rate")
-	c.Flags().StringSliceVar(&f.operations, "operations", nil, "comma-separated `OPERATIONS` that the key can submit, such as transfer; customer stands for payments, holds, allowances and setKeys; defaults to all")
+	c.Flags().StringSliceVar(&f.operations, "operations", nil, "comma-separated `OPERATIONS` that the key can submit, "+
+		"such as transfer; customer stands for payments, holds, allowances and setKeys; defaults to all")
 	c.Flags().IntVar(&f.limits.LegRate, "leg-rate", 0, "the `NUMBER` of legs and holds per second that the key can submit")
 	c.Flags().IntVar(&f.limits.MaxConnections, "max-connections", 0, "the `NUMBER` of WebSockets and HTTP requests that the key can have open at once")
 	c.Flags().IntVar(&f.limits.MaxSubscriptions, "max-subscriptions", 0, "the `NUMBER` of subscriptions that the key can have at once")

@@ -35,9 +35,10 @@ func newApprovals() *cobra.Command {
 
 func newApprovalsServe() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "serve",
-		Short:   "Run the web service for clerks, approvers and directors",
-		Long:    "Serve the pages in which clerks create payments, and approvers sign them with browser wallets. The service holds no signing key, and sends each draft when its last signature arrives.",
+		Use:   "serve",
+		Short: "Run the web service for clerks, approvers and directors",
+		Long: "Serve the pages in which clerks create payments, and approvers sign them with browser wallets. " +
+			"The service holds no signing key, and sends each draft when its last signature arrives.",
 		Example: "  tally approvals serve --account 0xf39F… --address-book book.csv --explorer http://127.0.0.1:8845",
 	}
 	f, s := addNodeFlags(c), &approvals.Service{}
@@ -145,9 +146,12 @@ func approvalsCommand(c *cobra.Command, prepare func(argument string) (path stri
 
 func newApprovalsSubmit() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "submit FILE",
-		Short:   "Submit a transaction file for approval",
-		Long:    "Submit the transaction in FILE, and print its page's URL. The service never changes it, and refuses it if a draft that is not withdrawn has its nonce. If the service already has the transaction, it adds the file's signatures, which needs only the read scope. Build FILE with a --valid-for that gives the approvers enough time, such as 7d.",
+		Use:   "submit FILE",
+		Short: "Submit a transaction file for approval",
+		Long: "Submit the transaction in FILE, and print its page's URL. " +
+			"The service never changes it, and refuses it if a draft that is not withdrawn has its nonce. " +
+			"If the service already has the transaction, it adds the file's signatures, which needs only the read scope. " +
+			"Build FILE with a --valid-for that gives the approvers enough time, such as 7d.",
 		Example: "  tally approvals submit payroll.json",
 	}
 	return approvalsCommand(c, func(name string) (string, []byte, error) {
@@ -158,9 +162,10 @@ func newApprovalsSubmit() *cobra.Command {
 
 func newApprovalsNonce() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "nonce ADDRESS",
-		Short:   "Reserve a nonce for a transaction that you will submit",
-		Long:    "Print a nonce of the account at ADDRESS that none of the service's drafts uses. The service gives it to nobody else until its --valid-for has passed.",
+		Use:   "nonce ADDRESS",
+		Short: "Reserve a nonce for a transaction that you will submit",
+		Long: "Print a nonce of the account at ADDRESS that none of the service's drafts uses. " +
+			"The service gives it to nobody else until its --valid-for has passed.",
 		Example: "  tally approvals nonce 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
 	}
 	return approvalsCommand(c, func(text string) (string, []byte, error) {

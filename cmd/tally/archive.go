@@ -75,7 +75,9 @@ func openArchive(dir string) (*archive.Archive, error) {
 func newArchiveCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create DIR", Short: "Create, extend or repair an archive of a node's blocks",
-		Long: "Write the blocks of the node in --home to the archive in DIR. An existing archive is checked, repaired from the node's blocks if possible, and extended. A running node does the work itself, as its own user.\n\n" +
+		Long: "Write the blocks of the node in --home to the archive in DIR. " +
+			"An existing archive is checked, repaired from the node's blocks if possible, and extended. " +
+			"A running node does the work itself, as its own user.\n\n" +
 			"If the node has archived to DIR before and DIR is now empty, the command fails, because the archive's volume is probably not mounted.",
 		Example: "  tally archive create --home /srv/tally /mnt/archive",
 	}
@@ -97,7 +99,8 @@ func newArchiveCreate() *cobra.Command {
 			return err
 		}
 		s, text := summarizeArchive(a)
-		return show(c, s, fmt.Sprintf("The node's blocks are in the archive %s.\n\n%s\nTo verify the archive or a copy, on any machine:\n\n  tally archive verify %s\n", dir, text, program.ShellWord(dir)))
+		return show(c, s, fmt.Sprintf("The node's blocks are in the archive %s.\n\n%s\nTo verify the archive or a copy, "+
+			"on any machine:\n\n  tally archive verify %s\n", dir, text, program.ShellWord(dir)))
 	})
 }
 
@@ -112,7 +115,8 @@ func resumable(c *cobra.Command, err error) error {
 func newArchiveVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use: "verify DIR", Short: "Verify an archive without a node",
-		Long: "Verify every file of the archive in DIR. Starting from the genesis document, check each block against its parent and its validators' signatures.\n\n" +
+		Long: "Verify every file of the archive in DIR. " +
+			"Starting from the genesis document, check each block against its parent and its validators' signatures.\n\n" +
 			"Without --genesis, the genesis document in the archive is trusted. Compare its hash with another member's.",
 		Example: "  tally archive verify --genesis genesis.json /mnt/archive",
 	}
@@ -136,7 +140,8 @@ func newArchiveVerify() *cobra.Command {
 		s, text := summarizeArchive(a)
 		text = "The archive is intact, and the network's validators have signed its blocks.\n\n" + text
 		if s.First > 1 {
-			text += fmt.Sprintf("\nThe archive starts at block %d, so its first validators could not be verified from genesis.\nCompare the last block's hash with a member's output of `tally block show %d`.\n", s.First, s.Last)
+			text += fmt.Sprintf("\nThe archive starts at block %d, so its first validators could not be verified from genesis.\n"+
+				"Compare the last block's hash with a member's output of `tally block show %d`.\n", s.First, s.Last)
 		}
 		return show(c, s, text)
 	})
@@ -164,7 +169,9 @@ func newArchiveList() *cobra.Command {
 func newArchiveRestore() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore DIR...", Short: "Restore a node's blocks from archives",
-		Long: "Verify and execute the archived blocks that the stopped node in --home does not have yet. The node may be new, may have lost data/, or may have been restored from an older backup. Its keys and signer are not needed.\n\n" +
+		Long: "Verify and execute the archived blocks that the stopped node in --home does not have yet. " +
+			"The node may be new, may have lost data/, or may have been restored from an older backup. " +
+			"Its keys and signer are not needed.\n\n" +
 			"An archive whose blocks conflict with the node's is refused. If the command is interrupted, run it again to resume.",
 		Example: "  tally archive restore --home /srv/tally /mnt/archive",
 	}
@@ -174,7 +181,8 @@ func newArchiveRestore() *cobra.Command {
 			return err
 		}
 		if _, err := genesis.Read(n.dir().GenesisFile()); err != nil {
-			return nodecmd.HomeFailure(err, n.home, fmt.Sprintf("compare the hash of the archive's genesis document with another member's, then install it with `tally genesis install --home %s %s`",
+			return nodecmd.HomeFailure(err, n.home, fmt.Sprintf("compare the hash of the archive's genesis document "+
+				"with another member's, then install it with `tally genesis install --home %s %s`",
 				program.ShellWord(n.home), program.ShellWord(archives[0].GenesisFile())))
 		}
 		log := node.NewLogger(c.ErrOrStderr(), n.settings.Log)
@@ -183,7 +191,8 @@ func newArchiveRestore() *cobra.Command {
 		if err != nil {
 			return resumable(c, err)
 		}
-		return show(c, restored, fmt.Sprintf("Restored the node up to block %d, %s. Start it to fetch later blocks from its peers:\n\n  tally start --home %s\n",
+		return show(c, restored, fmt.Sprintf("Restored the node up to block %d, %s. "+
+			"Start it to fetch later blocks from its peers:\n\n  tally start --home %s\n",
 			restored.Height, restored.Hash, program.ShellWord(n.home))+pauseNotice)
 	})
 }

@@ -32,21 +32,25 @@ func newAsset() *cobra.Command {
 			asset, account := o.holder()
 			return &ledger.RevokeHolder{Asset: asset, Account: account}
 		}),
-		sendCommandWithReference(holderCommand("freeze", "Block an account from spending and receiving a freezable asset"), func(o *operationBuilder, reference string) ledger.Operation {
-			asset, account := o.holder()
-			return &ledger.FreezeHolder{Asset: asset, Account: account, Reference: reference}
-		}),
-		sendCommandWithReference(holderCommand("unfreeze", "Unfreeze a holder of a freezable asset"), func(o *operationBuilder, reference string) ledger.Operation {
-			asset, account := o.holder()
-			return &ledger.UnfreezeHolder{Asset: asset, Account: account, Reference: reference}
-		}))
+		sendCommandWithReference(holderCommand("freeze", "Block an account from spending and receiving a freezable asset"),
+			func(o *operationBuilder, reference string) ledger.Operation {
+				asset, account := o.holder()
+				return &ledger.FreezeHolder{Asset: asset, Account: account, Reference: reference}
+			}),
+		sendCommandWithReference(holderCommand("unfreeze", "Unfreeze a holder of a freezable asset"),
+			func(o *operationBuilder, reference string) ledger.Operation {
+				asset, account := o.holder()
+				return &ledger.UnfreezeHolder{Asset: asset, Account: account, Reference: reference}
+			}))
 }
 
 func newAssetCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create",
 		Short: "Create an asset, with the sender as its issuer",
-		Long:  "Create an asset, with the sender as its issuer. The asset's flags can never be changed: freezable lets the issuer freeze holders or parts of their balances, clawback lets the issuer seize balances, and restricted allows only approved accounts to receive the asset.",
+		Long: "Create an asset, with the sender as its issuer. The asset's flags can never be changed: " +
+			"freezable lets the issuer freeze holders or parts of their balances, " +
+			"clawback lets the issuer seize balances, and restricted allows only approved accounts to receive the asset.",
 		Example: "  tally asset create --symbol GOLD --name 'Gold, fine, grams' --decimals 3 --cap 1000000\n" +
 			"  tally asset create --symbol BOND --name 'Bond 2030' --decimals 0 --flags freezable,clawback,restricted",
 	}
@@ -101,7 +105,8 @@ func newAssetRedeem() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "redeem",
 		Short: "Redeem an amount of an asset, reducing its supply",
-		Long:  "Destroy an amount of an asset from the balance of the issuer, or of --holder. The sender (--from) must be the issuer. " + cosignHelp("The holder"),
+		Long: "Destroy an amount of an asset from the balance of the issuer, or of --holder. " +
+			"The sender (--from) must be the issuer. " + cosignHelp("The holder"),
 		Example: "  tally asset redeem --asset GOLD --amount 5\n" +
 			"  tally asset redeem --asset GOLD --amount 5 --holder 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --build redeem.json\n" +
 			"  tally tx sign redeem.json --from 0x70997970C51812dc3A010C7d01b50e0d17dc79C8",
@@ -116,7 +121,9 @@ func newAssetRedeem() *cobra.Command {
 }
 
 func newAssetPause() *cobra.Command {
-	const long = "Stop all movements of an asset until `tally asset resume`. While the asset is paused, its holds cannot be captured but still expire. Resume the asset before its holds expire, or the payers must create new holds."
+	const long = "Stop all movements of an asset until `tally asset resume`. " +
+		"While the asset is paused, its holds cannot be captured but still expire. " +
+		"Resume the asset before its holds expire, or the payers must create new holds."
 	return newAssetCommand("pause", "Stop all movements of an asset", long, func(a crypto.Address) ledger.Operation { return &ledger.PauseAsset{Asset: a} })
 }
 
@@ -154,8 +161,10 @@ func assetText(a *wire.Asset, m *wire.Metadata) string {
 	if !a.Cap.IsZero() {
 		limit = client.FormatDecimal(a.Cap, a.Decimals)
 	}
-	text := fmt.Sprintf("symbol    %s\nname      %s\naddress   %s\ndecimals  %d\nissuer    %s\nsupply    %s\ncap       %s\nholds     %d\nstatus    %s\nflags     %s\n",
-		a.Symbol, a.Name, a.Asset, a.Decimals, a.Issuer, client.FormatDecimal(a.Supply, a.Decimals), limit, a.Holds, a.Status, cmp.Or(strings.Join(describe.FlagNames(a.Flags), ", "), "none"))
+	text := fmt.Sprintf("symbol    %s\nname      %s\naddress   %s\ndecimals  %d\n"+
+		"issuer    %s\nsupply    %s\ncap       %s\nholds     %d\nstatus    %s\nflags     %s\n",
+		a.Symbol, a.Name, a.Asset, a.Decimals, a.Issuer, client.FormatDecimal(a.Supply, a.Decimals),
+		limit, a.Holds, a.Status, cmp.Or(strings.Join(describe.FlagNames(a.Flags), ", "), "none"))
 	if m.URI != "" || m.Hash != (crypto.Hash{}) {
 		text += fmt.Sprintf("terms     %s\nhash      %s\n", m.URI, m.Hash)
 	}
@@ -226,7 +235,9 @@ func newAssetMetadata() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "metadata ASSET",
 		Short: "Set the URI and hash of an asset's terms",
-		Long:  "Set the URI and hash of the document with an asset's terms, replacing any previous values. The ledger does not fetch the document, so readers must verify the hash themselves. `tally asset show` displays both values.",
+		Long: "Set the URI and hash of the document with an asset's terms, replacing any previous values. " +
+			"The ledger does not fetch the document, so readers must verify the hash themselves. " +
+			"`tally asset show` displays both values.",
 		Example: "  tally asset metadata GOLD --uri https://example.org/gold.pdf --hash 0x9ff867f6592aa9d6d039e7aad6bd71f1659720cbc4dd9eae1554f6eab490098b\n" +
 			"  tally asset metadata GOLD --none",
 	}
@@ -336,7 +347,8 @@ func holderText(h *wire.Holder, a *wire.Asset) string {
 	if a.Flags&ledger.FlagFreezable == 0 {
 		frozen = "no: the asset is not freezable"
 	}
-	return fmt.Sprintf("account    %s\napproved   %s\nfrozen     %s\nmust keep  %s %s\n", h.Account, approved, frozen, client.FormatDecimal(h.FrozenAmount, a.Decimals), a.Symbol)
+	return fmt.Sprintf("account    %s\napproved   %s\nfrozen     %s\nmust keep  %s %s\n",
+		h.Account, approved, frozen, client.FormatDecimal(h.FrozenAmount, a.Decimals), a.Symbol)
 }
 
 func yesNo(yes bool) string {

@@ -25,8 +25,12 @@ import (
 func newAudit() *cobra.Command {
 	c := &cobra.Command{
 		Use: "audit [DIR...]", Short: "Verify and replay the chain from genesis",
-		Long: "Verify every block's parent hash, votes, evidence and signatures. Replay each block, and compare the results, state and validators with those that the network agreed on. Finally, add up the balances of each asset.\n\n" +
-			"The blocks are read from the archives in DIR..., from the running nodes at --rpc, or otherwise from the stopped node in --home, which is not modified. If the audit is interrupted, run it again to resume.\n\n" +
+		Long: "Verify every block's parent hash, votes, evidence and signatures. " +
+			"Replay each block, and compare the results, state and validators with those that the network agreed on. " +
+			"Finally, add up the balances of each asset.\n\n" +
+			"The blocks are read from the archives in DIR..., from the running nodes at --rpc, " +
+			"or otherwise from the stopped node in --home, which is not modified. " +
+			"If the audit is interrupted, run it again to resume.\n\n" +
 			"The exit code is 0 if the chain is valid, 9 if it is invalid, and 1 if it could not be read.",
 		Example: "  tally audit --home /srv/tally\n" +
 			"  tally audit --genesis genesis.json /mnt/archive\n" +
@@ -78,7 +82,11 @@ type auditCommand struct {
 }
 
 func (a *auditCommand) run(c *cobra.Command, home string, dirs []string, f *nodeFlags) (*audit.Report, error) {
-	o := audit.Request{From: ledger.Height(a.from), To: ledger.Height(a.to), Progress: auditProgress(c, "Adding up the balances and reading any remaining databases.")}
+	o := audit.Request{
+		From:     ledger.Height(a.from),
+		To:       ledger.Height(a.to),
+		Progress: auditProgress(c, "Adding up the balances and reading any remaining databases."),
+	}
 	var err error
 	if a.genesis != "" {
 		if o.Genesis, err = genesis.Read(a.genesis); err != nil {
@@ -142,7 +150,8 @@ func reportText(r *audit.Report) string {
 	if r.Difference == nil {
 		t.WriteString("The chain is valid.\n\n")
 	} else {
-		fmt.Fprintf(&t, "THE CHAIN IS INVALID. The first discrepancy:\n\n  height   %d\n  subject  %s\n  %s\n\nEverything before it is valid:\n\n", r.Difference.Height, r.Difference.Subject, r.Difference.Text)
+		fmt.Fprintf(&t, "THE CHAIN IS INVALID. The first discrepancy:\n\n  height   %d\n  subject  %s\n  %s\n\n"+
+			"Everything before it is valid:\n\n", r.Difference.Height, r.Difference.Subject, r.Difference.Text)
 	}
 	fmt.Fprintf(&t, "  source   %s\n  network  %s\n  genesis  %x\n", r.Source, r.Network, r.Genesis[:])
 	if r.Last >= r.First {
@@ -151,7 +160,8 @@ func reportText(r *audit.Report) string {
 	fmt.Fprintf(&t, "  checked  %d transactions with %d signatures, %d validator votes, %d pieces of evidence, in %s\n",
 		r.Transactions, r.Signatures, r.Votes, r.Evidence, (time.Duration(r.Seconds * float64(time.Second))).Round(time.Second/10))
 	if r.UnverifiedEvidence > 0 {
-		fmt.Fprintf(&t, "  skipped  %d pieces of evidence that refer to blocks before this source's first; audit a complete archive to verify them\n", r.UnverifiedEvidence)
+		fmt.Fprintf(&t, "  skipped  %d pieces of evidence that refer to blocks before this source's first; "+
+			"audit a complete archive to verify them\n", r.UnverifiedEvidence)
 	}
 	writeAuditFaultyBlocks(&t, r.FaultyBlocks)
 	if len(r.Assets) > 0 {
@@ -197,7 +207,8 @@ func writeAuditOpening(t *strings.Builder, o *audit.Opening, assets []audit.Asse
 	if o == nil {
 		return
 	}
-	fmt.Fprintf(t, "\nCarried over from block %d of network %s: accounts %d, holds %d, allowances %d\n", o.Height, o.Predecessor, o.Accounts, o.Holds, o.Allowances)
+	fmt.Fprintf(t, "\nCarried over from block %d of network %s: accounts %d, holds %d, allowances %d\n",
+		o.Height, o.Predecessor, o.Accounts, o.Holds, o.Allowances)
 	for _, a := range assets {
 		if sum, ok := o.Balances[a.Address]; ok {
 			fmt.Fprintf(t, "  %-10s opening balances %s\n", a.Symbol, describe.Decimal(sum, a.Decimals))

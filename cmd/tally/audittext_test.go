@@ -20,7 +20,15 @@ func TestAuditReportShowsAllowancesAndRecoveries(t *testing.T) {
 			asset: {PaidUnderAllowance: ledger.NewAmount(1250)},
 		}}},
 		Recoveries: []audit.RecoveryStep{
-			{Height: 4, Time: 60, Member: member, Step: "started", Threshold: 1, Keys: []ledger.Key{{Address: key, Weight: 1}}, Effect: 60 + ledger.RecoveryDelay},
+			{
+				Height:    4,
+				Time:      60,
+				Member:    member,
+				Step:      "started",
+				Threshold: 1,
+				Keys:      []ledger.Key{{Address: key, Weight: 1}},
+				Effect:    60 + ledger.RecoveryDelay,
+			},
 			{Height: 9, Time: 120, Member: member, Step: "ended", Cause: ledger.RecoveryCancelled},
 		},
 	})

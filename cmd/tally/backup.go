@@ -24,8 +24,11 @@ import (
 func newBackup() *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup DIR", Short: "Back up a running or stopped node into a directory",
-		Long: "Copy the data and settings of the node in --home into DIR, and verify the copy. Later backups copy only new files and keep the previous generation. An interrupted backup resumes when you rerun it.\n\n" +
-			"The command refuses to replace a backup if the node is corrupt, is behind the backup, has diverged from it, or is missing blocks that its pruning settings should have kept.\n\n" +
+		Long: "Copy the data and settings of the node in --home into DIR, and verify the copy. " +
+			"Later backups copy only new files and keep the previous generation. " +
+			"An interrupted backup resumes when you rerun it.\n\n" +
+			"The command refuses to replace a backup if the node is corrupt, is behind the backup, " +
+			"has diverged from it, or is missing blocks that its pruning settings should have kept.\n\n" +
 			"Backups contain no keys. Keep a separate copy of the keys, and update that copy after every key rotation.",
 		Example: "  tally backup --home /srv/tally /mnt/backup/tally",
 	}
@@ -65,10 +68,15 @@ func newBackup() *cobra.Command {
 func newRestore() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore DIR", Short: "Restore a node from a backup, or verify a backup",
-		Long: "Restore the backup in DIR into --home, which must contain no blocks. The backup's settings are restored only if --home has none. Backups contain no keys: copy yours into keys/ under --home before you start the node.\n\n" +
-			"If storage.archive is set in the home or in the backup, later blocks are replayed from that archive. The command refuses to continue if the archive cannot be read.\n\n" +
-			"A restored validator pauses voting until four blocks are committed without its vote. If the chain cannot continue without its vote, see `tally resume-votes --help`.\n\n" +
-			"--check restores nothing. It reads every database, block and snapshot in the backup, and compares the state with the root that the validators signed.",
+		Long: "Restore the backup in DIR into --home, which must contain no blocks. " +
+			"The backup's settings are restored only if --home has none. " +
+			"Backups contain no keys: copy yours into keys/ under --home before you start the node.\n\n" +
+			"If storage.archive is set in the home or in the backup, later blocks are replayed from that archive. " +
+			"The command refuses to continue if the archive cannot be read.\n\n" +
+			"A restored validator pauses voting until four blocks are committed without its vote. " +
+			"If the chain cannot continue without its vote, see `tally resume-votes --help`.\n\n" +
+			"--check restores nothing. It reads every database, block and snapshot in the backup, " +
+			"and compares the state with the root that the validators signed.",
 		Example: "  tally restore --home /srv/tally /mnt/backup/tally\n  tally restore --check /mnt/backup/tally",
 	}
 	home := nodecmd.HomeFlag(c)

@@ -41,8 +41,12 @@ func newBench() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure a network's throughput and latency",
-		Long: "Fund new accounts, send signed transfers between them, wait for every receipt, and report throughput and latency. By default, the devnet's first account provides the funds.\n\n" +
-			"With --rate, transactions are scheduled at even intervals, regardless of how the network responds. With --inflight, a fixed number is kept in flight. Latency is measured from a transaction's scheduled time to its receipt. With --json, the only output is one line at the end.\n\n" +
+		Long: "Fund new accounts, send signed transfers between them, wait for every receipt, " +
+			"and report throughput and latency. By default, the devnet's first account provides the funds.\n\n" +
+			"With --rate, transactions are scheduled at even intervals, regardless of how the network responds. " +
+			"With --inflight, a fixed number is kept in flight. " +
+			"Latency is measured from a transaction's scheduled time to its receipt. " +
+			"With --json, the only output is one line at the end.\n\n" +
 			"The exit code is 9 if transactions were lost or not accepted, or if --verify found a difference.",
 		Example: "  tally bench --rate 200 --duration 30s\n" +
 			"  tally bench --rpc http://127.0.0.1:8545,http://127.0.0.1:8546 --inflight 500 --verify\n" +

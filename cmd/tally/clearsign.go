@@ -27,7 +27,9 @@ type confirmedTx struct {
 // review describes a transaction and asks the user to confirm it.
 func review(c *cobra.Command, d clearsign.Describer, network *ledger.Network, body ledger.Body, yes bool, question string) (confirmedTx, error) {
 	if d.Operation(body.Sender, body.Op) == "" {
-		return confirmedTx{}, exitError(exitFailed, fmt.Errorf("this release cannot describe the operation %q, so it will not sign it", body.Op.Kind()), "use a newer release")
+		return confirmedTx{}, exitError(exitFailed,
+			fmt.Errorf("this release cannot describe the operation %q, so it will not sign it", body.Op.Kind()),
+			"use a newer release")
 	}
 	printStatement(c, d, network, body, yes)
 	return confirmedTx{network, body}, confirm(c, yes, question)

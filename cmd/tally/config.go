@@ -80,9 +80,12 @@ func configFailure(home string, err error) error {
 
 func newConfigAddPeers() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "add-peers FILE...",
-		Short:   "Add other members' nodes to p2p.peers",
-		Long:    "Add the nodes listed in each FILE to p2p.peers in the config.toml of --home. Each FILE is a member card or a genesis document. A peer that is already listed gets the address from the card. Other settings are unchanged. The node connects to the new peers after its next start.",
+		Use:   "add-peers FILE...",
+		Short: "Add other members' nodes to p2p.peers",
+		Long: "Add the nodes listed in each FILE to p2p.peers in the config.toml of --home. " +
+			"Each FILE is a member card or a genesis document. " +
+			"A peer that is already listed gets the address from the card. " +
+			"Other settings are unchanged. The node connects to the new peers after its next start.",
 		Example: "  tally config add-peers --home /srv/tally bank-e.json",
 	}
 	return localCommand(c, func(n localNode, files []string) error {

@@ -150,7 +150,10 @@ func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 }
 
 // lookupCommand is like queryCommand, for a result that can be formatted without further requests.
-func lookupCommand[T, V any](c *cobra.Command, parse func(string) (T, error), read func(*client.Client, context.Context, T) (V, error), text func(V) string) *cobra.Command {
+func lookupCommand[T, V any](
+	c *cobra.Command, parse func(string) (T, error),
+	read func(*client.Client, context.Context, T) (V, error), text func(V) string,
+) *cobra.Command {
 	return queryCommand(c, parse, func(ctx context.Context, node *client.Client, key T) error {
 		v, err := read(node, ctx, key)
 		if err != nil {
@@ -280,7 +283,9 @@ type accessFlags struct{ keyFile, authorities string }
 
 func (f *accessFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.keyFile, "api-key-file", "", "read the API key from the first line of `FILE`; overrides $"+apiKeyVariable)
-	c.Flags().StringVar(&f.authorities, "rpc-ca", "", "PEM `FILE` of the certificate authorities to trust for https and wss; defaults to $"+authorityVariable+", or the system's")
+	c.Flags().StringVar(&f.authorities, "rpc-ca", "",
+		"PEM `FILE` of the certificate authorities to trust for https and wss; "+
+			"defaults to $"+authorityVariable+", or the system's")
 }
 
 // options reads the API key and the certificate authorities. The key is never taken from the command line, where

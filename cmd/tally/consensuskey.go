@@ -17,7 +17,8 @@ func addConsensusKeyFlags(c *cobra.Command) *consensusKeyFlags {
 	f := new(consensusKeyFlags)
 	c.Flags().StringVar(&f.proof, "proof", "", "the `FILE` that tally signer prove wrote for the new key; - for standard input")
 	c.Flags().StringVar(&f.file, "key-file", "", "the new private key's `FILE`, instead of --proof; only the public key is sent")
-	c.Flags().StringVar(&f.bare, "key", "", "the new Ed25519 public `KEY` without a proof: 0x and 64 hex digits, or base64; a mistake can halt the chain permanently")
+	c.Flags().StringVar(&f.bare, "key", "", "the new Ed25519 public `KEY` without a proof: "+
+		"0x and 64 hex digits, or base64; a mistake can halt the chain permanently")
 	c.MarkFlagsMutuallyExclusive("key", "key-file", "proof")
 	c.MarkFlagsOneRequired("key", "key-file", "proof")
 	return f

@@ -151,7 +151,8 @@ func TestCommandsCostTheSameWhateverOthersCreate(t *testing.T) {
 	f.checkBalancePages(url)
 	f.checkBalancePages(withoutMethod(t, withoutMethod(t, url, "ledger_listBalances"), "ledger_getAccountInfo"))
 	older := withoutMethod(t, url, "ledger_listOpenProposals")
-	if got := runs(t, exitOK, "proposal", "list", "--open", "--rpc", older); strings.Count(got, "\n") != 2 || got != runs(t, exitOK, "proposal", "list", "--open", "--rpc", url) {
+	if got := runs(t, exitOK, "proposal", "list", "--open", "--rpc", older); strings.Count(got, "\n") != 2 ||
+		got != runs(t, exitOK, "proposal", "list", "--open", "--rpc", url) {
 		t.Errorf("the open proposals of an older node are:\n%s", got)
 	}
 }

@@ -19,21 +19,28 @@ func newDevnet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "devnet",
 		Short: "Run a local network for development",
-		Long: "Run a network of validators and an explorer in this process, listening on loopback. The network is stored in --dir and resumes at the next start. Each validator's config.toml is regenerated at every start.\n\n" +
+		Long: "Run a network of validators and an explorer in this process, listening on loopback. " +
+			"The network is stored in --dir and resumes at the next start. " +
+			"Each validator's config.toml is regenerated at every start.\n\n" +
 			"The funded accounts are the first ten of this well-known mnemonic. Import them with `tally key import --count 10`.\n\n" +
 			"    " + layout.Mnemonic + "\n\n" +
-			"Each validator is a member, named Devnet 1, Devnet 2 and so on. Their admin keys are derived from the same mnemonic, starting at index 100, and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
+			"Each validator is a member, named Devnet 1, Devnet 2 and so on. " +
+			"Their admin keys are derived from the same mnemonic, starting at index 100, " +
+			"and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
 			"Web pages served from this machine may call the API. Use --allow-origin to allow other pages.\n\n" +
 			"With --json, standard output is one line with all accounts and their keys, printed when the network is ready.",
 		Example: "  tally devnet --protocol latest\n  tally devnet --protocol latest --demo\n" +
 			"  tally devnet --protocol latest --validators 1 --dir ./chain --base-port 18545 --json",
 	}
 	o := devnet.Options{}
-	c.Flags().IntVar(&o.Validators, "validators", 0, fmt.Sprintf("the `NUMBER` of validators, from 1 to %d; defaults to 4 for a new devnet", layout.MaxValidators))
+	c.Flags().IntVar(&o.Validators, "validators", 0,
+		fmt.Sprintf("the `NUMBER` of validators, from 1 to %d; defaults to 4 for a new devnet", layout.MaxValidators))
 	protocolFlag(c, &o.Protocol)
 	c.Flags().StringVar(&o.Dir, "dir", nodehome.UserPath("devnet"), "the `DIR` in which the network is stored")
 	alias(c, "dir", "home")
-	c.Flags().IntVar(&o.BasePort, "base-port", 8545, "the first validator's JSON-RPC `PORT`; each further validator uses the next port; peer ports start at PORT+100, metrics ports at PORT+200, and the explorer uses PORT+300")
+	c.Flags().IntVar(&o.BasePort, "base-port", 8545,
+		"the first validator's JSON-RPC `PORT`; each further validator uses the next port; "+
+			"peer ports start at PORT+100, metrics ports at PORT+200, and the explorer uses PORT+300")
 	c.Flags().BoolVar(&o.Demo, "demo", false, "generate light sample traffic: payments, and an occasional hold or proposal")
 	c.Flags().BoolVar(&o.Reset, "reset", false, "delete the network in --dir and start a new one")
 	origins := c.Flags().StringSlice("allow-origin", nil, "additional web `ORIGINS` that may call the API, such as https://app.example; * allows all")

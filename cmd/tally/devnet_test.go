@@ -28,7 +28,10 @@ func startDevnet(t *testing.T, dir string, more ...string) string {
 	reader, writer := io.Pipe()
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan int, 1)
-	arguments := []string{"devnet", "--json", "--validators", "1", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1)), "--log-level", "error"}
+	arguments := []string{
+		"devnet", "--json", "--validators", "1", "--dir", dir,
+		"--base-port", strconv.Itoa(devnettest.FreePorts(t, 1)), "--log-level", "error",
+	}
 	arguments = append(arguments, more...)
 	go func() {
 		done <- execute(ctx, arguments, writer, t.Output())
@@ -149,7 +152,8 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 			return status.Height
 		}
 		height = top() + 8
-		runs(t, exitOK, "proposal", "create", "--keys", member, "--yes", "--rpc", url, "--upgrade-notice", "0", "--schedule-upgrade", fmt.Sprintf("99@%d:v2", height))
+		runs(t, exitOK, "proposal", "create", "--keys", member, "--yes", "--rpc", url, "--upgrade-notice", "0",
+			"--schedule-upgrade", fmt.Sprintf("99@%d:v2", height))
 		for top() < height-1 { // the chain may halt before the last payment is committed
 			_ = execute(t.Context(), append(pay, url, "--timeout", "1s"), io.Discard, io.Discard)
 		}
@@ -166,7 +170,8 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 		return
 	}
 	skip := fmt.Sprintf("--skip-upgrades %d", height)
-	if said := runs(t, exitFailed, "devnet", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1))); !strings.Contains(said, "tally devnet "+skip) {
+	if said := runs(t, exitFailed, "devnet", "--dir", dir,
+		"--base-port", strconv.Itoa(devnettest.FreePorts(t, 1))); !strings.Contains(said, "tally devnet "+skip) {
 		t.Errorf("it does not say how to go on:\n%s", said)
 	}
 	t.Run("goes on", func(t *testing.T) {

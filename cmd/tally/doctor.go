@@ -15,7 +15,9 @@ func newDoctor() *cobra.Command {
 		Use:   "doctor",
 		Short: "Diagnose a node's problems and suggest remedies",
 		Long: "Check the node in --home, and report each problem with its impact and remedy. The node may be running or stopped, and nothing is changed.\n\n" +
-			"The checks cover files, keys, disk space, ports, databases and pending admin key recoveries. For a running node they also cover the state's size and growth, and the network: which validators are offline and since when, clock differences, and which votes a halted chain is missing.\n\n" +
+			"The checks cover files, keys, disk space, ports, databases and pending admin key recoveries. " +
+			"For a running node they also cover the state's size and growth, and the network: " +
+			"which validators are offline and since when, clock differences, and which votes a halted chain is missing.\n\n" +
 			"The exit code is 0 if no problems are found, and 10 otherwise.",
 		Example: "  tally doctor --home /srv/tally\n  tally doctor --home /srv/tally --json",
 	}

@@ -46,10 +46,12 @@ func newExplorer() *cobra.Command {
 			"  tally explorer --db explorer.db --from 0",
 	}
 	f, s := addNodeFlags(c), explorerService{}
-	dbFlag := c.Flags().String("db", "", "the `DATABASE`: an SQLite file, or postgres://user@host/name without a password (default $"+databaseVariable+", or explorer.db)")
+	dbFlag := c.Flags().String("db", "", "the `DATABASE`: an SQLite file, "+
+		"or postgres://user@host/name without a password (default $"+databaseVariable+", or explorer.db)")
 	c.Flags().StringVar(&s.listen, "listen", "127.0.0.1:8080", "serve the pages and the API on `ADDRESS` (host:port); empty to only index blocks")
 	site := addSiteFlags(c)
-	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "stop requiring API keys, and show the whole ledger to everyone; needed once if this database was served with --keys-file")
+	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "stop requiring API keys, and show the whole ledger to everyone; "+
+		"needed once if this database was served with --keys-file")
 	from := c.Flags().Uint64("from", 0, "reindex from this `HEIGHT`; 0 reindexes everything; if omitted, indexing resumes")
 	c.Flags().StringSliceVar(&s.archives, "archive", nil, "comma-separated archive `DIRS` for blocks that the nodes have pruned")
 	durationVar(c, &s.index.Reconcile, "reconcile", time.Minute, "how often to compare the index with proofs of the node's state; 0 disables the check")
@@ -89,8 +91,11 @@ func addSiteFlags(c *cobra.Command) *siteFlags {
 	f := &siteFlags{}
 	c.Flags().StringSliceVar(&f.proxies, "trusted-proxies", nil, "`NETWORKS` (CIDR) of the proxies whose X-Forwarded-For header is trusted")
 	c.Flags().StringVar(&f.basePath, "base-path", "", "the `PATH` under which a reverse proxy publishes the explorer, such as /ledger")
-	c.Flags().StringVar(&f.keysFile, "keys-file", "", "require one of the API keys in this `FILE` (tally apikey new) for the pages and the API; defaults to $TALLY_EXPLORER_KEYS_FILE")
-	c.Flags().StringVar(&f.addressBook, "address-book", "", "show the names in this CSV `FILE` (address, name, iban) to --address-book-viewers, or to unbound keys; a customer sees only its own name")
+	c.Flags().StringVar(&f.keysFile, "keys-file", "",
+		"require one of the API keys in this `FILE` (tally apikey new) for the pages and the API; "+
+			"defaults to $TALLY_EXPLORER_KEYS_FILE")
+	c.Flags().StringVar(&f.addressBook, "address-book", "", "show the names in this CSV `FILE` (address, "+
+		"name, iban) to --address-book-viewers, or to unbound keys; a customer sees only its own name")
 	c.Flags().StringSliceVar(&f.viewers, "address-book-viewers", nil, "`NETWORKS` (CIDR) of the clients that may see the address book's names")
 	c.Flags().StringVar(&f.operatorName, "operator-name", "", "the `NAME` of the bank or other operator, for the top of printed statements")
 	return f
@@ -322,7 +327,8 @@ func (s explorerService) connect(ctx context.Context, db *store.Store, f *nodeFl
 // explorerError adds a hint to a permanent error.
 func explorerError(err error) error {
 	return cmp.Or(
-		exitErrorIf(err, store.ErrBusy, exitFailed, "stop the other tally explorer, or pass another --db; if its host has died, PostgreSQL releases the lock in about 30 seconds"),
+		exitErrorIf(err, store.ErrBusy, exitFailed, "stop the other tally explorer, or pass another --db; "+
+			"if its host has died, PostgreSQL releases the lock in about 30 seconds"),
 		exitErrorIf(err, index.ErrOtherNetwork, exitFailed, "pass another --db, or set --rpc to a node of the database's network"),
 		exitErrorIf(err, remote.ErrBoundKey, exitUsage, "give the explorer an unbound key with the read scope, and list its users' keys in --keys-file"),
 		exitErrorIf(err, explorer.ErrPruned, exitFailed, "set --rpc to a node with full history, or --archive to an archive that contains the pruned blocks"),

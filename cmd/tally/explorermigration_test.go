@@ -57,7 +57,9 @@ func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
 	} {
 		// The address is in use, so the command ends if it gets as far as serving.
 		var out bytes.Buffer
-		execute(t.Context(), append([]string{"explorer", "--db", d.Where, "--timeout", "10m", "--listen", node.Listener.Addr().String()}, c.flags...), &out, &out)
+		execute(t.Context(), append([]string{
+			"explorer", "--db", d.Where, "--timeout", "10m", "--listen", node.Listener.Addr().String(),
+		}, c.flags...), &out, &out)
 		var version int
 		if err := db.QueryRow(t.Context(), "SELECT max(version_id) FROM goose_db_version").Scan(&version); err != nil {
 			t.Fatal(err)

@@ -39,20 +39,29 @@ func newGenesisCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create CARD...",
 		Short: "Create a genesis document from the founders' cards",
-		Long: "Create the genesis document of a network whose founding members are described by the cards. The same flags and cards, in any order, always produce identical bytes, so every founder can create the document independently. An existing file is never replaced.\n\n" +
-			"--protocol latest starts the network with all the features of this release, such as allowances. Every founder then needs a release that supports that protocol version. Founders with different releases get identical bytes only if they give the version as a number.\n\n" +
-			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. Its ISSUER is a member's name or admin address.\n\n" +
+		Long: "Create the genesis document of a network whose founding members are described by the cards. " +
+			"The same flags and cards, in any order, always produce identical bytes, " +
+			"so every founder can create the document independently. An existing file is never replaced.\n\n" +
+			"--protocol latest starts the network with all the features of this release, such as allowances. " +
+			"Every founder then needs a release that supports that protocol version. " +
+			"Founders with different releases get identical bytes only if they give the version as a number.\n\n" +
+			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. " +
+			"Its ISSUER is a member's name or admin address.\n\n" +
 			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
-		Example: "  tally genesis create --network-id eu-clearing --protocol latest --settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
-			"  tally genesis create --network-id eu-clearing --protocol latest --time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
+		Example: "  tally genesis create --network-id eu-clearing --protocol latest " +
+			"--settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
+			"  tally genesis create --network-id eu-clearing --protocol latest " +
+			"--time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
 	f := createFlags{}
-	c.Flags().StringVar(&f.networkID, "network-id", "", "the network's `ID`: 1 to 50 letters, digits, dots, hyphens or underscores; never reuse the ID of another network")
+	c.Flags().StringVar(&f.networkID, "network-id", "",
+		"the network's `ID`: 1 to 50 letters, digits, dots, hyphens or underscores; never reuse the ID of another network")
 	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the chain `ID` for Ethereum wallets; derived from the network ID if omitted")
 	protocolFlag(c, &f.protocol)
 	c.Flags().StringVar(&f.time, "time", "", "the genesis `TIME`, such as 2026-03-01T08:00:00Z; defaults to the time of the latest card")
-	c.Flags().StringVar(&f.policy, "policy", "", "the account `POLICY`: admitted (the default; a member must admit each account) or open (any address can receive funds)")
+	c.Flags().StringVar(&f.policy, "policy", "", "the account `POLICY`: admitted (the default; "+
+		"a member must admit each account) or open (any address can receive funds)")
 	c.Flags().StringVar(&f.settlement, "settlement", "", "the settlement asset, as `SYMBOL:DECIMALS:NAME:ISSUER`")
 	c.Flags().StringVar(&f.file, "file", "", "a JSON `FILE` with the rest of the initial state")
 	c.Flags().StringVar(&f.output, "output", "genesis.json", "the `FILE` to write; - for standard output")
@@ -92,7 +101,8 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if err != nil {
 		return err
 	}
-	return show(c, report, genesisText(report)+fmt.Sprintf("\nWrote %s. Each founder should compare the hash with the others over a\nseparate channel, and then run:\n\n"+
+	return show(c, report, genesisText(report)+fmt.Sprintf("\nWrote %s. "+
+		"Each founder should compare the hash with the others over a\nseparate channel, and then run:\n\n"+
 		"  tally genesis install --home HOME %s\n", f.output, program.ShellWord(f.output)))
 }
 
@@ -109,7 +119,13 @@ func writeNew(path string, data []byte) error {
 }
 
 func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
-	founding := genesis.Founding{NetworkID: f.networkID, ChainID: f.chainID, Protocol: f.protocol, Cards: cards, Params: ledger.NewGenesisParams(ledger.DefaultParams())}
+	founding := genesis.Founding{
+		NetworkID: f.networkID,
+		ChainID:   f.chainID,
+		Protocol:  f.protocol,
+		Cards:     cards,
+		Params:    ledger.NewGenesisParams(ledger.DefaultParams()),
+	}
 	if f.file != "" {
 		if err := readStartFile(f.file, &founding); err != nil {
 			return founding, exitError(exitConfig, err, "")
@@ -123,7 +139,8 @@ func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 	if f.settlement != "" {
 		asset, err := parseSettlement(f.settlement, cards)
 		if err != nil {
-			return founding, exitError(exitUsage, fmt.Errorf("--settlement %q: %w", f.settlement, err), "use SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\"")
+			return founding, exitError(exitUsage, fmt.Errorf("--settlement %q: %w", f.settlement, err),
+				"use SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\"")
 		}
 		founding.Settlement, founding.Assets = asset.Symbol, append([]ledger.GenesisAsset{asset}, founding.Assets...)
 	}
@@ -189,10 +206,14 @@ func newGenesisVerify() *cobra.Command {
 		Use:     "verify [FILE] [CARD...]",
 		Aliases: []string{"show"},
 		Short:   "Verify and summarise a genesis document",
-		Long: "Verify the genesis document FILE, or the one in --home, as a node does at startup: every field, and the three signatures on each member's card. Each CARD must appear in the document unchanged.\n\n" +
-			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
-			"With --from, the document of a successor network is also compared with the old chain, by repeating `tally genesis export`. The exit code is 9 if they differ.",
-		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --from /mnt/archive\n  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
+		Long: "Verify the genesis document FILE, or the one in --home, as a node does at startup: every field, " +
+			"and the three signatures on each member's card. Each CARD must appear in the document unchanged.\n\n" +
+			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. " +
+			"All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
+			"With --from, the document of a successor network is also compared with the old chain, " +
+			"by repeating `tally genesis export`. The exit code is 9 if they differ.",
+		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --from /mnt/archive\n" +
+			"  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
 	}
 	home := nodecmd.HomeFlag(c)
 	sources := sourceFlags(c, "for a successor: the home `DIR` of a stopped node of the old network, or its archive; can be repeated")
@@ -225,7 +246,8 @@ func newGenesisInstall() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "install FILE",
 		Short: "Verify a genesis document and install it in a node's home",
-		Long: "Verify the genesis document FILE, copy it into --home, and add the other founders' nodes to p2p.peers in config.toml. Other settings are unchanged.\n\n" +
+		Long: "Verify the genesis document FILE, copy it into --home, " +
+			"and add the other founders' nodes to p2p.peers in config.toml. Other settings are unchanged.\n\n" +
 			"The node must belong to a founder, unless --join is set. Another network's genesis document is never replaced.",
 		Example: "  tally genesis install --home /srv/tally genesis.json",
 	}
@@ -274,7 +296,8 @@ func readStartFile(path string, f *genesis.Founding) error {
 
 func genesisText(r *genesis.Report) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nprotocol    %d\nstarts      %s\n", r.Hash, r.NetworkID, r.ChainID, r.Protocol, describe.UTC(r.Time))
+	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nprotocol    %d\nstarts      %s\n",
+		r.Hash, r.NetworkID, r.ChainID, r.Protocol, describe.UTC(r.Time))
 	if r.Predecessor != nil {
 		writePredecessor(&b, r.Predecessor)
 	}

@@ -28,19 +28,25 @@ func newGenesisExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export CARD...",
 		Short: "Create the genesis of a halted network's successor",
-		Long: "Create the genesis of a new network that continues the state of a permanently halted one. This is an agreement between the members outside consensus: read docs/SUCCESSOR.md first.\n\n" +
-			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, verifies its state by re-execution, and changes nothing in those directories. " +
+		Long: "Create the genesis of a new network that continues the state of a permanently halted one. " +
+			"This is an agreement between the members outside consensus: read docs/SUCCESSOR.md first.\n\n" +
+			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, " +
+			"verifies its state by re-execution, and changes nothing in those directories. " +
 			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
 			"The same last block, flags and cards always produce an identical genesis. The output directory must not exist.",
-		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z --last-block 811 --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
-		Args:    cobra.ArbitraryArgs,
+		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z " +
+			"--last-block 811 --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
+		Args: cobra.ArbitraryArgs,
 	}
 	var terms genesis.Succession
 	c.Flags().StringVar(&terms.NetworkID, "network-id", "", "the successor's `ID`, which no other network has used")
 	c.Flags().Uint64Var(&terms.ChainID, "chain-id", 0, "the successor's chain `ID` for Ethereum wallets; derived from the network ID if omitted")
-	at := c.Flags().String("time", "", "the `TIME` at which the successor starts, such as 2026-03-08T08:00:00Z; holds are extended up to this time; defaults to the time of the latest card")
+	at := c.Flags().String("time", "", "the `TIME` at which the successor starts, such as 2026-03-08T08:00:00Z; "+
+		"holds are extended up to this time; defaults to the time of the latest card")
 	sources := sourceFlags(c, "the home `DIR` of a stopped node, or an archive; repeat for every surviving copy")
-	abandoned := c.Flags().StringArray("abandon-member", nil, "remove the member with this admin `ADDRESS` although its keys were being recovered, which strands its balances and assets; can be repeated")
+	abandoned := c.Flags().StringArray("abandon-member", nil,
+		"remove the member with this admin `ADDRESS` although its keys were being recovered, "+
+			"which strands its balances and assets; can be repeated")
 	output := c.Flags().String("output", "successor", "the `DIR` to create")
 	return withAction(c, func(c *cobra.Command, files []string) (err error) {
 		switch {
@@ -53,7 +59,8 @@ func newGenesisExport() *cobra.Command {
 			return err
 		}
 		if time.Until(terms.Time) > maxStartDelay {
-			return exitError(exitUsage, fmt.Errorf("--time %s is more than 30 days ahead", *at), "check the date: the successor commits nothing before that time")
+			return exitError(exitUsage, fmt.Errorf("--time %s is more than 30 days ahead", *at),
+				"check the date: the successor commits nothing before that time")
 		}
 		if sources.AbandonMembers, err = tryMapItems(*abandoned, crypto.ParseAddress); err != nil {
 			return exitError(exitUsage, fmt.Errorf("--abandon-member: %w", err), "")
@@ -76,7 +83,8 @@ func sourceFlags(c *cobra.Command, fromUsage string) *successor.Options {
 	var o successor.Options
 	c.Flags().StringArrayVar(&o.Sources, "from", nil, fromUsage)
 	c.Flags().StringArrayVar(&o.Snapshots, "snapshot", nil, "a snapshot `FILE` of the old network, if the --from archives do not start at block 1")
-	c.Flags().Uint64Var((*uint64)(&o.LastBlock), "last-block", 0, "the old chain's last `HEIGHT`, as the members saw it; the --from copies must end there; required if they may be incomplete")
+	c.Flags().Uint64Var((*uint64)(&o.LastBlock), "last-block", 0, "the old chain's last `HEIGHT`, "+
+		"as the members saw it; the --from copies must end there; required if they may be incomplete")
 	c.Flags().BoolVar(&o.AbandonBlocks, "abandon-blocks", false, "accept the loss of committed blocks that no --from copy has, and of their payments")
 	return &o
 }
@@ -116,7 +124,8 @@ func writePredecessor(b *strings.Builder, p *ledger.Predecessor) {
 func successorText(r *successor.Report) string {
 	var b strings.Builder
 	b.WriteString(genesisText(r.Report))
-	fmt.Fprintf(&b, "\nCarried over: %s, extended by the outage, and %s, not extended", english.Plural(r.Holds, "open hold", ""), english.Plural(r.Allowances, "allowance", ""))
+	fmt.Fprintf(&b, "\nCarried over: %s, extended by the outage, and %s, not extended",
+		english.Plural(r.Holds, "open hold", ""), english.Plural(r.Allowances, "allowance", ""))
 	if r.ExpiredAllowances > 0 {
 		fmt.Fprintf(&b, " (%d expired during the outage)", r.ExpiredAllowances)
 	}
@@ -190,7 +199,9 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 	if last := r.Predecessor.Height; uint64(r.LastCommitted) > last {
 		fmt.Fprintf(b, "\nWarning: blocks %d to %d were committed, but no source has them, so their payments are void.\n", last+1, r.LastCommitted)
 	} else if len(r.LaterBlocks) == 0 {
-		fmt.Fprintf(b, "These sources have no record of a later block, but a node that stopped early would have none either.\nEach survivor must check that its own nodes end at or before block %d.\n", last)
+		fmt.Fprintf(b,
+			"These sources have no record of a later block, but a node that stopped early would have none either.\n"+
+				"Each survivor must check that its own nodes end at or before block %d.\n", last)
 	}
 	for _, later := range r.LaterBlocks {
 		content := "Its transactions are unknown."

@@ -14,26 +14,28 @@ import (
 // commandHints replace the node's hints, which name RPC methods, with hints that name
 // commands. The key is the error's name.
 var commandHints = map[string]string{
-	"reasonWithheld":                         "check your own balances and holds, and ask the other parties to check theirs",
-	"unknownHeight":                          "`tally status` shows the latest height",
-	"notKept":                                "use --rpc to ask a node that retains earlier blocks",
-	"noSuchAsset":                            "`tally asset list` shows the assets",
-	"catchingUp":                             "wait until `tally status` reports that the node is up to date, or use --rpc to ask another node",
-	client.NameUnreachable:                   "check that the node is running, or select another node with --rpc or $" + rpcVariable,
-	client.NameTimeout:                       "increase --timeout, or select another node with --rpc or $" + rpcVariable,
-	client.NamePredecessor:                   wire.PredecessorHint,
-	"rateLimited":                            "try again shortly, or use --rpc to ask another node",
-	"methodNotFound":                         "the node's release is incompatible with this binary: compare `tally version` with `tally status`",
-	"invalidRequest":                         "the node's release may be incompatible with this binary: compare `tally version` with `tally status`",
-	"keyMissing":                             "ask the node's operator for an API key, and pass it with --api-key-file or $TALLY_API_KEY",
-	ledger.CodeMalformed.String():            "create the transaction with `tally tx build`",
-	ledger.CodeWrongNetwork.String():         "`tally status` shows the node's network",
-	ledger.CodeNonceSpent.String():           "check the transaction that spent the nonce with `tally tx get`: if it is another draft of this payment, do not pay again",
-	ledger.CodeDuplicateNonce.String():       "either transaction may be committed",
-	ledger.CodeNonceTooLow.String():          "`tally account show` shows the account's next nonce",
-	ledger.CodeNonceTooHigh.String():         "`tally account show` shows the account's next nonce",
-	ledger.CodeExpired.String():              "the transaction can be signed again with a later expiry (--valid-for)",
-	ledger.CodeUnauthorized.String():         "the sender and every payer must sign (under an allowance, only the sender), with --also-sign or `tally tx sign`; `tally tx show` with --rpc lists the missing signatures",
+	"reasonWithheld":                 "check your own balances and holds, and ask the other parties to check theirs",
+	"unknownHeight":                  "`tally status` shows the latest height",
+	"notKept":                        "use --rpc to ask a node that retains earlier blocks",
+	"noSuchAsset":                    "`tally asset list` shows the assets",
+	"catchingUp":                     "wait until `tally status` reports that the node is up to date, or use --rpc to ask another node",
+	client.NameUnreachable:           "check that the node is running, or select another node with --rpc or $" + rpcVariable,
+	client.NameTimeout:               "increase --timeout, or select another node with --rpc or $" + rpcVariable,
+	client.NamePredecessor:           wire.PredecessorHint,
+	"rateLimited":                    "try again shortly, or use --rpc to ask another node",
+	"methodNotFound":                 "the node's release is incompatible with this binary: compare `tally version` with `tally status`",
+	"invalidRequest":                 "the node's release may be incompatible with this binary: compare `tally version` with `tally status`",
+	"keyMissing":                     "ask the node's operator for an API key, and pass it with --api-key-file or $TALLY_API_KEY",
+	ledger.CodeMalformed.String():    "create the transaction with `tally tx build`",
+	ledger.CodeWrongNetwork.String(): "`tally status` shows the node's network",
+	ledger.CodeNonceSpent.String(): "check the transaction that spent the nonce with `tally tx get`: " +
+		"if it is another draft of this payment, do not pay again",
+	ledger.CodeDuplicateNonce.String(): "either transaction may be committed",
+	ledger.CodeNonceTooLow.String():    "`tally account show` shows the account's next nonce",
+	ledger.CodeNonceTooHigh.String():   "`tally account show` shows the account's next nonce",
+	ledger.CodeExpired.String():        "the transaction can be signed again with a later expiry (--valid-for)",
+	ledger.CodeUnauthorized.String(): "the sender and every payer must sign (under an allowance, only the sender), " +
+		"with --also-sign or `tally tx sign`; `tally tx show` with --rpc lists the missing signatures",
 	ledger.CodeSuperfluous.String():          "`tally tx show` with --rpc compares the signatures with the accounts' current keys",
 	ledger.CodeTooManySignatures.String():    "`tally tx show` with --rpc compares the signatures with the accounts' current keys",
 	ledger.CodeUnknownSender.String():        noAccountHint,
@@ -72,22 +74,26 @@ var commandHints = map[string]string{
 	ledger.CodeParameterRange.String():       "`tally proposal params` shows each parameter's range",
 	ledger.CodeKeyUsed.String():              "generate a new key: see `tally member rotate-key --help`",
 	ledger.CodeOddPower.String():             "choose an even power; to admit a member, ask it for a new card (`tally member card --power`)",
-	ledger.CodeMemberNotActive.String():      "reinstate a suspended member first with `tally proposal create --reinstate`; a removed member cannot be recovered",
-	ledger.CodeMemberUnconfirmed.String():    "only the account's current keys can confirm the membership, for example by voting; see docs/ADMIN-RECOVERY.md",
-	ledger.CodeRecoveryPending.String():      "`tally member show` shows its keys; to replace it, see docs/ADMIN-RECOVERY.md#withdrawing-a-wrong-recovery",
-	ledger.CodeNoRecovery.String():           "a recovery is pending only after its proposal takes effect: check `tally proposal list` and `tally member show`",
-	ledger.CodeUnknownAllowance.String():     "check the owner, spender, purpose and asset; " + listAllowancesHint,
-	ledger.CodePayeeNotPermitted.String():    "`tally allowance show` lists the permitted payees",
-	ledger.CodeExceedsAllowance.String():     "`tally allowance show` shows the remaining amount, and when it renews",
-	ledger.CodeSpenderFrozen.String():        "the issuer can lift the freeze with `tally asset unfreeze`",
-	ledger.CodeInvalidSpender.String():       "check --spender; a new key needs an account first, which a registrar creates with `tally account admit`",
-	ledger.CodeAllowanceTooLong.String():     "use an earlier --expiry or a shorter --expires-in",
-	ledger.CodeTooManyAllowances.String():    listAllowancesHint + ", and `tally allowance revoke` ends one",
-	ledger.CodeAllowanceHasTerms.String():    "use `tally allowance grant` or `tally allowance revoke`",
-	ledger.CodeUnlimitedAllowance.String():   "use a smaller --amount; with --period, the amount renews",
-	ledger.CodeGrowthLimit.String():          "`tally proposal params` shows the limit, and `tally proposal create --set-parameter maxNewRecords=N` proposes another; see docs/GOVERNANCE.md#state-growth",
-	ledger.CodeInvalidField.String():         "no address may be zero, a hold or clawback must have a recipient other than the payer, and text must not contain control characters",
-	ledger.CodeLimitExceeded.String():        fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
+	ledger.CodeMemberNotActive.String(): "reinstate a suspended member first with `tally proposal create --reinstate`; " +
+		"a removed member cannot be recovered",
+	ledger.CodeMemberUnconfirmed.String():  "only the account's current keys can confirm the membership, for example by voting; see docs/ADMIN-RECOVERY.md",
+	ledger.CodeRecoveryPending.String():    "`tally member show` shows its keys; to replace it, see docs/ADMIN-RECOVERY.md#withdrawing-a-wrong-recovery",
+	ledger.CodeNoRecovery.String():         "a recovery is pending only after its proposal takes effect: check `tally proposal list` and `tally member show`",
+	ledger.CodeUnknownAllowance.String():   "check the owner, spender, purpose and asset; " + listAllowancesHint,
+	ledger.CodePayeeNotPermitted.String():  "`tally allowance show` lists the permitted payees",
+	ledger.CodeExceedsAllowance.String():   "`tally allowance show` shows the remaining amount, and when it renews",
+	ledger.CodeSpenderFrozen.String():      "the issuer can lift the freeze with `tally asset unfreeze`",
+	ledger.CodeInvalidSpender.String():     "check --spender; a new key needs an account first, which a registrar creates with `tally account admit`",
+	ledger.CodeAllowanceTooLong.String():   "use an earlier --expiry or a shorter --expires-in",
+	ledger.CodeTooManyAllowances.String():  listAllowancesHint + ", and `tally allowance revoke` ends one",
+	ledger.CodeAllowanceHasTerms.String():  "use `tally allowance grant` or `tally allowance revoke`",
+	ledger.CodeUnlimitedAllowance.String(): "use a smaller --amount; with --period, the amount renews",
+	ledger.CodeGrowthLimit.String(): "`tally proposal params` shows the limit, " +
+		"and `tally proposal create --set-parameter maxNewRecords=N` proposes another; see docs/GOVERNANCE.md#state-growth",
+	ledger.CodeInvalidField.String(): "no address may be zero, " +
+		"a hold or clawback must have a recipient other than the payer, and text must not contain control characters",
+	ledger.CodeLimitExceeded.String(): fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference "+
+		"and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
 }
 
 const listAllowancesHint = "`tally allowance list` shows an account's allowances"
@@ -148,8 +154,11 @@ func commandHint(e *client.Error) string {
 
 // kindHints override commandHints for one kind of operation.
 var kindHints = map[ledger.Kind]map[string]string{
-	ledger.KindPauseAsset:   {ledger.CodeAssetPaused.String(): "there is nothing to do"},
-	ledger.KindRedeem:       {ledger.CodeNotIssuer.String(): "the issuer must send the redemption (--from), and the holder must also sign it (--holder and --also-sign)"},
+	ledger.KindPauseAsset: {ledger.CodeAssetPaused.String(): "there is nothing to do"},
+	ledger.KindRedeem: {
+		ledger.CodeNotIssuer.String(): "the issuer must send the redemption (--from), " +
+			"and the holder must also sign it (--holder and --also-sign)",
+	},
 	ledger.KindClawback:     {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
 	ledger.KindCreateHold:   {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
 	ledger.KindChangeIssuer: {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
@@ -157,16 +166,33 @@ var kindHints = map[ledger.Kind]map[string]string{
 		ledger.CodeInsufficientBalance.String(): "an allowance does not reserve funds: try again when the owner's balance covers the amount",
 		"reasonWithheld":                        "ask the allowance's owner to check that its balance covers the amount, and is not frozen",
 	},
-	ledger.KindIssue:           {ledger.CodeNotIssuer.String(): "pass the issuer's key with --from or, to use an allowance, the issuer's address with --owner; `tally asset show` shows the issuer"},
-	ledger.KindAdmitAccount:    {ledger.CodeNotMember.String(): "pass the key of a member's admin account with --from or, to use an allowance, that account's address with --owner; `tally member list` shows these accounts"},
-	ledger.KindRevokeAllowance: {ledger.CodeUnknownAllowance.String(): "check --from, --spender, --asset and --purpose, which defaults to pay; " + listAllowancesHint},
-	ledger.KindCancelRecovery:  {ledger.CodeNoRecovery.String(): "check that --from is the admin account that is being recovered; " + commandHints[ledger.CodeNoRecovery.String()]},
-	ledger.KindIssueFor:        {ledger.CodeNotIssuer.String(): "the allowance's owner is no longer the issuer; `tally asset show` shows who can grant a new allowance"},
+	ledger.KindIssue: {
+		ledger.CodeNotIssuer.String(): "pass the issuer's key with --from or, to use an allowance, " +
+			"the issuer's address with --owner; `tally asset show` shows the issuer",
+	},
+	ledger.KindAdmitAccount: {
+		ledger.CodeNotMember.String(): "pass the key of a member's admin account with --from or, " +
+			"to use an allowance, that account's address with --owner; `tally member list` shows these accounts",
+	},
+	ledger.KindRevokeAllowance: {
+		ledger.CodeUnknownAllowance.String(): "check --from, --spender, --asset and --purpose, which defaults to pay; " +
+			listAllowancesHint,
+	},
+	ledger.KindCancelRecovery: {
+		ledger.CodeNoRecovery.String(): "check that --from is the admin account that is being recovered; " +
+			commandHints[ledger.CodeNoRecovery.String()],
+	},
+	ledger.KindIssueFor: {
+		ledger.CodeNotIssuer.String(): "the allowance's owner is no longer the issuer; " +
+			"`tally asset show` shows who can grant a new allowance",
+	},
 	ledger.KindProposeRecovery: {
-		ledger.CodeInvalidField.String():       "the voting period must be 60s to 90d, the delay must be at most 90d, and the member must not be the zero address",
+		ledger.CodeInvalidField.String(): "the voting period must be 60s to 90d, " +
+			"the delay must be at most 90d, and the member must not be the zero address",
 		ledger.CodeAuthorityUnchanged.String(): "a recovery needs new keys; `tally account keys show` lists the current ones",
 	},
-	ledger.KindPropose: {ledger.CodeInvalidField.String(): "the voting period must be 60s to 90d; the delay must be at most 90d; a voting power must be 0, or from 1000000 to 2^50; " +
+	ledger.KindPropose: {ledger.CodeInvalidField.String(): "the voting period must be 60s to 90d; " +
+		"the delay must be at most 90d; a voting power must be 0, or from 1000000 to 2^50; " +
 		"a threshold must be at least 1/2 and below 1; the text of a resolution must be 1 to 1024 bytes"},
 }
 

@@ -19,9 +19,10 @@ import (
 
 func newAccountHistory() *cobra.Command {
 	return historyCommand(&cobra.Command{
-		Use:     "history ADDRESS",
-		Short:   "List an account's transactions and events",
-		Long:    "List the transactions that an account sent, including refused ones, and all events that affected it, newest first. ADDRESS can also be a hold or a member. " + pageHelp,
+		Use:   "history ADDRESS",
+		Short: "List an account's transactions and events",
+		Long: "List the transactions that an account sent, including refused ones, " +
+			"and all events that affected it, newest first. ADDRESS can also be a hold or a member. " + pageHelp,
 		Example: "  tally account history 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --limit 50",
 	}, func(text string) (wire.Subject, error) {
 		address, err := parseAddress(text)
@@ -142,9 +143,10 @@ func historyItemText(d clearsign.Describer, h *wire.HistoryItem) string {
 
 func newTxPending() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "pending [SENDER]",
-		Short:   "List a node's pending transactions",
-		Long:    "List the transactions in a node's mempool in order of arrival, with the reason why each is still pending. With SENDER, list only that account's transactions. Other nodes may have different pending transactions.",
+		Use:   "pending [SENDER]",
+		Short: "List a node's pending transactions",
+		Long: "List the transactions in a node's mempool in order of arrival, with the reason why each is still pending. " +
+			"With SENDER, list only that account's transactions. Other nodes may have different pending transactions.",
 		Example: "  tally tx pending\n  tally tx pending 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --json",
 	}
 	p := addPageFlags(c)
@@ -163,7 +165,8 @@ func newTxPending() *cobra.Command {
 func pendingText(page *wire.PendingPage) string {
 	var t strings.Builder
 	for _, w := range page.Items {
-		fmt.Fprintf(&t, "%s  %s from %s, nonce %d, pending for %s\n  %s: %s\n", w.Hash, w.Kind, w.Sender, w.Nonce, elapsedText(w.WaitingMs), w.Reason, w.Message)
+		fmt.Fprintf(&t, "%s  %s from %s, nonce %d, pending for %s\n  %s: %s\n",
+			w.Hash, w.Kind, w.Sender, w.Nonce, elapsedText(w.WaitingMs), w.Reason, w.Message)
 	}
 	scope := "in total"
 	if page.Partial {
@@ -225,7 +228,8 @@ func peersText(peers peerList) string {
 		if p.MemberName != "" {
 			owner = p.MemberName
 		}
-		fmt.Fprintf(&t, "%s  %s  %s  %s, %s, %s, connected for %s  (%s)\n", p.NodeID, p.Moniker, p.Address, p.Direction, height, upgrade.ReleaseText(p.Release), elapsedText(p.ConnectedMs), owner)
+		fmt.Fprintf(&t, "%s  %s  %s  %s, %s, %s, connected for %s  (%s)\n", p.NodeID, p.Moniker, p.Address,
+			p.Direction, height, upgrade.ReleaseText(p.Release), elapsedText(p.ConnectedMs), owner)
 	}
 	return cmp.Or(t.String(), "no peers\n") + "\n" + supportText(peers.Support, peers.supportErr)
 }

@@ -49,7 +49,8 @@ func newHoldCreate() *cobra.Command {
 // addExpiryFlags adds --expires-in and --expiry for the named object.
 func addExpiryFlags(c *cobra.Command, object string, in *secondsFlag, at *string) {
 	c.Flags().Var(in, "expires-in", "time until the "+object+" expires, such as 72h or 7d")
-	c.Flags().StringVar(at, "expiry", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z, or a date, which means the end of that day (UTC); alternative to --expires-in")
+	c.Flags().StringVar(at, "expiry", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z, "+
+		"or a date, which means the end of that day (UTC); alternative to --expires-in")
 }
 
 // expiry parses --expires-in and --expiry. Exactly one of them must be given.
@@ -95,9 +96,11 @@ func newHoldCapture() *cobra.Command {
 
 func newHoldRelease() *cobra.Command {
 	return sendCommand(&cobra.Command{
-		Use:     "release HOLD",
-		Short:   "Return a hold's remaining amount to the payer",
-		Long:    "End a hold and return the remaining amount to the payer. The sender must be the payee, the arbiter, or the issuer. The issuer can release a hold only if the asset has the clawback flag. The payer cannot release a hold.",
+		Use:   "release HOLD",
+		Short: "Return a hold's remaining amount to the payer",
+		Long: "End a hold and return the remaining amount to the payer. " +
+			"The sender must be the payee, the arbiter, or the issuer. " +
+			"The issuer can release a hold only if the asset has the clawback flag. The payer cannot release a hold.",
 		Example: "  tally hold release 0xF911a17e00061977a0C7De94656709B9990C1C2D",
 	}, func(o *operationBuilder) ledger.Operation {
 		return o.withHold(func(h *wire.OpenHold) ledger.Operation { return &ledger.ReleaseHold{Hold: h.Hold} })
@@ -118,7 +121,8 @@ func (o *operationBuilder) withHold(build func(*wire.OpenHold) ledger.Operation)
 	o.rebuild = func() ledger.Operation {
 		defer func() { o.err = notOpen }()
 		o.err = nil
-		if op := build(lastCaptured(o.ctx, o.node, id)); o.err == nil && ledger.CheckBody(o.node.Network(), &ledger.Body{Sender: o.from.Address, Op: op}) == ledger.Applied {
+		if op := build(lastCaptured(o.ctx, o.node, id)); o.err == nil &&
+			ledger.CheckBody(o.node.Network(), &ledger.Body{Sender: o.from.Address, Op: op}) == ledger.Applied {
 			return op
 		}
 		return nil

@@ -38,21 +38,25 @@ func newInit() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Create a node's home directory, keys and configuration",
-		Long: "Create a node in --home, with a node key, a consensus key and a config.toml that explains every setting. Existing files are never replaced.\n\n" +
+		Long: "Create a node in --home, with a node key, a consensus key and a config.toml that explains every setting. " +
+			"Existing files are never replaced.\n\n" +
 			"Use --name for an organisation that founds or joins a network. This flag also creates the organisation's encrypted admin key.\n\n" +
-			"With --signer-listen and --signer-key, a remote signer holds the consensus key instead. `tally signer init` creates a signer and prints these flags.",
+			"With --signer-listen and --signer-key, a remote signer holds the consensus key instead. " +
+			"`tally signer init` creates a signer and prints these flags.",
 		Example: "  tally init --home /srv/tally --name \"Bank A\" --address node.bank-a.example:26656\n" +
 			"  tally init --home /srv/tally --moniker reader-1",
 	}
 	home := nodecmd.HomeFlag(c)
 	f := initFlags{}
 	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME` on the ledger; also creates its admin key")
-	c.Flags().StringVar(&f.memberFrom, "member-from", "", "instead of --name: copy the organisation's name and encrypted account keys from the node in `DIR`, as for a successor network")
+	c.Flags().StringVar(&f.memberFrom, "member-from", "", "instead of --name: "+
+		"copy the organisation's name and encrypted account keys from the node in `DIR`, as for a successor network")
 	c.Flags().StringVar(&f.moniker, "moniker", "", "the `NAME` that the node shows to its peers; defaults to --name, then the host name")
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; the node listens on that port")
 	c.Flags().StringVar(&f.rpcListen, "rpc-listen", config.Default().RPC.Listen, "the `HOST:PORT` on which to serve JSON-RPC")
 	c.Flags().StringVar(&f.metrics, "metrics-listen", config.Default().Metrics.Listen, "the `HOST:PORT` on which to serve metrics and health checks")
-	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "", "a `FILE` whose first line is the admin key's passphrase; if omitted, use $"+passphraseVariable+" or prompt")
+	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "",
+		"a `FILE` whose first line is the admin key's passphrase; if omitted, use $"+passphraseVariable+" or prompt")
 	c.Flags().StringVar(&f.signer.Listen, "signer-listen", "", "the `HOST:PORT` on which to listen for the remote signer")
 	c.Flags().StringVar(&f.signer.Key, "signer-key", "", "the remote signer's public consensus `KEY`")
 	c.Flags().StringVar(&f.signer.ID, "signer-id", "", "the only signer `ID` to accept; omit it for Horcrux, whose ID changes at every start")
@@ -104,7 +108,8 @@ func (f *initFlags) create(c *cobra.Command, home nodehome.Dir) error {
 func (f *initFlags) createFrom(c *cobra.Command, home, old nodehome.Dir) error {
 	organisation, err := nodehome.ReadOrganisation(old)
 	if err := cmp.Or(err, nodehome.CheckName(organisation.Name)); err != nil {
-		return exitError(exitConfig, fmt.Errorf("--member-from: %w", err), "give a home that was created with --name; or omit the flag, and pass --name and --admin to `tally member card`")
+		return exitError(exitConfig, fmt.Errorf("--member-from: %w", err),
+			"give a home that was created with --name; or omit the flag, and pass --name and --admin to `tally member card`")
 	}
 	f.name, f.keys.dir = organisation.Name, old.KeysDir()
 	settings, err1 := f.settings(c)
@@ -128,7 +133,8 @@ func (f *initFlags) createFrom(c *cobra.Command, home, old nodehome.Dir) error {
 		return initFailure(err)
 	}
 	if !slices.ContainsFunc(keys, func(k keyFile) bool { return k.Address == organisation.Admin }) {
-		skipped = append(skipped, fmt.Errorf("%s has no key for %s; pass a current admin key to `tally member card` with --admin", old.KeysDir(), organisation.Admin))
+		skipped = append(skipped, fmt.Errorf("%s has no key for %s; "+
+			"pass a current admin key to `tally member card` with --admin", old.KeysDir(), organisation.Admin))
 	}
 	for _, problem := range skipped {
 		c.PrintErrf("Warning: a key was not copied: %v.\n", problem)

@@ -22,8 +22,10 @@ func newJoin() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join",
 		Short: "Sync a node from a snapshot of a running network, and start it",
-		Long: "Fetch a snapshot of the ledger from peers, verify it against the genesis document, and run the node in --home from that state until Ctrl-C. Afterwards, use `tally start`.\n\n" +
-			"Use this command for a new node, or for a node that has lost data/. If --home has no node, one is created. If no peer has a snapshot, the node replays all blocks from genesis instead.\n\n" +
+		Long: "Fetch a snapshot of the ledger from peers, verify it against the genesis document, " +
+			"and run the node in --home from that state until Ctrl-C. Afterwards, use `tally start`.\n\n" +
+			"Use this command for a new node, or for a node that has lost data/. If --home has no node, one is created. " +
+			"If no peer has a snapshot, the node replays all blocks from genesis instead.\n\n" +
 			"If the peers prove conflicting histories, nothing is restored, and the error has a command for joining each side.\n\n" +
 			"If storage.archive is set, the command prefers a snapshot that leaves no gap in the archive, and otherwise warns.\n\n" +
 			"The command fails if no peer is connected and no snapshot data has arrived for ten minutes. If it is interrupted, run it again to resume.",
@@ -32,7 +34,8 @@ func newJoin() *cobra.Command {
 	}
 	home := nodecmd.HomeFlag(c)
 	document := c.Flags().String("genesis", "", "`FILE` with the network's genesis document; defaults to the one in --home")
-	peers := c.Flags().StringSlice("peers", nil, "comma-separated `ID@HOST:PORT` of nodes to fetch from, in addition to p2p.peers and the member cards in the genesis document")
+	peers := c.Flags().StringSlice("peers", nil, "comma-separated `ID@HOST:PORT` of nodes to fetch from, "+
+		"in addition to p2p.peers and the member cards in the genesis document")
 	only := c.Flags().Bool("only", false, "fetch the snapshot only from --peers, and fail if they have none")
 	newest := c.Flags().Bool("newest", false, "do not prefer an older snapshot that continues storage.archive; implied by --only")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
@@ -60,7 +63,8 @@ const peersVariable = "TALLY_P2P_PEERS"
 func prepareJoin(home nodehome.Dir, document string, peers []string) (config.Config, error) {
 	if _, err := os.Stat(home.ConfigFile()); errors.Is(err, fs.ErrNotExist) {
 		if document == "" {
-			return config.Config{}, exitError(exitUsage, fmt.Errorf("there is no node in %s yet", home), "to create one, pass --genesis FILE and --peers ID@HOST:PORT")
+			return config.Config{}, exitError(exitUsage, fmt.Errorf("there is no node in %s yet", home),
+				"to create one, pass --genesis FILE and --peers ID@HOST:PORT")
 		}
 		settings := config.Default()
 		settings.Moniker, settings.P2P.Peers = defaultMoniker(""), peers

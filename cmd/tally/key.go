@@ -51,7 +51,8 @@ func newKeyNew() *cobra.Command {
 		}{stored[0], phrase}
 		text := out.text()
 		if phrase != "" {
-			text += fmt.Sprintf("words    %s\n\nWrite the words down and keep them safe: anyone who has them can derive the key (path %s).\n", phrase, mnemonic.Path(0))
+			text += fmt.Sprintf("words    %s\n\nWrite the words down and keep them safe: "+
+				"anyone who has them can derive the key (path %s).\n", phrase, mnemonic.Path(0))
 		}
 		return show(c, out, text)
 	})
@@ -62,7 +63,9 @@ func lightFlag(c *cobra.Command) *bool {
 }
 
 func mnemonicPassphraseFlag(c *cobra.Command) *string {
-	return c.Flags().String("mnemonic-passphrase-file", "", "a `FILE` whose first line is the mnemonic's optional BIP-39 passphrase; a mistyped passphrase gives different keys, not an error")
+	return c.Flags().String("mnemonic-passphrase-file", "",
+		"a `FILE` whose first line is the mnemonic's optional BIP-39 passphrase; "+
+			"a mistyped passphrase gives different keys, not an error")
 }
 
 // generateKey returns a random key, and its mnemonic if --words is set.
@@ -152,15 +155,20 @@ func newKeyImport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import a private key, mnemonic or key file",
-		Long: "Read a hex private key, a mnemonic or another wallet's key file from FILE, and store the key in an encrypted key file. If FILE is -, read standard input.\n\n" +
+		Long: "Read a hex private key, a mnemonic or another wallet's key file from FILE, " +
+			"and store the key in an encrypted key file. If FILE is -, read standard input.\n\n" +
 			"Secrets are never accepted on the command line, because other users of the machine could see them.",
-		Example: "  tally key import secret.txt\n  tally key import --index 2 words.txt\n  tally key import --count 5 words.txt\n  tally key import UTC--2026-01-02T03-04-05.000000000Z--7e5f4552091a69125d5dfcb7b8c2659029395bdf",
+		Example: "  tally key import secret.txt\n  tally key import --index 2 words.txt\n" +
+			"  tally key import --count 5 words.txt\n" +
+			"  tally key import UTC--2026-01-02T03-04-05.000000000Z--7e5f4552091a69125d5dfcb7b8c2659029395bdf",
 	}
 	f := addKeyFlags(c)
 	index := c.Flags().Uint32("index", 0, "the `INDEX` i of the key to derive from a mnemonic, at the path m/44'/60'/0'/0/i")
 	count := c.Flags().Uint32("count", 1, "the `NUMBER` of keys to derive from a mnemonic, starting at --index")
 	mnemonicPassphraseFile := mnemonicPassphraseFlag(c)
-	from := c.Flags().String("from-passphrase-file", "", "a `FILE` whose first line is the passphrase of the imported key file; if omitted, that passphrase is read in the same way as the new passphrase")
+	from := c.Flags().String("from-passphrase-file", "",
+		"a `FILE` whose first line is the passphrase of the imported key file; "+
+			"if omitted, that passphrase is read in the same way as the new passphrase")
 	light := lightFlag(c)
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		if *count < 1 || *count > maxImported {
@@ -189,7 +197,8 @@ func newKeyImport() *cobra.Command {
 // readSecret reads the named file, or standard input if the name is "-".
 func readSecret(c *cobra.Command, name string) (string, error) {
 	data, err := readBytes(c, name, keystore.MaxFileSize)
-	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" && (program.KeyDigits.MatchString(name) || len(strings.Fields(name)) >= program.MinMnemonicWords) {
+	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" &&
+		(program.KeyDigits.MatchString(name) || len(strings.Fields(name)) >= program.MinMnemonicWords) {
 		return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
 			"pass the name of a file that contains the secret, or pass - and type the secret")
 	}
@@ -204,7 +213,9 @@ const secretForms = "provide 64 hex digits, a mnemonic or a key file"
 
 // parseSecret returns the keys in a secret, which is a JSON key file, a mnemonic or a hex private
 // key. Only a mnemonic can yield more than one key.
-func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uint32, mnemonicPassphraseFile, passphraseFile string) ([]*crypto.PrivateKey, error) {
+func (f *keyFlags) parseSecret(
+	c *cobra.Command, secret string, index, count uint32, mnemonicPassphraseFile, passphraseFile string,
+) ([]*crypto.PrivateKey, error) {
 	isFile := strings.HasPrefix(secret, "{")
 	if !isFile {
 		secret, _ = pasted.Find(secret)
@@ -224,7 +235,8 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 		}
 		key, err := passphrase.try(func(p string) (*crypto.PrivateKey, error) { return keystore.Decrypt([]byte(secret), p) })
 		return []*crypto.PrivateKey{key}, cmp.Or(
-			exitErrorIf(err, keystore.ErrPassphrase, exitConfig, "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"),
+			exitErrorIf(err, keystore.ErrPassphrase, exitConfig,
+				"use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"),
 			exitError(exitConfig, err, "export the key from its wallet again"))
 	}
 	key, err := parseDigits(secret)
@@ -257,9 +269,11 @@ func newKeyExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export KEY",
 		Short: "Print a key file or an unencrypted private key",
-		Long: "Print the encrypted key file of KEY (an address or a file), which wallets such as MetaMask (JSON file), geth and ethers can import. A mnemonic cannot be exported, because key files do not store it.\n\n" +
+		Long: "Print the encrypted key file of KEY (an address or a file), which wallets such as MetaMask (JSON file), " +
+			"geth and ethers can import. A mnemonic cannot be exported, because key files do not store it.\n\n" +
 			"With --private-key, print the private key in hex instead. Anyone who sees it can control the account.",
-		Example: "  tally key export 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf > key.json\n  tally key export --private-key 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf",
+		Example: "  tally key export 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf > key.json\n" +
+			"  tally key export --private-key 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf",
 	}
 	f := addKeyFlags(c)
 	plain := c.Flags().Bool("private-key", false, "print the unencrypted private key")

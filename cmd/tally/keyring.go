@@ -35,7 +35,8 @@ type keyFlags struct {
 func addKeyFlags(c *cobra.Command) *keyFlags {
 	f := &keyFlags{}
 	c.Flags().StringVar(&f.dir, "keys", defaultKeys(), "the `DIR` of key files")
-	c.Flags().StringVar(&f.passphraseFile, "passphrase-file", "", "a `FILE` whose first line is the passphrase; if omitted, use $"+passphraseVariable+" or prompt")
+	c.Flags().StringVar(&f.passphraseFile, "passphrase-file", "",
+		"a `FILE` whose first line is the passphrase; if omitted, use $"+passphraseVariable+" or prompt")
 	addLocalHomeFlag(c)
 	return f
 }
@@ -112,7 +113,9 @@ func (f *keyFlags) findFile(name string) (keyFile, error) {
 		const hint = "pass an address from `tally key list`, or the path of a key file"
 		k, err := keyFileAt(name)
 		if !errors.Is(err, os.ErrNotExist) {
-			return k, exitError(exitConfig, err, fmt.Sprintf("if this is an unencrypted private key, such as a devnet's admin.key, import it with `tally key import %s` and then pass its address", program.ShellWord(name)))
+			return k, exitError(exitConfig, err,
+				fmt.Sprintf("if this is an unencrypted private key, such as a devnet's admin.key, "+
+					"import it with `tally key import %s` and then pass its address", program.ShellWord(name)))
 		}
 		if address, notAddress = pasted.Address(name); notAddress != nil {
 			if text, _ := pasted.Find(name); strings.HasPrefix(text, "0x") {
@@ -143,7 +146,8 @@ func (f *keyFlags) findFile(name string) (keyFile, error) {
 			return k, nil
 		}
 	}
-	return keyFile{}, exitError(exitConfig, fmt.Errorf("there is no key for %s in %s", address, f.dir), listHint+"; if other keys control that account, pass them with --also-sign")
+	return keyFile{}, exitError(exitConfig, fmt.Errorf("there is no key for %s in %s", address, f.dir),
+		listHint+"; if other keys control that account, pass them with --also-sign")
 }
 
 // unlock decrypts a key file.

@@ -83,9 +83,12 @@ func validatorsText(v *wire.Validators) string {
 
 func newMemberNodesSet() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "set NODEID…",
-		Short:   "Replace the list of your member's nodes that may connect",
-		Long:    "Replace the list of your member's nodes. Other nodes accept connections from the nodes on this list. The list can have up to 16 node IDs. A node that is no longer listed is disconnected, so omitting or mistyping your validator's ID can halt the chain permanently. The sender must be the member's admin account.",
+		Use:   "set NODEID…",
+		Short: "Replace the list of your member's nodes that may connect",
+		Long: "Replace the list of your member's nodes. Other nodes accept connections from the nodes on this list. " +
+			"The list can have up to 16 node IDs. A node that is no longer listed is disconnected, " +
+			"so omitting or mistyping your validator's ID can halt the chain permanently. " +
+			"The sender must be the member's admin account.",
 		Example: "  tally member nodes set 3b5ac5d0a9d4d1d8e2d9b1f0b2f5d7f3a1c2e4f6 9f0d2c4b6a8e1f3d5c7b9a0e2d4c6b8a1f3e5d7c",
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -109,7 +112,9 @@ func newMemberRotateKey() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate-key",
 		Short: "Replace your validator's consensus key",
-		Long: "Replace the consensus key of your member's validator with a key that has never been used. The new key takes effect two blocks after the transaction. Until then, the validator votes with the old key.\n\n" +
+		Long: "Replace the consensus key of your member's validator with a key that has never been used. " +
+			"The new key takes effect two blocks after the transaction. " +
+			"Until then, the validator votes with the old key.\n\n" +
 			"  1. Check that `tally health --voting` succeeds on every other validator.\n" +
 			"  2. Create the key with `tally init --home NEXT`.\n" +
 			"  3. Run `tally signer prove --home NEXT > proof.json`.\n" +
@@ -117,8 +122,11 @@ func newMemberRotateKey() *cobra.Command {
 			"  5. Wait until `tally member validators` lists the new key's address.\n" +
 			"  6. Stop the node, replace its keys/priv_validator_key.json, and start it.\n" +
 			"  7. Wait until `tally health --voting` succeeds on the node.\n\n" +
-			"With a remote signer, create the key with `tally signer init --home NEXT`. In step 6, stop the node and the old signer, set signer.key and signer.id, and start the node and the new signer. For other signers, see docs/KEYS.md.\n\n" +
-			"Never install the new key before step 5 is complete, because the network would still be waiting for votes from the old key. Do not change data/priv_validator_state.json.",
+			"With a remote signer, create the key with `tally signer init --home NEXT`. " +
+			"In step 6, stop the node and the old signer, set signer.key and signer.id, " +
+			"and start the node and the new signer. For other signers, see docs/KEYS.md.\n\n" +
+			"Never install the new key before step 5 is complete, because the network would still be waiting for votes " +
+			"from the old key. Do not change data/priv_validator_state.json.",
 		Example: "  tally member rotate-key --proof proof.json\n" +
 			"  tally member rotate-key --key-file next/keys/priv_validator_key.json",
 	}
@@ -179,7 +187,8 @@ func newMemberCard() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "card",
 		Short: "Print the organisation's signed member card",
-		Long: "Print the member card of the organisation whose node is in --home. The card lists its name, admin account, public keys and node address, and is signed by each of those keys. It contains no secrets.\n\n" +
+		Long: "Print the member card of the organisation whose node is in --home. The card lists its name, " +
+			"admin account, public keys and node address, and is signed by each of those keys. It contains no secrets.\n\n" +
 			"Send the card to the other founders for `tally genesis create`, or to a member that will propose your admission.",
 		Example: "  tally member card --home /srv/tally > bank-a.json\n" +
 			"  tally member card --home /srv/tally --address node.bank-a.example:26656 --network-id eu-clearing",
@@ -189,8 +198,10 @@ func newMemberCard() *cobra.Command {
 	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME`; defaults to the name given to tally init")
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; defaults to the address in its configuration")
 	c.Flags().StringVar(&f.networkID, "network-id", "", "restrict the card to the network with this `ID`; if omitted, the card is valid for any network")
-	c.Flags().StringSliceVar(&f.roles, "roles", []string{"validator", "issuer", "registrar"}, "comma-separated `ROLES` to request: validator, issuer, registrar or auditor")
-	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "the consensus voting power, a `NUMBER` of at least 1000000, or 0 if the member is not a validator; from protocol 3, it must be even")
+	c.Flags().StringSliceVar(&f.roles, "roles", []string{"validator", "issuer", "registrar"},
+		"comma-separated `ROLES` to request: validator, issuer, registrar or auditor")
+	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "the consensus voting power, "+
+		"a `NUMBER` of at least 1000000, or 0 if the member is not a validator; from protocol 3, it must be even")
 	c.Flags().StringVar(&f.admin, "admin", "", "the admin `KEY`, by address or file; defaults to the signer program's key, or the key created by tally init")
 	f.keys = addSigningFlags(c)
 	c.Flags().Lookup("keys").DefValue = "" // the fill method sets the default: the home's key directory

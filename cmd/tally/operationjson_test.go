@@ -33,7 +33,10 @@ func TestJSONErrorsNameLineAndField(t *testing.T) {
 		{errorOf(card.Parse([]byte("{\n\"power\": null}"))), `line 2: power: the value is null`},
 		{errorOf(proof.Read([]byte("{\n\"commit\": {}}"))), `line 2: commit: field "round" is missing`},
 		{errorOf(proof.ReadFull([]byte("{\n\"format\": 1}"))), `line 2: format: expected a string`},
-		{errorOf(keystore.Address([]byte("{\"version\": 3,\n\"Crypto\": {\"kdfparams\": []}}"))), `line 2: Crypto.kdfparams: expected an object, found an array`},
+		{
+			errorOf(keystore.Address([]byte("{\"version\": 3,\n\"Crypto\": {\"kdfparams\": []}}"))),
+			`line 2: Crypto.kdfparams: expected an object, found an array`,
+		},
 	} {
 		if c.err == nil || !strings.Contains(c.err.Error(), c.want) {
 			t.Errorf("got %v, want %q", c.err, c.want)

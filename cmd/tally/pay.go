@@ -82,9 +82,11 @@ func newPay() *cobra.Command {
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
 	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
 	flags.BoolVar(&f.skip, "skip-duplicates", false, "do not pay rows that match earlier payments, and pay the others")
-	flags.BoolVar(&f.repeat, "repeat-duplicates", false, "also pay rows that match earlier payments; with --skip-duplicates, finish an interrupted run that had this flag")
+	flags.BoolVar(&f.repeat, "repeat-duplicates", false,
+		"also pay rows that match earlier payments; with --skip-duplicates, finish an interrupted run that had this flag")
 	flags.BoolVar(&f.resume, "resume", false, "finish an interrupted run of this file that is older than five days or --duplicate-period")
-	flags.BoolVar(&f.restart, "restart", false, "abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
+	flags.BoolVar(&f.restart, "restart", false,
+		"abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
 	flags.StringVar(&f.journals, "journal-dir", nodehome.UserPath("journals"), "`DIR` of the journals that make interrupted runs resumable")
 	flags.Lookup("valid-for").Usage = "time until each transaction expires; 24h with --build; 0 means no expiry"
 	for _, name := range []string{"record", "idempotency-key", "idempotency-store", "skip-lookup"} { // the run's journal replaces them

@@ -208,7 +208,8 @@ func runFailure(err error) error {
 		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
 	case errors.Is(err, payrun.ErrOtherNetwork):
 		return &failure{code: exitConfig, name: "predecessorJournal", err: err,
-			hint: "a run cannot be resumed on another network, and its rows may be paid: move the journal back to its own network's directory, and see " + earlierRunsPage}
+			hint: "a run cannot be resumed on another network, and its rows may be paid: " +
+				"move the journal back to its own network's directory, and see " + earlierRunsPage}
 	case fromJournal:
 		return &failure{code: exitConfig, name: "journal", err: err, hint: "see \"Journals\" in the manual's page on bulk payments"}
 	}

@@ -174,7 +174,11 @@ func (c *clerk) change() {
 	if c.message != "" && c.sometimes() {
 		c.renumber()
 	} else if c.sometimes() {
-		respell := []*strings.Replacer{strings.NewReplacer("+", "*"), strings.NewReplacer("+", "", "/", " "), strings.NewReplacer("id", "ID-")}[c.random.IntN(3)]
+		respell := []*strings.Replacer{
+			strings.NewReplacer("+", "*"),
+			strings.NewReplacer("+", "", "/", " "),
+			strings.NewReplacer("id", "ID-"),
+		}[c.random.IntN(3)]
 		for i := range c.invoices {
 			c.invoices[i].reference = respell.Replace(c.invoices[i].reference)
 		}

@@ -169,7 +169,8 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 			", except those in this machine's journals. If this file may have been paid there, check that network's records first.")
 	}
 	if review.SpenderOnly {
-		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments and this machine's journals.")
+		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, "+
+			"and the duplicate check covered only this spender's payments and this machine's journals.")
 	}
 	if len(review.Suspects) > 0 {
 		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount or reference. "+
@@ -191,7 +192,8 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 			countOf(review.Unresolved, "transaction")))
 	}
 	if len(p.repeated) > 0 {
-		notes = append(notes, fmt.Sprintf("REPEATED ROWS: the file repeats the payee, asset, amount and reference of an earlier row in %s, starting with line %d. "+
+		notes = append(notes, fmt.Sprintf("REPEATED ROWS: "+
+			"the file repeats the payee, asset, amount and reference of an earlier row in %s, starting with line %d. "+
 			"Each is a separate payment. If the file lists a bill once for each line item, keep only one of those rows.",
 			countOf(len(p.repeated), "row"), p.run.Rows[p.repeated[0].Row].Line))
 	}

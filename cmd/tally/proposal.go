@@ -42,12 +42,15 @@ func newProposalCreate() *cobra.Command {
 	notice := secondsFlag(24 * time.Hour)
 	period := secondsFlag(7 * 24 * time.Hour)
 	delay := secondsFlag(0)
-	c.Flags().Var(&notice, "upgrade-notice", "minimum time from an upgrade's approval until its height is reached, at the current block rate; 0 disables this check")
+	c.Flags().Var(&notice, "upgrade-notice",
+		"minimum time from an upgrade's approval until its height is reached, at the current block rate; 0 disables this check")
 	c.Flags().Var(&period, "voting-period", "how long members may vote, from 60s to 90d")
 	c.Flags().Var(&delay, "delay", "the time between passing and taking effect, during which members may veto; up to 90d")
 	checkNotice := func(chain upgrade.Chain, height uint64) error {
 		err := chain.CheckNotice(height, time.Duration(notice), time.Duration(period+delay))
-		return exitError(exitUsage, err, "choose a later height, with a safety margin; --upgrade-notice sets the notice period, and --upgrade-notice 0 allows no time for notice or voting, which suits a devnet")
+		return exitError(exitUsage, err,
+			"choose a later height, with a safety margin; --upgrade-notice sets the notice period, "+
+				"and --upgrade-notice 0 allows no time for notice or voting, which suits a devnet")
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
@@ -83,9 +86,10 @@ var choices = map[string]ledger.Choice{"yes": ledger.ChoiceYes, "no": ledger.Cho
 
 func newProposalVote() *cobra.Command {
 	return sendCommand(&cobra.Command{
-		Use:     "vote N yes|no|veto",
-		Short:   "Vote on a proposal; a vote cannot be changed",
-		Long:    "Vote yes or no on an open proposal, or veto a passed proposal during its delay. The sender must be a member's admin account. A vote cannot be changed.",
+		Use:   "vote N yes|no|veto",
+		Short: "Vote on a proposal; a vote cannot be changed",
+		Long: "Vote yes or no on an open proposal, or veto a passed proposal during its delay. " +
+			"The sender must be a member's admin account. A vote cannot be changed.",
 		Example: "  tally proposal vote 3 yes",
 	}, func(o *operationBuilder) ledger.Operation {
 		id, err := parseProposal(o.arguments[0])
@@ -180,7 +184,8 @@ func proposalText(d clearsign.Describer, p *wire.Proposal) string {
 	if !pending {
 		due = "ended"
 	}
-	fmt.Fprintf(&t, "proposal  %d\nstatus    %s\nproposer  %s\ncreated   %s\n%-9s %s\n", p.Proposal, p.Status, d.Member(p.Proposer), describe.UTC(p.Created), due, describe.UTC(p.Due))
+	fmt.Fprintf(&t, "proposal  %d\nstatus    %s\nproposer  %s\ncreated   %s\n%-9s %s\n",
+		p.Proposal, p.Status, d.Member(p.Proposer), describe.UTC(p.Created), due, describe.UTC(p.Due))
 	if p.Delay > 0 {
 		fmt.Fprintf(&t, "delay     %s\n", describe.Duration(p.Delay))
 	}
@@ -251,7 +256,10 @@ func paramsText(p *wire.Params) string {
 
 // warnOfActions prints a warning for each upgrade and removal among actions, and any warning about voting powers.
 // The check function, if not nil, is called first and can reject an upgrade's height.
-func warnOfActions(ctx context.Context, c *cobra.Command, node *client.Client, timeout time.Duration, actions ledger.ActionList, check func(upgrade.Chain, uint64) error) error {
+func warnOfActions(
+	ctx context.Context, c *cobra.Command, node *client.Client, timeout time.Duration,
+	actions ledger.ActionList, check func(upgrade.Chain, uint64) error,
+) error {
 	for _, action := range actions {
 		u, ok := action.(*ledger.ScheduleUpgradeAction)
 		if !ok {

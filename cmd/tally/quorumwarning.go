@@ -82,12 +82,14 @@ func (v validatorChange) text(members quorum.Members, validators *wire.Validator
 	text := v.keysText(risk.Uncertain)
 	switch {
 	case risk.Halts():
-		text += fmt.Sprintf("warning     the chain halts while these validators do not vote, because they will have %d of %d voting power:\n", risk.Power, risk.Total) +
+		text += fmt.Sprintf("warning     the chain halts while these validators do not vote, "+
+			"because they will have %d of %d voting power:\n", risk.Power, risk.Total) +
 			joinItems(risk.Uncertain, "", uncertainLine) +
 			"            A halted chain cannot undo the change, so a wrong consensus key halts it permanently.\n" +
 			"            See docs/GOVERNANCE.md#keeping-the-quorum\n"
 	case text != "" && risk.Power > 0:
-		text += fmt.Sprintf("            A validator with a wrong key cannot vote. The chain would continue with %d of %d voting power.\n", risk.Total-risk.Power, risk.Total)
+		text += fmt.Sprintf("            A validator with a wrong key cannot vote. "+
+			"The chain would continue with %d of %d voting power.\n", risk.Total-risk.Power, risk.Total)
 	case text != "":
 		text += "            A wrong key has no effect until its member gets voting power.\n"
 	}
@@ -131,7 +133,8 @@ func peersAdvice(members quorum.Members, op ledger.Operation) string {
 	}
 	for address, m := range members {
 		if quorum.CommitsAlone(members, address) {
-			return fmt.Sprintf("peers       %q commits blocks alone. Without configured peers, it cannot detect the loss of its data, and would fork the chain.\n"+
+			return fmt.Sprintf("peers       %q commits blocks alone. "+
+				"Without configured peers, it cannot detect the loss of its data, and would fork the chain.\n"+
 				"            On its node, run `tally config add-peers --home DIR CARD` with the new member's card.\n", m.Name)
 		}
 	}

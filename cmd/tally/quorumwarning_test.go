@@ -38,7 +38,14 @@ func TestQuorumWarningDescribesThisNetwork(t *testing.T) {
 		members, validators := quorum.Members{}, &wire.Validators{Height: 50}
 		for i := range c.validators {
 			name := fmt.Sprint("m", i)
-			m := ledger.Member{Name: name, Status: ledger.MemberActive, Key: ledgertest.ConsensusKey(name), Power: 10, Target: 10, Nodes: []ledger.NodeID{{1, i}}}
+			m := ledger.Member{
+				Name:   name,
+				Status: ledger.MemberActive,
+				Key:    ledgertest.ConsensusKey(name),
+				Power:  10,
+				Target: 10,
+				Nodes:  []ledger.NodeID{{1, i}},
+			}
 			members[crypto.Address{i}] = m
 			if i < c.voting {
 				validators.Items = append(validators.Items, wire.Validator{ConsensusKey: m.Key[:], LastSigned: &validators.Height})

@@ -33,10 +33,17 @@ func newReceiptProof() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "proof HASH",
 		Short: "Export a transaction's receipt with its proof",
-		Long: "Write a transaction's receipt and its proof to a file, which anyone can check with `tally receipt verify` without trusting a node. The explorer offers the same file on the transaction's page. The command waits for the next block, whose header commits to the outcome.\n\n" +
+		Long: "Write a transaction's receipt and its proof to a file, " +
+			"which anyone can check with `tally receipt verify` without trusting a node. " +
+			"The explorer offers the same file on the transaction's page. " +
+			"The command waits for the next block, whose header commits to the outcome.\n\n" +
 			"With --full, the proof can be verified with only the network's genesis hash, however often the validators have changed.\n\n" +
-			"With --archive, no node is needed, so this also works for pruned transactions. The archives must start at block 1, because all blocks up to the transaction are replayed.",
-		Example: "  tally receipt proof 0x5f3c… --out receipt.json\n  tally receipt proof 0x5f3c… --full --out receipt.json\n  tally receipt proof 0x5f3c… --archive /mnt/archive --out receipt.json\n  tally receipt proof 0x5f3c… | tally receipt verify - --genesis genesis.json",
+			"With --archive, no node is needed, so this also works for pruned transactions. " +
+			"The archives must start at block 1, because all blocks up to the transaction are replayed.",
+		Example: "  tally receipt proof 0x5f3c… --out receipt.json\n" +
+			"  tally receipt proof 0x5f3c… --full --out receipt.json\n" +
+			"  tally receipt proof 0x5f3c… --archive /mnt/archive --out receipt.json\n" +
+			"  tally receipt proof 0x5f3c… | tally receipt verify - --genesis genesis.json",
 	}
 	f := addNodeFlags(c)
 	out := c.Flags().String("out", "-", "write to a new `FILE`, or - for standard output")
@@ -54,7 +61,8 @@ func newReceiptProof() *cobra.Command {
 			var p any
 			if *full {
 				p, err = awaitProof(ctx, node, hash, node.FullReceiptProofNow)
-				err = withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, which lists other accounts: omit --full, or ask the node's operator for the full proof")
+				err = withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, "+
+					"which lists other accounts: omit --full, or ask the node's operator for the full proof")
 			} else {
 				p, err = awaitProof(ctx, node, hash, node.ReceiptProofNow)
 			}
@@ -139,9 +147,17 @@ func newReceiptVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Verify a receipt proof offline",
-		Long: "Verify the receipt proof in FILE without a node, then show the outcome and the signers. The command checks that the transaction is in its block, that the next block commits to its outcome, and that validators with more than two thirds of the voting power signed that next block.\n\n" +
-			"To confirm that the signers are the network's validators, give a trusted reference. With --genesis, more than a third of the genesis validators' power must have signed, and the output notes whether the set has changed. With --validators, the set must have the given hash, which you get from a person or node that you trust. With neither, the proof is only checked for internal consistency.\n\n" +
-			"A full proof (`tally receipt proof --full`) includes every validator set change, so it needs only --genesis-hash, which `tally genesis verify` prints. FILE can also contain the text of the explorer's QR codes, in any order.",
+		Long: "Verify the receipt proof in FILE without a node, then show the outcome and the signers. " +
+			"The command checks that the transaction is in its block, that the next block commits to its outcome, " +
+			"and that validators with more than two thirds of the voting power signed that next block.\n\n" +
+			"To confirm that the signers are the network's validators, give a trusted reference. " +
+			"With --genesis, more than a third of the genesis validators' power must have signed, " +
+			"and the output notes whether the set has changed. " +
+			"With --validators, the set must have the given hash, which you get from a person or node that you trust. " +
+			"With neither, the proof is only checked for internal consistency.\n\n" +
+			"A full proof (`tally receipt proof --full`) includes every validator set change, " +
+			"so it needs only --genesis-hash, which `tally genesis verify` prints. " +
+			"FILE can also contain the text of the explorer's QR codes, in any order.",
 		Example: "  tally receipt verify receipt.json --genesis genesis.json\n" +
 			"  tally receipt verify receipt.json --validators 0x8e9b… --json\n" +
 			"  tally receipt verify full-receipt.json --genesis-hash 4f2a…",
@@ -149,7 +165,8 @@ func newReceiptVerify() *cobra.Command {
 	f := verifyFlags{}
 	c.Flags().StringVar(&f.genesis, "genesis", "", "the network's genesis `FILE`")
 	c.Flags().StringVar(&f.genesisHash, "genesis-hash", "", "`HASH` of the genesis document, for a full proof")
-	c.Flags().StringVar(&f.validators, "validators", "", "`HASH` of the trusted validator set: validatorsHash in the header of the block that follows the transaction's block")
+	c.Flags().StringVar(&f.validators, "validators", "",
+		"`HASH` of the trusted validator set: validatorsHash in the header of the block that follows the transaction's block")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		trust, err := f.trust()
 		if err != nil {
@@ -168,7 +185,9 @@ func newReceiptVerify() *cobra.Command {
 			return f.verifyFull(c, arguments[0], data, trust)
 		}
 		if f.genesisHash != "" {
-			return exitError(exitUsage, fmt.Errorf("%s is not a full receipt proof, so --genesis-hash cannot verify it", arguments[0]), "pass the genesis document with --genesis, or ask for a full proof: `tally receipt proof --full`")
+			return exitError(exitUsage,
+				fmt.Errorf("%s is not a full receipt proof, so --genesis-hash cannot verify it", arguments[0]),
+				"pass the genesis document with --genesis, or ask for a full proof: `tally receipt proof --full`")
 		}
 		p, err := proof.Read(data)
 		if err != nil {
@@ -192,7 +211,9 @@ func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, tru
 		trust.GenesisHash = hash
 	}
 	if trust.GenesisHash == (crypto.Hash{}) || f.validators != "" {
-		return exitError(exitUsage, fmt.Errorf("%s is a full receipt proof, which must be verified against the genesis hash", name), "give only --genesis-hash; any member can print the hash with `tally genesis verify`")
+		return exitError(exitUsage,
+			fmt.Errorf("%s is a full receipt proof, which must be verified against the genesis hash", name),
+			"give only --genesis-hash; any member can print the hash with `tally genesis verify`")
 	}
 	p, err := proof.ReadFull(data)
 	if err != nil {
@@ -203,7 +224,8 @@ func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, tru
 	}
 	proven, err := proof.VerifyFull(p, trust.GenesisHash)
 	if errors.Is(err, proof.ErrNotTrusted) {
-		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "do not rely on this proof; to rule out a wrong --genesis-hash, ask a member that you trust to run `tally genesis verify`")
+		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "do not rely on this proof; "+
+			"to rule out a wrong --genesis-hash, ask a member that you trust to run `tally genesis verify`")
 	}
 	return showProven(c, name, proven, &trust, err)
 }
@@ -211,10 +233,13 @@ func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, tru
 // showProven prints the result of a verification, or returns its failure.
 func showProven(c *cobra.Command, name string, proven *proof.Proven, trust *proof.Trust, err error) error {
 	if errors.Is(err, proof.ErrPredecessor) {
-		return exitError(exitFailed, fmt.Errorf("%s was not verified: %w", name, err), "pass that network's genesis document with --genesis, instead of its successor's")
+		return exitError(exitFailed, fmt.Errorf("%s was not verified: %w", name, err),
+			"pass that network's genesis document with --genesis, instead of its successor's")
 	}
 	if errors.Is(err, proof.ErrNotTrusted) {
-		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "the signatures are valid, but not from the validators that you trust: check the network, or if its genesis validators have changed, ask for a full proof (`tally receipt proof --full`)")
+		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err),
+			"the signatures are valid, but not from the validators that you trust: check the network, "+
+				"or if its genesis validators have changed, ask for a full proof (`tally receipt proof --full`)")
 	}
 	if err != nil {
 		return exitError(exitFailed, fmt.Errorf("%s is not a valid proof: %w", name, err), "do not rely on it; request the proof from another source")
@@ -230,7 +255,8 @@ func (f *verifyFlags) trust() (t proof.Trust, err error) {
 		}
 		document = textfile.Lines(document)
 		if _, notCard := card.Parse(document); notCard == nil {
-			return t, exitError(exitConfig, fmt.Errorf("%s is a member card, not a genesis document", f.genesis), "give the network's genesis document, which is genesis.json in every node's home directory")
+			return t, exitError(exitConfig, fmt.Errorf("%s is a member card, not a genesis document", f.genesis),
+				"give the network's genesis document, which is genesis.json in every node's home directory")
 		}
 		if t, err = proof.Genesis(document); err != nil {
 			return t, exitError(exitConfig, fmt.Errorf("%s: %w", f.genesis, err), "")
@@ -300,7 +326,12 @@ func provenJSON(p *proof.Proven, t *proof.Trust) provenDocument {
 	}
 	d.Trust.By = "nothing"
 	if t.Network != nil {
-		d.Trust = provenTrust{By: "someFounders", GenesisHash: fmt.Sprintf("%x", t.GenesisHash), FoundersPower: p.Trusted.Power, FoundersSignedPower: p.Trusted.Signed}
+		d.Trust = provenTrust{
+			By:                  "someFounders",
+			GenesisHash:         fmt.Sprintf("%x", t.GenesisHash),
+			FoundersPower:       p.Trusted.Power,
+			FoundersSignedPower: p.Trusted.Signed,
+		}
 	}
 	switch {
 	case p.Trusted.Followed:
@@ -365,7 +396,9 @@ func trustText(p *proof.Proven, t *proof.Trust) string {
 	case t.Network != nil && p.Trusted.Same:
 		fmt.Fprintf(&b, "These are the validators of the genesis document with the hash\n%x, with the same powers.\n", t.GenesisHash)
 	case t.Network != nil:
-		fmt.Fprintf(&b, "The validator set has changed since the genesis document with the hash\n%x.\nGenesis validators with %s of the original voting power signed this proof.", t.GenesisHash, share(p.Trusted.Signed, p.Trusted.Power))
+		fmt.Fprintf(&b, "The validator set has changed since the genesis document with the hash\n"+
+			"%x.\nGenesis validators with %s of the original voting power signed this proof.",
+			t.GenesisHash, share(p.Trusted.Signed, p.Trusted.Power))
 		if !p.Trusted.Set {
 			b.WriteString("\nThe proof does not show how the set changed. If you no longer trust the genesis validators,\n" +
 				"get the set's hash from a trusted source and pass it with --validators.")
@@ -375,7 +408,8 @@ func trustText(p *proof.Proven, t *proof.Trust) string {
 		b.WriteString("The proof does not show that these are the network's validators. Compare the set's hash with\n" +
 			"one from a trusted source, or pass the genesis document with --genesis.\n")
 	}
-	b.WriteString("The proof cannot rule out a conflicting block at this height, but that would require\nvalidators with a third of the voting power to sign twice.\n")
+	b.WriteString("The proof cannot rule out a conflicting block at this height, but that would require\n" +
+		"validators with a third of the voting power to sign twice.\n")
 	return b.String()
 }
 

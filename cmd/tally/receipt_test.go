@@ -45,7 +45,8 @@ func testReceipt(t *testing.T, devnet, url string) {
 	}
 	tally(exitOK, "key", "import", "--light", file("words", []byte("test test test test test test test test test test test junk")))
 	var receipt struct{ Hash crypto.Hash }
-	sent := tally(exitOK, "transfer", "--to", "0x0000000000000000000000000000000000009876", "--asset", "USD", "--amount", "1.25", "--memo", "to be proved", "--yes", "--json", "--rpc", url)
+	sent := tally(exitOK, "transfer", "--to", "0x0000000000000000000000000000000000009876",
+		"--asset", "USD", "--amount", "1.25", "--memo", "to be proved", "--yes", "--json", "--rpc", url)
 	if err := json.Unmarshal([]byte(sent), &receipt); err != nil {
 		t.Fatal(err, sent)
 	}
@@ -65,21 +66,26 @@ func testReceipt(t *testing.T, devnet, url string) {
 	if err := json.Unmarshal([]byte(tally(exitOK, "receipt", "verify", path, "--genesis", genesis, "--json")), &proven); err != nil {
 		t.Fatal(err)
 	}
-	if proven.Hash != receipt.Hash || proven.Status != "applied" || proven.Trust.By != "founders" || proven.Tx == nil || len(proven.Validators) != 1 || proven.Trust.FoundersSignedPower != proven.Power {
+	if proven.Hash != receipt.Hash || proven.Status != "applied" || proven.Trust.By != "founders" ||
+		proven.Tx == nil || len(proven.Validators) != 1 || proven.Trust.FoundersSignedPower != proven.Power {
 		t.Errorf("proved is %+v", proven)
 	}
-	says(tally(exitOK, "receipt", "verify", path), "does not show that these are the network's validators", "paid 125 units of asset", "decimals are not proven")
+	says(tally(exitOK, "receipt", "verify", path),
+		"does not show that these are the network's validators", "paid 125 units of asset", "decimals are not proven")
 	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()), "the set given with --validators", "paid 125 units of asset")
-	says(tally(exitFailed, "receipt", "verify", path, "--validators", crypto.Hash{1}.String()), "not signed by trusted validators", "not from the validators that you trust")
+	says(tally(exitFailed, "receipt", "verify", path, "--validators", crypto.Hash{1}.String()),
+		"not signed by trusted validators", "not from the validators that you trust")
 	tally(exitUsage, "receipt", "verify", path, "--validators", "0x12")
 	tally(exitUsage, "receipt", "verify", path, "--validators", crypto.Hash{}.String())
 
 	full := filepath.Join(dir, "full.json")
 	says(tally(exitOK, "receipt", "proof", receipt.Hash.String(), "--full", "--out", full, "--rpc", url), "tally receipt verify "+full+" --genesis-hash")
 	hash := proven.Trust.GenesisHash
-	says(tally(exitOK, "receipt", "verify", full, "--genesis-hash", hash), receipt.Hash.String(), "This set descends from the validators of the genesis document", hash, "paid 1.25 USD to")
+	says(tally(exitOK, "receipt", "verify", full, "--genesis-hash", hash), receipt.Hash.String(),
+		"This set descends from the validators of the genesis document", hash, "paid 1.25 USD to")
 	says(tally(exitOK, "receipt", "verify", full, "--genesis", genesis, "--json"), `"by":"genesis"`)
-	says(tally(exitFailed, "receipt", "verify", full, "--genesis-hash", strings.Repeat("ab", 32)), "not signed by trusted validators", hash, "to run `tally genesis verify`")
+	says(tally(exitFailed, "receipt", "verify", full, "--genesis-hash", strings.Repeat("ab", 32)),
+		"not signed by trusted validators", hash, "to run `tally genesis verify`")
 	says(tally(exitUsage, "receipt", "verify", full), "give only --genesis-hash")
 	says(tally(exitUsage, "receipt", "verify", path, "--genesis-hash", hash), "not a full receipt proof")
 

@@ -15,7 +15,8 @@ func TestProvenTextClaimsOnlyWhatIsProven(t *testing.T) {
 	p := &proof.Proven{Power: 4, Signed: 3, Signers: []proof.Signer{{Power: 3, Vote: "signed"}, {Power: 1, Vote: "missing"}}}
 	trust := &proof.Trust{Network: &ledger.Network{ID: "n"}}
 	text := provenText(p, trust)
-	if strings.Contains(text, "did not sign") || !strings.Contains(text, "power 1  no vote in this proof") || !strings.Contains(text, "pass it with --validators") {
+	if strings.Contains(text, "did not sign") || !strings.Contains(text, "power 1  no vote in this proof") ||
+		!strings.Contains(text, "pass it with --validators") {
 		t.Errorf("of a set that has changed:\n%s", text)
 	}
 	p.Trusted.Set = true

@@ -27,7 +27,8 @@ const recoveryUsage = "use --recover-admin MEMBER --threshold WEIGHT --key ADDRE
 var errRecoveryInFile = errors.New("recoverAdmin cannot be read from a file or combined with other actions: " + recoveryUsage)
 
 func (f *recoveryFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.member, "recover-admin", "", "replace the lost keys of this `MEMBER`'s admin account after 7 days; cannot be combined with other actions")
+	c.Flags().StringVar(&f.member, "recover-admin", "",
+		"replace the lost keys of this `MEMBER`'s admin account after 7 days; cannot be combined with other actions")
 	c.Flags().StringArrayVar(&f.keys, "key", nil, "with --recover-admin, add a new key, as `ADDRESS=WEIGHT`; can be repeated for up to 16 keys")
 	c.Flags().Uint64Var(&f.threshold, "threshold", 0, "with --recover-admin, the total `WEIGHT` that signatures of the new keys must reach")
 }
@@ -110,8 +111,10 @@ func newMemberCancelRecovery() *cobra.Command {
 	return sendCommand(&cobra.Command{
 		Use:   "cancel-recovery",
 		Short: "Cancel a pending recovery of your member's admin account",
-		Long: "Cancel the pending recovery of your member's admin account, so that the account keeps its current keys. The sender must be the admin account, and its current keys must sign.\n\n" +
-			"A recovery is pending for 7 days after its proposal takes effect, and `tally member show` shows it. While the proposal is still open, vote no on it instead. See docs/ADMIN-RECOVERY.md.",
+		Long: "Cancel the pending recovery of your member's admin account, so that the account keeps its current keys. " +
+			"The sender must be the admin account, and its current keys must sign.\n\n" +
+			"A recovery is pending for 7 days after its proposal takes effect, and `tally member show` shows it. " +
+			"While the proposal is still open, vote no on it instead. See docs/ADMIN-RECOVERY.md.",
 		Example: "  tally member cancel-recovery --from 0x90F79bf6EB2c4f870365E785982E1f101E93b906",
 	}, func(*operationBuilder) ledger.Operation { return &ledger.CancelRecovery{} })
 }

@@ -146,15 +146,18 @@ func addCommands(root *cobra.Command) {
 	root.SetHelpCommandGroupID("Getting started")
 	section("Accounts and payments", newTransfer(), newPay(), newApprovals(), newAccount(), newAsset(), newAllowance(),
 		group("key", "Create, import and export account keys", newKeyNew(), newKeyImport(), newKeyExport(), newKeyList(), newKeyShow()),
-		group("hold", "Reserve funds, then capture, release or settle them", newHoldCreate(), newHoldCapture(), newHoldRelease(), newHoldSettle(), newHoldShow()),
+		group("hold", "Reserve funds, then capture, release or settle them",
+			newHoldCreate(), newHoldCapture(), newHoldRelease(), newHoldSettle(), newHoldShow()),
 		group("tx", "Build, sign, send and look up transactions", newTxBuild(), newTxShow(), newTxSign(), newTxJoin(), newTxSend(), newTxGet(), newTxFind(),
 			newTxPending()))
 	section("Inspecting and verifying the ledger", newExplorer(), newAudit(),
 		group("block", "Show blocks", newBlockShow()),
 		group("receipt", "Create and verify proofs of a transaction's result", newReceiptProof(), newReceiptVerify()))
 	section("Founding and governing a network",
-		group("genesis", "Create, verify and install a network's genesis document", newGenesisCreate(), newGenesisVerify(), newGenesisInstall(), newGenesisExport()),
-		group("member", "Show members, and manage your own membership", newMemberCard(), newMemberList(), newMemberShow(), newMemberSponsored(), newMemberValidators(),
+		group("genesis", "Create, verify and install a network's genesis document",
+			newGenesisCreate(), newGenesisVerify(), newGenesisInstall(), newGenesisExport()),
+		group("member", "Show members, and manage your own membership",
+			newMemberCard(), newMemberList(), newMemberShow(), newMemberSponsored(), newMemberValidators(),
 			newMemberRotateKey(), newMemberCancelRecovery(), group("nodes", "Manage which of your member's nodes may connect", newMemberNodesSet())),
 		group("proposal", "Propose and vote on changes to the network", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
 			newProposalList(), newProposalParams()))

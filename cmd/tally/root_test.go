@@ -51,7 +51,8 @@ func TestErrorsDoNotEchoMisplacedSecrets(t *testing.T) {
 	} {
 		var out, errs bytes.Buffer
 		code := execute(t.Context(), line, &out, &errs)
-		if code != exitUsage && code != exitConfig || strings.Contains(out.String()+errs.String(), "0b0b") || strings.Contains(errs.String(), "junk") || !strings.Contains(errs.String(), "not repeated") {
+		if code != exitUsage && code != exitConfig || strings.Contains(out.String()+errs.String(), "0b0b") ||
+			strings.Contains(errs.String(), "junk") || !strings.Contains(errs.String(), "not repeated") {
 			t.Errorf("%q: exit code %d, %s", line, code, &errs)
 		}
 	}

@@ -29,7 +29,8 @@ func TestPassphraseFileMatchesTheTypedPassphrase(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	line := []string{"key", "new", "--light", "--keys", t.TempDir(), "--passphrase-file", fileWith(t, "caf\xe9")}
-	if code := execute(t.Context(), line, &out, &errs); code != exitConfig || !strings.Contains(errs.String(), "UTF-8") || strings.Contains(errs.String(), "caf") {
+	if code := execute(t.Context(), line, &out, &errs); code != exitConfig ||
+		!strings.Contains(errs.String(), "UTF-8") || strings.Contains(errs.String(), "caf") {
 		t.Errorf("Latin-1: exit code %d, %s", code, errs.String())
 	}
 }
@@ -64,7 +65,14 @@ func TestPastedPrivateKeyIsNormalised(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"0X" + strings.ToUpper(digits) + "\r\n", `"0x` + digits + `",`, "“" + digits + "”", "\u200b" + digits + "\u00a0", digits[:32] + " " + digits[32:], strings.ReplaceAll(digits, "c", "ｃ")} {
+	for _, text := range []string{
+		"0X" + strings.ToUpper(digits) + "\r\n",
+		`"0x` + digits + `",`,
+		"“" + digits + "”",
+		"\u200b" + digits + "\u00a0",
+		digits[:32] + " " + digits[32:],
+		strings.ReplaceAll(digits, "c", "ｃ"),
+	} {
 		if out := tallyHere(t, "key", "import", "--light", "--keys", t.TempDir(), fileWith(t, text)); !strings.Contains(out, key.Address().String()) {
 			t.Errorf("%q: %s", text, out)
 		}

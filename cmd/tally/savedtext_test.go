@@ -85,7 +85,11 @@ func TestKeyListReportsUnrecognisedFiles(t *testing.T) {
 		}
 	}
 	short := address[:6] + "…" + address[38:]
-	for _, line := range [][]string{{"key", "show", "--keys", keys, short}, {"transfer", "--keys", keys, "--to", short, "--asset", "EUR", "--amount", "1"}, {"tx", "get", short}} {
+	for _, line := range [][]string{
+		{"key", "show", "--keys", keys, short},
+		{"transfer", "--keys", keys, "--to", short, "--asset", "EUR", "--amount", "1"},
+		{"tx", "get", short},
+	} {
 		errs.Reset()
 		if code := execute(t.Context(), line, &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "abbreviated") {
 			t.Errorf("%q: exit code %d, %s", line, code, errs.String())

@@ -49,8 +49,10 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().StringVar(&f.memo, "memo", "", "public `TEXT` of up to 256 bytes")
 	c.Flags().BoolVar(&f.yes, "yes", false, "sign without asking for confirmation")
 	c.Flags().StringVar(&f.out, "build", "", "write the unsigned transaction to `FILE` instead of signing and sending it")
-	c.Flags().StringVar(&f.record, "record", "", "save the signed transaction to a new `FILE` before sending it, so that it can be retried safely after a crash")
-	c.Flags().StringVar(&f.key, "idempotency-key", "", "unique `TEXT` that identifies the transaction; repeating the command with it pays at most once, and prints the first receipt")
+	c.Flags().StringVar(&f.record, "record", "",
+		"save the signed transaction to a new `FILE` before sending it, so that it can be retried safely after a crash")
+	c.Flags().StringVar(&f.key, "idempotency-key", "", "unique `TEXT` that identifies the transaction; "+
+		"repeating the command with it pays at most once, and prints the first receipt")
 	c.Flags().StringVar((*string)(&f.store), "idempotency-store", nodehome.UserPath("idempotency"), "`DIR` that holds the idempotency keys")
 	c.Flags().Lookup("idempotency-store").DefValue = "~/.tallystick/idempotency" // the full path may not fit on a line of help
 	c.Flags().BoolVar(&f.skipLookup, "skip-lookup", false, "do not ask the node whether the idempotency key has already paid; a lost store then pays again")
@@ -275,7 +277,8 @@ func (f *sendFlags) signingKeys(ctx context.Context, node *client.Client, body l
 			return nil, err
 		}
 		if slices.ContainsFunc(keys, func(other keyFile) bool { return other.Address == k.Address }) {
-			return nil, exitError(exitUsage, fmt.Errorf("the key %s is given twice", k.Address), "the --from key signs automatically; list each additional key once in --also-sign")
+			return nil, exitError(exitUsage, fmt.Errorf("the key %s is given twice", k.Address),
+				"the --from key signs automatically; list each additional key once in --also-sign")
 		}
 		if err := progress.CheckSigner(k.Address); err != nil {
 			return nil, exitError(exitFailed, err, unneededSignerHint)

@@ -32,7 +32,8 @@ func TestARecordInUseHasAnUnknownOutcome(t *testing.T) {
 	if err := w.Write(record); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := readFinal(&cobra.Command{}, w.Path); err == nil || asFailure(err).code != exitPending || asFailure(err).payment.Outcome != wire.OutcomeUnknown {
+	if _, err := readFinal(&cobra.Command{}, w.Path); err == nil ||
+		asFailure(err).code != exitPending || asFailure(err).payment.Outcome != wire.OutcomeUnknown {
 		t.Errorf("while its command runs: %v", err)
 	}
 	w.Close()

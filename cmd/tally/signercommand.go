@@ -32,7 +32,8 @@ func (s *signerCommand) isSet() bool { return s.line != "" || s.inherited }
 func addSigningFlags(c *cobra.Command) *keyFlags {
 	f := addKeyFlags(c)
 	s := &f.external
-	c.Flags().StringVar(&s.line, "signer-command", "", "sign with the key of a `PROGRAM`, which can be followed by arguments and runs without a shell; overrides $"+signerVariable)
+	c.Flags().StringVar(&s.line, "signer-command", "", "sign with the key of a `PROGRAM`, "+
+		"which can be followed by arguments and runs without a shell; overrides $"+signerVariable)
 	durationVar(c, &s.timeout, "signer-timeout", 2*time.Minute, "maximum time to wait for each answer of the signer program")
 	s.line, s.inherited = os.LookupEnv(signerVariable) // not the flag's default, which --help would print
 	s.program = sync.OnceValues(func() (*signerprogram.Program, error) {

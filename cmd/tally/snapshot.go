@@ -49,7 +49,9 @@ func newSnapshotList() *cobra.Command {
 func newSnapshotCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create", Short: "Make a running node take a snapshot now", Example: "  tally snapshot create --home /srv/tally",
-		Long: "Make the running node in --home take a snapshot now. The snapshot is complete two blocks later, because those blocks contain the votes that prove it. On an idle network, that takes two heartbeat intervals. On a halted chain, the command fails after --timeout.",
+		Long: "Make the running node in --home take a snapshot now. " +
+			"The snapshot is complete two blocks later, because those blocks contain the votes that prove it. " +
+			"On an idle network, that takes two heartbeat intervals. On a halted chain, the command fails after --timeout.",
 	}
 	var timeout time.Duration
 	durationVar(c, &timeout, "timeout", time.Minute, "how long to wait without progress; by default, at least three heartbeat intervals")
@@ -98,7 +100,8 @@ func newSnapshotExport() *cobra.Command {
 		} else if err != nil {
 			return err
 		}
-		return show(c, summarizeSnapshot(newest), fmt.Sprintf("%s contains the snapshot of height %d.\n\nOn the other machine:\n\n  tally snapshot import --home HOME %s\n", path, newest.Height, program.ShellWord(path)))
+		return show(c, summarizeSnapshot(newest), fmt.Sprintf("%s contains the snapshot of height %d.\n\n"+
+			"On the other machine:\n\n  tally snapshot import --home HOME %s\n", path, newest.Height, program.ShellWord(path)))
 	})
 }
 
@@ -123,7 +126,9 @@ func newSnapshotImport() *cobra.Command {
 func newSnapshotVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify a snapshot against the genesis document",
-		Long:    "Verify a snapshot's checksums, check that its state matches its state root, and check that the validators signed that root. The validators are traced from the genesis document. FILE is an exported snapshot or a snapshot's directory.",
+		Long: "Verify a snapshot's checksums, check that its state matches its state root, " +
+			"and check that the validators signed that root. The validators are traced from the genesis document. " +
+			"FILE is an exported snapshot or a snapshot's directory.",
 		Example: "  tally snapshot verify --genesis genesis.json ledger.snapshot",
 	}
 	document := c.Flags().String("genesis", "genesis.json", "`FILE` with the network's genesis document")

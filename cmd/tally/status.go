@@ -35,7 +35,8 @@ func newHealth() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
 		Short: "Check whether a node is healthy, ready or voting",
-		Long: "Check whether a running node is healthy or, with --ready, whether it is ready for clients. The exit code is 0 if it is, and 4 if it is not.\n\n" +
+		Long: "Check whether a running node is healthy or, with --ready, whether it is ready for clients. " +
+			"The exit code is 0 if it is, and 4 if it is not.\n\n" +
 			"With --voting, the node must also be a validator that is voting on the network's blocks. A ready validator may have paused voting, " +
 			"so wait for this check before you stop another validator.",
 		Example: "  tally health --home /srv/tally\n  tally health --home /srv/tally --voting\n  tally health --url http://127.0.0.1:9464 --ready\n" +
@@ -72,7 +73,8 @@ func newHealth() *cobra.Command {
 		}
 		h, err := fetchHealth(c.Context(), base+path, f.timeout)
 		if *voting && errors.Is(err, errNoReport) {
-			return exitError(exitUnhealthy, err, "check that this is the address of the metrics server; releases up to 0.4.0 lack this check, see docs/OLDER-RELEASES.md")
+			return exitError(exitUnhealthy, err, "check that this is the address of the metrics server; "+
+				"releases up to 0.4.0 lack this check, see docs/OLDER-RELEASES.md")
 		}
 		if err != nil {
 			return exitError(exitUnhealthy, err, "check that the node is running and that this is the address of its metrics server")

@@ -46,7 +46,17 @@ func sampleTx(t *testing.T) *txfile.File {
 		t.Fatal(err)
 	}
 	file := &txfile.File{Network: network, Body: ledger.Body{Sender: key.Address(), Nonce: 5, ValidUntil: 1_800_000_000, Memo: "rent",
-		Op: &ledger.Transfer{Legs: []ledger.Leg{{From: key.Address(), To: crypto.Address{19: 2}, Asset: crypto.Address{19: 3}, Amount: ledger.NewAmount(12), Reference: "INV-1"}}}}}
+		Op: &ledger.Transfer{
+			Legs: []ledger.Leg{
+				{
+					From:      key.Address(),
+					To:        crypto.Address{19: 2},
+					Asset:     crypto.Address{19: 3},
+					Amount:    ledger.NewAmount(12),
+					Reference: "INV-1",
+				},
+			},
+		}}}
 	file.Add(ledger.SchemeTypedData, key.Sign(network.TypedDataDigest(&file.Body)), key.Address())
 	return file
 }

@@ -92,7 +92,8 @@ func TestConfirmationAtATerminal(t *testing.T) {
 		}
 	}
 	write("one.txt", strings.Repeat("0", 63)+"1")
-	write("body.json", `{"sender":"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf","nonce":3,"memo":"rent","pauseAsset":{"asset":"0x0000000000000000000000000000000000000007"}}`)
+	write("body.json",
+		`{"sender":"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf","nonce":3,"memo":"rent","pauseAsset":{"asset":"0x0000000000000000000000000000000000000007"}}`)
 	for _, arguments := range [][]string{
 		{"key", "import", "--light", "one.txt"},
 		{"tx", "build", "--body", "body.json", "--network-id", "test-net", "--chain-id", "7077", "--out", "tx.json"},

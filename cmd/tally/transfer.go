@@ -15,9 +15,11 @@ func newTransfer() *cobra.Command {
 		Use:   "transfer",
 		Short: "Send a payment",
 		Long: "Transfer an amount of an asset from the sender's account to another account. For several legs or signers, use `tally tx build`.\n\n" +
-			"With --owner, the amount comes from an account that has granted the sender an allowance. To collect a direct debit, pass the debtor as --owner and your own account as --to.",
+			"With --owner, the amount comes from an account that has granted the sender an allowance. " +
+			"To collect a direct debit, pass the debtor as --owner and your own account as --to.",
 		Example: "  tally transfer --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 12.34\n" +
-			"  tally transfer --from 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 5 --reference invoice-17 --yes\n" +
+			"  tally transfer --from 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 " +
+			"--to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 5 --reference invoice-17 --yes\n" +
 			"  tally transfer --owner 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 42.50",
 	}
 	to := c.Flags().String("to", "", "recipient's `ADDRESS`")

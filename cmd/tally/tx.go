@@ -35,7 +35,8 @@ func newTxBuild() *cobra.Command {
 		Use:   "build",
 		Short: "Write an unsigned transaction to a file",
 		Long: "Write an unsigned transaction to a file. Each signer then runs `tally tx sign` on it, and anyone can submit it with `tally tx send`.\n\n" +
-			"Give either one or more --leg flags, which are applied atomically, or --body with the transaction in JSON. No node is needed if you give --body, --network-id and --chain-id.",
+			"Give either one or more --leg flags, which are applied atomically, or --body with the transaction in JSON. " +
+			"No node is needed if you give --body, --network-id and --chain-id.",
 		Example: "  tally tx build --leg 0xf39F…:0x7099…:EUR:100:invoice-7 --leg 0x7099…:0xf39F…:GOLD:1.5 --out swap.json\n" +
 			"  tally tx build --body body.json --network-id my-network --chain-id 7077 --out tx.json",
 	}
@@ -147,7 +148,9 @@ func newTxSend() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "send FILE",
 		Short: "Send a signed transaction file and wait for the receipt",
-		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. Sending the same file again never pays twice. After exit code 8 the outcome is unknown: run the command again.\n\n" +
+		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. " +
+			"Sending the same file again never pays twice. " +
+			"After exit code 8 the outcome is unknown: run the command again.\n\n" +
 			"If a transaction file has more signatures than the accounts need, the surplus signatures are dropped and reported. The file is not changed.",
 		Example: "  tally tx send swap.json\n" +
 			"  tally tx send swap.json --rpc http://node1:8545,http://node2:8545 --json",

@@ -21,7 +21,8 @@ func newTxGet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "get HASH",
 		Short: "Show a transaction and its receipt",
-		Long: "Show a transaction and, once it is committed, its receipt. Every node in --rpc is queried. A transaction that is not found may still have been paid, or may be paid later.\n\n" +
+		Long: "Show a transaction and, once it is committed, its receipt. Every node in --rpc is queried. " +
+			"A transaction that is not found may still have been paid, or may be paid later.\n\n" +
 			"With --json, the output is {\"transaction\", \"receipt\"}. The receipt is null while the transaction is pending.",
 		Example: "  tally tx get 0x5f3c…\n  tally tx get 0x5f3c… --wait",
 	}

@@ -21,9 +21,11 @@ import (
 
 func newTxShow() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "show FILE",
-		Short:   "Show what a transaction file does and who has signed it",
-		Long:    "Show what the transaction in FILE does, who has signed it, and the hashes that a hardware wallet shows. Several payments are summarised first. With --rpc, also show the assets, the balances, the signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
+		Use:   "show FILE",
+		Short: "Show what a transaction file does and who has signed it",
+		Long: "Show what the transaction in FILE does, who has signed it, and the hashes that a hardware wallet shows. " +
+			"Several payments are summarised first. With --rpc, also show the assets, the balances, " +
+			"the signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
 		Example: "  tally tx show swap.json\n  tally tx show payroll.json --rpc http://127.0.0.1:8545 --address-book book.csv",
 	}
 	f := addOptionalNodeFlags(c)

@@ -33,7 +33,9 @@ func newTxSign() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sign FILE",
 		Short: "Add a signature to a transaction file",
-		Long:  "Show what the transaction in FILE does, sign it, and add the signature to the file. No node is needed. With --rpc, the command also shows asset names and rejects a key that belongs to none of the accounts that must sign.",
+		Long: "Show what the transaction in FILE does, sign it, and add the signature to the file. " +
+			"No node is needed. With --rpc, " +
+			"the command also shows asset names and rejects a key that belongs to none of the accounts that must sign.",
 		Example: "  tally tx sign swap.json --from 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n" +
 			"  tally tx sign swap.json --rpc http://127.0.0.1:8545\n" +
 			"  tally tx sign swap.json --from 0x7E5F… --signature 0x8ca3…",
@@ -222,9 +224,10 @@ func (f *signFlags) save(c *cobra.Command, node *client.Client, name string, t *
 
 func newTxJoin() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "join FILE OTHER...",
-		Short:   "Merge the signatures from several copies of a transaction file",
-		Long:    "Add the signatures from each OTHER file to FILE. This lets several people sign copies of one file in parallel. All files must contain the same transaction.",
+		Use:   "join FILE OTHER...",
+		Short: "Merge the signatures from several copies of a transaction file",
+		Long: "Add the signatures from each OTHER file to FILE. " +
+			"This lets several people sign copies of one file in parallel. All files must contain the same transaction.",
 		Example: "  tally tx join deal.json deal-alice.json deal-bob.json",
 		Args: func(_ *cobra.Command, given []string) error {
 			if len(given) < 2 {
@@ -245,11 +248,14 @@ func newTxJoin() *cobra.Command {
 				return err
 			}
 			if !t.Merge(other) {
-				return exitError(exitFailed, fmt.Errorf("%s and %s contain different transactions", name, target), "nothing was written; compare them with `tally tx show`")
+				return exitError(exitFailed, fmt.Errorf("%s and %s contain different transactions", name, target),
+					"nothing was written; compare them with `tally tx show`")
 			}
 		}
 		if len(t.Signatures) > ledger.MaxSignatures {
-			return exitError(exitFailed, fmt.Errorf("the files have %d signatures in total, but the limit is %d", len(t.Signatures), ledger.MaxSignatures), "nothing was written")
+			return exitError(exitFailed,
+				fmt.Errorf("the files have %d signatures in total, but the limit is %d", len(t.Signatures), ledger.MaxSignatures),
+				"nothing was written")
 		}
 		if err := writeTx(c, target, t); err != nil || target == "-" {
 			return err

@@ -36,9 +36,10 @@ func HomeFlag(c *cobra.Command) *string {
 // Start returns the start command of the named binary.
 func Start(binary string, o node.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "start",
-		Short:   "Run the node",
-		Long:    "Run the node in --home until Ctrl-C. The log is written to standard error. On SIGHUP, the node rereads its configuration, API keys and TLS certificate, and applies the changes that need no restart.",
+		Use:   "start",
+		Short: "Run the node",
+		Long: "Run the node in --home until Ctrl-C. The log is written to standard error. On SIGHUP, " +
+			"the node rereads its configuration, API keys and TLS certificate, and applies the changes that need no restart.",
 		Example: "  " + binary + " start --home /srv/tally",
 		Args:    cobra.NoArgs,
 	}
@@ -66,7 +67,8 @@ func Run(c *cobra.Command, home string, o node.Options, prepare func() (config.C
 	if _, err := nodehome.ReadIdentity(dir); errors.Is(err, nodehome.ErrMoved) {
 		return HomeFailure(err, home, "start that signer, and set signer.listen, signer.key and signer.id in this node's config.toml; do not copy the key back")
 	} else if err != nil {
-		return HomeFailure(err, home, "`tally init` generates a node's keys only once, and backups do not contain them; restore your own copy, or create a new node in another --home; "+
+		return HomeFailure(err, home, "`tally init` generates a node's keys only once, "+
+			"and backups do not contain them; restore your own copy, or create a new node in another --home; "+
 			"if only node_key.json is lost, see \"Replacing a node key\" in docs/KEYS.md")
 	}
 	if _, err := genesis.Read(dir.GenesisFile()); err != nil {
