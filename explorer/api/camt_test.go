@@ -95,7 +95,7 @@ func TestCamtHasTheBookedEntriesOfAMonth(t *testing.T) {
 	}
 }
 
-func TestCamtMapsOrRejects(t *testing.T) {
+func TestCamtConvertsOrRejectsEachAsset(t *testing.T) {
 	h := backOffice(t)
 	const newest = " 2025-11-30; "
 	for parameters, want := range map[string]string{

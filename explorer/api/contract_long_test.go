@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 )
 
-// hostile are values that no parameter wants.
+// hostile lists malformed and malicious parameter values.
 var hostile = []string{
 	"", " ", "0", "-1", "-0", "1e9", "1.5", "00", "NaN", "null", "true", "latest", "9007199254740992", "18446744073709551616", strings.Repeat("9", 400),
 	"' OR 1=1; DROP TABLE blocks; --", `"; SELECT 1`, "<script>alert(1)</script>", `"><img src=x onerror=alert(1)>`, "%00", "\x00", "a\x00b", "\xff\xfe", "\u202e\u2066",
@@ -24,8 +24,7 @@ var hostile = []string{
 
 var markup = regexp.MustCompile(`(?i)<script|<img`)
 
-// Whatever stands in any parameter, an operation refuses it with a reason or
-// answers; it never fails, and never answers with something that is not JSON or CSV.
+// No parameter value causes a server error, or a response that is neither JSON nor CSV.
 func TestHostileParameters(t *testing.T) {
 	eachHarness(t, hostileParameters)
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// document is what the tests read of the OpenAPI document.
+// document has the parts of the OpenAPI document that the tests use.
 type document struct {
 	OpenAPI string
 	Paths   map[string]struct {
@@ -49,8 +49,7 @@ type parameter struct {
 	}
 }
 
-// harness is the API over a small ledger, and its document made ready to judge
-// answers by.
+// harness serves the API over a small ledger, and validates responses against the OpenAPI document.
 type harness struct {
 	*API
 	mempool  explorertest.Mempool
@@ -101,7 +100,7 @@ func (h *harness) get(target string) *httptest.ResponseRecorder {
 	return w
 }
 
-// check judges an answer by the document.
+// check validates a response against the OpenAPI document.
 func (h *harness) check(t *testing.T, path, target string, w *httptest.ResponseRecorder) {
 	t.Helper()
 	operation := h.document.Paths[path].Get
@@ -150,10 +149,10 @@ func mustJSON(v any) []byte {
 	return b
 }
 
-// good are values with which every operation answers, to be changed.
+// good returns a copy of the parameter values that every operation accepts.
 func (h *harness) good() map[string]string { return maps.Clone(h.known) }
 
-// fill puts values into a path and the required parameters after it.
+// fill substitutes values into a path and appends the required query parameters.
 func (h *harness) fill(path string, values map[string]string) string {
 	query := url.Values{}
 	for _, p := range h.document.Paths[path].Get.Parameters {
@@ -172,8 +171,7 @@ func (h *harness) fill(path string, values map[string]string) string {
 	return path
 }
 
-// Every operation of the document answers, as the document says.
-func TestEveryOperationAnswers(t *testing.T) {
+func TestEveryOperationMatchesTheOpenAPIDocument(t *testing.T) {
 	eachHarness(t, everyOperationAnswers)
 }
 
@@ -187,7 +185,7 @@ func everyOperationAnswers(t *testing.T, h *harness) {
 			continue
 		}
 		if strings.HasSuffix(path, "/events") && path == Prefix+"/events" {
-			continue // a stream: package live
+			continue // package live tests the stream
 		}
 		target := h.fill(path, h.good())
 		w := h.get(target)
@@ -199,11 +197,10 @@ func everyOperationAnswers(t *testing.T, h *harness) {
 	}
 }
 
-// nothing is the hash of nothing that there is.
+// nothing is a hash that is not in the index.
 var nothing = crypto.Hash{1}.String()
 
-// Parameters that an operation does not have are refused, not passed over.
-func TestUnknownParameter(t *testing.T) {
+func TestUnknownQueryParameterIsRejected(t *testing.T) {
 	h, _ := newHarness(t)
 	w := h.get(Prefix + "/blocks?hieght=5")
 	if w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "hieght") {
@@ -211,7 +208,7 @@ func TestUnknownParameter(t *testing.T) {
 	}
 }
 
-func TestNoSuchThing(t *testing.T) {
+func TestMissingResourcesReturnNotFound(t *testing.T) {
 	h, _ := newHarness(t)
 	for _, target := range []string{
 		"/blocks/999999", "/blocks/" + nothing, "/blocks/999999/transactions", "/transactions/" + nothing,
@@ -231,8 +228,7 @@ func TestNoSuchThing(t *testing.T) {
 	}
 }
 
-// A fault of the database is a 500 that tells nothing of it.
-func TestDatabaseFails(t *testing.T) {
+func TestDatabaseErrorIsA500WithoutDetails(t *testing.T) {
 	h, index := newHarness(t)
 	if err := index.DB.Close(); err != nil {
 		t.Fatal(err)
@@ -248,8 +244,7 @@ func TestDatabaseFails(t *testing.T) {
 	}
 }
 
-// What can never change may be kept for ever; nothing else may.
-func TestLifetimes(t *testing.T) {
+func TestOnlyImmutableResponsesAreCachedIndefinitely(t *testing.T) {
 	h, index := newHarness(t)
 	tx := h.known["hash"]
 	for target, want := range map[string]string{
@@ -263,8 +258,7 @@ func TestLifetimes(t *testing.T) {
 	}
 }
 
-// Pages of a list join up, whatever their size.
-func TestPages(t *testing.T) {
+func TestPagesOfAnySizeListEveryBlockOnce(t *testing.T) {
 	h, index := newHarness(t)
 	for _, limit := range []string{"1", "7", "1000"} {
 		seen, target := 1, Prefix+"/blocks?order=asc&limit="+limit

@@ -14,11 +14,10 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// aliceStatement is the export of what alice has of an asset, which is named behind it.
+// aliceStatement is the URL of alice's CSV statement. Callers append the asset.
 var aliceStatement = Prefix + "/accounts/" + ledgertest.Address("alice").String() + "/statement.csv?asset="
 
-// An export has all lines, in the form that the RFC says, and no cell that a
-// spreadsheet would run.
+// An export is complete, follows RFC 4180, and has no cell that a spreadsheet would run as a formula.
 func TestStatementCSV(t *testing.T) {
 	h, _ := newHarness(t)
 	w := h.get(aliceStatement + "huge")
@@ -48,7 +47,7 @@ func TestStatementCSV(t *testing.T) {
 	}
 }
 
-func TestHarmless(t *testing.T) {
+func TestCSVFormulasAreEscaped(t *testing.T) {
 	for _, text := range []string{"=1+1", "+1", "-1", "@SUM(A1)", "\t=1", "\r=1", "＝1", "|cmd"} {
 		if got := safetext.Cell(text); got != "'"+text {
 			t.Errorf("%q became %q", text, got)
@@ -61,8 +60,7 @@ func TestHarmless(t *testing.T) {
 	}
 }
 
-// For a spreadsheet an export says that it is UTF-8, and texts stay as they were written.
-func TestSpreadsheet(t *testing.T) {
+func TestSpreadsheetExportHasBOMAndPreservesText(t *testing.T) {
 	for _, text := range []string{"0001234", "1234", "1.5", "1,000", "1e5", "3-4", "2026-12-31", "12/3", "31.12.2026", "5 PM", "MAR1", "1 Mar", "Dec 2026", "TRUE", " 7", "=1+1"} {
 		if got := escapeLiteral(text); got != "'"+text {
 			t.Errorf("%q became %q", text, got)
@@ -90,9 +88,8 @@ func TestSpreadsheet(t *testing.T) {
 	}
 }
 
-// An export has the lines that the statement has, page by page, for every asset, the
-// greatest amounts and an enemy's references among them.
-func TestExportIsTheStatement(t *testing.T) {
+// The chain includes maximal amounts and malicious references.
+func TestCSVExportMatchesThePagedStatement(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		lines := 0
 		escaped := 0
@@ -107,7 +104,7 @@ func TestExportIsTheStatement(t *testing.T) {
 				t.Errorf("%s: a spreadsheet gets %d lines, and a program %d", asset, len(sheet), len(rows))
 			}
 			captured += addUp(t, asset, rows[1:])
-			rows = rows[2:] // without the names of the columns, and what was there before
+			rows = rows[2:] // skip the header and the opening balance
 			for next := ""; ; {
 				var s query.Statement
 				if err := json.Unmarshal(h.get(base+"?order=asc&limit=3&asset="+asset+next).Body.Bytes(), &s); err != nil {
@@ -151,8 +148,8 @@ func exported(t *testing.T, h *harness, path string) [][]string {
 	return rows
 }
 
-// addUp wants the columns of an export to add up, line by line, to what is available and
-// to what is held. It counts the lines that another's capture of a hold made.
+// addUp checks that each row's amounts lead to its available and held balances. It returns the number of rows in
+// which another account captured a hold.
 func addUp(t *testing.T, asset string, rows [][]string) (captured int) {
 	t.Helper()
 	units := func(cell string) *big.Int {

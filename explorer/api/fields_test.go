@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// fieldsOf reads an answer, and the names of its fields or of its first item's.
+// fieldsOf decodes a response, and returns its field names or, for a list, those of its first item.
 func fieldsOf(t *testing.T, body []byte) (whole map[string]json.RawMessage, names []string) {
 	t.Helper()
 	if err := json.Unmarshal(body, &whole); err != nil {
@@ -30,9 +30,8 @@ func fieldsOf(t *testing.T, body []byte) (whole map[string]json.RawMessage, name
 	return whole, slices.Sorted(maps.Keys(one))
 }
 
-// Each field of each operation's answer can be had alone, with the value that it has
-// in the whole; a list keeps its cursor.
-func TestChosenFields(t *testing.T) {
+// A selected field has the same value as in the full response, and a list keeps its cursor.
+func TestEachFieldCanBeSelectedAlone(t *testing.T) {
 	eachHarness(t, chosenFields)
 }
 
@@ -71,8 +70,8 @@ func chosenFields(t *testing.T, h *harness) {
 	}
 }
 
-// What cannot be chosen is refused by name, and problems are never cut.
-func TestFieldsThatAreNotThere(t *testing.T) {
+// The error names the invalid field. Field selection never applies to error responses.
+func TestInvalidFieldSelectionIsRejected(t *testing.T) {
 	h, _ := newHarness(t)
 	for _, bad := range []string{"", "hieght", "height,", "height,height", "Height", "items", "next", " height", "height;hash", strings.Repeat("a", 5000), "\x00"} {
 		w := h.get(Prefix + "/blocks?fields=" + url.QueryEscape(bad))

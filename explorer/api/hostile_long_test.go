@@ -11,8 +11,7 @@ import (
 	"testing"
 )
 
-// Times and heights at the edges of what can be written are answered or refused.
-func TestEdgesOfTime(t *testing.T) {
+func TestExtremeTimesAndHeightsCauseNoServerError(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		for path, item := range h.document.Paths {
 			for _, p := range item.Get.Parameters {
@@ -34,8 +33,7 @@ func TestEdgesOfTime(t *testing.T) {
 	})
 }
 
-// Whatever is done to a cursor, the list refuses it or goes on from somewhere: it
-// never fails.
+// A modified cursor is either rejected or accepted as some position. It never causes a server error.
 func TestTamperedCursors(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		tampered := 0
@@ -69,7 +67,7 @@ func TestTamperedCursors(t *testing.T) {
 	})
 }
 
-// tamper makes other cursors of one.
+// tamper returns corrupted variants of a cursor.
 func tamper(cursor string) (list []string) {
 	raw, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err != nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// What an enemy brought into blocks is answered as the document says, in lists, one
-// by one, and as receipts, and is found by no search that fails.
+// Lists, details, receipts and searches match the OpenAPI document even for malicious transactions.
 func TestHostileTransactions(t *testing.T) {
 	indextest.Each(t, func(t *testing.T, index indextest.Hostile) {
 		h := harnessOf(t, index.Reader, index.Known)
@@ -31,7 +30,7 @@ func TestHostileTransactions(t *testing.T) {
 	})
 }
 
-// answers asks for what must be there.
+// answers requests a target that must exist, and checks the response.
 func (h *harness) answers(t *testing.T, path, target string) {
 	t.Helper()
 	w := h.get(target)
@@ -41,9 +40,7 @@ func (h *harness) answers(t *testing.T, path, target string) {
 	h.check(t, path, target, w)
 }
 
-// The greatest and the least values that the document allows are taken, and those
-// beyond them are not.
-func TestEdgesOfNumbers(t *testing.T) {
+func TestDocumentedNumericBoundsAreEnforced(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		edges := 0
 		for path, item := range h.document.Paths {
@@ -67,7 +64,7 @@ func TestEdgesOfNumbers(t *testing.T) {
 	})
 }
 
-// Before anything is indexed every operation answers, or says that it is not there.
+// With an empty index, every operation returns 200 or 404, except that balances return 503.
 func TestEmptyIndex(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		h := harnessOf(t, query.New(d.Open(t), nil), indextest.Unknown())

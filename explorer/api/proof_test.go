@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// prover is a node that answers with the form of a proof, or with err.
+// prover is a fake node that returns a well-formed placeholder proof, or err.
 type prover struct {
 	err     error
 	without bool // it does not have the transaction
@@ -36,8 +36,7 @@ func (p *prover) ReceiptProof(_ context.Context, hash crypto.Hash) (*wire.Receip
 	}, nil
 }
 
-// A proof comes from the node, and where it does not the reason is told, as the document
-// says; nothing of the node's own words is.
+// The API forwards the node's proof. On failure it gives a documented reason, without the node's error text.
 func TestReceiptProof(t *testing.T) {
 	h, index := newHarness(t)
 	path := Prefix + "/transactions/{hash}/proof"
@@ -84,7 +83,7 @@ func (p *prover) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.
 	return &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: "<{}>", Links: []wire.ProofLink{}, Receipt: *receipt}, nil
 }
 
-// The full proof is the file that its readers take, byte for byte.
+// The response is exactly the file that proof verifiers accept.
 func TestFullReceiptProof(t *testing.T) {
 	h, _ := newHarness(t)
 	w := h.get(h.fill(Prefix+"/transactions/{hash}/full-proof", h.good()))

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// finished is a chain of transfers between accounts that were all paid at genesis,
-// made up as it is asked for: no ledger and no signature costs anything here.
+// finished is a chain of transfers between accounts funded at genesis. It generates blocks on demand, without
+// the cost of execution or signatures.
 type finished struct {
 	explorer.Source
 	genesis  *explorer.Block
@@ -87,8 +87,8 @@ func (f *finished) Block(_ context.Context, h ledger.Height) (*explorer.Block, e
 	return b, nil
 }
 
-// BenchmarkIndex is how fast a finished chain of b.N transfers is indexed, 1,000 in a
-// block, beside 100,000 accounts. Run it alone, with -benchtime 200000x or more:
+// BenchmarkIndex measures indexing b.N transfers among 100,000 accounts, in blocks of 1,000. Run it alone, with
+// -benchtime 200000x or more:
 //
 //	scripts/postgres go test ./explorer/index -run '^$' -bench Index -benchtime 300000x
 func BenchmarkIndex(b *testing.B) {

@@ -14,11 +14,11 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// crashing is a source whose calls panic as often as it is told.
+// crashing is a source whose methods panic a configured number of times.
 type crashing struct {
 	explorer.Source
 	blocks, proofs atomic.Int64
-	proven         chan struct{} // gets something once a proof has panicked
+	proven         chan struct{} // signalled when Proof panics
 }
 
 func (c *crashing) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
@@ -35,9 +35,8 @@ func (c *crashing) Proof(context.Context, []byte) (*explorer.Proof, error) {
 	panic("a proof that nobody thought of")
 }
 
-// A panic in any of the index's goroutines is an error of the index, which begins
-// again: where it is part of a node, the node goes on.
-func TestPanicsStayInside(t *testing.T) {
+// A panic in an indexer goroutine becomes an error, so that it cannot crash a node that embeds the explorer.
+func TestIndexerRestartsAfterAPanic(t *testing.T) {
 	chain := explorertest.New(t, 9)
 	chain.Grow(20)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
@@ -67,8 +66,7 @@ func TestPanicsStayInside(t *testing.T) {
 	})
 }
 
-// A row that is damaged is an error, and not the end of the process.
-func TestDamagedRow(t *testing.T) {
+func TestCorruptRowIsAnErrorNotACrash(t *testing.T) {
 	chain := explorertest.New(t, 10)
 	chain.Grow(20)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
@@ -98,7 +96,7 @@ func TestDamagedRow(t *testing.T) {
 	})
 }
 
-// failing is a source that fails until it is told otherwise.
+// failing is a source that returns errors until the test clears the fault.
 type failing struct {
 	explorer.Source
 	over atomic.Bool
@@ -111,8 +109,8 @@ func (f *failing) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 	return f.Source.Block(ctx, h)
 }
 
-// An index that was the writer waits for whoever has become it meanwhile, such as its
-// own connection to PostgreSQL, which that has not yet noticed to be broken.
+// A restarted indexer waits for the writer lock. The lock's holder may be the indexer's previous connection, if
+// PostgreSQL has not yet detected that it is broken.
 func TestWaitsForItsTurn(t *testing.T) {
 	chain := explorertest.New(t, 11)
 	chain.Grow(20)
@@ -158,8 +156,7 @@ func TestWaitsForItsTurn(t *testing.T) {
 	})
 }
 
-// While there is no room nothing is written, which the index says; then it goes on.
-func TestWaitsForRoom(t *testing.T) {
+func TestIndexerPausesWhileTheDiskIsFull(t *testing.T) {
 	chain := explorertest.New(t, 12)
 	chain.Grow(20)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

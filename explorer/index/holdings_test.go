@@ -17,7 +17,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// With these limits, the tests' kills, restarts and rollbacks meet a ranking that is partly applied.
+// TestMain lowers the ranking limits, so that kills, restarts and rollbacks happen while changes are partly
+// applied.
 func TestMain(m *testing.M) {
 	rankLimits = store.RankLimits{Changes: 100, Batches: 3, Part: 8}
 	os.Exit(m.Run())

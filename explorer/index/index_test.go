@@ -17,10 +17,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// patience is how long a test waits for what must come before it says what it has seen.
+// patience is the timeout for conditions that tests wait for.
 const patience = 10 * time.Minute
 
-// run follows a source until the index has height, and ends.
+// run indexes a source up to the given height, and then stops the indexer.
 func run(t testing.TB, db *store.Store, src explorer.Source, height ledger.Height, o Options) {
 	t.Helper()
 	o.Fatal = true
@@ -34,7 +34,7 @@ func run(t testing.TB, db *store.Store, src explorer.Source, height ledger.Heigh
 	go func() { ended <- New(db, asked, o).Run(ctx) }()
 	waited := make(chan error, 1)
 	go func() {
-		select { // what there is to be taken back is, before a block is asked for
+		select { // any rollback finishes before the first block request
 		case <-asked.first:
 		case <-ctx.Done():
 		}
@@ -54,7 +54,7 @@ func run(t testing.TB, db *store.Store, src explorer.Source, height ledger.Heigh
 	}
 }
 
-// asked is a source that tells when it is first asked for a block.
+// asked is a source that signals its first block request.
 type asked struct {
 	explorer.Source
 	once  sync.Once
@@ -66,8 +66,8 @@ func (a *asked) Block(ctx context.Context, h ledger.Height) (*explorer.Block, er
 	return a.Source.Block(ctx, h)
 }
 
-// dump is every row that is made from blocks, as text, by table. It includes the subjects
-// that entries imply, and applies the pending changes to the ranks.
+// dump returns all rows derived from blocks, as text, by table. It includes the subjects that entries imply, and
+// applies the pending changes to the ranks.
 func dump(t testing.TB, db *store.Store) map[string][]string {
 	t.Helper()
 	all := map[string][]string{store.Ranks.Name(): dumpRanks(t, db)}
@@ -156,7 +156,7 @@ func same(t testing.TB, got, want map[string][]string) {
 	}
 }
 
-// single is the index of a chain, built in a single pass.
+// single indexes a chain in one pass and returns the rows.
 func single(t testing.TB, chain *explorertest.Chain) map[string][]string {
 	t.Helper()
 	db := explorertest.SQLite(t).Open(t)
@@ -164,9 +164,7 @@ func single(t testing.TB, chain *explorertest.Chain) map[string][]string {
 	return dump(t, db)
 }
 
-// Whether blocks come one at a time or many, before a restart or after it, and into
-// which database: the rows are the same.
-func TestHoweverBlocksCome(t *testing.T) {
+func TestRowsDoNotDependOnBatchingRestartsOrDatabase(t *testing.T) {
 	chain := explorertest.New(t, 3)
 	chain.Grow(60)
 	want := single(t, chain)
@@ -206,9 +204,9 @@ func (u until) WaitHeight(ctx context.Context, h ledger.Height) error {
 	return nil
 }
 
-// A database says whose blocks it has as exactly as a node does: an explorer that begins
-// again reads by it what wallets send, which depends on the settlement asset's decimals.
-func TestDatabaseKnowsItsNetwork(t *testing.T) {
+// A restarted explorer decodes wallet transactions with the stored network, so it needs the settlement asset's
+// decimals too.
+func TestDatabaseStoresTheCompleteNetworkIdentity(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		chain := explorertest.NewOf(t, 5, func(g *ledger.Genesis) {
 			for i := range g.Assets {

@@ -19,14 +19,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What the process that is killed is told.
+// Parameters of the child process that TestKilled kills.
 const (
 	victimWhere = "TALLY_TEST_VICTIM"
 	victimSeed  = "TALLY_TEST_VICTIM_SEED"
 	killBlocks  = 120
 )
 
-// kills is how often TestKilled kills on each database; TALLY_KILLS sets it.
+// kills returns the number of kills per database. TALLY_KILLS overrides it.
 func kills(t *testing.T) int {
 	text := os.Getenv("TALLY_KILLS")
 	switch {
@@ -42,8 +42,8 @@ func kills(t *testing.T) int {
 	return n
 }
 
-// The process that TestKilled kills: it indexes the chain of a seed, slowly enough
-// to be killed at any point, and says when it has begun.
+// TestVictim is the child process of TestKilled. It reports that it has started, and indexes a seeded chain
+// slowly enough to be killed at any point.
 func TestVictim(t *testing.T) {
 	where := os.Getenv(victimWhere)
 	if where == "" {
@@ -73,11 +73,11 @@ func TestVictim(t *testing.T) {
 	os.Stdout.WriteString("DONE\n")
 }
 
-// slow is a source that takes its time, so that blocks come in groups of all sizes.
+// slow is a source with random delays, so that batches vary in size.
 type slow struct{ explorer.Source }
 
 func (s slow) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
-	if rand.IntN(4) > 0 { // some lie ready together
+	if rand.IntN(4) > 0 { // some blocks arrive without a delay
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Duration(rand.IntN(4000)) * time.Microsecond):
@@ -86,9 +86,7 @@ func (s slow) Block(ctx context.Context, h ledger.Height) (*explorer.Block, erro
 	return s.Source.Block(ctx, h)
 }
 
-// A process killed at random points, with what it had open, leaves an index that
-// the next one finishes as if nothing had happened: row for row what a single pass
-// makes.
+// After kills at random points, the finished index has the same rows as one built in a single pass.
 func TestKilled(t *testing.T) {
 	seed := rand.Uint64N(1 << 32)
 	chain := explorertest.New(t, seed)
@@ -101,7 +99,7 @@ func TestKilled(t *testing.T) {
 				t.Fatalf("of %d kills only %d hit the index at work", most, amid)
 			}
 			if done := kill(t, d, seed); done {
-				// It was through before it was killed: from here on again.
+				// The child finished before the kill, so roll back to a random height.
 				from := ledger.Height(rand.IntN(killBlocks))
 				briefly(t, d, func(db *store.Store) {
 					run(t, db, until{chain.Source(), from}, from, Options{From: &from})
@@ -121,8 +119,8 @@ func TestKilled(t *testing.T) {
 	})
 }
 
-// kill starts a process that indexes, and kills it a random time after it has
-// begun; done is true where it was through.
+// kill starts an indexer process and kills it after a random delay. It reports whether the process finished
+// first.
 func kill(t *testing.T, d explorertest.Database, seed uint64) (done bool) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestVictim$", "-test.v")
@@ -155,8 +153,7 @@ func kill(t *testing.T, d explorertest.Database, seed uint64) (done bool) {
 	return strings.Contains(string(said), "DONE\n")
 }
 
-// briefly opens a database and closes it again: PostgreSQL has not connections for
-// hundreds at once.
+// briefly opens a database only for the duration of work, to stay within PostgreSQL's connection limit.
 func briefly(t *testing.T, d explorertest.Database, work func(*store.Store)) {
 	t.Helper()
 	untilNobodyWrites(t, d)
@@ -170,8 +167,8 @@ func briefly(t *testing.T, d explorertest.Database, work func(*store.Store)) {
 	}
 }
 
-// untilNobodyWrites waits until PostgreSQL has noticed that its client is dead: what it
-// was told to commit it may commit until then.
+// untilNobodyWrites waits until PostgreSQL detects the dead client. Until then, a pending commit can still
+// complete.
 func untilNobodyWrites(t *testing.T, d explorertest.Database) {
 	t.Helper()
 	if d.Kind != "postgres" {
@@ -193,8 +190,7 @@ func untilNobodyWrites(t *testing.T, d explorertest.Database) {
 	}
 }
 
-// checkWhole: after a kill there are whole blocks up to the cursor, and nothing of
-// the next.
+// checkWhole checks that the index has complete blocks up to its cursor, and no rows of later blocks.
 func checkWhole(t *testing.T, db *store.Store) {
 	t.Helper()
 	height, ok := db.Height()

@@ -16,16 +16,15 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// distant is a source whose answers take their time, so that later ones come first. It
-// does not know each twentieth block when it is first asked for it, as a node does not to
-// which questions have moved, and answers no more than so many questions at once.
+// distant is a source whose delayed responses arrive out of order. It limits concurrent requests, and fails the
+// first request for every twentieth block, like a lagging node after a failover.
 type distant struct {
 	explorer.Source
 	answers int
 
 	mu      sync.Mutex
-	asked   int // and not answered yet
-	most    int // that asked has been
+	asked   int // requests in flight
+	most    int // peak value of asked
 	refused int
 	lapses  map[ledger.Height]bool
 }
@@ -60,8 +59,7 @@ func newDistant(src explorer.Source, answers int) *distant {
 	return &distant{Source: src, answers: answers, lapses: map[ledger.Height]bool{}}
 }
 
-// Who is behind asks for several blocks at once, no more than it may, and has them in
-// their order whenever they come.
+// A lagging indexer fetches up to AtOnce blocks concurrently, and indexes them in order.
 func TestAsksAtOnce(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 27)
@@ -79,9 +77,8 @@ func TestAsksAtOnce(t *testing.T) {
 	})
 }
 
-// A source that does not bear so many questions is asked for less, and nothing fails
-// for it; one that answers none fails.
-func TestAsksForLess(t *testing.T) {
+// Indexing fails only if the source rejects every request.
+func TestPrefetchBacksOffFromAnOverloadedSource(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 30)
 		chain.Grow(200)
@@ -102,8 +99,7 @@ func TestAsksForLess(t *testing.T) {
 	})
 }
 
-// How many blocks are asked for goes by how large they are, and by what came of it.
-func TestWindow(t *testing.T) {
+func TestPrefetchWindowAdaptsToBlockSizeAndFailures(t *testing.T) {
 	w := newWindow(8)
 	came := func(n int, weight int64, want int) {
 		t.Helper()
@@ -133,8 +129,8 @@ func TestWindow(t *testing.T) {
 	came(1, 700, 2)
 }
 
-// What lies ready is bounded, so large blocks are asked for one by one.
-func TestAsksForLargeBlocksAlone(t *testing.T) {
+// The memory for prefetched blocks is limited.
+func TestLargeBlocksAreFetchedOneAtATime(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 28)
 		chain.Grow(60)
@@ -146,7 +142,7 @@ func TestAsksForLargeBlocksAlone(t *testing.T) {
 	})
 }
 
-// heavy is a chain of blocks that are as large as they can be.
+// heavy is a source whose blocks have the maximum size.
 type heavy struct{ explorer.Source }
 
 func (h heavy) Block(ctx context.Context, height ledger.Height) (*explorer.Block, error) {
@@ -159,8 +155,7 @@ func (h heavy) Block(ctx context.Context, height ledger.Height) (*explorer.Block
 	return b, err
 }
 
-// How far the index lags is known before the first block is there.
-func TestKnowsTheHeadAtFirst(t *testing.T) {
+func TestLagIsKnownBeforeTheFirstBlockArrives(t *testing.T) {
 	chain := explorertest.New(t, 29)
 	chain.Grow(30)
 	src := &asked{Source: silent{chain.Source()}, first: make(chan struct{})}
@@ -178,7 +173,7 @@ func TestKnowsTheHeadAtFirst(t *testing.T) {
 	}
 }
 
-// silent is a source that never answers for a block.
+// silent is a source whose block requests hang.
 type silent struct{ explorer.Source }
 
 func (silent) Block(ctx context.Context, _ ledger.Height) (*explorer.Block, error) {

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// From any height on, and from the beginning, the index is made again as it was.
+// Reindexing from any height, including 0, produces the same rows.
 func TestRollBackRebuildsTheIndex(t *testing.T) {
 	chain := explorertest.New(t, 5)
 	chain.Grow(70)
@@ -68,9 +68,8 @@ func (c changed) Network() *ledger.Network {
 	return c.Source.Network()
 }
 
-// What cannot be is refused with a word about why, and leaves the index at the block
-// before.
-func TestRefused(t *testing.T) {
+// The error gives the reason, and the index stays at the previous block.
+func TestInconsistentBlockIsNotIndexed(t *testing.T) {
 	chain := explorertest.New(t, 6)
 	chain.Grow(30)
 	at := chain.Top()
@@ -115,9 +114,7 @@ func own(e ledger.Event) func(*explorer.Block) {
 	return func(b *explorer.Block) { b.Events = append(append([]ledger.Event{}, b.Events...), e) }
 }
 
-// Two indexers are kept apart, and so are two networks, and two chains of one
-// network.
-func TestKeptApart(t *testing.T) {
+func TestDatabaseRejectsAnotherIndexerNetworkOrChain(t *testing.T) {
 	chain, other := explorertest.New(t, 7), explorertest.New(t, 8)
 	chain.Grow(10)
 	other.Grow(12)
@@ -144,8 +141,7 @@ func TestKeptApart(t *testing.T) {
 	})
 }
 
-// A later program's tables are refused.
-func TestNewer(t *testing.T) {
+func TestNewerIndexSchemaIsRejected(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		db := d.Open(t)
 		w, err := db.Writer(t.Context())
@@ -168,9 +164,8 @@ func TestNewer(t *testing.T) {
 	})
 }
 
-// Proofs agree with the index; a lie is recorded, once, shown until it is gone, and
-// then marked as resolved.
-func TestReconciled(t *testing.T) {
+// A difference between the index and a proof is recorded once, and reported until it is resolved.
+func TestReconciliationRecordsAndResolvesDifferences(t *testing.T) {
 	chain := explorertest.New(t, 9)
 	chain.Grow(40)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
@@ -222,7 +217,7 @@ func TestReconciled(t *testing.T) {
 	})
 }
 
-// damage changes what the index says that everybody had.
+// damage corrupts the indexed balances.
 func damage(t *testing.T, db *store.Store) {
 	t.Helper()
 	w, err := db.Writer(t.Context())
@@ -235,8 +230,7 @@ func damage(t *testing.T, db *store.Store) {
 	}
 }
 
-// A source whose proofs do not hold is told of as loudly.
-func TestFalseProof(t *testing.T) {
+func TestReconciliationReportsInvalidProofs(t *testing.T) {
 	chain := explorertest.New(t, 10)
 	chain.Grow(20)
 	chain.Lie = func(key, value []byte) []byte {

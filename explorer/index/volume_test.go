@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Many rows go in another way than few: by COPY, through a table beside, and in parts
-// of one block. The rows are the same.
+// Bulk writes produce the same rows. Large batches use COPY, a staging table, and flushes in the middle of a
+// block.
 func TestManyRows(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Changes = 10_000

@@ -8,9 +8,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// Of each address there are so many, and in all; others wait or are refused, and nothing is
-// kept of those that have ended.
-func TestLimit(t *testing.T) {
+// Callers over a limit wait or are refused. Released slots leave no state behind.
+func TestPerAddressAndTotalLimitsAreEnforced(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		l := New(3, 2)
 		var releases []func()

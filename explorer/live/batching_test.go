@@ -9,10 +9,9 @@ import (
 	"time"
 )
 
-// Blocks that came together go out in one message: every one of them, in order, with
-// ten transactions among them, the newest block's first; and each event says how many
-// it leaves out.
-func TestBlocksTogether(t *testing.T) {
+// The message has every block in order, but only ten transactions, taken from the newest blocks. Each event
+// counts the transactions that it omits.
+func TestSimultaneousBlocksAreSentInOneMessage(t *testing.T) {
 	world := newLedger(20)
 	h := New(Options{Queries: world, MaxStreams: 10, MaxPerAddress: 10})
 	h.add(nil, boundPart{}, 20)
@@ -39,7 +38,7 @@ func TestBlocksTogether(t *testing.T) {
 		t.Errorf("%d events show %d of %d transactions, the newest %d", len(events), shownInAll, most, len(newest.Transactions))
 	}
 
-	// One that has seen some of them gets the others, and one that has seen all nothing.
+	// A viewer receives only the blocks that it has not seen.
 	for seen, want := range map[uint64]int{20: 8, 24: 4, 27: 1, 28: 0} {
 		w := httptest.NewRecorder()
 		if !h.pass(t.Context(), stream{ctx: t.Context(), w: w, control: http.NewResponseController(w), reads: h.unboundReads}, before.next, seen) {
@@ -66,8 +65,8 @@ func parse(t *testing.T, text string) (events []Event) {
 	return events
 }
 
-// The hub's rest grows with the viewers, to an end; one viewer alone waits for nothing.
-func TestRest(t *testing.T) {
+// A single viewer has no delay.
+func TestBroadcastDelayGrowsWithViewersUpToALimit(t *testing.T) {
 	h := New(Options{})
 	for viewers, want := range map[int64]time.Duration{0: idlePause, 1: pausePerViewer, 1000: time.Second, 4096: maxPause} {
 		h.viewers.Store(viewers)

@@ -8,11 +8,11 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// growing is a ledger that has blocks as a test adds them; block n has n % 4 transactions.
+// growing is a fake ledger to which tests add blocks. Block n has n % 4 transactions.
 type growing struct {
 	Queries // nil; only streams of bound keys call its other methods
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	status query.Status
 	grown  chan struct{} // closed at the next change
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// served is a hub that runs until the test ends, and the network that it is on. Tests keep
-// them and their viewers in a bubble: what the hub does by the clock takes no time there.
+// served runs a hub on an in-process network until the test ends. Call it in a synctest bubble, so that the
+// hub's timers take no real time.
 func served(t *testing.T, queries Queries, o Options) (*Hub, *pipenet.Listener) {
 	t.Helper()
 	o.Queries, o.Refuse = queries, api.Problem
@@ -40,7 +40,7 @@ func served(t *testing.T, queries Queries, o Options) (*Hub, *pipenet.Listener) 
 	return h, network
 }
 
-// event is what a viewer sees.
+// event is a server-sent event.
 type event struct{ id, name, data string }
 
 // viewer reads a stream.
@@ -52,7 +52,7 @@ type viewer struct {
 
 const events = "http://explorer.test/"
 
-// view opens a stream, which goes on after the block last if that is not empty.
+// view opens a stream. If last is not empty, the stream resumes after that block.
 func view(t *testing.T, client *http.Client, url, last string) *viewer {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -73,7 +73,7 @@ func view(t *testing.T, client *http.Client, url, last string) *viewer {
 		t.Fatalf("%d %s", response.StatusCode, kind)
 	}
 	v.lines.Buffer(nil, 1<<20)
-	v.lines.Scan() // retry
+	v.lines.Scan() // skip the retry field
 	v.lines.Scan()
 	return v
 }
@@ -113,9 +113,8 @@ func (v *viewer) wantBlocks(from, to int) {
 	}
 }
 
-// A viewer sees every block once, in order, and one that comes back sees what it
-// missed, whether or not anybody was looking meanwhile.
-func TestEveryBlockOnce(t *testing.T) {
+// A reconnecting viewer receives the blocks that it missed, even if the hub had no viewers in the meantime.
+func TestViewerReceivesEveryBlockOnceInOrder(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
@@ -134,12 +133,11 @@ func TestEveryBlockOnce(t *testing.T) {
 	})
 }
 
-// One who was away for very long is told so.
-func TestReset(t *testing.T) {
+func TestViewerTooFarBehindGetsAResetEvent(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(1500)
 		_, network := served(t, world, Options{})
-		synctest.Wait() // the hub stands at the last block
+		synctest.Wait() // the hub has reached the last block
 		v := view(t, network.Client("192.0.2.1"), events, "3")
 		e := v.next()
 		var r Reset
@@ -150,8 +148,7 @@ func TestReset(t *testing.T) {
 	})
 }
 
-// A change of what readers must know is sent at once with the next block.
-func TestStatus(t *testing.T) {
+func TestStatusChangeIsSentWithTheNextBlock(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
@@ -168,8 +165,7 @@ func TestStatus(t *testing.T) {
 	})
 }
 
-// A viewer of a silent chain hears that its stream is alive, however long it lasts.
-func TestSilence(t *testing.T) {
+func TestIdleStreamSendsKeepAlives(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
@@ -188,12 +184,11 @@ func TestSilence(t *testing.T) {
 	})
 }
 
-// A viewer that reads nothing is cut off, and keeps nothing from the others.
-func TestDeafViewer(t *testing.T) {
+func TestStalledViewerIsDroppedWithoutDelayingOthers(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		h, network := served(t, world, Options{})
-		view(t, network.Client("192.0.2.1"), events, "20") // which nobody reads on
+		view(t, network.Client("192.0.2.1"), events, "20") // this stream is never read
 		v := view(t, network.Client("192.0.2.2"), events, "20")
 		began := time.Now()
 		world.Grow(1)
@@ -228,11 +223,11 @@ func TestStreamsAreBounded(t *testing.T) {
 				t.Errorf("%s: %d %s", url, response.StatusCode, response.Header.Get("Content-Type"))
 			}
 		}
-		refused(a, events, http.StatusTooManyRequests) // a third of one address
+		refused(a, events, http.StatusTooManyRequests) // exceeds MaxPerAddress
 		view(t, b, events, "")
-		refused(c, events, http.StatusTooManyRequests) // a fourth of all
+		refused(c, events, http.StatusTooManyRequests) // exceeds MaxStreams
 		first.close()
-		synctest.Wait() // it has gone away
+		synctest.Wait() // the hub has noticed the disconnect
 		view(t, c, events, "")
 		for _, last := range []string{"-1", "x", "99999999999999999999", "1%20OR%201=1"} {
 			refused(c, events+"?after="+last, http.StatusUnprocessableEntity)
@@ -240,8 +235,7 @@ func TestStreamsAreBounded(t *testing.T) {
 	})
 }
 
-// Many viewers see the same.
-func TestHundredViewers(t *testing.T) {
+func TestHundredViewersReceiveTheSameBlocks(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{MaxStreams: 1000, MaxPerAddress: 1000})
@@ -257,8 +251,7 @@ func TestHundredViewers(t *testing.T) {
 	})
 }
 
-// Who asks for the head alone gets that, and no stream is held for it.
-func TestHead(t *testing.T) {
+func TestHEADRequestOpensNoStream(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		hub, network := served(t, newLedger(5), Options{})
 		response, err := network.Client("192.0.2.1").Head(events)

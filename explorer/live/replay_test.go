@@ -11,8 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// counted is a ledger that knows how many blocks are read of it at once, and that
-// panics as often as it is told.
+// counted is a fake ledger that tracks concurrent block reads, and panics a configured number of times.
 type counted struct {
 	*growing
 	now, most, crashes atomic.Int64
@@ -23,7 +22,7 @@ func (c *counted) Block(ctx context.Context, h ledger.Height) (*query.Block, err
 	defer c.now.Add(-1)
 	for old := c.most.Load(); n > old && !c.most.CompareAndSwap(old, n); old = c.most.Load() {
 	}
-	time.Sleep(time.Millisecond) // as a database takes
+	time.Sleep(time.Millisecond) // simulates database latency
 	return c.growing.Block(ctx, h)
 }
 
@@ -34,8 +33,8 @@ func (c *counted) Status(ctx context.Context) (*query.Status, error) {
 	return c.growing.Status(ctx)
 }
 
-// Many viewers that come back at once leave the database to others, too.
-func TestReplaysTakeTurns(t *testing.T) {
+// Many viewers that reconnect together must not monopolise the database.
+func TestConcurrentReplaysAreLimited(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(60)}
 		_, network := served(t, c, Options{})
@@ -52,8 +51,7 @@ func TestReplaysTakeTurns(t *testing.T) {
 	})
 }
 
-// A panic while the hub reads is an error of the hub, which goes on.
-func TestHubSurvives(t *testing.T) {
+func TestHubContinuesAfterAPanic(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(20)}
 		c.crashes.Store(1)

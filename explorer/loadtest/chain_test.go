@@ -15,17 +15,16 @@ import (
 
 const (
 	seed     = 1
-	preface  = 200    // blocks of the ledger itself: members, proposals, refusals
-	accounts = 60_000 // that are made and paid then
+	preface  = 200    // initial blocks executed by the ledger: members, proposals, refusals
+	accounts = 60_000 // created and funded after the preface
 	opening  = preface + accounts/each
-	each     = 100 // transactions of a block after that
+	each     = 100 // transactions per generated block
 	apart    = 13  // seconds between blocks
 )
 
-// longChain is a chain for an index: first blocks as the ledger makes them, then those
-// that open accounts, and then as many transfers, holds and refusals as are asked for,
-// made up as they are read, so that neither a ledger nor a signature costs anything here. A few accounts take
-// part in very much, as some do everywhere.
+// longChain starts with blocks executed by the ledger, followed by blocks that open accounts, and then any
+// number of transfers, holds and refusals. The later blocks are generated on demand, without the cost of
+// execution or signatures. A few accounts are much busier than the rest, as on a real network.
 type longChain struct {
 	explorer.Source
 	base    *explorertest.Chain
@@ -52,7 +51,7 @@ func newLongChain(t testing.TB, txs int) *longChain {
 	return c
 }
 
-// dice are numbers that a place always gives.
+// dice supplies pseudorandom numbers that depend only on a position in the chain.
 type dice crypto.Hash
 
 func throw(what string, n int) dice {
@@ -65,7 +64,7 @@ func (d dice) of(i, sides int) int {
 
 var memoWords = []string{"invoice", "rent", "salary", "March", "deposit", "refund", "Zürich", "office", "order", "fees"}
 
-// party is one of the accounts: one in four times one of the busy ten.
+// party picks an account. A quarter of the picks are among the ten busy accounts.
 func (c *longChain) party(d dice, i, among int) crypto.Address {
 	if d.of(i, 4) == 0 {
 		return c.who[d.of(i+1, 10)]
@@ -73,13 +72,13 @@ func (c *longChain) party(d dice, i, among int) crypto.Address {
 	return c.who[d.of(i+1, among)]
 }
 
-// holdOf is the hold that transaction n makes, if it makes one.
+// holdOf returns the ID of the hold that transaction n would create.
 func holdOf(n int) crypto.Address {
 	d := throw("hold", n)
 	return crypto.Address(d[:20])
 }
 
-// opens is the transaction that makes account i.
+// opens returns the transaction that creates account i.
 func (c *longChain) opens(i int) (*ledger.Tx, ledger.TxResult) {
 	issue := ledger.Issue{Asset: c.assets[0], To: c.who[i], Amount: ledger.NewAmount(1 << 40)}
 	result := ledger.TxResult{Events: []ledger.Event{{Type: ledger.EventAccountCreated, Account: issue.To},
@@ -92,14 +91,14 @@ func (c *longChain) opens(i int) (*ledger.Tx, ledger.TxResult) {
 	return c.written(ledger.Body{Sender: ledgertest.Address("issuer"), Nonce: ledger.Nonce(1_000_000_000 + i), Op: &issue}, result)
 }
 
-// written is a transaction as it stands in a block. Nobody has signed it.
+// written encodes a transaction for a block, without a valid signature.
 func (c *longChain) written(body ledger.Body, result ledger.TxResult) (*ledger.Tx, ledger.TxResult) {
 	raw := ledger.EncodeNative(c.Network(), &body, make([]ledger.Signature, 1))
 	result.BodyHash = crypto.Keccak256(raw[1:])
 	return &ledger.Tx{Raw: raw, Hash: crypto.Keccak256(raw), Envelope: ledger.EnvelopeNative, Signers: []crypto.Address{body.Sender}, Body: body}, result
 }
 
-// happens is transaction n, and what becomes of it.
+// happens generates transaction n and its result.
 func (c *longChain) happens(n int, now ledger.UnixTime) (*ledger.Tx, ledger.TxResult) {
 	captures := n%50 == 25
 	at := n

@@ -17,11 +17,9 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 )
 
-// The variables of the environment that a measurement is asked for by:
-// TALLY_EXPLORER_LOAD is how many transactions, TALLY_EXPLORER_LOAD_READERS how many
-// readers, TALLY_EXPLORER_LOAD_PAUSE how long each reads what it has got before it
-// asks again, TALLY_EXPLORER_LOAD_FOR how long, and TALLY_EXPLORER_LOAD_KEEP a
-// file of SQLite, or the URL of a PostgreSQL schema, that is used again.
+// variable reads a setting from the environment. TALLY_EXPLORER_LOAD is the number of transactions. With a
+// suffix, it sets the number of readers (_READERS), the pause between a reader's requests (_PAUSE), the duration
+// (_FOR), or an SQLite file or PostgreSQL URL to reuse (_KEEP).
 func variable[T any](t testing.TB, name string, otherwise T, parse func(string) (T, error)) T {
 	text := os.Getenv("TALLY_EXPLORER_LOAD" + name)
 	if text == "" {
@@ -86,7 +84,7 @@ func measure(t *testing.T, where string, txs int) {
 	readers := variable(t, "_READERS", 50, strconv.Atoi)
 	pause := variable(t, "_PAUSE", 500*time.Millisecond, time.ParseDuration)
 	lasts := variable(t, "_FOR", time.Minute, time.ParseDuration)
-	run(t, base, chain, 1, 0, lasts/4) // what each costs, and what a cache has
+	run(t, base, chain, 1, 0, lasts/4) // measures a single reader, and warms the caches
 	run(t, base, chain, readers, pause, lasts)
 	stop()
 	if memory > promisedMemory {
@@ -94,7 +92,7 @@ func measure(t *testing.T, where string, txs int) {
 	}
 }
 
-// everyOperation fails where the API has an operation that is not measured.
+// everyOperation fails the test if an API operation is not measured.
 func everyOperation(t *testing.T, base string) {
 	answer, err := http.Get(base + apiPrefix + "/openapi.json")
 	if err != nil {
@@ -117,16 +115,15 @@ func everyOperation(t *testing.T, base string) {
 	}
 }
 
-// taken is what one route took.
+// taken holds the measurements of one route.
 type taken struct {
 	times   []time.Duration
-	largest int // bytes, as they are sent
+	largest int // response size in bytes, as sent
 	slowest string
 	failed  map[int]int
 }
 
-// run asks every route from so many readers, each after a pause, and reports what
-// they took.
+// run requests every route from concurrent readers, which pause between requests, and reports the latencies.
 func run(t *testing.T, base string, chain *longChain, readers int, pause, lasts time.Duration) {
 	list := routes()
 	results := make([]taken, len(list))
@@ -139,7 +136,7 @@ func run(t *testing.T, base string, chain *longChain, readers int, pause, lasts 
 			a := &asker{longChain: chain, Rand: rand.New(rand.NewPCG(uint64(reader), uint64(readers)))}
 			for range 200 {
 				tx, _ := chain.happens(a.IntN(chain.txs), 0)
-				if int(tx.Nonce)%50 != 0 { // a hold's expiry is told by its block
+				if int(tx.Nonce)%50 != 0 { // skip holds, whose expiry depends on the block time
 					a.txHashes = append(a.txHashes, tx.Hash)
 				}
 			}

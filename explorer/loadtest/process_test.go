@@ -19,14 +19,13 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// roleVariable names what a process of the measurement is to do, and whereVariable
-// with which database.
+// These environment variables give a child process its role and its database.
 const (
 	roleVariable  = "TALLY_EXPLORER_LOAD_ROLE"
 	whereVariable = "TALLY_EXPLORER_LOAD_DB"
 )
 
-// build indexes the chain, as its own process.
+// build indexes the chain. It runs in a child process.
 func build(t *testing.T, where string, txs int) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -63,7 +62,7 @@ func build(t *testing.T, where string, txs int) {
 		txs, accounts, took.Seconds(), float64(txs+accounts)/took.Seconds(), peak("self"))
 }
 
-// serve answers until its standard input ends.
+// serve runs the server until standard input is closed.
 func serve(t *testing.T, where string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -89,7 +88,7 @@ func serve(t *testing.T, where string) {
 	fmt.Printf("load: served with at most %d MiB\n", peak("self"))
 }
 
-// peak is the most memory that a process has held, in MiB, as Linux counts it.
+// peak returns a process's peak memory use in MiB, as reported by Linux.
 func peak(pid string) (mib int) {
 	b, err := os.ReadFile("/proc/" + pid + "/status")
 	if err != nil {
@@ -105,8 +104,8 @@ func peak(pid string) (mib int) {
 	return -1
 }
 
-// process runs this test's program in another role. Its lines of "load: " are the
-// test's log, and go to lines.
+// process runs the test binary in the given role. Output lines that start with "load: " are logged and passed to
+// lines.
 func process(t *testing.T, role, where string, lines func(string)) (stop func()) {
 	t.Helper()
 	c := exec.Command(os.Args[0], "-test.run", "^TestLoad$", "-test.timeout", "2h", "-test.v")

@@ -12,18 +12,18 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// asker makes up what a reader asks for, out of what there is.
+// asker generates random requests for data that exists in the chain.
 type asker struct {
 	*longChain
 	*rand.Rand
-	txHashes []crypto.Hash // of some
+	txHashes []crypto.Hash // a sample of the chain's transactions
 }
 
 func chainHeight(h uint64) ledger.Height { return ledger.Height(h) }
 
 func (a *asker) account() string {
 	if a.IntN(4) == 0 {
-		return a.who[a.IntN(10)].String() // a busy one
+		return a.who[a.IntN(10)].String() // a busy account
 	}
 	return a.who[a.IntN(accounts)].String()
 }
@@ -39,7 +39,7 @@ func (a *asker) validator() string {
 	return "0x" + hex.EncodeToString(v[:])
 }
 
-// one picks one of several questions.
+// one returns a random element of list.
 func (a *asker) one(list ...string) string { return list[a.IntN(len(list))] }
 
 func (a *asker) period() string {
@@ -66,7 +66,7 @@ func (a *asker) lists() string  { return a.one(a.orders(), a.period()) }
 
 const apiPrefix = "/api/v1"
 
-// operations are how the API's operations are asked, by their paths in its document.
+// operations maps each OpenAPI path to a generator of request URLs.
 var operations = map[string]func(*asker) string{
 	"/blocks": func(a *asker) string {
 		return "/blocks?" + a.one(a.lists(), "nonEmpty=true", "proposer="+a.validator())
@@ -163,7 +163,7 @@ var operations = map[string]func(*asker) string{
 	"/search": func(a *asker) string { return "/search?q=" + a.text() },
 }
 
-// pages are how the pages are asked, by a name.
+// pages maps each page's name to a generator of request URLs.
 var pages = map[string]func(*asker) string{
 	"/": func(*asker) string { return "/" },
 	"/blocks": func(a *asker) string {
@@ -198,7 +198,7 @@ var pages = map[string]func(*asker) string{
 	"/nothing":       func(*asker) string { return "/nothing" },
 }
 
-// route is one thing that is asked for.
+// route is an API operation or a page to measure.
 type route struct {
 	name string
 	ask  func(*asker) string

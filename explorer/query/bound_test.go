@@ -231,7 +231,7 @@ func transcript(t *testing.T, r *Reader, coin crypto.Address) (answers []any) {
 	return answers
 }
 
-func TestStrangersChangeNoBoundAnswer(t *testing.T) {
+func TestOtherAccountsDoNotAffectBoundKeyResults(t *testing.T) {
 	quiet, busy := twinChains(t)
 
 	r, _ := indexed(t, explorertest.SQLite(t), quiet)

@@ -10,13 +10,13 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The same letters in two forms of Unicode.
+// The same text in composed and decomposed Unicode form.
 const (
 	composed   = "Caf\u00e9 f\u00fcr \u00d6l"
 	decomposed = "Cafe\u0301 fu\u0308r O\u0308l"
 )
 
-// letters is a chain with texts in either form.
+// letters returns a chain with text in both Unicode forms.
 func letters(t *testing.T) *explorertest.Chain {
 	chain := explorertest.NewOf(t, 71, func(g *ledger.Genesis) { g.Members[0].Name = decomposed })
 	alice := ledgertest.Address("alice")
@@ -34,7 +34,7 @@ func letters(t *testing.T) *explorertest.Chain {
 	return chain
 }
 
-// foundByLetters looks for each text in both forms.
+// foundByLetters checks that a search in either form finds each text.
 func foundByLetters(t *testing.T, r *Reader) {
 	t.Helper()
 	for _, text := range []string{composed, decomposed} {
@@ -58,9 +58,8 @@ func foundByLetters(t *testing.T, r *Reader) {
 	}
 }
 
-// What was written with other bytes is found by its letters, in tables of format 1 too,
-// which looked for texts as they were written: they are brought forward when they are opened.
-func TestFoundByLetters(t *testing.T) {
+// Schema version 1 did not normalise text, so the test also covers its migration.
+func TestSearchMatchesEquivalentUnicodeForms(t *testing.T) {
 	chain := letters(t)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, db := indexed(t, d, chain)
@@ -75,7 +74,7 @@ func TestFoundByLetters(t *testing.T) {
 	})
 }
 
-// asWritten makes of tables what format 1 was: texts were looked for as they were written.
+// asWritten downgrades the tables to schema version 1, whose search keys were not normalised.
 func asWritten(t *testing.T, db *store.Store) {
 	t.Helper()
 	w, err := db.Writer(t.Context())

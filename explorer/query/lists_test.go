@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// wholeList reads a list in pages of several sizes and compares it with lines that
-// ascend; both ways, where the list goes both ways.
+// wholeList reads a list with several page sizes and compares it with want, which is in ascending order. If both
+// is set, it checks both sort orders.
 func wholeList[T any](t *testing.T, what string, want []string, both bool, read func(Page) (*List[T], error), line func(*T) string) {
 	t.Helper()
 	for _, limit := range []int{1, 7, 1000} {
@@ -31,8 +31,7 @@ func wholeList[T any](t *testing.T, what string, want []string, both bool, read 
 	}
 }
 
-// Blocks are all there with all that they say, by every filter.
-func TestBlocks(t *testing.T) {
+func TestBlockListMatchesTheChainForEveryFilter(t *testing.T) {
 	eachBook(t, 81, func(t *testing.T, r *Reader, b *book) {
 		chain := b.chain
 		times := func(from, to ledger.Height) BlockFilter {
@@ -97,8 +96,7 @@ func (b *book) blockLine(h ledger.Height) string {
 		x.SizeBytes, len(x.Txs), refused, len(x.Events), transfers)
 }
 
-// Accounts, assets and proposals by their filters are those of the ledger's state.
-func TestFilters(t *testing.T) {
+func TestAccountAssetAndProposalFiltersMatchTheLedger(t *testing.T) {
 	eachQuery(t, 82, 150, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		state := chain.State(chain.Top())
 		for _, status := range append([]string{""}, names(accountStatuses)...) {
@@ -161,7 +159,7 @@ func addressPointer(name string) *crypto.Address {
 	return &a
 }
 
-// chosen are lines of the state's records under a prefix, in the order of their keys.
+// chosen returns a line for each state record under a prefix that choose accepts, in key order.
 func chosen(t *testing.T, state ledger.MapState, prefix string, choose func(key string, value []byte) (string, bool)) []string {
 	t.Helper()
 	keys := []string{}
@@ -180,8 +178,7 @@ func chosen(t *testing.T, state ledger.MapState, prefix string, choose func(key 
 	return lines
 }
 
-// An account's history has each height at which the ledger's record of it changed,
-// and what it was then.
+// An account's history lists every version of its ledger record, with the height of the change.
 func TestAccountHistory(t *testing.T) {
 	eachBook(t, 83, func(t *testing.T, r *Reader, b *book) {
 		for _, account := range b.accounts() {
@@ -223,7 +220,7 @@ func TestAccountHistory(t *testing.T) {
 	})
 }
 
-// heldOnce is a hold as the events tell it.
+// heldOnce is a hold reconstructed from events.
 type heldOnce struct {
 	made   moved
 	left   ledger.Amount
@@ -231,8 +228,7 @@ type heldOnce struct {
 	hold   crypto.Address
 }
 
-// Holds by every filter are those that the events made, as the events left them.
-func TestHolds(t *testing.T) {
+func TestHoldListMatchesTheEventsForEveryFilter(t *testing.T) {
 	eachBook(t, 84, func(t *testing.T, r *Reader, b *book) {
 		var all []*heldOnce
 		by := map[crypto.Address]*heldOnce{}
@@ -255,7 +251,7 @@ func TestHolds(t *testing.T) {
 				}
 			}
 		}
-		slices.SortStableFunc(all, func(a, b *heldOnce) int { // of one place by their IDs
+		slices.SortStableFunc(all, func(a, b *heldOnce) int { // holds at the same position are sorted by ID
 			if a.made.height == b.made.height && a.made.index == b.made.index {
 				return strings.Compare(string(a.hold[:]), string(b.hold[:]))
 			}
@@ -280,7 +276,7 @@ func TestHolds(t *testing.T) {
 	})
 }
 
-// What happened to an asset beside movements is what the events say.
+// AssetEvents lists all of an asset's events except its movements.
 func TestAssetEvents(t *testing.T) {
 	eachBook(t, 85, func(t *testing.T, r *Reader, b *book) {
 		want := map[crypto.Address][]string{somebody: {}}
@@ -305,8 +301,7 @@ func TestAssetEvents(t *testing.T) {
 	})
 }
 
-// A cursor that no page gave does not lead through heights that are not there.
-func TestBlocksFromNowhere(t *testing.T) {
+func TestForgedBlockCursorStaysWithinTheChain(t *testing.T) {
 	eachQuery(t, 86, 5, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		nowhere := newCursor('b', int64(1<<63-1)).String()
 		down, err := r.Blocks(t.Context(), BlockFilter{Proposer: &ledger.ConsensusAddress{1}}, Page{Cursor: nowhere})

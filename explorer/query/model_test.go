@@ -13,17 +13,16 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// book is what a chain's events come to, kept by the tests themselves: a plain walk
-// over blocks, proven right at every height by the ledger's own state. Nothing of it
-// is the index's.
+// book is a reference model that is independent of the index. It replays a chain's events, and is checked
+// against the ledger's state at every height.
 type book struct {
 	chain *explorertest.Chain
 	moved []moved
 	lines map[purse][]bookLine
-	holds int // that were made
+	holds int // number of holds created
 }
 
-// moved is an event that moves an amount, and where.
+// moved is a movement event and its position in the chain.
 type moved struct {
 	ledger.Event
 	height ledger.Height
@@ -154,7 +153,7 @@ func balanceIn(t *testing.T, state ledger.MapState, p purse) ledger.Balance {
 	return b
 }
 
-// heightAt is the last block that is not later than a time; ok is false before all.
+// heightAt returns the last block at or before a time. ok is false if the time is before genesis.
 func heightAt(chain *explorertest.Chain, time ledger.UnixTime) (h ledger.Height, ok bool) {
 	for i := ledger.Height(0); i <= chain.Top() && chain.At(i).Time <= time; i++ {
 		h, ok = i, true
@@ -162,12 +161,11 @@ func heightAt(chain *explorertest.Chain, time ledger.UnixTime) (h ledger.Height,
 	return h, ok
 }
 
-// pausedAfter is a block of every moneyChain behind which there is none for two hours.
+// pausedAfter is the height after which a moneyChain has no block for two hours.
 const pausedAfter = 44
 
-// moneyChain has pauses with periods of no blocks in them, amounts as great as they
-// can be, somebody who pays himself, and more places of one account than a page of
-// its movements looks at.
+// moneyChain returns a chain with long pauses, maximal amounts, self-payments, and an account that appears at
+// more positions than one page of movements scans.
 func moneyChain(t *testing.T, seed uint64) *explorertest.Chain {
 	chain := explorertest.Hostile(t, seed, 0)
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
@@ -192,7 +190,7 @@ func moneyChain(t *testing.T, seed uint64) *explorertest.Chain {
 	chain.Pause(7300)
 	chain.Grow(5)
 	chain.Pause(90_000)
-	for _, by := range []string{"issuer", "alice"} { // whoever is the issuer by now
+	for _, by := range []string{"issuer", "alice"} { // either may be the current issuer
 		owner := ledgertest.Address(by)
 		for _, key := range slices.Sorted(maps.Keys(chain.State(0))) {
 			if asset, ok := strings.CutPrefix(key, "asset/"); ok {
@@ -217,7 +215,7 @@ func eachBook(t *testing.T, seed uint64, test func(*testing.T, *Reader, *book)) 
 	})
 }
 
-// showsEnough fails for a chain that would prove too little.
+// showsEnough fails the test if the chain lacks cases that the tests must cover.
 func (b *book) showsEnough(t *testing.T) {
 	t.Helper()
 	seen := map[string]int{}
@@ -244,10 +242,10 @@ func (b *book) showsEnough(t *testing.T) {
 	}
 }
 
-// somebody never was in the chain.
+// somebody is an address that never appears in the chain.
 var somebody = crypto.Address{0xee, 1}
 
-// accounts of the book, the one that never was among them.
+// accounts returns the book's accounts and one unknown account.
 func (b *book) accounts() []crypto.Address {
 	all := map[crypto.Address]bool{somebody: true, ledgertest.Address("m3"): true}
 	for p := range b.lines {

@@ -24,8 +24,7 @@ func (f *MovementFilter) takes(m *moved) bool {
 		(f.From == nil || m.time >= *f.From) && (f.To == nil || m.time <= *f.To)
 }
 
-// aFew is the length of short pages: n, or ten times as much under -short, where there
-// are to be fewer of them.
+// aFew returns a small page size: n, or 10n under -short to reduce the number of pages.
 func aFew(n int) int {
 	if testing.Short() {
 		return 10 * n

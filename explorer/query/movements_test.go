@@ -11,15 +11,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// Every filter of movements, alone and together, gives what the blocks say, each
-// movement once and in order, in pages of any size, both ways.
-func TestMovements(t *testing.T) {
+// The test covers combined filters, several page sizes and both sort orders.
+func TestMovementListMatchesTheChainForEveryFilter(t *testing.T) {
 	eachBook(t, 51, func(t *testing.T, r *Reader, b *book) {
 		filters := []MovementFilter{{}, {Reference: "INV-1"}, {Reference: "rechnung Ä"}, {Reference: "nothing"}, {Type: "clawback"}, {Type: "holdCaptured"}}
 		alice, gone := ledgertest.Address("alice"), ledger.UnixTime(0)
 		top := b.chain.At(b.chain.Top()).Time
 		early, late := b.chain.At(9).Time, b.chain.At(50).Time
-		between, future := b.chain.At(pausedAfter).Time+100, top+1000 // of which no block is
+		between, future := b.chain.At(pausedAfter).Time+100, top+1000 // no block has these times
 		end := between + 100
 		greatest := ^ledger.UnixTime(0)
 		for _, a := range b.accounts() {
@@ -43,8 +42,8 @@ func TestMovements(t *testing.T) {
 	})
 }
 
-// A statement has every line of the account's book in its period, with what was left
-// after each, and what was there before and after; in pages of any size, both ways.
+// A statement's lines and its opening, running and closing balances match the model, for any page size and
+// order.
 func TestStatement(t *testing.T) {
 	eachBook(t, 52, func(t *testing.T, r *Reader, b *book) {
 		chain := b.chain
@@ -69,7 +68,7 @@ func TestStatement(t *testing.T) {
 				}
 			}
 		}
-		for p := range b.lines { // of an account that never was, of an asset that is
+		for p := range b.lines { // an unknown account with an existing asset
 			b.compareStatement(t, r, purse{somebody, p.asset}, nil, nil, 5, true)
 		}
 		if _, err := r.Statement(t.Context(), StatementFilter{Account: ledgertest.Address("alice"), Asset: somebody}, Page{}); err != ErrNotFound {

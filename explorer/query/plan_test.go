@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// asked keeps every query that is asked of a database.
+// asked records every query sent to a database.
 type asked struct {
 	*store.Store
 	mu      *sync.Mutex
@@ -58,7 +58,7 @@ func (v askedView) QueryRow(ctx context.Context, query string, args ...any) *sql
 	return v.Read.QueryRow(ctx, query, args...)
 }
 
-// askEverything asks whatever can be asked, on first and on later pages.
+// askEverything runs every kind of query, for both first and later pages.
 func askEverything(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	t.Helper()
 	ctx, alice := t.Context(), ledgertest.Address("alice")
@@ -103,7 +103,7 @@ func askEverything(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	}
 }
 
-// askLists asks for every list, by every filter.
+// askLists requests every list with every filter.
 func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTime, height ledger.Height, key ledger.ConsensusAddress) {
 	t.Helper()
 	ctx := t.Context()
@@ -229,11 +229,10 @@ var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|holdings|ranks|rank_changes|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
 
 var (
-	// A table of SQLite read from end to end that has first to be sorted, or is not
-	// read in the order of an index at all.
+	// These match SQLite plan steps that scan a table without an index, or sort rows.
 	scanned1 = regexp.MustCompile(`(?m)^SCAN (` + growing + `)$`)
 	sorted   = regexp.MustCompile(`USE TEMP B-TREE FOR (ORDER BY|GROUP BY|DISTINCT)`)
-	// PostgreSQL reads a table whole although it was told to do anything else first.
+	// This matches a sequential scan, which PostgreSQL chooses in this test only if no index applies.
 	sequential = regexp.MustCompile(`Seq Scan on (` + growing + `)\b`)
 )
 
@@ -275,9 +274,7 @@ func sortsSegments(t *testing.T, db *store.Store, query string, args []any) bool
 	return sorts
 }
 
-// No question makes a database read a table that grows with the chain from end to
-// end: everything is found along an index.
-func TestPlans(t *testing.T) {
+func TestNoQueryScansAGrowingTable(t *testing.T) {
 	chain := explorertest.New(t, 31)
 	chain.Grow(60)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

@@ -11,8 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Every filter gives what the chain itself has, in pages of any size, both ways.
-func TestTransactions(t *testing.T) {
+func TestTransactionListMatchesTheChainForEveryFilter(t *testing.T) {
 	eachQuery(t, 11, 80, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		all := everyTx(chain)
 		some := all[len(all)/2]
@@ -66,8 +65,7 @@ func TestTransactions(t *testing.T) {
 	})
 }
 
-// What the index says of every height is what the ledger's state of that height has.
-func TestAtEveryHeight(t *testing.T) {
+func TestIndexMatchesTheLedgerAtEveryHeight(t *testing.T) {
 	eachQuery(t, 13, 60, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for h := ledger.Height(0); h <= chain.Top(); h++ {
 			state := chain.State(h)

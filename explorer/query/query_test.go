@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// indexed is the index of a chain, whole.
+// indexed indexes the whole chain into d.
 func indexed(t testing.TB, d explorertest.Database, chain *explorertest.Chain) (*Reader, *store.Store) {
 	t.Helper()
 	db := d.Open(t)
@@ -49,7 +49,7 @@ func indexed(t testing.TB, d explorertest.Database, chain *explorertest.Chain) (
 	return r, db
 }
 
-// pages reads a whole list, so many items a page.
+// pages reads a whole list in pages of limit items.
 func pages[T any](t testing.TB, limit int, ascending bool, read func(Page) (*List[T], error)) []T {
 	t.Helper()
 	all := []T{}
@@ -82,7 +82,7 @@ func eachQuery(t *testing.T, seed uint64, blocks int, test func(*testing.T, *Rea
 	})
 }
 
-// told is a transaction as the chain itself tells it.
+// told is a transaction read directly from the chain, for comparison with the index.
 type told struct {
 	tx     *ledger.Tx
 	result *ledger.TxResult
@@ -123,7 +123,7 @@ func sameList(t testing.TB, what string, got, want []string) {
 	}
 }
 
-// One transaction is all that it was: its bytes, body, signers and events.
+// The index returns a transaction's original bytes, body, signers and events.
 func TestTransactionDetail(t *testing.T) {
 	eachQuery(t, 12, 60, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, x := range everyTx(chain) {
@@ -208,9 +208,7 @@ func checkRecord(t *testing.T, r *Reader, h ledger.Height, key string, value []b
 	}
 }
 
-// What the index says now is what the ledger's state has: assets, holders, holds,
-// members and proposals, and nothing besides.
-func TestNow(t *testing.T) {
+func TestIndexMatchesTheLatestLedgerState(t *testing.T) {
 	eachQuery(t, 14, 120, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		state := chain.State(chain.Top())
 		assets := pages(t, 3, true, func(p Page) (*List[Asset], error) { return r.Assets(t.Context(), AssetFilter{}, p) })

@@ -9,9 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A transaction that stands in the chain more than a hundred times before it spends
-// its nonce is shown as what it came to.
-func TestOftenRefused(t *testing.T) {
+// The transaction is included more than a hundred times before it consumes its nonce.
+func TestRepeatedlyRefusedTransactionShowsItsFinalResult(t *testing.T) {
 	eachQuery(t, 85, 150, func(t *testing.T, r *Reader, _ *explorertest.Chain) {
 		const often = 101
 		w, err := r.db.(*store.Store).Writer(t.Context())

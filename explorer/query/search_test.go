@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// found is what a text finds.
+// found returns the search hits for a text.
 func found(t *testing.T, r *Reader, text string, limit int) ([]Hit, error) {
 	hits, err := r.Search(t.Context(), text, limit)
 	if err != nil {
@@ -40,8 +40,7 @@ func hit(t *testing.T, r *Reader, text, kind, id string) {
 	t.Fatalf("%q does not find %s %s, but %+v", text, kind, id, hits)
 }
 
-// One box finds everything, by what a person has of it.
-func TestSearch(t *testing.T) {
+func TestSearchFindsEveryKindOfObject(t *testing.T) {
 	eachQuery(t, 21, 80, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		tx := everyTx(chain)[3].tx
 		block := chain.At(5)
@@ -70,7 +69,7 @@ func TestSearch(t *testing.T) {
 		hit(t, r, alice.String()+"\n"+m0.String(), "account", alice.String())
 		hit(t, r, alice.String()+"\n"+m0.String(), "member", m0.String())
 		hit(t, r, short(block.Hash.String()), "block", "5")
-		for digits := 1; digits <= 4; digits++ { // an odd number of them, too
+		for digits := 1; digits <= 4; digits++ { // includes odd numbers of digits
 			begins, end := alice.String()[:8], strings.ToLower(alice.String()[42-digits:])
 			hit(t, r, begins+"…"+end, "account", alice.String())
 			other := begins + "…" + map[bool]string{true: "1", false: "0"}[end[0] == '0'] + end[1:]
@@ -110,7 +109,7 @@ func TestSearch(t *testing.T) {
 	})
 }
 
-// A day and an amount are found as people write them, and what is left out is told.
+// Search accepts common date and amount formats, and reports when it truncates the results.
 func TestSearchFindsDaysAndAmounts(t *testing.T) {
 	chain := explorertest.New(t, 25)
 	alice := ledgertest.Address("alice")
@@ -149,8 +148,7 @@ func TestSearchFindsDaysAndAmounts(t *testing.T) {
 	})
 }
 
-// A proposal is found by what it does and by the words in it, the newest first, and
-// says what it is about.
+// Search finds proposals by action and by text, newest first. Each hit describes its proposal.
 func TestSearchProposals(t *testing.T) {
 	chain := explorertest.New(t, 24)
 	long := strings.Repeat("a word of many ", 30) + "before the last one"
@@ -197,8 +195,7 @@ func TestSearchProposals(t *testing.T) {
 	})
 }
 
-// No text is an error, whatever it has in it.
-func TestSearchTakesAnything(t *testing.T) {
+func TestSearchAcceptsArbitraryText(t *testing.T) {
 	eachQuery(t, 22, 20, func(t *testing.T, r *Reader, _ *explorertest.Chain) {
 		for _, text := range []string{
 			"", " ", "'", `"`, `""`, "''", "%", "_", "%%%%", "\\", "\x00", "a\x00b", "\xff\xfe", strings.Repeat("\xf0", 999), "*", "a*", "*a", "NEAR(a b)", "a NEAR/2 b", "a AND b",
@@ -217,8 +214,7 @@ func TestSearchTakesAnything(t *testing.T) {
 	})
 }
 
-// A cursor that no page gave is refused, and never asked of the database.
-func TestWrongPages(t *testing.T) {
+func TestInvalidCursorIsRejectedBeforeQuerying(t *testing.T) {
 	eachQuery(t, 23, 5, func(t *testing.T, r *Reader, _ *explorertest.Chain) {
 		alice := ledgertest.Address("alice")
 		lists := map[string]func(Page) error{
@@ -254,7 +250,7 @@ func TestWrongPages(t *testing.T) {
 	})
 }
 
-// Cursors from anywhere are read or refused, and never crash.
+// Decoding an arbitrary cursor never panics.
 func FuzzCursor(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add(newCursor('t', int64(7), []byte("abc")).String())

@@ -12,15 +12,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// spans are periods of a chain for series, those without a block among them.
+// spans returns time ranges for series queries, including ranges without blocks.
 func (b *book) spans() []Span {
 	top, mid := b.chain.At(b.chain.Top()).Time, b.chain.At(pausedAfter).Time
 	return []Span{{}, {Points: 1}, {Points: 2}, {Points: 7}, {Points: MaxPoints}, {From: 1}, {To: 1}, {From: mid, To: mid, Points: 5}, {From: mid + 100, To: mid + 103}, {From: mid + 100, To: mid + 5000, Points: 33},
 		{From: top}, {From: top + 1}, {From: top - 1, To: ^ledger.UnixTime(0)}, {From: mid, To: mid - 1}, {From: ^ledger.UnixTime(0)}, {To: b.chain.At(0).Time, Points: 3}}
 }
 
-// checkTimes wants samples from the beginning to the end of a span, as far as there
-// are blocks, evenly spread.
+// checkTimes checks that the samples are evenly spaced over the part of a span that the chain covers.
 func (b *book) checkTimes(t *testing.T, s Span, times []uint64) {
 	t.Helper()
 	from, to := uint64(max(s.From, b.chain.At(0).Time)), uint64(b.chain.At(b.chain.Top()).Time)
@@ -46,8 +45,7 @@ func (b *book) checkTimes(t *testing.T, s Span, times []uint64) {
 	}
 }
 
-// Each sample of a series is what the ledger's state had at its time.
-func TestSeries(t *testing.T) {
+func TestSeriesSamplesMatchTheLedger(t *testing.T) {
 	eachBook(t, 53, func(t *testing.T, r *Reader, b *book) {
 		for p := range b.lines {
 			for _, p := range []purse{p, {somebody, p.asset}} {
@@ -117,9 +115,7 @@ func (b *book) compareSeries(t *testing.T, r *Reader, p purse, s Span) {
 	b.checkTimes(t, s, others)
 }
 
-// What an account had at any date, and after any block, is what the ledger's state
-// had then: all of it, and nothing besides.
-func TestBalancesThen(t *testing.T) {
+func TestPastBalancesMatchTheLedger(t *testing.T) {
 	eachBook(t, 54, func(t *testing.T, r *Reader, b *book) {
 		chain := b.chain
 		times := []ledger.UnixTime{0, 1, chain.At(0).Time - 1, ^ledger.UnixTime(0), ^ledger.UnixTime(0) - 1, ledger.UnixTime(ledger.MaxJSONInteger), ledger.UnixTime(ledger.MaxJSONInteger) - 1}

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The totals are the same on every page, and tie the balances in the ledger's state.
+// The totals are the same on every page, and reconcile with the ledger's balances.
 func TestStatementTotals(t *testing.T) {
 	chain := explorertest.New(t, 53)
 	alice := ledgertest.Address("alice")

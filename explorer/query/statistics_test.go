@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// periodsOf are the figures of a chain in periods, added up by a plain walk.
+// periodsOf computes the expected statistics per period directly from the blocks.
 func (b *book) periodsOf(seconds uint64) (list []Statistic) {
 	var intervals, sum uint64
 	for h := ledger.Height(1); h <= b.chain.Top(); h++ {
@@ -28,7 +28,7 @@ func (b *book) periodsOf(seconds uint64) (list []Statistic) {
 				s.Refused++
 			}
 		}
-		if h > 1 { // the first has none before it
+		if h > 1 { // block 1 has no interval
 			before := b.chain.At(h - 1)
 			ms := uint64(block.Time-before.Time)*1000 + uint64(block.Millis) - uint64(before.Millis)
 			intervals, sum = intervals+1, sum+ms
@@ -51,8 +51,7 @@ func (b *book) periodsOf(seconds uint64) (list []Statistic) {
 
 func near(a, b float64) bool { return math.Abs(a-b) <= 1e-6*(1+math.Abs(b)) }
 
-// The network's figures of each period are what its blocks come to; periods without
-// a block have none, and the bounds are both included.
+// Each period's statistics match its blocks. Empty periods are omitted, and both bounds are inclusive.
 func TestStatistics(t *testing.T) {
 	eachBook(t, 71, func(t *testing.T, r *Reader, b *book) {
 		for period, seconds := range map[string]uint64{Minute: 60, Hour: 3600, Day: 86400} {
@@ -101,7 +100,7 @@ func TestStatistics(t *testing.T) {
 	})
 }
 
-// compareTotals adds the figures of all periods up.
+// compareTotals checks the totals against the sum of all periods.
 func (b *book) compareTotals(t *testing.T, r *Reader) {
 	t.Helper()
 	got, err := r.Totals(t.Context())

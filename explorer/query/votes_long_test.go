@@ -23,7 +23,7 @@ func voteOf(chain *explorertest.Chain, h ledger.Height, a ledger.ConsensusAddres
 	return explorer.Vote{}, false
 }
 
-// A heat map has a letter for each of the last blocks, of every key that ever voted.
+// Every key that has ever voted has a heat map with one letter per recent block.
 func TestHeatMap(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, key := range everyKey(chain) {

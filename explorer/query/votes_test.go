@@ -10,13 +10,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// tally is what a chain's commits say of one validator.
+// tally holds a validator's expected counts, computed from the commits.
 type tally struct {
 	power, signed, missed, proposed uint64
 	last                            *uint64
 }
 
-// votesOn are the votes on a block, which stand in the block after it.
+// votesOn returns the votes on a block, which are stored in the next block.
 func votesOn(chain *explorertest.Chain, h ledger.Height) []explorer.Vote {
 	return chain.At(h + 1).LastCommit
 }
@@ -33,8 +33,7 @@ func everyKey(chain *explorertest.Chain) (keys []ledger.ConsensusAddress) {
 	return keys
 }
 
-// eachVotes runs a test on short chains, of which the window takes all, and on one
-// that is longer than the window.
+// eachVotes runs a test on chains that are shorter and longer than the vote window.
 func eachVotes(t *testing.T, test func(*testing.T, *Reader, *explorertest.Chain)) {
 	for _, blocks := range []int{0, 1, 2, 90, UptimeWindow + 60} {
 		t.Run(fmt.Sprint(blocks), func(t *testing.T) {
@@ -52,8 +51,8 @@ func eachVotes(t *testing.T, test func(*testing.T, *Reader, *explorertest.Chain)
 	}
 }
 
-// Powers, what was signed, missed and proposed of the last thousand blocks, are what
-// the commits say. Votes that are missing now and then do not reduce the uptime.
+// Voting power and the counts of signed, missed and proposed blocks match the last 1,000 commits. Occasional
+// missed votes do not reduce the uptime.
 func TestValidators(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		got, err := r.Validators(t.Context())
@@ -114,7 +113,7 @@ func TestValidators(t *testing.T) {
 	})
 }
 
-// A validator's power changed where the commits say that the set of validators did.
+// A validator's power history matches the validator set changes in the commits.
 func TestPowerHistory(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, key := range append(everyKey(chain), ledger.ConsensusAddress{1}) {

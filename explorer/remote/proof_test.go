@@ -12,8 +12,7 @@ import (
 	"github.com/tallystick/tallystick/explorer"
 )
 
-// An explorer apart from its node tells the two reasons for which there is no proof from
-// a node that fails.
+// A standalone explorer distinguishes ErrNoProof and ErrPruned from a node failure.
 func TestRemoteReceiptProofErrors(t *testing.T) {
 	answer := ""
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

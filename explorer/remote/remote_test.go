@@ -19,15 +19,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// call is what a node is sent.
+// call is a JSON-RPC request.
 type call struct {
 	ID     json.RawMessage
 	Method string
 	Params []json.RawMessage
 }
 
-// fakeNode answers with a height and the blocks that it keeps, from one on. Who subscribes is
-// told of its newest block, and of no other.
+// fakeNode serves the blocks from base to height. It notifies subscribers only of the newest block.
 func fakeNode(t *testing.T, height, base uint64) string {
 	t.Helper()
 	answerTo := func(call call) any {
@@ -67,11 +66,11 @@ func fakeNode(t *testing.T, height, base uint64) string {
 	return server.URL
 }
 
-// tell answers over a WebSocket, and tells of one block.
+// tell serves requests over a WebSocket, and sends one block notification.
 func tell(w http.ResponseWriter, r *http.Request, answerTo func(call) any, height uint64) {
 	socket, err := (&websocket.Upgrader{}).Upgrade(w, r, nil)
 	if err != nil {
-		return // Upgrade has answered
+		return // Upgrade has sent the error response
 	}
 	defer socket.Close()
 	for {
@@ -99,16 +98,16 @@ func sourceOf(t *testing.T, network *ledger.Network, urls ...string) *Source {
 	return New(nodes)
 }
 
-// A block that one node does not have is asked of the others. Only where none keeps
-// it is it lost for good; a node that lags behind, or is away, is no reason to give up.
-func TestExplorerAsksEveryNode(t *testing.T) {
+// A block counts as pruned only if every node has pruned it. A lagging or unreachable node may still supply it
+// later.
+func TestMissingBlockIsRequestedFromOtherNodes(t *testing.T) {
 	const away = "http://127.0.0.1:1"
 	for _, c := range []struct {
 		name   string
 		urls   []string
 		height ledger.Height
 		found  bool
-		want   string // of the error; empty for none
+		want   string // error text; empty for success
 		pruned bool
 	}{
 		{"the only one has it", []string{fakeNode(t, 10, 1)}, 5, true, "", false},
@@ -138,9 +137,8 @@ func TestExplorerAsksEveryNode(t *testing.T) {
 	}
 }
 
-// A node that answers and stands still, such as one that needs an upgrade, keeps nobody from
-// what the others have.
-func TestExplorerPassesANodeThatStandsStill(t *testing.T) {
+// A halted node, such as one that needs an upgrade, still responds to requests.
+func TestExplorerFailsOverFromAHaltedNode(t *testing.T) {
 	s := sourceOf(t, nil, fakeNode(t, 4, 1), fakeNode(t, 10, 1))
 	ctx, cancel := context.WithCancel(t.Context())
 	var listening sync.WaitGroup
@@ -161,8 +159,7 @@ func TestExplorerPassesANodeThatStandsStill(t *testing.T) {
 	}
 }
 
-// A source that began without a node takes none of another network.
-func TestExplorerKnowsItsNetwork(t *testing.T) {
+func TestSourceStartedOfflineRejectsAnotherNetwork(t *testing.T) {
 	own, err := ledger.NewNetwork("own", 7077, [20]byte{}, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -114,7 +114,7 @@ func TestExportsHaveOnlyTheNamesThatTheClientMaySee(t *testing.T) {
 	}
 }
 
-func TestBadAddressBookCostsOnlyItsNames(t *testing.T) {
+func TestInvalidAddressBookOnlyHidesNames(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		var log bytes.Buffer
 		o := withBook(t)

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// dialled is a connection from an address, which stays open, and whether the server answers
-// on it.
+// dialled opens a connection from an address, and reports whether the server responds on it. The connection
+// stays open.
 func dialled(t *testing.T, network *pipenet.Listener, from string) (c net.Conn, requests bool) {
 	t.Helper()
 	c, err := network.Dial(t.Context(), from)
@@ -33,9 +33,7 @@ func dialled(t *testing.T, network *pipenet.Listener, from string) (c net.Conn, 
 	return c, err == nil && response.StatusCode == http.StatusOK
 }
 
-// One address has so many connections, whatever it says on them, and the others have
-// theirs.
-func TestConnectionsOfOneAddress(t *testing.T) {
+func TestExplorerLimitsConnectionsPerAddress(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		network, _ := opened(t, New(Options{Queries: reader(t), Limits: Limits{Connections: 4, AddressConnections: 2}}))
 		first, ok := dialled(t, network, "192.0.2.2")
@@ -54,7 +52,7 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 			t.Fatal("another address is not answered")
 		}
 		first.Close()
-		synctest.Wait() // the server has noticed
+		synctest.Wait() // the server has noticed the closed connection
 		if _, ok := dialled(t, network, "192.0.2.2"); !ok {
 			t.Fatal("a connection that has ended is still counted")
 		}

@@ -16,15 +16,15 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// reader is the index of a short chain.
+// reader returns a reader for the index of a short chain.
 func reader(t *testing.T) *query.Reader {
 	chain := explorertest.New(t, 71)
 	chain.Grow(20)
 	return indextest.Indexed(t, explorertest.SQLite(t), chain)
 }
 
-// ask asks the server as http.Server does. Tests do it in a bubble, for the server's limits are
-// of time: a slow machine is not to come upon them.
+// ask calls the handler directly. Call it in a synctest bubble, so that a slow machine does not trigger the
+// server's timeouts.
 func ask(d http.Handler, method, path string, header ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, nil)
 	r.RemoteAddr = "192.0.2.1:1234"
@@ -36,7 +36,7 @@ func ask(d http.Handler, method, path string, header ...string) *httptest.Respon
 	return w
 }
 
-func TestHeaders(t *testing.T) {
+func TestSecurityAndCORSHeaders(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t)})
 		for _, path := range []string{"/", "/blocks/5", "/nothing", "/api/v1/blocks", "/api/v1/nothing", "/static/x"} {
@@ -60,7 +60,7 @@ func TestHeaders(t *testing.T) {
 	})
 }
 
-// What a client has already is not sent again, and what changed is.
+// A conditional request gets 304 Not Modified until the content changes.
 func TestETag(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain, db := explorertest.New(t, 72), explorertest.SQLite(t).Open(t)
@@ -107,8 +107,7 @@ func TestCompression(t *testing.T) {
 	})
 }
 
-// One address that asks too often is refused, with when to come again, and no other.
-func TestRate(t *testing.T) {
+func TestRateLimitIsPerAddressAndSetsRetryAfter(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), Limits: Limits{Rate: 1, Burst: 5}, TrustedProxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")} }})
 		from := func(address, path string) *httptest.ResponseRecorder {
@@ -131,8 +130,7 @@ func TestRate(t *testing.T) {
 	})
 }
 
-// The server serves and stops, streams with it.
-func TestServe(t *testing.T) {
+func TestStoppingTheServerEndsOpenStreams(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		network, stop := opened(t, New(Options{Queries: reader(t)}))
 		response, err := network.Client("192.0.2.1").Get("http://explorer.test/api/v1/events")

@@ -22,14 +22,14 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// proxies are who are trusted to say who asks.
+// proxies returns the proxies that are trusted to report client addresses.
 func proxies() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}
 }
 
 func textLog(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
 
-// opened serves a server on a network, until stop is called or the test ends.
+// opened runs a server on an in-process network until stop is called or the test ends.
 func opened(t *testing.T, d *Server) (network *pipenet.Listener, stop func()) {
 	t.Helper()
 	network = pipenet.Listen()
@@ -46,9 +46,8 @@ func opened(t *testing.T, d *Server) (network *pipenet.Listener, stop func()) {
 	return network, stop
 }
 
-// Clients that do not read what they asked for do not keep the server from others: not
-// all of its turns are one address's, and none is kept for ever.
-func TestDeafClients(t *testing.T) {
+// One address cannot take every request slot, and a stalled response times out.
+func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), Limits: Limits{Rate: -1, Concurrent: 4, AddressConcurrent: 2}})
 		network, _ := opened(t, d)
@@ -80,14 +79,14 @@ func TestDeafClients(t *testing.T) {
 			}
 			return waited
 		}
-		for range 6 { // three times as many as one address has turns
+		for range 6 { // three times the per-address limit
 			deaf("198.51.100.1")
 		}
 		synctest.Wait()
 		if waited := longest("198.51.100.2", 4*sendTimeout); waited > 0 {
 			t.Errorf("one address keeps others waiting for %s", waited)
 		}
-		for range 6 { // of two addresses: they have all turns
+		for range 6 { // two addresses together take every slot
 			deaf("203.0.113.1")
 			deaf("203.0.113.2")
 		}
@@ -98,7 +97,7 @@ func TestDeafClients(t *testing.T) {
 	})
 }
 
-// One address does not take all exports, and no export waits for a deaf client.
+// One address cannot take every export slot, and an export times out if its client stops reading.
 func TestExportsAreBounded(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), TrustedProxies: proxies})
@@ -136,15 +135,14 @@ func request(from string) *http.Request {
 	return r
 }
 
-// faulty panics where a proof is asked for.
+// faulty is a prover that panics.
 type faulty struct{}
 
 func (faulty) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, error) {
 	panic("nobody thought of this")
 }
 
-// A panic is answered and logged, and gives its turn back.
-func TestPanicIsAnswered(t *testing.T) {
+func TestHandlerPanicIsLoggedAndReleasesItsSlot(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		chain := explorertest.New(t, 73)

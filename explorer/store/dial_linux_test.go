@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A database whose machine has gone is given up in time also while something waits for it.
-func TestSilenceIsLimited(t *testing.T) {
+// The timeout detects a dead database host even while sent data is unacknowledged.
+func TestDatabaseDialerSetsTCPUserTimeout(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,8 +34,8 @@ func TestSilenceIsLimited(t *testing.T) {
 	}
 }
 
-// A database on this machine may listen on a socket in a directory.
-func TestSocketInADirectory(t *testing.T) {
+// The dialer's TCP options must not break connections to a Unix socket.
+func TestDialUnixSocket(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {

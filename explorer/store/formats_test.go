@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// docs/FORMATS.md lists the tables that there are, each with its key, and the number
-// of the format, on both databases; its examples run.
+// docs/FORMATS.md lists the actual tables, primary keys and schema version of both databases, and its examples
+// run.
 func TestFormats(t *testing.T) {
 	text, err := os.ReadFile("../../docs/FORMATS.md")
 	if err != nil {
@@ -73,7 +73,7 @@ func keysOf(t *testing.T, db *store.Store) map[string]string {
 	t.Helper()
 	query := `SELECT m.name, c.name FROM sqlite_master m JOIN pragma_table_info(m.name) c ON c.pk > 0
 		WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite_%' AND m.name NOT LIKE 'memos_%' ORDER BY m.name, c.pk`
-	out := map[string]string{"memos": "position"} // of SQLite a virtual table, without a key
+	out := map[string]string{"memos": "position"} // in SQLite, a virtual table without a key
 	if db.Kind() == "postgres" {
 		delete(out, "memos")
 		query = `SELECT c.relname, a.attname FROM pg_index i JOIN pg_class c ON c.oid = i.indrelid

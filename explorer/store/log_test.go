@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// While somebody always reads, SQLite's write-ahead log is shortened all the same.
-func TestLogStaysShort(t *testing.T) {
+func TestWALStaysSmallUnderOverlappingReads(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "explorer.db")
 	s, err := Open(t.Context(), file)
@@ -40,7 +39,7 @@ func TestLogStaysShort(t *testing.T) {
 	go func() {
 		defer close(stopped)
 		for {
-			next := read() // before the other ends
+			next := read() // starts before the previous read ends
 			reading.Rollback()
 			reading = next
 			select {

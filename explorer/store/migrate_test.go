@@ -10,9 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// Tables of an earlier version are not brought forward while their own program still
-// writes them.
-func TestTablesInUseStayAsTheyAre(t *testing.T) {
+func TestSchemaIsNotMigratedWhileAWriterIsActive(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		w, err := d.Open(t).Writer(t.Context())
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// suspicious is a PostgreSQL server that asks for a password, notes it, and takes none.
+// suspicious starts a fake PostgreSQL server that records and rejects every password.
 func suspicious(t *testing.T) (address string, given <-chan string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -42,16 +42,15 @@ func suspicious(t *testing.T) (address string, given <-chan string) {
 					}
 				}
 				server.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01", Message: "password authentication failed for user \"tally\""})
-				_ = server.Flush() // the test sees what comes of it
+				_ = server.Flush() // a failure shows up on the client side
 			}()
 		}
 	}()
 	return listener.Addr().String(), passwords
 }
 
-// The password may stand in PGPASSWORD, in a password file or in the URL; wherever it
-// does, it goes to the server and into no error.
-func TestPassword(t *testing.T) {
+// The password can come from PGPASSWORD, a password file or the URL.
+func TestPasswordReachesPostgresButNotErrorMessages(t *testing.T) {
 	const secret = "geheim"
 	for name, c := range map[string]struct {
 		user, query string
@@ -92,8 +91,7 @@ func passwordFile(t *testing.T, host, port string) {
 	t.Setenv("PGPASSFILE", path)
 }
 
-// A URL that cannot be read is not shown with its password either.
-func TestPasswordOfABadURL(t *testing.T) {
+func TestMalformedURLErrorOmitsThePassword(t *testing.T) {
 	for _, where := range []string{"postgres://tally:geheim@db:port/x", "postgres://tally:ge%zzheim@db/x", "postgresql://tally:geheim@db/x?connect_timeout=soon"} {
 		if _, err := Open(t.Context(), where); err == nil || strings.Contains(err.Error(), "heim") {
 			t.Errorf("%s: %v", where, err)

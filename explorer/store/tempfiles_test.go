@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// What is sorted for a new index lies beside the database, and not in memory: a node has
-// no room there for a whole table, and an image no other place.
+// SQLite must sort in the database's directory. A table may not fit in memory, and a container may have no other
+// writable directory.
 func TestNewIndexesAreSortedInFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "it's here")
 	s := &Store{}

@@ -2,11 +2,10 @@ package store
 
 import "testing"
 
-// Whoever types a text finds it, in whatever case and form its letters are written.
-func TestMemoWordsAreThoseOfTheLetters(t *testing.T) {
+func TestMemoWordsIgnoreCaseAndUnicodeForm(t *testing.T) {
 	for _, same := range [][]string{
 		{"Caf\u00e9 7", "CAFE\u0301 7", "caf\u00e9, 7!"},
-		{"H\u0331", "h\u0331", "\u1e96"}, // of which there is no upper case in one character
+		{"H\u0331", "h\u0331", "\u1e96"}, // has no precomposed uppercase form
 	} {
 		for _, text := range same[1:] {
 			if got, want := MemoWords(text), MemoWords(same[0]); got != want || got == "" {

@@ -13,8 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The supply of an asset is drawn from its beginning on, not from the network's.
-func TestSupplyBeginsWithAsset(t *testing.T) {
+func TestSupplyChartStartsAtAssetCreation(t *testing.T) {
 	chain := explorertest.New(t, 65)
 	chain.Pause(1_000_000)
 	made := chain.Block(chain.Sign("issuer", &ledger.CreateAsset{Symbol: "LATE", Name: "Late"}, ""))
@@ -29,9 +28,8 @@ func TestSupplyBeginsWithAsset(t *testing.T) {
 	}
 }
 
-// A supply that moves little is drawn from a little below its lowest amount, and the
-// chart says so.
-func TestSupplyChartSaysWhereItBegins(t *testing.T) {
+// If the supply varies little, the axis starts just below its minimum.
+func TestSupplyChartLabelsANonzeroBaseline(t *testing.T) {
 	points := []query.SupplyPoint{{Time: 1, Supply: ledger.NewAmount(100)}, {Time: 2, Supply: ledger.NewAmount(110)}}
 	if c := supplyChart(points, &query.Asset{AssetRef: query.AssetRef{Symbol: "GOLD"}}); c.Bottom != "100" || c.Top != "110" {
 		t.Errorf("it goes from %q to %q", c.Bottom, c.Top)

@@ -21,8 +21,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// days is a chain on which alice pays 1 every six hours for three days, each time with
-// the day as its reference, and from the second day on to a new account.
+// days returns a chain on which alice pays 1 every six hours for three days, with the date as the reference.
+// From the second day, she pays a new account.
 func days(t *testing.T) (chain *explorertest.Chain, newcomer crypto.Address, paid map[string]int) {
 	chain = explorertest.New(t, 61)
 	newcomer = crypto.Address{19: 77}
@@ -48,8 +48,7 @@ func days(t *testing.T) (chain *explorertest.Chain, newcomer crypto.Address, pai
 	}
 }
 
-// A date means the whole day: in lists, statements, exports, and as the end of a balance.
-func TestDaysAreWhole(t *testing.T) {
+func TestDateFilterCoversTheWholeDay(t *testing.T) {
 	chain, newcomer, paid := days(t)
 	reader := indextest.Indexed(t, explorertest.SQLite(t), chain)
 	pages, rest := newPages(reader), api.New(api.Options{Queries: reader})
@@ -63,7 +62,7 @@ func TestDaysAreWhole(t *testing.T) {
 		for _, path := range []string{"/blocks?", "/transactions?", account + "?asset=COIN&"} {
 			want := paid[day]
 			if day == "2027-01-15" && path == account+"?asset=COIN&" {
-				want++ // what the genesis gave her
+				want++ // her genesis balance
 			}
 			page := get(pages, path+"from="+day+"&to="+day).Body.String()
 			if rows := strings.Count(page, `<td data-label="Time"`) - strings.Count(page, `<td data-label="Payment ID"`); rows != want {

@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// A network that has made no block for three heartbeats is not called healthy.
-func TestHealthOfNetworkThatStands(t *testing.T) {
+func TestNetworkIsUnhealthyAfterThreeMissedHeartbeats(t *testing.T) {
 	const newest = 1_800_000_000
 	validators := &query.Validators{TotalPower: 1, Items: []query.Validator{{Power: 1}}}
 	every := func(ms ...uint64) (blocks []query.Block) {

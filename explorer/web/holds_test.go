@@ -13,8 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// A hold is called expired once its time has come, also before a block has returned
-// what is left of it.
+// A hold is shown as expired from its expiry time, even before a block releases the remaining amount.
 func TestHoldExpiresAtItsTime(t *testing.T) {
 	for began, want := range map[int64]string{1_700_000_000: "chip-expired", time.Now().Unix(): "chip-open"} {
 		chain := explorertest.New(t, 66)

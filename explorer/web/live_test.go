@@ -23,8 +23,8 @@ var (
 	newest   = regexp.MustCompile(`id="live-blocks">\s*<tr>\s*<td data-label="Block"><a href="/blocks/(\d+)"`)
 )
 
-// A page shows new blocks as they come, from the newest on that it was made with, also where
-// one comes while it is made.
+// A live page is rendered from one snapshot. Live updates must resume after the newest block on the page, even if
+// a block arrives during rendering.
 func TestLivePageIsOfOneCommit(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		const blocks = 40

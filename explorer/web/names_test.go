@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// slowMembers is an index that answers for members when it is told to.
+// slowMembers blocks queries for members until the test releases them.
 type slowMembers struct {
 	nameQueries
 	asked, answer chan struct{}
@@ -24,7 +24,7 @@ func (s *slowMembers) Members(context.Context) ([]query.Member, error) {
 	return []query.Member{{Member: crypto.Address{1}, Name: "First Bank"}}, nil
 }
 
-// While one page waits for the members' names, others are made with those that are known.
+// While one page waits for the members' names, other pages use the cached names.
 func TestNamesDoNotHoldUpPages(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		s := &slowMembers{asked: make(chan struct{}), answer: make(chan struct{})}
@@ -38,7 +38,7 @@ func TestNamesDoNotHoldUpPages(t *testing.T) {
 		<-done
 		n.refreshed = time.Time{}
 		ask()
-		if got := n.Account(crypto.Address{1}); got != "First Bank" { // at once: nothing else could end the wait here
+		if got := n.Account(crypto.Address{1}); got != "First Bank" { // would deadlock if it waited for the query
 			t.Errorf("it is called %q", got)
 		}
 		s.answer <- struct{}{}

@@ -21,8 +21,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A transaction's page offers its receipt proof as a file once the next block is there,
-// and says until then that it will come.
+// A transaction's page links to its receipt proof once the next block exists. Until then, it says that the proof
+// is pending.
 func TestProofLink(t *testing.T) {
 	chain := explorertest.New(t, 68)
 	older, newest := chain.Sign("alice", &ledger.SetKeys{}, ""), chain.Sign("bob", &ledger.SetKeys{}, "")
@@ -40,7 +40,7 @@ func TestProofLink(t *testing.T) {
 	}
 }
 
-// prover has proofs of one size, or an error.
+// prover returns proofs of a fixed size, or an error.
 type prover struct {
 	err     error
 	genesis string
@@ -60,8 +60,8 @@ func (p *prover) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullRecei
 	return &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: p.genesis}, nil
 }
 
-// The page for paper has the words, the proof as QR codes, and how to check it; a proof that is
-// too long for paper as a file alone.
+// The printable receipt has a description, the proof as QR codes, and verification instructions. A proof that is
+// too long to print is offered only as a file.
 func TestProofPage(t *testing.T) {
 	chain := explorertest.New(t, 69)
 	tx := chain.Sign("alice", &ledger.SetKeys{}, "for ever")

@@ -8,8 +8,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// A search goes at once to what alone can be meant, and lists what may be meant as well.
-func TestSearchGoesTo(t *testing.T) {
+func TestSearchRedirectsOnlyIfUnambiguous(t *testing.T) {
 	for name, c := range map[string]struct {
 		hits []query.Hit
 		to   string

@@ -25,7 +25,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// lines are the cells of a page's tables by their labels, a map for each row.
+// lines returns a page's table rows, each as a map from label to cell text.
 func lines(t *testing.T, page string) (rows []map[string]string) {
 	t.Helper()
 	document, err := html.Parse(strings.NewReader(page))
@@ -57,7 +57,7 @@ func lines(t *testing.T, page string) (rows []map[string]string) {
 	return rows
 }
 
-// amountOf reads an amount as a page writes it; nothing is 0.
+// amountOf parses an amount from a page. An empty string is 0.
 func amountOf(t *testing.T, text string) *big.Rat {
 	t.Helper()
 	r, ok := new(big.Rat).SetString("0" + strings.Trim(strings.ReplaceAll(text, ",", ""), "+− "))
@@ -67,7 +67,7 @@ func amountOf(t *testing.T, text string) *big.Rat {
 	return r
 }
 
-// held is a chain on which alice pays, sets aside, and has taken and given back of that.
+// held returns a chain on which alice makes payments and a hold, which is partly captured and then released.
 func held(t *testing.T) *explorertest.Chain {
 	chain := explorertest.New(t, 62)
 	alice := ledgertest.Address("alice")
@@ -91,16 +91,15 @@ func held(t *testing.T) *explorertest.Chain {
 	return chain
 }
 
-// A statement ties out where holds stand: each total is that of the line before with
-// what came in and without what went out.
-func TestStatementTiesOut(t *testing.T) {
+// Each line's total is the previous total plus credits minus debits.
+func TestStatementWithHoldsAddsUp(t *testing.T) {
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), held(t)))
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	newest := lines(t, get(pages, account+"?asset=COIN").Body.String())
 	newest = slices.DeleteFunc(newest, func(row map[string]string) bool { return row["Balance"] == "" })
 	sheet := get(pages, account+"/statement?asset=COIN").Body.String()
 	oldest := lines(t, sheet)
-	if len(oldest) != 7 || len(newest) != 7 { // the genesis, three payments, and what became of the hold
+	if len(oldest) != 7 || len(newest) != 7 { // the genesis balance, three payments, and three hold events
 		t.Fatalf("%d and %d lines, want 7", len(newest), len(oldest))
 	}
 	total := new(big.Rat)
@@ -169,8 +168,7 @@ func TestTotalsAreFormattedLikeAmounts(t *testing.T) {
 	}
 }
 
-// Filters hold together: a reference does not put the others out of force.
-func TestReferenceIsOneFilterOfMany(t *testing.T) {
+func TestReferenceFilterCombinesWithOtherFilters(t *testing.T) {
 	chain := held(t)
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
 	for filters, want := range map[string]int{
@@ -185,7 +183,7 @@ func TestReferenceIsOneFilterOfMany(t *testing.T) {
 	}
 }
 
-// What a form does not ask for it hands on.
+// Submitting a form preserves the filters for which it has no input.
 func TestFormsKeepOtherFilters(t *testing.T) {
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), held(t)))
 	alice := ledgertest.Address("alice").String()
@@ -202,8 +200,7 @@ func TestFormsKeepOtherFilters(t *testing.T) {
 	}
 }
 
-// A refused transaction says when, and its amounts are those of the asset.
-func TestRefusedSaysWhenAndHowMuch(t *testing.T) {
+func TestRefusedTransactionShowsTimeAndDecimalAmounts(t *testing.T) {
 	chain := explorertest.New(t, 63)
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	set := chain.Sign("alice", &ledger.CreateHold{From: alice, To: bob, Asset: chain.Network().Settlement, Amount: ledger.NewAmount(5), Expiry: chain.At(0).Time + 100_000}, "")
@@ -221,7 +218,7 @@ func TestRefusedSaysWhenAndHowMuch(t *testing.T) {
 	}
 }
 
-// A statement closes no period that is not over: it says how far it reaches.
+// If the period has not ended, a statement shows the time that it covers instead of a closing balance.
 func TestStatementOfRunningPeriod(t *testing.T) {
 	chain, _, _ := days(t) // 2027-01-15 to 17
 	reader := indextest.Indexed(t, explorertest.SQLite(t), chain)
@@ -249,9 +246,9 @@ func TestStatementOfRunningPeriod(t *testing.T) {
 	}
 }
 
-// A clawback is no payment: a statement says who took the money. On paper it has the
-// asset's name and its own date.
-func TestStatementTellsClawback(t *testing.T) {
+// The statement names who took the funds. Its printable version also has the asset's name and the statement's
+// date.
+func TestStatementIdentifiesAClawback(t *testing.T) {
 	chain := explorertest.New(t, 64)
 	alice, issuer := ledgertest.Address("alice"), ledgertest.Address("issuer")
 	var bond crypto.Address

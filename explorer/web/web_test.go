@@ -38,18 +38,18 @@ func get(pages http.Handler, target string) *httptest.ResponseRecorder {
 	return w
 }
 
-// emptyPages are those of an index that nothing is in yet.
+// emptyPages serves the pages of an empty index.
 func emptyPages(t *testing.T, d explorertest.Database) http.Handler {
 	return newPages(query.New(d.Open(t), nil))
 }
 
-// hostilePages are those of a chain with all that an enemy can bring into it.
+// hostilePages serves the pages of a chain with malicious content.
 func hostilePages(t *testing.T) (http.Handler, indextest.Hostile) {
 	h := indextest.HostileIn(t, explorertest.SQLite(t))
 	return newPages(h.Reader), h
 }
 
-// paths are a page of every kind, by what is known of a world.
+// paths returns a path for every kind of page, using the identifiers in k.
 func paths(k indextest.Known) map[string]string {
 	return map[string]string{
 		"home": "/", "blocks": "/blocks", "block": "/blocks/" + k["height"], "genesis": "/blocks/0", "transactions": "/transactions",
@@ -66,16 +66,14 @@ func paths(k indextest.Known) map[string]string {
 // maxPage limits the size of an ordinary page.
 const maxPage = 100_000
 
-// Every page of a real index is there, keeps to the policy, and shows what an enemy
-// wrote into blocks as text that can be seen.
-func TestPagesOfIndex(t *testing.T) {
+func TestEveryPageRendersAndEscapesHostileContent(t *testing.T) {
 	indextest.Each(t, func(t *testing.T, h indextest.Hostile) {
 		differ(t, h.DB)
 		pages, paths := newPages(h.Reader), paths(h.Known)
 		for _, tx := range h.Txs {
 			paths["hostile "+tx.String()] = "/transactions/" + tx.String()
 		}
-		for _, name := range []string{"alice", "bob"} { // amounts as great as they can be
+		for _, name := range []string{"alice", "bob"} { // these accounts have maximal amounts
 			paths["all that there can be of "+name] = "/accounts/" + ledgertest.Address(name).String() + "?asset=HUGE"
 		}
 		paths["all that there can be"] = "/assets/HUGE"
@@ -110,8 +108,7 @@ func TestPagesOfIndex(t *testing.T) {
 	})
 }
 
-// Before anything is indexed every page is there, or says that what it shows is not.
-func TestPagesOfNothing(t *testing.T) {
+func TestPagesHandleAnEmptyIndex(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		pages := emptyPages(t, d)
 		for name, path := range paths(indextest.Unknown()) {
@@ -127,7 +124,7 @@ func TestPagesOfNothing(t *testing.T) {
 	})
 }
 
-// checkElements looks at every element of a page.
+// checkElements validates every HTML element of a page.
 func checkElements(t *testing.T, name, page string) {
 	t.Helper()
 	document, err := html.Parse(strings.NewReader(page))
@@ -170,19 +167,17 @@ func checkElements(t *testing.T, name, page string) {
 	}
 }
 
-// bare are characters that turn text around or steer a terminal.
+// bare matches bidirectional and terminal control characters.
 var bare = regexp.MustCompile("[\u202a-\u202e\u2066-\u2069\x00-\x08\x0b-\x1f\x7f]")
 
-// hostile are values that nothing in an address wants.
+// hostile lists malformed and malicious values for URLs.
 var hostile = []string{
 	"-1", "1e9", "9007199254740993", strings.Repeat("9", 300), "' OR 1=1; --", "<script>alert(1)</script>", "\x00", "a\x00b", "\xff\xfe", "\u202e", "..", "{{.}}", "0x", "0x" + strings.Repeat("g", 40),
 	"0x" + strings.Repeat("f", 64), strings.Repeat("A", 5000), explorertest.HostileMemo, "2026-13-45", "\r\nX: y", "%", "*", `"`, "NEAR(", "",
 	"a NEAR b", "NOT a", "a:b", "_", "\\", "0xabcdef0", strings.Repeat("a", 41), "#0", "18446744073709551615", "9007199254740991", "9999-12-31", "0001-01-01", "\xed\xa0\x80",
 }
 
-// Whatever stands in an address, the answer is a page: of what was meant, or of why
-// it cannot be shown, and never one that failed.
-func TestHostileAddresses(t *testing.T) {
+func TestHostileURLsCauseNoServerError(t *testing.T) {
 	indextest.Each(t, func(t *testing.T, h indextest.Hostile) { hostileAddresses(t, newPages(h.Reader), h.Known) })
 }
 
@@ -230,7 +225,7 @@ func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
 	}
 }
 
-// A hit that can be nothing else is gone to; others are listed with what they are.
+// An unambiguous search redirects to its hit. Other searches list their hits by type.
 func TestSearchPage(t *testing.T) {
 	pages, _ := hostilePages(t)
 	if w := get(pages, "/search?q=55"); w.Code != http.StatusFound || w.Header().Get("Location") != "/blocks/55" {
@@ -244,8 +239,8 @@ func TestSearchPage(t *testing.T) {
 	}
 }
 
-// A wallet that is given the explorer's address finds its pages as EIP-3091 has them.
-func TestAddressesOfWallets(t *testing.T) {
+// Wallets use these paths to link to an explorer.
+func TestEIP3091PathsRedirectToPages(t *testing.T) {
 	pages, h := hostilePages(t)
 	gold, err := h.AssetBySymbol(t.Context(), "GOLD")
 	if err != nil {
@@ -269,7 +264,7 @@ func TestAddressesOfWallets(t *testing.T) {
 	}
 }
 
-// follower says how an index gets on.
+// follower is a stub that reports the indexer's progress.
 type follower struct {
 	head    ledger.Height
 	problem string
@@ -279,8 +274,7 @@ func (f *follower) Head() ledger.Height { return f.head }
 
 func (f *follower) Problem() string { return f.problem }
 
-// What is wrong with the index is said on every page.
-func TestBanners(t *testing.T) {
+func TestIndexProblemsAppearInABannerOnEveryPage(t *testing.T) {
 	chain := explorertest.New(t, 67)
 	chain.At(0).Time = 1_700_000_000 // the last block is old
 	chain.Grow(10)
@@ -310,7 +304,7 @@ func TestBanners(t *testing.T) {
 	}
 }
 
-// differ keeps a difference between an index and its node.
+// differ records a difference between the index and its node.
 func differ(t *testing.T, db *store.Store) {
 	w, err := db.Writer(t.Context())
 	if err != nil {
@@ -326,7 +320,7 @@ func differ(t *testing.T, db *store.Store) {
 	}
 }
 
-func TestMissing(t *testing.T) {
+func TestNotFoundPagesExplainWhatIsMissing(t *testing.T) {
 	pages, _ := hostilePages(t)
 	for path, says := range map[string]string{"/nothing": "This page does not exist", "/blocks/999": "last indexed block is 62", "/accounts/" + crypto.Address{19: 0xff}.String(): "is not in the index"} {
 		if w := get(pages, path); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), says) {
@@ -335,8 +329,8 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// What is wrong with a question is said without "address", which to readers is an account.
-func TestRefusalsNameNoAddress(t *testing.T) {
+// Users would take "address" to mean an account.
+func TestErrorPagesDoNotCallAURLAnAddress(t *testing.T) {
 	pages, h := hostilePages(t)
 	account := "/accounts/" + h.Known["account"]
 	for path, says := range map[string]string{
@@ -354,7 +348,7 @@ func TestRefusalsNameNoAddress(t *testing.T) {
 	}
 }
 
-// A database that fails shows a page that tells nothing of it.
+// The error page reveals no details of a database failure.
 func TestPagesWhenTheDatabaseFails(t *testing.T) {
 	pages, h := hostilePages(t)
 	if err := h.DB.Close(); err != nil {
@@ -363,7 +357,7 @@ func TestPagesWhenTheDatabaseFails(t *testing.T) {
 	for name, path := range paths(h.Known) {
 		w := get(pages, path)
 		if name == "api" || name == "no search" {
-			continue // they need no database
+			continue // these pages need no database
 		}
 		if w.Code != http.StatusInternalServerError || strings.Contains(w.Body.String(), "database") || strings.Contains(w.Body.String(), "sql") {
 			t.Errorf("%s: %d", name, w.Code)
@@ -371,8 +365,7 @@ func TestPagesWhenTheDatabaseFails(t *testing.T) {
 	}
 }
 
-// The theme is kept in a cookie, the way back stays on this site, and no other site
-// can choose it.
+// The theme form sets a cookie, redirects only within this site, and rejects cross-site requests.
 func TestTheme(t *testing.T) {
 	pages := emptyPages(t, explorertest.SQLite(t))
 	post := func(form url.Values, origin string) *httptest.ResponseRecorder {
@@ -410,8 +403,7 @@ func TestTheme(t *testing.T) {
 	}
 }
 
-// Files have their hash in their names, and are kept for ever.
-func TestFiles(t *testing.T) {
+func TestStaticFilesHaveHashedNamesAndAreImmutable(t *testing.T) {
 	pages := emptyPages(t, explorertest.SQLite(t))
 	page := get(pages, "/").Body.String()
 	for _, path := range regexp.MustCompile(`/static/[^"]+`).FindAllString(page, -1) {
@@ -425,7 +417,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-func TestVisible(t *testing.T) {
+func TestControlCharactersAreShownAsCodePoints(t *testing.T) {
 	for text, want := range map[string]string{
 		"plain, ünïcode 漢字 🙂": "plain, ünïcode 漢字 🙂", "a\u202Eb": "a[U+202E]b", "a\x1b[31m": "a[U+001B][31m", "two\nlines": "two\nlines", "nul\x00": "nul[U+0000]", "\xff": "�",
 		"zero\u200bwidth": "zero[U+200B]width",
@@ -436,8 +428,7 @@ func TestVisible(t *testing.T) {
 	}
 }
 
-// The worst of heat maps is still a small page.
-func TestHeatIsBounded(t *testing.T) {
+func TestWorstCaseHeatMapIsSmall(t *testing.T) {
 	if n := len(heat(1_000_000, strings.Repeat("sm", 500))); n > 95_000 {
 		t.Errorf("%d bytes", n)
 	}
