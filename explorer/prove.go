@@ -23,7 +23,13 @@ type Prover interface {
 // Prove fetches the proof of a transaction that is indexed at height. The prove argument is one of Prover's
 // proof methods. If the node does not know the hash, Prove checks whether the block at height was pruned, and if
 // so returns ErrPruned. Prove returns nil without an error if the node is behind the index.
-func Prove[T any](ctx context.Context, p Prover, prove func(Prover, context.Context, crypto.Hash) (*T, error), hash crypto.Hash, height ledger.Height) (*T, error) {
+func Prove[T any](
+	ctx context.Context,
+	p Prover,
+	prove func(Prover, context.Context, crypto.Hash) (*T, error),
+	hash crypto.Hash,
+	height ledger.Height,
+) (*T, error) {
 	proof, err := prove(p, ctx, hash)
 	if proof != nil || err != nil {
 		return proof, err

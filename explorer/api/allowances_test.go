@@ -80,7 +80,8 @@ func testCollectedStatements(t *testing.T, h *harness) {
 	for _, e := range d.Statement.Entries[1:] {
 		entries = append(entries, fmt.Sprint(e.Side, " ", e.Amount.Value, " ", e.Code.Family, "/", e.Code.SubFamily))
 	}
-	if got := strings.Join(entries, ", "); got != "DBIT 30.00 RDDT/PMDD, DBIT 5.00 ICDT/BOOK, CRDT 9.00 MCOP/OTHR" || !strings.Contains(d.balances(), "ITBD 474.00") {
+	if got := strings.Join(entries, ", "); got != "DBIT 30.00 RDDT/PMDD, DBIT 5.00 ICDT/BOOK, CRDT 9.00 MCOP/OTHR" ||
+		!strings.Contains(d.balances(), "ITBD 474.00") {
 		t.Errorf("alice's entries are %s, and her balances %s", got, d.balances())
 	}
 	if w := h.get(Prefix + "/accounts/" + ledgertest.Address("bob").String() + "/statement.xml?asset=EUR"); strings.Count(w.Body.String(), ">IDDT<") != 2 {

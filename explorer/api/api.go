@@ -188,8 +188,15 @@ func forward[I, O any](f func(context.Context, *I) (*O, error)) registration {
 
 // register adds an operation that runs f inside the `scope` function, adds the height to f's response, and
 // converts errors to problem+json responses.
-func register[I, O any](a huma.API, s *server, op huma.Operation, scope func(context.Context, func(context.Context) error) error, f func(context.Context, *I) (*O, error)) {
-	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusServiceUnavailable)
+func register[I, O any](
+	a huma.API,
+	s *server,
+	op huma.Operation,
+	scope func(context.Context, func(context.Context) error) error,
+	f func(context.Context, *I) (*O, error),
+) {
+	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity,
+		http.StatusTooManyRequests, http.StatusServiceUnavailable)
 	op.Middlewares = append(op.Middlewares, limitQueryNames(a))
 	addFieldsParam[O](a, &op)
 	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {

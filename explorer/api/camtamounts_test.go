@@ -31,7 +31,11 @@ func newHistory(t *testing.T, decimals uint8) *history {
 	h := &history{t: t, decimals: decimals, payments: map[ledger.Height][]*big.Int{}}
 	h.Chain = explorertest.NewOf(t, 1, func(g *ledger.Genesis) {
 		g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: "TOKEN", Name: "Token", Decimals: decimals, Issuer: ledgertest.Address("issuer")})
-		g.Balances = append(g.Balances, ledger.GenesisBalance{Account: ledgertest.Address("bob"), Symbol: "TOKEN", Amount: ledgertest.Amount(pow10(38).String())})
+		g.Balances = append(g.Balances, ledger.GenesisBalance{
+			Account: ledgertest.Address("bob"),
+			Symbol:  "TOKEN",
+			Amount:  ledgertest.Amount(pow10(38).String()),
+		})
 	})
 	for _, e := range h.At(0).Events {
 		if e.Type == ledger.EventAssetCreated && e.Symbol == "TOKEN" {
@@ -223,7 +227,8 @@ func TestExactAmountSurvivesTheLongestTexts(t *testing.T) {
 	line.Height = 1
 	var e camtEntry
 	c.describePayment(t.Context(), &e, booking{line: line, amount: new(big.Int)})
-	if text := e.Information; utf8.RuneCountInString(text) != 500 || !strings.HasSuffix(text, "ü") || !strings.HasPrefix(text, "Exact amount "+pow10(38).String()) {
+	if text := e.Information; utf8.RuneCountInString(text) != 500 || !strings.HasSuffix(text, "ü") ||
+		!strings.HasPrefix(text, "Exact amount "+pow10(38).String()) {
 		t.Error(text)
 	}
 }

@@ -157,7 +157,12 @@ func (s *server) fullReceiptProof(ctx context.Context, in *HashParam) (*response
 	return serveProof(ctx, s, in, explorer.Prover.FullReceiptProof)
 }
 
-func serveProof[T any](ctx context.Context, s *server, in *HashParam, prove func(explorer.Prover, context.Context, crypto.Hash) (*T, error)) (*response[T], error) {
+func serveProof[T any](
+	ctx context.Context,
+	s *server,
+	in *HashParam,
+	prove func(explorer.Prover, context.Context, crypto.Hash) (*T, error),
+) (*response[T], error) {
 	t, err := s.q.Provable(ctx, in.hash)
 	if err != nil {
 		return nil, err
@@ -168,7 +173,9 @@ func serveProof[T any](ctx context.Context, s *server, in *HashParam, prove func
 	}
 	switch {
 	case errors.Is(err, explorer.ErrNoProof):
-		early := huma.Error409Conflict("the receipt cannot be proved until the next block commits to it; try again shortly (an idle network produces a block at every heartbeat)")
+		early := huma.Error409Conflict(
+			"the receipt cannot be proved until the next block commits to it; " +
+				"try again shortly (an idle network produces a block at every heartbeat)")
 		return nil, huma.ErrorWithHeaders(early, http.Header{"Retry-After": {proofRetry}})
 	case errors.Is(err, explorer.ErrPruned):
 		return nil, huma.Error410Gone("this explorer's node has pruned the block: use a node with full history, or run `tally receipt proof --archive`")

@@ -16,10 +16,14 @@ import (
 // hostile lists malformed and malicious parameter values.
 var hostile = []string{
 	"", " ", "0", "-1", "-0", "1e9", "1.5", "00", "NaN", "null", "true", "latest", "9007199254740992", "18446744073709551616", strings.Repeat("9", 400),
-	"' OR 1=1; DROP TABLE blocks; --", `"; SELECT 1`, "<script>alert(1)</script>", `"><img src=x onerror=alert(1)>`, "%00", "\x00", "a\x00b", "\xff\xfe", "\u202e\u2066",
-	"../../etc/passwd", "{{.}}", "${7*7}", "0x", "0x" + strings.Repeat("0", 40), "0x" + strings.Repeat("f", 64), "0x" + strings.Repeat("g", 40), strings.Repeat("A", 10_000),
-	explorertest.HostileMemo, explorertest.HostileName, "2026-13-45", "9999-12-31", "-9999-01-01T00:00:00Z", "2026-01-01T00:00:00+99:99", "\r\nSet-Cookie: a=b", "*", "\"*\"", "NEAR(", "a AND", "^", "USD OR", "\\",
-	"a NEAR b", "NEAR/2", "NOT a", "a:b", "words:a", "-a", "a*b", "%%", "_", "LIKE '%'", "0xabc", "0xabcdef0", "abcdef0", "0x" + strings.Repeat("a", 63), strings.Repeat("a", 41), "#", "#0", "1,000", "\xed\xa0\x80",
+	"' OR 1=1; DROP TABLE blocks; --", `"; SELECT 1`, "<script>alert(1)</script>", `"><img src=x onerror=alert(1)>`,
+	"%00", "\x00", "a\x00b", "\xff\xfe", "\u202e\u2066",
+	"../../etc/passwd", "{{.}}", "${7*7}", "0x", "0x" + strings.Repeat("0", 40), "0x" + strings.Repeat("f", 64),
+	"0x" + strings.Repeat("g", 40), strings.Repeat("A", 10_000),
+	explorertest.HostileMemo, explorertest.HostileName, "2026-13-45", "9999-12-31", "-9999-01-01T00:00:00Z",
+	"2026-01-01T00:00:00+99:99", "\r\nSet-Cookie: a=b", "*", "\"*\"", "NEAR(", "a AND", "^", "USD OR", "\\",
+	"a NEAR b", "NEAR/2", "NOT a", "a:b", "words:a", "-a", "a*b", "%%", "_", "LIKE '%'", "0xabc", "0xabcdef0",
+	"abcdef0", "0x" + strings.Repeat("a", 63), strings.Repeat("a", 41), "#", "#0", "1,000", "\xed\xa0\x80",
 }
 
 var markup = regexp.MustCompile(`(?i)<script|<img`)
@@ -55,7 +59,8 @@ func hostileParameters(t *testing.T, h *harness) {
 				case strings.Contains(kind, "html") || markup.MatchString(w.Header().Get("Location")):
 					t.Errorf("%s: %s", target, kind)
 				}
-				if w.Code != http.StatusMovedPermanently && w.Code != http.StatusTemporaryRedirect && strings.HasPrefix(kind, "application/") && value != "" && p.In == "query" {
+				if w.Code != http.StatusMovedPermanently && w.Code != http.StatusTemporaryRedirect &&
+					strings.HasPrefix(kind, "application/") && value != "" && p.In == "query" {
 					h.check(t, path, target, w)
 				}
 			}

@@ -123,7 +123,9 @@ func (h *harness) check(t *testing.T, path, target string, w *httptest.ResponseR
 		return
 	}
 	escape := strings.NewReplacer("~", "~0", "/", "~1", "{", "%7B", "}", "%7D")
-	schema, err := h.compiler.Compile("https://document.test/#/paths/" + escape.Replace(path) + "/get/responses/" + jsonPointer(w.Code) + "/content/" + escape.Replace(kind) + "/schema")
+	schema, err := h.compiler.Compile(
+		"https://document.test/#/paths/" + escape.Replace(path) + "/get/responses/" + jsonPointer(w.Code) +
+			"/content/" + escape.Replace(kind) + "/schema")
 	if err != nil {
 		t.Fatalf("%s: %v", path, err)
 	}

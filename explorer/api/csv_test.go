@@ -61,7 +61,10 @@ func TestCSVFormulasAreEscaped(t *testing.T) {
 }
 
 func TestSpreadsheetExportHasBOMAndPreservesText(t *testing.T) {
-	for _, text := range []string{"0001234", "1234", "1.5", "1,000", "1e5", "3-4", "2026-12-31", "12/3", "31.12.2026", "5 PM", "MAR1", "1 Mar", "Dec 2026", "TRUE", " 7", "=1+1"} {
+	for _, text := range []string{
+		"0001234", "1234", "1.5", "1,000", "1e5", "3-4", "2026-12-31", "12/3", "31.12.2026", "5 PM", "MAR1", "1 Mar",
+		"Dec 2026", "TRUE", " 7", "=1+1",
+	} {
 		if got := escapeLiteral(text); got != "'"+text {
 			t.Errorf("%q became %q", text, got)
 		}

@@ -73,7 +73,10 @@ func chosenFields(t *testing.T, h *harness) {
 // The error names the invalid field. Field selection never applies to error responses.
 func TestInvalidFieldSelectionIsRejected(t *testing.T) {
 	h, _ := newHarness(t)
-	for _, bad := range []string{"", "hieght", "height,", "height,height", "Height", "items", "next", " height", "height;hash", strings.Repeat("a", 5000), "\x00"} {
+	for _, bad := range []string{
+		"", "hieght", "height,", "height,height", "Height", "items", "next", " height", "height;hash",
+		strings.Repeat("a", 5000), "\x00",
+	} {
 		w := h.get(Prefix + "/blocks?fields=" + url.QueryEscape(bad))
 		var problem struct {
 			Errors []struct{ Location, Message string }
@@ -83,7 +86,11 @@ func TestInvalidFieldSelectionIsRejected(t *testing.T) {
 			t.Errorf("%.40q: %d %s", bad, w.Code, w.Body)
 		}
 	}
-	for target, code := range map[string]int{"/blocks/999999?fields=height": http.StatusNotFound, "/blocks?fields=height&hieght=5": http.StatusUnprocessableEntity, "/blocks?fields=height&limit=0": http.StatusUnprocessableEntity} {
+	for target, code := range map[string]int{
+		"/blocks/999999?fields=height":   http.StatusNotFound,
+		"/blocks?fields=height&hieght=5": http.StatusUnprocessableEntity,
+		"/blocks?fields=height&limit=0":  http.StatusUnprocessableEntity,
+	} {
 		w := h.get(Prefix + target)
 		if w.Code != code || !strings.Contains(w.Body.String(), `"detail"`) {
 			t.Errorf("%s: %d %s", target, w.Code, w.Body)

@@ -37,7 +37,8 @@ type members struct {
 }
 
 const (
-	uptimeDoc = "Uptime covers the 90 days up to the newest indexed block, and all consensus keys of the validator's member. It excludes the time for which the network was halted."
+	uptimeDoc = "Uptime covers the 90 days up to the newest indexed block, " +
+		"and all consensus keys of the validator's member. It excludes the time for which the network was halted."
 	outageDoc = "The list covers the 90 days up to the newest indexed block. An outage is a period of at least 10 seconds in which a validator " +
 		"neither voted nor proposed, and which was long enough for two of its turns to propose. A halt is a gap of more than three heartbeats " +
 		"between blocks, and is listed once it has ended."

@@ -91,7 +91,8 @@ func TestLaggingIndex(t *testing.T) {
 				if strings.HasSuffix(path, ".xml") && day == "2999-01-01" {
 					continue // camt.053 rejects a period that has not begun
 				}
-				if w := h.get(withParameter(base, p.Name, day)); w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"provisional":true`) != provisional {
+				if w := h.get(withParameter(base, p.Name, day)); w.Code != http.StatusOK ||
+					strings.Contains(w.Body.String(), `"provisional":true`) != provisional {
 					t.Errorf("%s with %s=%s: %d %.200s", path, p.Name, day, w.Code, w.Body)
 				}
 			}

@@ -20,8 +20,12 @@ func TestExtremeTimesAndHeightsCauseNoServerError(t *testing.T) {
 				}
 				target := h.fill(path, h.good())
 				target += map[bool]string{true: "&", false: "?"}[strings.Contains(target, "?")] + p.Name + "="
-				for _, value := range []string{"0", "1", "1800000000", "253402300800", "9223372036854775", "9223372036854776", "9007199254740990", "9007199254740991", "9007199254740992",
-					"9223372036854775807", "9223372036854775808", "18446744073709551615", "18446744073709551616", "1969-12-31", "1970-01-01", "9999-12-31", "0001-01-01T00:00:00Z", "9999-12-31T23:59:59-23:59"} {
+				for _, value := range []string{
+					"0", "1", "1800000000", "253402300800", "9223372036854775", "9223372036854776", "9007199254740990",
+					"9007199254740991", "9007199254740992",
+					"9223372036854775807", "9223372036854775808", "18446744073709551615", "18446744073709551616",
+					"1969-12-31", "1970-01-01", "9999-12-31", "0001-01-01T00:00:00Z", "9999-12-31T23:59:59-23:59",
+				} {
 					got := h.get(target + url.QueryEscape(value))
 					if got.Code != http.StatusOK && got.Code != http.StatusNotFound && got.Code != http.StatusUnprocessableEntity {
 						t.Errorf("%s%s: %d %s", target, value, got.Code, got.Body)

@@ -24,7 +24,10 @@ func TestHostileTransactions(t *testing.T) {
 				h.answers(t, Prefix+path, Prefix+strings.ReplaceAll(path, "{hash}", hash.String()))
 			}
 		}
-		for _, q := range []string{"script", "alert(1)", explorertest.HostileMemo, explorertest.HostileName, explorertest.HostileReference, "=hyperlink", "what is at fault"} {
+		for _, q := range []string{
+			"script", "alert(1)", explorertest.HostileMemo, explorertest.HostileName, explorertest.HostileReference,
+			"=hyperlink", "what is at fault",
+		} {
 			h.answers(t, Prefix+"/search", Prefix+"/search?q="+url.QueryEscape(q))
 		}
 	})
@@ -51,7 +54,12 @@ func TestDocumentedNumericBoundsAreEnforced(t *testing.T) {
 				edges++
 				target := h.fill(path, h.good())
 				target += map[bool]string{true: "&", false: "?"}[strings.Contains(target, "?")] + p.Name + "="
-				for value, want := range map[float64]int{*p.Schema.Minimum: 200, *p.Schema.Maximum: 200, *p.Schema.Minimum - 1: 422, *p.Schema.Maximum + 1: 422} {
+				for value, want := range map[float64]int{
+					*p.Schema.Minimum:     200,
+					*p.Schema.Maximum:     200,
+					*p.Schema.Minimum - 1: 422,
+					*p.Schema.Maximum + 1: 422,
+				} {
 					if got := h.get(target + fmt.Sprint(value)); got.Code != want {
 						t.Errorf("%s%v: %d and not %d: %s", target, value, got.Code, want, got.Body)
 					}

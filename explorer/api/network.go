@@ -85,9 +85,24 @@ func describeEvents(a huma.API, _ *server, op huma.Operation) {
 		"A `reset` event means that more than 1,000 blocks were skipped, so reload your lists. " +
 		"To resume a stream, send the last ID in Last-Event-ID, as browsers do automatically."
 	op.Parameters = []*huma.Param{
-		{Name: "Last-Event-ID", In: "header", Description: "The ID of the last event received", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
-		{Name: "after", In: "query", Description: "An alternative to Last-Event-ID, for clients that cannot send the header", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
-		{Name: "account", In: "query", Description: "Only payments from or to this account", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^0x[0-9a-fA-F]{40}$"}},
+		{
+			Name:        "Last-Event-ID",
+			In:          "header",
+			Description: "The ID of the last event received",
+			Schema:      &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"},
+		},
+		{
+			Name:        "after",
+			In:          "query",
+			Description: "An alternative to Last-Event-ID, for clients that cannot send the header",
+			Schema:      &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"},
+		},
+		{
+			Name:        "account",
+			In:          "query",
+			Description: "Only payments from or to this account",
+			Schema:      &huma.Schema{Type: huma.TypeString, Pattern: "^0x[0-9a-fA-F]{40}$"},
+		},
 		{Name: "notify", In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean},
 			Description: "With `account` or a bound key, send only {height, changed}. `changed` is true if funds may have moved since the previous event"},
 	}

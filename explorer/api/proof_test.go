@@ -29,10 +29,17 @@ func (p *prover) ReceiptProof(_ context.Context, hash crypto.Hash) (*wire.Receip
 		return nil, p.err
 	}
 	return &wire.ReceiptProof{
-		Format: wire.ReceiptProofFormat, Hash: hash, Raw: wire.Bytes{0x54}, Network: &wire.ProofNetwork{ChainID: 7}, Events: []wire.Event{}, Outcome: (&ledger.TxResult{}).Outcome(),
-		TransactionPath: []wire.MerkleStep{{Side: wire.SideLeft}}, ResultPath: []wire.MerkleStep{{Side: wire.SideLeft}},
-		Header: wire.ProofHeader{Height: 5, Time: "2026-03-01T08:00:00Z"}, NextHeader: wire.ProofHeader{Height: 6, Time: "2026-03-01T08:00:01Z"},
-		Validators: []wire.ProofValidator{{PublicKey: make(wire.Bytes, 32), Power: 1, Vote: "missing"}},
+		Format:          wire.ReceiptProofFormat,
+		Hash:            hash,
+		Raw:             wire.Bytes{0x54},
+		Network:         &wire.ProofNetwork{ChainID: 7},
+		Events:          []wire.Event{},
+		Outcome:         (&ledger.TxResult{}).Outcome(),
+		TransactionPath: []wire.MerkleStep{{Side: wire.SideLeft}},
+		ResultPath:      []wire.MerkleStep{{Side: wire.SideLeft}},
+		Header:          wire.ProofHeader{Height: 5, Time: "2026-03-01T08:00:00Z"},
+		NextHeader:      wire.ProofHeader{Height: 6, Time: "2026-03-01T08:00:01Z"},
+		Validators:      []wire.ProofValidator{{PublicKey: make(wire.Bytes, 32), Power: 1, Vote: "missing"}},
 	}, nil
 }
 
@@ -41,7 +48,8 @@ func TestReceiptProof(t *testing.T) {
 	h, index := newHarness(t)
 	path := Prefix + "/transactions/{hash}/proof"
 	target := h.fill(path, h.good())
-	if w := h.get(target); w.Code != http.StatusOK || w.Header().Get("Cache-Control") != cacheRevalidate || !strings.Contains(w.Body.String(), `"format":"tallystick-receipt-proof-1"`) {
+	if w := h.get(target); w.Code != http.StatusOK || w.Header().Get("Cache-Control") != cacheRevalidate ||
+		!strings.Contains(w.Body.String(), `"format":"tallystick-receipt-proof-1"`) {
 		t.Fatalf("%d %v %s", w.Code, w.Header(), w.Body)
 	}
 	for _, c := range []struct {
@@ -55,7 +63,8 @@ func TestReceiptProof(t *testing.T) {
 	} {
 		h.node.err = c.err
 		w := h.get(target)
-		if w.Code != c.status || !strings.Contains(w.Body.String(), c.says) || strings.Contains(w.Body.String(), "secret") || w.Header().Get("Content-Type") != "application/problem+json" {
+		if w.Code != c.status || !strings.Contains(w.Body.String(), c.says) ||
+			strings.Contains(w.Body.String(), "secret") || w.Header().Get("Content-Type") != "application/problem+json" {
 			t.Errorf("%v: %d %s", c.err, w.Code, w.Body)
 		}
 		if again := w.Header().Get("Retry-After"); (again != "") != (c.status == http.StatusConflict) {

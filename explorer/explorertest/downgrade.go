@@ -64,7 +64,9 @@ func fillBalances(t testing.TB, w *store.Writer) {
 		var position int64
 		err := scan(&account, &asset, store.Amount(&b.Available), store.Amount(&b.Held), &position)
 		total, _ := b.Available.Add(b.Held)
-		last[string(account)+string(asset)] = []any{account, asset, store.AmountBytes(b.Available), store.AmountBytes(b.Held), store.AmountBytes(total), position}
+		last[string(account)+string(asset)] = []any{
+			account, asset, store.AmountBytes(b.Available), store.AmountBytes(b.Held), store.AmountBytes(total), position,
+		}
 		return err
 	}, "SELECT account, asset, available, held, position FROM entries ORDER BY position, n, side")
 	if err != nil {

@@ -31,8 +31,23 @@ func Hostile(t testing.TB, seed uint64, blocks int) *Chain {
 	alice, huge := ledgertest.Address("alice"), c.AssetOf("HUGE")
 	c.Block(
 		c.Sign("issuer", &ledger.Issue{Asset: huge, To: alice, Amount: ledger.MaxAmount, Reference: HostileReference}, ""),
-		c.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: ledgertest.Address("bob"), Asset: huge, Amount: ledger.MaxAmount, Reference: HostileReference}}}, "<img src=x onerror=alert(1)>\n' OR 1=1; --"),
-		c.Sign("m1", &ledger.Propose{Actions: ledger.ActionList{&ledger.ResolutionAction{Text: "<script>alert(1)</script>", Hash: crypto.Keccak256(nil)}}, VotingPeriod: 3600}, HostileName),
+		c.Sign("alice", &ledger.Transfer{
+			Legs: []ledger.Leg{
+				{
+					From:      alice,
+					To:        ledgertest.Address("bob"),
+					Asset:     huge,
+					Amount:    ledger.MaxAmount,
+					Reference: HostileReference,
+				},
+			},
+		}, "<img src=x onerror=alert(1)>\n' OR 1=1; --"),
+		c.Sign("m1", &ledger.Propose{
+			Actions: ledger.ActionList{
+				&ledger.ResolutionAction{Text: "<script>alert(1)</script>", Hash: crypto.Keccak256(nil)},
+			},
+			VotingPeriod: 3600,
+		}, HostileName),
 	)
 	c.Grow(blocks)
 	c.Block(c.Faulty()...)
@@ -63,8 +78,15 @@ func (c *Chain) Faulty() (txs []*ledger.Tx) {
 		bad.Reference = text
 		ops = append(ops, &ledger.Transfer{Legs: []ledger.Leg{bad}}, &ledger.FreezeAccount{Account: from, Reference: text},
 			&ledger.CreateAsset{Symbol: text, Name: text, Decimals: 255, Flags: 1 << 31}, &ledger.SetMetadata{Asset: leg.Asset, URI: text},
-			&ledger.Propose{VotingPeriod: 1 << 63, Actions: ledger.ActionList{&ledger.ResolutionAction{Text: text}, &ledger.SetParameterAction{Name: text, Value: 1 << 63},
-				&ledger.SetThresholdAction{Action: text, Numerator: 1 << 63}, &ledger.AdmitMemberAction{Name: text, Roles: ledger.RoleNames(255)}}})
+			&ledger.Propose{
+				VotingPeriod: 1 << 63,
+				Actions: ledger.ActionList{
+					&ledger.ResolutionAction{Text: text},
+					&ledger.SetParameterAction{Name: text, Value: 1 << 63},
+					&ledger.SetThresholdAction{Action: text, Numerator: 1 << 63},
+					&ledger.AdmitMemberAction{Name: text, Roles: ledger.RoleNames(255)},
+				},
+			})
 	}
 	add := func(raw []byte) {
 		tx, _ := ledger.Decode(c.net, raw)
@@ -78,7 +100,17 @@ func (c *Chain) Faulty() (txs []*ledger.Tx) {
 		}
 	}
 	whole := txs[0].Raw
-	for _, raw := range [][]byte{{}, {0}, {0x54}, {0x02}, {0xff, 0xff}, whole[:len(whole)/2], append(whole[:len(whole):len(whole)], 0), make([]byte, ledger.MaxTxBytes+1), []byte("<script>alert(1)</script>")} {
+	for _, raw := range [][]byte{
+		{},
+		{0},
+		{0x54},
+		{0x02},
+		{0xff, 0xff},
+		whole[:len(whole)/2],
+		append(whole[:len(whole):len(whole)], 0),
+		make([]byte, ledger.MaxTxBytes+1),
+		[]byte("<script>alert(1)</script>"),
+	} {
 		add(raw)
 	}
 	return txs

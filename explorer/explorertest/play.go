@@ -122,7 +122,10 @@ func (c *Chain) holding(by string) (string, ledger.Operation) {
 		Expiry: c.At(c.Top()).Time + 60 + ledger.UnixTime(c.random.IntN(400)), Reference: c.reference(),
 	}
 	if c.random.IntN(4) == 0 {
-		return by, &ledger.Settle{Holds: []ledger.Hold{hold}, Legs: []ledger.Leg{{From: hold.From, To: c.stranger(), Asset: hold.Asset, Amount: ledger.NewAmount(2)}}}
+		return by, &ledger.Settle{
+			Holds: []ledger.Hold{hold},
+			Legs:  []ledger.Leg{{From: hold.From, To: c.stranger(), Asset: hold.Asset, Amount: ledger.NewAmount(2)}},
+		}
 	}
 	return by, (*ledger.CreateHold)(&hold)
 }
@@ -133,7 +136,12 @@ func (c *Chain) issuing() (string, ledger.Operation) {
 	return pick(c, "issuer", "issuer", "issuer", "m0"), pick[ledger.Operation](c,
 		&ledger.Issue{Asset: asset, To: account, Amount: c.amount(), Reference: c.reference()},
 		&ledger.Redeem{Asset: asset, From: issuer, Amount: c.amount()},
-		&ledger.CreateAsset{Symbol: fmt.Sprintf("A%d", c.random.IntN(40)), Name: fmt.Sprint("Asset number ", c.random.IntN(40)), Decimals: 3, Flags: uint32(c.random.IntN(8))},
+		&ledger.CreateAsset{
+			Symbol:   fmt.Sprintf("A%d", c.random.IntN(40)),
+			Name:     fmt.Sprint("Asset number ", c.random.IntN(40)),
+			Decimals: 3,
+			Flags:    uint32(c.random.IntN(8)),
+		},
 		&ledger.PauseAsset{Asset: asset}, &ledger.ResumeAsset{Asset: asset}, &ledger.ResumeAsset{Asset: asset},
 		&ledger.SetMetadata{Asset: asset, URI: "https://example.org/terms", Hash: crypto.Keccak256(asset[:])},
 		&ledger.ApproveHolder{Asset: asset, Account: account}, &ledger.RevokeHolder{Asset: asset, Account: account},

@@ -97,7 +97,8 @@ func NewSuccessor(t testing.TB) *Chain {
 	for _, name := range []string{"frozen", "frozen by network", "frozen by both", "closed"} {
 		do("m0", &ledger.AdmitAccount{Account: address(name)})
 	}
-	do("m0", &ledger.FreezeAccount{Account: address("frozen")}, &ledger.FreezeAccount{Account: address("frozen by both")}, &ledger.CloseAccount{Account: address("closed")})
+	do("m0", &ledger.FreezeAccount{Account: address("frozen")},
+		&ledger.FreezeAccount{Account: address("frozen by both")}, &ledger.CloseAccount{Account: address("closed")})
 	for _, symbol := range []string{"PAUSED", "VOTED", "BOTH", "RETIRED", "GONE"} {
 		do("m0", &ledger.CreateAsset{Symbol: symbol, Name: symbol, Cap: amount(1000), Flags: ledger.FlagRestricted})
 	}
@@ -118,7 +119,14 @@ func NewSuccessor(t testing.TB) *Chain {
 	slices.SortFunc(keys, func(a, b ledger.Key) int { return a.Address.Compare(b.Address) })
 	do("dave", &ledger.SetKeys{Keys: keys, Threshold: 2})
 	for range 3 {
-		do("alice", &ledger.CreateHold{From: address("alice"), To: address("bob"), Asset: c.net.Settlement, Amount: amount(100), Expiry: c.At(c.Top()).Time + 5000, Reference: "ORDER"})
+		do("alice", &ledger.CreateHold{
+			From:      address("alice"),
+			To:        address("bob"),
+			Asset:     c.net.Settlement,
+			Amount:    amount(100),
+			Expiry:    c.At(c.Top()).Time + 5000,
+			Reference: "ORDER",
+		})
 	}
 	do("bob", &ledger.CaptureHold{Hold: c.Holds()[0], Amount: amount(40)})
 	return c.Successor()

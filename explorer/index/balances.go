@@ -103,7 +103,8 @@ func (set *balanceSet) fetch(ctx context.Context, w *store.Writer, asset crypto.
 func (set *balanceSet) countMainAssets(ctx context.Context, w *store.Writer, accounts []crypto.Address) error {
 	// Only the primary key has this order. If PostgreSQL analysed the table while it was nearly empty, it would
 	// otherwise scan all of holdings_asset for each account.
-	column := "(SELECT count(*) FROM (SELECT 1 FROM holdings WHERE account = v.column1 AND extra <= 0 ORDER BY account, extra, asset LIMIT " + strconv.Itoa(store.MainAssets) + ") h)"
+	column := "(SELECT count(*) FROM (SELECT 1 FROM holdings WHERE account = v.column1 AND extra <= 0 " +
+		"ORDER BY account, extra, asset LIMIT " + strconv.Itoa(store.MainAssets) + ") h)"
 	return w.LookUp(ctx, accounts, column, nil, func(scan store.Scanner) error {
 		var account crypto.Address
 		var count int
@@ -158,7 +159,9 @@ func flag(set bool) int64 {
 // such entry.
 func lastEntry(ctx context.Context, r store.Read, id balanceID, before store.Position) (b *balance, ok bool, err error) {
 	b = &balance{balanceID: id}
-	err = r.QueryRow(ctx, "SELECT available, held FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
+	err = r.QueryRow(ctx,
+		"SELECT available, held FROM entries WHERE account = ? AND asset = ? AND position < ? "+
+			"ORDER BY position DESC, n DESC, side DESC LIMIT 1",
 		id.account[:], id.asset[:], int64(before)).Scan(store.Amount(&b.Available), store.Amount(&b.Held))
 	if errors.Is(err, sql.ErrNoRows) {
 		return b, false, nil

@@ -298,7 +298,9 @@ func (x *Index) checkHead(ctx context.Context, s *state, height ledger.Height) e
 		return sourceError(fmt.Errorf("request block %d: %w", height, err))
 	}
 	if b != nil && b.Hash != s.prevHash {
-		return fmt.Errorf("%w: its block %d is %s, but the node's is %s: use another database, or reindex with --from 0", ErrOtherNetwork, height, s.prevHash, b.Hash)
+		return fmt.Errorf(
+			"%w: its block %d is %s, but the node's is %s: use another database, or reindex with --from 0",
+			ErrOtherNetwork, height, s.prevHash, b.Hash)
 	}
 	return nil
 }

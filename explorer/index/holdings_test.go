@@ -50,7 +50,9 @@ func TestTransfersOnlyAddEntries(t *testing.T) {
 		}
 		for _, table := range []string{"subjects", "holdings", "ranks"} {
 			for _, verb := range []string{"INSERT", "UPDATE", "DELETE"} {
-				if err := w.Exec(t.Context(), "CREATE TRIGGER "+table+verb+" BEFORE "+verb+" ON "+table+" BEGIN SELECT raise(FAIL, 'changed'); END"); err != nil {
+				if err := w.Exec(t.Context(),
+					"CREATE TRIGGER "+table+verb+" BEFORE "+verb+" ON "+table+
+						" BEGIN SELECT raise(FAIL, 'changed'); END"); err != nil {
 					t.Fatal(err)
 				}
 			}

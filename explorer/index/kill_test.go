@@ -195,7 +195,8 @@ func checkWhole(t *testing.T, db *store.Store) {
 	t.Helper()
 	height, ok := db.Height()
 	for _, query := range []string{
-		"SELECT coalesce(max(height), -1) FROM blocks", "SELECT coalesce(max(position) >> 20, -1) FROM transactions", "SELECT coalesce(max(height), -1) FROM versions",
+		"SELECT coalesce(max(height), -1) FROM blocks", "SELECT coalesce(max(position) >> 20, -1) FROM transactions",
+		"SELECT coalesce(max(height), -1) FROM versions",
 	} {
 		var last int64
 		if err := db.QueryRow(t.Context(), query).Scan(&last); err != nil {

@@ -201,7 +201,9 @@ func indexedAt(ctx context.Context, r store.Read, key []byte, height ledger.Heig
 	if subject == "asset" {
 		kind, into = store.KindAsset, &asset
 	}
-	err := r.QueryRow(ctx, "SELECT record FROM versions WHERE kind = ? AND key = ? AND height <= ? ORDER BY height DESC LIMIT 1", int64(kind), of, int64(height)).Scan(store.Record(into))
+	err := r.QueryRow(ctx,
+		"SELECT record FROM versions WHERE kind = ? AND key = ? AND height <= ? ORDER BY height DESC LIMIT 1",
+		int64(kind), of, int64(height)).Scan(store.Record(into))
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return "nothing", nil
@@ -233,8 +235,11 @@ func (x *Index) samples(ctx context.Context) (list [][]byte, err error) {
 			{"SELECT account, asset FROM holdings WHERE account < ? ORDER BY account DESC LIMIT ?", []any{from, randomSample}},
 			{"SELECT coalesce(payer, payee), asset FROM movements ORDER BY position DESC, n DESC LIMIT ?", []any{recentSample}},
 			{"SELECT coalesce(payee, payer), asset FROM movements ORDER BY position DESC, n DESC LIMIT ?", []any{recentSample}},
-			{"SELECT CASE kind WHEN 1 THEN key END, CASE kind WHEN 2 THEN key END FROM versions WHERE height IN (SELECT height FROM versions ORDER BY height DESC LIMIT ?)" +
-				" AND kind IN (1, 2) ORDER BY height DESC LIMIT ?", []any{recentSample, recentSample}},
+			{
+				"SELECT CASE kind WHEN 1 THEN key END, CASE kind WHEN 2 THEN key END FROM versions " +
+					"WHERE height IN (SELECT height FROM versions ORDER BY height DESC LIMIT ?)" +
+					" AND kind IN (1, 2) ORDER BY height DESC LIMIT ?", []any{recentSample, recentSample},
+			},
 			{"SELECT account, NULL FROM accounts WHERE account >= ? ORDER BY account LIMIT ?", []any{from, randomSample}},
 		} {
 			err := store.Each(ctx, r, func(scan store.Scanner) error {
@@ -308,7 +313,8 @@ func recordDifference(ctx context.Context, w *store.Writer, c *comparison, subje
 		return fmt.Errorf("look up a difference: %w", err)
 	}
 	if known > 0 {
-		return w.Exec(ctx, "UPDATE differences SET height = ?, indexed = ?, proven = ? WHERE resolved = 0 AND key = ?", int64(d.height), d.indexed, d.proven, d.key)
+		return w.Exec(ctx, "UPDATE differences SET height = ?, indexed = ?, proven = ? WHERE resolved = 0 AND key = ?",
+			int64(d.height), d.indexed, d.proven, d.key)
 	}
 	if err := w.QueryRow(ctx, "SELECT coalesce(max(id), 0) FROM differences").Scan(&last); err != nil {
 		return fmt.Errorf("allocate a difference ID: %w", err)

@@ -78,12 +78,28 @@ func TestInconsistentBlockIsNotIndexed(t *testing.T) {
 		change func(*explorer.Block)
 		want   string
 	}{
-		"an unknown event":        {own(ledger.Event{Type: 200}), "not known to the explorer"},
-		"a payment of nothing":    {own(ledger.Event{Type: ledger.EventTransfer, From: stranger, To: crypto.Address{8}, Asset: stranger, Amount: ledger.NewAmount(5)}), "do not add up"},
-		"a frozen stranger":       {own(ledger.Event{Type: ledger.EventAccountFrozen, Account: stranger}), "do not add up"},
-		"an asset of nobody":      {own(ledger.Event{Type: ledger.EventAssetPaused, Asset: stranger}), "do not add up"},
-		"a vote on no proposal":   {own(ledger.Event{Type: ledger.EventVoteCast, Number: 999, Other: stranger}), "do not add up"},
-		"a hold that never was":   {own(ledger.Event{Type: ledger.EventHoldCaptured, Other: stranger, From: stranger, To: crypto.Address{8}, Asset: stranger}), "do not add up"},
+		"an unknown event": {own(ledger.Event{Type: 200}), "not known to the explorer"},
+		"a payment of nothing": {
+			own(ledger.Event{
+				Type:   ledger.EventTransfer,
+				From:   stranger,
+				To:     crypto.Address{8},
+				Asset:  stranger,
+				Amount: ledger.NewAmount(5),
+			}), "do not add up",
+		},
+		"a frozen stranger":     {own(ledger.Event{Type: ledger.EventAccountFrozen, Account: stranger}), "do not add up"},
+		"an asset of nobody":    {own(ledger.Event{Type: ledger.EventAssetPaused, Asset: stranger}), "do not add up"},
+		"a vote on no proposal": {own(ledger.Event{Type: ledger.EventVoteCast, Number: 999, Other: stranger}), "do not add up"},
+		"a hold that never was": {
+			own(ledger.Event{
+				Type:  ledger.EventHoldCaptured,
+				Other: stranger,
+				From:  stranger,
+				To:    crypto.Address{8},
+				Asset: stranger,
+			}), "do not add up",
+		},
 		"a parameter of no name":  {own(ledger.Event{Type: ledger.EventParameterChanged, Name: "speed"}), "do not add up"},
 		"an account made twice":   {own(ledger.Event{Type: ledger.EventAccountCreated, Account: ledgertest.Address("alice")}), "accounts"},
 		"another chain":           {func(b *explorer.Block) { b.ParentHash = crypto.Hash{1} }, "another chain"},

@@ -197,14 +197,23 @@ func (r *rollback) restoreBalance(ranker *store.Ranker, id balanceID) error {
 }
 
 func (r *rollback) restoreCounts() {
-	for name, rows := range map[string]string{"accounts": "accounts", "assets": "assets", "members": "members", "proposals": "proposals", "holds": "holds WHERE status = 1"} {
+	for name, rows := range map[string]string{
+		"accounts":  "accounts",
+		"assets":    "assets",
+		"members":   "members",
+		"proposals": "proposals",
+		"holds":     "holds WHERE status = 1",
+	} {
 		r.exec("UPDATE counts SET value = (SELECT count(*) FROM "+rows+") WHERE name = ?", name)
 	}
 	counted := map[crypto.Address]bool{}
 	for _, id := range r.moved {
 		if !counted[id.asset] {
 			counted[id.asset] = true
-			r.exec("UPDATE asset_counts SET holders = (SELECT count(*) FROM holdings WHERE asset = ? AND funded = 1), movements = (SELECT count(*) FROM movements WHERE asset = ?) WHERE asset = ?",
+			r.exec(
+				"UPDATE asset_counts SET holders = (SELECT count(*) FROM holdings "+
+					"WHERE asset = ? AND funded = 1), movements = (SELECT count(*) FROM movements WHERE asset = ?) "+
+					"WHERE asset = ?",
 				id.asset[:], id.asset[:], id.asset[:])
 		}
 	}
@@ -218,7 +227,11 @@ func (r *rollback) restoreStatistics() {
 	for _, seconds := range periods {
 		start := r.since - r.since%seconds
 		r.exec("DELETE FROM statistics WHERE seconds = ? AND start >= ?", seconds, start)
-		r.exec("INSERT INTO statistics ("+strings.Join(store.Statistics.Columns(), ", ")+") SELECT CAST(? AS BIGINT), CAST(? AS BIGINT), count(*), sum(transactions), sum(refused), sum(transfers),"+
-			" sum(size_bytes), max(size_bytes), sum(interval_ms), max(interval_ms) FROM blocks WHERE height > 0 AND time_ms >= ? HAVING count(*) > 0", seconds, start, start*1000)
+		r.exec(
+			"INSERT INTO statistics ("+strings.Join(store.Statistics.Columns(), ", ")+
+				") SELECT CAST(? AS BIGINT), CAST(? AS BIGINT), count(*), sum(transactions), sum(refused), sum(transfers),"+
+				" sum(size_bytes), max(size_bytes), sum(interval_ms), max(interval_ms) FROM blocks "+
+				"WHERE height > 0 AND time_ms >= ? HAVING count(*) > 0",
+			seconds, start, start*1000)
 	}
 }

@@ -24,7 +24,9 @@ func TestHashSegmentsContinueAfterARestart(t *testing.T) {
 	}
 	run(t, db, until{chain, 1}, 1, Options{})
 	var segments string
-	err = db.QueryRow(t.Context(), "SELECT group_concat(segment ORDER BY position) FROM transaction_hashes WHERE position > ?", int64(store.OwnAt(1))).Scan(&segments)
+	err = db.QueryRow(t.Context(),
+		"SELECT group_concat(segment ORDER BY position) FROM transaction_hashes WHERE position > ?",
+		int64(store.OwnAt(1))).Scan(&segments)
 	if err != nil || segments != "4,5,5" {
 		t.Errorf("the segments are %s, want 4,5,5: %v", segments, err)
 	}

@@ -106,7 +106,8 @@ func (s *state) find(ctx context.Context, kind store.RecordKind, key []byte) (*r
 // The `newest` function returns the latest version of a record, or nil if there is none.
 func newest(ctx context.Context, w *store.Writer, id recordID) (any, error) {
 	value := emptyRecord(id.kind)
-	err := w.QueryRow(ctx, "SELECT record FROM versions WHERE kind = ? AND key = ? ORDER BY height DESC LIMIT 1", int64(id.kind), []byte(id.key)).Scan(store.Record(value))
+	err := w.QueryRow(ctx, "SELECT record FROM versions WHERE kind = ? AND key = ? ORDER BY height DESC LIMIT 1",
+		int64(id.kind), []byte(id.key)).Scan(store.Record(value))
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}

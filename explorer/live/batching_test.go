@@ -28,7 +28,8 @@ func TestSimultaneousBlocksAreSentInOneMessage(t *testing.T) {
 	shownInAll, most := 0, uint64(0)
 	for i, e := range events {
 		if e.Block.Height != uint64(21+i) || e.Block.Transactions != uint64(len(e.Transactions))+e.More {
-			t.Errorf("event %d has block %d with %d transactions, shows %d and leaves out %d", i, e.Block.Height, e.Block.Transactions, len(e.Transactions), e.More)
+			t.Errorf("event %d has block %d with %d transactions, shows %d and leaves out %d",
+				i, e.Block.Height, e.Block.Transactions, len(e.Transactions), e.More)
 		}
 		shownInAll += len(e.Transactions)
 		most += e.Block.Transactions

@@ -37,7 +37,8 @@ type stream struct {
 func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	after, resumes, ok := lastSeen(r)
 	if !ok {
-		h.o.Refuse(w, http.StatusUnprocessableEntity, "the Last-Event-ID header or the `after` parameter must be a height: send the ID of the last event, or omit it")
+		h.o.Refuse(w, http.StatusUnprocessableEntity,
+			"the Last-Event-ID header or the `after` parameter must be a height: send the ID of the last event, or omit it")
 		return
 	}
 	s := stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), reads: h.unboundReads}

@@ -110,7 +110,13 @@ func (c *longChain) happens(n int, now ledger.UnixTime) (*ledger.Tx, ledger.TxRe
 	if d.of(6, 10) == 0 {
 		k, among = 1+d.of(7, len(c.assets)-1), 5_000
 	}
-	leg := ledger.Leg{From: c.party(d, 0, among), To: c.party(d, 2, among), Asset: c.assets[k], Amount: ledger.NewAmount(uint64(1 + d.of(4, 9_999))), Reference: fmt.Sprintf("INV-%d", n)}
+	leg := ledger.Leg{
+		From:      c.party(d, 0, among),
+		To:        c.party(d, 2, among),
+		Asset:     c.assets[k],
+		Amount:    ledger.NewAmount(uint64(1 + d.of(4, 9_999))),
+		Reference: fmt.Sprintf("INV-%d", n),
+	}
 	if leg.From == leg.To {
 		leg.To = c.who[11]
 	}
@@ -174,7 +180,12 @@ func (c *longChain) Block(ctx context.Context, h ledger.Height) (*explorer.Block
 		return nil, nil
 	}
 	last := c.base.At(preface)
-	b := &explorer.Block{ExecutedBlock: ledger.ExecutedBlock{Height: h, Hash: c.hash(h), Time: c.time(h)}, ParentHash: c.hash(h - 1), Millis: last.Millis, SizeBytes: 700}
+	b := &explorer.Block{
+		ExecutedBlock: ledger.ExecutedBlock{Height: h, Hash: c.hash(h), Time: c.time(h)},
+		ParentHash:    c.hash(h - 1),
+		Millis:        last.Millis,
+		SizeBytes:     700,
+	}
 	for i, v := range last.LastCommit {
 		v.Vote = explorer.VoteSigned
 		if throw("vote", int(h)).of(i%8, 20) == 0 {

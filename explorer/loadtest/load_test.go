@@ -192,7 +192,8 @@ func get(client *http.Client, url string) (code, size int, err error) {
 func report(t *testing.T, list []route, results []taken, readers int, pause, lasts time.Duration) {
 	var all []time.Duration
 	var out strings.Builder
-	fmt.Fprintf(&out, "%d readers, about %v between a reader's questions\n%-48s %7s %9s %9s %9s %9s\n", readers, pause, "route", "asked", "p50 ms", "p99 ms", "max ms", "KiB")
+	fmt.Fprintf(&out, "%d readers, about %v between a reader's questions\n%-48s %7s %9s %9s %9s %9s\n",
+		readers, pause, "route", "asked", "p50 ms", "p99 ms", "max ms", "KiB")
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 	for i, r := range results {
 		if len(r.times) == 0 {
@@ -205,7 +206,8 @@ func report(t *testing.T, list []route, results []taken, readers int, pause, las
 			t.Errorf("the median latency of %s is %v; the target is %v", list[i].name, median, promisedMedian)
 		}
 		all = append(all, r.times...)
-		fmt.Fprintf(&out, "%-48s %7d %9.1f %9.1f %9.1f %9.1f", list[i].name, len(r.times), ms(median), ms(r.times[len(r.times)*99/100]), ms(slowest), float64(r.largest)/1024)
+		fmt.Fprintf(&out, "%-48s %7d %9.1f %9.1f %9.1f %9.1f",
+			list[i].name, len(r.times), ms(median), ms(r.times[len(r.times)*99/100]), ms(slowest), float64(r.largest)/1024)
 		if len(r.failed) > 0 {
 			fmt.Fprintf(&out, "  %v", r.failed)
 		}
@@ -223,7 +225,9 @@ func report(t *testing.T, list []route, results []taken, readers int, pause, las
 		}
 	}
 	slices.Sort(all)
-	fmt.Fprintf(&out, "%-48s %7d %9.1f %9.1f %9.1f   %.0f answers a second\n", "all", len(all), ms(all[len(all)/2]), ms(all[len(all)*99/100]), ms(all[len(all)-1]), float64(len(all))/lasts.Seconds())
+	fmt.Fprintf(&out, "%-48s %7d %9.1f %9.1f %9.1f   %.0f answers a second\n",
+		"all", len(all), ms(all[len(all)/2]), ms(all[len(all)*99/100]), ms(all[len(all)-1]),
+		float64(len(all))/lasts.Seconds())
 	fmt.Println(out.String())
 	if p99 := all[len(all)*99/100]; p99 > promisedP99 {
 		t.Errorf("the p99 latency of all requests is %v; the target is %v", p99, promisedP99)

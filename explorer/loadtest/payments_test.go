@@ -123,7 +123,8 @@ func (c skewedChain) randomFilter(r *rand.Rand) string {
 	maybe("asset="+c.symbols[0], "asset="+c.symbols[1])
 	units := func(least, most int) string { return fmt.Sprintf("min=0.%018d&max=0.%018d", least, most) } // of the main asset
 	maybe("about=1,200", "min=0", "min=900000000000000", units(777, 777), units(1, 2_300), units(1, 20_000), units(1, 300_000))
-	maybe("reference=I", "reference=INV-2020", "reference=INV-2023-47", "reference=PAY-00", "reference=PAY-01", "reference=INV-2020-1", "reference=PAY-042", "reference=none")
+	maybe("reference=I", "reference=INV-2020", "reference=INV-2023-47", "reference=PAY-00", "reference=PAY-01",
+		"reference=INV-2020-1", "reference=PAY-042", "reference=none")
 	from := c.time(ledger.Height(r.IntN(int(c.top))))
 	maybe(fmt.Sprintf("from=%d", from), fmt.Sprintf("to=%d", from), fmt.Sprintf("from=%d&to=%d", from, from+99*apart),
 		fmt.Sprintf("from=%d&to=%d", from, from+1000*apart))

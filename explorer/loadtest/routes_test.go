@@ -51,7 +51,8 @@ func (a *asker) text() string {
 	h := a.tx()
 	word := memoWords[a.IntN(len(memoWords))]
 	return url.QueryEscape(a.one(fmt.Sprint(a.height()), h, h[:10], a.account(), a.account()[:9], a.asset(), "gol", "bnod", "Bond regulated", "member",
-		fmt.Sprintf("INV-%d", a.IntN(a.txs)), "rent", "inv", word, word+" "+memoWords[a.IntN(len(memoWords))], word+" "+fmt.Sprint(a.IntN(a.txs)), "z", "nothing like it", "1"))
+		fmt.Sprintf("INV-%d", a.IntN(a.txs)), "rent", "inv", word, word+" "+memoWords[a.IntN(len(memoWords))],
+		word+" "+fmt.Sprint(a.IntN(a.txs)), "z", "nothing like it", "1"))
 }
 
 // payments returns a filter of the payments list that has few matches. BenchmarkPayments measures all others.
@@ -79,8 +80,10 @@ var operations = map[string]func(*asker) string{
 		return fmt.Sprintf("/blocks/%s/events", a.one(fmt.Sprint(a.height()), "0"))
 	},
 	"/transactions": func(a *asker) string {
-		return "/transactions?" + a.one(a.lists(), "account="+a.account(), "sender="+a.account(), "kind="+a.one("transfer", "createHold", "propose", "issue"), "status=refused", "status=applied",
-			"code=1", "account="+a.account()+"&kind=createHold", "kind=transfer&status=refused", "account="+a.account()+"&"+a.period(), fmt.Sprintf("height=%d", a.height()))
+		return "/transactions?" + a.one(a.lists(), "account="+a.account(), "sender="+a.account(),
+			"kind="+a.one("transfer", "createHold", "propose", "issue"), "status=refused", "status=applied",
+			"code=1", "account="+a.account()+"&kind=createHold", "kind=transfer&status=refused",
+			"account="+a.account()+"&"+a.period(), fmt.Sprintf("height=%d", a.height()))
 	},
 	"/transactions/{hash}":          func(a *asker) string { return "/transactions/" + a.tx() },
 	"/transactions/{hash}/events":   func(a *asker) string { return "/transactions/" + a.tx() + "/events" },
@@ -116,15 +119,19 @@ var operations = map[string]func(*asker) string{
 		return "/assets/" + a.asset() + "/supply?" + a.one("", a.period(), "points=400")
 	},
 	"/holds": func(a *asker) string {
-		return "/holds?" + a.one("", "order=asc", "account="+a.account(), "asset="+a.asset(), "status=open", "status=released", "account="+a.account()+"&status=open", "asset="+a.asset()+"&status=expired")
+		return "/holds?" + a.one("", "order=asc", "account="+a.account(), "asset="+a.asset(), "status=open",
+			"status=released", "account="+a.account()+"&status=open", "asset="+a.asset()+"&status=expired")
 	},
 	"/holds/{hold}":  func(a *asker) string { return "/holds/" + a.hold() },
 	"/payments":      func(a *asker) string { return "/payments?" + a.payments() },
 	"/payments.csv":  func(a *asker) string { return "/payments.csv?" + a.payments() },
 	"/payments/{id}": func(a *asker) string { return "/payments/" + a.payment() },
 	"/movements": func(a *asker) string {
-		return "/movements?" + a.one(a.lists(), "account="+a.account(), "account="+a.account()+"&asset="+a.asset(), "asset="+a.asset(), fmt.Sprintf("reference=INV-%d", a.IntN(a.txs)), "reference=rent",
-			"type=issue", "type=clawback", "account="+a.account()+"&type=issue", "account="+a.account()+"&reference=rent", "account="+a.account()+"&"+a.period(), "asset="+a.asset()+"&reference=rent")
+		return "/movements?" + a.one(a.lists(), "account="+a.account(), "account="+a.account()+"&asset="+a.asset(),
+			"asset="+a.asset(), fmt.Sprintf("reference=INV-%d", a.IntN(a.txs)), "reference=rent",
+			"type=issue", "type=clawback", "account="+a.account()+"&type=issue",
+			"account="+a.account()+"&reference=rent", "account="+a.account()+"&"+a.period(),
+			"asset="+a.asset()+"&reference=rent")
 	},
 	"/accounts": func(a *asker) string {
 		return "/accounts?" + a.one("", "limit=100", "member="+a.member(), "status=active", "status=frozen", "status=closed&member="+a.member())
@@ -173,7 +180,8 @@ var pages = map[string]func(*asker) string{
 		return "/blocks/" + a.one(fmt.Sprint(a.height()), "0", "latest", a.hash(ledger.Height(1+a.IntN(int(a.top)))).String())
 	},
 	"/transactions": func(a *asker) string {
-		return "/transactions?" + a.one("", "kind=transfer", "kind=createHold", "result=refused", "result=applied", "account="+a.account(), "reference=RENT", a.period(), "kind=propose&result=refused")
+		return "/transactions?" + a.one("", "kind=transfer", "kind=createHold", "result=refused", "result=applied",
+			"account="+a.account(), "reference=RENT", a.period(), "kind=propose&result=refused")
 	},
 	"/transactions/{}": func(a *asker) string { return "/transactions/" + a.tx() },
 	"/accounts":        func(a *asker) string { return "/accounts?" + a.one("", "member="+a.member(), "status=frozen") },

@@ -68,7 +68,9 @@ type BalancePoint struct {
 	Total     ledger.Amount `json:"total"`
 }
 
-var accountStatuses = []ledger.AccountStatus{ledger.StatusActive, ledger.StatusFrozen, ledger.StatusFrozenByNetwork, ledger.StatusFrozenByBoth, ledger.StatusClosed}
+var accountStatuses = []ledger.AccountStatus{
+	ledger.StatusActive, ledger.StatusFrozen, ledger.StatusFrozenByNetwork, ledger.StatusFrozenByBoth, ledger.StatusClosed,
+}
 
 // The `status` function returns the status with the given name.
 func status[S fmt.Stringer](q *reading, name string, all []S) (found S) {
@@ -181,8 +183,17 @@ func notZero(a crypto.Address) *crypto.Address {
 // from its block's height and time.
 func history[R, T any](ctx context.Context, r *Reader, kind store.RecordKind, key []byte, p Page, show func(past *R, height, time uint64) T) (*List[T], error) {
 	p.Ascending = false
-	l := &list{letter: 'v', what: "versions", from: "versions", where: "kind = ? AND key = ?", args: []any{int64(kind), key}, numbers: []string{"height"}, span: everything,
-		columns: "d.record, d.height, b.time_ms", joins: "JOIN blocks b ON b.height = d.height"}
+	l := &list{
+		letter:  'v',
+		what:    "versions",
+		from:    "versions",
+		where:   "kind = ? AND key = ?",
+		args:    []any{int64(kind), key},
+		numbers: []string{"height"},
+		span:    everything,
+		columns: "d.record, d.height, b.time_ms",
+		joins:   "JOIN blocks b ON b.height = d.height",
+	}
 	return view(ctx, r, func(q *reading) *List[T] {
 		return page(q, l, p, func(scan store.Scanner) (T, error) {
 			past := new(R)

@@ -129,7 +129,15 @@ func (r *Reader) WaitHeight(ctx context.Context, height ledger.Height) error {
 func (r *Reader) Blocks(ctx context.Context, f BlockFilter, p Page) (*List[Block], error) {
 	return view(ctx, r, func(q *reading) *List[Block] {
 		times := q.during(f.From, f.To)
-		l := &list{letter: 'b', what: "blocks", from: "blocks", where: "1 = 1", numbers: []string{"height"}, span: span{max(times.low>>20, 1), times.high >> 20}, columns: blockColumns}
+		l := &list{
+			letter:  'b',
+			what:    "blocks",
+			from:    "blocks",
+			where:   "1 = 1",
+			numbers: []string{"height"},
+			span:    span{max(times.low>>20, 1), times.high >> 20},
+			columns: blockColumns,
+		}
 		if f.Proposer != nil {
 			l.only("proposer = ?", f.Proposer[:])
 		}

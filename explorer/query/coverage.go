@@ -78,7 +78,9 @@ func (q *reading) upToDate(tip AsOf) bool {
 	// Use the median of the last five block intervals: it reflects a heartbeat that is configured to be longer
 	// than the default, and a single outage does not affect it.
 	var medianMs int64
-	q.find("block intervals", "SELECT interval_ms FROM blocks WHERE height > ? ORDER BY interval_ms DESC LIMIT 1 OFFSET 2", []any{int64(tip.Height) - 5}, &medianMs)
+	q.find("block intervals",
+		"SELECT interval_ms FROM blocks WHERE height > ? ORDER BY interval_ms DESC LIMIT 1 OFFSET 2",
+		[]any{int64(tip.Height) - 5}, &medianMs)
 	heartbeat := max(defaultHeartbeat, time.Duration(medianMs)*time.Millisecond)
 	return q.now().Sub(time.Unix(int64(tip.Time), 0)) <= staleHeartbeats*heartbeat
 }

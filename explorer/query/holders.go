@@ -94,7 +94,9 @@ func (q *reading) changedHolders(asset crypto.Address) []Holder {
 	if movements == q.rewindLimit {
 		q.fail(&InvalidError{"cursor", "has expired because too many balances changed after the first page; request the first page again"})
 	}
-	return q.balancesOf(sqlOf("SELECT payer AS account, asset FROM "+later+" AND payer IS NOT NULL UNION SELECT payee, asset FROM "+later+" AND payee IS NOT NULL",
+	return q.balancesOf(sqlOf(
+		"SELECT payer AS account, asset FROM "+later+" AND payer IS NOT NULL UNION SELECT payee, asset FROM "+later+
+			" AND payee IS NOT NULL",
 		asset[:], end, asset[:], end), end)
 }
 

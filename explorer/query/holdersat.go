@@ -41,7 +41,9 @@ func (q *reading) pastHolders(asset crypto.Address, end int64, p Page) List[Hold
 	if keys := q.after(l, p); keys != nil {
 		after = keys[0].([]byte)
 	}
-	checked := q.balancesOf(sqlOf("SELECT account, asset FROM holdings WHERE asset = ? AND account > ? ORDER BY account LIMIT ?", asset[:], after, scanned), end)
+	checked := q.balancesOf(sqlOf(
+		"SELECT account, asset FROM holdings WHERE asset = ? AND account > ? ORDER BY account LIMIT ?", asset[:], after,
+		scanned), end)
 	var last []byte
 	if len(checked) == scanned {
 		last = checked[scanned-1].Account[:]

@@ -56,7 +56,16 @@ func (r *Reader) Holds(ctx context.Context, f HoldFilter, p Page) (*List[Hold], 
 // holdList builds the list query for a filter. If blocks were indexed after the pinned block, the list can also
 // contain holds whose status at the pinned block does not match the filter.
 func (q *reading) holdList(f HoldFilter) *list {
-	l := &list{letter: 'h', what: "holds", from: "holds", where: "1 = 1", numbers: []string{"created"}, texts: []string{"hold"}, span: span{0, q.end() - 1}, columns: "d.hold, d.record"}
+	l := &list{
+		letter:  'h',
+		what:    "holds",
+		from:    "holds",
+		where:   "1 = 1",
+		numbers: []string{"created"},
+		texts:   []string{"hold"},
+		span:    span{0, q.end() - 1},
+		columns: "d.hold, d.record",
+	}
 	switch l.accounts = q.scope(f.Account); {
 	case l.accounts != nil:
 		l.where, l.or = "payer = ?", "payee = ?"
@@ -114,8 +123,18 @@ func (q *reading) showHolds(list []holdRow) []Hold {
 	at := q.places(positions...)
 	for i, h := range list {
 		out[i] = Hold{
-			Hold: h.hold, From: h.From, To: h.To, Arbiter: notZero(h.Arbiter), AssetRef: AssetRef{Asset: h.Asset}, Amount: h.Amount, Left: h.Left, Captured: h.Captured,
-			Expiry: uint64(h.Expiry), Reference: h.Reference, Status: h.Status.String(), Created: at[h.Created],
+			Hold:      h.hold,
+			From:      h.From,
+			To:        h.To,
+			Arbiter:   notZero(h.Arbiter),
+			AssetRef:  AssetRef{Asset: h.Asset},
+			Amount:    h.Amount,
+			Left:      h.Left,
+			Captured:  h.Captured,
+			Expiry:    uint64(h.Expiry),
+			Reference: h.Reference,
+			Status:    h.Status.String(),
+			Created:   at[h.Created],
 		}
 		if h.Ended > 0 {
 			out[i].Ended = new(at[h.Ended])

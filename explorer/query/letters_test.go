@@ -23,7 +23,8 @@ func letters(t *testing.T) *explorertest.Chain {
 	leg := ledger.Leg{From: alice, To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(1), Reference: decomposed}
 	other := leg
 	other.Reference = composed
-	b := chain.Block(chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{leg}}, decomposed), chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{other}}, composed),
+	b := chain.Block(chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{leg}}, decomposed),
+		chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{other}}, composed),
 		chain.Sign("issuer", &ledger.CreateAsset{Symbol: "CAFE", Name: decomposed}, ""),
 		chain.Sign("m0", &ledger.Propose{Actions: ledger.ActionList{&ledger.ResolutionAction{Text: decomposed}}, VotingPeriod: 3600}, ""))
 	for i, r := range b.Results {
@@ -102,7 +103,10 @@ func asWritten(t *testing.T, db *store.Store) {
 	for _, word := range append(strings.Fields(words), "resolution") {
 		exec("INSERT INTO proposal_words (word, proposal) VALUES (?, 1)", []byte(word))
 	}
-	for kind, query := range map[int]string{store.TrigramAsset: "SELECT asset FROM assets WHERE symbol = ?", store.TrigramMember: "SELECT member FROM members WHERE name = ?"} {
+	for kind, query := range map[int]string{
+		store.TrigramAsset:  "SELECT asset FROM assets WHERE symbol = ?",
+		store.TrigramMember: "SELECT member FROM members WHERE name = ?",
+	} {
 		var key []byte
 		named := map[int]any{store.TrigramAsset: []byte("CAFE"), store.TrigramMember: decomposed}[kind]
 		if err := w.QueryRow(t.Context(), query, named).Scan(&key); err != nil {

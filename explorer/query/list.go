@@ -68,7 +68,10 @@ func page[T any](q *reading, l *list, p Page, show func(store.Scanner) (T, error
 	}, "SELECT "+strings.Join(keys, ", ")+", "+l.columns+" FROM ("+rows+") d "+l.joins+" WHERE 1 = 1"+l.filter+order+" LIMIT ?",
 		slices.Concat(l.before, args, l.filters, []any{limit + 1})...)
 	// If the page is not full, the next page starts after the last row that this page scanned.
-	if found > limit || scanLimit == scanned && q.find(l.what, "SELECT "+strings.Join(keys, ", ")+" FROM ("+rows+") d"+order+" LIMIT 1 OFFSET ?", append(args, scanLimit-1), into...) {
+	if found > limit ||
+		scanLimit == scanned &&
+			q.find(l.what, "SELECT "+strings.Join(keys, ", ")+" FROM ("+rows+") d"+order+" LIMIT 1 OFFSET ?",
+				append(args, scanLimit-1), into...) {
 		out.Next = q.next(l, last)
 	}
 	return out

@@ -43,12 +43,27 @@ func TestBlockListMatchesTheChainForEveryFilter(t *testing.T) {
 		greatest := ^ledger.UnixTime(0)
 		zero := ledger.UnixTime(0)
 		end := pause + 100
-		for _, f := range []BlockFilter{{}, {NonEmpty: true}, {Proposer: &proposer}, {Proposer: &proposer, NonEmpty: true}, {Proposer: &ledger.ConsensusAddress{1}}, times(5, 20), times(0, 0), times(20, 5),
-			{From: &pause, To: &end}, {From: &greatest}, {To: &greatest}, {To: &zero}, {From: &zero}, {From: &pause, NonEmpty: true}} {
+		for _, f := range []BlockFilter{
+			{},
+			{NonEmpty: true},
+			{Proposer: &proposer},
+			{Proposer: &proposer, NonEmpty: true},
+			{Proposer: &ledger.ConsensusAddress{1}},
+			times(5, 20),
+			times(0, 0),
+			times(20, 5),
+			{From: &pause, To: &end},
+			{From: &greatest},
+			{To: &greatest},
+			{To: &zero},
+			{From: &zero},
+			{From: &pause, NonEmpty: true},
+		} {
 			want := []string{}
 			for h := ledger.Height(1); h <= chain.Top(); h++ {
 				x := chain.At(h)
-				if (!f.NonEmpty || len(x.Txs) > 0) && (f.Proposer == nil || *f.Proposer == x.Proposer) && (f.From == nil || x.Time >= *f.From) && (f.To == nil || x.Time <= *f.To) {
+				if (!f.NonEmpty || len(x.Txs) > 0) && (f.Proposer == nil || *f.Proposer == x.Proposer) &&
+					(f.From == nil || x.Time >= *f.From) && (f.To == nil || x.Time <= *f.To) {
 					want = append(want, b.blockLine(h))
 				}
 			}
@@ -75,7 +90,8 @@ func TestBlockListMatchesTheChainForEveryFilter(t *testing.T) {
 }
 
 func lineOf(b *Block) string {
-	return fmt.Sprintf("%d %s after %s at %d.%d by %x, %s %s, %d bytes, %d txs, %d refused, %d events, %d transfers", b.Height, b.Hash, b.ParentHash, b.Time, b.Millis, b.Proposer, b.AppHash, b.ResultsHash,
+	return fmt.Sprintf("%d %s after %s at %d.%d by %x, %s %s, %d bytes, %d txs, %d refused, %d events, %d transfers",
+		b.Height, b.Hash, b.ParentHash, b.Time, b.Millis, b.Proposer, b.AppHash, b.ResultsHash,
 		b.SizeBytes, b.Transactions, b.Refused, b.Events, b.Transfers)
 }
 
@@ -92,7 +108,8 @@ func (b *book) blockLine(h ledger.Height) string {
 			transfers++
 		}
 	}
-	return fmt.Sprintf("%d %s after %s at %d.%d by %x, %s %s, %d bytes, %d txs, %d refused, %d events, %d transfers", h, x.Hash, x.ParentHash, x.Time, x.Millis, x.Proposer[:], x.AppHash, x.ResultsHash,
+	return fmt.Sprintf("%d %s after %s at %d.%d by %x, %s %s, %d bytes, %d txs, %d refused, %d events, %d transfers",
+		h, x.Hash, x.ParentHash, x.Time, x.Millis, x.Proposer[:], x.AppHash, x.ResultsHash,
 		x.SizeBytes, len(x.Txs), refused, len(x.Events), transfers)
 }
 
@@ -106,7 +123,8 @@ func TestAccountAssetAndProposalFiltersMatchTheLedger(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					return crypto.Address([]byte(key)).String(), (status == "" || a.Status.String() == status) && (member == nil || a.Member == *member && !member.IsZero())
+					return crypto.Address([]byte(key)).String(), (status == "" || a.Status.String() == status) &&
+						(member == nil || a.Member == *member && !member.IsZero())
 				}), false, func(p Page) (*List[Account], error) {
 					return r.Accounts(t.Context(), AccountFilter{Member: member, Status: status}, p)
 				}, func(a *Account) string { return a.Address.String() })
@@ -265,12 +283,16 @@ func TestHoldListMatchesTheEventsForEveryFilter(t *testing.T) {
 		for _, f := range filters {
 			want := []string{}
 			for _, h := range all {
-				if (f.Account == nil || h.made.From == *f.Account || h.made.To == *f.Account) && (f.Asset == nil || h.made.Asset == *f.Asset) && (f.Status == "" || h.status.String() == f.Status) {
-					want = append(want, fmt.Sprintf("%s at %d/%d: %s of %s, left %s, from %s to %s, %q", h.hold, h.made.height, h.made.index, h.made.Amount, h.made.Asset, h.left, h.made.From, h.made.To, h.status))
+				if (f.Account == nil || h.made.From == *f.Account || h.made.To == *f.Account) &&
+					(f.Asset == nil || h.made.Asset == *f.Asset) && (f.Status == "" || h.status.String() == f.Status) {
+					want = append(want, fmt.Sprintf("%s at %d/%d: %s of %s, left %s, from %s to %s, %q",
+						h.hold, h.made.height, h.made.index, h.made.Amount, h.made.Asset, h.left, h.made.From,
+						h.made.To, h.status))
 				}
 			}
 			wholeList(t, fmt.Sprintf("%+v", f), want, true, func(p Page) (*List[Hold], error) { return r.Holds(t.Context(), f, p) }, func(h *Hold) string {
-				return fmt.Sprintf("%s at %d/%d: %s of %s, left %s, from %s to %s, %q", h.Hold, h.Created.Height, indexOf(h.Created), h.Amount, h.Asset, h.Left, h.From, h.To, h.Status)
+				return fmt.Sprintf("%s at %d/%d: %s of %s, left %s, from %s to %s, %q",
+					h.Hold, h.Created.Height, indexOf(h.Created), h.Amount, h.Asset, h.Left, h.From, h.To, h.Status)
 			})
 		}
 	})
@@ -294,9 +316,10 @@ func TestAssetEvents(t *testing.T) {
 			}
 		}
 		for asset, lines := range want {
-			wholeList(t, asset.String(), lines, true, func(p Page) (*List[Event], error) { return r.AssetEvents(t.Context(), asset, p) }, func(e *Event) string {
-				return fmt.Sprintf("%d/%d/%d %+v", e.Height, indexOf(e.Place), e.Order, e.Event.Event)
-			})
+			wholeList(t, asset.String(), lines, true,
+				func(p Page) (*List[Event], error) { return r.AssetEvents(t.Context(), asset, p) }, func(e *Event) string {
+					return fmt.Sprintf("%d/%d/%d %+v", e.Height, indexOf(e.Place), e.Order, e.Event.Event)
+				})
 		}
 	})
 }

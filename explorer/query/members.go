@@ -108,7 +108,16 @@ func (r *Reader) Member(ctx context.Context, member crypto.Address) (*Member, er
 func (r *Reader) MemberHistory(ctx context.Context, member crypto.Address, p Page) (*List[MemberChange], error) {
 	return history(ctx, r, store.KindMember, member[:], p, func(m *store.MemberRecord, height, time uint64) MemberChange {
 		key, _ := consensus(m.Key)
-		c := MemberChange{Height: height, Time: time, Status: m.Status.String(), Roles: m.Roles.Names(), ConsensusKey: key, Power: m.Power, Target: m.Target, Nodes: len(m.Nodes)}
+		c := MemberChange{
+			Height:       height,
+			Time:         time,
+			Status:       m.Status.String(),
+			Roles:        m.Roles.Names(),
+			ConsensusKey: key,
+			Power:        m.Power,
+			Target:       m.Target,
+			Nodes:        len(m.Nodes),
+		}
 		if m.Recovery != nil {
 			c.RecoveryEffect = uint64(m.Recovery.Effect)
 		}

@@ -176,7 +176,12 @@ func moneyChain(t *testing.T, seed uint64) *explorertest.Chain {
 		}
 	}
 	to := func(a crypto.Address, n uint64) *ledger.Transfer {
-		return &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: a, Asset: coin.asset, Amount: ledger.NewAmount(n)}, {From: alice, To: bob, Asset: coin.asset, Amount: ledger.NewAmount(1), Reference: "inv-1"}}}
+		return &ledger.Transfer{
+			Legs: []ledger.Leg{
+				{From: alice, To: a, Asset: coin.asset, Amount: ledger.NewAmount(n)},
+				{From: alice, To: bob, Asset: coin.asset, Amount: ledger.NewAmount(1), Reference: "inv-1"},
+			},
+		}
 	}
 	for i := range 6 {
 		var txs []*ledger.Tx
@@ -195,7 +200,8 @@ func moneyChain(t *testing.T, seed uint64) *explorertest.Chain {
 		for _, key := range slices.Sorted(maps.Keys(chain.State(0))) {
 			if asset, ok := strings.CutPrefix(key, "asset/"); ok {
 				a := crypto.Address([]byte(asset))
-				chain.Block(chain.Sign(by, &ledger.ResumeAsset{Asset: a}, ""), chain.Sign(by, &ledger.Issue{Asset: a, To: owner, Amount: ledger.NewAmount(5)}, ""),
+				chain.Block(chain.Sign(by, &ledger.ResumeAsset{Asset: a}, ""),
+					chain.Sign(by, &ledger.Issue{Asset: a, To: owner, Amount: ledger.NewAmount(5)}, ""),
 					chain.Sign(by, &ledger.Redeem{Asset: a, From: owner, Amount: ledger.NewAmount(3)}, ""),
 					chain.Sign(by, &ledger.Clawback{Asset: a, From: bob, To: owner, Amount: ledger.NewAmount(1), Reason: 7, Reference: "order"}, ""))
 			}
@@ -259,11 +265,14 @@ func (m *moved) String() string {
 	if m.hash != nil {
 		hash = m.hash.String()
 	}
-	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s %q", m.height, m.index, m.n, hash, m.time, m.Type.Name()+" "+m.Amount.String(), m.Asset, m.From, m.To, m.SenderReference(), m.Other, m.holdReference)
+	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s %q",
+		m.height, m.index, m.n, hash, m.time, m.Type.Name()+" "+m.Amount.String(), m.Asset, m.From, m.To,
+		m.SenderReference(), m.Other, m.holdReference)
 }
 
 func textOf(m *Movement) string {
-	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s %q", m.Height, indexOf(m.Place), m.Order, hashText(m.Hash), m.Time, m.Type+" "+m.Amount.String(), m.Asset,
+	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s %q",
+		m.Height, indexOf(m.Place), m.Order, hashText(m.Hash), m.Time, m.Type+" "+m.Amount.String(), m.Asset,
 		orZero(m.From), orZero(m.To), m.Reference, orZero(m.Hold), m.HoldReference)
 }
 

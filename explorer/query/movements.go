@@ -86,8 +86,16 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 			q.fail(ErrForbidden)
 		}
 		p := q.pin(p)
-		l := &list{letter: 'm', what: "movements", from: "movements", where: "1 = 1", numbers: []string{"position", "n"}, span: q.during(f.From, f.To), columns: movementColumns,
-			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
+		l := &list{
+			letter:  'm',
+			what:    "movements",
+			from:    "movements",
+			where:   "1 = 1",
+			numbers: []string{"position", "n"},
+			span:    q.during(f.From, f.To),
+			columns: movementColumns,
+			joins:   "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins,
+		}
 		reference := store.ReferenceKey(f.Reference)
 		switch {
 		case f.Account != nil && f.Asset != nil:

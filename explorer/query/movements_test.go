@@ -26,12 +26,30 @@ func TestMovementListMatchesTheChainForEveryFilter(t *testing.T) {
 		}
 		for p := range b.lines {
 			if p.account == alice || p.account == ledgertest.Address("bob") {
-				filters = append(filters, MovementFilter{Account: &p.account, Asset: &p.asset}, MovementFilter{Asset: &p.asset}, MovementFilter{Asset: &p.asset, Type: "issue"},
-					MovementFilter{Account: &p.account, Asset: &p.asset, Type: "transfer"}, MovementFilter{Account: &p.account, Asset: &p.asset, Reference: "inv-1", From: &early})
+				filters = append(filters, MovementFilter{Account: &p.account, Asset: &p.asset},
+					MovementFilter{Asset: &p.asset}, MovementFilter{Asset: &p.asset, Type: "issue"},
+					MovementFilter{Account: &p.account, Asset: &p.asset, Type: "transfer"},
+					MovementFilter{Account: &p.account, Asset: &p.asset, Reference: "inv-1", From: &early})
 			}
 		}
-		for _, f := range []MovementFilter{{}, {Account: &alice}, {Account: &alice, Reference: "inv-1"}, {Account: &alice, Type: "holdCreated"}, {Type: "transfer"}} {
-			for _, period := range [][2]*ledger.UnixTime{{&early, &late}, {&early, &early}, {&between, &end}, {&future, nil}, {nil, &gone}, {&late, &early}, {&greatest, nil}, {nil, &greatest}, {&gone, &top}} {
+		for _, f := range []MovementFilter{
+			{},
+			{Account: &alice},
+			{Account: &alice, Reference: "inv-1"},
+			{Account: &alice, Type: "holdCreated"},
+			{Type: "transfer"},
+		} {
+			for _, period := range [][2]*ledger.UnixTime{
+				{&early, &late},
+				{&early, &early},
+				{&between, &end},
+				{&future, nil},
+				{nil, &gone},
+				{&late, &early},
+				{&greatest, nil},
+				{nil, &greatest},
+				{&gone, &top},
+			} {
 				f.From, f.To = period[0], period[1]
 				filters = append(filters, f)
 			}
@@ -53,8 +71,23 @@ func TestStatement(t *testing.T) {
 			return &later
 		}
 		none, greatest := ledger.UnixTime(0), ^ledger.UnixTime(0)
-		periods := [][2]*ledger.UnixTime{{nil, nil}, {at(0), nil}, {plus(at(0), 1), nil}, {at(10), at(30)}, {at(10), plus(at(30), 1)}, {plus(at(10), 1), at(30)}, {at(20), at(20)},
-			{plus(at(pausedAfter), 100), plus(at(pausedAfter), 200)}, {nil, &none}, {&none, &none}, {nil, at(0)}, {at(chain.Top()), nil}, {plus(at(chain.Top()), 1), nil}, {plus(at(chain.Top()), 1), &greatest}, {nil, &greatest}}
+		periods := [][2]*ledger.UnixTime{
+			{nil, nil},
+			{at(0), nil},
+			{plus(at(0), 1), nil},
+			{at(10), at(30)},
+			{at(10), plus(at(30), 1)},
+			{plus(at(10), 1), at(30)},
+			{at(20), at(20)},
+			{plus(at(pausedAfter), 100), plus(at(pausedAfter), 200)},
+			{nil, &none},
+			{&none, &none},
+			{nil, at(0)},
+			{at(chain.Top()), nil},
+			{plus(at(chain.Top()), 1), nil},
+			{plus(at(chain.Top()), 1), &greatest},
+			{nil, &greatest},
+		}
 		for p, lines := range b.lines {
 			for _, period := range periods {
 				limits := []int{aFew(5), 1000}
@@ -74,7 +107,12 @@ func TestStatement(t *testing.T) {
 		if _, err := r.Statement(t.Context(), StatementFilter{Account: ledgertest.Address("alice"), Asset: somebody}, Page{}); err != ErrNotFound {
 			t.Errorf("a statement of an asset that is not: %v", err)
 		}
-		if _, err := r.Statement(t.Context(), StatementFilter{Account: ledgertest.Address("alice"), Asset: b.moved[0].Asset, From: at(9), To: at(8)}, Page{}); err == nil {
+		if _, err := r.Statement(t.Context(), StatementFilter{
+			Account: ledgertest.Address("alice"),
+			Asset:   b.moved[0].Asset,
+			From:    at(9),
+			To:      at(8),
+		}, Page{}); err == nil {
 			t.Error("a period that ends before it begins is taken")
 		}
 	})
@@ -94,7 +132,9 @@ func (b *book) compareStatement(t *testing.T, r *Reader, p purse, from, to *ledg
 			closing = after
 		}
 		if (from == nil || l.time >= *from) && (to == nil || l.time < *to) {
-			want = append(want, fmt.Sprintf("%d/%d/%d %s %d %s %s %s %s %q %s %s", l.height, l.index, l.n, hashText(l.hash), l.time, l.Type.Name(), l.side, l.other, l.Amount, l.SenderReference(), l.available, l.held))
+			want = append(want, fmt.Sprintf("%d/%d/%d %s %d %s %s %s %s %q %s %s",
+				l.height, l.index, l.n, hashText(l.hash), l.time, l.Type.Name(), l.side, l.other, l.Amount,
+				l.SenderReference(), l.available, l.held))
 		}
 	}
 	got := []string{}
@@ -104,11 +144,14 @@ func (b *book) compareStatement(t *testing.T, r *Reader, p purse, from, to *ledg
 		if err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}
-		if s.Opening.Available != opening.Available || s.Opening.Held != opening.Held || s.Closing.Available != closing.Available || s.Closing.Held != closing.Held {
+		if s.Opening.Available != opening.Available || s.Opening.Held != opening.Held ||
+			s.Closing.Available != closing.Available || s.Closing.Held != closing.Held {
 			t.Fatalf("%s: from %+v to %+v, want %+v to %+v", what, s.Opening, s.Closing, opening, closing)
 		}
 		for _, l := range s.Items {
-			got = append(got, fmt.Sprintf("%d/%d/%d %s %d %s %s %s %s %q %s %s", l.Height, indexOf(l.Place), l.Order, hashText(l.Hash), l.Time, l.Type, l.Side, orZero(l.Counterparty), l.Amount, l.Reference, l.Available, l.Held))
+			got = append(got, fmt.Sprintf("%d/%d/%d %s %d %s %s %s %s %q %s %s",
+				l.Height, indexOf(l.Place), l.Order, hashText(l.Hash), l.Time, l.Type, l.Side, orZero(l.Counterparty),
+				l.Amount, l.Reference, l.Available, l.Held))
 		}
 		if more = s.Next != nil; more {
 			page.Cursor = *s.Next

@@ -81,7 +81,9 @@ func (q *reading) clockAt(ms int64) int64 {
 func (q *reading) keysOf(consensus []byte) []any {
 	keys := []any{consensus}
 	var key []byte
-	for range q.rows("validator keys", "SELECT k.address FROM validator_keys own JOIN validator_keys k ON k.member = own.member AND k.address <> own.address WHERE own.address = ?",
+	for range q.rows("validator keys",
+		"SELECT k.address FROM validator_keys own "+
+			"JOIN validator_keys k ON k.member = own.member AND k.address <> own.address WHERE own.address = ?",
 		[]any{consensus}, &key) {
 		keys = append(keys, key)
 	}
@@ -146,8 +148,9 @@ func (r *Reader) Outages(ctx context.Context, validator *ledger.ConsensusAddress
 		l := &list{
 			letter: 'O', what: "outages", from: "validator_periods p", numbers: []string{"start_height"}, texts: []string{"validator"}, span: everything,
 			where: "kind <> ? AND (end_ms IS NULL OR end_ms > ?)", args: []any{int64(store.PeriodTerm), period.fromMs},
-			columns: "d.kind, d.validator, m.member, coalesce(m.name, ''), d.start_height, d.end_height, d.key_left, d.start_ms, d.end_ms, d.start_clock, d.end_clock",
-			joins:   "LEFT JOIN validator_keys k ON k.address = d.validator LEFT JOIN members m ON m.member = k.member",
+			columns: "d.kind, d.validator, m.member, coalesce(m.name, ''), d.start_height, d.end_height, " +
+				"d.key_left, d.start_ms, d.end_ms, d.start_clock, d.end_clock",
+			joins: "LEFT JOIN validator_keys k ON k.address = d.validator LEFT JOIN members m ON m.member = k.member",
 		}
 		if validator != nil {
 			q.requireValidator(validator[:])

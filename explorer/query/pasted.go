@@ -34,7 +34,8 @@ func hexIn(text string) (list []partialHex) {
 		}
 		alone := at[0] == 0 && at[1] == len(text)
 		switch rest := text[at[1]:]; {
-		case rest != "" && strings.IndexFunc(rest, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) == 0: // an ordinary word that starts with hex digits
+		case rest != "" && strings.IndexFunc(rest, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) == 0:
+			// An ordinary word that starts with hex digits.
 		case len(n.begins)+len(n.ends) < minPrefix || len(n.begins) > 2*crypto.HashSize || len(n.ends) > 2*crypto.HashSize:
 		case at[2] < 0 && !alone && !n.whole():
 		case !slices.Contains(list, n) && len(list) < maxMatches:

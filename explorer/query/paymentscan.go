@@ -106,7 +106,12 @@ type indexRange struct {
 
 // segmentedRange returns the same range in every segment of an index of movements.
 func (q *reading) segmentedRange(index string, where fragment, sortedBy string) indexRange {
-	return indexRange{table: "movements" + q.db.IndexedBy(index), where: where.inside(q.db.EverySegment(store.Movements)+" AND ", ""), sortedBy: sortedBy, segmented: true}
+	return indexRange{
+		table:     "movements" + q.db.IndexedBy(index),
+		where:     where.inside(q.db.EverySegment(store.Movements)+" AND ", ""),
+		sortedBy:  sortedBy,
+		segmented: true,
+	}
 }
 
 // indexRange.keys selects the range's keys. Only a range in chain order can be limited to the window.

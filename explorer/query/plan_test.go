@@ -74,7 +74,8 @@ func askEverything(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	askLists(t, r, asset, from, height, key)
 	pages(t, 1, true, func(p Page) (*List[Event], error) { return r.TransactionEvents(ctx, tx, p) })
 	for name, ask := range map[string]func() error{
-		"status": func() error { _, err := r.Status(ctx); return err }, "account": func() error { _, err := r.Account(ctx, alice, Moment{Time: &from}); return err },
+		"status":   func() error { _, err := r.Status(ctx); return err },
+		"account":  func() error { _, err := r.Account(ctx, alice, Moment{Time: &from}); return err },
 		"balances": func() error { _, err := r.Balances(ctx, alice, Moment{Height: &height}, Page{}); return err },
 		"now":      func() error { _, err := r.Balances(ctx, alice, Moment{}, Page{}); return err },
 		"holders":  func() error { _, err := r.HoldersAt(ctx, asset, Moment{Height: &height}, Page{}); return err },
@@ -112,10 +113,27 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 	yes := true
 	no := false
 	for _, ascending := range []bool{true, false} {
-		for _, f := range []TransactionFilter{{}, {Height: &height}, {Account: &alice}, {Sender: &alice}, {Kind: "transfer"}, {Refused: &yes}, {Refused: &no}, {Account: &alice, Kind: "issue"}, {From: &from, To: &from}} {
+		for _, f := range []TransactionFilter{
+			{},
+			{Height: &height},
+			{Account: &alice},
+			{Sender: &alice},
+			{Kind: "transfer"},
+			{Refused: &yes},
+			{Refused: &no},
+			{Account: &alice, Kind: "issue"},
+			{From: &from, To: &from},
+		} {
 			pages(t, 9, ascending, func(p Page) (*List[Transaction], error) { return r.Transactions(ctx, f, p) })
 		}
-		for _, f := range []MovementFilter{{}, {Account: &alice}, {Account: &alice, Asset: &asset}, {Asset: &asset}, {Reference: "inv-1"}, {Asset: &asset, Type: "issue"}} {
+		for _, f := range []MovementFilter{
+			{},
+			{Account: &alice},
+			{Account: &alice, Asset: &asset},
+			{Asset: &asset},
+			{Reference: "inv-1"},
+			{Asset: &asset, Type: "issue"},
+		} {
 			pages(t, 9, ascending, func(p Page) (*List[Movement], error) { return r.Movements(ctx, f, p) })
 		}
 		for _, f := range []PaymentFilter{{}, {Asset: &asset}, {Payer: &alice}, {Payee: &alice, Asset: &asset}, {Reference: "inv"},
@@ -134,7 +152,8 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 		pages(t, 1, ascending, func(p Page) (*List[Proposal], error) { return r.Proposals(ctx, ProposalFilter{Status: "open"}, p) })
 		next := ""
 		for {
-			s, err := r.Statement(ctx, StatementFilter{Account: alice, Asset: asset, From: &from, SumUpTo: 999}, Page{Limit: 3, Ascending: ascending, Cursor: next})
+			s, err := r.Statement(ctx, StatementFilter{Account: alice, Asset: asset, From: &from, SumUpTo: 999},
+				Page{Limit: 3, Ascending: ascending, Cursor: next})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -226,7 +245,8 @@ var unsegmented = regexp.MustCompile(`(?m)^SCAN m$|^SCAN \w+ USING (COVERING )?I
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
 // growing are the tables that grow with the chain.
-const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|holdings|ranks|rank_changes|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
+const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|holdings|ranks|" +
+	"rank_changes|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
 
 var (
 	// These match SQLite plan steps that scan a table without an index, or sort rows.
@@ -311,7 +331,10 @@ func TestNoQueryScansAGrowingTable(t *testing.T) {
 				t.Errorf("a bound key's query reads other customers' rows:\n%s\n%s", query, plan)
 			}
 		}
-		for _, bad := range []string{"SELECT hash FROM transactions ORDER BY memo LIMIT 1", "SELECT count(*) FROM entries WHERE amount = held", "SELECT account FROM holdings WHERE funded = extra"} {
+		for _, bad := range []string{
+			"SELECT hash FROM transactions ORDER BY memo LIMIT 1", "SELECT count(*) FROM entries WHERE amount = held",
+			"SELECT account FROM holdings WHERE funded = extra",
+		} {
 			if plan, whole := readsWhole(t, db, bad); !whole {
 				t.Errorf("a query that reads a table whole is not found out:\n%s\n%s", bad, plan)
 			}

@@ -37,7 +37,8 @@ func TestHistoryOfAccountsWithManyAssets(t *testing.T) {
 			if !ascending {
 				slices.Reverse(want)
 			}
-			for _, tx := range pages(t, 1+random.IntN(20), ascending, func(p Page) (*List[Transaction], error) { return r.Transactions(boundTo(t, names...), f, p) }) {
+			for _, tx := range pages(t, 1+random.IntN(20), ascending,
+				func(p Page) (*List[Transaction], error) { return r.Transactions(boundTo(t, names...), f, p) }) {
 				got = append(got, tx.Hash.String())
 			}
 			sameList(t, fmt.Sprint(names, " ascending: ", ascending), got, want)

@@ -46,7 +46,11 @@ func (q *reading) firstPayment() int64 {
 // accounts had no balance at that time.
 func (q *reading) rejectPredecessorTime(field string, t ledger.UnixTime) {
 	if o := q.origin(); o.predecessor != nil && t < o.time {
-		q.fail(&InvalidError{field, "is before this network started on " + describe.UTC(uint64(o.time)) + "; earlier balances and payments are in the records of its predecessor"})
+		q.fail(&InvalidError{
+			field,
+			"is before this network started on " + describe.UTC(uint64(o.time)) +
+				"; earlier balances and payments are in the records of its predecessor",
+		})
 	}
 }
 

@@ -63,7 +63,8 @@ func TestSuccessorIndexEqualsTheLedger(t *testing.T) {
 		rollBackTo(t, db, 0)
 		checkState(t, r, chain, 0)
 		checkEvents(t, pages(t, 9, true, func(p Page) (*List[Event], error) { return r.BlockEvents(t.Context(), 0, p) }), chain.At(0).Events)
-		if b, err := r.Block(t.Context(), 0); err != nil || int(b.Events) != len(chain.At(0).Events) || !reflect.DeepEqual(b.Predecessor, chain.At(0).Predecessor) {
+		if b, err := r.Block(t.Context(), 0); err != nil || int(b.Events) != len(chain.At(0).Events) ||
+			!reflect.DeepEqual(b.Predecessor, chain.At(0).Predecessor) {
 			t.Errorf("block 0 is %+v: %v", b, err)
 		}
 	})

@@ -60,7 +60,15 @@ var proposalStatuses = []ledger.ProposalStatus{ledger.ProposalOpen, ledger.Propo
 // Proposals lists proposals by number.
 func (r *Reader) Proposals(ctx context.Context, f ProposalFilter, p Page) (*List[Proposal], error) {
 	return view(ctx, r, func(q *reading) *List[Proposal] {
-		l := &list{letter: 'p', what: "proposals", from: "proposals", where: "1 = 1", numbers: []string{"proposal"}, span: everything, columns: "d.proposal, d.record"}
+		l := &list{
+			letter:  'p',
+			what:    "proposals",
+			from:    "proposals",
+			where:   "1 = 1",
+			numbers: []string{"proposal"},
+			span:    everything,
+			columns: "d.proposal, d.record",
+		}
 		if f.Status != "" {
 			l.only("d.status = ?", int64(status(q, f.Status, proposalStatuses)))
 		}

@@ -41,12 +41,18 @@ func TestTransactionListMatchesTheChainForEveryFilter(t *testing.T) {
 			"several": {TransactionFilter{Account: &some.tx.Sender, Kind: "transfer", Refused: &no, To: &to}, func(x told) bool {
 				return x.concerns(some.tx.Sender) && x.tx.Op.Kind() == ledger.KindTransfer && x.result.Code == 0 && x.time <= to
 			}},
-			"kind, refused": {TransactionFilter{Kind: "issue", Refused: &yes}, func(x told) bool { return x.tx.Op.Kind() == ledger.KindIssue && x.result.Code != 0 }},
+			"kind, refused": {
+				TransactionFilter{Kind: "issue", Refused: &yes}, func(x told) bool {
+					return x.tx.Op.Kind() == ledger.KindIssue && x.result.Code != 0
+				},
+			},
 		} {
 			want := []string{}
 			for _, x := range all {
 				if c.want(x) {
-					want = append(want, fmt.Sprintf("%d %d %s %s %s %q %d %d", x.height, x.index, x.tx.Hash, x.result.Code, x.tx.Op.Kind(), x.tx.Memo, len(x.result.Events), x.time))
+					want = append(want, fmt.Sprintf("%d %d %s %s %s %q %d %d",
+						x.height, x.index, x.tx.Hash, x.result.Code, x.tx.Op.Kind(), x.tx.Memo, len(x.result.Events),
+						x.time))
 				}
 			}
 			for _, limit := range []int{1, 7, 1000} {

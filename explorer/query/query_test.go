@@ -118,7 +118,9 @@ func sameList(t testing.TB, what string, got, want []string) {
 	t.Helper()
 	for i := range max(len(got), len(want)) {
 		if i >= len(got) || i >= len(want) || got[i] != want[i] {
-			t.Fatalf("%s: %d and %d lines; from line %d:\n got %q\nwant %q", what, len(got), len(want), i, got[min(i, len(got)):min(i+1, len(got))], want[min(i, len(want)):min(i+1, len(want))])
+			t.Fatalf("%s: %d and %d lines; from line %d:\n got %q\nwant %q",
+				what, len(got), len(want), i, got[min(i, len(got)):min(i+1, len(got))],
+				want[min(i, len(want)):min(i+1, len(want))])
 		}
 	}
 }
@@ -131,7 +133,8 @@ func TestTransactionDetail(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if string(d.Raw) != string(x.tx.Raw) || d.BodyHash != x.result.BodyHash || !slices.Equal(d.Signers, x.tx.Signers) || !reflect.DeepEqual(d.Body, &x.tx.Body) {
+			if string(d.Raw) != string(x.tx.Raw) || d.BodyHash != x.result.BodyHash ||
+				!slices.Equal(d.Signers, x.tx.Signers) || !reflect.DeepEqual(d.Body, &x.tx.Body) {
 				t.Fatalf("transaction %s is %+v", x.tx.Hash, d)
 			}
 			checkEvents(t, d.EventList, x.result.Events)
@@ -188,7 +191,8 @@ func checkRecord(t *testing.T, r *Reader, h ledger.Height, key string, value []b
 			t.Fatal(err)
 		}
 		keys, threshold := ownKey(address, want.Authority.Keys, want.Authority.Threshold)
-		if got.Status != want.Status.String() || !slices.Equal(got.Keys, keys) || got.Threshold != threshold || !reflect.DeepEqual(got.Member, notZero(want.Member)) {
+		if got.Status != want.Status.String() || !slices.Equal(got.Keys, keys) || got.Threshold != threshold ||
+			!reflect.DeepEqual(got.Member, notZero(want.Member)) {
 			t.Fatalf("at %d account %s is %+v, want %+v", h, address, got, want)
 		}
 	case key == "params":
@@ -218,7 +222,8 @@ func TestIndexMatchesTheLatestLedgerState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if a.Symbol != want.Symbol || a.Name != want.Name || a.Supply != want.Supply || a.Issuer != want.Issuer || a.Status != want.Status.String() || a.Cap != want.Cap {
+			if a.Symbol != want.Symbol || a.Name != want.Name || a.Supply != want.Supply || a.Issuer != want.Issuer ||
+				a.Status != want.Status.String() || a.Cap != want.Cap {
 				t.Fatalf("asset %+v, want %+v", a, want)
 			}
 			supplies[a.Asset] = want.Supply
@@ -266,7 +271,8 @@ func checkHolders(t *testing.T, r *Reader, state ledger.MapState, a *Asset) {
 		}
 		want, _ := ledger.DecodeBalance(state[string(ledger.KeyBalance(h.Account, a.Asset))])
 		said, _ := ledger.DecodeHolder(state[string(ledger.KeyHolder(a.Asset, h.Account))])
-		if h.Available != want.Available || h.Held != want.Held || h.Approved != said.Approved || h.Frozen != said.Frozen || h.FrozenAmount != said.FrozenAmount {
+		if h.Available != want.Available || h.Held != want.Held || h.Approved != said.Approved ||
+			h.Frozen != said.Frozen || h.FrozenAmount != said.FrozenAmount {
 			t.Fatalf("holder %+v, want %+v %+v", h, want, said)
 		}
 		sum, _ = sum.Add(h.Total)
@@ -286,7 +292,8 @@ func checkHolds(t *testing.T, r *Reader, state ledger.MapState) {
 	parties := map[crypto.Address]int{}
 	for _, h := range open {
 		want, ok, err := ledger.ReadHold(state, h.Hold)
-		if err != nil || !ok || h.Left != want.Amount || h.From != want.From || h.To != want.To || h.Expiry != uint64(want.Expiry) || h.Reference != want.Reference {
+		if err != nil || !ok || h.Left != want.Amount || h.From != want.From || h.To != want.To ||
+			h.Expiry != uint64(want.Expiry) || h.Reference != want.Reference {
 			t.Fatalf("hold %+v, want %+v", h, want)
 		}
 	}
@@ -317,8 +324,10 @@ func checkMembers(t *testing.T, r *Reader, state ledger.MapState) {
 	for _, m := range members {
 		want, _, _ := ledger.ReadMember(state, m.Member)
 		key, _ := consensus(want.Key)
-		if m.Name != want.Name || m.Status != want.Status.String() || m.Power != want.Power || m.Target != want.Target || !slices.Equal(m.NodeIDs, want.Nodes) ||
-			m.RotatedAt != uint64(want.RotatedAt) || m.OpenProposals != want.Open || string(key) != string(m.ConsensusKey) || !slices.Equal(m.Roles, want.Roles.Names()) {
+		if m.Name != want.Name || m.Status != want.Status.String() || m.Power != want.Power ||
+			m.Target != want.Target || !slices.Equal(m.NodeIDs, want.Nodes) ||
+			m.RotatedAt != uint64(want.RotatedAt) || m.OpenProposals != want.Open ||
+			string(key) != string(m.ConsensusKey) || !slices.Equal(m.Roles, want.Roles.Names()) {
 			t.Fatalf("member %+v, want %+v", m, want)
 		}
 		history := pages(t, 2, false, func(p Page) (*List[MemberChange], error) { return r.MemberHistory(t.Context(), m.Member, p) })
@@ -341,10 +350,12 @@ func checkProposals(t *testing.T, r *Reader, state ledger.MapState) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.Status != want.Status.String() || p.Due != uint64(want.Due) || len(p.Votes) != len(want.Votes) || !reflect.DeepEqual(p.Actions, want.Actions) || p.Code != uint32(want.Code) {
+		if p.Status != want.Status.String() || p.Due != uint64(want.Due) || len(p.Votes) != len(want.Votes) ||
+			!reflect.DeepEqual(p.Actions, want.Actions) || p.Code != uint32(want.Code) {
 			t.Fatalf("proposal %+v, want %+v", p, want)
 		}
-		if int(p.Tally.Active) != stand.Active || int(p.Tally.Yes) != stand.Yes || int(p.Tally.Needed) != stand.Needed || p.Threshold.Numerator != stand.Threshold.Numerator {
+		if int(p.Tally.Active) != stand.Active || int(p.Tally.Yes) != stand.Yes ||
+			int(p.Tally.Needed) != stand.Needed || p.Threshold.Numerator != stand.Threshold.Numerator {
 			t.Fatalf("proposal %d stands at %+v, want %+v", p.Proposal, p.Tally, stand)
 		}
 	}
@@ -365,8 +376,15 @@ func checkTotals(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		t.Fatal(err)
 	}
 	state := chain.State(chain.Top())
-	want := &Totals{Blocks: uint64(chain.Top()), Accounts: uint64(count(state, "account/")), Assets: uint64(count(state, "asset/")), Members: uint64(count(state, "member/")),
-		Proposals: uint64(count(state, "proposal/")), Holds: uint64(count(state, "hold/")), Transfers: got.Transfers}
+	want := &Totals{
+		Blocks:    uint64(chain.Top()),
+		Accounts:  uint64(count(state, "account/")),
+		Assets:    uint64(count(state, "asset/")),
+		Members:   uint64(count(state, "member/")),
+		Proposals: uint64(count(state, "proposal/")),
+		Holds:     uint64(count(state, "hold/")),
+		Transfers: got.Transfers,
+	}
 	for _, x := range everyTx(chain) {
 		want.Transactions++
 		if x.result.Code != 0 {

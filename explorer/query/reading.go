@@ -235,7 +235,8 @@ func (q *reading) refs(assets ...crypto.Address) map[crypto.Address]AssetRef {
 	for part := range slices.Chunk(missing, batchSize) {
 		var asset crypto.Address
 		var r store.AssetRecord
-		for range q.rows("assets", "SELECT asset, record FROM assets WHERE asset IN ("+store.Marks(len(part))+")", part, store.Bytes(asset[:]), store.Record(&r)) {
+		for range q.rows("assets", "SELECT asset, record FROM assets WHERE asset IN ("+store.Marks(len(part))+")", part,
+			store.Bytes(asset[:]), store.Record(&r)) {
 			out[asset] = AssetRef{asset, r.Symbol, r.Decimals}
 			q.assets.Add(asset, out[asset])
 		}

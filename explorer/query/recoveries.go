@@ -20,7 +20,8 @@ func (r *Reader) Recoveries(ctx context.Context) ([]PendingRecovery, error) {
 	return view(ctx, r, func(q *reading) (list []PendingRecovery) {
 		var r PendingRecovery
 		var m store.MemberRecord
-		for range q.rows("pending recoveries", "SELECT member, name, record FROM members ORDER BY name, member", nil, store.Bytes(r.Member[:]), &r.Name, store.Record(&m)) {
+		for range q.rows("pending recoveries", "SELECT member, name, record FROM members ORDER BY name, member",
+			nil, store.Bytes(r.Member[:]), &r.Name, store.Record(&m)) {
 			if r.Recovery = recoveryOf(&m); r.Recovery != nil && q.binding().Allows(r.Member) {
 				list = append(list, r)
 			}

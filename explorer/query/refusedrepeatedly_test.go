@@ -19,7 +19,9 @@ func TestRepeatedlyRefusedTransactionShowsItsFinalResult(t *testing.T) {
 		}
 		var hash []byte
 		var last int64
-		if err := w.QueryRow(t.Context(), "SELECT hash, position FROM transactions WHERE code = 0 ORDER BY position DESC LIMIT 1").Scan(&hash, &last); err != nil {
+		if err := w.QueryRow(t.Context(),
+			"SELECT hash, position FROM transactions WHERE code = 0 ORDER BY position DESC LIMIT 1").
+			Scan(&hash, &last); err != nil {
 			t.Fatal(err)
 		}
 		code := int64(0)
@@ -31,10 +33,16 @@ func TestRepeatedlyRefusedTransactionShowsItsFinalResult(t *testing.T) {
 		if err := w.Begin(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Exec(t.Context(), "UPDATE transactions SET hash = ?, code = ? WHERE position IN (SELECT position FROM transactions WHERE position < ? ORDER BY position LIMIT ?)", hash, code, last, often); err != nil {
+		if err := w.Exec(t.Context(),
+			"UPDATE transactions SET hash = ?, code = ? WHERE position IN (SELECT position FROM transactions "+
+				"WHERE position < ? ORDER BY position LIMIT ?)",
+			hash, code, last, often); err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Exec(t.Context(), "UPDATE transaction_hashes SET short_hash = ? WHERE position IN (SELECT position FROM transactions WHERE hash = ?)", store.ShortHash(crypto.Hash(hash)), hash); err != nil {
+		if err := w.Exec(t.Context(),
+			"UPDATE transaction_hashes SET short_hash = ? WHERE position IN (SELECT position FROM transactions "+
+				"WHERE hash = ?)",
+			store.ShortHash(crypto.Hash(hash)), hash); err != nil {
 			t.Fatal(err)
 		}
 		if err := w.CommitAside(t.Context()); err != nil {

@@ -27,7 +27,10 @@ func recordsAt[R, T any](q *reading, height uint64, kind store.RecordKind, items
 	for part := range slices.Chunk(keys, batchSize) {
 		var key []byte
 		var record R
-		query := q.db.SelectForEach("v.column1, (SELECT record FROM versions WHERE kind = ? AND key = v.column1 AND height <= ? ORDER BY height DESC LIMIT 1)", len(part))
+		query := q.db.SelectForEach(
+			"v.column1, (SELECT record FROM versions WHERE kind = ? AND key = v.column1 AND height <= ? "+
+				"ORDER BY height DESC LIMIT 1)",
+			len(part))
 		for range q.rows("past records", query, append([]any{int64(kind), int64(height)}, part...), &key, store.Record(&record)) {
 			records[index[string(key)]] = record
 		}

@@ -379,7 +379,10 @@ func (s *search) names(text string) {
 	for _, m := range all(s.reading, "names", func(scan store.Scanner) (m match, err error) {
 		err = scan(&m.kind, &m.key, &m.common)
 		return m, err
-	}, "SELECT kind, key, count(*) FROM trigrams WHERE trigram IN ("+store.Marks(len(trigrams))+") GROUP BY kind, key ORDER BY count(*) DESC, key LIMIT ?", append(trigrams, maxNames)...) {
+	},
+		"SELECT kind, key, count(*) FROM trigrams WHERE trigram IN ("+store.Marks(len(trigrams))+
+			") GROUP BY kind, key ORDER BY count(*) DESC, key LIMIT ?",
+		append(trigrams, maxNames)...) {
 		similarity := float64(m.common) / float64(len(trigrams))
 		score := scoreNameBase + 0.5*similarity
 		switch {
@@ -407,7 +410,10 @@ func (s *search) memos(text string) {
 	}
 	positions := all(s.reading, "memos", scanNumber, s.db.Memos(), s.db.Words(wanted), int64(1)<<62, perSource+1)
 	if len(positions) > 0 {
-		s.transactions("memo", scoreMemo, "SELECT hash, kind, code, memo FROM transactions WHERE position IN ("+store.Marks(len(positions))+") ORDER BY position DESC", positions...)
+		s.transactions("memo", scoreMemo,
+			"SELECT hash, kind, code, memo FROM transactions WHERE position IN ("+store.Marks(len(positions))+
+				") ORDER BY position DESC",
+			positions...)
 	}
 }
 

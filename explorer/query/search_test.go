@@ -87,7 +87,14 @@ func TestSearchFindsEveryKindOfObject(t *testing.T) {
 		hit(t, r, "regulatd bond", "asset", "")
 		hit(t, r, "1", "proposal", "1")
 		hit(t, r, "#1", "proposal", "1")
-		for text, kind := range map[string]string{"Proposal 1": "proposal", "proposal #1": "proposal", "#1": "proposal", "block 1": "block", "Block #1": "block", "1": "block"} {
+		for text, kind := range map[string]string{
+			"Proposal 1":  "proposal",
+			"proposal #1": "proposal",
+			"#1":          "proposal",
+			"block 1":     "block",
+			"Block #1":    "block",
+			"1":           "block",
+		} {
 			hits, err := found(t, r, text, 0)
 			if err != nil || len(hits) == 0 || hits[0].Kind != kind || hits[0].ID != "1" || hits[0].Score < 1 {
 				t.Fatalf("%q finds first %+v (%v)", text, hits, err)
@@ -123,7 +130,9 @@ func TestSearchFindsDaysAndAmounts(t *testing.T) {
 	for range 3 {
 		var txs []*ledger.Tx
 		for range 20 {
-			txs = append(txs, chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: bob, Asset: euro, Amount: ledger.NewAmount(1), Reference: "often"}}}, ""))
+			txs = append(txs, chain.Sign("alice", &ledger.Transfer{
+				Legs: []ledger.Leg{{From: alice, To: bob, Asset: euro, Amount: ledger.NewAmount(1), Reference: "often"}},
+			}, ""))
 		}
 		chain.Block(txs...)
 	}
@@ -165,8 +174,21 @@ func TestSearchProposals(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, _ := indexed(t, d, chain)
 		for text, want := range map[string]string{
-			"audit": "2 1", "AUDIT zürich": "1", "zürich audit": "1", "accep": "1", "au": "", "the audit is repeated": "2", "last one": "2",
-			"set parameter": "1", "maxnewaccounts": "1", "new accounts": "1", "admit member": "3", "bank hills": "3", "resolution": "2 1", "audit hills": "", "resolution; DROP": "",
+			"audit":                 "2 1",
+			"AUDIT zürich":          "1",
+			"zürich audit":          "1",
+			"accep":                 "1",
+			"au":                    "",
+			"the audit is repeated": "2",
+			"last one":              "2",
+			"set parameter":         "1",
+			"maxnewaccounts":        "1",
+			"new accounts":          "1",
+			"admit member":          "3",
+			"bank hills":            "3",
+			"resolution":            "2 1",
+			"audit hills":           "",
+			"resolution; DROP":      "",
 		} {
 			hits, err := found(t, r, text, 0)
 			if err != nil {
@@ -198,9 +220,12 @@ func TestSearchProposals(t *testing.T) {
 func TestSearchAcceptsArbitraryText(t *testing.T) {
 	eachQuery(t, 22, 20, func(t *testing.T, r *Reader, _ *explorertest.Chain) {
 		for _, text := range []string{
-			"", " ", "'", `"`, `""`, "''", "%", "_", "%%%%", "\\", "\x00", "a\x00b", "\xff\xfe", strings.Repeat("\xf0", 999), "*", "a*", "*a", "NEAR(a b)", "a NEAR/2 b", "a AND b",
-			"a OR", "NOT", "AND OR NOT", "(", ")", "a:b", "words:a", "^a", "-a", "+a", "{a}", "a & b | !c", "':*'", "a:*", "<->", "'; DROP TABLE memos; --", "<script>alert(1)</script>",
-			strings.Repeat("x", 10_000), strings.Repeat("é", 10_000), strings.Repeat("a ", 5_000), "0x", "0xg", "0x" + strings.Repeat("a", 63), strings.Repeat("f", 64), strings.Repeat("f", 41),
+			"", " ", "'", `"`, `""`, "''", "%", "_", "%%%%", "\\", "\x00", "a\x00b", "\xff\xfe",
+			strings.Repeat("\xf0", 999), "*", "a*", "*a", "NEAR(a b)", "a NEAR/2 b", "a AND b",
+			"a OR", "NOT", "AND OR NOT", "(", ")", "a:b", "words:a", "^a", "-a", "+a", "{a}", "a & b | !c", "':*'",
+			"a:*", "<->", "'; DROP TABLE memos; --", "<script>alert(1)</script>",
+			strings.Repeat("x", 10_000), strings.Repeat("é", 10_000), strings.Repeat("a ", 5_000), "0x", "0xg",
+			"0x" + strings.Repeat("a", 63), strings.Repeat("f", 64), strings.Repeat("f", 41),
 			"#", "#0", "-1", "9007199254740993", "99999999999999999999999", "1e9", "½", "\u200b", "\u202egnp", "🙂", "ﷺ", "İ", "ß", "\n\t\r",
 		} {
 			hits, err := found(t, r, text, 1_000_000)

@@ -13,7 +13,10 @@ import (
 )
 
 // dayForms are the accepted date formats. A date such as 3/4/2026 is tried in both orders.
-var dayForms = []string{time.DateOnly, "2.1.2006", "2. 1. 2006", "2/1/2006", "1/2/2006", "2 January 2006", "2. January 2006", "2 Jan 2006", "January 2, 2006", "January 2 2006", "Jan 2, 2006", "Jan 2 2006"}
+var dayForms = []string{
+	time.DateOnly, "2.1.2006", "2. 1. 2006", "2/1/2006", "1/2/2006", "2 January 2006", "2. January 2006", "2 Jan 2006",
+	"January 2, 2006", "January 2 2006", "Jan 2, 2006", "Jan 2 2006",
+}
 
 // search.day parses text as a UTC date, and adds that day to the search results if it has blocks.
 func (s *search) day(text string) {
@@ -23,9 +26,11 @@ func (s *search) day(text string) {
 			continue
 		}
 		var blocks, transactions int64
-		s.find("a day", "SELECT blocks, transactions FROM statistics WHERE seconds = ? AND start = ?", []any{int64(24 * 3600), day.Unix()}, &blocks, &transactions)
+		s.find("a day", "SELECT blocks, transactions FROM statistics WHERE seconds = ? AND start = ?",
+			[]any{int64(24 * 3600), day.Unix()}, &blocks, &transactions)
 		if blocks > 0 {
-			s.add(scoreDay, "day", day.Format(time.DateOnly), day.Format("2 January 2006"), plural(transactions, "transaction")+" in "+plural(blocks, "block")+", from midnight to midnight UTC")
+			s.add(scoreDay, "day", day.Format(time.DateOnly), day.Format("2 January 2006"),
+				plural(transactions, "transaction")+" in "+plural(blocks, "block")+", from midnight to midnight UTC")
 		}
 	}
 }

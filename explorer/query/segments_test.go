@@ -92,7 +92,9 @@ func TestSegmentsDoNotAffectAnswers(t *testing.T) {
 		for range 2 {
 			for range 20 { // a boundary can be inside a transaction, and two at the same place leave a segment empty
 				first := movements[random.IntN(len(movements))]
-				execute(t, r.db.(*store.Store), "UPDATE movements SET segment = segment + 1 WHERE (position, n) >= (?, ?)", first.position(), int64(first.Order))
+				execute(t, r.db.(*store.Store),
+					"UPDATE movements SET segment = segment + 1 WHERE (position, n) >= (?, ?)", first.position(),
+					int64(first.Order))
 			}
 			for i, got := range searchesFor(t, r, movements) {
 				if got != want[i] {

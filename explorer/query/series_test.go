@@ -15,8 +15,24 @@ import (
 // spans returns time ranges for series queries, including ranges without blocks.
 func (b *book) spans() []Span {
 	top, mid := b.chain.At(b.chain.Top()).Time, b.chain.At(pausedAfter).Time
-	return []Span{{}, {Points: 1}, {Points: 2}, {Points: 7}, {Points: MaxPoints}, {From: 1}, {To: 1}, {From: mid, To: mid, Points: 5}, {From: mid + 100, To: mid + 103}, {From: mid + 100, To: mid + 5000, Points: 33},
-		{From: top}, {From: top + 1}, {From: top - 1, To: ^ledger.UnixTime(0)}, {From: mid, To: mid - 1}, {From: ^ledger.UnixTime(0)}, {To: b.chain.At(0).Time, Points: 3}}
+	return []Span{
+		{},
+		{Points: 1},
+		{Points: 2},
+		{Points: 7},
+		{Points: MaxPoints},
+		{From: 1},
+		{To: 1},
+		{From: mid, To: mid, Points: 5},
+		{From: mid + 100, To: mid + 103},
+		{From: mid + 100, To: mid + 5000, Points: 33},
+		{From: top},
+		{From: top + 1},
+		{From: top - 1, To: ^ledger.UnixTime(0)},
+		{From: mid, To: mid - 1},
+		{From: ^ledger.UnixTime(0)},
+		{To: b.chain.At(0).Time, Points: 3},
+	}
 }
 
 // checkTimes checks that the samples are evenly spaced over the part of a span that the chain covers.
@@ -118,7 +134,10 @@ func (b *book) compareSeries(t *testing.T, r *Reader, p purse, s Span) {
 func TestPastBalancesMatchTheLedger(t *testing.T) {
 	eachBook(t, 54, func(t *testing.T, r *Reader, b *book) {
 		chain := b.chain
-		times := []ledger.UnixTime{0, 1, chain.At(0).Time - 1, ^ledger.UnixTime(0), ^ledger.UnixTime(0) - 1, ledger.UnixTime(ledger.MaxJSONInteger), ledger.UnixTime(ledger.MaxJSONInteger) - 1}
+		times := []ledger.UnixTime{
+			0, 1, chain.At(0).Time - 1, ^ledger.UnixTime(0), ^ledger.UnixTime(0) - 1,
+			ledger.UnixTime(ledger.MaxJSONInteger), ledger.UnixTime(ledger.MaxJSONInteger) - 1,
+		}
 		heights := []ledger.Height{0, 1, chain.Top()}
 		for h := ledger.Height(0); h <= chain.Top(); h += 6 {
 			times = append(times, chain.At(h).Time, chain.At(h).Time+1)
@@ -164,7 +183,8 @@ func (b *book) compareBalances(t *testing.T, r *Reader, account crypto.Address, 
 	got := pages(t, limit, true, func(p Page) (*List[Balance], error) { return r.Balances(t.Context(), account, at, p) })
 	for i, balance := range got {
 		total, _ := balance.Available.Add(balance.Held)
-		if w := want[balance.Asset]; balance.Available != w.Available || balance.Held != w.Held || balance.Total != total || i > 0 && string(got[i-1].Asset[:]) >= string(balance.Asset[:]) {
+		if w := want[balance.Asset]; balance.Available != w.Available || balance.Held != w.Held ||
+			balance.Total != total || i > 0 && string(got[i-1].Asset[:]) >= string(balance.Asset[:]) {
 			t.Fatalf("after %d %s has %+v, want %+v", h, account, balance, w)
 		}
 		since := uint64(0)

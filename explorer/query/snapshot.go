@@ -80,7 +80,8 @@ func (q *reading) newest() AsOf {
 	}
 	if q.tip == nil {
 		q.tip = new(AsOf)
-		q.tip.Provisional = !q.find("the newest block", "SELECT height, time_ms / 1000 FROM blocks ORDER BY height DESC LIMIT 1", nil, &q.tip.Height, &q.tip.Time)
+		q.tip.Provisional = !q.find("the newest block",
+			"SELECT height, time_ms / 1000 FROM blocks ORDER BY height DESC LIMIT 1", nil, &q.tip.Height, &q.tip.Time)
 	}
 	return *q.tip
 }

@@ -25,7 +25,9 @@ func pinnedLists(ctx context.Context, r *Reader, assets []Asset) map[string]pinn
 		lists[fmt.Sprint("transactions of ", account)] = func(p Page) (any, error) { return r.Transactions(ctx, TransactionFilter{Account: account}, p) }
 		lists[fmt.Sprint("movements of ", account)] = func(p Page) (any, error) { return r.Movements(ctx, MovementFilter{Account: account}, p) }
 		for _, status := range append(names(holdStatuses), "") {
-			lists[fmt.Sprint(status, " holds of ", account)] = func(p Page) (any, error) { return r.Holds(ctx, HoldFilter{Account: account, Status: status}, p) }
+			lists[fmt.Sprint(status, " holds of ", account)] = func(p Page) (any, error) {
+				return r.Holds(ctx, HoldFilter{Account: account, Status: status}, p)
+			}
 		}
 	}
 	lists["balances"] = func(p Page) (any, error) { return r.Balances(ctx, alice, Moment{}, p) }
@@ -77,7 +79,11 @@ func busyChain(t *testing.T) (chain *explorertest.Chain, change func()) {
 	bob := ledgertest.Address("bob")
 	coin := chain.Network().Settlement
 	pay := func(from, to string, amount uint64) *ledger.Tx {
-		return chain.Sign(from, &ledger.Transfer{Legs: []ledger.Leg{{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: coin, Amount: ledger.NewAmount(amount)}}}, "")
+		return chain.Sign(from, &ledger.Transfer{
+			Legs: []ledger.Leg{
+				{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: coin, Amount: ledger.NewAmount(amount)},
+			},
+		}, "")
 	}
 	apply := func(txs ...*ledger.Tx) {
 		for i, result := range chain.Block(txs...).Results {

@@ -206,7 +206,10 @@ func (q *reading) samples(s Span) (times []uint64, ends []int64) {
 		q.requireThrough(s.To)
 	}
 	var begin, now ledger.UnixTime
-	found := q.find("the chain's times", "SELECT (SELECT time_ms FROM blocks ORDER BY height LIMIT 1) / 1000, (SELECT time_ms FROM blocks ORDER BY height DESC LIMIT 1) / 1000 FROM progress WHERE id = 1", nil, &begin, &now)
+	found := q.find("the chain's times",
+		"SELECT (SELECT time_ms FROM blocks ORDER BY height LIMIT 1) / 1000, (SELECT time_ms FROM blocks "+
+			"ORDER BY height DESC LIMIT 1) / 1000 FROM progress WHERE id = 1",
+		nil, &begin, &now)
 	from, to := max(s.From, begin), s.To
 	if to == 0 || to > now {
 		to = now

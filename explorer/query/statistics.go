@@ -116,7 +116,10 @@ func scanStatistic(scan store.Scanner, first uint64) (s Statistic, err error) {
 func (r *Reader) Totals(ctx context.Context) (*Totals, error) {
 	return view(ctx, r, func(q *reading) *Totals {
 		t := &Totals{}
-		q.row("totals", "SELECT CAST(coalesce(sum(blocks), 0) AS BIGINT), CAST(coalesce(sum(transactions), 0) AS BIGINT), CAST(coalesce(sum(refused), 0) AS BIGINT), CAST(coalesce(sum(transfers), 0) AS BIGINT), CAST(coalesce(sum(size_bytes), 0) AS BIGINT) FROM statistics WHERE seconds = 86400",
+		q.row("totals",
+			"SELECT CAST(coalesce(sum(blocks), 0) AS BIGINT), CAST(coalesce(sum(transactions), 0) AS BIGINT), "+
+				"CAST(coalesce(sum(refused), 0) AS BIGINT), CAST(coalesce(sum(transfers), 0) AS BIGINT), "+
+				"CAST(coalesce(sum(size_bytes), 0) AS BIGINT) FROM statistics WHERE seconds = 86400",
 			nil, &t.Blocks, &t.Transactions, &t.Refused, &t.Transfers, &t.SizeBytes)
 		at := map[string]*uint64{"accounts": &t.Accounts, "assets": &t.Assets, "members": &t.Members, "proposals": &t.Proposals, "holds": &t.Holds}
 		var name string

@@ -63,7 +63,17 @@ func TestStatistics(t *testing.T) {
 			after := mid + 1
 			zero := ledger.UnixTime(0)
 			greatest := ^ledger.UnixTime(0)
-			for _, bounds := range [][2]*ledger.UnixTime{{nil, nil}, {&mid, nil}, {nil, &mid}, {&mid, &mid}, {&after, nil}, {&after, &mid}, {&zero, &greatest}, {&greatest, nil}, {nil, &zero}} {
+			for _, bounds := range [][2]*ledger.UnixTime{
+				{nil, nil},
+				{&mid, nil},
+				{nil, &mid},
+				{&mid, &mid},
+				{&after, nil},
+				{&after, &mid},
+				{&zero, &greatest},
+				{&greatest, nil},
+				{nil, &zero},
+			} {
 				want := []Statistic{}
 				for _, s := range all {
 					if within := func(at ledger.UnixTime) bool {
@@ -114,7 +124,8 @@ func (b *book) compareTotals(t *testing.T, r *Reader) {
 		want.Refused = want.Refused + s.Refused
 		want.Transfers, want.SizeBytes = want.Transfers+s.Transfers, want.SizeBytes+s.SizeBytes
 	}
-	if got.Blocks != want.Blocks || got.Transactions != want.Transactions || got.Refused != want.Refused || got.Transfers != want.Transfers || got.SizeBytes != want.SizeBytes {
+	if got.Blocks != want.Blocks || got.Transactions != want.Transactions || got.Refused != want.Refused ||
+		got.Transfers != want.Transfers || got.SizeBytes != want.SizeBytes {
 		t.Fatalf("totals %+v, want %+v", got, want)
 	}
 }

@@ -82,7 +82,17 @@ type movementRow struct {
 }
 
 func (m *movementRow) into() []any {
-	return []any{&m.n, &m.kind, store.OrNil(&m.asset), store.OrNil(&m.payer), store.OrNil(&m.payee), &m.amount, store.OrNil(&m.hold), &m.reference, &m.holdReference}
+	return []any{
+		&m.n,
+		&m.kind,
+		store.OrNil(&m.asset),
+		store.OrNil(&m.payer),
+		store.OrNil(&m.payee),
+		&m.amount,
+		store.OrNil(&m.hold),
+		&m.reference,
+		&m.holdReference,
+	}
 }
 
 // movement converts the row, or returns nil if it is empty. nameAssets adds the asset's symbol.
@@ -95,15 +105,40 @@ func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 		return nil
 	}
 	return &Movement{
-		ID: paymentID(place, uint32(*m.n)), Place: place, Order: uint32(*m.n), Hash: hash, Type: ledger.EventType(*m.kind).Name(), AssetRef: AssetRef{Asset: *m.asset},
-		From: m.payer, To: m.payee, Amount: value, Reference: *m.reference, Hold: m.hold, HoldReference: m.holdReference, Spender: m.spender,
+		ID:            paymentID(place, uint32(*m.n)),
+		Place:         place,
+		Order:         uint32(*m.n),
+		Hash:          hash,
+		Type:          ledger.EventType(*m.kind).Name(),
+		AssetRef:      AssetRef{Asset: *m.asset},
+		From:          m.payer,
+		To:            m.payee,
+		Amount:        value,
+		Reference:     *m.reference,
+		Hold:          m.hold,
+		HoldReference: m.holdReference,
+		Spender:       m.spender,
 	}
 }
 
 func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 	var position, ms, nonce, kind, envelope int64
 	var first movementRow
-	into := []any{&position, &ms, store.Bytes(t.Hash[:]), store.Bytes(t.Sender[:]), &nonce, &kind, &envelope, &t.Code, &t.SizeBytes, &t.Events, &t.Movements, &t.Memo, store.OrNil(&first.spender)}
+	into := []any{
+		&position,
+		&ms,
+		store.Bytes(t.Hash[:]),
+		store.Bytes(t.Sender[:]),
+		&nonce,
+		&kind,
+		&envelope,
+		&t.Code,
+		&t.SizeBytes,
+		&t.Events,
+		&t.Movements,
+		&t.Memo,
+		store.OrNil(&first.spender),
+	}
 	if err := scan(append(into, first.into()...)...); err != nil {
 		return t, err
 	}
@@ -154,8 +189,16 @@ func (t *Transaction) asset() *AssetRef {
 
 // transactionList chooses the index for a filter. If accounts is not nil, their positions replace the index.
 func (q *reading) transactionList(f TransactionFilter) (l *list, accounts []crypto.Address) {
-	l = &list{letter: 't', what: "transactions", from: "transactions", where: "1 = 1", numbers: []string{"position"}, span: q.during(f.From, f.To), columns: transactionColumns,
-		joins: "JOIN transactions t ON t.position = d.position " + transactionJoins}
+	l = &list{
+		letter:  't',
+		what:    "transactions",
+		from:    "transactions",
+		where:   "1 = 1",
+		numbers: []string{"position"},
+		span:    q.during(f.From, f.To),
+		columns: transactionColumns,
+		joins:   "JOIN transactions t ON t.position = d.position " + transactionJoins,
+	}
 	if f.Height != nil {
 		if uint64(*f.Height) > ledger.MaxJSONInteger>>20 {
 			q.fail(&InvalidError{"height", "is too large for a block height"})
@@ -217,7 +260,9 @@ func (r *Reader) Transaction(ctx context.Context, hash crypto.Hash) (*Transactio
 	return view(ctx, r, func(q *reading) *TransactionDetail {
 		position := q.findTransaction(hash)
 		d := one(q, "transaction", scanDetail,
-			"SELECT t.body_hash, b.hash, t.valid_until, t.signers, t.raw, "+transactionColumns+" FROM transactions t "+transactionJoins+" WHERE t.position = ?", int64(position))
+			"SELECT t.body_hash, b.hash, t.valid_until, t.signers, t.raw, "+transactionColumns+" FROM transactions t "+
+				transactionJoins+" WHERE t.position = ?",
+			int64(position))
 		nameAssets(q, []Transaction{d.Transaction}, (*Transaction).asset)
 		if net := q.network(); q.err == nil {
 			d.Body = decodeBody(net, d.Sender, d.Raw)

@@ -76,7 +76,11 @@ func (q *reading) lastVotes(blocks int) []store.Commit {
 		err = scan(&b.Height, &b.Proposer, &set, &b.Votes)
 		wanted[set], sets = nil, append(sets, set)
 		return b, err
-	}, "SELECT p.height, p.proposer, b.set_height, b.votes FROM (SELECT height, set_height, votes FROM blocks WHERE set_height >= 0 ORDER BY height DESC LIMIT ?) b JOIN blocks p ON p.height = b.height - 1 ORDER BY b.height DESC", blocks)
+	},
+		"SELECT p.height, p.proposer, b.set_height, b.votes FROM (SELECT height, set_height, votes FROM blocks "+
+			"WHERE set_height >= 0 ORDER BY height DESC LIMIT ?) b JOIN blocks p ON p.height = b.height - 1 "+
+			"ORDER BY b.height DESC",
+		blocks)
 	for height := range wanted {
 		var validators []byte
 		q.row("validators", "SELECT validators FROM validator_sets WHERE height = ?", []any{height}, &validators)
@@ -160,7 +164,9 @@ func (val *Validator) count(flag explorer.VoteFlag, height uint64) {
 
 // memberOf returns the member that uses or once used a consensus address.
 func (q *reading) memberOf(consensus []byte) (member *crypto.Address, name string) {
-	q.find("validator", "SELECT m.member, m.name FROM validator_keys k JOIN members m ON m.member = k.member WHERE k.address = ?", []any{consensus}, store.OrNil(&member), &name)
+	q.find("validator",
+		"SELECT m.member, m.name FROM validator_keys k JOIN members m ON m.member = k.member WHERE k.address = ?",
+		[]any{consensus}, store.OrNil(&member), &name)
 	return member, name
 }
 

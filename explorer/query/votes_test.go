@@ -93,11 +93,13 @@ func TestValidators(t *testing.T) {
 			}
 		}
 		if got.Height != uint64(newest) || got.Window != window || got.TotalPower != total || len(got.Items) != len(want) {
-			t.Fatalf("%d validators of power %d at %d over %d, want %d, %d, %d, %d", len(got.Items), got.TotalPower, got.Height, got.Window, len(want), total, newest, window)
+			t.Fatalf("%d validators of power %d at %d over %d, want %d, %d, %d, %d",
+				len(got.Items), got.TotalPower, got.Height, got.Window, len(want), total, newest, window)
 		}
 		for i, v := range got.Items {
 			w := want[string(v.ConsensusAddress)]
-			if w == nil || v.Power != w.power || v.Signed != w.signed || v.Missed != w.missed || v.Proposed != w.proposed || i > 0 && got.Items[i-1].Power < v.Power {
+			if w == nil || v.Power != w.power || v.Signed != w.signed || v.Missed != w.missed ||
+				v.Proposed != w.proposed || i > 0 && got.Items[i-1].Power < v.Power {
 				t.Fatalf("validator %d is %+v, want %+v", i, v, w)
 			}
 			if (v.LastSigned == nil) != (w.last == nil) || w.last != nil && *v.LastSigned != *w.last {

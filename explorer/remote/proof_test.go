@@ -35,7 +35,8 @@ func TestRemoteReceiptProofErrors(t *testing.T) {
 	for name, want := range map[string]error{"notYetProvable": explorer.ErrNoProof, "blockPruned": explorer.ErrPruned, "internal": nil} {
 		answer = fmt.Sprintf(`"error":{"code":-32002,"message":"not now","data":{"name":%q}}`, name)
 		p, err := source.ReceiptProof(t.Context(), crypto.Hash{1})
-		if p != nil || err == nil || want != nil && !errors.Is(err, want) || want == nil && (errors.Is(err, explorer.ErrNoProof) || errors.Is(err, explorer.ErrPruned)) {
+		if p != nil || err == nil || want != nil && !errors.Is(err, want) ||
+			want == nil && (errors.Is(err, explorer.ErrNoProof) || errors.Is(err, explorer.ErrPruned)) {
 			t.Errorf("%s: %v, %v", name, p, err)
 		}
 	}

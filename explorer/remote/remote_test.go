@@ -81,7 +81,9 @@ func tell(w http.ResponseWriter, r *http.Request, answerTo func(call) any, heigh
 		if call.Method != "ledger_subscribe" {
 			continue
 		}
-		notice := fmt.Sprintf(`{"jsonrpc":"2.0","method":"ledger_subscription","params":{"subscription":"0x1","result":{"cursor":{"height":%d,"index":0},"block":{"height":%d}}}}`, height, height)
+		notice := fmt.Sprintf(
+			`{"jsonrpc":"2.0","method":"ledger_subscription","params":{"subscription":"0x1","result":{"cursor":{"height":%d,"index":0},"block":{"height":%d}}}}`,
+			height, height)
 		if socket.WriteMessage(websocket.TextMessage, []byte(notice)) != nil {
 			return
 		}
@@ -165,7 +167,8 @@ func TestSourceStartedOfflineRejectsAnotherNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := sourceOf(t, own, fakeNode(t, 3, 1))
-	if _, err := s.Height(t.Context()); !errors.Is(err, index.ErrOtherNetwork) || !strings.Contains(err.Error(), `"own"`) || !strings.Contains(err.Error(), `"test"`) {
+	if _, err := s.Height(t.Context()); !errors.Is(err, index.ErrOtherNetwork) ||
+		!strings.Contains(err.Error(), `"own"`) || !strings.Contains(err.Error(), `"test"`) {
 		t.Fatalf("a node of another network: %v", err)
 	}
 	if s.Network() != own {

@@ -92,7 +92,8 @@ func TestCompression(t *testing.T) {
 		plain := ask(d, http.MethodGet, "/blocks").Body.String()
 		w := ask(d, http.MethodGet, "/blocks", "Accept-Encoding", "br;q=1, gzip")
 		z, err := gzip.NewReader(w.Body)
-		if err != nil || w.Header().Get("Content-Encoding") != "gzip" || !strings.Contains(strings.Join(w.Header().Values("Vary"), ","), "Cookie,Accept-Encoding") {
+		if err != nil || w.Header().Get("Content-Encoding") != "gzip" ||
+			!strings.Contains(strings.Join(w.Header().Values("Vary"), ","), "Cookie,Accept-Encoding") {
 			t.Fatal(err, w.Header())
 		}
 		unzipped, err := io.ReadAll(z)
@@ -109,7 +110,11 @@ func TestCompression(t *testing.T) {
 
 func TestRateLimitIsPerAddressAndSetsRetryAfter(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
-		d := New(Options{Queries: reader(t), Limits: Limits{Rate: 1, Burst: 5}, TrustedProxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")} }})
+		d := New(Options{
+			Queries:        reader(t),
+			Limits:         Limits{Rate: 1, Burst: 5},
+			TrustedProxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")} },
+		})
 		from := func(address, path string) *httptest.ResponseRecorder {
 			return ask(d, http.MethodGet, path, "X-Forwarded-For", address)
 		}

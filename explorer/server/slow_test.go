@@ -148,9 +148,16 @@ func TestHandlerPanicIsLoggedAndReleasesItsSlot(t *testing.T) {
 		chain := explorertest.New(t, 73)
 		tx := chain.Sign("alice", &ledger.SetKeys{}, "")
 		chain.Block(tx)
-		d := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: faulty{}, Limits: Limits{Concurrent: 1, AddressConcurrent: 1}, Log: textLog(&log)})
+		d := New(Options{
+			Queries: indextest.Indexed(t, explorertest.SQLite(t), chain),
+			Proofs:  faulty{},
+			Limits:  Limits{Concurrent: 1, AddressConcurrent: 1},
+			Log:     textLog(&log),
+		})
 		for range 3 {
-			if w := ask(d, http.MethodGet, "/api/v1/transactions/"+tx.Hash.String()+"/proof"); w.Code != http.StatusInternalServerError || !strings.Contains(w.Header().Get("Content-Type"), "problem") {
+			if w := ask(d, http.MethodGet,
+				"/api/v1/transactions/"+tx.Hash.String()+"/proof"); w.Code != http.StatusInternalServerError ||
+				!strings.Contains(w.Header().Get("Content-Type"), "problem") {
 				t.Errorf("%d %v", w.Code, w.Header())
 			}
 		}

@@ -26,7 +26,10 @@ func TestDatabaseDialerSetsTCPUserTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	var limit int
-	if failed := raw.Control(func(fd uintptr) { limit, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) }); failed != nil || err != nil {
+	if failed := raw.Control(func(fd uintptr) {
+		limit, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
+	}); failed != nil ||
+		err != nil {
 		t.Fatal(failed, err)
 	}
 	if int64(limit) != silence.Milliseconds() {

@@ -26,7 +26,10 @@ func TestHashesAreMigratedIntoSegments(t *testing.T) {
 	exec("DROP TABLE transactions") // the migration reads only two columns, and narrow rows are quicker to create
 	exec("CREATE TABLE transactions (position INTEGER PRIMARY KEY, hash BYTEA)")
 	exec("CREATE INDEX transactions_hash ON transactions (hash) WHERE position = 0")
-	exec("WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ?) INSERT INTO transactions SELECT 3 * n, ? FROM s", count, make([]byte, 32))
+	exec(
+		"WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s "+
+			"WHERE n < ?) INSERT INTO transactions SELECT 3 * n, ? FROM s",
+		count, make([]byte, 32))
 	exec("UPDATE transactions SET hash = ? WHERE position IN (?, ?)", hash[:], 3*store.SegmentSize, 3*(store.SegmentSize+1))
 	if err := w.Close(); err != nil {
 		t.Fatal(err)

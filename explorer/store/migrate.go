@@ -81,7 +81,8 @@ func (p *progress) run(ctx context.Context, tx *sql.Tx, version int64, script st
 		if _, err := tx.ExecContext(ctx, step); err != nil {
 			return err
 		}
-		p.logger.Info("finished a step of the explorer's migration", "version", version, "step", i+1, "of", len(steps), "elapsed", time.Since(began).Round(time.Second))
+		p.logger.Info("finished a step of the explorer's migration", "version", version, "step", i+1, "of", len(steps),
+			"elapsed", time.Since(began).Round(time.Second))
 	}
 	return nil
 }

@@ -64,7 +64,9 @@ func (d *dialect) fillPeriods(ctx context.Context, tx *sql.Tx) error {
 // results is the time for which the network was running.
 func ClockAt(ctx context.Context, r Read, ms int64) (int64, error) {
 	var endMs, clock int64
-	err := r.QueryRow(ctx, "SELECT end_ms, end_clock FROM validator_periods WHERE kind = ? AND validator = ? AND start_ms <= ? ORDER BY start_height DESC LIMIT 1",
+	err := r.QueryRow(ctx,
+		"SELECT end_ms, end_clock FROM validator_periods WHERE kind = ? AND validator = ? AND start_ms <= ? "+
+			"ORDER BY start_height DESC LIMIT 1",
 		int64(PeriodHalt), make([]byte, 20), ms).Scan(&endMs, &clock)
 	if errors.Is(err, sql.ErrNoRows) {
 		return ms, nil

@@ -129,7 +129,9 @@ func greatestFirst(a, b Rank) int { return bytes.Compare(b[:], a[:]) }
 // rankFloor returns the lower bound of a range that ends at `below`, and in which about the given number of rows of
 // rank_changes start. The bound is empty if fewer rows remain.
 func rankFloor(ctx context.Context, r Read, asset crypto.Address, below []byte, pieces int) (floor []byte, err error) {
-	err = r.QueryRow(ctx, "SELECT high FROM rank_changes WHERE asset = ? AND high < ? ORDER BY high DESC LIMIT 1 OFFSET ?", asset[:], below, pieces).Scan(&floor)
+	err = r.QueryRow(ctx,
+		"SELECT high FROM rank_changes WHERE asset = ? AND high < ? ORDER BY high DESC LIMIT 1 OFFSET ?", asset[:],
+		below, pieces).Scan(&floor)
 	if errors.Is(err, sql.ErrNoRows) {
 		return []byte{}, nil // nil would be NULL
 	}

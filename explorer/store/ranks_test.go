@@ -113,7 +113,10 @@ func TestRankingIsAlwaysExact(t *testing.T) {
 			must(t, w.CommitAside(ctx))
 			committed = next
 			var pending, first, last int
-			must(t, db.QueryRow(ctx, "SELECT coalesce(sum(size), 0), coalesce(min(batch), 0), coalesce(max(batch), 0) FROM rank_changes").Scan(&pending, &first, &last))
+			must(t,
+				db.QueryRow(ctx,
+					"SELECT coalesce(sum(size), 0), coalesce(min(batch), 0), coalesce(max(batch), 0) FROM rank_changes").Scan(&pending,
+					&first, &last))
 			if pending >= limits.Changes || k.Pending() != (pending > 0) {
 				t.Fatalf("%d changes are pending, and Pending returns %t", pending, k.Pending())
 			}

@@ -123,7 +123,9 @@ func (r *refolding) trigrams(kind int, key any, names ...string) error {
 	}
 	for _, name := range names {
 		for _, t := range Trigrams(name) {
-			if err := r.exec("INSERT INTO trigrams (trigram, kind, key) VALUES (?, ?, ?) ON CONFLICT (trigram, kind, key) DO NOTHING", []byte(t), kind, key); err != nil {
+			if err := r.exec(
+				"INSERT INTO trigrams (trigram, kind, key) VALUES (?, ?, ?) ON CONFLICT (trigram, kind, key) DO NOTHING",
+				[]byte(t), kind, key); err != nil {
 				return err
 			}
 		}

@@ -4,25 +4,59 @@ import "slices"
 
 // The tables, with their columns in the order that Writer.Add expects.
 var (
-	Progress         = &Table{"progress", []string{"id", "network_id", "network_hash", "chain_id", "settlement", "height"}, nil}
-	Blocks           = &Table{"blocks", []string{"height", "hash", "parent_hash", "app_hash", "results_hash", "time_ms", "interval_ms", "proposer", "size_bytes", "transactions", "refused", "transfers", "events", "set_height", "votes"}, nil}
+	Progress = &Table{"progress", []string{"id", "network_id", "network_hash", "chain_id", "settlement", "height"}, nil}
+	Blocks   = &Table{
+		"blocks",
+		[]string{
+			"height", "hash", "parent_hash", "app_hash", "results_hash", "time_ms", "interval_ms", "proposer",
+			"size_bytes", "transactions", "refused", "transfers", "events", "set_height", "votes",
+		},
+		nil,
+	}
 	ValidatorSets    = &Table{"validator_sets", []string{"height", "power", "validators"}, nil}
-	ValidatorPeriods = &Table{"validator_periods", []string{"kind", "validator", "start_height", "start_ms", "start_clock", "end_height", "end_ms", "end_clock", "key_left", "detected"}, []string{"kind", "validator", "start_height"}}
-	Transactions     = &Table{"transactions", []string{"position", "hash", "body_hash", "sender", "nonce", "kind", "envelope", "code", "valid_until", "size_bytes", "events", "movements", "first_movement", "memo", "signers", "raw"}, nil}
-	Hashes           = &Table{"transaction_hashes", []string{"segment", "short_hash", "position"}, nil}
-	Subjects         = &Table{"subjects", []string{"subject", "position"}, nil}
-	Events           = &Table{"events", []string{"position", "n", "type", "asset", "body"}, nil}
-	Movements        = &Table{"movements", []string{"position", "n", "type", "asset", "payer", "payee", "amount", "hold", "reference", "reference_key", "segment"}, nil}
-	Entries          = &Table{"entries", []string{"account", "asset", "position", "n", "side", "amount", "available", "held"}, nil}
-	Holdings         = &Table{"holdings", []string{"account", "extra", "asset", "funded"}, []string{"account", "extra", "asset"}}
-	Ranks            = &Table{"ranks", []string{"key"}, nil}
-	RankChanges      = &Table{"rank_changes", []string{"batch", "asset", "piece", "size", "high", "low", "changes"}, nil}
-	Supplies         = &Table{"supplies", []string{"asset", "position", "n", "supply"}, nil}
-	Versions         = &Table{"versions", []string{"kind", "key", "height", "record"}, nil}
-	AssetCounts      = &Table{"asset_counts", []string{"asset", "holders", "movements"}, []string{"asset"}}
-	ValidatorKeys    = &Table{"validator_keys", []string{"address", "member", "position"}, nil}
-	Counts           = &Table{"counts", []string{"name", "value"}, []string{"name"}}
-	Statistics       = &Table{"statistics", []string{"seconds", "start", "blocks", "transactions", "refused", "transfers", "size_bytes", "max_size_bytes", "interval_ms", "max_interval_ms"}, []string{"seconds", "start"}}
+	ValidatorPeriods = &Table{
+		"validator_periods",
+		[]string{
+			"kind", "validator", "start_height", "start_ms", "start_clock", "end_height", "end_ms", "end_clock",
+			"key_left", "detected",
+		},
+		[]string{"kind", "validator", "start_height"},
+	}
+	Transactions = &Table{
+		"transactions",
+		[]string{
+			"position", "hash", "body_hash", "sender", "nonce", "kind", "envelope", "code", "valid_until", "size_bytes",
+			"events", "movements", "first_movement", "memo", "signers", "raw",
+		},
+		nil,
+	}
+	Hashes    = &Table{"transaction_hashes", []string{"segment", "short_hash", "position"}, nil}
+	Subjects  = &Table{"subjects", []string{"subject", "position"}, nil}
+	Events    = &Table{"events", []string{"position", "n", "type", "asset", "body"}, nil}
+	Movements = &Table{
+		"movements",
+		[]string{
+			"position", "n", "type", "asset", "payer", "payee", "amount", "hold", "reference", "reference_key", "segment",
+		},
+		nil,
+	}
+	Entries       = &Table{"entries", []string{"account", "asset", "position", "n", "side", "amount", "available", "held"}, nil}
+	Holdings      = &Table{"holdings", []string{"account", "extra", "asset", "funded"}, []string{"account", "extra", "asset"}}
+	Ranks         = &Table{"ranks", []string{"key"}, nil}
+	RankChanges   = &Table{"rank_changes", []string{"batch", "asset", "piece", "size", "high", "low", "changes"}, nil}
+	Supplies      = &Table{"supplies", []string{"asset", "position", "n", "supply"}, nil}
+	Versions      = &Table{"versions", []string{"kind", "key", "height", "record"}, nil}
+	AssetCounts   = &Table{"asset_counts", []string{"asset", "holders", "movements"}, []string{"asset"}}
+	ValidatorKeys = &Table{"validator_keys", []string{"address", "member", "position"}, nil}
+	Counts        = &Table{"counts", []string{"name", "value"}, []string{"name"}}
+	Statistics    = &Table{
+		"statistics",
+		[]string{
+			"seconds", "start", "blocks", "transactions", "refused", "transfers", "size_bytes", "max_size_bytes",
+			"interval_ms", "max_interval_ms",
+		},
+		[]string{"seconds", "start"},
+	}
 	TrigramRows      = &Table{"trigrams", []string{"trigram", "kind", "key"}, []string{"trigram", "kind", "key"}}
 	Memos            = &Table{"memos", []string{"position", "words"}, nil}
 	ProposalWordRows = &Table{"proposal_words", []string{"word", "proposal"}, nil}

@@ -89,7 +89,8 @@ func (w *Writer) Close() error {
 			w.conn.ExecContext(ctx, "ROLLBACK") // if this fails, closing the connection rolls back
 		}
 		if w.s.d == &postgres {
-			w.conn.ExecContext(ctx, "SELECT pg_advisory_unlock($1, hashtext(current_schema()))", int32(lockKey)) // if this fails, closing the connection unlocks
+			// If this fails, closing the connection releases the lock.
+			w.conn.ExecContext(ctx, "SELECT pg_advisory_unlock($1, hashtext(current_schema()))", int32(lockKey))
 		}
 		for _, stmt := range w.stmts {
 			stmt.Close()

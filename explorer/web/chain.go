@@ -20,7 +20,12 @@ import (
 
 func (s *site) blocks(r *http.Request) (*view, error) {
 	p := parametersOf(r)
-	f := query.BlockFilter{From: p.time("from"), To: p.until("to"), Proposer: optional(p, "proposer", 42, api.ParseConsensus), NonEmpty: p.choice("nonempty", "1") != ""}
+	f := query.BlockFilter{
+		From:     p.time("from"),
+		To:       p.until("to"),
+		Proposer: optional(p, "proposer", 42, api.ParseConsensus),
+		NonEmpty: p.choice("nonempty", "1") != "",
+	}
 	return list(r, p, view{name: "blocks", Title: "Blocks", Nav: "blocks", Live: r.URL.RawQuery == ""}, s.q.Blocks, f)
 }
 

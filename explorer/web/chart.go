@@ -95,7 +95,8 @@ func bars(values []value) template.HTML {
 		if v.y > 0 {
 			height = max(height, 1.5)
 		}
-		fmt.Fprintf(&b, `<g><title>%s</title><rect class="hit" x="%s" y="0" width="%s" height="%s"/><rect class="bar" x="%s" y="%s" width="%s" height="%s"/></g>`,
+		fmt.Fprintf(&b,
+			`<g><title>%s</title><rect class="hit" x="%s" y="0" width="%s" height="%s"/><rect class="bar" x="%s" y="%s" width="%s" height="%s"/></g>`,
 			template.HTMLEscapeString(v.label), unit(float64(i)*step), unit(step), unit(chartHeight),
 			unit(float64(i)*step+(step-wide)/2), unit(chartHeight-height), unit(wide), unit(height))
 	}
@@ -188,10 +189,13 @@ func heat(from uint64, votes string) template.HTML {
 		if end-i > 1 {
 			label = fmt.Sprintf("%d–%d: %s", from+uint64(i), from+uint64(end-1), voteNames[votes[i]])
 		}
-		fmt.Fprintf(&b, `<rect class="vote-%c" x="%d" y="%d" width="%d" height="9"><title>%s</title></rect>`, class, i%heatColumns*10, i/heatColumns*10, (end-i)*10-1, label)
+		fmt.Fprintf(&b, `<rect class="vote-%c" x="%d" y="%d" width="%d" height="9"><title>%s</title></rect>`,
+			class, i%heatColumns*10, i/heatColumns*10, (end-i)*10-1, label)
 		i = end
 	}
-	return template.HTML(fmt.Sprintf(`<svg class="heat" viewBox="0 0 %d %d" aria-hidden="true" focusable="false">%s<path class="heat-grid" d="%s"/></svg>`, heatColumns*10, rows*10, b.String(), heatGrid(rows)))
+	return template.HTML(fmt.Sprintf(
+		`<svg class="heat" viewBox="0 0 %d %d" aria-hidden="true" focusable="false">%s<path class="heat-grid" d="%s"/></svg>`,
+		heatColumns*10, rows*10, b.String(), heatGrid(rows)))
 }
 
 // heatGrid draws the lines that divide shared rectangles into one square per block.
@@ -226,6 +230,7 @@ func qrCode(text, label string, level qr.Level) template.HTML {
 		}
 	}
 	size := code.Size + 2*quiet
-	return template.HTML(fmt.Sprintf(`<svg class="qr" viewBox="0 0 %d %d" role="img" aria-label="%s" shape-rendering="crispEdges"><rect class="qr-paper" width="%d" height="%d"/><path class="qr-ink" d="%s"/></svg>`,
+	return template.HTML(fmt.Sprintf(
+		`<svg class="qr" viewBox="0 0 %d %d" role="img" aria-label="%s" shape-rendering="crispEdges"><rect class="qr-paper" width="%d" height="%d"/><path class="qr-ink" d="%s"/></svg>`,
 		size, size, template.HTMLEscapeString(label), size, size, path.String()))
 }

@@ -80,7 +80,8 @@ func TestDateFilterCoversTheWholeDay(t *testing.T) {
 				t.Errorf("the export of %s has %d lines of that day, want %d: %s", day, n, paid[day], export)
 			}
 		}
-		if page := get(pages, account+"?at="+day).Body.String(); !strings.Contains(page, "<strong>"+describe.Decimal(ledger.NewAmount(uint64(left)), 18)+"</strong>") {
+		if page := get(pages, account+"?at="+day).Body.String(); !strings.Contains(page,
+			"<strong>"+describe.Decimal(ledger.NewAmount(uint64(left)), 18)+"</strong>") {
 			t.Errorf("the balance at the end of %s is not %d", day, left)
 		}
 		export, err := csv.NewReader(get(rest, "/api/v1"+account+"/statement.csv?asset=COIN&firstDay="+day+"&lastDay="+day).Body).ReadAll()

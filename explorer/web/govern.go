@@ -226,7 +226,9 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 // proposalStatus describes a proposal's status.
 func proposalStatus(p *query.Proposal) string {
 	text := map[string]string{
-		"open":      fmt.Sprintf("Voting is open. The proposal needs yes votes from %d of the %d active members, and has %d.", p.Tally.Needed, p.Tally.Active, p.Tally.Yes),
+		"open": fmt.Sprintf(
+			"Voting is open. The proposal needs yes votes from %d of the %d active members, and has %d.",
+			p.Tally.Needed, p.Tally.Active, p.Tally.Yes),
 		"waiting":   "The proposal has passed and takes effect after its delay. Until then, members can veto it; a veto needs as many votes as passing did.",
 		"executed":  "The proposal passed and has taken effect.",
 		"failed":    fmt.Sprintf("The proposal passed but had no effect, because action %d failed: %s.", p.FailedAction+1, p.Message),

@@ -19,7 +19,13 @@ func TestHoldExpiresAtItsTime(t *testing.T) {
 		chain := explorertest.New(t, 66)
 		chain.At(0).Time = ledger.UnixTime(began)
 		alice := ledgertest.Address("alice")
-		set := chain.Sign("alice", &ledger.CreateHold{From: alice, To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(5), Expiry: chain.At(0).Time + 100_000}, "")
+		set := chain.Sign("alice", &ledger.CreateHold{
+			From:   alice,
+			To:     ledgertest.Address("bob"),
+			Asset:  chain.Network().Settlement,
+			Amount: ledger.NewAmount(5),
+			Expiry: chain.At(0).Time + 100_000,
+		}, "")
 		if made := chain.Block(set).Results[0]; made.Code != ledger.Applied {
 			t.Fatal(made.Code)
 		}

@@ -205,7 +205,8 @@ func intervalChart(blocks []query.Block) *Chart {
 	return &Chart{
 		SVG: line(values, false), Title: "Time between blocks", Top: seconds(top), Now: seconds(values[len(values)-1].y),
 		Left: "block " + count(blocks[0].Height-uint64(len(values))+1), Right: "block " + count(blocks[0].Height),
-		Summary: fmt.Sprintf("The average interval was %s over the last %d blocks, and the longest was %s", seconds(sum/float64(len(values))), len(values), seconds(top)),
+		Summary: fmt.Sprintf("The average interval was %s over the last %d blocks, and the longest was %s",
+			seconds(sum/float64(len(values))), len(values), seconds(top)),
 	}
 }
 
@@ -240,7 +241,11 @@ func healthOf(status *query.Status, blocks []query.Block, v *query.Validators, n
 	case status.Error != "":
 		return health{"bad", "The index has stopped, so new transactions do not appear here."}
 	case age >= stallThreshold(blocks) && !status.Behind:
-		return health{"bad", "There has been no new block for " + describe.Lasting(uint64(age/time.Second)) + ". Either the network or this explorer's node has stopped."}
+		return health{
+			"bad",
+			"There has been no new block for " + describe.Lasting(uint64(age/time.Second)) +
+				". Either the network or this explorer's node has stopped.",
+		}
 	case status.Behind:
 		return health{"fair", "The index is " + describe.Count(status.Lag, "block", "blocks") + " behind its node and is catching up."}
 	case len(v.Items) == 0:

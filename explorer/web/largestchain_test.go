@@ -157,7 +157,13 @@ func (c *largestChain) addBlockEvents() {
 		keys = append(keys, strings.ToLower(key.String())+"=4000000000")
 	}
 	for _, admin := range c.admins {
-		b.Events = append(b.Events, ledger.Event{Type: ledger.EventRecoveryStarted, Other: admin, Number: 1, Keys: strings.Join(keys, ","), Until: b.Time + 86400})
+		b.Events = append(b.Events, ledger.Event{
+			Type:   ledger.EventRecoveryStarted,
+			Other:  admin,
+			Number: 1,
+			Keys:   strings.Join(keys, ","),
+			Until:  b.Time + 86400,
+		})
 	}
 	c.remember("{block}", b.Height)
 }

@@ -52,7 +52,10 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	case errors.Is(err, explorer.ErrNoProof) || err == nil && p == nil:
 		return nil, &clientError{http.StatusConflict, "The proof will be available after the next block. Try again in a moment."}
 	case errors.Is(err, explorer.ErrPruned):
-		return nil, &clientError{http.StatusGone, "This explorer's node has pruned the block. Use a node with full history, or create the proof from an archive."}
+		return nil, &clientError{
+			http.StatusGone,
+			"This explorer's node has pruned the block. Use a node with full history, or create the proof from an archive.",
+		}
 	case err != nil:
 		return nil, err
 	}
@@ -74,5 +77,12 @@ func (s *site) proof(r *http.Request) (*view, error) {
 			d.Codes = append(d.Codes, qrCode(code, fmt.Sprintf("QR code %d of %d", i+1, len(codes)), qr.L))
 		}
 	}
-	return &view{name: "proof", Title: "Receipt for " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d, status: v.status, streamed: isComplete(r)}, nil
+	return &view{
+		name:     "proof",
+		Title:    "Receipt for " + t.Hash.String()[:10] + "…",
+		Nav:      "transactions",
+		Data:     d,
+		status:   v.status,
+		streamed: isComplete(r),
+	}, nil
 }

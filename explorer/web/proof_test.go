@@ -31,11 +31,13 @@ func TestProofLink(t *testing.T) {
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
 	hash := older.Hash.String()
 	link := `<a href="/api/v1/transactions/` + hash + `/proof" download="receipt-proof-` + hash + `.json">`
-	if body := get(pages, "/transactions/"+hash).Body.String(); !strings.Contains(body, link) || !strings.Contains(body, `href="/transactions/`+hash+`/proof"`) {
+	if body := get(pages, "/transactions/"+hash).Body.String(); !strings.Contains(body, link) ||
+		!strings.Contains(body, `href="/transactions/`+hash+`/proof"`) {
 		t.Errorf("no link to the proof: %s", body)
 	}
 	hash = newest.Hash.String()
-	if body := get(pages, "/transactions/"+hash).Body.String(); strings.Contains(body, hash+"/proof") || !strings.Contains(body, "Receipt proof: available after the next block") {
+	if body := get(pages, "/transactions/"+hash).Body.String(); strings.Contains(body, hash+"/proof") ||
+		!strings.Contains(body, "Receipt proof: available after the next block") {
 		t.Errorf("the newest block's transaction is offered a proof: %s", body)
 	}
 }
@@ -78,7 +80,9 @@ func TestProofPage(t *testing.T) {
 			}
 		}
 	}
-	check(http.StatusOK, "for ever", "QR code 1 of 1", "44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a", "--genesis-hash", "/api/v1"+strings.TrimSuffix(target, "proof")+"full-proof")
+	check(http.StatusOK, "for ever", "QR code 1 of 1",
+		"44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a", "--genesis-hash",
+		"/api/v1"+strings.TrimSuffix(target, "proof")+"full-proof")
 	var long strings.Builder
 	for i := range 20_000 {
 		hash := crypto.Keccak256([]byte{byte(i), byte(i >> 8)})

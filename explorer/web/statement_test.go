@@ -74,7 +74,9 @@ func held(t *testing.T) *explorertest.Chain {
 	bob := ledgertest.Address("bob")
 	coin := chain.Network().Settlement
 	pay := func(reference string) *ledger.Tx {
-		return chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: bob, Asset: coin, Amount: ledger.NewAmount(10), Reference: reference}}}, "Miete für März")
+		return chain.Sign("alice", &ledger.Transfer{
+			Legs: []ledger.Leg{{From: alice, To: bob, Asset: coin, Amount: ledger.NewAmount(10), Reference: reference}},
+		}, "Miete für März")
 	}
 	set := chain.Sign("alice", &ledger.CreateHold{From: alice, To: bob, Asset: coin, Amount: ledger.NewAmount(500), Expiry: chain.At(0).Time + 100_000}, "")
 	hold := chain.Network().HoldID(alice, set.Nonce, 0)
@@ -203,7 +205,13 @@ func TestFormsKeepOtherFilters(t *testing.T) {
 func TestRefusedTransactionShowsTimeAndDecimalAmounts(t *testing.T) {
 	chain := explorertest.New(t, 63)
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
-	set := chain.Sign("alice", &ledger.CreateHold{From: alice, To: bob, Asset: chain.Network().Settlement, Amount: ledger.NewAmount(5), Expiry: chain.At(0).Time + 100_000}, "")
+	set := chain.Sign("alice", &ledger.CreateHold{
+		From:   alice,
+		To:     bob,
+		Asset:  chain.Network().Settlement,
+		Amount: ledger.NewAmount(5),
+		Expiry: chain.At(0).Time + 100_000,
+	}, "")
 	chain.Block(set)
 	tx := chain.Sign("carol", &ledger.CaptureHold{Hold: chain.Network().HoldID(alice, set.Nonce, 0), Amount: ledger.NewAmount(5)}, "")
 	b := chain.Block(tx)
@@ -259,7 +267,14 @@ func TestStatementIdentifiesAClawback(t *testing.T) {
 			}
 		}
 	}
-	b := chain.Block(chain.Sign("issuer", &ledger.Clawback{Asset: bond, From: alice, To: issuer, Amount: ledger.NewAmount(7), Reason: 7, Reference: "order"}, ""))
+	b := chain.Block(chain.Sign("issuer", &ledger.Clawback{
+		Asset:     bond,
+		From:      alice,
+		To:        issuer,
+		Amount:    ledger.NewAmount(7),
+		Reason:    7,
+		Reference: "order",
+	}, ""))
 	if b.Results[0].Code != ledger.Applied {
 		t.Fatal(b.Results[0].Code)
 	}

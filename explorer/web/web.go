@@ -241,7 +241,9 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 		return errorPage(http.StatusServiceUnavailable, "Request timed out", "The page took too long to load. Try again in a moment.")
 	}
 	s.log.Error("explorer: index query failed", "path", r.URL.Path, "err", err)
-	return errorPage(http.StatusInternalServerError, "The index is unavailable", "The explorer could not read its index, and has logged the error. The ledger is not affected. Try again in a moment.")
+	return errorPage(http.StatusInternalServerError, "The index is unavailable",
+		"The explorer could not read its index, and has logged the error. The ledger is not affected. "+
+			"Try again in a moment.")
 }
 
 // notFoundError is query.ErrNotFound with the index status at the time of the lookup.

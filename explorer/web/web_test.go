@@ -52,14 +52,37 @@ func hostilePages(t *testing.T) (http.Handler, indextest.Hostile) {
 // paths returns a path for every kind of page, using the identifiers in k.
 func paths(k indextest.Known) map[string]string {
 	return map[string]string{
-		"home": "/", "blocks": "/blocks", "block": "/blocks/" + k["height"], "genesis": "/blocks/0", "transactions": "/transactions",
-		"transaction": "/transactions/" + k["hash"], "refused": "/transactions?result=refused", "accounts": "/accounts", "account": "/accounts/" + k["account"],
-		"account of an asset": "/accounts/" + k["account"] + "?asset=" + k["asset"], "account then": "/accounts/" + k["account"] + "?at=2100-01-01&asset=" + k["asset"],
-		"assets": "/assets", "asset": "/assets/" + k["asset"], "allowances": "/allowances", "holds": "/holds", "hold": "/holds/" + k["hold"], "members": "/members", "member": "/members/" + k["member"],
-		"validators": "/validators", "validator": "/validators/" + k["validator"], "proposals": "/proposals", "proposal": "/proposals/" + k["proposal"],
-		"payments": "/payments?account=" + k["account"] + "&about=1,200", "payment": "/payments/" + k["id"],
-		"latest": "/blocks/latest", "no search": "/search", "references": "/transactions?reference=" + url.QueryEscape(explorertest.HostileReference),
-		"search": "/search?q=script", "search for a fault": "/search?q=what+is+at+fault", "network": "/network?period=minute", "api": "/api",
+		"home":                "/",
+		"blocks":              "/blocks",
+		"block":               "/blocks/" + k["height"],
+		"genesis":             "/blocks/0",
+		"transactions":        "/transactions",
+		"transaction":         "/transactions/" + k["hash"],
+		"refused":             "/transactions?result=refused",
+		"accounts":            "/accounts",
+		"account":             "/accounts/" + k["account"],
+		"account of an asset": "/accounts/" + k["account"] + "?asset=" + k["asset"],
+		"account then":        "/accounts/" + k["account"] + "?at=2100-01-01&asset=" + k["asset"],
+		"assets":              "/assets",
+		"asset":               "/assets/" + k["asset"],
+		"allowances":          "/allowances",
+		"holds":               "/holds",
+		"hold":                "/holds/" + k["hold"],
+		"members":             "/members",
+		"member":              "/members/" + k["member"],
+		"validators":          "/validators",
+		"validator":           "/validators/" + k["validator"],
+		"proposals":           "/proposals",
+		"proposal":            "/proposals/" + k["proposal"],
+		"payments":            "/payments?account=" + k["account"] + "&about=1,200",
+		"payment":             "/payments/" + k["id"],
+		"latest":              "/blocks/latest",
+		"no search":           "/search",
+		"references":          "/transactions?reference=" + url.QueryEscape(explorertest.HostileReference),
+		"search":              "/search?q=script",
+		"search for a fault":  "/search?q=what+is+at+fault",
+		"network":             "/network?period=minute",
+		"api":                 "/api",
 	}
 }
 
@@ -95,7 +118,8 @@ func TestEveryPageRendersAndEscapesHostileContent(t *testing.T) {
 			if strings.HasPrefix(name, "all that there can be") && !strings.Contains(page, "340,282,366,920,938,463,463.374607431768211455") {
 				t.Errorf("%s: the greatest amount is not there", name)
 			}
-			if bare.MatchString(page) || strings.Contains(page, "<script>alert") || strings.Contains(page, "<img src=x") || strings.Contains(page, "href=\"javascript:") {
+			if bare.MatchString(page) || strings.Contains(page, "<script>alert") ||
+				strings.Contains(page, "<img src=x") || strings.Contains(page, "href=\"javascript:") {
 				t.Errorf("%s: what an enemy wrote stands there as it was written", name)
 			}
 			if strings.Contains(page, "&lt;script&gt;alert(1)") || strings.Contains(page, "[U&#43;202E]gnp.exe") || strings.Contains(page, "&lt;img src=x") {
@@ -172,9 +196,11 @@ var bare = regexp.MustCompile("[\u202a-\u202e\u2066-\u2069\x00-\x08\x0b-\x1f\x7f
 
 // hostile lists malformed and malicious values for URLs.
 var hostile = []string{
-	"-1", "1e9", "9007199254740993", strings.Repeat("9", 300), "' OR 1=1; --", "<script>alert(1)</script>", "\x00", "a\x00b", "\xff\xfe", "\u202e", "..", "{{.}}", "0x", "0x" + strings.Repeat("g", 40),
+	"-1", "1e9", "9007199254740993", strings.Repeat("9", 300), "' OR 1=1; --", "<script>alert(1)</script>", "\x00",
+	"a\x00b", "\xff\xfe", "\u202e", "..", "{{.}}", "0x", "0x" + strings.Repeat("g", 40),
 	"0x" + strings.Repeat("f", 64), strings.Repeat("A", 5000), explorertest.HostileMemo, "2026-13-45", "\r\nX: y", "%", "*", `"`, "NEAR(", "",
-	"a NEAR b", "NOT a", "a:b", "_", "\\", "0xabcdef0", strings.Repeat("a", 41), "#0", "18446744073709551615", "9007199254740991", "9999-12-31", "0001-01-01", "\xed\xa0\x80",
+	"a NEAR b", "NOT a", "a:b", "_", "\\", "0xabcdef0", strings.Repeat("a", 41), "#0", "18446744073709551615",
+	"9007199254740991", "9999-12-31", "0001-01-01", "\xed\xa0\x80",
 }
 
 func TestHostileURLsCauseNoServerError(t *testing.T) {
@@ -182,12 +208,22 @@ func TestHostileURLsCauseNoServerError(t *testing.T) {
 }
 
 func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
-	bases := []string{"/blocks/%", "/transactions/%", "/accounts/%", "/assets/%", "/holds/%", "/members/%", "/validators/%", "/proposals/%", "/search?q=%", "/%"}
+	bases := []string{
+		"/blocks/%", "/transactions/%", "/accounts/%", "/assets/%", "/holds/%", "/members/%", "/validators/%",
+		"/proposals/%", "/search?q=%", "/%",
+	}
 	lists := map[string][]string{
-		"/blocks": {"from", "to", "proposer", "nonempty", "cursor"}, "/transactions": {"from", "to", "kind", "result", "account", "reference", "cursor"},
-		"/accounts": {"status", "member", "cursor"}, "/assets": {"status", "issuer", "cursor"}, "/holds": {"status", "account", "cursor"}, "/proposals": {"status", "proposer", "cursor"},
-		"/allowances": {"owner", "spender", "cursor"},
-		"/network":    {"period"}, "/accounts/" + known["account"]: {"asset", "from", "to", "at", "cursor"}, "/assets/" + known["asset"]: {"cursor"}, "/blocks/5": {"cursor"},
+		"/blocks":                       {"from", "to", "proposer", "nonempty", "cursor"},
+		"/transactions":                 {"from", "to", "kind", "result", "account", "reference", "cursor"},
+		"/accounts":                     {"status", "member", "cursor"},
+		"/assets":                       {"status", "issuer", "cursor"},
+		"/holds":                        {"status", "account", "cursor"},
+		"/proposals":                    {"status", "proposer", "cursor"},
+		"/allowances":                   {"owner", "spender", "cursor"},
+		"/network":                      {"period"},
+		"/accounts/" + known["account"]: {"asset", "from", "to", "at", "cursor"},
+		"/assets/" + known["asset"]:     {"cursor"},
+		"/blocks/5":                     {"cursor"},
 	}
 	for path, names := range lists {
 		for _, name := range names {
@@ -250,8 +286,12 @@ func TestEIP3091PathsRedirectToPages(t *testing.T) {
 	account := h.Known["account"]
 	asset := gold.Asset.String()
 	for path, want := range map[string]string{
-		"/tx/" + hash: "/transactions/" + hash, "/block/7": "/blocks/7", "/address/" + account: "/accounts/" + account, "/address/" + strings.ToLower(account): "/accounts/" + account,
-		"/address/" + asset: "/assets/" + asset, "/token/" + asset + "?a=" + account: "/assets/" + asset,
+		"/tx/" + hash:                          "/transactions/" + hash,
+		"/block/7":                             "/blocks/7",
+		"/address/" + account:                  "/accounts/" + account,
+		"/address/" + strings.ToLower(account): "/accounts/" + account,
+		"/address/" + asset:                    "/assets/" + asset,
+		"/token/" + asset + "?a=" + account:    "/assets/" + asset,
 	} {
 		if w := get(pages, path); w.Code != http.StatusFound || w.Header().Get("Location") != want {
 			t.Errorf("%s: %d %s, want %s", path, w.Code, w.Header().Get("Location"), want)
@@ -322,7 +362,11 @@ func differ(t *testing.T, db *store.Store) {
 
 func TestNotFoundPagesExplainWhatIsMissing(t *testing.T) {
 	pages, _ := hostilePages(t)
-	for path, says := range map[string]string{"/nothing": "This page does not exist", "/blocks/999": "last indexed block is 62", "/accounts/" + crypto.Address{19: 0xff}.String(): "is not in the index"} {
+	for path, says := range map[string]string{
+		"/nothing":    "This page does not exist",
+		"/blocks/999": "last indexed block is 62",
+		"/accounts/" + crypto.Address{19: 0xff}.String(): "is not in the index",
+	} {
 		if w := get(pages, path); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), says) {
 			t.Errorf("%s: %d", path, w.Code)
 		}
@@ -419,8 +463,13 @@ func TestStaticFilesHaveHashedNamesAndAreImmutable(t *testing.T) {
 
 func TestControlCharactersAreShownAsCodePoints(t *testing.T) {
 	for text, want := range map[string]string{
-		"plain, ünïcode 漢字 🙂": "plain, ünïcode 漢字 🙂", "a\u202Eb": "a[U+202E]b", "a\x1b[31m": "a[U+001B][31m", "two\nlines": "two\nlines", "nul\x00": "nul[U+0000]", "\xff": "�",
-		"zero\u200bwidth": "zero[U+200B]width",
+		"plain, ünïcode 漢字 🙂": "plain, ünïcode 漢字 🙂",
+		"a\u202Eb":            "a[U+202E]b",
+		"a\x1b[31m":           "a[U+001B][31m",
+		"two\nlines":          "two\nlines",
+		"nul\x00":             "nul[U+0000]",
+		"\xff":                "�",
+		"zero\u200bwidth":     "zero[U+200B]width",
 	} {
 		if got := visible(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)

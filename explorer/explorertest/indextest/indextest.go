@@ -24,7 +24,19 @@ type Known map[string]string
 // Unknown returns well-formed values that do not exist in an empty index.
 func Unknown() Known {
 	hash, address := crypto.Hash{31: 1}.String(), crypto.Address{19: 1}.String()
-	return Known{"block": "5", "height": "5", "hash": hash, "account": address, "asset": "NONE", "hold": address, "member": address, "validator": address, "proposal": "1", "q": "NONE", "id": "P5-1-0"}
+	return Known{
+		"block":     "5",
+		"height":    "5",
+		"hash":      hash,
+		"account":   address,
+		"asset":     "NONE",
+		"hold":      address,
+		"member":    address,
+		"validator": address,
+		"proposal":  "1",
+		"q":         "NONE",
+		"id":        "P5-1-0",
+	}
 }
 
 // Hostile is the index of explorertest.Hostile.
@@ -90,7 +102,15 @@ func knownOf(t testing.TB, r *query.Reader, chain *explorertest.Chain) Known {
 	if err != nil || len(holds.Items) == 0 {
 		t.Fatal("the chain has no holds", err)
 	}
-	k := Known{"block": "5", "height": "5", "asset": "GOLD", "hold": holds.Items[0].Hold.String(), "account": holds.Items[0].From.String(), "proposal": "1", "q": "GOLD"}
+	k := Known{
+		"block":    "5",
+		"height":   "5",
+		"asset":    "GOLD",
+		"hold":     holds.Items[0].Hold.String(),
+		"account":  holds.Items[0].From.String(),
+		"proposal": "1",
+		"q":        "GOLD",
+	}
 	payments, err := r.Payments(t.Context(), query.PaymentFilter{}, query.Page{Limit: 1})
 	if err != nil || len(payments.Items) == 0 {
 		t.Fatal("the chain has no payments", err)
