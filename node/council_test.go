@@ -64,7 +64,7 @@ func (n *testnet) signs(i int) (signed bool, power uint64) {
 
 // An unlisted node is rejected. Once a vote admits its member, it connects, catches up and validates. A removed
 // member's node is disconnected, and the chain continues.
-func TestMembersComeAndGo(t *testing.T) {
+func TestMembersJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	stranger, rejected := n.stranger(), new(sync.Map)

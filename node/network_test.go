@@ -18,7 +18,7 @@ import (
 
 // Four validators commit a transfer and agree on the state at every height. The chain continues after all restart, and
 // while one is offline, which then catches up.
-func TestNetworkCommitsAndGoesOn(t *testing.T) {
+func TestNetworkCommitsAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
 	net.startAll()

@@ -193,7 +193,7 @@ func TestHistoryItemsHaveReceiptsAndEvents(t *testing.T) {
 }
 
 // A history cursor continues where its page ended, even if new blocks have been committed.
-func TestAHistoryIsReadWhileBlocksCome(t *testing.T) {
+func TestHistoryCursorSurvivesNewBlocks(t *testing.T) {
 	h := newHistory(t)
 	before := h.places(t, alice, 100)
 	var got []string

@@ -229,7 +229,9 @@ func TestEveryBadRowIsReportedAndNothingIsPaid(t *testing.T) {
 	for i := range plan.Rows {
 		plan.Rows[i].To = crypto.Address{0: 0x5b, 19: byte(i)}
 	}
-	plan.Rows[3].To, plan.Rows[30].To, plan.Rows[49].To = o.Network().VerifyingContract(), usd.Address, usd.Address
+	plan.Rows[3].To = o.Network().VerifyingContract()
+	plan.Rows[30].To = usd.Address
+	plan.Rows[49].To = usd.Address
 	plan.Rows[7].Amount = ledger.NewAmount(openingBalance)
 	run, review := o.review(plan, Stop)
 	defer run.Close()

@@ -333,7 +333,9 @@ func paymentTexts(l *query.StatementLine) []string {
 // transactionCode returns the ISO 20022 bank transaction code of an entry.
 func transactionCode(b booking) camtCode {
 	l, kind := b.line, b.line.Type
-	debit, credit, subFamily := "ICDT", "RCDT", "BOOK" // issued and received credit transfers
+	debit := "ICDT"  // issued credit transfer
+	credit := "RCDT" // received credit transfer
+	subFamily := "BOOK"
 	switch {
 	case b.adjustment > 0:
 		debit = "MDOP"
@@ -345,7 +347,10 @@ func transactionCode(b booking) camtCode {
 		credit = "MCOP"
 		subFamily = "OTHR"
 	case l.DirectDebit:
-		debit, credit, subFamily = "RDDT", "IDDT", "PMDD" // the payee issues a direct debit, and the payer receives it
+		// The payee issues a direct debit, and the payer receives it.
+		debit = "RDDT"
+		credit = "IDDT"
+		subFamily = "PMDD"
 	}
 	code := camtCode{Domain: "PMNT", Family: debit, SubFamily: subFamily, Type: kind, Issuer: "TALLYSTICK"}
 	if b.credit {

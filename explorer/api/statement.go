@@ -138,7 +138,12 @@ func (f statementFile) movementRow(ctx context.Context, l *query.StatementLine, 
 	for _, column := range amountColumns[l.Side] {
 		row[column] = describe.PlainDecimal(l.Amount, f.Decimals)
 	}
-	row[8], row[12], row[18] = OrEmpty(l.Counterparty), OrEmpty(l.Hash), text(NameOf(ctx, l.Counterparty))
-	row[9], row[13], row[15], row[16] = text(l.ShownReference()), text(l.Memo), l.EntryID, l.ID
+	row[8] = OrEmpty(l.Counterparty)
+	row[12] = OrEmpty(l.Hash)
+	row[18] = text(NameOf(ctx, l.Counterparty))
+	row[9] = text(l.ShownReference())
+	row[13] = text(l.Memo)
+	row[15] = l.EntryID
+	row[16] = l.ID
 	return row
 }

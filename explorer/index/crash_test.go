@@ -111,7 +111,7 @@ func (f *failing) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 
 // A restarted indexer waits for the writer lock. The lock's holder may be the indexer's previous connection, if
 // PostgreSQL has not yet detected that it is broken.
-func TestWaitsForItsTurn(t *testing.T) {
+func TestIndexerWaitsForTheWriteLock(t *testing.T) {
 	chain := explorertest.New(t, 11)
 	chain.Grow(20)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

@@ -60,7 +60,7 @@ func newDistant(src explorer.Source, answers int) *distant {
 }
 
 // A lagging indexer fetches up to AtOnce blocks concurrently, and indexes them in order.
-func TestAsksAtOnce(t *testing.T) {
+func TestPrefetchIsConcurrentBoundedAndOrdered(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 27)
 		chain.Grow(120)

@@ -11,7 +11,7 @@ import (
 
 // Bulk writes produce the same rows. Large batches use COPY, a staging table, and flushes in the middle of a
 // block.
-func TestManyRows(t *testing.T) {
+func TestBulkInsertsStoreTheSameRows(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Changes = 10_000
 	chain := newFinished(t, 8_000, 6_000, 600)

@@ -165,7 +165,9 @@ func (q *reading) movementsAt(account crypto.Address, positions []any) fragment 
 func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *List[Movement] {
 	l.letter = 'a'
 	limit, after := q.limit(p), q.after(l, p)
-	op, behind, beyond := "<", int64(0), "" // behind is the last possible event index in the scan direction
+	op := "<"
+	behind := int64(0) // the last possible event index in the scan direction
+	beyond := ""
 	if p.Ascending {
 		op, behind = ">", math.MaxInt64
 	}

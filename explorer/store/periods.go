@@ -86,7 +86,9 @@ type period struct {
 func (p *period) row() []any {
 	row := []any{int64(p.kind), p.key[:], p.start.height, p.start.ms, p.start.clock, nil, nil, nil, p.keyLeft, p.detected}
 	if p.end != nil {
-		row[5], row[6], row[7] = p.end.height, p.end.ms, p.end.clock
+		row[5] = p.end.height
+		row[6] = p.end.ms
+		row[7] = p.end.clock
 	}
 	return row
 }

@@ -89,7 +89,7 @@ func TestBelowTheThresholdNothingMoves(t *testing.T) {
 }
 
 // This is the positive control for the test above: a large enough coalition does change the distribution of power.
-func TestAtTheThresholdThingsMove(t *testing.T) {
+func TestCoalitionAtTheThresholdCanChangePower(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"changed"}, func(rt *rapid.T) {
 		if seen["changed"] >= 10 {

@@ -69,7 +69,9 @@ var errRejected = errors.New("the peer accepts the connection and disconnects at
 // keepPeer dials one peer whenever it is not connected, starting after `wait`.
 func keepPeer(ctx context.Context, d dialer, known *addresses, id p2p.ID, peer string, wait time.Duration, log *slog.Logger) {
 	log = log.With("peer", peer)
-	backoff, warned, answered := firstRedial, false, false // answered: whether the last dial succeeded
+	backoff := firstRedial
+	warned := false
+	answered := false // whether the last dial succeeded
 	for awake.Sleep(ctx, wait) {
 		if d.Peers().Has(id) {
 			if warned {

@@ -30,7 +30,7 @@ func (n *opened) proposeAtRecordedTime() {
 
 // The current code resumes in the home of a release that was stopped cleanly.
 // It gives all of the release's responses, and can complete the operations that were left open.
-func TestStopped(t *testing.T) { forEach(t, released.All, testStopped) }
+func TestStoppedHomeResumes(t *testing.T) { forEach(t, released.All, testStopped) }
 
 func testStopped(t *testing.T, r released.Release) {
 	n := unpack(t, r, homes.Stopped)
@@ -63,7 +63,7 @@ func testStopped(t *testing.T, r released.Release) {
 }
 
 // TestRebuiltExplorerAnswersAsReleased covers the rows that the current indexer writes. A migrated database, as in
-// TestStopped, keeps rows that this indexer omits.
+// TestStoppedHomeResumes, keeps rows that this indexer omits.
 func TestRebuiltExplorerAnswersAsReleased(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
@@ -83,7 +83,7 @@ func TestRebuiltExplorerAnswersAsReleased(t *testing.T) {
 }
 
 // A proposal that a release left open can still be decided, with the admin key in the recorded home.
-func TestVote(t *testing.T) { forEach(t, released.All, testVote) }
+func TestOpenProposalResumes(t *testing.T) { forEach(t, released.All, testVote) }
 
 func testVote(t *testing.T, r released.Release) {
 	n := unpack(t, r, homes.Stopped)

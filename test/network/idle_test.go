@@ -15,7 +15,7 @@ import (
 )
 
 // An idle network makes only heartbeat blocks, also after load and after a pending transaction has expired.
-func TestIdle(t *testing.T) {
+func TestIdleBlockRate(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{})
 	n.StartAll()

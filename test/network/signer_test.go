@@ -373,7 +373,7 @@ func (s *apart) listensToo(twin int) (undo func()) {
 
 // CometBFT's signer stands in for signers such as tmkms. It connects through signer.listen, and through CometBFT's
 // own setting, which bypasses the node's signing guards.
-func TestOtherSigners(t *testing.T) {
+func TestCometBFTSigners(t *testing.T) {
 	t.Parallel()
 	const raw, ours = 2, 3
 	n := New(t, 4, Options{Config: slowBlocks})

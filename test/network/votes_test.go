@@ -16,7 +16,7 @@ import (
 
 // Whatever happens to its directory, a validator never votes for two blocks at one height, round and step. The
 // network recovers automatically.
-func TestVotesOnce(t *testing.T) {
+func TestNeverDoubleSigns(t *testing.T) {
 	t.Parallel()
 	const copied = 3
 	n := New(t, 4, Options{Config: slowBlocks, Power: func(i int) uint64 {

@@ -28,7 +28,7 @@ export class HoldReferences {
   readonly #missing = new Set<string>();
   readonly #notOffered = new Set<string>();
   readonly #abandoned = new Set<string>(); // the URLs of failed nodes that no longer withhold a deposit
-  readonly #failedOnce = new Set<string>(); // the URLs of nodes that failed for the previous hold
+  readonly #failedOnce = new Set<string>(); // the URLs of nodes that have failed since their last answer
   readonly #outages = new Map<string, { first: number; last: number }>(); // the times of each node's failures, by its URL
 
   constructor(

@@ -136,7 +136,10 @@ func TestOnlyRequestedBlocksAreAcceptedEvenAfterTheEnd(t *testing.T) {
 	p.claim(peer, 1, 2, now)
 	p.schedule(now, func(p2p.Peer, int64) bool { return true })
 	p.end()
-	if late, again, other := p.add(peer, 2, b, now), p.add(peer, 2, b, now), p.add(peer, 3, b, now); !late || again || other || len(p.blocks) > 0 {
+	late := p.add(peer, 2, b, now)
+	again := p.add(peer, 2, b, now)
+	other := p.add(peer, 3, b, now)
+	if !late || again || other || len(p.blocks) > 0 {
 		t.Errorf("accepted a late block: %v, a repeated one: %v, another: %v; holds %d", late, again, other, len(p.blocks))
 	}
 }

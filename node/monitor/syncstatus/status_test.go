@@ -116,7 +116,9 @@ func TestOnlyALastingLagCountsAsBehind(t *testing.T) {
 			last, committed = height, second
 		}
 		v.quiet = time.Duration(second-committed) * time.Second
-		v.now, v.blockTime, v.height = v.now.Add(time.Duration(second)*time.Second), v.now.Add(time.Duration(second)*time.Second), height
+		v.now = v.now.Add(time.Duration(second) * time.Second)
+		v.blockTime = v.now
+		v.height = height
 		return o.status(v).State
 	}
 	for second := range 60 {
@@ -140,7 +142,10 @@ func TestPausedNodeIsBehindUntilPeersConfirmItsHeight(t *testing.T) {
 	var o observer
 	look := func(second int, age time.Duration, height ledger.Height, others ...ledger.Height) State {
 		v := seen(age, others...)
-		v.now, v.blockTime, v.height, v.quiet = v.now.Add(time.Duration(second)*time.Second), v.blockTime.Add(time.Duration(second)*time.Second), height, 0
+		v.now = v.now.Add(time.Duration(second) * time.Second)
+		v.blockTime = v.blockTime.Add(time.Duration(second) * time.Second)
+		v.height = height
+		v.quiet = 0
 		return o.status(v).State
 	}
 	for i, step := range []struct {

@@ -125,7 +125,7 @@ func (l *takes) TrySend(e p2p.Envelope) bool {
 
 // Under random arrivals, removals and busy connections, each pending transaction is sent once, and the sender's
 // bookkeeping stays bounded.
-func TestBehindSendsEverythingOnce(t *testing.T) {
+func TestBacklogSendsEachTransactionOnce(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	pool := newListPool()
 	l := &takes{Peer: mock.NewPeer(net.IPv4(127, 0, 0, 1))}

@@ -35,7 +35,9 @@ func TestGenesisValidatorsMustMatchTheMembers(t *testing.T) {
 		{"another power", func(g *Spec) { g.Validators[1].Power++ }, "validators[1].power"},
 		{"a member without power", func(g *Spec) { g.Ledger.Members[1].Power = 0 }, "validators[1].pub_key"},
 		{"no member with power", func(g *Spec) {
-			g.Validators, g.Ledger.Members[0].Power, g.Ledger.Members[1].Power = nil, 0, 0
+			g.Validators = nil
+			g.Ledger.Members[0].Power = 0
+			g.Ledger.Members[1].Power = 0
 		}, "members: none has voting power"},
 		{"a validator that nobody would let in", func(g *Spec) { g.Ledger.Members[1].NodeIDs = nil }, "members[1] (\"two\"): nodeIds: must list a node"},
 		{"a member's little power", func(g *Spec) { g.Ledger.Members[1].Power = 5 }, "members[1] (\"two\"): power"},

@@ -31,7 +31,7 @@ func newChain(t *testing.T, r *rand.Rand, height int64) *chain {
 }
 
 // Several clients concurrently request the first proof after a validator set change.
-func TestLinksWantedAtOnce(t *testing.T) {
+func TestConcurrentRequestsForNewLinks(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(5, 5)), 60)
 	for range 20 {
 		links, clients := Links(t.TempDir()), sync.WaitGroup{}
@@ -185,7 +185,7 @@ func (e *endless) Read(p []byte) (int, error) {
 }
 
 // A proof with a false size is rejected before that much memory is allocated.
-func TestReadLies(t *testing.T) {
+func TestProofWithFalseSizeIsRejected(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(7, 7)), 40)
 	p, text := prove(t, c, Links(t.TempDir()), 30)
 	messages := split(t, text)

@@ -67,7 +67,7 @@ func modelled(all []happening, q Query) (places []ledger.Place) {
 }
 
 // Every query by account, hold, asset or reference, over any range, matches a scan of the whole chain.
-func TestPlacesAreWhatAWalkThroughTheChainFinds(t *testing.T) {
+func TestHistoryIndexMatchesAFullScan(t *testing.T) {
 	const height = 80
 	c := newChain(t, 41)
 	x, stop := follow(t, t.TempDir(), c)

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestEveryPastHeightReadsAsItWas(t *testing.T) {
+func TestHistoricalStateIsCorrectAtEveryHeight(t *testing.T) {
 	dir, c := t.TempDir(), newChain(t, 1)
 	x, stop := follow(t, dir, c)
 	growTo(t, x, c, 60)

@@ -185,7 +185,7 @@ func TestExtractRejectsInvalidFiles(t *testing.T) {
 }
 
 // Whatever a snapshot says of its size, its state is refused before it takes the memory for that.
-func TestStateLies(t *testing.T) {
+func TestSnapshotWithFalseSizeIsRejected(t *testing.T) {
 	endless := func(yield func(key, value []byte) bool) { // these keys compress to almost nothing
 		var key [5]byte
 		for i := range uint32(1 << 19) { // twice the number that store.StreamRoot hashes in memory

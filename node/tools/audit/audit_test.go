@@ -319,7 +319,9 @@ func TestOverlappingArchivesAreAllChecked(t *testing.T) {
 		}
 		return m.archive()
 	}
-	one, same, other := archived(25), archived(25), archived(16) // other differs from block 17
+	one := archived(25)
+	same := archived(25)
+	other := archived(16) // diverges at block 17
 	m := newMaker(t)
 	report, err := m.audit(t.Context(), one, same)
 	found(t, report, err, "", 0)

@@ -86,7 +86,7 @@ func alertConditions(t *testing.T) map[string]condition {
 		"ArchiveFailing": {"archive", "cannot extend", metric("tallystick_archive_failing 1")},
 		"ArchiveBehind":  {"archive", "ends at block 1000", archiveAt(1000)},
 		"BackupOld":      {"backup", "from 2001", metric("tallystick_backup_last_success_timestamp_seconds 1e+09")},
-		"DiskFills":      {"disk", "is full", func(e *evidence) { e.spareKnown = true }}, // TestDiskDays tests the forecast
+		"DiskFills":      {"disk", "is full", func(e *evidence) { e.spareKnown = true }}, // the forecast has its own test
 		"StateLarge": {"state", "add memory",
 			metric("tallystick_state_memory_bytes 6\ntallystick_node_memory_limit_bytes 10\ntallystick_state_records 1")},
 		"MemberNearGrowthLimit": {"state", "today's limit",

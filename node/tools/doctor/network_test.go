@@ -133,7 +133,9 @@ func TestFindingsForARunningNode(t *testing.T) {
 			if err != nil || id.UnmarshalText([]byte(key.ID())) != nil {
 				t.Errorf("the home has no node key: %v", err)
 			}
-			e.members[0].NodeIDs, e.members[1].NodeIDs, e.members[1].Recovery = ledger.NodeIDs{id}, ledger.NodeIDs{id, otherID}, &wire.Recovery{Effect: 60}
+			e.members[0].NodeIDs = ledger.NodeIDs{id}
+			e.members[1].NodeIDs = ledger.NodeIDs{id, otherID}
+			e.members[1].Recovery = &wire.Recovery{Effect: 60}
 		}},
 		"another's votes come late": {"", "", func(e *evidence) {
 			e.validators.Height = 1 + longWindow

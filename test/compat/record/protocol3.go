@@ -13,7 +13,10 @@ import (
 
 // grant grants an allowance. Unless terms says otherwise, the allowance permits any payee and lasts a year.
 func (m *maker) grant(owner, spender, purpose, amount string, terms object) {
-	terms["spender"], terms["purpose"], terms["amount"], terms["anyPayee"] = m.address(spender), purpose, amount, terms["payees"] == nil
+	terms["spender"] = m.address(spender)
+	terms["purpose"] = purpose
+	terms["amount"] = amount
+	terms["anyPayee"] = terms["payees"] == nil
 	if purpose != "admit" {
 		terms["asset"] = m.assets["EUR"]
 	}
