@@ -57,7 +57,9 @@ func (r *reader) checkDate(text string, layouts []string) error {
 
 var (
 	// leadingDate captures the three parts of a date that anything may follow. A month's name is cut to three letters.
-	leadingDate  = regexp.MustCompile(`^(?:(\d{1,4})[-./](\d\d?)[-./](\d{1,4})|(\d\d?)[-./ ]*([A-Za-z]{3})\pL*[-./ ]*(\d{2,4})|([A-Za-z]{3})[a-z]*\.? (\d\d?),? (\d{4})|(\d{8})\b)`)
+	leadingDate = regexp.MustCompile(`^(?:(\d{1,4})[-./](\d\d?)[-./](\d{1,4})|` +
+		`(\d\d?)[-./ ]*([A-Za-z]{3})\pL*[-./ ]*(\d{2,4})|` +
+		`([A-Za-z]{3})[a-z]*\.? (\d\d?),? (\d{4})|(\d{8})\b)`)
 	dayMonthYear = regexp.MustCompile(`^\d\d?\.? \pL{3,10}\.? (20\d\d)\b`)
 	looseDates   = []string{"2006 1 2", "2 1 2006", "1 2 2006", "2 1 06", "1 2 06", "2 Jan 2006", "2 Jan 06", "Jan 2 2006", "20060102", "02012006"}
 	// serialEpoch is day 0 of the numbers that spreadsheets store for dates.

@@ -225,7 +225,8 @@ func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	good, _ := signedFile(f)
 	f.Add(good)
-	f.Add([]byte(`{"networkId":"a","chainId":7077,"tx":{"sender":"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf","nonce":3,"transfer":{"legs":[]}},"signatures":[]}`))
+	f.Add([]byte(`{"networkId":"a","chainId":7077,` +
+		`"tx":{"sender":"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf","nonce":3,"transfer":{"legs":[]}},"signatures":[]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		file, err := Parse(data)
 		if err != nil {
