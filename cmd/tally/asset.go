@@ -211,8 +211,12 @@ func parseAssetFlags(names []string) (flags uint32, err error) {
 }
 
 func newAssetRetire() *cobra.Command {
-	const long = "Retire an asset permanently. Afterwards it cannot be issued, transferred, put on hold or changed. The asset must not be paused or have open holds.\n\n" +
-		"Holders keep their balances but cannot redeem them alone: the issuer must send each redemption and the holder must sign it (`tally asset redeem --holder`), unless the asset allows clawback. Redeem as much as possible first, and keep the issuer's key and account until the supply is zero."
+	const long = "Retire an asset permanently. Afterwards it cannot be issued, transferred, put on hold or changed. " +
+		"The asset must not be paused or have open holds.\n\n" +
+		"Holders keep their balances but cannot redeem them alone: " +
+		"the issuer must send each redemption and the holder must sign it (`tally asset redeem --holder`), " +
+		"unless the asset allows clawback. " +
+		"Redeem as much as possible first, and keep the issuer's key and account until the supply is zero."
 	return newAssetCommand("retire", "Retire an asset permanently", long, func(a crypto.Address) ledger.Operation { return &ledger.RetireAsset{Asset: a} })
 }
 
@@ -298,7 +302,8 @@ func newAssetClawback() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "clawback",
 		Short: "Claw back an amount of an asset from an account",
-		Long: "Move an amount from a holder's account to another account, even if the holder or the amount is frozen. The asset must have the clawback flag.\n\n" +
+		Long: "Move an amount from a holder's account to another account, even if the holder or the amount is frozen. " +
+			"The asset must have the clawback flag.\n\n" +
 			"Held funds cannot be clawed back, so first end each hold with `tally hold release`. " +
 			"The explorer lists them at /api/v1/accounts/ADDRESS/holds?status=open.",
 		Example: "  tally asset clawback --asset GOLD --amount 5 --holder 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --reason 3 --reference 'order 17'",

@@ -23,7 +23,9 @@ func newHoldCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create",
 		Short: "Reserve an amount for a payee",
-		Long: "Reserve an amount of an asset for a payee until an expiry time, at most 366 days ahead. At expiry, any uncaptured amount returns to the payer, even if a pause of the asset prevented the capture. The receipt shows the hold's address.\n\n" +
+		Long: "Reserve an amount of an asset for a payee until an expiry time, at most 366 days ahead. " +
+			"At expiry, any uncaptured amount returns to the payer, " +
+			"even if a pause of the asset prevented the capture. The receipt shows the hold's address.\n\n" +
 			"Without --arbiter, the payee can capture the hold alone, so two such holds do not secure an exchange.\n\n" +
 			cosignHelp("A payer other than the sender"),
 		Example: "  tally hold create --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 100 --expires-in 72h",

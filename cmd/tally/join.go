@@ -119,7 +119,8 @@ func join(c *cobra.Command, settings config.Config, home string, only, newest bo
 		return nodecmd.HomeFailure(err, home, "")
 	}
 	p := newProgress(c)
-	p.notify(fmt.Sprintf("Asking %d peers for a snapshot. This node's ID is %s: on a network with members, a member must list this ID among its nodes.", len(settings.P2P.Peers), identity.NodeID))
+	p.notify(fmt.Sprintf("Asking %d peers for a snapshot. This node's ID is %s: "+
+		"on a network with members, a member must list this ID among its nodes.", len(settings.P2P.Peers), identity.NodeID))
 	report := recovery.JoinReporter{Reporter: p.reporter(), Chunks: counter[int](p, "Downloaded chunk %d of %d")}
 	joined, err := recovery.Join(c.Context(), settings, home, newest || only, log, report)
 	if conflict, is := errors.AsType[*recovery.ConflictError](err); is {
