@@ -26,8 +26,9 @@ func newCSV(w io.Writer, spreadsheet bool, columns []string) (out *csv.Writer, t
 // example, 0001234 would become 1234, and 3-4 a date.
 var (
 	numeric   = regexp.MustCompile(`(?i)^[\d\s.,:/%()$€£+-]*\d[\d\s.,:/%()$€£+-]*((e[+-]?\d+|[ap]m?)\s*)?$`)
-	monthDate = regexp.MustCompile(`(?i)^[\d\s.,/-]*(jan|feb|m[aä]r|apr|ma[iy]|jun|jul|aug|sep|o[ck]t|nov|de[cz])[a-zä]*[\s.,/-]*\d[\d\s.,/-]*$|^\d[\d\s.,/-]*(jan|feb|m[aä]r|apr|ma[iy]|jun|jul|aug|sep|o[ck]t|nov|de[cz])[a-zä]*$`)
-	boolean   = regexp.MustCompile(`(?i)^\s*(true|false|wahr|falsch)\s*$`)
+	monthDate = regexp.MustCompile(`(?i)^[\d\s.,/-]*(jan|feb|m[aä]r|apr|ma[iy]|jun|jul|aug|sep|o[ck]t|nov|de[cz])[a-zä]*[\s.,/-]*\d[\d\s.,/-]*$|` +
+		`^\d[\d\s.,/-]*(jan|feb|m[aä]r|apr|ma[iy]|jun|jul|aug|sep|o[ck]t|nov|de[cz])[a-zä]*$`)
+	boolean = regexp.MustCompile(`(?i)^\s*(true|false|wahr|falsch)\s*$`)
 )
 
 // escapeLiteral escapes text so that a spreadsheet displays it as text.

@@ -132,10 +132,14 @@ func (s *server) routes() []routeGroup {
 			}},
 			{"/accounts/{account}/balances", checked, read(s.balances), huma.Operation{OperationID: "listBalances", Summary: "List an account's balances",
 				Description: "Returns the current balances, or those at a past height or time."}},
-			{"/accounts/{account}/transactions", checked, read(s.accountTransactions), huma.Operation{OperationID: "listAccountTransactions", Summary: "List transactions that an account sent or that affected it"}},
+			{"/accounts/{account}/transactions", checked, read(s.accountTransactions), huma.Operation{
+				OperationID: "listAccountTransactions", Summary: "List transactions that an account sent or that affected it",
+			}},
 			{"/accounts/{account}/pending", checked, forward(s.pending), huma.Operation{OperationID: "listPendingTransactions",
 				Summary: "List pending transactions that an account sent", Description: pendingDoc, Errors: []int{http.StatusBadGateway}}},
-			{"/accounts/{account}/holds", checked, read(s.accountHolds), huma.Operation{OperationID: "listAccountHolds", Summary: "List holds with an account as payer or payee"}},
+			{"/accounts/{account}/holds", checked, read(s.accountHolds), huma.Operation{
+				OperationID: "listAccountHolds", Summary: "List holds with an account as payer or payee",
+			}},
 			{"/accounts/{account}/statement", checked, read(s.statement), huma.Operation{OperationID: "getStatement", Summary: "Get an account statement",
 				Description: "Every page has the opening and closing balances and the totals of the whole period. " +
 					"The `to` parameter is exclusive: that time belongs to the next period."}},

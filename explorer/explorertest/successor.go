@@ -102,13 +102,15 @@ func NewSuccessor(t testing.TB) *Chain {
 	for _, symbol := range []string{"PAUSED", "VOTED", "BOTH", "RETIRED", "GONE"} {
 		do("m0", &ledger.CreateAsset{Symbol: symbol, Name: symbol, Cap: amount(1000), Flags: ledger.FlagRestricted})
 	}
-	do("m0", &ledger.ApproveHolder{Asset: c.AssetOf("PAUSED"), Account: address("bob")}, &ledger.Issue{Asset: c.AssetOf("PAUSED"), To: address("bob"), Amount: amount(5)},
+	do("m0", &ledger.ApproveHolder{Asset: c.AssetOf("PAUSED"), Account: address("bob")},
+		&ledger.Issue{Asset: c.AssetOf("PAUSED"), To: address("bob"), Amount: amount(5)},
 		&ledger.PauseAsset{Asset: c.AssetOf("PAUSED")}, &ledger.PauseAsset{Asset: c.AssetOf("BOTH")},
 		&ledger.RetireAsset{Asset: c.AssetOf("RETIRED")}, &ledger.RetireAsset{Asset: c.AssetOf("GONE")})
 	yes := &ledger.CastVote{Proposal: uint64(len(under(c.state(), "proposal/"))) + 1, Choice: ledger.ChoiceYes}
 	do("m0", &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
 		&ledger.FreezeAccountAction{Account: address("frozen by network")}, &ledger.FreezeAccountAction{Account: address("frozen by both")},
-		&ledger.PauseAssetAction{Asset: c.AssetOf("VOTED")}, &ledger.PauseAssetAction{Asset: c.AssetOf("BOTH")}, &ledger.PauseAssetAction{Asset: c.AssetOf("GONE")},
+		&ledger.PauseAssetAction{Asset: c.AssetOf("VOTED")}, &ledger.PauseAssetAction{Asset: c.AssetOf("BOTH")},
+		&ledger.PauseAssetAction{Asset: c.AssetOf("GONE")},
 	}})
 	do("m2", yes)
 	do("m3", yes)

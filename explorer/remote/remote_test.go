@@ -82,7 +82,8 @@ func tell(w http.ResponseWriter, r *http.Request, answerTo func(call) any, heigh
 			continue
 		}
 		notice := fmt.Sprintf(
-			`{"jsonrpc":"2.0","method":"ledger_subscription","params":{"subscription":"0x1","result":{"cursor":{"height":%d,"index":0},"block":{"height":%d}}}}`,
+			`{"jsonrpc":"2.0","method":"ledger_subscription",`+
+				`"params":{"subscription":"0x1","result":{"cursor":{"height":%d,"index":0},"block":{"height":%d}}}}`,
 			height, height)
 		if socket.WriteMessage(websocket.TextMessage, []byte(notice)) != nil {
 			return

@@ -116,7 +116,8 @@ func (s *Store) migrate(ctx context.Context, o MigrationOptions) (err error) {
 		return err
 	}
 	if version > s.version {
-		return fmt.Errorf("%w: its schema version is %d, but this release supports up to %d; use the newer release or another database", ErrNewer, version, len(steps))
+		return fmt.Errorf("%w: its schema version is %d, but this release supports up to %d; "+
+			"use the newer release or another database", ErrNewer, version, len(steps))
 	}
 	if version == s.version {
 		return nil

@@ -231,6 +231,7 @@ func qrCode(text, label string, level qr.Level) template.HTML {
 	}
 	size := code.Size + 2*quiet
 	return template.HTML(fmt.Sprintf(
-		`<svg class="qr" viewBox="0 0 %d %d" role="img" aria-label="%s" shape-rendering="crispEdges"><rect class="qr-paper" width="%d" height="%d"/><path class="qr-ink" d="%s"/></svg>`,
+		`<svg class="qr" viewBox="0 0 %d %d" role="img" aria-label="%s" shape-rendering="crispEdges">`+
+			`<rect class="qr-paper" width="%d" height="%d"/><path class="qr-ink" d="%s"/></svg>`,
 		size, size, template.HTMLEscapeString(label), size, size, path.String()))
 }

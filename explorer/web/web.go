@@ -233,7 +233,8 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 	case errors.Is(err, query.ErrNotFound) && isCustomer(r):
 		return errorPage(http.StatusNotFound, "Page not found", "This page does not exist. Use the search box to find a payment.")
 	case errors.Is(err, query.ErrNotFound):
-		return errorPage(http.StatusNotFound, "Page not found", "This page does not exist. Use the search box to find a block, transaction, account, asset, member or proposal.")
+		return errorPage(http.StatusNotFound, "Page not found",
+			"This page does not exist. Use the search box to find a block, transaction, account, asset, member or proposal.")
 	case errors.Is(err, query.ErrSchemaChanged):
 		return errorPage(http.StatusServiceUnavailable, "The index is unavailable",
 			"The index has the format of another release, so the operator must upgrade or restart this explorer. The ledger is not affected.")
