@@ -18,7 +18,9 @@ func TestBodyJSONRefuses(t *testing.T) {
 	const (
 		head = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,`
 		op   = `"pauseAsset":{"asset":"0x0000000000000000000000000000000000000002"}}`
-		leg  = `"from":"0x0000000000000000000000000000000000000001","to":"0x0000000000000000000000000000000000000001","asset":"0x0000000000000000000000000000000000000002"`
+		leg  = `"from":"0x0000000000000000000000000000000000000001",` +
+			`"to":"0x0000000000000000000000000000000000000001",` +
+			`"asset":"0x0000000000000000000000000000000000000002"`
 	)
 	var b Body
 	if err := json.Unmarshal([]byte(head+op), &b); err != nil {
@@ -35,27 +37,29 @@ func TestBodyJSONRefuses(t *testing.T) {
 		head + `"nonce":2,` + op: `"nonce" is given twice`,
 		head + `"Nonce":2,` + op: `unknown field "Nonce"`,
 		head + `"pauseAsset":{"asset":"0x0000000000000000000000000000000000000003"},` + op: "given twice",
-		head + "\"memo\":\"\xff\"," + op:                                                                                            "UTF-8",
-		head + `"memo":7,` + op:                                                                                                     "memo",
-		strings.Replace(head, `:1,`, `:-1,`, 1) + op:                                                                                "nonce",
-		strings.Replace(head, `:1,`, `:1.5,`, 1) + op:                                                                               "nonce",
-		strings.Replace(head, `:1,`, `:"1",`, 1) + op:                                                                               "nonce",
-		strings.Replace(head, `:1,`, `:18446744073709551616,`, 1) + op:                                                              "nonce",
-		strings.Replace(head, `0001`, `001`, 1) + op:                                                                                "address",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":1}]}}`:                                                                    "amount",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":"01"}]}}`:                                                                 "leading zero",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":"-1"}]}}`:                                                                 "not a digit",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":"1e3"}]}}`:                                                                "not a digit",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":""}]}}`:                                                                   "empty",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":"340282366920938463463374607431768211456"}]}}`:                            "2^128",
-		head + `"transfer":{"legs":[{` + leg + `,"amount":"1","amount":"2"}]}}`:                                                     `"amount" is given twice`,
-		head + `"createAsset":{"symbol":"A","name":"A","decimals":256,"cap":"0","flags":0}}`:                                        "decimals",
-		head + `"createAsset":{"symbol":"A","name":"A","decimals":0,"cap":"0","flags":4294967296}}`:                                 "flags",
-		head + `"setKeys":{"threshold":1,"keys":[{"address":"0x0000000000000000000000000000000000000002","weight":4294967296}]}}`:   "weight",
-		head + `"setKeys":{"threshold":"1","keys":[]}}`:                                                                             "threshold",
-		head + `"setKeys":{"threshold":1,"keys":null}}`:                                                                             `setKeys.keys: the value is null`,
-		head + `"setKeys":{"threshold":1,"keys":[{"address":"0x0000000000000000000000000000000000000002","weight":1,"weight":2}]}}`: `setKeys.keys[0]: field "weight" is given twice`,
-		head + `"freezeAccount":{"account":"0x0000000000000000000000000000000000000002","reference":null}}`:                         `freezeAccount.reference: the value is null`,
+		head + "\"memo\":\"\xff\"," + op:                                                                 "UTF-8",
+		head + `"memo":7,` + op:                                                                          "memo",
+		strings.Replace(head, `:1,`, `:-1,`, 1) + op:                                                     "nonce",
+		strings.Replace(head, `:1,`, `:1.5,`, 1) + op:                                                    "nonce",
+		strings.Replace(head, `:1,`, `:"1",`, 1) + op:                                                    "nonce",
+		strings.Replace(head, `:1,`, `:18446744073709551616,`, 1) + op:                                   "nonce",
+		strings.Replace(head, `0001`, `001`, 1) + op:                                                     "address",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":1}]}}`:                                         "amount",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":"01"}]}}`:                                      "leading zero",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":"-1"}]}}`:                                      "not a digit",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":"1e3"}]}}`:                                     "not a digit",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":""}]}}`:                                        "empty",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":"340282366920938463463374607431768211456"}]}}`: "2^128",
+		head + `"transfer":{"legs":[{` + leg + `,"amount":"1","amount":"2"}]}}`:                          `"amount" is given twice`,
+		head + `"createAsset":{"symbol":"A","name":"A","decimals":256,"cap":"0","flags":0}}`:             "decimals",
+		head + `"createAsset":{"symbol":"A","name":"A","decimals":0,"cap":"0","flags":4294967296}}`:      "flags",
+		head + `"setKeys":{"threshold":1,"keys":[` +
+			`{"address":"0x0000000000000000000000000000000000000002","weight":4294967296}]}}`: "weight",
+		head + `"setKeys":{"threshold":"1","keys":[]}}`: "threshold",
+		head + `"setKeys":{"threshold":1,"keys":null}}`: `setKeys.keys: the value is null`,
+		head + `"setKeys":{"threshold":1,"keys":[` +
+			`{"address":"0x0000000000000000000000000000000000000002","weight":1,"weight":2}]}}`: `setKeys.keys[0]: field "weight" is given twice`,
+		head + `"freezeAccount":{"account":"0x0000000000000000000000000000000000000002","reference":null}}`: `freezeAccount.reference: the value is null`,
 		`[]`:   "array",
 		`null`: "is null",
 	} {
