@@ -58,7 +58,8 @@ func discardDatabase(dir string) error {
 }
 
 // pebbleFile matches the names of the files that pebble creates.
-var pebbleFile = regexp.MustCompile(`^(\d{6,}\.(sst|log)|(MANIFEST|OPTIONS)-\d{6,}|CURRENT|LOCK|(CURRENT|temporary)\.\d{6,}\.dbtmp|marker\.(format-version|manifest)\..+)$`)
+var pebbleFile = regexp.MustCompile(`^(\d{6,}\.(sst|log)|(MANIFEST|OPTIONS)-\d{6,}|CURRENT|LOCK|` +
+	`(CURRENT|temporary)\.\d{6,}\.dbtmp|marker\.(format-version|manifest)\..+)$`)
 
 // removeDiscarded removes the database files in damagedDir, and then removes that directory if it is empty. It does
 // not follow symbolic links.
