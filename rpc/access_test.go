@@ -222,7 +222,9 @@ func TestSubmissionRequiresSubmitScope(t *testing.T) {
 // privateNames matches the likely names of methods that manage keys or the host. No such method may be served, and
 // no parameter may ask for a secret.
 var privateNames = regexp.MustCompile(`(?i)^(personal|admin|debug|miner|txpool|engine|account|clef|keystore|wallet|dev|hardhat|anvil|evm)_|` +
-	`(?i)_(sign|signTransaction|signTypedData.*|unlock.*|lock.*|import.*|export.*|newAccount|ecRecover|sendTransactionAs|start.*|stop.*|add(Peer|Key).*|remove(Peer|Key).*|(set|add|new|list|revoke)(Key|Scope|Access).*|modules)$`)
+	`(?i)_(sign|signTransaction|signTypedData.*|unlock.*|lock.*|import.*|export.*|newAccount|` +
+	`ecRecover|sendTransactionAs|start.*|stop.*|add(Peer|Key).*|remove(Peer|Key).*|` +
+	`(set|add|new|list|revoke)(Key|Scope|Access).*|modules)$`)
 
 // This covers both signing keys and API keys.
 func TestNoMethodManagesKeys(t *testing.T) {

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	formAddress     = "an address: 0x and 40 hex digits"
-	formBlock       = `"latest", "pending", "safe", "finalized", "earliest", a number in hex without leading zeros, a block hash, or an object with blockNumber or blockHash`
+	formAddress = "an address: 0x and 40 hex digits"
+	formBlock   = `"latest", "pending", "safe", "finalized", "earliest", ` +
+		`a number in hex without leading zeros, a block hash, or an object with blockNumber or blockHash`
 	formBlockNumber = `"latest", "pending", "safe", "finalized", "earliest", or a number in hex without leading zeros`
 	formQuantity    = "a number in hex without leading zeros"
 	formFlag        = "true or false"

@@ -28,7 +28,8 @@ const (
 	formWholeNumber   = "a whole number up to 2^53 - 1"
 	formStateKey      = "a state key: 0x and 1 to 256 bytes in hex"
 
-	formAllowanceID     = `an object {owner, spender, purpose, asset}: purpose is "pay", "issue" or "admit", and asset is an address that is omitted only for "admit"`
+	formAllowanceID = `an object {owner, spender, purpose, asset}: purpose is "pay", "issue" or "admit", ` +
+		`and asset is an address that is omitted only for "admit"`
 	formAllowanceFilter = "an object {owner, spender} with at least one of the two addresses"
 )
 

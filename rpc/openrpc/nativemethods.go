@@ -133,11 +133,12 @@ var nativeDocs = map[string]methodDoc{
 		errors:  []int{wire.CodeNotFound},
 	},
 	"ledger_getAccount": {
-		summary:     "Get an account with all its balances.",
-		description: "The result has no size limit, and any issuer can add balances to it. Prefer ledger_getAccountInfo, which has the same other fields, and ledger_listBalances.",
-		params:      []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
-		result:      returnsOrNull("account", "there is no account at this address", schemaOf[wire.Account]()),
-		errors:      []int{wire.CodeNotFound},
+		summary: "Get an account with all its balances.",
+		description: "The result has no size limit, and any issuer can add balances to it. " +
+			"Prefer ledger_getAccountInfo, which has the same other fields, and ledger_listBalances.",
+		params: []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
+		result: returnsOrNull("account", "there is no account at this address", schemaOf[wire.Account]()),
+		errors: []int{wire.CodeNotFound},
 	},
 	"ledger_getAccountInfo": {
 		summary: "Get an account's status, next nonce and sponsor.",
@@ -315,7 +316,9 @@ var nativeDocs = map[string]methodDoc{
 	// Simulation.
 	"ledger_simulate": {
 		summary: "Simulate an unsigned transaction as if it had all required signatures.",
-		description: "Runs the transaction as if it were alone in the next block, ignoring pending transactions and scheduled items such as hold expiries. The `authorisers` field lists the accounts that must sign, starting with the sender. " +
+		description: "Runs the transaction as if it were alone in the next block, " +
+			"ignoring pending transactions and scheduled items such as hold expiries. " +
+			"The `authorisers` field lists the accounts that must sign, starting with the sender. " +
 			"`inactivePayees` lists the payees that could not spend or return the funds, because their member is suspended or removed; " +
 			"a bound API key gets only its own accounts.",
 		params: []paramDoc{{"tx", schemaOf[ledger.Body](), "The unsigned transaction."}, paramHeight},

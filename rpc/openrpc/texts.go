@@ -75,13 +75,18 @@ var typeTexts = map[string]string{
 		"and must be the arbiter, or the payee if there is no arbiter.",
 	"Hold": "The terms of a new hold. The `from` account must authorise it. If there is no arbiter, the payee can capture it.",
 
-	"Allowance":       "A bounded right that an owner has granted to a spender, as of the latest block's time. `dormant` is present, and true, if the purpose is `issue` and the owner is no longer the issuer: the allowance is unusable unless the asset is handed back. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null.",
+	"Allowance": "A bounded right that an owner has granted to a spender, as of the latest block's time. " +
+		"`dormant` is present, and true, if the purpose is `issue` and the owner is no longer the issuer: " +
+		"the allowance is unusable unless the asset is handed back. " +
+		"`amount` is the limit for each period, or the total limit if `renews` is null. " +
+		"For the purpose `admit`, amounts are numbers of accounts and `asset` is null.",
 	"AllowanceID":     "Identifies an allowance. `asset` is omitted if and only if the purpose is `admit`.",
 	"AllowanceFilter": "Selects allowances by owner, by spender, or by both. At least one is required.",
 	"AllowancePage":   "A page of allowances. `next` is the cursor of the following page, or null on the last page.",
 
-	"InactivePayee":  "A payee that can receive funds, but cannot spend or return them. `reason` is `memberSuspended` or `memberRemoved`.",
-	"ProposalDryRun": "The result that a proposal's actions would have in the next block. Unless `code` is 0, the action at the index `failedAction` would fail, so none would take effect.",
+	"InactivePayee": "A payee that can receive funds, but cannot spend or return them. `reason` is `memberSuspended` or `memberRemoved`.",
+	"ProposalDryRun": "The result that a proposal's actions would have in the next block. " +
+		"Unless `code` is 0, the action at the index `failedAction` would fail, so none would take effect.",
 
 	"RecoverAdminAction": "Starts the recovery of a member's admin account. Only proposeRecovery can propose this action; propose rejects it.",
 	"Recovery": "A pending replacement of the keys of a member's admin account. " +
