@@ -13,7 +13,8 @@ import (
 
 // unlimitedRead matches the calls that read a file, or open it for reading, without a size limit.
 var unlimitedRead = regexp.MustCompile(`^(os\.(ReadFile|Open|OpenFile|OpenInRoot|OpenRoot|NewFile)|fs\.ReadFile|io\.ReadAll|ioutil\.\w+)$|` +
-	`\.(LoadX509KeyPair|ServeTLS|ListenAndServeTLS|ReadInConfig|MergeInConfig|LoadFilePV\w*|LoadOrGen\w+|LoadNodeKey|GenesisDocFromFile|DefaultGenesisDocProviderFunc|DefaultNewNode)$|` +
+	`\.(LoadX509KeyPair|ServeTLS|ListenAndServeTLS|ReadInConfig|MergeInConfig|LoadFilePV\w*|LoadOrGen\w+|` +
+	`LoadNodeKey|GenesisDocFromFile|DefaultGenesisDocProviderFunc|DefaultNewNode)$|` +
 	`^(pgx|pgxpool|pgconn)\.(ParseConfig|Connect|New)$`)
 
 // reviewedReads lists the functions that make such a call, and why their memory is bounded.

@@ -327,7 +327,9 @@ func (s *succession) checkReaders(nodes *client.Client, bond crypto.Address) {
 
 	reader := &bank{s, a.dir, "reader", devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t)}
 	reader.run(`tally init --home srv/reader --address "$ADDRESS" >reader.out`)
-	a.run(`tally member nodes set --home srv/tally-2 --yes $(sed -n 's/.*"nodeId": "\(.*\)".*/\1/p' cards/validator0.json) $(awk '/^  node ID/ { print $3 }' reader.out)`)
+	a.run(`tally member nodes set --home srv/tally-2 --yes ` +
+		`$(sed -n 's/.*"nodeId": "\(.*\)".*/\1/p' cards/validator0.json) ` +
+		`$(awk '/^  node ID/ { print $3 }' reader.out)`)
 	reader.background("exec tally join --home srv/reader --genesis successor/genesis.json")
 	alice := ledgertest.Address("alice")
 	if got, want := must(s.dial(reader).Balance(t.Context(), alice, bond, nil))(t), must(nodes.Balance(t.Context(), alice, bond, nil))(t); *got != *want {

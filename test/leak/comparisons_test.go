@@ -55,7 +55,9 @@ func (s *survey) checkAbsence(t *testing.T, answers []*answer) {
 }
 
 // unstable matches the parts of a body that depend on the clock, or are computed from the request.
-var unstable = regexp.MustCompile(`"(bodyhash|digest|nonce)":"\w+"|"unknown(hold|allowance)","code":\d+,("hint":"[^"]*",)?"hash":"\w+"|\d\d:\d\d(:\d\d)?|\d{4}-\d\d-\d\d|[\d,]{12,}\.\d+`)
+var unstable = regexp.MustCompile(`"(bodyhash|digest|nonce)":"\w+"|` +
+	`"unknown(hold|allowance)","code":\d+,("hint":"[^"]*",)?"hash":"\w+"|` +
+	`\d\d:\d\d(:\d\d)?|\d{4}-\d\d-\d\d|[\d,]{12,}\.\d+`)
 
 // masker returns a function that removes the subjects' identifiers from an answer.
 func masker(subjects ...subject) func(*answer) string {

@@ -83,7 +83,9 @@ func (n *Network) openAccounts(nonce ledger.Nonce, first, end int) ledger.Nonce 
 	for opened := first; opened < end; nonce++ {
 		var transfer ledger.Transfer
 		for ; len(transfer.Legs) < ledger.MaxLegs && opened < end; opened++ {
-			transfer.Legs = append(transfer.Legs, ledger.Leg{From: address(0), To: numberedAccount(opened), Asset: n.Ledger.Settlement, Amount: ledger.NewAmount(1)})
+			transfer.Legs = append(transfer.Legs, ledger.Leg{
+				From: address(0), To: numberedAccount(opened), Asset: n.Ledger.Settlement, Amount: ledger.NewAmount(1),
+			})
 		}
 		tx, code := ledger.Sign(n.Ledger, ledger.Body{Sender: address(0), Nonce: nonce, Op: &transfer}, ledger.SchemeBodyHash, key(0))
 		if code != ledger.Applied {

@@ -187,7 +187,8 @@ func (c *comparison) operation(name string, old, now object) []string {
 }
 
 func TestBreakingAPIDocumentChangesAreDetected(t *testing.T) {
-	const rpc = `{"methods":[{"name":"a","params":[{"name":"x","required":true,"schema":{}},{"name":"y","schema":{}}],"result":{"schema":{"type":"string"}},"x-scope":"read"}],
+	const rpc = `{"methods":[{"name":"a","params":[{"name":"x","required":true,"schema":{}},{"name":"y","schema":{}}],` +
+		`"result":{"schema":{"type":"string"}},"x-scope":"read"}],
 		"components":{"schemas":{"Notice":{"type":"string"}},"errors":{"E":{"code":-1,"data":{"schema":{},"names":["n","m"]}}}}}`
 	const rest = `{"paths":{"/a":{"get":{"parameters":[{"name":"q","in":"query","schema":{"type":"string"}}],
 		"responses":{"200":{"headers":{"H":{}},"content":{"application/json":{"schema":{"type":"string"}}}}}}}}}`

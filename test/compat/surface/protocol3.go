@@ -24,6 +24,8 @@ func protocol3Changes() (changes []allowance) {
 		add(JSONRPC, "Event: may now be Event_%s", name)
 		add(REST, "ReceiptProof.events[].type: may now be %q", name)
 	}
-	add(JSONRPC, `ActionList[]: may now be {"additionalProperties":false,"properties":{"recoverAdmin":{"$ref":"#/components/schemas/RecoverAdminAction"}},"required":["recoverAdmin"],"title":"ActionListItemWithRecoverAdmin","type":"object"}`)
+	add(JSONRPC, `ActionList[]: may now be {"additionalProperties":false,`+
+		`"properties":{"recoverAdmin":{"$ref":"#/components/schemas/RecoverAdminAction"}},`+
+		`"required":["recoverAdmin"],"title":"ActionListItemWithRecoverAdmin","type":"object"}`)
 	return changes
 }

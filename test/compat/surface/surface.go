@@ -52,7 +52,9 @@ var allowed = map[string][]allowance{"0.2.0": append([]allowance{
 }, protocol3Changes()...), "0.3.0": {
 	{GoPackages, "ledger.Protocol: value changed from 3 to 4", "a network activates the new protocol version only by a vote"},
 	{JSONRPC, `TypedSetParameterAction.name: may now be "maxNewRecords"`, "it appears only on a network that has chosen protocol 4"},
-	{JSONRPC, `ActionList[]: may now be {"additionalProperties":false,"properties":{"setParameter":{"$ref":"#/components/schemas/SetParameterAction"}},"required":["setParameter"],"title":"ActionListItemWithSetParameter","type":"object"}`,
+	{JSONRPC, `ActionList[]: may now be {"additionalProperties":false,` +
+		`"properties":{"setParameter":{"$ref":"#/components/schemas/SetParameterAction"}},` +
+		`"required":["setParameter"],"title":"ActionListItemWithSetParameter","type":"object"}`,
 		"the action's name can be maxNewRecords on a network that has chosen protocol 4"},
 }}
 
