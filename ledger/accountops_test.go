@@ -47,7 +47,8 @@ func openState(t testing.TB, r Reader) *state {
 
 func as(status AccountStatus) func(*Account) { return func(a *Account) { a.Status = status } }
 
-// From every account status, the registrar and the network can each lift only their own freeze.
+// An account can be frozen by its registrar, by a governance vote, or by both. Lifting one freeze must not lift the
+// other.
 func TestRegistrarAndNetworkFreezesAreIndependent(t *testing.T) {
 	type result struct {
 		code Code
@@ -102,7 +103,8 @@ func TestRegistrarAndNetworkFreezesAreIndependent(t *testing.T) {
 	}
 }
 
-// The network can freeze even a registrar's admin account or an unsponsored account.
+// The internal freezeByNetwork method also works on a member's admin account and on an account without a sponsoring
+// member.
 func TestNetworkCanFreezeAnyExistingAccount(t *testing.T) {
 	s := openState(t, registryState(t, func(a *Account) { a.Member = crypto.Address{} }))
 	for _, a := range []crypto.Address{aliceAddress, bankAddress} {
@@ -120,8 +122,9 @@ func TestNetworkCanFreezeAnyExistingAccount(t *testing.T) {
 	}
 }
 
-// If a registrar's operation fails several checks, the first check determines the code.
-func TestRegistrarPrecedence(t *testing.T) {
+// If an operation that admits, freezes, unfreezes or closes an account fails several checks, the first failed check
+// determines the result code.
+func TestRegistrarOperationsReturnTheFirstFailedCheck(t *testing.T) {
 	bad := func(change func(*Account)) func(*Account) {
 		return func(a *Account) { a.Balances, a.Holds = 1, 1; change(a) }
 	}
@@ -171,8 +174,9 @@ func TestRegistrarPrecedence(t *testing.T) {
 	}
 }
 
-// Adoption changes only the account's sponsor. An account of a suspended member cannot be adopted.
-func TestOnlyAccountsOfRemovedMembersCanBeAdopted(t *testing.T) {
+// A registrar adopts another member's account by admitting it again, which changes only the account's sponsor. The
+// previous sponsor must have been removed; suspension is not enough.
+func TestAccountCanChangeSponsorOnlyIfItsSponsorWasRemoved(t *testing.T) {
 	for status, want := range map[MemberStatus]Code{MemberActive: CodeAccountExists, MemberSuspended: CodeAccountExists, MemberRemoved: Applied} {
 		state := registryState(t, func(a *Account) {
 			*a = Account{Status: StatusFrozenByBoth, Member: deskAddress, Window: Window{Next: 4}, Balances: 2, Holds: 1}
@@ -224,7 +228,7 @@ func TestRegistrarReadFailuresAreErrors(t *testing.T) {
 	}
 }
 
-func TestEventListsParseOnlyInCanonicalForm(t *testing.T) {
+func TestKeyAndNodeListsInEventsParseOnlyInCanonicalForm(t *testing.T) {
 	const a, b = "0x00000000000000000000000000000000000000aa", "0x00000000000000000000000000000000000000ab"
 	many := ""
 	for i := range MaxAuthorityKeys + 1 {

@@ -10,9 +10,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// In a block that passes BlockCheck, no admission fails with newAccountLimit. This holds under both account
-// policies, even if payments also create accounts.
-func TestAdmissionsInAValidBlockStayWithinTheLimit(t *testing.T) {
+// In a block that passes BlockCheck, no transaction that creates one account fails with CodeNewAccountLimit. The test
+// covers both account policies, and accounts created by AdmitAccount or by a payment.
+func TestValidBlockNeverExceedsTheNewAccountLimit(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		policy := rapid.SampledFrom([]ledger.AccountPolicy{ledger.PolicyOpen, ledger.PolicyAdmitted}).Draw(rt, "policy")
 		g := ledgertest.MemberGenesis(policy, "alice")
@@ -56,8 +56,9 @@ func TestAdmissionsInAValidBlockStayWithinTheLimit(t *testing.T) {
 	})
 }
 
-// After a key rotation, the new keys can sign with both native schemes, and the old key with neither.
-func TestRotatedKeysSignBothSchemes(t *testing.T) {
+// After SetKeys, the new keys can authorise transactions and the old key cannot. The test covers both signature
+// schemes: EIP-712 typed data and body hash.
+func TestKeyRotationAppliesToBothSignatureSchemes(t *testing.T) {
 	for _, scheme := range []ledger.Scheme{ledger.SchemeTypedData, ledger.SchemeBodyHash} {
 		c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice"))
 		alice := ledgertest.Address("alice")

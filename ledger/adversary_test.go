@@ -39,7 +39,7 @@ func TestTamperedTransactionsSpendNoFundsOrNonces(t *testing.T) {
 	})
 }
 
-// victimTx is a transaction of alice and bob, or of alice alone.
+// victimTx returns a valid transfer for the attacker to tamper with. It is signed by alice, or by alice and bob.
 func victimTx(rt *rapid.T, c *ledgertest.Chain) *ledger.Tx {
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")
@@ -134,7 +134,7 @@ func changeField(rt *rapid.T, body *ledger.Body) {
 	}
 }
 
-// malloryTakes returns a body that mallory sends and that debits the victims.
+// malloryTakes returns a transaction body in which the attacker, mallory, transfers the victim's funds to herself.
 func malloryTakes(c *ledgertest.Chain, victim *ledger.Tx) ledger.Body {
 	mallory := ledgertest.Address("mallory")
 	leg := ledger.Leg{From: victim.Sender, To: mallory, Asset: c.Asset("GOLD"), Amount: ledger.NewAmount(9)}

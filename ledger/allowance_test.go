@@ -62,7 +62,8 @@ func TestUnusedAmountsDoNotCarryOver(t *testing.T) {
 }
 
 func TestMonthlyAllowanceRenewsOnTheFirst(t *testing.T) {
-	const february, march, april = 1_801_440_000, 1_803_859_200, 1_806_537_600 // of 2027
+	// Unix times of the first of each month in 2027.
+	const february, march, april = 1_801_440_000, 1_803_859_200, 1_806_537_600
 	s := newScene(t)
 	s.do("alice", granting(100, monthly))
 	s.do("bob", debiting(100))
@@ -75,11 +76,11 @@ func TestMonthlyAllowanceRenewsOnTheFirst(t *testing.T) {
 	}
 }
 
-func TestChangingAnAllowance(t *testing.T) {
+func TestChangingAnAllowanceRecomputesRemainingAmountAndRenewal(t *testing.T) {
 	const changed, february = chainStart + 100, 1_801_440_000
 	for name, tc := range map[string]struct {
 		old, next *ledger.GrantAllowance
-		remaining uint64 // after 60 was spent
+		remaining uint64 // expected remaining amount; 60 units are spent before the change
 		renews    ledger.UnixTime
 	}{
 		"same terms":            {granting(100, every(day)), granting(100, every(day)), 40, chainStart + 1 + day},
@@ -107,7 +108,7 @@ func TestChangingAnAllowance(t *testing.T) {
 	}
 }
 
-func TestChangeToAnExhaustedOneOffAllowanceEndsIt(t *testing.T) {
+func TestAllowanceEndsIfChangedToAOneOffAmountAlreadySpent(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100, monthly))
 	s.do("bob", debiting(60))
@@ -150,7 +151,7 @@ func TestAllowanceGrantsNoOtherRights(t *testing.T) {
 	}
 }
 
-func TestStrangersLearnNothingAboutAnOwner(t *testing.T) {
+func TestMissingAllowanceGivesTheSameCodeForAnyOwnerState(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	s.do("m0", &ledger.FreezeAccount{Account: addr("dave")})
@@ -173,7 +174,7 @@ func TestStrangersLearnNothingAboutAnOwner(t *testing.T) {
 	}
 }
 
-func TestIssueAndAdmitActAsTheOwner(t *testing.T) {
+func TestSpenderCanIssueAndAdmitAccountsOnBehalfOfTheOwner(t *testing.T) {
 	s := newScene(t)
 	s.do("issuer", granting(10, toIssue, ofBond))
 	events := s.do("bob", &ledger.IssueFor{Owner: addr("issuer"), Asset: bondAsset, To: addr("carol"), Amount: units(10)})
@@ -236,7 +237,7 @@ func TestAllowancesSurviveSetKeys(t *testing.T) {
 	s.do("bob", debiting(1))
 }
 
-func TestLimitPerOwner(t *testing.T) {
+func TestNumberOfAllowancesPerOwnerIsLimited(t *testing.T) {
 	s := newScene(t)
 	s.fillAllowances("alice", expiring(chainStart+100))
 	s.want(ledger.CodeTooManyAllowances, "alice", granting(1))
@@ -264,8 +265,9 @@ func TestExpiredAllowancesAreRemoved(t *testing.T) {
 	s.wantRecords("due/", 0)
 }
 
-// Holds that expire earlier fill the block's limit on scheduled items, so the allowances' records remain.
-func TestExpiryBehindABacklog(t *testing.T) {
+// A block processes at most 10,000 expiries. Here, earlier holds use up that limit, so expired allowances stay in the
+// state for one more block. They must already be unusable.
+func TestExpiredAllowanceIsUnusableBeforeItIsDeleted(t *testing.T) {
 	const expiry, maxDue = chainStart + 100, 10_000
 	s := newScene(t)
 	for _, owner := range []string{"alice", "dave", "carol", "issuer"} {
@@ -278,7 +280,8 @@ func TestExpiryBehindABacklog(t *testing.T) {
 		ledgertest.Sent{By: "alice", Op: revoking()},
 		ledgertest.Sent{By: "alice", Op: approving(70)},
 		ledgertest.Sent{By: "carol", Op: new(ledger.RevokeAllAllowances)},
-		ledgertest.Sent{By: "issuer", Op: approving(0)}, // removes the record, so that the allowance ends only once
+		// Approving zero deletes the expired allowance, so the next block does not expire it again.
+		ledgertest.Sent{By: "issuer", Op: approving(0)},
 	)}, s.State)
 	if err != nil {
 		t.Fatal(err)
@@ -310,7 +313,7 @@ func TestApproveSetsTheRemainingAmount(t *testing.T) {
 	}
 }
 
-func TestApproveCannotLiftTerms(t *testing.T) {
+func TestApproveCannotRemovePeriodOrPayeeRestrictions(t *testing.T) {
 	for _, bound := range []term{monthly, every(60), onlyTo("carol")} {
 		s := newScene(t)
 		s.do("alice", granting(100, bound))
@@ -321,7 +324,7 @@ func TestApproveCannotLiftTerms(t *testing.T) {
 	}
 }
 
-func TestDeadlineBetweenCoversAllowances(t *testing.T) {
+func TestDeadlineBetweenDetectsAllowanceExpiry(t *testing.T) {
 	const expiry = chainStart + 100
 	s := newScene(t)
 	s.do("dave", granting(9))
@@ -341,8 +344,9 @@ func TestDeadlineBetweenCoversAllowances(t *testing.T) {
 	}
 }
 
-// A debit that is sent in a new period must not be charged to the old one by a block with a stale time.
-func TestEndOfAPeriodIsADeadline(t *testing.T) {
+// DeadlineBetween must report the end of an allowance's period. Otherwise, a block with a stale timestamp could charge
+// a debit to the previous period.
+func TestDeadlineBetweenDetectsTheEndOfAnAllowancePeriod(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(9, every(600)))
 	body := &ledger.Body{Sender: addr("bob"), Op: debiting(1)}
@@ -355,7 +359,7 @@ func TestEndOfAPeriodIsADeadline(t *testing.T) {
 	}
 }
 
-func TestLocateFindsTheLegOfADebit(t *testing.T) {
+func TestLocateFindsTheFailingLegOfATransferFrom(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(20_000, onlyTo("carol", "nobody")))
 	s.do("alice", granting(9, ofBond))
@@ -382,7 +386,7 @@ func TestLocateFindsTheLegOfADebit(t *testing.T) {
 	}
 }
 
-func TestAdmitForCountsTowardsTheBlocksNewAccounts(t *testing.T) {
+func TestDelegatedAdmissionCountsTowardsTheNewAccountLimit(t *testing.T) {
 	s := newScene(t)
 	s.Pass(t, setting("maxNewAccounts", 2))
 	s.do("m0", granting(9, toAdmit))
@@ -399,7 +403,7 @@ func TestAdmitForCountsTowardsTheBlocksNewAccounts(t *testing.T) {
 	}
 }
 
-func TestLegCountsOfAllowanceOperations(t *testing.T) {
+func TestAllowanceOperationsCountTowardsTheBlockLegLimit(t *testing.T) {
 	s := newScene(t)
 	for want, op := range map[int]ledger.Operation{1: granting(1), 3: debiting(1, 1, 1), ledger.MaxAllowances: new(ledger.RevokeAllAllowances)} {
 		if got := s.Sign(t, "bob", op).Legs(); got != want {
@@ -408,7 +412,7 @@ func TestLegCountsOfAllowanceOperations(t *testing.T) {
 	}
 }
 
-func TestKeylessRecipientsUnderAnAllowance(t *testing.T) {
+func TestCheckRecipientsRejectsKeylessAddressesInAllowanceOperations(t *testing.T) {
 	s := newScene(t)
 	keyless := s.Net.VerifyingContract()
 	for _, op := range []ledger.Operation{

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// Positions in the payload of grantAllowance.
+// Field indexes in the RLP payload of a grantAllowance operation.
 const (
 	gSpender = iota
 	gPurpose
@@ -25,7 +25,8 @@ const (
 // changes maps positions in a payload to new values.
 type changes = map[int]any
 
-// changed returns an operation whose payload differs from a valid one.
+// changed replaces the given fields of a valid payload. It returns a function that puts the resulting operation into a
+// transaction.
 func changed(kind ledger.Kind, payload list, differences changes) func(list) list {
 	for at, value := range differences {
 		payload[at] = value
@@ -49,7 +50,8 @@ func sortedPayees(n int) (payees list) {
 	return payees
 }
 
-// allowanceCorruptions are valid and invalid operations of protocol 3, with their codes under that version.
+// allowanceCorruptions returns valid and invalid examples of the operations added in protocol 3, with their expected
+// result codes.
 func allowanceCorruptions() []corruption {
 	return slices.Concat(grantCorruptions(), useCorruptions(), recoveryCorruptions())
 }
@@ -143,11 +145,12 @@ func recoveryCorruptions() []corruption {
 	}
 }
 
-func TestCorruptionsOfProtocol3(t *testing.T) {
+func TestInvalidProtocol3OperationsGetTheExpectedCodes(t *testing.T) {
 	runCorruptionsAt(t, ledger.ProtocolAllowances, allowanceCorruptions())
 }
 
-// allowanceCall is the data of a call from alice to GOLD, with its code under protocol 3.
+// allowanceCall is a test case: the data of an ERC-20 call on the GOLD token, and its expected result code under
+// protocol 3.
 type allowanceCall struct {
 	name string
 	want ledger.Code
@@ -185,14 +188,14 @@ func allowanceCalls() []allowanceCall {
 	}
 }
 
-// calling returns a call from the named account to GOLD.
+// calling returns a signed Ethereum transaction in which the named account calls the GOLD token with the given data.
 func calling(net *ledger.Network, envelope ledger.Envelope, by string, data []byte) []byte {
 	return ledgertest.EthereumRaw(net, ledgertest.Key(by), ledgertest.EthereumCall(net, envelope, 0, goldAsset, data))
 }
 
 var ethereumEnvelopes = []ledger.Envelope{ledger.EnvelopeLegacy, ledger.EnvelopeDynamicFee}
 
-func TestEthereumAllowanceCalls(t *testing.T) {
+func TestERC20ApproveAndTransferFromCallsAreValidated(t *testing.T) {
 	c, _ := validAt(t, ledger.ProtocolAllowances)
 	for _, call := range allowanceCalls() {
 		for _, envelope := range ethereumEnvelopes {
@@ -203,7 +206,7 @@ func TestEthereumAllowanceCalls(t *testing.T) {
 	}
 }
 
-func TestEthereumCallsUseTheSameRecord(t *testing.T) {
+func TestERC20CallsAndNativeOperationsShareOneAllowance(t *testing.T) {
 	s := newScene(t)
 	approve, _ := ledger.Decode(s.Net, calling(s.Net, ledger.EnvelopeLegacy, "alice", ledgertest.ApproveCall(addr("bob"), big.NewInt(100))))
 	s.Apply(t, approve)

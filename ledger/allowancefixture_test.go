@@ -25,10 +25,11 @@ var (
 	bondAsset = goldenNet(discard{}).AssetAddress(crypto.Address{}, 2)
 )
 
-// scene is a network of four members, m0 to m3. Member m0 sponsors alice, carol and dave, and m1 sponsors bob.
-// Usually alice is the owner, bob the spender and carol the payee. The account "issuer" issues GOLD, of which alice
-// and dave have 10,000 units each, and BOND, which is freezable, restricted and capped at 500 units. Alice has 100
-// units of BOND, and carol may receive it.
+// scene is a test network with four members, m0 to m3. Member m0 sponsors the accounts alice, carol and dave, and m1
+// sponsors bob. In most tests, alice grants an allowance to bob, who uses it to pay carol.
+//
+// The account "issuer" issues two assets. Alice and dave each have 10,000 GOLD. BOND is freezable, restricted to
+// approved holders, and capped at 500 units. Alice has 100 BOND, and carol is also an approved holder.
 type scene struct {
 	*ledgertest.Council
 	t testing.TB
@@ -37,7 +38,7 @@ type scene struct {
 func sceneGenesis(protocol uint64, powers ...uint64) *ledger.Genesis {
 	g := ledgertest.CouncilGenesis(powers...)
 	g.Protocol = protocol
-	g.Accounts[0].Member = addr("m2") // the issuer
+	g.Accounts[0].Member = addr("m2") // account 0 is "issuer"
 	for _, name := range []string{"alice", "carol", "dave"} {
 		g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: addr(name), Member: addr("m0")})
 	}
@@ -80,7 +81,7 @@ func (s *scene) do(by string, op ledger.Operation) []ledger.Event {
 	return s.want(ledger.Applied, by, op)
 }
 
-// sendSigned sends a body that the named keys sign, and checks its code.
+// sendSigned signs a transaction body with the named keys, applies it, and checks its result code.
 func (s *scene) sendSigned(want ledger.Code, body ledger.Body, signers ...string) {
 	s.t.Helper()
 	var keys []*crypto.PrivateKey
@@ -134,7 +135,8 @@ func (s *scene) wantRecords(prefix string, want int) {
 	}
 }
 
-// wantEvents compares events with a list of names. A cause follows its event's name, as in "allowanceEnded:expired".
+// wantEvents compares events with a space-separated list of event names. Events that end an allowance or a recovery
+// include the reason, as in "allowanceEnded:expired".
 func (s *scene) wantEvents(events []ledger.Event, want string) {
 	s.t.Helper()
 	var names []string
@@ -150,10 +152,11 @@ func (s *scene) wantEvents(events []ledger.Event, want string) {
 	}
 }
 
-// term changes a grant.
+// term is a functional option that modifies a GrantAllowance operation.
 type term func(*ledger.GrantAllowance)
 
-// granting returns a grant that lets bob pay GOLD to anyone for a year, changed by the given terms.
+// granting returns an allowance grant with the given options applied. By default, bob may pay GOLD to anyone for a
+// year.
 func granting(amount uint64, terms ...term) *ledger.GrantAllowance {
 	g := &ledger.GrantAllowance{Spender: addr("bob"), Purpose: ledger.PurposePay, Asset: goldAsset, Amount: units(amount), AnyPayee: true, Expiry: inAYear}
 	for _, change := range terms {
@@ -218,7 +221,7 @@ func (s *scene) fillAllowances(owner string, terms ...term) {
 	}
 }
 
-// recovering proposes to hand a member's admin account to the key "heir".
+// recovering returns a proposal to replace the keys of a member's admin account with the test key named "heir".
 func recovering(member string) *ledger.ProposeRecovery {
 	return &ledger.ProposeRecovery{Member: addr(member), Threshold: 1, Keys: []ledger.Key{{Address: addr("heir"), Weight: 1}}, VotingPeriod: 3600}
 }
@@ -233,7 +236,7 @@ func (s *scene) lastProposal() ledger.ProposalID {
 	return id
 }
 
-// startRecovery has m0, m1 and m2 vote to recover m3, and returns the events of the deciding vote.
+// startRecovery passes a proposal to replace the admin keys of member m3, and returns the events of the deciding vote.
 func (s *scene) startRecovery() []ledger.Event {
 	s.t.Helper()
 	s.do("m0", recovering("m3"))
@@ -241,7 +244,7 @@ func (s *scene) startRecovery() []ledger.Event {
 	return s.do("m2", casting(s.lastProposal(), ledger.ChoiceYes))
 }
 
-// recovery returns the pending recovery of m3.
+// recovery returns the pending admin key recovery of member m3, and whether there is one.
 func (s *scene) recovery() (ledger.Recovery, bool) {
 	s.t.Helper()
 	r, ok, err := ledger.ReadRecovery(s.State, addr("m3"))
@@ -251,8 +254,8 @@ func (s *scene) recovery() (ledger.Recovery, bool) {
 	return r, ok
 }
 
-// runUntil applies empty blocks up to the given time, as far apart as they can be without counting as a halt. The
-// blocks must emit no events.
+// runUntil applies empty blocks up to the given time, and checks that they emit no events. Blocks are at most
+// RecoveryHaltTime apart, because a longer gap counts as a chain halt and postpones a pending key recovery.
 func (s *scene) runUntil(time ledger.UnixTime) {
 	s.t.Helper()
 	for s.Time < time {

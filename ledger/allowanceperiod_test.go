@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The years cover three repetitions of the Gregorian calendar, and the end of the range of times.
+// The test covers three 400-year Gregorian cycles, and the last years before the largest supported timestamp.
 func TestNextMonthAgreesWithPackageTime(t *testing.T) {
 	last := time.Unix(int64(MaxJSONInteger), 0).UTC().Year()
 	for _, years := range [][2]int{{1970, 3200}, {last - 8, last}} {

@@ -8,8 +8,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// A leg counts as one towards the block's limits, so its cost must not grow with the owner's other allowances.
-func TestExhaustingAnAllowanceWritesLittle(t *testing.T) {
+// Block limits count every transfer leg equally. The bytes written by a leg that uses up an allowance must therefore
+// not grow with the number of allowances that the owner has.
+func TestUsingUpAnAllowanceWritesABoundedNumberOfBytes(t *testing.T) {
 	names := make([]string, ledger.MaxAllowances)
 	for i := range names {
 		names[i] = fmt.Sprint("spender", i)

@@ -17,7 +17,7 @@ func sortKeys(keys []ledger.Key) {
 	slices.SortFunc(keys, func(a, b ledger.Key) int { return a.Address.Compare(b.Address) })
 }
 
-// firmChain has an account "firm" with the weights, whose keys are k0, k1, ….
+// firmChain returns a chain with a multi-key account named "firm". Its keys k0, k1, … have the given weights.
 func firmChain(t testing.TB, weights []uint32, threshold uint64) *ledgertest.Chain {
 	t.Helper()
 	g := ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "firm")
@@ -57,7 +57,7 @@ func firmVerdict(t testing.TB, c *ledgertest.Chain, set uint, scheme ledger.Sche
 
 // For any weights and threshold, a set of signers is accepted only if it meets the threshold and has no redundant
 // key.
-func TestOnlyMinimalKeySetsAuthorise(t *testing.T) {
+func TestSignersMustMeetTheThresholdWithoutRedundantKeys(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		weights := rapid.SliceOfN(rapid.Uint32Range(1, 5), 2, 5).Draw(rt, "weights")
 		var sum uint64
@@ -107,8 +107,8 @@ func TestSixteenKeysOfMaximumWeightAreAllRequired(t *testing.T) {
 	}
 }
 
-// manyPayers is a transfer of n legs in which each of payers accounts pays in
-// turn, signed by all of them.
+// manyPayers returns a chain and a transfer with the given numbers of payers and legs. Legs are assigned to payers
+// round-robin, and every payer signs.
 func manyPayers(t testing.TB, payers, legs int, scheme ledger.Scheme) (*ledgertest.Chain, *ledger.Tx) {
 	t.Helper()
 	var names []string
@@ -134,7 +134,7 @@ func manyPayers(t testing.TB, payers, legs int, scheme ledger.Scheme) (*ledgerte
 }
 
 // The limits are 64 signers and 4096 legs.
-func TestTransactionWithMaximumSignersAndLegs(t *testing.T) {
+func TestTransactionWithMaximumSignersAndLegsIsApplied(t *testing.T) {
 	for _, scheme := range []ledger.Scheme{ledger.SchemeTypedData, ledger.SchemeBodyHash} {
 		c, tx := manyPayers(t, ledger.MaxSignatures, ledger.MaxLegs, scheme)
 		if len(tx.Raw) > ledger.MaxTxBytes {
@@ -147,7 +147,7 @@ func TestTransactionWithMaximumSignersAndLegs(t *testing.T) {
 	}
 }
 
-// A transfer is unauthorized if any payer's signature is missing or replaced by a stranger's.
+// A transfer is unauthorized if any payer's signature is missing or is replaced by a signature from an unrelated key.
 func TestEveryPayerMustSign(t *testing.T) {
 	c, tx := manyPayers(t, 8, 16, ledger.SchemeBodyHash)
 	for i := range tx.Signatures {

@@ -14,7 +14,7 @@ import (
 
 const benchAccounts = 100_000
 
-// benchState has many accounts, all with a balance.
+// benchState returns a state with benchAccounts funded accounts.
 func benchState(b *testing.B) (*ledger.Network, *ledgertest.State, []crypto.Address) {
 	b.Helper()
 	g := ledgertest.Genesis(ledger.PolicyAdmitted)
@@ -35,8 +35,8 @@ func benchState(b *testing.B) (*ledger.Network, *ledgertest.State, []crypto.Addr
 	return built.Network, ledgertest.NewState(built.Changes), addresses
 }
 
-// benchBlock is n transfers between accounts drawn at random, decoded, with
-// their signers recovered.
+// benchBlock returns n decoded transfers between random accounts. Their signers are preset, so no signature is
+// verified.
 func benchBlock(net *ledger.Network, addresses []crypto.Address, nonces map[crypto.Address]ledger.Nonce, r *rand.Rand, n int) []*ledger.Tx {
 	txs := make([]*ledger.Tx, n)
 	for i := range txs {
@@ -62,9 +62,8 @@ func benchBlock(net *ledger.Network, addresses []crypto.Address, nonces map[cryp
 // benchSignature is a well-formed placeholder signature.
 var benchSignature = func() (s crypto.Signature) { s[31], s[63] = 1, 1; return s }()
 
-// BenchmarkApply applies blocks of 10,000 single transfers on 100,000 accounts
-// held in a map: signers recovered, nonces spent, events made, outcomes
-// hashed, changes encoded and sorted. Run it with -cpu 1.
+// BenchmarkApply applies blocks of 10,000 transfers to an in-memory state of 100,000 accounts. It measures Apply and
+// the hashing of results, but not signature recovery. Run it with -cpu 1.
 func BenchmarkApply(b *testing.B) {
 	const perBlock = 10_000
 	net, state, addresses := benchState(b)

@@ -10,12 +10,12 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// blockLimitCodes are what TestBlockLimits and TestBlockDuplicates produce.
+// blockLimitCodes lists the result codes that this file's tests cover, for the coverage check in everycode_test.go.
 var blockLimitCodes = []ledger.Code{ledger.CodeBlockLimit, ledger.CodeDuplicateNonce}
 
-// TestBlockLimits fills a block to each of its limits. A transaction that exceeds the limit is rejected, and a
-// smaller one still fits.
-func TestBlockLimits(t *testing.T) {
+// The test fills a block up to its signature, leg or byte limit. Both BlockCheck.Admit and CheckBlock must reject the
+// first transaction that exceeds the limit.
+func TestBlockCheckEnforcesSignatureLegAndByteLimits(t *testing.T) {
 	small := func(c *ledgertest.Chain, nonce ledger.Nonce) *ledger.Tx {
 		return cancel(t, c, "payer 0", nonce)
 	}
@@ -88,9 +88,9 @@ func cancel(t testing.TB, c *ledgertest.Chain, name string, nonce ledger.Nonce) 
 	return tx
 }
 
-// A proposed block is invalid at the second use of a nonce, even if both transactions are identical. A rejected
-// transaction does not change the BlockCheck.
-func TestBlockDuplicates(t *testing.T) {
+// BlockCheck rejects a second transaction with the same sender and nonce, even if both are identical. It still accepts
+// valid transactions after a rejection.
+func TestBlockCheckRejectsDuplicateNonces(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob"))
 	a0 := cancel(t, c, "alice", 0)
 	a1 := cancel(t, c, "alice", 1)
@@ -122,7 +122,7 @@ func TestBlockDuplicates(t *testing.T) {
 
 // A block that could create too many accounts is rejected before it spends any nonce. A transaction that exceeds the
 // limit on its own can be included, and fails when executed.
-func TestBlockNewAccounts(t *testing.T) {
+func TestBlockCheckEnforcesTheNewAccountLimit(t *testing.T) {
 	pay := func(c *ledgertest.Chain, from string, nonce ledger.Nonce, to ...string) *ledger.Tx {
 		op := &ledger.Transfer{}
 		for _, name := range to {
@@ -157,8 +157,9 @@ func TestBlockNewAccounts(t *testing.T) {
 	}{
 		{pay(c, "alice", 0, "x", "bob", "y", "x", "alice", "y"), ledger.Applied}, // two new accounts
 		{pay(c, "bob", 0, "v", "w"), ledger.CodeBlockLimit},
-		{pay(c, "bob", 1, "p", "q", "r", "s"), ledger.Applied}, // over the limit on its own, so not counted
-		{pay(c, "bob", 0, "x"), ledger.Applied},                // x is counted again, as the third
+		// The next transfer exceeds the account limit alone, so it will fail and is not counted.
+		{pay(c, "bob", 1, "p", "q", "r", "s"), ledger.Applied},
+		{pay(c, "bob", 0, "x"), ledger.Applied}, // x is counted a second time, which reaches the limit of 3
 		{pay(c, "bob", 2, "y"), ledger.CodeBlockLimit},
 		{pay(c, "bob", 3, "alice"), ledger.Applied},
 	} {
@@ -189,7 +190,7 @@ func TestBlockNewAccounts(t *testing.T) {
 }
 
 // In a valid block, a transaction fails with newAccountLimit only if it exceeds the limit on its own.
-func TestProposerCannotWasteNoncesOnTheAccountLimit(t *testing.T) {
+func TestNewAccountLimitFailsOnlyTransactionsThatExceedItAlone(t *testing.T) {
 	people := []string{"alice", "bob", "carol"}
 	rapid.Check(t, func(rt *rapid.T) {
 		g := ledgertest.Genesis(ledger.PolicyOpen, people...)
@@ -231,7 +232,8 @@ func TestProposerCannotWasteNoncesOnTheAccountLimit(t *testing.T) {
 	})
 }
 
-// Counting actions as legs lets the block's leg limit bound the cost of proposals.
+// A block limits its total number of transfer legs. Each action in a proposal counts as one leg, so the same limit
+// bounds the cost of proposals.
 func TestEachProposalActionCountsAsOneLeg(t *testing.T) {
 	g := ledgertest.CouncilGenesis(million)
 	g.Params.MaxBlockLegs = ledger.MaxLegs

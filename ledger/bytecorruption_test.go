@@ -52,7 +52,7 @@ func longList(n int) []byte {
 	return append([]byte{0xfa, byte(n >> 16), byte(n >> 8), byte(n)}, make([]byte, n)...)
 }
 
-func TestByteCorruptions(t *testing.T) {
+func TestCorruptTransactionEncodingsAreRejected(t *testing.T) {
 	c, fields := valid(t)
 	raw := envelope(t, fields)
 	for name, one := range byteCorruptions(raw) {

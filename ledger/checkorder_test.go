@@ -17,9 +17,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The table of refusals in docs/FORMATS.md must have one row per operation and action, in numerical order. Each row
-// lists the result codes in the order in which the source checks them.
-func TestFormatsOrderOfChecks(t *testing.T) {
+// docs/FORMATS.md has a table of the result codes that each operation and governance action can return. Its rows must
+// be in numerical order, and each row must list the codes in the order in which the Go source checks them.
+func TestDocumentedOrderOfChecksMatchesTheSource(t *testing.T) {
 	rows := tableOf(t, "| operation | order |")
 	checks := map[string]string{}
 	var documented []string
@@ -61,10 +61,12 @@ var cannotCome = map[string][]string{
 	"action suspendMember":   {"203"},        // an inactive member needs no node
 	"action reinstateMember": {"189", "190"}, // reinstating only adds an active member
 	"action removeMember":    {"203"},
-	"action setRoles":        {"189"}, // no status changes
+	"action setRoles":        {"189"}, // this action cannot deactivate the last member
 	"action setPower":        {"189"},
-	"approve":                {"101", "121", "122", "165", "225"}, // the purpose and the expiry are fixed
-	"admitFor":               {"128", "223"},                      // it adopts no account, and has no asset
+	// approve has a fixed purpose and expiry, so their checks cannot fail.
+	"approve": {"101", "121", "122", "165", "225"},
+	// admitFor never takes over an existing account, and involves no asset.
+	"admitFor": {"128", "223"},
 }
 
 var checkOrRow = regexp.MustCompile(`\*(\w+)\*|\b\d{3}\b`)
@@ -164,7 +166,7 @@ type ladderReader struct {
 	codes []string
 }
 
-// read adds the codes that the statements below node return.
+// read walks the syntax tree under node, and appends each returned result code to r.codes.
 func (r *ladderReader) read(node ast.Node, names map[types.Object]given) {
 	ast.Inspect(node, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -186,8 +188,8 @@ func (r *ladderReader) read(node ast.Node, names map[types.Object]given) {
 	})
 }
 
-// answersItself reports whether s has the form `if …; … { return CodeX }`, which replaces the code of the check that
-// it calls.
+// answersItself reports whether s has the form `if code := check(); … { return CodeX }`. Such a statement returns CodeX
+// instead of the codes that check returns.
 func (r *ladderReader) answersItself(s *ast.IfStmt) bool {
 	if s.Init == nil || s.Else != nil || len(s.Body.List) == 0 {
 		return false

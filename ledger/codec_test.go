@@ -12,9 +12,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// TestEncoderIsRLP writes random nested items with the encoder and with
-// go-ethereum's.
-func TestEncoderIsRLP(t *testing.T) {
+// The encoder must produce the same bytes as go-ethereum's RLP encoder for random nested values.
+func TestEncoderMatchesGoEthereumRLP(t *testing.T) {
 	var write func(rt *rapid.T, w *encoder, depth int) any
 	write = func(rt *rapid.T, w *encoder, depth int) any {
 		switch rapid.SampledFrom([]string{"uint", "bytes", "string", "address", "big", "list", "list"}).Draw(rt, "item") {
@@ -64,8 +63,8 @@ func TestEncoderIsRLP(t *testing.T) {
 	})
 }
 
-// The tables that are indexed by kind must be sorted by kind.
-func TestTypeNames(t *testing.T) {
+// kindSpecs and eventSpecs must be sorted by number. Numbers that they do not contain have the name "unknown".
+func TestOperationAndEventTablesAreSortedByNumber(t *testing.T) {
 	for i, spec := range kindSpecs {
 		if i > 0 && kindSpecs[i-1].kind >= spec.kind || spec.empty().Kind() != spec.kind {
 			t.Errorf("kind %d stands at %d", spec.kind, i)
@@ -84,9 +83,9 @@ func TestTypeNames(t *testing.T) {
 	}
 }
 
-// Codes are numbered in order of precedence and have unique names. SpendsNonce agrees with their division into two
-// ranges.
-func TestCodeTable(t *testing.T) {
+// Result codes are in ascending order and have unique names. Only code 0 (applied) and codes from 100 consume the
+// sender's nonce.
+func TestResultCodesAreSortedAndUniquelyNamed(t *testing.T) {
 	names := map[string]bool{}
 	for i, c := range codeTable {
 		if i > 0 && codeTable[i-1].Code >= c.Code {

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// field numbers of the native envelope.
+// Field indexes in the RLP list of a native transaction.
 const (
 	fChain = iota
 	fSender
@@ -29,8 +29,7 @@ const (
 // list is an RLP list of numbers, byte strings and lists.
 type list = []any
 
-// valid returns the fields of a transfer from alice to bob that alice signed
-// under scheme 1, and its network and chain.
+// valid returns a test chain and the RLP fields of a valid, signed transfer from alice to bob.
 func valid(t testing.TB) (*ledgertest.Chain, list) {
 	t.Helper()
 	return validAt(t, ledger.FirstProtocol)
@@ -149,13 +148,14 @@ var (
 	aliceBytes = addressBytes(ledgertest.Address("alice"))
 )
 
-// registrarCodes are what TestRegistrarPrecedence produces.
+// registrarCodes lists the result codes that only accountops_test.go covers, for the coverage check in
+// everycode_test.go.
 var registrarCodes = []ledger.Code{ledger.CodeAccountHasHolds}
 
 // aKey returns one entry of a setKeys key list.
 func aKey(address []byte, weight uint64) list { return list{address, weight} }
 
-// sortedKeys are n keys of weight 1, ascending.
+// sortedKeys returns n keys of weight 1, sorted by address.
 func sortedKeys(n int) (keys list) {
 	for i := range n {
 		address := make([]byte, 20)
@@ -453,9 +453,8 @@ func runCorruptionsAt(t *testing.T, protocol uint64, cases []corruption) (seen [
 	return seen
 }
 
-// TestCorruptions applies each corruption to a valid transaction and checks the result code, both standalone and in
-// a block.
-func TestCorruptions(t *testing.T) {
+// The test applies each corruption to a valid transaction and checks the result code, both standalone and in a block.
+func TestCorruptTransactionFieldsGetTheExpectedCodes(t *testing.T) {
 	t.Run("form", func(t *testing.T) { runCorruptions(t, malformations()) })
 	t.Run("content", func(t *testing.T) { runCorruptions(t, invalidities()) })
 	t.Run("signatures", func(t *testing.T) { runCorruptions(t, forgeries()) })

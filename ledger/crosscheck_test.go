@@ -38,7 +38,7 @@ func TestTypedDataAsWalletsHashIt(t *testing.T) {
 	net := goldenNet(t)
 	kinds := map[ledger.Kind]int{}
 	rapid.Check(t, func(rt *rapid.T) {
-		for range ledger.Kinds() { // so that no kind is missed by chance
+		for range ledger.Kinds() { // generate many bodies, so that every kind of operation is likely to occur
 			body := ledgertest.AnyBody(rt, net)
 			kinds[body.Op.Kind()]++
 			hashAsWallet(rt, net, &body)
@@ -51,8 +51,8 @@ func TestTypedDataAsWalletsHashIt(t *testing.T) {
 	}
 }
 
-// hashAsWallet compares the digest of a body with a wallet's, and reads the body
-// back.
+// hashAsWallet checks that the ledger and go-ethereum compute the same EIP-712 digest for body. It also checks that
+// body can be parsed back from its typed data.
 func hashAsWallet(rt *rapid.T, net *ledger.Network, body *ledger.Body) {
 	rt.Helper()
 	document, err := json.Marshal(net.TypedData(body))
@@ -72,7 +72,7 @@ func hashAsWallet(rt *rapid.T, net *ledger.Network, body *ledger.Body) {
 }
 
 // Different bodies have different body hashes, typed data digests and JSON encodings.
-func TestDistinctBodiesDistinctDigests(t *testing.T) {
+func TestDifferentTransactionBodiesHaveDifferentDigests(t *testing.T) {
 	net := goldenNet(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		a := ledgertest.AnyBody(rt, net)
@@ -123,7 +123,7 @@ func TestBodyJSONRoundTrip(t *testing.T) {
 }
 
 // Decoding a signed native transaction returns the original content.
-func TestNativeRoundTrip(t *testing.T) {
+func TestSignedNativeTransactionDecodesToTheOriginalBody(t *testing.T) {
 	net := goldenNet(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		body := ledgertest.AnyBody(rt, net)
@@ -150,7 +150,7 @@ func TestNativeRoundTrip(t *testing.T) {
 }
 
 // A transaction built and signed by go-ethereum decodes to the same hash and sender, and to the intended transfer.
-func TestEthereumEnvelopes(t *testing.T) {
+func TestGoEthereumTransactionsDecodeToTheIntendedTransfer(t *testing.T) {
 	net := goldenNet(t)
 	signer := types.LatestSignerForChainID(new(big.Int).SetUint64(net.ChainID))
 	rapid.Check(t, func(rt *rapid.T) {

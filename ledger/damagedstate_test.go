@@ -8,7 +8,7 @@ import (
 )
 
 // A node with a damaged state must stop with an error, rather than compute a result that other nodes do not.
-func TestDamagedProtocol3RecordsStopTheBlock(t *testing.T) {
+func TestApplyFailsOnCorruptAllowanceOrRecoveryRecords(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(9, expiring(chainStart+100)))
 	s.startRecovery()

@@ -46,7 +46,7 @@ func applyUnchecked(t testing.TB, c *ledgertest.Council, at ledger.UnixTime, txs
 
 // Proposals take effect and expire on time and in order, even behind a backlog of expired holds. Otherwise, anyone
 // could delay a vote's effect by creating holds.
-func TestProposalsDoNotWaitForHolds(t *testing.T) {
+func TestBacklogOfExpiredHoldsDoesNotDelayProposals(t *testing.T) {
 	const atOnce = 10_000
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	early := c.ProposeLater(t, "m0", 100, setting("maxNewAccounts", 7))
@@ -55,7 +55,8 @@ func TestProposalsDoNotWaitForHolds(t *testing.T) {
 	c.Vote(t, late, ledger.ChoiceYes, "m1", "m2")
 	expires := c.Propose(t, "m3", resolving("Too late."))
 	due := c.Proposal(t, late).Due
-	manyHolds(t, c, atOnce+5, c.Proposal(t, early).Due+1) // due between the two proposals
+	// The holds expire between the due times of the two delayed proposals.
+	manyHolds(t, c, atOnce+5, c.Proposal(t, early).Due+1)
 	at := c.Proposal(t, expires).Due
 	if at < due {
 		t.Fatal("the open proposal expires too soon")

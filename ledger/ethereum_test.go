@@ -21,7 +21,8 @@ type ethereumCase struct {
 	raw  func(c *ledgertest.Chain) []byte
 }
 
-// plain is a dynamic-fee transaction of alice.
+// plain returns a builder for an EIP-1559 value transfer from alice to bob. change modifies the transaction before it
+// is signed.
 func plain(change func(c *ledgertest.Chain, tx *types.DynamicFeeTx)) func(c *ledgertest.Chain) []byte {
 	return func(c *ledgertest.Chain) []byte {
 		bob := common.Address(ledgertest.Address("bob"))
@@ -34,7 +35,7 @@ func plain(change func(c *ledgertest.Chain, tx *types.DynamicFeeTx)) func(c *led
 	}
 }
 
-// coins is n smallest units of an asset with 6 decimals as an Ethereum value.
+// coins converts n base units of a 6-decimal asset to an 18-decimal Ethereum value.
 func coins(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(1e12)) }
 
 // call builds a transfer call to the GOLD token, with its call data modified by change.
@@ -171,8 +172,8 @@ func ethereumCorruptions() []ethereumCase {
 	return slices.Concat(ethereumCallCorruptions(), ethereumEnvelopeCorruptions())
 }
 
-// TestEthereumCorruptions checks the result code of each corrupted Ethereum transaction.
-func TestEthereumCorruptions(t *testing.T) {
+// The test checks the result code of each corrupted Ethereum transaction.
+func TestInvalidEthereumTransactionsGetTheExpectedCodes(t *testing.T) {
 	for _, one := range ethereumCorruptions() {
 		t.Run(one.name, func(t *testing.T) {
 			g := ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob")
@@ -188,8 +189,8 @@ func TestEthereumCorruptions(t *testing.T) {
 	}
 }
 
-// TestDynamicFeeParity: type 0x02 has a parity of 0 or 1, in canonical form.
-func TestDynamicFeeParity(t *testing.T) {
+// The yParity field of an EIP-1559 transaction must be 0 or 1, in canonical RLP.
+func TestDynamicFeeTransactionWithInvalidYParityIsRejected(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob"))
 	raw := plain(func(*ledgertest.Chain, *types.DynamicFeeTx) {})(c)
 	var items []rlp.RawValue

@@ -8,7 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// watchPowers fails the test if a later block leaves an odd power, or moves a third of the total power.
+// watchPowers checks every later block. All voting powers must be even, and no block may change a third or more of the
+// total voting power.
 func (s *scene) watchPowers() {
 	s.Observe = func(before *ledgertest.State, block ledger.Block, _ *ledger.BlockResult) {
 		var total, moved uint64
@@ -26,8 +27,9 @@ func (s *scene) watchPowers() {
 	}
 }
 
-// Removing three of nine equal validators first moves the limit of (9,000,000 - 1) / 3, which is odd.
-func TestGradualChangesAreEvenFromProtocol3(t *testing.T) {
+// A block may change less than a third of the total voting power. With nine validators, that limit is (9,000,000 - 1) /
+// 3, an odd number. Protocol 3 must round it down so that all powers stay even.
+func TestVotingPowerChangesInEvenNumberedStepsFromProtocol3(t *testing.T) {
 	for protocol, want := range map[uint64]uint64{1: 6_000_001, 2: 6_000_001, 3: 6_000_002} {
 		s := sceneAt(t, protocol, equal(9)...)
 		if protocol >= ledger.ProtocolAllowances {
@@ -46,7 +48,7 @@ func TestGradualChangesAreEvenFromProtocol3(t *testing.T) {
 	}
 }
 
-func TestUpgradeRoundsUpOddPowers(t *testing.T) {
+func TestProtocol3UpgradeRoundsUpOddVotingPowers(t *testing.T) {
 	s := sceneAt(t, 2, million+1, million, ledger.MaxPower-1, million+3)
 	s.Pass(t, suspending("m3"))
 	s.scheduleUpgrade()
@@ -65,7 +67,7 @@ func TestUpgradeRoundsUpOddPowers(t *testing.T) {
 	}
 }
 
-func TestUpgradeDuringAGradualChange(t *testing.T) {
+func TestVotingPowerReachesItsTargetAcrossAnUpgrade(t *testing.T) {
 	s := sceneAt(t, 2, equal(4)...)
 	s.Pass(t, powering("m0", 1000*million+1), powering("m1", 0))
 	s.scheduleUpgrade()
@@ -78,7 +80,7 @@ func TestUpgradeDuringAGradualChange(t *testing.T) {
 	wantPower(t, s.Council, "m1", 0)
 }
 
-func TestOddPowerProposedBeforeTheUpgradeFails(t *testing.T) {
+func TestProposalForOddVotingPowerFailsAfterTheUpgrade(t *testing.T) {
 	s := sceneAt(t, 2, equal(4)...)
 	id := s.Propose(t, "m0", powering("m3", million+1))
 	s.scheduleUpgrade()
@@ -97,7 +99,7 @@ func TestSkippedUpgradeMigratesNothing(t *testing.T) {
 	s.want(ledger.CodeMalformed, "alice", granting(9))
 }
 
-func TestGenesisPowersAreEvenFromProtocol3(t *testing.T) {
+func TestProtocol3GenesisRejectsOddVotingPowers(t *testing.T) {
 	_, err := parsedGenesis(t, sceneGenesis(ledger.ProtocolAllowances, million, million, million+1))
 	if err == nil || !strings.Contains(err.Error(), "members[2]") || !strings.Contains(err.Error(), "must be even") {
 		t.Errorf("the error is %v", err)

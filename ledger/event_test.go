@@ -3,7 +3,7 @@ package ledger
 import "testing"
 
 // SenderReference returns a value only for event types that have a "reference" attribute.
-func TestSenderReference(t *testing.T) {
+func TestSenderReferenceIsEmptyForEventsWithoutAReference(t *testing.T) {
 	with := 0
 	for _, kind := range EventTypes() {
 		e := Event{Type: kind, Reference: "INV-1"}

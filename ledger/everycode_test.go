@@ -12,7 +12,7 @@ import (
 
 // Every result code must be produced by some test. The ledgertest scenarios count, because that package verifies
 // their outputs.
-func TestEveryCodeIsProduced(t *testing.T) {
+func TestEveryResultCodeIsCoveredByATest(t *testing.T) {
 	produced := map[string]bool{}
 	for _, cases := range [][]corruption{malformations(), invalidities(), forgeries(), allowanceCorruptions()} {
 		for _, one := range cases {
@@ -37,7 +37,8 @@ func TestEveryCodeIsProduced(t *testing.T) {
 	for _, code := range slices.Concat(blockLimitCodes, holdCodes, growthCodes) {
 		produced[code.String()] = true
 	}
-	produced[ledger.CodeKeylessRecipient.String()] = true // node policy: see TestKeylessRecipients in package node
+	// Only nodes return this code; see TestKeylessRecipients in package node.
+	produced[ledger.CodeKeylessRecipient.String()] = true
 	for _, code := range registrarCodes {
 		produced[code.String()] = true
 	}

@@ -9,13 +9,12 @@ func (tx *Tx) AssumeSigners(signers ...crypto.Address) {
 	tx.sigFault = Applied
 }
 
-// KeyAllowanceSlot is the key of one of an owner's MaxAllowances slots.
+// KeyAllowanceSlot returns the state key of one entry in an account's list of granted allowances.
 func KeyAllowanceSlot(owner crypto.Address, number uint8) []byte {
 	return appendSlotID([]byte(prefixSlot), slotID{owner, number})
 }
 
-// EncodedTypes lists the EIP-712 types of all operations, each with those that
-// it uses.
+// EncodedTypes returns the EIP-712 type string of every operation, including the struct types that it references.
 func EncodedTypes() (out []string) {
 	for _, s := range kindSpecs {
 		out = append(out, s.typ.encoded())

@@ -18,9 +18,8 @@ var (
 	prefix    = regexp.MustCompile(`"[^"]*"|\S+`)
 )
 
-// TestFormatsExamples: the examples in docs/FORMATS.md are
-// those of the golden files. With -update they are written there.
-func TestFormatsExamples(t *testing.T) {
+// The examples in docs/FORMATS.md must match the golden files. The -update flag rewrites the examples.
+func TestDocumentedFormatExamplesMatchTheGoldenFiles(t *testing.T) {
 	text, err := os.ReadFile(formatsPath)
 	if err != nil {
 		t.Fatal(err)

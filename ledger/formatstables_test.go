@@ -79,8 +79,8 @@ func TestFormatsNumbers(t *testing.T) {
 	}
 }
 
-// TestFormatsParameters: the table of parameters has their ranges and defaults.
-func TestFormatsParameters(t *testing.T) {
+// The parameter table in docs/FORMATS.md must give each parameter's actual range and default.
+func TestDocumentedParameterRangesAndDefaultsMatchTheCode(t *testing.T) {
 	var want, is []string
 	for _, p := range append(ledger.DefaultParams().List(), ledger.MaxNewRecordsParameter(ledger.DefaultMaxNewRecords)) {
 		want = append(want, fmt.Sprintf("%s %d %d %d", p.Name, p.Least, p.Most, p.Value))
@@ -93,8 +93,8 @@ func TestFormatsParameters(t *testing.T) {
 	}
 }
 
-// TestFormatsStateKeys: the table of the state lists the keys of keys.go.
-func TestFormatsStateKeys(t *testing.T) {
+// The state table in docs/FORMATS.md must list exactly the keys that keys.go declares.
+func TestDocumentedStateKeysMatchTheCode(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "keys.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)

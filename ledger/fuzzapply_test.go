@@ -9,8 +9,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// FuzzApply runs any transaction twice, as if its sender had signed it, on a state with allowances and a pending
-// recovery. Apply must not fail, a refusal must only spend the nonce, and the resulting schedule must be consistent.
+// FuzzApply applies an arbitrary transaction twice, without verifying signatures. The state contains allowances and a
+// pending admin key recovery. Apply must not return an error, a refused transaction must change only its sender's
+// nonce, and every allowance must eventually expire.
 func FuzzApply(tf *testing.F) {
 	f := fuzztest.New(tf)
 	s := sceneAt(tf, 2, equal(4)...)
@@ -37,7 +38,8 @@ func FuzzApply(tf *testing.F) {
 			tx, _ := ledger.Decode(s.Net, ledger.EncodeNative(s.Net, &body, []ledger.Signature{{Signature: crypto.Signature{1}}}))
 			tx.AssumeSigners(body.Sender)
 			block.Height, block.Time = block.Height+1, block.Time+fuzzDelay(delay)
-			applyFuzzed(t, s.Net, state, block) // process the scheduled items separately
+			// An empty block handles expiries first, so the next block's changes come only from tx.
+			applyFuzzed(t, s.Net, state, block)
 			if result := applyFuzzed(t, s.Net, state, block, tx); result.Results[0].Code != ledger.Applied && len(result.Changes) > 1 {
 				t.Fatalf("a transaction with the code %s changes %q", result.Results[0].Code, result.Changes)
 			}

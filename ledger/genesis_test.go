@@ -127,7 +127,7 @@ func TestGenesisJSONIsParsedStrictly(t *testing.T) {
 }
 
 // ReadNetwork returns the network that the genesis stored, with the same signing domain.
-func TestReadNetwork(t *testing.T) {
+func TestReadNetworkReturnsTheNetworkStoredByGenesis(t *testing.T) {
 	built, err := goldenGenesis().Build()
 	if err != nil {
 		t.Fatal(err)
@@ -150,7 +150,7 @@ func TestReadNetwork(t *testing.T) {
 
 // After signer recovery a transaction is read-only, so goroutines can validate and apply it concurrently. Run this
 // test with the race detector.
-func TestRecoveredTransactionsAreSafeToShare(t *testing.T) {
+func TestTransactionsAreSafeForConcurrentUseAfterSignerRecovery(t *testing.T) {
 	c, big := manyPayers(t, 4, 64, ledger.SchemeTypedData)
 	txs := []*ledger.Tx{big, cancel(t, c, "payer 0", 1), cancel(t, c, "payer 1", 0), cancel(t, c, "payer 1", 0)}
 	raw := ledgertest.EthereumRaw(c.Net, ledgertest.Key("payer 2"),

@@ -27,8 +27,8 @@ func parsedGenesis(t testing.TB, g *ledger.Genesis) (*ledger.GenesisState, error
 	return parsed.Build()
 }
 
-// TestGoldenMembers: the records and events of founding members.
-func TestGoldenMembers(t *testing.T) {
+// The test compares the state records and events of the genesis members with the golden file.
+func TestGoldenGenesisMemberRecordsAreUnchanged(t *testing.T) {
 	built, err := parsedGenesis(t, ledgertest.MemberGenesis(ledger.PolicyAdmitted, "alice"))
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestGoldenMembers(t *testing.T) {
 }
 
 // The member records match both the genesis document and the state that ledgertest reconstructs from the events.
-func TestGenesisMembers(t *testing.T) {
+func TestGenesisStoresTheListedMembers(t *testing.T) {
 	g := ledgertest.MemberGenesis(ledger.PolicyAdmitted, "alice")
 	c := ledgertest.NewChain(t, g)
 	listed, err := ledger.ReadMembers(c.State)
@@ -79,14 +79,14 @@ func TestGenesisMembers(t *testing.T) {
 }
 
 // Each invalid member entry in a genesis gives an error that names the field.
-func TestGenesisMembersRefused(t *testing.T) {
+func TestGenesisRejectsInvalidMemberEntries(t *testing.T) {
 	bank, alice := ledgertest.Address("bank"), ledgertest.Address("alice")
 	account := func(g *ledger.Genesis, a crypto.Address) *ledger.GenesisAccount {
 		i := slices.IndexFunc(g.Accounts, func(x ledger.GenesisAccount) bool { return x.Address == a })
 		return &g.Accounts[i]
 	}
 	for name, one := range map[string]struct {
-		spoil func(g *ledger.Genesis, m *ledger.GenesisMember) // m is the bank
+		spoil func(g *ledger.Genesis, m *ledger.GenesisMember) // m is the member named "bank"
 		want  string
 	}{
 		"name empty":             {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Name = "" }, `members[0] (""): name`},

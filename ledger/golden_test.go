@@ -21,7 +21,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files and the examples in docs/FORMATS.md")
 
-// golden is one file of testdata: lines of the form name = value.
+// golden collects the lines of a golden file in testdata. Each line has the form "name = value".
 type golden struct {
 	name  string
 	lines []string
@@ -62,7 +62,7 @@ func (g *golden) check(t *testing.T) {
 	}
 }
 
-// goldenNet is the network of the golden files: that of ledgertest.Genesis.
+// goldenNet returns the network that the golden files use, built from ledgertest.Genesis.
 func goldenNet(t testing.TB) *ledger.Network {
 	t.Helper()
 	built, err := ledgertest.Genesis(ledger.PolicyAdmitted).Build()
@@ -72,7 +72,7 @@ func goldenNet(t testing.TB) *ledger.Network {
 	return built.Network
 }
 
-func TestGoldenNetwork(t *testing.T) {
+func TestGoldenNetworkIdentifiersAreUnchanged(t *testing.T) {
 	net := goldenNet(t)
 	g := golden{name: "network"}
 	g.add("networkId", "%s", net.ID)
@@ -191,7 +191,7 @@ func goldenKeys() []ledger.Key {
 	return keys
 }
 
-// goldenKeysText is goldenKeys as an event carries them.
+// goldenKeysText returns goldenKeys in the text format of event attributes: comma-separated address=weight pairs.
 func goldenKeysText() string {
 	var parts []string
 	for _, k := range goldenKeys() {
@@ -200,7 +200,7 @@ func goldenKeysText() string {
 	return strings.Join(parts, ",")
 }
 
-func TestGoldenBodies(t *testing.T) {
+func TestGoldenTransactionEncodingsAreUnchanged(t *testing.T) {
 	net := goldenNet(t)
 	g := golden{name: "bodies"}
 	for _, b := range goldenBodies(net) {
@@ -237,7 +237,7 @@ func (g *golden) addBody(t *testing.T, net *ledger.Network, b goldenBody) {
 	}
 }
 
-func TestGoldenEthereum(t *testing.T) {
+func TestGoldenEthereumTransactionsAreUnchanged(t *testing.T) {
 	net := goldenNet(t)
 	bob, gold := ledgertest.Address("bob"), net.AssetAddress(crypto.Address{}, 1)
 	g := golden{name: "ethereum"}
@@ -281,7 +281,7 @@ func (g *golden) addEthereum(t *testing.T, net *ledger.Network, name string, inn
 	g.add(name+": bodyHash", "%s", tx.BodyHash)
 }
 
-func TestGoldenOutcomes(t *testing.T) {
+func TestGoldenTransactionResultEncodingsAreUnchanged(t *testing.T) {
 	net := goldenNet(t)
 	bodies := goldenBodies(net)
 	alice := ledgertest.Address("alice")
@@ -353,7 +353,7 @@ func (g *golden) addEvent(name string, bodyHash crypto.Hash, e ledger.Event) {
 	g.addOutcome(name, ledger.TxResult{BodyHash: bodyHash, Events: []ledger.Event{e}})
 }
 
-func TestGoldenCodes(t *testing.T) {
+func TestGoldenResultCodesAreUnchanged(t *testing.T) {
 	g := golden{name: "codes"}
 	for _, c := range ledger.Codes() {
 		g.add(fmt.Sprint(uint32(c.Code)), "%s, %v: %s", c.Name, c.Code.SpendsNonce(), c.Meaning)

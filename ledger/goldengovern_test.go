@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// goldenActions are one action of every kind, in no order.
+// goldenActions returns an example of every kind of action that a Propose operation can contain.
 func goldenActions(net *ledger.Network) ledger.ActionList {
 	bank, gold := ledgertest.Address("bank"), net.AssetAddress(crypto.Address{}, 1)
 	return ledger.ActionList{
@@ -53,7 +53,7 @@ func goldenGovernance(net *ledger.Network) []goldenBody {
 	}
 }
 
-// goldenGovernanceEvents holds an event of every type that governance has.
+// goldenGovernanceEvents returns one example of each governance event type that goldenCouncil emits.
 func goldenGovernanceEvents(t testing.TB) (events []ledger.Event) {
 	seen := map[ledger.EventType]bool{}
 	goldenCouncil(t, func(all []ledger.Event) {
@@ -126,8 +126,8 @@ func goldenCouncil(t testing.TB, tell func([]ledger.Event)) *ledgertest.Council 
 	return c
 }
 
-// TestGoldenGovernance compares the governance state records with the golden file.
-func TestGoldenGovernance(t *testing.T) {
+// The test compares the governance state records with the golden file.
+func TestGoldenGovernanceRecordsAreUnchanged(t *testing.T) {
 	c := goldenCouncil(t, func([]ledger.Event) {})
 	g := golden{name: "governance"}
 	for _, prefix := range []string{"due", "events", "member", "params", "proposal", "protocol", "upgrade", "validator/"} {
@@ -138,8 +138,8 @@ func TestGoldenGovernance(t *testing.T) {
 	g.check(t)
 }
 
-// TestGoldenActions: the actions' numbers and types.
-func TestGoldenActions(t *testing.T) {
+// The test compares the numbers and names of the governance actions with the golden file.
+func TestGoldenGovernanceActionNumbersAreUnchanged(t *testing.T) {
 	g := golden{name: "actions"}
 	for _, kind := range ledger.AllActionKinds() {
 		g.add(fmt.Sprint(uint8(kind)), "%s", kind)

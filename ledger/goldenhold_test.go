@@ -80,9 +80,8 @@ func goldenHoldEvents(net *ledger.Network) []ledger.Event {
 	}
 }
 
-// TestGoldenHolds compares hold records, schedule entries and counters with the golden file, before and after a hold
-// expires.
-func TestGoldenHolds(t *testing.T) {
+// The test compares hold records, schedule entries and counters with the golden file, before and after a hold expires.
+func TestGoldenHoldRecordsAreUnchanged(t *testing.T) {
 	c := ledgertest.NewChain(t, goldenGenesis())
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	plain, arbitrated := goldenHolds(c.Net)

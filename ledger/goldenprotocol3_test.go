@@ -39,7 +39,8 @@ func goldenProtocol3Bodies() (bodies []goldenBody) {
 	return bodies
 }
 
-// playProtocol3 leaves every kind of protocol 3 record in the state of a scene at protocol 2.
+// playProtocol3 upgrades a test network from protocol 2 to 3. It then sends operations that create every kind of state
+// record that protocol 3 adds.
 func playProtocol3(s *scene) {
 	s.t.Helper()
 	s.Pass(s.t, admitting("stranger"))
@@ -58,8 +59,9 @@ func playProtocol3(s *scene) {
 	s.Wait(s.t, day)
 }
 
-// TestGoldenProtocol3 records the events, records and state roots of a network that upgrades to protocol 3.
-func TestGoldenProtocol3(t *testing.T) {
+// The test upgrades a network to protocol 3, and compares its events, state records and state roots with the golden
+// file.
+func TestGoldenProtocol3StateAndEventsAreUnchanged(t *testing.T) {
 	s := sceneAt(t, 2, million+1, million, million, million)
 	var events []ledger.Event
 	s.Observe = func(_ *ledgertest.State, _ ledger.Block, result *ledger.BlockResult) {
@@ -87,7 +89,8 @@ func TestGoldenProtocol3(t *testing.T) {
 	g.check(t)
 }
 
-// addProtocol3Events adds the events of the new types, all of which must occur and be parsed from their attributes.
+// addProtocol3Events adds the events that are new in protocol 3 to the golden file. It checks that each new type
+// occurs, and that ParseEvent restores each event from its attributes.
 func (g *golden) addProtocol3Events(t *testing.T, events []ledger.Event) {
 	t.Helper()
 	for _, kind := range ledger.EventTypes()[ledger.EventAllowanceGranted-1:] {

@@ -6,8 +6,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestGoldenProtocol4 records the records and state roots of a network that upgrades to protocol 4.
-func TestGoldenProtocol4(t *testing.T) {
+// The test upgrades a network to protocol 4, and compares its state records and state roots with the golden file.
+func TestGoldenProtocol4StateIsUnchanged(t *testing.T) {
 	g := golden{name: "protocol4"}
 	g.add("root of a genesis at protocol 4", "%s", stateRoot(t, sceneAt(t, ledger.ProtocolGrowthLimit, equal(4)...).State))
 	s := sceneAt(t, ledger.FirstProtocol, equal(4)...)

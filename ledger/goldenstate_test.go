@@ -23,8 +23,8 @@ func goldenGenesis() *ledger.Genesis {
 	return g
 }
 
-// TestGoldenGenesis checks the records built from testdata/genesis.json, which determine the first state root.
-func TestGoldenGenesis(t *testing.T) {
+// The test checks the records built from testdata/genesis.json, which determine the first state root.
+func TestGoldenGenesisStateIsUnchanged(t *testing.T) {
 	path := filepath.Join("testdata", "genesis.json")
 	if *update {
 		text, err := json.MarshalIndent(goldenGenesis(), "", "  ")
@@ -70,9 +70,9 @@ func keyName(key []byte) string {
 	return string(key)
 }
 
-// TestGoldenState checks the records after a few blocks. They include nonce windows with gaps, two balances, a
-// paused asset, and an asset with flags, metadata and holders.
-func TestGoldenState(t *testing.T) {
+// The test checks the records after a few blocks. They include nonce windows with gaps, two balances, a paused asset,
+// and an asset with flags, metadata and holders.
+func TestGoldenStateRecordEncodingsAreUnchanged(t *testing.T) {
 	c := ledgertest.NewChain(t, goldenGenesis())
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")

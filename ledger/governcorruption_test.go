@@ -121,10 +121,10 @@ func governInvalidities(bob, key []byte) []corruption {
 	}
 }
 
-func TestGovernanceCorruptions(t *testing.T) { runCorruptions(t, governCorruptions()) }
+func TestInvalidGovernancePayloadsAreRejected(t *testing.T) { runCorruptions(t, governCorruptions()) }
 
 // An action's JSON must be an object with exactly one field, which names a known action.
-func TestActionJSONRefuses(t *testing.T) {
+func TestInvalidGovernanceActionJSONIsRejected(t *testing.T) {
 	const head = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,"propose":{"votingPeriod":60,"delay":0,"actions":`
 	const cancel = `{"cancelUpgrade":{"version":2}}`
 	var b ledger.Body
@@ -174,8 +174,7 @@ func TestActionJSONRefuses(t *testing.T) {
 	}
 }
 
-// TestMembersOfGenesisRefused: each error names the field.
-func TestMembersOfGenesisRefused(t *testing.T) {
+func TestInvalidGenesisGovernanceErrorsNameTheField(t *testing.T) {
 	for name, spoil := range map[string]struct {
 		do   func(g *ledger.Genesis)
 		want string

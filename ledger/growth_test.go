@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// growthCodes are the codes that this file's tests produce.
+// growthCodes lists the result codes that this file's tests cover, for the coverage check in everycode_test.go.
 var growthCodes = []ledger.Code{ledger.CodeGrowthLimit, ledger.CodeProposalLimit}
 
 func limiting(records uint64) *ledger.SetParameterAction {
@@ -26,7 +26,7 @@ func payingGold(from, to string, amount uint64) *ledger.Transfer {
 	return &ledger.Transfer{Legs: []ledger.Leg{goldLeg(from, to, amount)}}
 }
 
-// limitedScene returns a scene at protocol 4 whose members have voted for the given limit.
+// limitedScene returns a test network at protocol 4 in which each member may add limit state records per day.
 func limitedScene(t *testing.T, limit uint64) *scene {
 	s := sceneAt(t, ledger.ProtocolGrowthLimit, equal(4)...)
 	s.Pass(t, limiting(limit))
@@ -42,7 +42,7 @@ func (s *scene) holdGold(sender, payer, payee string) crypto.Address {
 	return s.Net.HoldID(body.Sender, body.Nonce, 0)
 }
 
-// exhaust admits accounts until the member reaches its limit.
+// exhaust admits accounts until the member reaches its daily limit on new state records.
 func (s *scene) exhaust(member string) {
 	s.t.Helper()
 	for range 100 {
@@ -71,13 +71,13 @@ func (s *scene) upgradeTo4() *ledger.BlockResult {
 	return s.Wait(s.t, 1)
 }
 
-func TestGrowthIsChargedToTheSenderAndRenewsAtMidnight(t *testing.T) {
+func TestNewRecordsCountAgainstTheSendersMemberUntilMidnight(t *testing.T) {
 	s := limitedScene(t, 2)
 	s.do("alice", payingGold("alice", "bob", 5))
 	s.do("dave", payingGold("dave", "m1", 5))
 	s.wantUsed("m0", 2)
 	s.wantUsed("m1", 0)
-	s.do("bob", payingGold("bob", "carol", 1)) // m0's customers can still receive
+	s.do("bob", payingGold("bob", "carol", 1)) // carol can receive funds although her sponsor m0 is at its limit
 	midnight := s.Growth(t, addr("m0")).Renews()
 	if midnight != chainStart+16*3600 {
 		t.Fatalf("the budget renews at %d", midnight)
@@ -90,7 +90,7 @@ func TestGrowthIsChargedToTheSenderAndRenewsAtMidnight(t *testing.T) {
 	s.wantUsed("m0", 1)
 }
 
-func TestEmptyingABalanceCannotDrainAnotherBudget(t *testing.T) {
+func TestRefillingAnEmptiedBalanceDoesNotCountAsStateGrowth(t *testing.T) {
 	s := limitedScene(t, 3)
 	for range 5 {
 		s.do("alice", payingGold("alice", "bob", 5))
@@ -100,10 +100,11 @@ func TestEmptyingABalanceCannotDrainAnotherBudget(t *testing.T) {
 	}
 	s.wantUsed("m0", 1)
 	s.wantUsed("m1", 0)
-	s.do("m1", &ledger.CloseAccount{Account: addr("bob")}) // a placeholder is not a balance
+	// The placeholder record of bob's emptied balance does not prevent closing.
+	s.do("m1", &ledger.CloseAccount{Account: addr("bob")})
 }
 
-func TestUnsponsoredAccountsShareOneBudget(t *testing.T) {
+func TestUnsponsoredAccountsShareOneStateGrowthLimit(t *testing.T) {
 	s := limitedScene(t, 3)
 	s.Pass(t, &ledger.SetParameterAction{Name: "accountPolicy", Value: uint64(ledger.PolicyOpen)})
 	s.do("stranger", payingGold("stranger", "erin", 5))
@@ -111,8 +112,9 @@ func TestUnsponsoredAccountsShareOneBudget(t *testing.T) {
 	s.do("alice", payingGold("alice", "frank", 1))
 }
 
-// The limit is lowered far below the members' usage, as the members would do during an incident.
-func TestMemberAtItsLimitKeepsTheExemptOperations(t *testing.T) {
+// The daily limit on new state records is lowered far below current usage, as it might be during an incident. Payments
+// between existing balances, hold captures, freezes, key changes and votes must still work.
+func TestExemptOperationsSucceedAtTheStateGrowthLimit(t *testing.T) {
 	s := limitedScene(t, 20)
 	captured, released := s.holdGold("alice", "alice", "carol"), s.holdGold("alice", "alice", "carol")
 	s.do("alice", granting(5))
@@ -138,20 +140,21 @@ func TestMemberAtItsLimitKeepsTheExemptOperations(t *testing.T) {
 	s.do("alice", payingGold("alice", "bob", 1))
 }
 
-func TestExemptionsAreBounded(t *testing.T) {
+func TestExemptionsFromTheStateGrowthLimitAreBounded(t *testing.T) {
 	s := newScene(t)
 	capture := &ledger.CaptureHold{Hold: s.holdGold("alice", "alice", "bob"), Amount: units(1)}
 	s.upgradeTo4()
-	s.Pass(t, limiting(11)) // the reserve is 2
+	s.Pass(t, limiting(11)) // freezes may add 2 more records: a tenth of the limit, rounded up
 	s.exhaust("m1")
 	s.exhaust("m2")
-	s.do("bob", capture) // creates a balance that nobody has paid for, because the hold is older than protocol 4
+	s.do("bob", capture) // allowed at the limit, although this pre-upgrade hold did not prepay bob's new balance record
 	s.want(ledger.CodeGrowthLimit, "bob", payingGold("bob", "carol", 1))
 	for _, name := range []string{"m0", "m1"} {
 		s.do("issuer", &ledger.FreezeBalance{Asset: bondAsset, Account: addr(name), Amount: units(1)})
 	}
 	s.want(ledger.CodeGrowthLimit, "issuer", &ledger.FreezeHolder{Asset: bondAsset, Account: addr("bob")})
-	s.do("issuer", &ledger.FreezeHolder{Asset: bondAsset, Account: addr("alice")}) // has a holder record
+	// Alice already has a holder record, so the state does not grow.
+	s.do("issuer", &ledger.FreezeHolder{Asset: bondAsset, Account: addr("alice")})
 
 	var sent []ledgertest.Sent
 	for i := range uint64(ledger.MaxDailyProposals) {
@@ -163,11 +166,12 @@ func TestExemptionsAreBounded(t *testing.T) {
 		t.Fatal(codes)
 	}
 	s.want(ledger.CodeProposalLimit, "m1", recovering("m3"))
-	s.wantUsed("m1", 11) // withdrawals earn no credit
+	s.wantUsed("m1", 11) // withdrawing a proposal does not reduce the member's record count
 }
 
-// Only open holds use the budget, whoever sends them and however they end. Their rate therefore does not matter.
-func TestEndedHoldsAndAllowancesAreRefunded(t *testing.T) {
+// Holds and allowances count towards a member's daily limit on new state records only while they exist. The count is
+// refunded when they end, regardless of who created them or how they ended.
+func TestEndedHoldsAndAllowancesNoLongerCountAsStateGrowth(t *testing.T) {
 	s := limitedScene(t, 4)
 	s.do("alice", payingGold("alice", "bob", 5))
 	s.do("m1", &ledger.AdmitAccount{Account: addr("erin")})
@@ -197,7 +201,7 @@ func TestDefaultLimitCoversAMillionCustomersAndOpenHolds(t *testing.T) {
 	s.do("issuer", &ledger.Issue{Asset: bondAsset, To: addr("erin"), Amount: units(1)})
 	s.holdGold("bob", "alice", "dave")
 	customer, hold := s.Growth(t, addr("m2")).Records, s.Growth(t, addr("m1")).Records
-	const openHolds = 500 * 600 // 500 per second, each for ten minutes
+	const openHolds = 500 * 600 // 500 new holds per second, each open for ten minutes
 	if limit, err := ledger.ReadMaxNewRecords(s.State); err != nil || customer != 3 || hold != 3 || 1_000_000*customer+openHolds*hold > limit {
 		t.Errorf("a customer takes %d records and a hold %d, with a limit of %d (%v)", customer, hold, limit, err)
 	}
@@ -223,7 +227,8 @@ func TestGrowthIsReportedOnEveryProtocolVersion(t *testing.T) {
 	}
 }
 
-// Before protocol 4, the parameter gets exactly the result of any unknown name.
+// Before protocol 4, a proposal to set maxNewRecords must be rejected exactly like a proposal to set an unknown
+// parameter.
 func TestMaxNewRecordsNeedsProtocol4(t *testing.T) {
 	s := newScene(t)
 	for _, name := range []string{"maxNewRecords", "maxNewRecordz"} {

@@ -12,10 +12,10 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// holdCodes are the codes that this file's tests produce and that no scenario file can.
+// holdCodes lists the result codes that this file's tests cover, for the coverage check in everycode_test.go.
 var holdCodes = []ledger.Code{ledger.CodeHoldDue, ledger.CodeHoldTaken}
 
-// holdChain has alice, bob and carol, and signs for them with fresh nonces.
+// holdChain is a test chain with the accounts alice, bob and carol. It signs each transaction with a new nonce.
 type holdChain struct {
 	*ledgertest.Chain
 	t     *testing.T
@@ -103,7 +103,7 @@ func withFlags(t *testing.T, s *ledgertest.State, asset crypto.Address, flags by
 	t.Helper()
 	value, _ := s.Get(ledger.KeyAsset(asset))
 	changed := bytes.Clone(value)
-	changed[len(changed)-3] = flags // before status and holds, one byte each
+	changed[len(changed)-3] = flags // the flags are followed by two one-byte fields: status and hold count
 	if a, err := ledger.DecodeAsset(changed); err != nil || a.Flags != ledger.AssetFlags(flags) {
 		t.Fatalf("%x: %+v, %v", changed, a, err)
 	}
@@ -163,10 +163,10 @@ func TestHoldExpiresAtTheExactSecond(t *testing.T) {
 
 // Each block expires at most 10,000 holds, in order of time and ID. Holds in the backlog cannot be captured or
 // released. A block with no expiries changes nothing.
-func TestManyHoldsDueAtOnce(t *testing.T) {
+func TestMassHoldExpiryIsSpreadOverSeveralBlocks(t *testing.T) {
 	const count, perBlock = 12_000, 10_000
 	c := newHoldChain(t)
-	var due []ledger.Event // in the expected order
+	var due []ledger.Event // the expected expiry events
 	var height ledger.Height
 	run := func(time ledger.UnixTime, txs ...*ledger.Tx) *ledger.BlockResult {
 		t.Helper()
@@ -240,8 +240,8 @@ func recordedEvents(s *ledgertest.State) (crypto.Hash, ledger.Height, error) {
 	return digest, height, err
 }
 
-// A mismatch between the schedule, holds, balances and counters means that the state is corrupt. It must cause an
-// error, not a result code.
+// The test deletes or damages one of the state records that a hold depends on. Expiring the hold must then return a Go
+// error, not a transaction result code.
 func TestInconsistentHoldRecordsAreErrors(t *testing.T) {
 	c := newHoldChain(t)
 	h := c.terms(7, 100)
@@ -272,7 +272,7 @@ func TestInconsistentHoldRecordsAreErrors(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	// A capture before the expiry detects the missing schedule entry.
+	// Capturing the hold must also fail with an error if its entry in the expiry schedule is missing.
 	state := before.Clone()
 	state.Write([]ledger.Change{{Key: []byte(due)}})
 	if _, err := ledger.Simulate(

@@ -121,7 +121,7 @@ func holdInvalidities() []corruption {
 	}
 }
 
-func TestHoldCorruptions(t *testing.T) {
+func TestInvalidHoldOperationsGetTheExpectedCodes(t *testing.T) {
 	t.Run("form", func(t *testing.T) { runCorruptions(t, holdMalformations()) })
 	t.Run("content", func(t *testing.T) { runCorruptions(t, holdInvalidities()) })
 }

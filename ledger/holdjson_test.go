@@ -11,7 +11,7 @@ import (
 )
 
 // Optional fields of hold operations can be omitted. Invalid JSON gives an error that names the problem.
-func TestHoldJSON(t *testing.T) {
+func TestHoldOperationJSONIsParsedStrictly(t *testing.T) {
 	const (
 		head  = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,`
 		terms = `"from":"0x0000000000000000000000000000000000000001",` +
@@ -95,7 +95,7 @@ func TestSettleTypedDataDeclaresTypesOfEmptyLists(t *testing.T) {
 }
 
 // DecodeHold rejects records that no valid block could have written.
-func TestDecodeHoldRefuses(t *testing.T) {
+func TestDecodeHoldRejectsInvalidRecords(t *testing.T) {
 	good := Hold{
 		From:      crypto.Address{1},
 		To:        crypto.Address{2},

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestNodeIDText(t *testing.T) {
+func TestNodeIDParsesOnlyFortyLowercaseHexDigits(t *testing.T) {
 	good := strings.Repeat("0f", 20)
 	var id ledger.NodeID
 	if err := id.UnmarshalText([]byte(good)); err != nil || id.String() != good {

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// An event moves funds exactly if it has an amount and a payer or recipient, and it has
-// the fields that its movement reads.
+// An event type must declare a Movement of funds if and only if it has an amount and a payer or recipient. It must also
+// have every field that its Movement refers to.
 func TestMovementsMatchEventFields(t *testing.T) {
 	for _, spec := range eventSpecs {
 		has := func(key string) bool {
@@ -62,8 +62,8 @@ func TestBalanceAfterRejectsImpossibleChanges(t *testing.T) {
 	}
 }
 
-// An operation needs a steps method so that a refusal can be traced to a leg, and so that its recipients are checked
-// for keyless addresses.
+// Every operation that moves funds needs a steps method. The ledger uses that method to find which leg caused a
+// refusal, and to detect recipient addresses that no key controls.
 func TestOperationsThatMoveFundsHaveSteps(t *testing.T) {
 	for _, spec := range kindSpecs {
 		_, has := spec.empty().(interface{ steps(crypto.Address) []step })

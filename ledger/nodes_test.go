@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestMemberWithPowerOrTargetMustListANode(t *testing.T) {
+func TestMemberWithCurrentOrPendingVotingPowerMustListANode(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, million, million, 40*million)
 	send := func(want ledger.Code, nodes ...ledger.NodeID) {
 		t.Helper()
@@ -35,7 +35,7 @@ func TestMemberWithPowerOrTargetMustListANode(t *testing.T) {
 }
 
 // A proposal that was valid when proposed fails if the member has since removed its last node.
-func TestNodeRequirementIsRecheckedAtExecution(t *testing.T) {
+func TestSetPowerProposalFailsIfTheMemberRemovedItsLastNode(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, million, million, 0)
 	rotated("m3", "m3")(t, c)
 	id := c.Propose(t, "m0", powering("m3", million))
@@ -64,9 +64,9 @@ func TestRestoringTheValidatorRoleGivesNoPower(t *testing.T) {
 	wantPower(t, c, "m3", 0)
 }
 
-// A state that predates the node requirement may have a suspended member with a target power but no node. Such a
-// member must not regain its power.
-func TestReinstatedWithoutNode(t *testing.T) {
+// Before validators were required to list a node, a member without nodes could have voting power and then be suspended.
+// Reinstating such a member must fail, because it would restore that power.
+func TestValidatorWithoutANodeCannotBeReinstated(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	c.Pass(t, suspending("m3"))
 	c.Settle(t)

@@ -85,8 +85,8 @@ func TestWindowAgreesWithASetOfSpentNonces(t *testing.T) {
 	})
 }
 
-// TestWindowEdges checks the nonces at the window's lower and upper bounds.
-func TestWindowEdges(t *testing.T) {
+// The test checks the nonces at the window's lower and upper bounds.
+func TestNonceWindowEnforcesItsLowerAndUpperBounds(t *testing.T) {
 	var w Window
 	for _, n := range []Nonce{1023, 2046, 3069, 4092, 5000} {
 		if w.Usable(n) != Applied {
@@ -105,7 +105,7 @@ func TestWindowEdges(t *testing.T) {
 	if size := len(w.holes); size != WindowBelow/8 {
 		t.Errorf("a full window has %d bytes", size)
 	}
-	for n := w.Next - WindowBelow; n < w.Next; n++ { // fill every hole
+	for n := w.Next - WindowBelow; n < w.Next; n++ { // spend every unused nonce in the window
 		if w.Usable(n) == Applied {
 			w = w.spend(n)
 		}
@@ -123,7 +123,7 @@ func TestWindowEdges(t *testing.T) {
 	}
 }
 
-func TestUnreachableWindowRecordsAreRejected(t *testing.T) {
+func TestImpossibleNonceWindowsAreInvalid(t *testing.T) {
 	full := bytes.Repeat([]byte{0xff}, WindowBelow/8)
 	full[len(full)-1] = 0xfe
 	for _, one := range []struct {

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// Each list is filled with its shortest items. The test measures the whole process, so it is not parallel.
-func TestOverlongListsAreDecodedInProportionateMemory(t *testing.T) {
+// Each transaction is filled with the smallest possible list items, to maximise their number. The test measures the
+// whole process's allocations, so it must not run in parallel.
+func TestDecodingOverlongListsUsesMemoryProportionalToTheInput(t *testing.T) {
 	const bytesPerByte = 12
 	network := &Network{ChainID: 1}
 	operations := map[string]func(n int) Operation{

@@ -35,7 +35,7 @@ func wantPower(t testing.TB, c *ledgertest.Council, name string, want uint64) {
 }
 
 // Voting power reaches any higher or lower target in a bounded number of blocks.
-func TestPowerSettles(t *testing.T) {
+func TestVotingPowerReachesItsTargetInBoundedBlocks(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		for _, to := range []uint64{5 * million, ledger.MaxPower, million, 0, 2 * million} {
 			if c.Member(t, "m1").Target != to {
@@ -49,9 +49,9 @@ func TestPowerSettles(t *testing.T) {
 	})
 }
 
-// The only validator hands all its power to another. Increases must precede decreases. Otherwise the total could
-// fall to 3, and no change would be less than a third of it.
-func TestPowerIsHandedOver(t *testing.T) {
+// The only validator transfers all its voting power to another member. The increase must precede the decrease, because
+// a block may change less than a third of the total. If the total fell to 3, no further change would be possible.
+func TestSoleValidatorCanHandAllVotingPowerToAnotherMember(t *testing.T) {
 	for _, order := range [][2]string{{"m0", "m1"}, {"m1", "m0"}} { // cover both address orders
 		g := ledgertest.CouncilGenesis(million, million)
 		for i, m := range g.Members {
@@ -123,7 +123,8 @@ func TestNewValidatorSetsItsOwnFirstConsensusKey(t *testing.T) {
 	wantPower(t, c, "m1", million)
 }
 
-// Double-signing evidence zeroes a member's power and target, however large its share. Only a vote can restore them.
+// Double-signing evidence sets a member's current and target voting power to zero, even for the largest validator. Only
+// a governance vote can restore the power.
 func TestEvidenceRemovesPowerImmediately(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		result := c.Punish(t, ledgertest.ConsensusKey("m0"))
@@ -142,8 +143,9 @@ func TestEvidenceRemovesPowerImmediately(t *testing.T) {
 	})
 }
 
-// Evidence against any of a member's former keys punishes it, even if it is suspended or removed.
-func TestEvidenceAfterRotation(t *testing.T) {
+// Double-signing evidence removes a member's voting power even if the member has since rotated its consensus key or
+// been suspended.
+func TestDoubleSigningIsPunishedAfterKeyRotationOrSuspension(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		rotated("m1", "new")(t, c)
 		c.Punish(t, ledgertest.ConsensusKey("m1"))
@@ -182,7 +184,7 @@ func TestEvidenceAgainstAll(t *testing.T) {
 }
 
 // Evidence against both validators during a handover of power must leave enough power for the chain to continue.
-func TestEvidenceWhilePowerMoves(t *testing.T) {
+func TestPunishmentDuringAHandoverLeavesSomeVotingPower(t *testing.T) {
 	g := ledgertest.CouncilGenesis(million, 0, 0)
 	g.Members[1].ConsensusKey = ledgertest.ConsensusKey("m1")
 	c := ledgertest.NewCouncilOf(t, g)
@@ -195,9 +197,9 @@ func TestEvidenceWhilePowerMoves(t *testing.T) {
 	}
 }
 
-// A tiny power that remains after a punishment still grows to its target. Four is the smallest total that allows a
-// change of less than a third.
-func TestTinyPowersRecover(t *testing.T) {
+// Validators are punished while their voting power is still rising. The remaining validator has little power, but must
+// still reach its target.
+func TestRemainingValidatorReachesItsTargetPowerAfterPunishments(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, 0, 0, 0)
 	var grown []string
 	for _, name := range []string{"m1", "m2", "m3"} {
@@ -255,8 +257,8 @@ func TestUpgradeActivatesAtItsHeightUnlessCancelled(t *testing.T) {
 	}
 }
 
-// Skipping an upgrade at its height cancels it and keeps the protocol version. Skipping at an earlier height has no
-// effect.
+// If the block at the upgrade height has WithoutUpgrade set, the upgrade is cancelled and the protocol version is
+// unchanged. The flag has no effect at other heights.
 func TestSkippingAnUpgradeCancelsIt(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million)
 	c.Pass(t, &ledger.ScheduleUpgradeAction{Version: 2, Height: 3, Name: "two"}) // in block 1
@@ -279,9 +281,9 @@ func TestLastOfAHundredVotesDecidesAProposal(t *testing.T) {
 			t.Fatalf("vote %d: %s", i, code)
 		}
 	}
-	wantStatus(t, c, id, ledger.ProposalOpen) // 66 of 100
+	wantStatus(t, c, id, ledger.ProposalOpen) // 66 of 100 members have voted yes; 67 are needed
 	c.Vote(t, id, ledger.ChoiceNo, c.Members[66:99]...)
-	wantStatus(t, c, id, ledger.ProposalOpen) // 33 against: the last one decides
+	wantStatus(t, c, id, ledger.ProposalOpen) // 66 yes and 33 no, so the last vote decides
 	c.Vote(t, id, ledger.ChoiceYes, "m99")
 	if p := wantStatus(t, c, id, ledger.ProposalExecuted); len(p.Votes) != 100 {
 		t.Errorf("%d votes", len(p.Votes))
@@ -292,7 +294,7 @@ func TestLastOfAHundredVotesDecidesAProposal(t *testing.T) {
 
 // With 256 members and 64 open proposals, several proposals are one vote short of passing. One more vote decides
 // them all.
-func TestVotingAtTheMemberAndProposalLimits(t *testing.T) {
+func TestVotingWorksWithTheMaximumMembersAndOpenProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(ledger.MaxMembers)...)
 	var sent []ledgertest.Sent
 	for i := range ledger.MaxOpenProposals {
@@ -304,7 +306,7 @@ func TestVotingAtTheMemberAndProposalLimits(t *testing.T) {
 	c.Block(t, sent...)
 	for id := ledger.ProposalID(1); id <= 4; id++ {
 		sent = sent[:0]
-		for i, name := range c.Members[:170] { // one less than enough
+		for i, name := range c.Members[:170] { // 170 of 256 members: one vote short of passing
 			if i != int(id-1)/ledger.MaxOwnProposals {
 				sent = append(sent, ledgertest.Sent{By: name, Op: casting(id, ledger.ChoiceYes)})
 			}
@@ -322,7 +324,8 @@ func TestVotingAtTheMemberAndProposalLimits(t *testing.T) {
 	wantPower(t, c, "m255", 0)
 }
 
-// Commands reject a key of small order or off the curve, but committed blocks may contain one, and must replay.
+// The CLI rejects consensus keys that have small order or are not on the curve. The ledger must still accept them,
+// because committed blocks may contain such keys and must replay with the same result.
 func TestRotationToAnInvalidKeyIsApplied(t *testing.T) {
 	for _, key := range []ledger.ConsensusKey{{1}, {2}} {
 		forSizes(t, func(t *testing.T, c *ledgertest.Council) {

@@ -53,7 +53,7 @@ func TestPreviewPowersMatchesTheChain(t *testing.T) {
 	}
 }
 
-func TestPreviewPowersIsEmptyIfNothingMoves(t *testing.T) {
+func TestPreviewPowersIsEmptyIfNoVotingPowerChanges(t *testing.T) {
 	members := councilMembers(t, ledgertest.NewCouncil(t, million, million, 0))
 	for name, actions := range map[string][]ledger.Action{
 		"unrelated action":     {resolving("unrelated")},

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// ladder is a valid operation with faults in the order of its checks.
+// ladder is a test case: a valid operation, and the ways to make it fail, in the order in which the ledger checks them.
 type ladder struct {
 	name    string
 	by      string
@@ -17,7 +17,8 @@ type ladder struct {
 	faults  []rung
 }
 
-// rung is one fault: a change of the state or of the operation.
+// rung is one way to make an operation fail: add modifies the state or the operation, and want is the expected result
+// code.
 type rung struct {
 	want ledger.Code
 	add  func(*scene)
@@ -35,9 +36,9 @@ func freezingAccount(name string) func(*scene) {
 	return vote(&ledger.FreezeAccountAction{Account: addr(name)})
 }
 
-// TestPrecedenceOfProtocol3 adds an operation's faults from the last check to the first. Each fault must determine
-// the code, although the faults of the later checks remain.
-func TestPrecedenceOfProtocol3(t *testing.T) {
+// The test makes an operation's checks fail one by one, from the last check to the first, without undoing earlier
+// changes. The earliest failing check must always determine the result code.
+func TestProtocol3OperationsReturnTheFirstFailedCheck(t *testing.T) {
 	for _, l := range protocol3Ladders() {
 		t.Run(l.name, func(t *testing.T) {
 			s := newScene(t)
@@ -182,7 +183,7 @@ func delegateLadders() []ladder {
 	}
 }
 
-// changeIssuer hands over an asset of the account "issuer".
+// changeIssuer transfers an asset's issuer role from the account "issuer" to the named account.
 func (s *scene) changeIssuer(asset crypto.Address, to string) {
 	s.t.Helper()
 	body := ledger.Body{Sender: addr("issuer"), Nonce: 1000, ValidUntil: s.Time + 60, Op: &ledger.ChangeIssuer{Asset: asset, To: addr(to)}}

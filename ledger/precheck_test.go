@@ -22,7 +22,7 @@ func (c *counting) Get(key []byte) ([]byte, error) {
 	return c.Reader.Get(key)
 }
 
-// drain is a transfer from alice and n others.
+// drain returns a transfer in which alice and n other accounts each pay bob one unit.
 func drain(c *ledgertest.Chain, n int) ledger.Body {
 	op := &ledger.Transfer{}
 	leg := func(from string) {
@@ -91,9 +91,9 @@ func TestBadSignaturesAreRejectedWithFewAccountReads(t *testing.T) {
 	}
 }
 
-// Precheck returns the code of each inclusion rule that does not depend on the signers, without recovering any
-// signer.
-func TestPrecheck(t *testing.T) {
+// Precheck must reject transactions for every reason that can be detected without knowing the signers. It must not do
+// the expensive signature recovery.
+func TestPrecheckRejectsTransactionsWithoutRecoveringSigners(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob", "frozen"))
 	c.FreezeByNetwork(t, ledgertest.Address("frozen"))
 	from := func(name string, change func(*ledger.Body)) ledger.Body {

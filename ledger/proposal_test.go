@@ -19,7 +19,7 @@ func wantStatus(t testing.TB, c *ledgertest.Council, id ledger.ProposalID, want 
 
 // A proposal passes with the first vote that exceeds its threshold: half of the members for a resolution, and two
 // thirds for other actions.
-func TestPassesAtTheExactVote(t *testing.T) {
+func TestProposalPassesWithTheFirstVoteAboveItsThreshold(t *testing.T) {
 	for n := 1; n <= 10; n++ {
 		for name, one := range map[string]struct {
 			action ledger.Action
@@ -155,24 +155,27 @@ func TestFailedActionRollsBackTheWholeProposal(t *testing.T) {
 	}
 }
 
-// Open proposals are recounted in ID order, and a recount can trigger further recounts.
+// When the set of active members changes, the votes on open proposals are recounted. A recount can pass or reject a
+// proposal.
 func TestMembershipChangeRecountsOpenProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(7)...)
-	passes := c.Propose(t, "m0", setting("maxNewAccounts", 7)) // 4 of 7, and then 4 of 5
+	passes := c.Propose(t, "m0", setting("maxNewAccounts", 7)) // gets 4 yes votes: too few of 7 members, but enough of 5
 	c.Vote(t, passes, ledger.ChoiceYes, "m1", "m2", "m3")
-	fails := c.Propose(t, "m0", setting("maxBlockLegs", 5000)) // cannot pass once its supporters have left
+	// This proposal gets 2 no votes: enough to reject it once only 5 members remain.
+	fails := c.Propose(t, "m0", setting("maxBlockLegs", 5000))
 	c.Vote(t, fails, ledger.ChoiceNo, "m1", "m2")
 	c.Pass(t, suspending("m6"), suspending("m5"))
 	wantStatus(t, c, passes, ledger.ProposalExecuted)
 	wantStatus(t, c, fails, ledger.ProposalRejected)
 }
 
-// One vote suspends two members, and each suspension lets the next proposal pass.
-func TestSuspensionsPassProposalsInACascade(t *testing.T) {
+// The first proposal suspends two members, so the second now has enough votes. The second suspends another member, so
+// the third also passes.
+func TestSuspendingMembersCanMakeOtherOpenProposalsPass(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(10)...)
-	first := c.Propose(t, "m0", suspending("m9"), suspending("m8")) // 7 of 10
-	second := c.Propose(t, "m1", suspending("m7"))                  // 6 of 8
-	third := c.Propose(t, "m2", setting("maxNewAccounts", 7))       // 5 of 7
+	first := c.Propose(t, "m0", suspending("m9"), suspending("m8")) // needs 7 votes of 10 members
+	second := c.Propose(t, "m1", suspending("m7"))                  // needs 6 votes once 8 members remain
+	third := c.Propose(t, "m2", setting("maxNewAccounts", 7))       // needs 5 votes once 7 members remain
 	c.Vote(t, first, ledger.ChoiceYes, "m1", "m2", "m3", "m4", "m5")
 	c.Vote(t, second, ledger.ChoiceYes, "m0", "m2", "m3", "m4", "m5")
 	c.Vote(t, third, ledger.ChoiceYes, "m0", "m1", "m3", "m4")
@@ -185,15 +188,16 @@ func TestSuspensionsPassProposalsInACascade(t *testing.T) {
 	}
 }
 
-// Each proposal that passes lowers the number of votes that the next one needs.
+// One vote passes a proposal that suspends a member. Two other proposals then have enough votes, and must execute in ID
+// order.
 func TestOneVotePassesAChainOfProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
-	third := c.Propose(t, "m0", setting("maxNewAccounts", 7))   // 4 of 6: not more than two thirds
-	second := c.Propose(t, "m0", needing("setParameter", 3, 5)) // also 4 of 6
-	first := c.Propose(t, "m1", suspending("m5"))               // 5 of 6
-	c.Vote(t, third, ledger.ChoiceYes, "m1", "m2", "m3")        // 4 of 5 is enough
+	third := c.Propose(t, "m0", setting("maxNewAccounts", 7))   // gets 4 of 6 votes, one too few
+	second := c.Propose(t, "m0", needing("setParameter", 3, 5)) // also gets 4 of 6 votes
+	first := c.Propose(t, "m1", suspending("m5"))               // needs 5 of 6 votes
+	c.Vote(t, third, ledger.ChoiceYes, "m1", "m2", "m3")        // 4 votes are enough once m5 is suspended
 	c.Vote(t, second, ledger.ChoiceYes, "m1", "m2", "m3")       //
-	c.Vote(t, first, ledger.ChoiceYes, "m0", "m2", "m3")        // 4 of 6
+	c.Vote(t, first, ledger.ChoiceYes, "m0", "m2", "m3")        // 4 of 6 members have now voted yes
 	wantStatus(t, c, third, ledger.ProposalOpen)
 	result := c.Apply(t, c.Sign(t, "m5", casting(first, ledger.ChoiceYes))) // m5 votes for its own suspension
 	for _, id := range []ledger.ProposalID{first, second, third} {
@@ -244,15 +248,15 @@ func TestWithdrawingAProposalFreesItsSlot(t *testing.T) {
 func TestVotesCountOnlyWhileTheMemberIsActive(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(7)...)
 	id := c.Propose(t, "m6", setting("maxNewAccounts", 7))
-	c.Vote(t, id, ledger.ChoiceYes, "m0", "m1", "m2") // 4 of 7
+	c.Vote(t, id, ledger.ChoiceYes, "m0", "m1", "m2") // 4 of 7 active members have voted yes
 	c.Pass(t, suspending("m6"))
-	wantStatus(t, c, id, ledger.ProposalOpen) // 3 of 6
+	wantStatus(t, c, id, ledger.ProposalOpen) // m6's vote no longer counts, leaving 3 yes votes of 6
 	if got := c.Send(t, "m6", casting(id, ledger.ChoiceNo)); got != ledger.CodeSenderInactive {
 		t.Errorf("a vote of a suspended member: %s", got)
 	}
-	c.Vote(t, id, ledger.ChoiceYes, "m3") // 4 of 6
+	c.Vote(t, id, ledger.ChoiceYes, "m3") // 4 yes votes of 6 are not more than two thirds
 	wantStatus(t, c, id, ledger.ProposalOpen)
-	c.Pass(t, reinstating("m6")) // 5 of 7
+	c.Pass(t, reinstating("m6")) // m6's vote counts again, making 5 yes votes of 7
 	wantStatus(t, c, id, ledger.ProposalExecuted)
 }
 
@@ -340,9 +344,9 @@ func TestMinimumDelayAppliesToOpenProposals(t *testing.T) {
 }
 
 // If a proposal sets the minimum delay and causes another proposal to pass, the new delay applies to that proposal.
-func TestMinimumDelayAppliesWithinACascade(t *testing.T) {
+func TestNewMinimumDelayAppliesToAProposalPassedByARecount(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
-	second := c.Propose(t, "m0", setting("maxNewAccounts", 7)) // 4 of 6 are not enough, 4 of 5 are
+	second := c.Propose(t, "m0", setting("maxNewAccounts", 7)) // gets 4 yes votes: too few of 6 members, but enough of 5
 	c.Vote(t, second, ledger.ChoiceYes, "m1", "m2", "m3")
 	c.Pass(t, suspending("m5"), setting("minProposalDelay", 100))
 	wantStatus(t, c, second, ledger.ProposalWaiting)

@@ -296,9 +296,8 @@ type discard struct{ testing.TB }
 
 func (discard) Helper() {}
 
-// TestGovernanceRefusals: each operation is refused with its code, and changes
-// nothing but the sender's nonces.
-func TestGovernanceRefusals(t *testing.T) {
+// Each invalid governance operation must get its expected result code, and change nothing except the sender's nonce.
+func TestRefusedGovernanceOperationsChangeOnlyTheNonce(t *testing.T) {
 	for _, one := range governRefusals() {
 		t.Run(one.name, func(t *testing.T) {
 			c := ledgertest.NewCouncil(t, equal(cmp.Or(one.members, 4))...)
@@ -336,8 +335,9 @@ func TestUnsponsoredAccountCanBecomeAnAdminAccount(t *testing.T) {
 	}
 }
 
-// Once another member adopts a removed member's admin account, the network can freeze it like any other account.
-func TestAdoptedFormerAdminAccountCanBeFrozen(t *testing.T) {
+// A member is removed, and another member becomes the sponsor of its admin account. A governance vote can then freeze
+// that account like any other.
+func TestRemovedMembersAdminAccountCanBeFrozenAfterReadmission(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	c.Pass(t, removing("m3"))
 	former := ledgertest.Address("m3")

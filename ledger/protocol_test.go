@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// wantUndecodable checks that every entry point rejects raw as a release that cannot decode it does: with the
-// given code, no body hash and no effect. Whether the node has already recovered the signers must not matter.
+// wantUndecodable checks that every entry point rejects raw with the given code, no body hash and no state change. That
+// matches an older release that cannot decode raw. The result must be the same before and after signer recovery.
 func wantUndecodable(t *testing.T, c *ledgertest.Chain, name string, raw []byte, want ledger.Code) {
 	t.Helper()
 	must := func(err error) {
@@ -116,7 +116,7 @@ func TestNewOperationsStartAtTheUpgradeHeight(t *testing.T) {
 	s.do("alice", granting(9))
 }
 
-func TestMinimumProtocolVersions(t *testing.T) {
+func TestNewOperationsAndActionsRequireALaterProtocolVersion(t *testing.T) {
 	for _, k := range ledger.Kinds() {
 		if isNew := k.Protocol() > ledger.FirstProtocol; isNew != (k > lastFirstKind) {
 			t.Errorf("%s needs protocol %d", k, k.Protocol())
@@ -130,7 +130,7 @@ func TestMinimumProtocolVersions(t *testing.T) {
 	}
 }
 
-func TestGenesisProtocol(t *testing.T) {
+func TestGenesisSetsTheInitialProtocolVersion(t *testing.T) {
 	if text := mustJSON(t, goldenGenesis()); strings.Contains(string(text), "protocol") {
 		t.Errorf("the default genesis names a protocol version, so release 0.1.0 would reject it: %s", text)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// accuse applies a block with evidence against the first consensus key of m3, and checks the block's events.
+// accuse applies a block with evidence that member m3 double-signed at the given height, and checks the block's events.
 func (s *scene) accuse(offence ledger.Height, events string) {
 	s.t.Helper()
 	if ignored, err := ledger.ReadPunished(s.State, ledgertest.ConsensusKey("m3").Address(), offence); err != nil || ignored != (events == "") {
@@ -40,12 +40,12 @@ func TestOffenceIsPunishedOnce(t *testing.T) {
 	s.accuse(punished+2, "")
 }
 
-func TestUpgradeProtectsAMemberThatIsStillPunished(t *testing.T) {
+func TestOffencePunishedBeforeTheUpgradeIsNotPunishedAgain(t *testing.T) {
 	s := newScene(t)
 	s.Wait(t, 1)
 	s.accuse(1, "validatorPunished")
 	s.restorePower()
-	s.accuse(1, "validatorPunished") // protocol 3 must replay unchanged
+	s.accuse(1, "validatorPunished") // protocol 3 punishes the same offence twice, and must keep doing so for replay
 	s.upgradeTo4()
 	s.wantRecords("punishment/", 1)
 	s.restorePower()

@@ -56,11 +56,12 @@ func TestOnlyMembersProposeOrCancelARecovery(t *testing.T) {
 	s.startRecovery()
 	s.want(ledger.CodeNotMember, "alice", new(ledger.CancelRecovery))
 	s.want(ledger.CodeNoRecovery, "m0", new(ledger.CancelRecovery))
-	s.want(ledger.CodeAdminAccount, "m0", proposing(&ledger.FreezeAccountAction{Account: addr("m3")})) // it could not cancel
+	// The members cannot freeze the admin account of m3, which would stop it from cancelling the recovery.
+	s.want(ledger.CodeAdminAccount, "m0", proposing(&ledger.FreezeAccountAction{Account: addr("m3")}))
 	s.wantRecords("recovery/", 1)
 }
 
-func TestSevenDaysStartAfterTheProposalsDelay(t *testing.T) {
+func TestRecoveryWaitingPeriodStartsAfterTheProposalDelay(t *testing.T) {
 	s := newScene(t)
 	op := recovering("m3")
 	op.Delay = 500
@@ -78,7 +79,7 @@ func TestSevenDaysStartAfterTheProposalsDelay(t *testing.T) {
 	}
 }
 
-func TestCancellingARecovery(t *testing.T) {
+func TestRecoveryEndsOnCancellationKeyChangeSuspensionOrRemoval(t *testing.T) {
 	for name, tc := range map[string]struct {
 		cancel func(*scene)
 		cause  ledger.RecoveryEnd
@@ -120,12 +121,12 @@ func TestRecoveryIsNotCancelledByUnappliedChanges(t *testing.T) {
 	s := newScene(t)
 	s.startRecovery()
 	s.want(ledger.CodeAuthorityUnchanged, "m3", new(ledger.SetKeys))
-	s.do("m0", proposing(suspending("m3"))) // a proposal runs its actions and rolls them back
+	s.do("m0", proposing(suspending("m3"))) // proposing only dry-runs the suspension
 	s.Pass(t, suspending("m2"))
 	s.wantRecords("recovery/", 1)
 }
 
-func TestCancellationInTheLastSecondAndANewRecovery(t *testing.T) {
+func TestNewRecoveryWaitsSevenDaysAfterALastSecondCancellation(t *testing.T) {
 	s := newScene(t)
 	s.startRecovery()
 	s.runUntil(s.Time + 7*day - 2)
@@ -136,7 +137,7 @@ func TestCancellationInTheLastSecondAndANewRecovery(t *testing.T) {
 	}
 }
 
-func TestHaltDoesNotUseUpTheDelay(t *testing.T) {
+func TestChainHaltPostponesAPendingKeyRecovery(t *testing.T) {
 	s := newScene(t)
 	s.startRecovery()
 	effect := s.Time + 7*day
@@ -153,22 +154,24 @@ func TestHaltDoesNotUseUpTheDelay(t *testing.T) {
 	halt(ledger.RecoveryHaltTime + 1)
 	halt(30 * day)
 	s.runUntil(effect - 1)
-	halt(day) // the owner gets its last seconds back
+	halt(day) // even a halt just before completion postpones the recovery
 	s.runUntil(effect - 1)
 	s.wantEvents(s.Wait(t, 1).Events, completion)
 }
 
-// An idle network can be configured to make only one block per hour. The worst case is a block just before a check.
-func TestLongestHeartbeatIsNotAHalt(t *testing.T) {
-	const heartbeat = 3600 + 60 // with time for the commit
+// An idle network may produce only one block per hour. That gap must not count as a chain halt, which would postpone a
+// key recovery. The measured gap is longest if the previous block came just before the recovery's periodic check.
+func TestHourlyBlocksDoNotPostponeAKeyRecovery(t *testing.T) {
+	const heartbeat = 3600 + 60 // one hour, plus a minute to commit the block
 	s := newScene(t)
 	s.startRecovery()
 	s.Wait(t, ledger.RecoveryCheckInterval-1)
 	s.wantEvents(s.Wait(t, heartbeat).Events, "")
 }
 
-// A node makes another block whenever the state root changes, so most empty blocks must not change it.
-func TestEmptyBlocksBetweenChecksChangeNothing(t *testing.T) {
+// A node produces another block whenever the state root changes. During a pending key recovery, empty blocks must
+// therefore change the state only once per RecoveryCheckInterval.
+func TestPendingRecoveryChangesStateOnlyOncePerCheckInterval(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(9, every(60)))
 	s.startRecovery()
@@ -180,8 +183,9 @@ func TestEmptyBlocksBetweenChecksChangeNothing(t *testing.T) {
 	}
 }
 
-// The offset is the other item's due time relative to the recovery's last check.
-func TestItemsDueInTheSameBlockAsARecovery(t *testing.T) {
+// An allowance expires, or the member is suspended, in the block that completes a key recovery. offset is the number of
+// seconds by which that event is due after the recovery.
+func TestRecoveryExpiryAndSuspensionInOneBlockRunInTimeOrder(t *testing.T) {
 	expire := func(s *scene, at ledger.UnixTime) { s.do("m3", granting(9, expiring(at))) }
 	suspend := func(s *scene, at ledger.UnixTime) {
 		id := s.ProposeLater(s.t, "m0", uint64(at-s.Time-2), suspending("m3"))
@@ -210,7 +214,8 @@ func TestItemsDueInTheSameBlockAsARecovery(t *testing.T) {
 	}
 }
 
-// confirmations are the governance operations that the new member "stranger" can sign as its first.
+// confirmations returns the governance operations with which the newly admitted member "stranger" can confirm its
+// membership.
 func confirmations() map[string]func(*scene) {
 	return map[string]func(*scene){
 		"propose":            send("stranger", proposing(resolving("We agree."))),
@@ -222,7 +227,8 @@ func confirmations() map[string]func(*scene) {
 	}
 }
 
-// wantUnconfirmed checks whether the members can recover "stranger". They can always recover a founder.
+// wantUnconfirmed checks whether the member "stranger" has yet to confirm its membership, which prevents recovery of
+// its admin keys. It also checks that a genesis member's keys can be recovered.
 func (s *scene) wantUnconfirmed(want bool) {
 	s.t.Helper()
 	code := ledger.Applied
@@ -238,7 +244,8 @@ func (s *scene) wantUnconfirmed(want bool) {
 	}
 }
 
-// doEverythingButConsent acts for and on the member "stranger" without an applied governance operation of its own.
+// doEverythingButConsent performs operations that must not confirm the membership of "stranger": a transfer, a refused
+// vote, and other members' proposals about it.
 func (s *scene) doEverythingButConsent() {
 	s.t.Helper()
 	s.do("stranger", &ledger.Transfer{Legs: []ledger.Leg{goldLeg("stranger", "alice", 1)}})
@@ -246,7 +253,7 @@ func (s *scene) doEverythingButConsent() {
 	s.Pass(s.t, powering("stranger", 2*million), suspending("stranger"), reinstating("stranger"))
 }
 
-func TestAdmittedMemberCannotBeRecoveredUntilItConsents(t *testing.T) {
+func TestNewMembersKeysCannotBeRecoveredUntilItConfirmsMembership(t *testing.T) {
 	routes := confirmations()
 	routes["proposeRecovery"] = send("stranger", recovering("m0"))
 	for name, confirm := range routes {
@@ -262,7 +269,7 @@ func TestAdmittedMemberCannotBeRecoveredUntilItConsents(t *testing.T) {
 	}
 }
 
-func TestUpgradeMarksMembersThatNeverConsented(t *testing.T) {
+func TestUpgradeFlagsMembersThatNeverConfirmedTheirMembership(t *testing.T) {
 	routes := confirmations()
 	routes["none"] = (*scene).doEverythingButConsent
 	for name, confirm := range routes {
@@ -278,7 +285,7 @@ func TestUpgradeMarksMembersThatNeverConsented(t *testing.T) {
 	}
 }
 
-func TestAdmissionThatTakesEffectInTheUpgradeBlockIsUnconfirmed(t *testing.T) {
+func TestMemberAdmittedInTheUpgradeBlockStartsUnconfirmed(t *testing.T) {
 	s := sceneAt(t, ledger.FirstProtocol, equal(4)...)
 	s.Vote(t, s.ProposeLater(t, "m0", 100, admitting("stranger")), ledger.ChoiceYes, "m1", "m2")
 	s.scheduleUpgrade()
@@ -286,8 +293,9 @@ func TestAdmissionThatTakesEffectInTheUpgradeBlockIsUnconfirmed(t *testing.T) {
 	s.wantUnconfirmed(true)
 }
 
-// The typed data of Propose has no array for this action, so a signature would not cover its fields.
-func TestProposeCannotCarryARecovery(t *testing.T) {
+// Propose must reject a recoverAdmin action. Its EIP-712 typed data does not include that action, so a signature would
+// not cover the action's fields.
+func TestOrdinaryProposalCannotContainAKeyRecoveryAction(t *testing.T) {
 	s := newScene(t)
 	action := recovering("m3").Action()
 	body := ledger.Body{Sender: addr("m0"), Op: proposing(resolving("We agree."), action)}
@@ -305,7 +313,7 @@ func TestProposeCannotCarryARecovery(t *testing.T) {
 	}
 }
 
-func TestRecoveryProposalsCanBeRead(t *testing.T) {
+func TestRecoveryActionDecodesFromEventJSONAndState(t *testing.T) {
 	s := newScene(t)
 	want := ledger.ActionList{recovering("m3").Action()}
 	fromEvent, err := ledger.ParseActions(s.do("m0", recovering("m3"))[0].Reference)

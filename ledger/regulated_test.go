@@ -17,7 +17,7 @@ type world struct {
 	sender               *crypto.PrivateKey
 
 	at       crypto.Address // the asset's address
-	asset    *Asset         // nil for none
+	asset    *Asset         // nil if the asset does not exist
 	accounts map[crypto.Address]Account
 	holders  map[crypto.Address]Holder
 	metadata Metadata
@@ -58,7 +58,7 @@ func record[V any](write func(*encoder, *V), v V) []byte {
 	return w.out
 }
 
-// state writes the world's records.
+// state encodes the fixture as ledger state records.
 func (w *world) state() MapState {
 	s := MapState{KeyParams: encodeParams(w.params)}
 	put := func(key, value []byte) { s[string(key)] = value }
@@ -124,7 +124,7 @@ func (w *world) try(t *testing.T, op Operation, state Reader) *BlockResult {
 	return result
 }
 
-// fault is a change to a world that causes a specific refusal.
+// fault is a modification of the test fixture that makes an operation fail with the given result code.
 type fault struct {
 	code Code
 	make func(w *world)
@@ -170,7 +170,8 @@ func lacking(code Code, flag AssetFlags) fault {
 	return fault{code, func(w *world) { w.asset.Flags &^= flag }}
 }
 
-// ladders holds each operation with its refusals, in the order of precedence.
+// ladders returns a valid example of each asset operation, and the ways to make it fail, in the order in which the
+// ledger checks them.
 func ladders() map[string]struct {
 	op     func(w *world) Operation
 	faults []fault
@@ -248,7 +249,7 @@ func ladders() map[string]struct {
 		},
 		"approveHolder": {
 			func(w *world) Operation {
-				if w.metadata.IsZero() { // the last fault sets the metadata to skip this setup
+				if w.metadata.IsZero() { // the CodeHolderApproved case sets the metadata as a signal to skip this step
 					w.say(w.payee, func(h *Holder) { h.Approved = false })
 				}
 				return &ApproveHolder{Asset: w.at, Account: w.payee.Address()}
@@ -304,7 +305,7 @@ func ladders() map[string]struct {
 	}
 }
 
-// LadderCodes lists the codes that TestPrecedence produces.
+// LadderCodes lists the result codes that this file's tests cover, for the coverage check in everycode_test.go.
 func LadderCodes() (codes []Code) {
 	for _, one := range ladders() {
 		for _, f := range one.faults {
@@ -322,9 +323,9 @@ func resumable(s AssetStatus) AssetStatus {
 	return s
 }
 
-// TestPrecedence runs each operation with all its faults, then removes them one by one in order. The first remaining
-// fault must determine the code. With no faults, the operation is applied.
-func TestPrecedence(t *testing.T) {
+// The test makes all of an operation's checks fail, and then fixes them one by one in order. The first failing check
+// must determine the result code. Once all are fixed, the operation must succeed.
+func TestAssetOperationsReturnTheFirstFailedCheck(t *testing.T) {
 	for name, one := range ladders() {
 		for i := 0; i <= len(one.faults); i++ {
 			w := newWorld(t)

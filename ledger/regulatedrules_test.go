@@ -11,7 +11,7 @@ import (
 
 // The issuer's and the network's pauses are independent, and retirement is permanent. Every status is reachable and
 // can be stored.
-func TestAssetStatusTransitions(t *testing.T) {
+func TestAssetStatusAllowsOnlyValidTransitions(t *testing.T) {
 	events := []EventType{EventAssetPaused, EventAssetResumed, EventAssetRetired, EventAssetPausedByNetwork, EventAssetResumedByNetwork}
 	type parts struct{ issuer, network, retired bool }
 	want := map[AssetStatus]parts{
@@ -51,9 +51,9 @@ func TestAssetStatusTransitions(t *testing.T) {
 	}
 }
 
-// TestNetworkPause combines the network's and the issuer's pauses, and checks which operations are allowed at each
-// step.
-func TestNetworkPause(t *testing.T) {
+// An asset can be paused by a governance vote, by its issuer, or by both. The test checks which operations are allowed
+// in each state.
+func TestGovernanceAndIssuerPauseAnAssetIndependently(t *testing.T) {
 	w := newWorld(t)
 	s, err := newState(w.net, 10, w.state())
 	if err != nil {
@@ -121,8 +121,9 @@ func TestNetworkPause(t *testing.T) {
 	}
 }
 
-// TestMayIssue: who may be an issuer, under each policy.
-func TestMayIssue(t *testing.T) {
+// An issuer's account must belong to an active member with the issuer role, unless the network has no members or has
+// the open account policy.
+func TestIssuingRequiresTheIssuerRoleUnlessTheNetworkIsOpen(t *testing.T) {
 	for name, one := range map[string]struct {
 		spoil func(w *world)
 		want  Code
@@ -248,7 +249,7 @@ func (c *counting) Get(key []byte) ([]byte, error) {
 }
 
 // An asset without flags must not incur the cost of reading holder records.
-func TestPlainAssetsReadNoHolders(t *testing.T) {
+func TestTransferOfAnUnregulatedAssetReadsNoHolderRecords(t *testing.T) {
 	for flags, want := range map[AssetFlags]int{0: 0, FlagClawback: 0, FlagRestricted: 1, FlagFreezable: 2} {
 		w := newWorld(t)
 		w.sender = w.payer

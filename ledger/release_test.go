@@ -7,8 +7,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// A released state must not carry records or changes into its next use, however many it held.
-func TestReleasedStateIsBlank(t *testing.T) {
+// State objects are pooled. After release, a reused object must contain none of its earlier records or changes, however
+// many it had.
+func TestPooledStateIsEmptyWhenReused(t *testing.T) {
 	r := MapState{KeyParams: encodeParams(DefaultParams())}
 	for _, count := range []int{1, maxReusedCells, maxReusedCells + 1, 3 * maxReusedCells, 2} {
 		s, err := newState(nil, 1, r)

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestNeededSigners(t *testing.T) {
+func TestNeededSignersReturnsTheKeysRequiredForTheThreshold(t *testing.T) {
 	type addresses = []crypto.Address
 	self := crypto.Address{9}
 	a := crypto.Address{1}

@@ -14,7 +14,7 @@ var zeroAddress crypto.Address
 func keccak(s string) crypto.Hash { return crypto.Keccak256([]byte(s)) }
 
 // Ambiguous or invalid JSON is rejected with an error that names the problem.
-func TestBodyJSONRefuses(t *testing.T) {
+func TestInvalidTransactionBodyJSONIsRejected(t *testing.T) {
 	const (
 		head = `{"sender":"0x0000000000000000000000000000000000000001","nonce":1,`
 		op   = `"pauseAsset":{"asset":"0x0000000000000000000000000000000000000002"}}`
@@ -79,7 +79,6 @@ func TestBodyJSONRefuses(t *testing.T) {
 	}
 }
 
-// Build and Sign must not return a transaction that Decode would treat differently.
 func TestBuildReturnsTheFirstValidationFailure(t *testing.T) {
 	net := fuzzNet(t)
 	key, err := crypto.PrivateKeyFromBytes(keyBytes("a key"))
@@ -119,7 +118,7 @@ func TestBuildReturnsTheFirstValidationFailure(t *testing.T) {
 	}
 }
 
-// failing is a state that cannot be read at one key.
+// failing is a Reader that returns errDisk for every key with the given prefix.
 type failing struct {
 	Reader
 	key string

@@ -75,7 +75,7 @@ func spoil(t *testing.T, value any, do func(name string)) {
 }
 
 // A required field of a body or genesis must not be missing, null or spelled in a different case.
-func TestEveryFieldIsNeeded(t *testing.T) {
+func TestMissingNullOrMisspelledRequiredFieldsAreRejected(t *testing.T) {
 	check := func(text string, read func([]byte) error) {
 		if err := read([]byte(text)); err != nil {
 			t.Fatalf("%s: %v", text, err)

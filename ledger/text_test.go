@@ -63,7 +63,7 @@ func TestAssetNameMustNotBeBlank(t *testing.T) {
 }
 
 // Asset names in a genesis follow the same rules as in createAsset.
-func TestGenesisNames(t *testing.T) {
+func TestGenesisRejectsInvalidAssetNames(t *testing.T) {
 	for text, want := range map[string]bool{"Gold": true, " ": false, "Go\u202eld": false, "Go\nld": false} {
 		g := Genesis{NetworkID: "a", Settlement: "A", Params: NewGenesisParams(DefaultParams()),
 			Accounts: []GenesisAccount{{Address: fuzzNet(t).Settlement}},

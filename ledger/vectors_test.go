@@ -7,15 +7,15 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// mainnet is a network with the chain ID of the published vectors, which
-// NewNetwork refuses.
+// mainnet returns a network with Ethereum's chain ID 1, which the published test vectors use. It bypasses NewNetwork,
+// which rejects that ID.
 func mainnet() *Network {
 	return &Network{ID: "x", ChainID: 1, SettlementDecimals: 18, Settlement: crypto.Address{1}, scale: pow10(0)}
 }
 
-// TestPublishedEnvelopes decodes the example of EIP-155, and two EIP-1559 transactions from go-ethereum's evm tool.
-// Those two transfer no value, so the ledger recovers their signer but rejects them.
-func TestPublishedEnvelopes(t *testing.T) {
+// The test decodes the example of EIP-155, and two EIP-1559 transactions from go-ethereum's evm tool. Those two
+// transfer no value, so the ledger recovers their signer but rejects them.
+func TestPublishedEthereumTestVectorsDecodeCorrectly(t *testing.T) {
 	for _, v := range []struct {
 		name, raw, key, hash string
 		digest               string

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestHasTag(t *testing.T) {
+func TestHasTagMatchesOnlyAWellFormedTagAtTheEndOfAMemo(t *testing.T) {
 	digits := strings.Repeat("0f", 16)
 	tag := TagPrefix + digits
 	for memo, want := range map[string]bool{
@@ -21,7 +21,7 @@ func TestHasTag(t *testing.T) {
 	}
 }
 
-func TestOnlyTheNonceAndExpiriesAreIgnored(t *testing.T) {
+func TestContentHashIgnoresOnlyTheNonceAndExpiryTimes(t *testing.T) {
 	network, one := &ledger.Network{ChainID: 7}, ledger.NewAmount(1)
 	for _, op := range []func(ledger.UnixTime) ledger.Operation{
 		func(ledger.UnixTime) ledger.Operation { return &ledger.Transfer{Legs: []ledger.Leg{{Amount: one}}} },

@@ -39,8 +39,8 @@ func least(p *ledger.Params, n int, kinds ...ledger.ActionKind) int {
 	}
 }
 
-// coalitionPlay lets a coalition send up to four random operations per block. The other members vote no or abstain,
-// and rotate their own keys.
+// coalitionPlay applies 30 random blocks. The first coalition members send up to four random operations per block, and
+// usually vote yes together. The other members never propose anything or vote yes.
 func coalitionPlay(rt *rapid.T, t *testing.T, p *governPlay, coalition int) {
 	yes := []ledger.Choice{ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceVeto}
 	no := []ledger.Choice{ledger.ChoiceNo}
@@ -71,8 +71,8 @@ func coalitionPlay(rt *rapid.T, t *testing.T, p *governPlay, coalition int) {
 	}
 }
 
-// A coalition that is too small to pass setPower and setRoles cannot change the distribution of power by any
-// sequence of operations, even if it can pass thresholds, parameters, upgrades and resolutions.
+// A group of members with too few votes to pass setPower or setRoles must be unable to change any member's status,
+// roles or voting power. This holds even if the group can pass other kinds of proposals.
 func TestBelowTheThresholdNothingMoves(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"passed"}, func(rt *rapid.T) {
@@ -88,7 +88,8 @@ func TestBelowTheThresholdNothingMoves(t *testing.T) {
 	t.Log(seen)
 }
 
-// This is the positive control for the test above: a large enough coalition does change the distribution of power.
+// This is the positive control for the previous test: a group of members with enough votes does change a member's
+// status, roles or voting power.
 func TestCoalitionAtTheThresholdCanChangePower(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"changed"}, func(rt *rapid.T) {

@@ -15,7 +15,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// EthereumLeg predicts, for an unsigned call, the leg that Decode returns for the signed transaction.
+// EthereumLeg converts an unsigned Ethereum call to a transfer leg. The leg must equal the one that Decode returns for
+// the signed transaction.
 func TestEthereumLegIsWhatDecodeFinds(t *testing.T) {
 	c := NewChain(t, Genesis(ledger.PolicyOpen, "alice", "bob"))
 	gold, alice := c.Asset("GOLD"), Address("alice")

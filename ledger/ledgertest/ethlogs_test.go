@@ -173,7 +173,7 @@ func TestLogsOfHoldsAddUp(t *testing.T) {
 				requests, txs = append(requests, r), append(txs, tx)
 			}
 			p.chain.ApplyAt(t, p.now, txs...)
-			p.model.Block(p.now, requests) // later operations are drawn from the model's holds
+			p.model.Block(p.now, requests) // keep the model current, because the generator picks hold IDs from it
 		}
 	})
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestPowersStayEvenAndSettle follows the validator set as CometBFT does, from the genesis and each block's updates.
-// The members change powers, admit, suspend and punish validators, and upgrade while powers are moving. Every set
-// from the activation of protocol 3 must be even, and the last set must consist of the members' targets.
+// The test tracks the validator set from each block's updates, as CometBFT does. Random blocks change voting powers,
+// admit, suspend and punish validators, and upgrade the protocol. From protocol 3, every voting power must be even. In
+// the end, every validator must reach its target power.
 func TestPowersStayEvenAndSettle(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{"rounded while moving", "validatorPunished", "memberAdmitted", "memberSuspended", ledger.CodeOddPower}
@@ -31,7 +31,8 @@ func TestPowersStayEvenAndSettle(t *testing.T) {
 			}
 			p.block(p.drawBlock())
 		}
-		// Each block moves almost a third of the total, and the largest power is below 2^53.
+		// 300 blocks are enough: each block can change almost a third of the total voting power, and powers are below
+		// 2^53.
 		for blocks := 0; p.block(ledger.Block{}); blocks++ {
 			if blocks > 300 {
 				rt.Fatalf("the powers do not settle: %v", p.set)
@@ -106,14 +107,15 @@ func (p *powerPlay) targets() map[ledger.ConsensusKey]uint64 {
 	return keyPowers(members)
 }
 
-// Punishments can leave a validator whose power has only begun to rise as the only one. A third of its power is
-// then less than 2, but it must still reach its target.
-func TestTinyTotalPowerSettles(t *testing.T) {
-	const founding, budget = 9_000_001, 3_000_000 // a block can move `budget` of the founding power
+// Two validators are punished, leaving one whose voting power has only just started to rise. A block may change less
+// than a third of the total power, which can now be below the smallest even step of 2. The validator must still reach
+// its target power.
+func TestLastValidatorWithTinyVotingPowerReachesItsTarget(t *testing.T) {
+	const founding, budget = 9_000_001, 3_000_000 // the initial total voting power, and the most that one block can change
 	for rest := uint64(4); rest <= 8; rest++ {
 		t.Run(fmt.Sprint(rest), func(t *testing.T) {
 			g := CouncilGenesis(founding, 0, 0)
-			first, second := 1, 2 // powers rise in address order
+			first, second := 1, 2 // the member with the lower address gains voting power first
 			if Address("m2").Compare(Address("m1")) < 0 {
 				first, second = 2, 1
 			}

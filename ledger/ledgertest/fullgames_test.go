@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestFullGames runs the long variant of each randomised game; see checkUntilSeen.
+// TestFullGames runs each randomised test with its full number of cases, and requires it to cover all its expected
+// outcomes. See checkUntilSeen.
 func TestFullGames(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(games())) {
 		t.Run(name, games()[name])

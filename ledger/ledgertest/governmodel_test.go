@@ -12,11 +12,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestGovernModelAgrees plays random blocks of governance on the ledger and on
-// the model: every code, member, power, proposal, status and parameter must be the
-// same.
+// The test applies random governance blocks to the ledger and to the reference model. Both must have the same result
+// codes, members, voting powers, proposals, statuses and parameters.
 func TestGovernModelAgrees(t *testing.T) {
-	seen := map[any]int{} // statuses, codes, and the actions that took effect
+	seen := map[any]int{} // counts the statuses, result codes and executed actions that occur
 	wanted := []any{
 		"open", "waiting", "executed", "failed", "rejected", "expired", "vetoed", "withdrawn",
 		ledger.Applied, ledger.CodeNotMember, ledger.CodeSenderInactive, ledger.CodeUnknownProposal, ledger.CodeProposalClosed,
@@ -49,7 +48,8 @@ func TestGovernModelAgrees(t *testing.T) {
 	})
 }
 
-// playBlock plays one block, in which most members vote alike on some proposal.
+// playBlock generates a random governance block, applies it to the ledger and the model, and compares them. Often most
+// members cast the same vote, so that proposals are decided.
 func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, seen map[any]int) {
 	choices := []ledger.Choice{ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceNo, ledger.ChoiceVeto}
 	senders := slices.Concat(p.Members, p.Members, []string{"puppet0", "puppet1", "stranger", "clerk", "issuer"})
@@ -89,8 +89,8 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 	p.both(t, model, seen, block, keys, sent)
 }
 
-// unanimous draws a proposal and a yes vote from every founder. Half of the proposals impose or lift a freeze or a
-// pause.
+// unanimous generates a proposal and a yes vote from every genesis member. Half of the proposals freeze or unfreeze an
+// account, or pause or resume an asset.
 func (p *governPlay) unanimous(rt *rapid.T) []Sent {
 	op := p.proposal(rt)
 	if rapid.Bool().Draw(rt, "to stop or let go") {

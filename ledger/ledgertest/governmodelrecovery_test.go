@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// drawOddPowers makes some founders' powers odd, if the genesis allows that.
+// drawOddPowers randomly gives some genesis members an odd voting power. Only protocol versions before 3 allow that.
 func drawOddPowers(rt *rapid.T, g *ledger.Genesis) {
 	for i := range g.Members {
 		if m := &g.Members[i]; g.Protocol < ledger.ProtocolAllowances && m.Power > 0 && rapid.Bool().Draw(rt, "odd power") {
@@ -22,13 +22,15 @@ func drawOddPowers(rt *rapid.T, g *ledger.Genesis) {
 	}
 }
 
-// drawSharedKeys draws keys that include the account's own key, so that Council can still sign for the account.
+// drawSharedKeys generates a SetKeys operation that adds a second key. It keeps the account's original key, so that the
+// test can still sign for the account.
 func drawSharedKeys(rt *rapid.T, name string) *ledger.SetKeys {
 	weights := map[crypto.Address]uint32{Address(name): 1, Address(pick(rt, "second key", "deputy", "notary")): 1}
 	return SetKeys(weights, func(uint64) uint64 { return 1 })
 }
 
-// subject draws the name of the account that an operation concerns: most often m0, or a member admitted by vote.
+// subject picks a random account name for an operation. It is usually the genesis member m0, or puppet0, a member that
+// is admitted later.
 func (p *governPlay) subject(rt *rapid.T) string {
 	return pick(rt, "subject", "m0", "puppet0", "m0", "puppet0", p.Members[len(p.Members)-1], "stranger")
 }
@@ -38,12 +40,14 @@ func (p *governPlay) recovery(rt *rapid.T, name string, keys *ledger.SetKeys) le
 	return &ledger.ProposeRecovery{Member: Address(name), Threshold: keys.Threshold, Keys: keys.Keys, VotingPeriod: 3600, Delay: p.delay(rt)}
 }
 
-// delay draws a proposal's delay. Some delays end near the check of a recovery.
+// delay picks a random execution delay for a proposal. Some values make the proposal execute close to a periodic check
+// of a pending key recovery.
 func (p *governPlay) delay(rt *rapid.T) uint64 {
 	return p.Params.MinProposalDelay + pick[uint64](rt, "delay", 0, 0, 0, 600, 0, 7*day-600)
 }
 
-// aboutKeys draws a single operation that starts or cancels a recovery, or that a recovery affects.
+// aboutKeys generates a random operation related to admin key recovery. It proposes or cancels a recovery, grants an
+// allowance, or sets an account's keys or a member's nodes.
 func (p *governPlay) aboutKeys(rt *rapid.T) Sent {
 	name := p.subject(rt)
 	switch pick(rt, "about keys", "recover", "grant", "cancel", "keys", "grant", "nodes") {
@@ -59,7 +63,8 @@ func (p *governPlay) aboutKeys(rt *rapid.T) Sent {
 	return Sent{name, &ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID(pick(rt, "node", name, "another"))}}}
 }
 
-// grant draws an allowance of the named owner. Some allowances expire when a recovery completes.
+// grant generates a random allowance grant by the named owner. Some grants expire after seven days, which is also the
+// duration of a key recovery.
 func (p *governPlay) grant(rt *rapid.T, owner string) Sent {
 	return Sent{owner, &ledger.GrantAllowance{
 		Spender: Address(p.subject(rt)), Purpose: ledger.PurposePay, Asset: p.Net.Settlement, Amount: ledger.NewAmount(1), AnyPayee: true,
@@ -67,7 +72,7 @@ func (p *governPlay) grant(rt *rapid.T, owner string) Sent {
 	}}
 }
 
-// pass returns the proposal of the actions, and the founders' votes for it.
+// pass returns a proposal with the given actions, followed by yes votes from the genesis members.
 func (p *governPlay) pass(rt *rapid.T, delay uint64, actions ...ledger.Action) []Sent {
 	return p.withVotes(rt, &ledger.Propose{Actions: actions, VotingPeriod: 3600, Delay: delay})
 }
@@ -82,7 +87,8 @@ func admitPuppet() ledger.Action {
 	}
 }
 
-// statusChange draws actions that change the status of a member, perhaps only for an instant.
+// statusChange generates actions that suspend, reinstate or remove a member. One choice suspends and reinstates the
+// member in a single proposal.
 func (p *governPlay) statusChange(rt *rapid.T) []ledger.Action {
 	member := Address(p.subject(rt))
 	suspend, reinstate := &ledger.SuspendMemberAction{Member: member}, &ledger.ReinstateMemberAction{Member: member}
@@ -90,8 +96,8 @@ func (p *governPlay) statusChange(rt *rapid.T) []ledger.Action {
 		[]ledger.Action{&ledger.RemoveMemberAction{Member: member}})
 }
 
-// TestGovernModelAgreesOnRecoveries plays networks that admit a member, upgrade to protocol 3 unless they started
-// with it, and then start, cancel, postpone and complete recoveries.
+// The test compares the ledger with the reference model while admin key recoveries are randomly started, cancelled,
+// postponed and completed. Each network first admits a member, and upgrades to protocol 3 if necessary.
 func TestGovernModelAgreesOnRecoveries(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
@@ -131,7 +137,8 @@ func (p *recoveryPlay) block(seconds ledger.UnixTime, sent ...Sent) {
 	p.both(p.t, p.model, p.seen, ledger.Block{Time: p.Time + seconds}, nil, sent)
 }
 
-// upgrade activates protocol 3, after the admitted member has had the chance to sign something.
+// upgrade activates protocol 3. Before that, the new member puppet0 may sign a governance operation, which confirms its
+// membership.
 func (p *recoveryPlay) upgrade(rt *rapid.T) {
 	upgrade := &ledger.ScheduleUpgradeAction{Version: ledger.ProtocolAllowances, Height: uint64(p.Height) + 3, Name: "three"}
 	p.block(1, p.pass(rt, 0, upgrade)...)
@@ -158,7 +165,8 @@ func (p *recoveryPlay) step(rt *rapid.T) {
 	}
 }
 
-// finish runs widely spaced blocks until the first recovery is about to complete, and then plays on across its completion.
+// finish advances time until a pending key recovery is about to complete. It then applies six random blocks around the
+// completion time.
 func (p *recoveryPlay) finish(rt *rapid.T) {
 	p.block(1, p.grant(rt, "m0"), p.grant(rt, "puppet0"), p.grant(rt, "m2"))
 	imminent := func(r modelRecovery) bool { return r.left <= modelHaltTime }

@@ -13,9 +13,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestNoSequenceExceedsTheGrowthLimit plays random operations under a small limit, and compares each with the
-// model. Independently of both implementations, it counts the state's keys: on one day, they grow by at most the
-// limit and the reserve for each member that has sent a transaction. In half of the games, only one member sends.
+// The test applies random operations under a small daily limit on new state records, and compares the ledger with the
+// reference model. It also counts the state's keys directly. In one day, each sending member may add at most the limit,
+// plus the 10% reserved for freezes. In half of the runs, only one member's accounts send transactions.
 func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{"a capture at the limit", "the reserve for freezes", "a hold of another member", "a refund to another member", "a new day"}
@@ -23,7 +23,7 @@ func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
 		ledger.KindTransfer, ledger.KindIssue, ledger.KindCreateAsset, ledger.KindSetMetadata, ledger.KindAdmitAccount, ledger.KindApproveHolder,
 		ledger.KindFreezeHolder, ledger.KindCreateHold, ledger.KindSettle, ledger.KindGrantAllowance,
 	} {
-		wanted = append(wanted, kind) // refused at the limit
+		wanted = append(wanted, kind) // each kind must be refused with CodeGrowthLimit at least once
 	}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
 		g, limit := playGenesis(rt), pick(rt, "limit", 4, 7, 3, 11)
@@ -61,7 +61,8 @@ func userRecords(s *State) int {
 	return s.Len() - len(s.Under("growth/")) - len(s.Under("dueFrom")) - len(s.Under("events"))
 }
 
-// growthStep applies one transaction, and checks that it uses no other member's budget.
+// growthStep applies one random transaction, and checks that only the sender's sponsoring member is charged for new
+// state records.
 func (p *play) growthStep(rt *rapid.T, t *testing.T, seen map[any]int, sender string, nonce ledger.Nonce) {
 	b := ledger.Body{Sender: Address(sender), Nonce: nonce, ValidUntil: p.now, Op: p.growing(rt, sender, nonce)}
 	var keys []*crypto.PrivateKey
@@ -95,8 +96,8 @@ func (p *play) growthStep(rt *rapid.T, t *testing.T, seen map[any]int, sender st
 	}
 }
 
-// growing draws any operation, but prefers those that add records. In particular, the issuer captures single units
-// of a hold and moves each away, so that the next capture creates its balance again.
+// growing generates a random operation, preferring those that add state records. For example, the issuer captures one
+// unit of a hold and transfers it away, so that the next capture recreates the issuer's balance record.
 func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Operation {
 	from := Address(sender)
 	gold := p.chain.Asset("GOLD")
@@ -114,7 +115,7 @@ func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Op
 	case what != "drain":
 		return p.operation(rt, sender, nonce)
 	case sender != "issuer":
-		payer := Address(pick(rt, "payer", sender, "duo")) // whose whole balance is 50
+		payer := Address(pick(rt, "payer", sender, "duo")) // duo has exactly 50 GOLD, so this hold takes its whole balance
 		return &ledger.CreateHold{From: payer, To: Address("issuer"), Asset: gold, Amount: ledger.NewAmount(50), Expiry: p.now + 9*day}
 	case p.model.balancesOf(from) > 0:
 		return &ledger.Transfer{Legs: []ledger.Leg{{
@@ -128,7 +129,7 @@ func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Op
 }
 
 // A member can make 256 proposals a day, however quickly it withdraws them.
-func TestGovernModelAgreesOnTheProposalLimit(t *testing.T) {
+func TestLedgerMatchesModelOnTheDailyProposalLimit(t *testing.T) {
 	g := CouncilGenesis(ledger.MinFoundingPower, 0)
 	g.Protocol = ledger.ProtocolGrowthLimit
 	p, seen := &governPlay{Council: NewCouncilOf(t, g)}, map[any]int{}
@@ -146,8 +147,8 @@ func TestGovernModelAgreesOnTheProposalLimit(t *testing.T) {
 	}
 }
 
-// TestGovernModelAgreesOnPunishments punishes and restores a member, with offences of any age, before and after the
-// upgrade to protocol 4.
+// The test compares the ledger with the reference model while a validator is repeatedly punished for double-signing and
+// restored by vote. The evidence has random heights, and the network upgrades to protocol 4 midway.
 func TestGovernModelAgreesOnPunishments(t *testing.T) {
 	seen := map[any]int{}
 	checkUntilSeen(t, seen, []any{"validatorPunished", "ignored"}, func(rt *rapid.T) {

@@ -54,8 +54,8 @@ func drawProtocol(rt *rapid.T) uint64 {
 	return rapid.SampledFrom([]uint64{4, 0, 3, 2, 4}).Draw(rt, "protocol")
 }
 
-// TestModelAgrees plays random blocks on the ledger and on the model: every
-// code, account, asset and balance must be the same, and the invariants hold.
+// The test applies random blocks to the ledger and to the reference model. Both must have the same result codes,
+// accounts, assets and balances, and the ledger's invariants must hold.
 func TestModelAgrees(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
@@ -73,7 +73,8 @@ func TestModelAgrees(t *testing.T) {
 	})
 }
 
-// oneIn is true once in n times; rapid's own ranges prefer small numbers.
+// oneIn returns true with a probability of about 1/n. It avoids rapid's integer ranges, which are biased towards small
+// numbers.
 func oneIn(rt *rapid.T, n int, label string) bool {
 	choices := make([]bool, n)
 	choices[n-1] = true
@@ -87,7 +88,7 @@ type play struct {
 	made   []crypto.Address // IDs from all attempts to create a hold
 	now    ledger.UnixTime  // the current block's time
 
-	registry bool // prefer operations on accounts
+	registry bool // if true, generate mostly operations that admit, freeze or close accounts
 }
 
 func (p *play) block(rt *rapid.T, t *testing.T, seen map[ledger.Code]int) {

@@ -47,7 +47,8 @@ func addMembers(t *rapid.T, g *ledger.Genesis) {
 	AddMember(g, "watch", 0, "auditor")
 }
 
-// vote randomly applies the effects of governance votes before the first block.
+// vote simulates governance decisions on both the chain and the model. It may freeze carol's account, and may suspend
+// or remove the member "desk".
 func (p *play) vote(rt *rapid.T, t *testing.T) {
 	if oneIn(rt, 4, "freeze") {
 		p.chain.FreezeByNetwork(t, Address("carol"))
@@ -90,14 +91,14 @@ func (p *play) enough(rt *rapid.T, a crypto.Address) (keys []crypto.Address) {
 	return keys
 }
 
-// setKeys draws a new authority for the sender from keys that the test can sign with.
+// setKeys generates a random SetKeys operation for the sender, using only keys that the test can sign with.
 func (p *play) setKeys(rt *rapid.T, sender string) ledger.Operation {
 	weights := map[crypto.Address]uint32{}
 	for _, name := range rapid.SliceOfN(rapid.SampledFrom(append(slices.Clone(signers), sender)), 0, 3).Draw(rt, "keys") {
 		weights[Address(name)] = rapid.Uint32Range(1, 3).Draw(rt, "weight")
 	}
 	if len(weights) == 1 && weights[Address(sender)] == 1 {
-		weights = nil // the default authority is encoded as an empty list
+		weights = nil // an empty key list means that only the account's own key signs
 	}
 	return SetKeys(weights, func(sum uint64) uint64 { return rapid.Uint64Range(1, sum).Draw(rt, "threshold") })
 }

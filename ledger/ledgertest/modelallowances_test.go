@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestModelAgreesOnAllowances plays blocks that grant, change, use and end allowances, on networks that start at
-// any protocol version and upgrade to the latest.
+// The test compares the ledger with the reference model on random blocks that grant, change, use and end allowances.
+// Each network starts at a random protocol version and upgrades to the latest.
 func TestModelAgreesOnAllowances(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
@@ -61,7 +61,8 @@ func (p *play) allowanceBlock(rt *rapid.T, t *testing.T, draw *allowancePlay, se
 	}
 }
 
-// countEvents counts a block's events by name. The purpose of a use and the cause of an end follow the name.
+// countEvents counts a block's events by name. Some names get a suffix with the event's purpose or reason, as in
+// "allowanceUsed pay" or "allowanceEnded expired".
 func countEvents(seen map[any]int, result *ledger.BlockResult) {
 	lists := [][]ledger.Event{result.Events}
 	for _, r := range result.Results {
@@ -81,7 +82,8 @@ func countEvents(seen map[any]int, result *ledger.BlockResult) {
 	}
 }
 
-// An owner at the limit can change an allowance, and can grant another one after a revocation or an expiry.
+// An account with the maximum number of allowances can still change them. It can grant a new allowance after one is
+// revoked or expires.
 func TestModelAgreesOnTheAllowanceLimit(t *testing.T) {
 	g := Genesis(ledger.PolicyAdmitted, "alice")
 	g.Protocol = ledger.ProtocolAllowances

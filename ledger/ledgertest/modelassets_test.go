@@ -54,8 +54,8 @@ func TestModelAgreesOnRegulatedAssets(t *testing.T) {
 	})
 }
 
-// proper draws an operation by the issuer of SHARE, or a transfer by a holder. The transaction is includable unless
-// an account is frozen.
+// proper generates a correctly signed transaction with a valid nonce. It is an operation by the issuer of SHARE, or a
+// transfer by a holder.
 func (p *play) proper(rt *rapid.T, nonces map[crypto.Address]ledger.Nonce) (Request, *ledger.Tx) {
 	share := p.chain.Asset("SHARE")
 	sender := p.model.world.assets[share].issuer

@@ -117,7 +117,7 @@ func (p *play) hold(rt *rapid.T, fits func(*modelHold) bool) crypto.Address {
 	return rapid.SampledFrom(append(slices.Clone(p.made), Address("no hold"))).Draw(rt, "hold")
 }
 
-// part draws an amount of a hold: all that is left, less, or more.
+// part picks a random amount to capture from a hold. It may equal, fall below or exceed the hold's remaining amount.
 func (p *play) part(rt *rapid.T, id crypto.Address) ledger.Amount {
 	h := p.model.world.holds[id]
 	if h == nil || oneIn(rt, 4, "any amount") {
@@ -130,7 +130,7 @@ func (p *play) part(rt *rapid.T, id crypto.Address) ledger.Amount {
 // TestModelAgreesOnHolds runs random hold operations with valid nonces and signatures. It covers partial captures,
 // expiries, paused assets and frozen parties.
 func TestModelAgreesOnHolds(t *testing.T) {
-	seen := map[any]int{} // codes, and how holds ended
+	seen := map[any]int{} // counts the result codes, and the captured, released and expired holds
 	wanted := []any{
 		"holdCaptured", "released", "expired",
 		ledger.Applied, ledger.CodeUnknownHold, ledger.CodeNotHoldParty, ledger.CodeExceedsHold, ledger.CodeExpiryPassed, ledger.CodeExpiryTooFar,

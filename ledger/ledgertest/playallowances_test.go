@@ -17,8 +17,8 @@ import (
 // delegators are the accounts that grant and use allowances. Each has a single key.
 var delegators = []string{"alice", "issuer", "bank", "bob", "carol", "desk"}
 
-// allowancePlay draws operations on allowances, and operations that affect their use. It reads the chain's state, so
-// that most uses name an existing allowance and lie near its limits.
+// allowancePlay generates random operations that grant, use or affect allowances. It reads the chain's state, so that
+// it can usually pick an existing allowance and an amount near its limit.
 type allowancePlay struct {
 	*Chain
 	now    ledger.UnixTime // the time of the next block
@@ -26,7 +26,8 @@ type allowancePlay struct {
 	past   []ledger.Allowance // every allowance that has existed, as first seen
 }
 
-// newAllowancePlay draws a network with members, whose clock is shortly before the end of a month.
+// newAllowancePlay creates a generator on a random network. The chain's time starts 100 seconds before the end of a
+// month, so that monthly allowances renew during the test.
 func newAllowancePlay(rt *rapid.T, t *testing.T, protocol uint64) (*allowancePlay, *ledger.Genesis) {
 	g := playGenesis(rt)
 	if g.Protocol = protocol; len(g.Members) == 0 {
@@ -62,7 +63,8 @@ func (p *allowancePlay) advance(rt *rapid.T, t *testing.T) {
 	}
 }
 
-// existing draws an allowance as the last block saw it. Occasionally, it draws one that may have ended.
+// existing picks a random allowance from the current state. Occasionally it picks an earlier allowance, which may have
+// ended.
 func (p *allowancePlay) existing(rt *rapid.T) (a ledger.Allowance, ok bool) {
 	if len(p.past) > 0 && oneIn(rt, 6, "an earlier allowance") {
 		return pick(rt, "earlier", p.past...), true
@@ -133,7 +135,8 @@ func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 	return p.grant(rt, a)
 }
 
-// grant draws new terms for an allowance. It often keeps the period.
+// grant generates a GrantAllowance operation that replaces a with a random amount, expiry and payee list. It often
+// keeps the renewal period.
 func (p *allowancePlay) grant(rt *rapid.T, a ledger.Allowance) *ledger.GrantAllowance {
 	op := &ledger.GrantAllowance{Spender: a.Spender, Purpose: a.Purpose, Asset: a.Asset, Period: a.Period, Monthly: a.Monthly}
 	op.Amount = ledger.NewAmount(pick[uint64](rt, "limit", 10, 100, 2, 30_000, 1))
@@ -179,19 +182,22 @@ func (p *allowancePlay) payee(rt *rapid.T, a ledger.Allowance) crypto.Address {
 	case a.Purpose == ledger.PurposeAdmit && !oneIn(rt, 4, "an existing account"):
 		return Address(fmt.Sprint("customer ", oneOf(rt, 12, "customer")))
 	case a.Purpose == ledger.PurposeAdmit:
-		return Address(pick(rt, "existing", "desk", "duo", "trio")) // their sponsor may have been removed
+		// Pick an existing account, whose sponsoring member may have been removed.
+		return Address(pick(rt, "existing", "desk", "duo", "trio"))
 	}
 	return Address(pick(rt, "payee", "duo", "bob", "alice", "duo", "carol", "erin"))
 }
 
-// leg draws a use of an allowance, with an amount near what remains or near the limit.
+// leg generates a transfer leg that spends from an allowance. The amount is often near the allowance's remaining amount
+// or its limit.
 func (p *allowancePlay) leg(rt *rapid.T, a ledger.Allowance) ledger.Leg {
 	left, limit := a.Remaining().Uint256().Uint64(), a.Amount.Uint256().Uint64()
 	amount := pick(rt, "amount", left/2+1, left, 1, left+1, left/3, limit)
 	return ledger.Leg{From: a.Owner, To: p.payee(rt, a), Asset: a.Asset, Amount: ledger.NewAmount(max(amount, 1))}
 }
 
-// use draws the spender's use of an allowance. A payment may have more legs, which may use other allowances.
+// use generates an operation in which the spender uses allowance a. A TransferFrom may get extra legs that use the
+// spender's other allowances.
 func (p *allowancePlay) use(rt *rapid.T, a ledger.Allowance) ledger.Operation {
 	l := p.leg(rt, a)
 	switch a.Purpose {
@@ -210,8 +216,8 @@ func (p *allowancePlay) use(rt *rapid.T, a ledger.Allowance) ledger.Operation {
 	return op
 }
 
-// overreach draws an attempt to get more from an allowance than it grants: to act as the owner, to use it for
-// another purpose or asset, to delegate it, or to use it from another account.
+// overreach generates an attempt to misuse an allowance. The spender acts as the owner, delegates the allowance, or
+// uses it for the wrong purpose or asset. Alternatively, another account tries to use it.
 func (p *allowancePlay) overreach(rt *rapid.T, a ledger.Allowance) Sent {
 	spender, other := nameOf(a.Spender), pick(rt, "accomplice", delegators...)
 	switch pick(rt, "overreach", "delegate", "accomplice", "purpose", "asset", "as the owner") {
@@ -238,7 +244,8 @@ func (p *allowancePlay) overreach(rt *rapid.T, a ledger.Allowance) Sent {
 	}[a.Purpose]}
 }
 
-// control draws an operation of a registrar, an issuer or a party that can affect the use of an allowance.
+// control generates an operation that can affect whether an allowance is usable, such as an account freeze, an asset
+// pause or a key change.
 func (p *allowancePlay) control(rt *rapid.T, a ledger.Allowance) Sent {
 	party := pick(rt, "party", a.Owner, a.Spender)
 	switch pick(rt, "control", "issuer", "issuer", "registrar", "issuer", "keys") {
@@ -272,8 +279,8 @@ func assetAt(rt *rapid.T, s *State, address crypto.Address) ledger.Asset {
 	return asset
 }
 
-// sign signs an operation with the sender's current key, and with the new issuer's key for a change of issuer.
-// No other owner ever signs. An operation that a wallet can send is sometimes put in an Ethereum envelope.
+// sign signs an operation with the sender's current key. Only ChangeIssuer gets a second signature, from the new
+// issuer. Approve and single-leg TransferFrom operations are sometimes encoded as Ethereum transactions.
 func (p *allowancePlay) sign(rt *rapid.T, t *testing.T, s Sent) (Request, *ledger.Tx) {
 	r := Request{Envelope: ledger.EnvelopeNative, Body: ledger.Body{Sender: Address(s.By), Nonce: p.nonces[s.By], Op: s.Op}}
 	p.nonces[s.By]++

@@ -12,13 +12,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// governPlay draws operations of governance that often succeed.
+// governPlay generates random governance operations, biased towards valid ones.
 type governPlay struct {
 	*Council
 	keys int // number of consensus keys generated so far
 }
 
-// drawFraction draws a threshold.
+// drawFraction picks a random voting threshold between 1/2 and 9/10.
 func drawFraction(rt *rapid.T, label string) ledger.Threshold {
 	fractions := []ledger.Threshold{
 		{Numerator: 1, Denominator: 2},
@@ -31,8 +31,8 @@ func drawFraction(rt *rapid.T, label string) ledger.Threshold {
 	return rapid.SampledFrom(fractions).Draw(rt, label)
 }
 
-// drawCouncil draws the founders' powers and, half of the time, the thresholds. Member m0 sponsors two additional
-// accounts.
+// drawCouncil generates a genesis whose members have random voting powers. Half of the time, the voting thresholds are
+// also random. Member m0 sponsors two additional accounts.
 func drawCouncil(rt *rapid.T, least, most int) *ledger.Genesis {
 	powers := rapid.SliceOfN(rapid.SampledFrom([]uint64{ledger.MinFoundingPower, 0, 2_500_000, 40_000_000}), least, most).Draw(rt, "powers")
 	powers[0] = max(powers[0], ledger.MinFoundingPower)
@@ -266,7 +266,7 @@ func (p *governPlay) open(rt *rapid.T) (open []uint64, last ledger.ProposalID) {
 	return open, last
 }
 
-// operation draws anything that a member may send.
+// operation generates a random governance operation. A vote uses one of the given choices.
 func (p *governPlay) operation(rt *rapid.T, choices []ledger.Choice) ledger.Operation {
 	switch oneOf(rt, 12, "operation") {
 	case 0, 1, 2, 6, 7:
@@ -281,12 +281,13 @@ func (p *governPlay) operation(rt *rapid.T, choices []ledger.Choice) ledger.Oper
 	return &ledger.CastVote{Proposal: p.number(rt), Choice: rapid.SampledFrom(choices).Draw(rt, "choice")}
 }
 
-// seconds draws the interval until the next block.
+// seconds returns a random timestamp for the next block.
 func (p *governPlay) seconds(rt *rapid.T) ledger.UnixTime {
 	return p.Time + rapid.SampledFrom([]ledger.UnixTime{1, 1, 1, 1, 1, 10, 30, 60, 600, 4000}).Draw(rt, "seconds")
 }
 
-// senderMayAct reports whether a transaction of name would be includable.
+// senderMayAct reports whether the named account can send transactions. The account and its sponsoring member, if any,
+// must be active.
 func (p *governPlay) senderMayAct(name string) bool {
 	value, _ := p.State.Get(ledger.KeyAccount(Address(name)))
 	if value == nil {

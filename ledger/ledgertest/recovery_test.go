@@ -13,10 +13,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestRecoveryNeedsSevenUncontestedDays lets the founders try to replace members' keys, while members cancel, change
-// their keys, are suspended, and the chain halts. An account's keys may change without its signature only if a vote
-// chose the new keys after the member had consented to its membership, and the chain then ran for seven days in which
-// the member stayed active and did not object. The oracle reads neither events nor recovery records.
+// Members randomly vote to replace other members' admin keys, amid cancellations, key changes, suspensions and chain
+// halts. An account's keys may change without its signature only under three conditions. The member had consented to
+// its membership. A vote chose the new keys. The chain then ran for seven days, during which the member stayed active
+// and did not cancel.
+//
+// To stay independent of the implementation, the check reads neither events nor recovery records.
 func TestRecoveryNeedsSevenUncontestedDays(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
@@ -46,7 +48,7 @@ func TestRecoveryNeedsSevenUncontestedDays(t *testing.T) {
 	})
 }
 
-// claim is a recovery that the members voted for, and that nothing has invalidated.
+// claim is the test's own record of an admin key recovery that was approved by vote and has not been cancelled.
 type claim struct {
 	keys    ledger.Authority
 	running ledger.UnixTime // seconds since the vote took effect, without halts
@@ -143,7 +145,8 @@ func (o *recoveryOracle) block(seconds ledger.UnixTime, tx *ledger.Tx) {
 
 func (o *recoveryOracle) authorities() map[crypto.Address]ledger.Authority {
 	all := map[crypto.Address]ledger.Authority{}
-	for _, name := range []string{"m0", "m3", "puppet0", "stranger"} { // every subject
+	// These are all the accounts that the subject method can return.
+	for _, name := range []string{"m0", "m3", "puppet0", "stranger"} {
 		account, _ := o.Account(o.t, Address(name))
 		all[Address(name)] = account.Authority
 	}
@@ -169,8 +172,8 @@ func (o *recoveryOracle) invalidate(member crypto.Address, why string) {
 	delete(o.claims, member)
 }
 
-// noteProposals reads the proposals that the last block executed. Their order within the block is unknown, so a new
-// claim stands if its member is active at the end of the block.
+// noteProposals updates the expected key recoveries from the proposals that the last block executed. Their order within
+// the block is unknown, so a new recovery counts only if its member is active after the block.
 func (o *recoveryOracle) noteProposals() {
 	var started []*ledger.RecoverAdminAction
 	for _, action := range o.executed() {

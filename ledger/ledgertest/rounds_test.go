@@ -42,9 +42,9 @@ func games() map[string]func(*testing.T) {
 	}
 }
 
-// checkUntilSeen is rapid.Check for a game that counts its outcomes in seen. Normally it plays a fifth of
-// rapid's cases. Under TestFullGames it plays all of them, and then further rounds until every wanted outcome
-// has occurred, because a game that misses one of them proves little.
+// checkUntilSeen wraps rapid.Check for a randomised test that counts its outcomes in seen. Normally it runs a fifth of
+// rapid's cases. Under TestFullGames it runs all cases, and repeats until every outcome in wanted has occurred. This
+// ensures that the random inputs reach the behaviour under test.
 func checkUntilSeen[K comparable](t *testing.T, seen map[K]int, wanted []K, play func(*rapid.T)) {
 	t.Helper()
 	if !strings.HasPrefix(t.Name(), "TestFullGames/") {

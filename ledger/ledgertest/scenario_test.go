@@ -9,4 +9,4 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the outputs of the stories in testdata")
 
-func TestScenarios(t *testing.T) { RunScenarios(t, "testdata", *update) }
+func TestScenarioFilesProduceTheirRecordedOutput(t *testing.T) { RunScenarios(t, "testdata", *update) }

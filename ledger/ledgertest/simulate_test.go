@@ -84,7 +84,7 @@ func compareSimulations(t *testing.T, net *ledger.Network, time ledger.UnixTime,
 }
 
 // SimulateBody rejects invalid bodies and signer lists with the same codes as the encoded transaction would get.
-func TestSimulateBodyRefuses(t *testing.T) {
+func TestSimulateBodyRejectsInvalidBodiesAndSigners(t *testing.T) {
 	c := NewChain(t, Genesis(ledger.PolicyOpen, "alice", "bob"))
 	alice, bob := Address("alice"), Address("bob")
 	pay := func(from crypto.Address) ledger.Body {

@@ -16,9 +16,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestSpenderCannotExceedItsTerms plays one transaction per block, and compares the balances, supplies and accounts
-// before and after it. Whatever the sender did to another account must be within the terms that this account signed.
-// The oracle reads neither events nor allowance records.
+// The test applies one random transaction per block, and compares balances, supplies and accounts before and after it.
+// Anything that the sender does on behalf of another account must be covered by an allowance from that account. To stay
+// independent of the implementation, the check reads neither events nor allowance records.
 func TestSpenderCannotExceedItsTerms(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
@@ -48,7 +48,7 @@ func TestSpenderCannotExceedItsTerms(t *testing.T) {
 	})
 }
 
-// mandate is the terms that an owner signed, and the log of what the spender took under them.
+// mandate is the test's own record of an allowance: the terms that the owner granted, and the amounts spent so far.
 type mandate struct {
 	ledger.GrantAllowance
 	since ledger.UnixTime // the start of the first period
@@ -60,7 +60,8 @@ type taking struct {
 	amount *big.Int
 }
 
-// periodOf numbers the periods. An allowance that does not renew has only one.
+// periodOf returns the index of the renewal period that contains the given time. It is always 0 for an allowance that
+// does not renew.
 func (m *mandate) periodOf(at ledger.UnixTime) int {
 	switch {
 	case m.Monthly:
@@ -83,7 +84,7 @@ func (m *mandate) total(now ledger.UnixTime) *big.Int {
 	return sum
 }
 
-// spendingOracle checks the effects of one transaction at a time.
+// spendingOracle checks that each transaction's state changes stay within the allowances granted to its sender.
 type spendingOracle struct {
 	rt       *rapid.T
 	seen     map[any]int
@@ -94,7 +95,8 @@ type spendingOracle struct {
 	now           ledger.UnixTime
 }
 
-// noteTerms records the terms that the sender signed. A revocation counts even if the ledger refused it.
+// noteTerms updates the expected allowances if the transaction grants or revokes any. A revocation counts even if it
+// failed during execution, because revoking must always be possible.
 func (o *spendingOracle) noteTerms(code ledger.Code) {
 	var terms ledger.GrantAllowance // a revocation has the zero amount
 	switch op := o.body.Op.(type) {
@@ -154,8 +156,8 @@ func (o *spendingOracle) take(owner crypto.Address, purpose ledger.Purpose, asse
 	}
 }
 
-// checkMayAct checks that neither the account, its member nor the asset was stopped before the transaction. If
-// asHolder is true, the issuer's freeze of the account also counts.
+// checkMayAct checks that the account, its sponsoring member and the asset were all active before the transaction. If
+// asHolder is true, the asset's issuer must not have frozen the account either.
 func (o *spendingOracle) checkMayAct(address, asset crypto.Address, asHolder bool) {
 	account := o.accounts(o.before)[address]
 	member, sponsored, _ := ledger.ReadMember(o.before, account.Member)
@@ -167,7 +169,7 @@ func (o *spendingOracle) checkMayAct(address, asset crypto.Address, asHolder boo
 	}
 }
 
-// checkPayee checks that one of the owners allowed the sender to benefit the payee.
+// checkPayee checks that payee is a permitted recipient in an allowance from one of the owners to the sender.
 func (o *spendingOracle) checkPayee(payee crypto.Address, purpose ledger.Purpose, asset crypto.Address, owners ...crypto.Address) {
 	for _, owner := range owners {
 		m := o.mandates[ledger.AllowanceID{Owner: owner, Spender: o.body.Sender, Purpose: purpose, Asset: asset}]
@@ -182,8 +184,8 @@ func (o *spendingOracle) checkPayee(payee crypto.Address, purpose ledger.Purpose
 	o.rt.Fatalf("%+v benefits %s, which is not a permitted payee", o.body.Op, payee)
 }
 
-// checkAccounts checks that the sender admitted accounts only within its terms, and changed no other account's keys
-// or sponsor.
+// checkAccounts checks that an allowance covers every account that the sender admitted for another member. It also
+// checks that the sender changed no other account's keys or sponsor.
 func (o *spendingOracle) checkAccounts() {
 	before := o.accounts(o.before)
 	for address, is := range o.accounts(o.after) {
@@ -201,8 +203,8 @@ func (o *spendingOracle) checkAccounts() {
 	}
 }
 
-// checkFunds checks every increase of a supply and every decrease of a balance. The changes are net amounts, so an
-// account that both pays and receives is charged no more than the ledger charges it.
+// checkFunds checks that allowances cover the sender's issuance for other issuers and its debits from other accounts.
+// It uses net balance changes, so it may undercount the debits of an account that also receives funds.
 func (o *spendingOracle) checkFunds() {
 	for _, e := range o.after.Under("asset/") {
 		asset := crypto.Address([]byte(e.Key))

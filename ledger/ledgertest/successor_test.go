@@ -30,7 +30,8 @@ func successorMember(admin crypto.Address, name string) ledger.GenesisMember {
 	}
 }
 
-// successorGenesis returns the genesis of a successor of c that has one new member.
+// successorGenesis returns the genesis of a successor network, which starts from the state of c. It lists one new
+// member.
 func successorGenesis(t testing.TB, c *Chain, outage uint64) *ledger.Genesis {
 	protocol, err1 := ledger.ReadProtocol(c.State)
 	params, err2 := ledger.ReadParams(c.State)
@@ -47,7 +48,8 @@ func successorGenesis(t testing.TB, c *Chain, outage uint64) *ledger.Genesis {
 	}
 }
 
-// succeed builds a successor of old, and checks all invariants against its opening events alone.
+// succeed builds a successor network from the state of old. It checks that the new network's genesis events alone
+// account for its state.
 func succeed(t testing.TB, old *Chain, g *ledger.Genesis) *Chain {
 	t.Helper()
 	text, err := json.Marshal(g)
@@ -77,14 +79,15 @@ func succeed(t testing.TB, old *Chain, g *ledger.Genesis) *Chain {
 	for i := range events.Len() {
 		c.book.record(t, []ledger.Event{events.At(i)})
 	}
-	for key, owner := range old.book.govern.owners { // retired consensus keys have no opening events
+	for key, owner := range old.book.govern.owners { // the genesis events omit former consensus keys
 		c.book.govern.owners[key] = owner
 	}
 	c.check(t)
 	return c
 }
 
-// checkSuccessor checks a successor of the chain at the end of a random test. Some of the members survive.
+// checkSuccessor builds a successor network from the state of old, keeping a random subset of the members. It checks
+// which state records are kept, changed and dropped.
 func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 	outage := rapid.SampledFrom([]uint64{0, 5, 20, 30 * 24 * 3600}).Draw(rt, "outage")
 	g := successorGenesis(t, old, outage)
@@ -135,8 +138,8 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 	}
 }
 
-// predecessorChain returns a network with the members m0 to m2, of which m2 is removed. Member m1 has a customer, which
-// is the payee of a hold, and an open proposal.
+// predecessorChain returns a network with the members m0 to m2, of which m2 is removed. Member m1 has an open proposal,
+// and sponsors the account "customer". That account is the payee of a hold.
 func predecessorChain(t *testing.T) *Council {
 	g := CouncilGenesis(1_000_000, 1_000_000, 1_000_000)
 	g.Protocol = ledger.ProtocolAllowances
@@ -158,9 +161,9 @@ func predecessorChain(t *testing.T) *Council {
 	return c
 }
 
-func TestSurvivorAdoptsACustomerWhoThenCapturesAnOldHold(t *testing.T) {
+func TestReadmittedAccountCanCaptureItsHoldOnASuccessorNetwork(t *testing.T) {
 	old := predecessorChain(t)
-	g := successorGenesis(t, old.Chain, 1000) // longer than the hold had left
+	g := successorGenesis(t, old.Chain, 1000) // a 1,000-second outage, which outlasts the hold's original expiry
 	g.Members = append(g.Members, successorMember(Address("m0"), "Member m0"))
 	c := &Council{Chain: succeed(t, old.Chain, g), nonces: old.nonces}
 	capture := c.Sign(t, "customer", &ledger.CaptureHold{Hold: old.Net.HoldID(Address("stranger"), 0, 0), Amount: ledger.NewAmount(7)})
@@ -173,8 +176,9 @@ func TestSurvivorAdoptsACustomerWhoThenCapturesAnOldHold(t *testing.T) {
 	}
 }
 
-// A successor replays from its genesis, so these digests must never change.
-func TestSuccessorRulesAreStable(t *testing.T) {
+// Nodes rebuild a successor network's initial state and events when they replay from genesis, so the hashes of both
+// must never change.
+func TestSuccessorNetworkGenesisHashesAreUnchanged(t *testing.T) {
 	old := predecessorChain(t)
 	built, err := successorGenesis(t, old.Chain, 1000).BuildFrom(sorted(old.State))
 	if err != nil {
@@ -195,7 +199,7 @@ func TestSuccessorRulesAreStable(t *testing.T) {
 	}
 }
 
-func TestInvalidSuccessorsAreRejected(t *testing.T) {
+func TestInvalidSuccessorNetworkGenesisIsRejected(t *testing.T) {
 	old := predecessorChain(t)
 	for want, spoil := range map[string]func(g *ledger.Genesis){
 		"networkId: \"ledgertest\" belongs to an earlier": func(g *ledger.Genesis) { g.NetworkID = old.Net.ID },

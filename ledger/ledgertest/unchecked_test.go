@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// applyUnchecked applies a block without checking the chain's invariants, which must not be checked later either.
-// A test with its own oracle uses it to run fast, and to show that the oracle alone detects a fault.
+// applyUnchecked applies a block without checking the chain's invariants, which cannot be checked afterwards either.
+// Tests that do their own checking use it for speed, and to show that their checks alone detect bugs.
 func (c *Chain) applyUnchecked(t testing.TB, block ledger.Block) *ledger.BlockResult {
 	c.Height, c.Time = c.Height+1, block.Time
 	block.Height = c.Height

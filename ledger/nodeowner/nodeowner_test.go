@@ -11,7 +11,7 @@ import (
 
 // A faulty member cannot displace a node's real owner by listing the node's ID or by claiming another member's
 // consensus key.
-func TestOwnerIsAlwaysNamed(t *testing.T) {
+func TestNodeOwnerIsIdentifiedDespiteAnotherMembersFalseClaim(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		members := make([]Member, 2+r.IntN(6))

@@ -11,13 +11,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The benchmarks' network: single transfers between accounts that all exist.
+// The size of the benchmark workload. Every transaction is a single transfer between existing accounts.
 const (
 	benchAccounts = 100_000
 	benchBlockTxs = 10_000
 )
 
-// benchNetwork is made once: signing takes some seconds.
+// benchNetwork holds the genesis and transactions of the benchmarks. It is built only once, because signing takes
+// several seconds.
 type benchNetwork struct {
 	genesis *ledger.GenesisState
 	txs     []*ledger.Tx // one signed transfer from each account, signers recovered
@@ -117,9 +118,8 @@ func (b *benchNetwork) apply(tb testing.TB, s *Store, txs []*ledger.Tx) *ledger.
 	return result
 }
 
-// BenchmarkApplyOnStore is ledger.Apply on a store, with events, nonce windows
-// and outcomes. Commits happen between, and neither they nor the compactions
-// that follow from them are timed. Run it with -cpu 1.
+// BenchmarkApplyOnStore measures ledger.Apply and the hashing of its results, reading from a real store. Commits and
+// compactions are excluded from the timing. Run it with -cpu 1.
 func BenchmarkApplyOnStore(b *testing.B) {
 	net := benchOnce()
 	s := net.open(b)
@@ -138,7 +138,7 @@ func BenchmarkApplyOnStore(b *testing.B) {
 	b.ReportMetric(float64(b.N)*benchBlockTxs/b.Elapsed().Seconds(), "tx/s")
 }
 
-// BenchmarkBlock is a whole block: Apply, digests, Stage and the synced Commit.
+// BenchmarkBlock measures the full processing of a block: Apply, hashing the results, Stage, and Commit with fsync.
 func BenchmarkBlock(b *testing.B) {
 	net := benchOnce()
 	s := net.open(b)
@@ -182,7 +182,7 @@ func BenchmarkGetShort(b *testing.B) {
 	}
 }
 
-// benchKey is a key as long as that of a balance.
+// benchKey returns the n-th benchmark key, which has the same length as a real balance key.
 func benchKey(n int) []byte {
 	return binary.BigEndian.AppendUint64([]byte("balance/01234567890123456789012345678901"), uint64(n))
 }

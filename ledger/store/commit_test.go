@@ -19,8 +19,9 @@ func mustStage(tb testing.TB, s *Store, changes ...ledger.Change) *Staged {
 	return st
 }
 
-// Stage computes the next root without changing the store. Committing one stage makes the others stale.
-func TestStage(t *testing.T) {
+// Stage computes the next state root without changing the store. After one staged change set is committed, committing
+// another from the same height fails with ErrStale.
+func TestStageComputesTheRootWithoutChangingTheStore(t *testing.T) {
 	s := openTemp(t, Options{})
 	one, two := mustStage(t, s, set("a", "1")), mustStage(t, s, set("a", "2"))
 	three := mustStage(t, s, set("a", "3"))
@@ -56,7 +57,7 @@ func TestStage(t *testing.T) {
 	}
 }
 
-func TestStageRefuses(t *testing.T) {
+func TestStageRejectsUnsortedOrInvalidChanges(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1")})
 	for name, c := range map[string]struct {
@@ -78,7 +79,7 @@ func TestStageRefuses(t *testing.T) {
 	commitNext(t, s, []ledger.Change{set("b", "2")}) // the store is still usable
 }
 
-func TestCommitRefuses(t *testing.T) {
+func TestCommitRejectsAWrongHeightOrStaleChanges(t *testing.T) {
 	s, other := openTemp(t, Options{}), openTemp(t, Options{})
 	if err := s.Commit(0, 0, mustStage(t, s)); err == nil || !strings.Contains(err.Error(), "begin at 1") {
 		t.Errorf("height 0: %v", err)
@@ -129,7 +130,7 @@ func TestFirstCommitMayHaveAnyHeight(t *testing.T) {
 	}
 }
 
-func TestNoChangesKeepRoot(t *testing.T) {
+func TestNoOpCommitKeepsTheStateRoot(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1"), set("b", "2")})
 	root := s.Root()
@@ -146,7 +147,7 @@ func TestNoChangesKeepRoot(t *testing.T) {
 	compareAll(t, s, []content{{"a": "1", "b": "2"}, {"a": "1", "b": "2"}, {"a": "1", "b": "2"}, {"a": "1", "b": "2"}})
 }
 
-func TestClose(t *testing.T) {
+func TestCloseWaitsForScansAndMakesLaterCallsFail(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1"), set("b", "1")})
 	st := mustStage(t, s)
@@ -201,7 +202,7 @@ func TestClose(t *testing.T) {
 }
 
 // Close is safe during concurrent reads, scans and commits.
-func TestCloseDuringUse(t *testing.T) {
+func TestCloseIsSafeDuringConcurrentReadsAndCommits(t *testing.T) {
 	s := openTemp(t, Options{CacheBytes: 1})
 	commitNext(t, s, []ledger.Change{set("a", long(s.Height()))})
 	var users sync.WaitGroup
@@ -211,7 +212,7 @@ func TestCloseDuringUse(t *testing.T) {
 			for n := 0; ; n++ {
 				if err := use(); errors.Is(err, ErrClosed) {
 					return
-				} else if err != nil && !errors.Is(err, ErrUnknownHeight) { // a stalled reader's height may expire
+				} else if err != nil && !errors.Is(err, ErrUnknownHeight) { // a slow reader's height may have been pruned
 					t.Error(err)
 					return
 				}

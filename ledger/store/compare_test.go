@@ -12,7 +12,7 @@ import (
 
 // Compare reports each kind of difference between a store and a copy, and nothing for an identical copy. It does not
 // modify the copy.
-func TestCompare(t *testing.T) {
+func TestCompareDetectsADifferentCopyWithoutModifyingIt(t *testing.T) {
 	common := []ledger.Change{set("a", "1"), set("b", "2"), set("c", "3")}
 	s := openTemp(t, Options{})
 	commitNext(t, s, common)
@@ -68,8 +68,8 @@ func filesIn(t *testing.T, dir string) (text string) {
 	return text
 }
 
-// If the head records match, Compare still detects missing, extra and changed keys.
-func TestCompareKeys(t *testing.T) {
+// Compare detects missing, extra and changed keys even if both stores record the same height and state root.
+func TestCompareDetectsMissingExtraAndChangedKeys(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1"), set("b", "2"), set("c", "3")})
 	for want, change := range map[string]ledger.Change{

@@ -44,7 +44,7 @@ func chainChanges(h ledger.Height) []ledger.Change {
 	return changes
 }
 
-// chainContents are the contents of the heights 1 to h.
+// chainContents returns the expected state at each height from 1 to h.
 func chainContents(h ledger.Height) (contents []content) {
 	var now content
 	for i := ledger.Height(1); i <= h; i++ {
@@ -54,7 +54,7 @@ func chainContents(h ledger.Height) (contents []content) {
 	return contents
 }
 
-// commitForever prints each height when it is committed.
+// commitForever commits to the store in an endless loop, and prints each height after its commit.
 func commitForever(dir string) error {
 	s, err := Open(dir, Options{})
 	if err != nil {
@@ -145,7 +145,7 @@ func TestLogCutAnywhereInACommit(t *testing.T) {
 	}
 	image := copyDir(t, dir)
 	mustClose(t, s)
-	step := int64(5) // shorter than any checksummed log record
+	step := int64(5) // bytes between truncation points; small enough to cut every log record
 	if testing.Short() {
 		step = 17
 	}
@@ -193,7 +193,7 @@ func lastLog(t *testing.T, dir string) (name string, size int64) {
 }
 
 // A directory copied during commits either fails to open, or opens at a committed height with its history intact.
-func TestCopyDuringCommits(t *testing.T) {
+func TestCopyTakenDuringCommitsIsConsistentOrFailsToOpen(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	commitNext(t, s, chainChanges(1))

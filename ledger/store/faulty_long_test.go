@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// batchOps is how many operations the batch of lastChanges has: the changes,
-// undo, root and head records, and two deletions.
+// batchOps is the number of database writes in the commit of lastChanges. Besides the changes, the commit writes an
+// undo, a root and a head record, and deletes two pruned records.
 var batchOps = len(lastChanges) + 5
 
 // A failure is injected at each step of a commit. The store either remains usable at the old height, or is unusable

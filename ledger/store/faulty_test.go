@@ -25,7 +25,7 @@ type faultyDB struct {
 	before  func(op string, key []byte)
 }
 
-// opFails counts an operation and says whether it is the one to fail.
+// opFails counts a call of op, and reports whether this call must fail.
 func (f *faultyDB) opFails(op string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -64,7 +64,7 @@ func (f *faultyDB) Iterator(start, end []byte) (dbm.Iterator, error) {
 
 func (f *faultyDB) NewBatch() dbm.Batch { return &faultyBatch{Batch: f.DB.NewBatch(), db: f} }
 
-// faultyIterator ends early, with an error, at the step it is set to fail.
+// faultyIterator is an iterator that stops with an injected error at the configured call of Next.
 type faultyIterator struct {
 	dbm.Iterator
 	db  *faultyDB
@@ -137,7 +137,7 @@ func openFaulty(tb testing.TB, dir string) (*Store, *faultyDB) {
 	return s, f
 }
 
-// long pads a value so that the tree does not keep it, and it is read from disk.
+// long pads a value until it is too large for the in-memory Merkle tree to store, so that it must be read from disk.
 func long(value any) string { return fmt.Sprintf("%*v", smt.MaxKeptValue+1, value) }
 
 func TestOnlyLongValuesAreReadFromDiskAndOnlyOnce(t *testing.T) {
@@ -162,7 +162,8 @@ func TestOnlyLongValuesAreReadFromDiskAndOnlyOnce(t *testing.T) {
 	}
 }
 
-// fill commits a full history, so that the next commit deletes as well.
+// fill commits HistoryHeights heights, so that the next commit also prunes the oldest one. It returns the expected
+// state at each height.
 func fill(tb testing.TB, s *Store) (contents []content) {
 	tb.Helper()
 	var now content
@@ -182,7 +183,7 @@ func fill(tb testing.TB, s *Store) (contents []content) {
 var lastChanges = []ledger.Change{set("a", "last"), del("m000"), set("new", "1"), del("u")}
 
 // A failed disk read must return an error, and never look like a missing key.
-func TestReadFailures(t *testing.T) {
+func TestFailedDiskReadsReturnErrorsAndCanBeRetried(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	fill(t, s)
@@ -219,7 +220,7 @@ func TestReadFailures(t *testing.T) {
 }
 
 // Open fails if any of its reads fails, and releases the directory lock.
-func TestOpenFailures(t *testing.T) {
+func TestOpenReportsReadFailuresAndReleasesTheDirectoryLock(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	contents := fill(t, s)
@@ -292,9 +293,10 @@ func TestSlowReaderDoesNotCacheAStaleValue(t *testing.T) {
 	}
 }
 
-// A commit comes between a reader's search of the tree and its disk read. If the new value were cached under the old
-// leaf, it would be returned once the key has its old value again.
-func TestNewValueIsNotCachedUnderTheOldLeaf(t *testing.T) {
+// The value cache is keyed by Merkle tree leaf. Here, a commit changes a key after a reader finds its leaf but before
+// the reader reads the disk. The reader must not cache the new value under the old leaf. Otherwise, restoring the old
+// value would make later reads return the wrong one.
+func TestCommitDuringAReadDoesNotCorruptTheValueCache(t *testing.T) {
 	s, f := openFaulty(t, t.TempDir())
 	s.cache = newCache(1 << 20)
 	commitNext(t, s, []ledger.Change{set("a", long("old"))})
@@ -311,8 +313,9 @@ func TestNewValueIsNotCachedUnderTheOldLeaf(t *testing.T) {
 	}
 }
 
-// Readers see the complete previous height until the new batch is both written and published.
-func TestReadersDuringTheWrite(t *testing.T) {
+// While a commit is in progress, readers must see only the previous state. The test reads just before and just after
+// the database write.
+func TestReadersSeeThePreviousStateUntilACommitCompletes(t *testing.T) {
 	s, f := openFaulty(t, t.TempDir())
 	contents := fill(t, s)
 	var moments []string

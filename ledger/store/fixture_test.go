@@ -91,8 +91,8 @@ func (c content) with(changes []ledger.Change) content {
 	return out
 }
 
-// roots caches each content's root, keyed by the map's address. An entry keeps its map alive, so that the address is
-// not reused.
+// roots caches the Merkle root of each content map, keyed by the map's address. An entry keeps its map alive, so that
+// the address is not reused.
 var roots sync.Map
 
 type rooted struct {
@@ -129,8 +129,8 @@ var universe = []string{
 	"b/2", "\x00", "\x00\x00", "\xff", "\xff\xff", "\xff\xff\x01", "m", "m/\x00", "t", "u",
 }
 
-// randomChanges returns a few changes, ascending, of keys of the universe:
-// insertions, updates, deletions, and some that change nothing.
+// randomChanges returns up to six random changes, sorted by key. They include insertions, updates, deletions and
+// no-ops.
 func randomChanges(intn func(n int) int) []ledger.Change {
 	byKey := map[string]ledger.Change{}
 	for range intn(7) {
@@ -165,7 +165,7 @@ func compare(v *View, want content) error {
 	return compareScan(v, want, "", nil)
 }
 
-// compareScan compares one scan with the content.
+// compareScan scans a view with the given prefix and start key, and returns an error if the result differs from want.
 func compareScan(v *View, want content, prefix string, after []byte) error {
 	var got, expected []string
 	err := v.Scan([]byte(prefix), after, func(k, value []byte) bool {
@@ -228,8 +228,7 @@ func onMemory() Options {
 	return Options{openDB: func(string) (dbm.DB, error) { return db, nil }}
 }
 
-// tinyMemory makes the store keep next to nothing in memory, so that reads come
-// from the disk.
+// tinyMemory shrinks the store's cache of undo records, so that reads of earlier heights go to disk.
 func tinyMemory(s *Store) *Store {
 	s.undos.limit = 1
 	return s

@@ -40,9 +40,9 @@ func TestBlocksAndAllowanceListsDoNotScanTheDatabase(t *testing.T) {
 	}
 }
 
-// Scans in memory return the committed state of each height, after any sequence of commits, discarded stages, restarts
-// and rollbacks.
-func TestLiveKeysFollowTheTable(t *testing.T) {
+// The store scans some key prefixes from an in-memory index. These scans must return each height's committed state
+// after any sequence of commits, discarded changes, restarts and rollbacks.
+func TestInMemoryKeyIndexMatchesTheCommittedState(t *testing.T) {
 	random := newRand(t)
 	dir := t.TempDir()
 	o := onMemory()
@@ -84,7 +84,7 @@ func TestLiveKeysFollowTheTable(t *testing.T) {
 	}
 }
 
-func TestCommitDuringScanInMemory(t *testing.T) {
+func TestInMemoryScanIsUnaffectedByConcurrentCommits(t *testing.T) {
 	s, got := openTemp(t, onMemory()), ""
 	commitNext(t, s, []ledger.Change{set("due/1", "a"), set("due/2", "b"), set("due/3", "c"), set("due/5", "d")})
 	err := s.Latest().Scan([]byte("due/"), nil, func(_, value []byte) bool {

@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// copyDir copies a store's directory, all but the lock.
+// copyDir copies a store's directory to a new temporary directory.
 func copyDir(tb testing.TB, from string) (to string) {
 	tb.Helper()
 	to = tb.TempDir()
@@ -61,8 +61,8 @@ func edit(tb testing.TB, dir string, do func(db dbm.DB) error) {
 	}
 }
 
-// refused checks that a store cannot be opened or verified, and why; and that trying does
-// not keep it locked.
+// refused checks that Open and Verify both fail with errors that contain dir and every string in want. It tries twice,
+// to check that a failed attempt releases the directory lock.
 func refused(t *testing.T, dir string, want ...string) {
 	t.Helper()
 	for range 2 {
@@ -84,7 +84,7 @@ func refused(t *testing.T, dir string, want ...string) {
 	}
 }
 
-// If a record is damaged or missing, Open changes nothing, and its error names the height and the remedy.
+// Open must reject a database with a damaged or missing record, with an error that describes the damage.
 func TestOpenRefusesDamage(t *testing.T) {
 	root3, undo3 := heightKey(diskRoot, 3), heightKey(diskUndo, 3)
 	head := func(change func(raw []byte) []byte) func(dbm.DB) error {
@@ -141,7 +141,7 @@ func TestOpenRefusesDamage(t *testing.T) {
 			refused(t, dir, c.want...)
 		})
 	}
-	t.Run("undo record", func(t *testing.T) { // undo records are read lazily
+	t.Run("undo record", func(t *testing.T) { // Open does not read undo records, so only a later read fails
 		for name, do := range map[string]func(db dbm.DB) error{
 			"is missing": func(db dbm.DB) error { return db.DeleteSync(undo3) },
 			"is damaged": func(db dbm.DB) error { return db.SetSync(undo3, []byte{1}) },
@@ -163,7 +163,7 @@ func TestOpenRefusesDamage(t *testing.T) {
 	})
 }
 
-// resum overwrites bytes of a head record and makes its checksum right.
+// resum overwrites part of an encoded head record, and recomputes the record's checksum.
 func resum(raw []byte, at int, with []byte) []byte {
 	copy(raw[at:], with)
 	binary.BigEndian.PutUint32(raw[60:], crc32.Checksum(raw[:60], crcTable))
@@ -188,7 +188,7 @@ func addRoots(db dbm.DB) error {
 	return err
 }
 
-func TestEveryHeadByteIsChecked(t *testing.T) {
+func TestDecodeHeadDetectsCorruptionOfAnyByte(t *testing.T) {
 	good := (&head{height: 7, time: 8, root: [32]byte{9}}).encode()
 	if _, err := decodeHead(good); err != nil {
 		t.Fatal(err)
@@ -273,7 +273,7 @@ func TestSecondOpenOfAStoreFails(t *testing.T) {
 }
 
 // A directory that is not a store is refused before anything is put into it.
-func TestOpenRefusesForeignDirectories(t *testing.T) {
+func TestOpenRejectsDirectoriesThatAreNotAStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		files []string
 		want  string
@@ -310,7 +310,7 @@ func TestOpenRefusesForeignDirectories(t *testing.T) {
 	}
 }
 
-func TestOpenAfterInterruptedCreation(t *testing.T) {
+func TestOpenSucceedsAfterInterruptedStoreCreation(t *testing.T) {
 	dir := t.TempDir()
 	db := filepath.Join(dir, "state.db")
 	if err := errors.Join(
@@ -323,8 +323,8 @@ func TestOpenAfterInterruptedCreation(t *testing.T) {
 	commitNext(t, mustOpen(t, dir, Options{}), []ledger.Change{set("a", "1")})
 }
 
-// The bytes on the disk are those that disk.go describes.
-func TestGoldenFormat(t *testing.T) {
+// The test compares the database's raw keys and values with the golden file. disk.go documents the format.
+func TestGoldenOnDiskFormatIsUnchanged(t *testing.T) {
 	dir, _ := small(t)
 	var out strings.Builder
 	edit(t, dir, func(db dbm.DB) error {
@@ -353,7 +353,7 @@ func TestGoldenFormat(t *testing.T) {
 	}
 }
 
-func TestUndoRecordRefuses(t *testing.T) {
+func TestDecodeUndoRejectsMalformedRecords(t *testing.T) {
 	good := newUndo(2, 0)
 	good.add([]byte("a"), nil)
 	good.add([]byte("bc"), []byte("old"))

@@ -11,11 +11,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Every present or absent key can be proved against the root of each provable height. A proof does not verify any
-// other claim.
-func TestProveAtAllProvableHeights(t *testing.T) {
+// At every height that still supports proofs, each key has a valid Merkle proof of its value or absence. The proof must
+// not verify for a different value or root.
+func TestProofsVerifyForEveryKeyAtRecentHeights(t *testing.T) {
 	r := newRand(t)
-	s := openTemp(t, Options{ProvablePeriod: 1}) // one nanosecond, so only the height count applies
+	// The period is 1 ns, so only DefaultProvableHeights decides which heights have proofs.
+	s := openTemp(t, Options{ProvablePeriod: 1})
 	var now content
 	contents := []content{{}}
 	commitNext(t, s, []ledger.Change{set("zz", "so that no state is empty")})
@@ -71,8 +72,9 @@ func checkProof(t *testing.T, s *Store, h ledger.Height, key string, want conten
 	}
 }
 
-// A height remains provable for ProvablePeriod after it is superseded, as long as it is within the retained history.
-func TestProvablePeriod(t *testing.T) {
+// Merkle proofs for a height remain available for ProvablePeriod after the next commit, unless the height is pruned
+// first.
+func TestProofsRemainAvailableForTheConfiguredPeriod(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	s := openTemp(t, Options{Now: func() time.Time { return now }})
 	provable := func() (n int) {
@@ -108,8 +110,8 @@ func TestProvablePeriod(t *testing.T) {
 	}
 }
 
-// After Open, the latest height can be proved, and earlier heights can only be read.
-func TestProveAfterOpening(t *testing.T) {
+// After a store is reopened, Merkle proofs are available for its latest height but not for earlier heights.
+func TestReopenedStoreHasProofsOnlyFromItsLatestHeight(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1")})

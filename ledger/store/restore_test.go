@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// restored restores a pinned state into a new store and opens it.
+// restored creates a new store from the snapshot p, and opens it.
 func restored(t *testing.T, p *Pinned, root [32]byte) (*Store, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -27,8 +27,9 @@ func restored(t *testing.T, p *Pinned, root [32]byte) (*Store, error) {
 	return s, err
 }
 
-// Later commits do not change a pinned state. A store restored from it accepts the same commits as the original.
-func TestPinAndRestore(t *testing.T) {
+// Pin takes a snapshot that later commits do not change. A store restored from the snapshot reaches the original's
+// state root after the same commits.
+func TestStoreRestoredFromASnapshotMatchesTheOriginal(t *testing.T) {
 	r, s := newRand(t), openTemp(t, Options{})
 	var now content
 	for range 20 {
@@ -79,7 +80,7 @@ func TestRestoredStateMustMatchItsRoot(t *testing.T) {
 }
 
 // Close waits until pinned states are released, and Pin fails after Close.
-func TestPinAndClose(t *testing.T) {
+func TestCloseWaitsUntilSnapshotsAreReleased(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, lastChanges[:1])
 	p, err := s.Pin()

@@ -9,7 +9,7 @@ import (
 
 // After a rollback, the store has the earlier state, accepts commits and can be rolled back again. A checkpoint is
 // independent of the original store.
-func TestRollback(t *testing.T) {
+func TestRollbackRestoresTheStateOfAnEarlierHeight(t *testing.T) {
 	r, dir := newRand(t), t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	states := []content{nil}
@@ -48,7 +48,7 @@ func TestRollback(t *testing.T) {
 			t.Errorf("brought from %d to %d: %v", top, wrong, err)
 		}
 	}
-	s = mustOpen(t, dir, Options{}) // the original store is unaffected
+	s = mustOpen(t, dir, Options{}) // the rolled-back store still opens and accepts commits
 	commitNext(t, s, randomChanges(r.IntN))
 	other := mustOpen(t, copied, Options{})
 	if err := compare(other.Latest(), states[len(states)-1]); err != nil {

@@ -24,8 +24,8 @@ func TestVerifyAgreesWithOpen(t *testing.T) {
 	}
 }
 
-func TestSpilledLeavesGiveTheSameRoot(t *testing.T) {
-	for keys, inMemory := range map[int]int{30: 1, 2000: 100, 2001: 4000} { // the first spills recursively
+func TestRootHashIsTheSameWhenLeavesSpillToDisk(t *testing.T) {
+	for keys, inMemory := range map[int]int{30: 1, 2000: 100, 2001: 4000} { // a limit of 1 forces recursive spills to disk
 		rows := func(yield func(key, value []byte) bool) {
 			for i := range uint32(keys) {
 				if key := binary.BigEndian.AppendUint32(nil, i); !yield(key, key) {

@@ -52,7 +52,7 @@ func TestViewsMatchModel(t *testing.T) {
 }
 
 // Views remain correct when old heights are pruned and when undo records must be reloaded from disk.
-func TestViewsOverWholeHistory(t *testing.T) {
+func TestViewsAreCorrectAtEveryRetainedHeight(t *testing.T) {
 	r := newRand(t)
 	dir := t.TempDir()
 	s := tinyMemory(mustOpen(t, dir, Options{CacheBytes: 1}))
@@ -71,7 +71,7 @@ func TestViewsOverWholeHistory(t *testing.T) {
 	compareAll(t, mustOpen(t, dir, Options{}), contents)
 }
 
-// modelHistory is the model that concurrent readers compare with.
+// modelHistory holds the expected state at each height. It is safe for concurrent use.
 type modelHistory struct {
 	mu       sync.Mutex
 	contents []content
@@ -91,7 +91,7 @@ func (h *modelHistory) at(height ledger.Height) content {
 
 // During concurrent commits, each view returns only the state of its own height. The caches and undo memory are
 // tiny, so that every read path is exercised.
-func TestViewsDuringCommits(t *testing.T) {
+func TestViewsAreIsolatedFromConcurrentCommits(t *testing.T) {
 	r := newRand(t)
 	for _, cacheBytes := range []int64{1, 64 * 2048, 1 << 20} {
 		t.Run(fmt.Sprint("cache of ", cacheBytes), func(t *testing.T) {
@@ -114,7 +114,7 @@ func readDuringCommits(t *testing.T, r *rand.Rand, s *Store) {
 	commit := func() {
 		changes := randomChanges(r.IntN)
 		now = now.with(changes)
-		model.add(now) // before anybody can see the height
+		model.add(now) // record the expected state before readers can see the new height
 		commitNext(t, s, changes)
 	}
 	commit()
@@ -158,7 +158,7 @@ func readSome(r *rand.Rand, s *Store, model *modelHistory) error {
 }
 
 // A view is readable until its height is pruned, and never returns a wrong value afterwards.
-func TestViewExpires(t *testing.T) {
+func TestViewFailsOnceItsHeightIsPruned(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("a", "1")})
 	v := s.Latest()
@@ -183,9 +183,9 @@ func TestViewExpires(t *testing.T) {
 	}
 }
 
-// If a reader stalls until its undo record is deleted from disk, it must not return the latest value as the value at
-// its height.
-func TestViewWhoseUndoRecordIsDeletedMeanwhile(t *testing.T) {
+// A read at an old height needs the undo records of later commits. If one is pruned during the read, the read must fail
+// rather than return the latest value.
+func TestReadFailsIfItsHeightIsPrunedDuringTheRead(t *testing.T) {
 	s := tinyMemory(openTemp(t, Options{}))
 	for n := range HistoryHeights {
 		commitNext(t, s, []ledger.Change{set("a", fmt.Sprint(n+1)), set("b", "x")})
@@ -200,7 +200,7 @@ func TestViewWhoseUndoRecordIsDeletedMeanwhile(t *testing.T) {
 	}
 }
 
-func TestEmptyStore(t *testing.T) {
+func TestEmptyStoreHasHeightZeroAndNoKeys(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 { // an empty store is the same when it is opened again
 		s := mustOpen(t, dir, Options{})
@@ -239,7 +239,7 @@ func TestEmptyViewStaysEmpty(t *testing.T) {
 	}
 }
 
-func TestScanStopsAndPages(t *testing.T) {
+func TestScanCanStopEarlyAndResumeAfterAKey(t *testing.T) {
 	s := openTemp(t, Options{})
 	commitNext(t, s, []ledger.Change{set("p/1", "1"), set("p/2", "2"), set("p/3", "3"), set("q", "4")})
 	commitNext(t, s, []ledger.Change{del("p/2"), set("p/25", "new")})

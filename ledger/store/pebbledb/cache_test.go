@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestCacheKeepsBlocksAlongsideFullMemtables(t *testing.T) {
+func TestBlockCacheStillWorksWhenMemtablesAreFull(t *testing.T) {
 	for name, open := range map[string]func(string, string, int64) (*DB, error){"Open": Open, "OpenCached": openFiltered, "OpenDense": OpenDense} {
 		t.Run(name, func(t *testing.T) { checkCache(t, open) })
 	}
@@ -46,13 +46,13 @@ func checkCache(t *testing.T, open func(name, dir string, bufferBytes int64) (*D
 	}
 }
 
-// openFiltered opens a database whose prefixes have four bytes.
+// openFiltered opens a database with Bloom filters on the first four bytes of each key.
 func openFiltered(name, dir string, bufferBytes int64) (*DB, error) {
 	return OpenCached(name, dir, bufferBytes, func(key []byte) int { return min(len(key), 4) })
 }
 
-// Upgrades and downgrades leave tables with and without filters in one database.
-func TestHasPrefixesAcrossTablesWithAndWithoutFilters(t *testing.T) {
+// After an upgrade or downgrade, one database can contain SSTables both with and without Bloom filters.
+func TestHasPrefixesIsCorrectWithAndWithoutBloomFilters(t *testing.T) {
 	dir, random := t.TempDir(), rand.New(rand.NewPCG(1, 1))
 	prefixes, want := make([][]byte, 5000), make([]bool, 5000)
 	for i, n := range random.Perm(len(prefixes)) {

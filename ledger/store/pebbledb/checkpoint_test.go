@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// A checkpoint of a busy database can have more tables in level 0 than pebble's default limit of 12.
-func TestOpenAtRestWritesWithoutCompactions(t *testing.T) {
+// OpenAtRest disables compactions. Writes must not stall when level 0 exceeds pebble's default limit of 12 tables, as
+// it can in a checkpoint of a busy database.
+func TestWritesDoNotStallWhenCompactionsAreDisabled(t *testing.T) {
 	db, err := OpenAtRest("test", t.TempDir())
 	if err != nil {
 		t.Fatal(err)

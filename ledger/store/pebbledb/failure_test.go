@@ -56,7 +56,7 @@ func TestFailedCompactionFailsWrites(t *testing.T) {
 	}
 	notified := make(chan error, 1)
 	db.OnFailure(func(err error) { notified <- err })
-	// Without the failure, pebble blocks one of these writes indefinitely.
+	// Write until the failed compaction is reported. Pebble alone would block one of these writes indefinitely.
 	for i := 0; err == nil; i++ {
 		err = db.Set(fmt.Appendf(nil, "k%d", i%7), make([]byte, 8<<10))
 	}
@@ -73,7 +73,7 @@ func TestFailedCompactionFailsWrites(t *testing.T) {
 	}
 }
 
-func TestFailureReleasesStalledWriteAndClose(t *testing.T) {
+func TestDatabaseFailureUnblocksAStalledWriteAndClose(t *testing.T) {
 	db, err := OpenInMemory(1 << 20)
 	if err != nil {
 		t.Fatal(err)

@@ -42,7 +42,8 @@ func TestDatabaseDoesNotPreallocateDiskSpace(t *testing.T) {
 	}
 }
 
-// reordering loses power when the file CURRENT is replaced, and records the content with which that rename survives.
+// reordering is a file system that simulates a power loss when pebble renames a file to CURRENT. It saves the file's
+// content, so that the test can make only that rename survive.
 type reordering struct {
 	*vfs.MemFS
 	current *[]byte
@@ -63,8 +64,9 @@ func (r reordering) Rename(from, to string) error {
 	return r.MemFS.Rename(from, to)
 }
 
-// A disk may persist a rename before an earlier creation in the same directory.
-func TestManifestIsDurableBeforeItIsCurrent(t *testing.T) {
+// Pebble's CURRENT file names the manifest file. A new manifest must be durable before CURRENT is replaced, because a
+// disk may persist the rename before the manifest's creation.
+func TestManifestIsSyncedBeforeTheCURRENTFilePointsToIt(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -19,7 +19,8 @@ func noErrors(t *testing.T, errs ...error) {
 	}
 }
 
-// oldDatabase creates the database x in the first format, with one key in a compacted table and one in the log.
+// oldDatabase creates a database named "x" in pebble's oldest format. One key is in an SSTable, and one is in the
+// write-ahead log.
 func oldDatabase(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	p, err := pebble.Open(filepath.Join(dir, "x.db"), &pebble.Options{})
@@ -28,7 +29,8 @@ func oldDatabase(t *testing.T) (dir string) {
 	return dir
 }
 
-// wantFormat checks the format and the keys of oldDatabase, and closes the database.
+// wantFormat checks that db has the given format version and contains the keys that oldDatabase wrote. It then closes
+// db.
 func wantFormat(t *testing.T, db *DB, want pebble.FormatMajorVersion) {
 	t.Helper()
 	if got := db.pebble.FormatMajorVersion(); got != want {
@@ -42,7 +44,7 @@ func wantFormat(t *testing.T, db *DB, want pebble.FormatMajorVersion) {
 	noErrors(t, db.Close())
 }
 
-func TestOpensAndCheckpointsKeepTheFormat(t *testing.T) {
+func TestOpenAndCheckpointPreserveThePebbleFormatVersion(t *testing.T) {
 	for _, want := range []pebble.FormatMajorVersion{pebble.FormatMostCompatible, format} {
 		dir, copied := oldDatabase(t), t.TempDir()
 		db, err := Open("x", dir, 0)
@@ -60,8 +62,9 @@ func TestOpensAndCheckpointsKeepTheFormat(t *testing.T) {
 	}
 }
 
-// A checkpoint, and therefore a restored database, has no CURRENT file.
-func TestLostMarkerDeletesNoData(t *testing.T) {
+// If pebble's marker files are missing, Open must fail without deleting data. The test includes a checkpoint, because
+// checkpoints also lack the CURRENT file.
+func TestOpenFailsWithoutDeletingDataIfAMarkerFileIsMissing(t *testing.T) {
 	migrated, copied := oldDatabase(t), t.TempDir()
 	db, err := Open("x", migrated, 0)
 	noErrors(t, err)
@@ -88,7 +91,8 @@ func TestLostMarkerDeletesNoData(t *testing.T) {
 	}
 }
 
-// cutting calls `cut` after each change to a marker or CURRENT, with the files created since the last directory sync.
+// cutting is a file system for simulating power cuts. It calls cut after each change to pebble's CURRENT or marker
+// files, and passes the files created since the last directory sync.
 type cutting struct {
 	vfs.FS
 	unsynced []string
@@ -126,7 +130,8 @@ func (d cuttingDir) Sync() error {
 	return nil
 }
 
-// A process crash keeps all files. The worst power loss keeps removals and renames, but loses newly created files.
+// At each step of RaiseFormat, the test copies the database twice. One copy has all files, as after a process crash.
+// The other lacks newly created, unsynced files, as after a power loss. Both copies must open.
 func TestRaiseFormatSurvivesPowerLossAtEveryStep(t *testing.T) {
 	dir := oldDatabase(t)
 	var images []string

@@ -33,7 +33,7 @@ func (f fullFile) Write(data []byte) (int, error) {
 	return f.File.Write(data)
 }
 
-// By default, pebble would end the process.
+// A failed write to the write-ahead log must return an error. By default, pebble would exit the process.
 func TestFailedLogWriteFailsTheDatabase(t *testing.T) {
 	o, disk := options(1<<20), fullDisk{vfs.NewMem(), new(atomic.Bool)}
 	o.FS = disk

@@ -170,7 +170,7 @@ func TestFilesAreCompatibleWithCosmosDB(t *testing.T) {
 }
 
 // Returned values must not change when the database is used further.
-func TestValuesAreCopies(t *testing.T) {
+func TestIteratorReturnsCopiesOfKeysAndValues(t *testing.T) {
 	db := open(t, t.TempDir())
 	defer db.Close()
 	for i := range byte(3) {
