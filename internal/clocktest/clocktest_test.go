@@ -8,7 +8,7 @@ import (
 )
 
 // With synctest.Test instead of Run, this test often crashes the race detector.
-func TestDueTimersInSeveralGoroutines(t *testing.T) {
+func TestRunHandlesConcurrentZeroDurationTimers(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
 	want := 4
 	if raceEnabled {

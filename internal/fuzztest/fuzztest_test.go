@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// made returns count mutations of the first seed, as generated for the named target.
+// made returns count mutated copies of the first seed. The fuzz target's name determines the mutations.
 func made(name string, count int, seeds ...[]any) [][]any {
 	m, all := newMutator(name, seeds, dictionary(seeds)), make([][]any, count)
 	for i := range all {
@@ -26,7 +26,7 @@ func made(name string, count int, seeds ...[]any) [][]any {
 
 // The generated inputs must be identical on every machine and run. Update the checksum here after changing the
 // mutator.
-func TestGoldenInputs(t *testing.T) {
+func TestGoldenChecksumOfMutatedInputsIsUnchanged(t *testing.T) {
 	seeds := [][]any{
 		{[]byte(`{"name":"a b","n":[1,2]}`), "text", byte(1), uint32(2), uint64(3), int64(-4), true},
 		{[]byte("\x00\x01\x02"), "", byte(0), uint32(0), uint64(0), int64(0), false},
@@ -86,7 +86,7 @@ func TestMutationsIncludeValidAndInvalidInputs(t *testing.T) {
 	}
 }
 
-// planted is the environment variable that selects FuzzPlanted's bug in a child process.
+// planted is the environment variable that makes FuzzPlanted fail on purpose. Its value selects the kind of failure.
 const planted = "FUZZTEST_PLANTED"
 
 func FuzzPlanted(tf *testing.F) {
@@ -109,8 +109,8 @@ func FuzzPlanted(tf *testing.F) {
 	})
 }
 
-// A bug that only a mutated input triggers fails the test, however the target fails. The output includes a command
-// that saves the input to the corpus.
+// FuzzPlanted has a deliberate bug that only a mutated seed triggers. The bug must be reported whether it calls
+// t.Error, calls t.Fatal or panics. The output must include a command that saves the failing input to the corpus.
 func TestMutationsFindPlantedBugs(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {
@@ -159,7 +159,8 @@ func command(out string) string {
 	return "mkdir -p " + line
 }
 
-// runPlanted runs FuzzPlanted, or one seed of it, with a fault, in dir.
+// runPlanted runs FuzzPlanted in a child process in dir, and returns its output. fault selects how the target fails. If
+// seed is not empty, only that corpus entry runs.
 func runPlanted(t *testing.T, program, dir, fault, seed string) string {
 	t.Helper()
 	c := exec.Command(program, "-test.run=^FuzzPlanted$"+seed)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestStrayFilesAreOmitted(t *testing.T) {
+func TestFilesOmitsHiddenAndScratchFiles(t *testing.T) {
 	// A Git hook sets these variables, which would direct the commands below to the real repository.
 	for _, name := range []string{"GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"} {
 		t.Setenv(name, "")
