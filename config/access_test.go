@@ -28,7 +28,7 @@ func TestDefaultRPCAccessSettings(t *testing.T) {
 	}
 }
 
-func TestChangesSeparatesLiveAndRestartSettings(t *testing.T) {
+func TestChangesReportsWhichSettingsNeedARestart(t *testing.T) {
 	before := Default()
 	if changes := Changes(before, Default()); len(changes) != 0 {
 		t.Errorf("of nothing: %v", changes)
@@ -52,7 +52,7 @@ func TestChangesSeparatesLiveAndRestartSettings(t *testing.T) {
 	}
 }
 
-func TestInResolvesRelativePaths(t *testing.T) {
+func TestRelativePathsAreResolvedAgainstTheHomeDirectory(t *testing.T) {
 	for path, want := range map[string]string{"": "", "a.pem": "/home/a.pem", "/etc/a.pem": "/etc/a.pem", "../a": "/a"} {
 		if got := In("/home", path); got != want {
 			t.Errorf("%q: %q", path, got)

@@ -12,8 +12,9 @@ import (
 	"github.com/tallystick/tallystick/internal/repotest"
 )
 
-// No variable that the manual, the deployment files or the product's code names is mistaken for a misspelled setting.
-func TestEveryVariableInUseIsAccepted(t *testing.T) {
+// The test collects every TALLY_ environment variable in the docs, deployment files and non-test code. The config
+// loader must not report any of them as a misspelled setting.
+func TestEveryEnvironmentVariableInTheRepositoryIsRecognised(t *testing.T) {
 	variable := regexp.MustCompile(`\b(TALLY_[A-Z0-9_]*[A-Z0-9])\b(=\S*)?`)
 	repository, found := os.DirFS(".."), map[string]bool{}
 	for _, file := range repotest.Files(t, "..") {

@@ -54,7 +54,7 @@ func TestLoadAndAddPeersAcceptBOMAndUTF16(t *testing.T) {
 	}
 }
 
-func TestFileReplacesDefaults(t *testing.T) {
+func TestConfigFileOverridesDefaults(t *testing.T) {
 	clearEnvironment(t)
 	got, err := Load(fileOf(t, `
 moniker = "north bank"
@@ -99,7 +99,7 @@ func TestCommentOnlyFileLoadsDefaults(t *testing.T) {
 	}
 }
 
-func TestEnvironmentReplacesFile(t *testing.T) {
+func TestEnvironmentVariablesOverrideTheConfigFile(t *testing.T) {
 	clearEnvironment(t)
 	t.Setenv("TALLY_MONIKER", "from outside")
 	t.Setenv("TALLY_RPC_LISTEN", "0.0.0.0:1")
@@ -131,7 +131,7 @@ func TestEnvironmentReplacesFile(t *testing.T) {
 	}
 }
 
-// Each file is refused with exactly these lines.
+// refusedFiles lists invalid config files. Load's error for each file must contain want.
 var refusedFiles = []struct{ name, file, want string }{
 	{"empty", "", "the file is empty"},
 	{"blank", " \n\t\n", "the file is empty"},
@@ -183,7 +183,7 @@ var refusedFiles = []struct{ name, file, want string }{
 	{"long value is cut", "[log]\nlevel='" + strings.Repeat("é", 5000) + "'", `…: want "debug", "info", "warn" or "error"`},
 }
 
-func TestRefusedFiles(t *testing.T) {
+func TestLoadRejectsInvalidConfigFiles(t *testing.T) {
 	clearEnvironment(t)
 	for _, c := range refusedFiles {
 		t.Run(c.name, func(t *testing.T) {
@@ -218,7 +218,7 @@ TALLY_LOG_LEVEL = "loud": want "debug", "info", "warn" or "error"`
 	}
 }
 
-func TestFilesThatCannotBeRead(t *testing.T) {
+func TestLoadRejectsMissingFilesDirectoriesAndHugeFiles(t *testing.T) {
 	directory := t.TempDir()
 	if _, err := Load(filepath.Join(directory, "none.toml")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("no file: %v", err)
@@ -232,7 +232,7 @@ func TestFilesThatCannotBeRead(t *testing.T) {
 	}
 }
 
-func TestUnknownVariables(t *testing.T) {
+func TestMisspelledEnvironmentVariablesAreReported(t *testing.T) {
 	cases := []struct{ entry, want string }{
 		{"TALLY_RPC_LISTEN=x", ""},
 		{"TALLY_HOME=/x", ""},

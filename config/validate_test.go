@@ -29,7 +29,7 @@ func TestZeroConfigIsRefused(t *testing.T) {
 	}
 }
 
-func TestRefusedValues(t *testing.T) {
+func TestValidateRejectsInvalidSettings(t *testing.T) {
 	peer := func(p ...string) func(*Config) { return func(c *Config) { c.P2P.Peers = p } }
 	origin := func(o ...string) func(*Config) { return func(c *Config) { c.RPC.AllowedOrigins = o } }
 	proxies := func(p ...string) func(*Config) { return func(c *Config) { c.RPC.TrustedProxies = p } }
@@ -159,7 +159,7 @@ func TestRefusedValues(t *testing.T) {
 	}
 }
 
-func TestAcceptedValues(t *testing.T) {
+func TestValidateAcceptsValidEdgeCaseSettings(t *testing.T) {
 	cases := []func(*Config){
 		func(c *Config) {
 			c.RPC.Listen = "127.0.0.1:0"
@@ -204,7 +204,7 @@ func TestNearestSuggestsASimilarName(t *testing.T) {
 	}
 }
 
-func TestKeysFileReplacesAddressBookViewers(t *testing.T) {
+func TestAddressBookNeedsNoViewerListIfAKeysFileIsSet(t *testing.T) {
 	c := Default()
 	c.Explorer.AddressBook, c.Explorer.KeysFile = "names.csv", "keys.toml"
 	if err := c.Validate(); err != nil {

@@ -67,7 +67,7 @@ func full() Config {
 	return c
 }
 
-func TestGoldenFiles(t *testing.T) {
+func TestGoldenConfigFilesMatchWriteOutput(t *testing.T) {
 	clearEnvironment(t)
 	for name, c := range map[string]Config{"default.toml": Default(), "full.toml": full()} {
 		path := filepath.Join(t.TempDir(), "config.toml")
@@ -85,7 +85,7 @@ func TestGoldenFiles(t *testing.T) {
 	}
 }
 
-func TestGoldenShow(t *testing.T) {
+func TestGoldenSettingsListingMatchesShowOutput(t *testing.T) {
 	clearEnvironment(t)
 	t.Setenv("TALLY_LOG_LEVEL", "debug")
 	path := fileOf(t, "[rpc]\nmax_batch = 3\n[comet]\nfilter_peers = true\n[comet.p2p]\nallow = ['a', 1.0, {b = 2}]\n")
@@ -153,7 +153,7 @@ func TestWriteAndLoadAreInverse(t *testing.T) {
 			c.Comet = tree
 		}
 		if err := c.Validate(); err != nil {
-			t.Skip(err) // a node ID drawn twice
+			t.Skip(err) // the random peer list contains a duplicate node ID
 		}
 		if err := Write(path, c); err != nil {
 			t.Fatal(err)
@@ -197,8 +197,7 @@ func drawValue(t *rapid.T, depth int) any {
 	}
 }
 
-// Any text is either refused with a short error or gives a Config that is valid
-// and survives being written.
+// FuzzParse checks that every config that parses is valid, and is unchanged after it is written and parsed again.
 func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	clearEnvironment(f)
@@ -236,7 +235,7 @@ func FuzzVariable(tf *testing.F) {
 		{"TALLY_P2P_PEERS", someID + "@a:1,"},
 		{"TALLY_RPC_WAIT_TIMEOUT", "1h1m1s"},
 		{"TALLY_RPC_PORT", "tcp://x"},
-		{"TALLY_RPC_KEYS_FILE", "keys\xa8"}, // not UTF-8: TOML cannot hold it
+		{"TALLY_RPC_KEYS_FILE", "keys\xa8"}, // invalid UTF-8 cannot be written to a TOML file
 	} {
 		which := slices.IndexFunc(new(Config).settings(), func(s setting) bool { return s.environment() == seed.name })
 		f.Add(seed.name, seed.value, byte(max(0, which)))

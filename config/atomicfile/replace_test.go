@@ -58,7 +58,7 @@ func TestReplacedFilesKeepOwnerAndMode(t *testing.T) {
 	}
 }
 
-func TestForeignOwnerAndModeAreNotKeptInSharedDirs(t *testing.T) {
+func TestWriteInStickyDirDoesNotInheritAnotherUsersOwnerOrMode(t *testing.T) {
 	needRoot(t)
 	dir := t.TempDir()
 	must(t, os.Chmod(dir, 0o777|fs.ModeSticky))
@@ -67,13 +67,13 @@ func TestForeignOwnerAndModeAreNotKeptInSharedDirs(t *testing.T) {
 	wantAccess(t, path, 0, os.Getegid(), 0o600)
 }
 
-func TestUnprivilegedReplaceLocksNobodyOut(t *testing.T) {
+func TestReplaceByNonRootFailsIfOtherUsersWouldLoseAccess(t *testing.T) {
 	needRoot(t)
 	t.Chdir(t.TempDir())
 	must(t, os.Chown(".", alice, alice))
 	for _, c := range []struct {
 		user, group int
-		mode, want  fs.FileMode // want is 0 for a refusal
+		mode, want  fs.FileMode // the mode afterwards is want; 0 means that Replace must fail
 	}{{0, 0, 0o640, 0o640}, {bob, bob, 0o664, 0o644}, {alice, bob, 0o600, 0o600}, {alice, bob, 0o640, 0}, {bob, 0, 0o660, 0}} {
 		path := oldFile(t, ".", c.user, c.group, c.mode)
 		must(t, syscall.Seteuid(alice))
@@ -89,7 +89,7 @@ func TestUnprivilegedReplaceLocksNobodyOut(t *testing.T) {
 	}
 }
 
-func TestRootFollowsUsersLinksOnlyToTheirFiles(t *testing.T) {
+func TestRootFollowsAUsersSymlinkOnlyIfThatUserOwnsTheTarget(t *testing.T) {
 	needRoot(t)
 	users := []int{0, alice, bob}
 	for i := range 27 {

@@ -36,7 +36,7 @@ func parse(t *testing.T, text string) *Table {
 	return table
 }
 
-func TestSavedFormsGiveTheSameRows(t *testing.T) {
+func TestCSVDialectsAndEncodingsParseToTheSameRows(t *testing.T) {
 	for name, text := range map[string]string{
 		"plain":               plain,
 		"semicolons":          strings.ReplaceAll(plain, ",", ";"),
@@ -114,7 +114,7 @@ func TestNumericReferenceIsNotPartOfTheAmount(t *testing.T) {
 	}
 }
 
-func TestAColumnOfNumbersIsNotPartOfTheAmount(t *testing.T) {
+func TestAdjacentNumericColumnIsNotMistakenForPartOfTheAmount(t *testing.T) {
 	if table := parse(t, "to,amount,gross\nAl,100,119.00\nBob,10,11.90\n"); len(table.Rows) != 2 {
 		t.Error(table.Problems)
 	}
@@ -163,7 +163,8 @@ func TestReadRejectsLargeFiles(t *testing.T) {
 	}
 }
 
-// FuzzParse checks that a file without quotes loses no line: each is blank, the header, a title, a row or a problem.
+// FuzzParse checks that Parse drops no line of a file without quotes. Each line must be blank, be parsed as the header,
+// a title or a row, or be reported as a problem.
 func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add(plain)
@@ -194,7 +195,7 @@ func FuzzParse(tf *testing.F) {
 	})
 }
 
-func TestAnAmountThatIsSplitInEveryRowIsNotGuessed(t *testing.T) {
+func TestAmbiguousCommaInAmountIsReportedEvenIfEveryRowHasOne(t *testing.T) {
 	for _, rows := range []string{"Al,1,200\n", "Al,1,200\nBob,12,50\n"} {
 		table := parse(t, "to,amount,reference\n"+rows)
 		if len(table.Rows) != 0 || !strings.Contains(table.Problems[0].Cause, "1,200 could be one number or two cells") {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// mapped describes the first row and the unread cells of a table, or the error.
+// mapped parses CSV text with the given --column arguments. It returns the first row and the cells of unmapped columns
+// as a string, or the error message.
 func mapped(text string, arguments ...string) string {
 	m := Mapping{Flag: "--column"}
 	for _, argument := range arguments {

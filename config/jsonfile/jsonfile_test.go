@@ -18,7 +18,7 @@ func (s *symbol) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// limits decodes itself, as a transaction body does.
+// limits is a test type with a custom UnmarshalJSON method, like a transaction body.
 type limits struct {
 	Max int `json:"max"`
 }
@@ -100,7 +100,8 @@ func TestLineLocatesAFieldByPath(t *testing.T) {
 	}
 }
 
-// Unmarshal accepts what encoding/json accepts, and every error has a line of the input.
+// FuzzUnmarshal checks that Unmarshal accepts the same inputs as encoding/json, and that every error has a valid line
+// number.
 func FuzzUnmarshal(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add(valid)

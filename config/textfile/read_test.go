@@ -47,7 +47,7 @@ func TestOversizedRegularFileIsNotRead(t *testing.T) {
 	}
 }
 
-func TestPipesAndDevices(t *testing.T) {
+func TestReadAcceptsPipesAndRejectsEndlessDevices(t *testing.T) {
 	if _, err := Read("/dev/zero", 100); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("Read of an endless device: %v", err)
 	}

@@ -21,7 +21,7 @@ func wide(text string, little bool) []byte {
 	return b
 }
 
-func TestDecode(t *testing.T) {
+func TestDecodeAcceptsUTF8AndUTF16WithOrWithoutBOM(t *testing.T) {
 	for _, text := range []string{"", "a", "moniker = \"Zürich 🏦\"\r\n", "{\"a\": 1}\n", " grün "} {
 		for how, saved := range map[string][]byte{
 			"UTF-8": []byte(text), "UTF-8 with a mark": []byte("\ufeff" + text),
@@ -47,7 +47,7 @@ func TestSecretTrimsOnlySurroundingInvisibleCharacters(t *testing.T) {
 	}
 }
 
-func TestOtherEncodingsAreRefused(t *testing.T) {
+func TestDecodeRejectsTextThatIsNotUTF8OrUTF16(t *testing.T) {
 	for name, c := range map[string]struct {
 		text []byte
 		says string

@@ -14,7 +14,7 @@ type keys struct {
 	} `toml:"key"`
 }
 
-func TestRead(t *testing.T) {
+func TestReadReportsTOMLErrorsWithLineAndColumn(t *testing.T) {
 	for _, c := range []struct {
 		text          string
 		loose, strict string // expected error prefixes, or "" for success
@@ -35,7 +35,7 @@ func TestRead(t *testing.T) {
 			"line 3, column 1: this key or table is already defined above",
 		},
 		{"[[key]", "line 1, column 6: expected ']]'", "line 1, column 6: expected ']]'"},
-		{"[key]\nname = \"a\"", "", ""}, // a list of one
+		{"[key]\nname = \"a\"", "", ""}, // a single table is decoded as a list with one element
 		{"[[key]]\nname = 1e999", "line 2, column 8: unable to parse float", "line 2, column 8: unable to parse float"},
 		{
 			"[[key]]\r\nname = “a”",
@@ -47,7 +47,7 @@ func TestRead(t *testing.T) {
 			`line 2, column 5: found the typographic character '\u00a0' (U+00A0)`,
 			`line 2, column 5: found the typographic character '\u00a0' (U+00A0)`,
 		},
-		// Version 2.2.4 of the library panicked over these two.
+		// The next two inputs caused a panic in version 2.2.4 of the TOML library.
 		{"[[key.scopes]]", "line 1, column 3: cannot", "line 1, column 3: cannot"},
 		{"[[key.more]]", "", "line 1, column 3: unknown field"},
 	} {
@@ -87,7 +87,7 @@ type breaks struct{}
 
 func (breaks) Decode(any) error { panic("reflect: slice index out of range") }
 
-func TestPanicIsAnError(t *testing.T) {
+func TestTOMLDecoderPanicIsReturnedAsAnError(t *testing.T) {
 	err := decode(breaks{}, nil, new(keys), "")
 	if err == nil || !strings.Contains(err.Error(), "invalid TOML: reflect: slice index") {
 		t.Error(err)
