@@ -26,7 +26,8 @@ func recovering(t *testing.T) (*chain, ledger.Recovery) {
 	return c, r
 }
 
-// CometBFT produces another block whenever the root changes, so the root may change only at a scheduled check.
+// CometBFT produces an extra block whenever the state root changes. A pending admin key recovery must therefore change
+// the root only once per RecoveryCheckInterval.
 func TestPendingRecoveryLeavesAnIdleChainIdle(t *testing.T) {
 	c, r := recovering(t)
 	root, changes := c.block().AppHash, 0

@@ -14,7 +14,8 @@ func numbered(n uint64) (h crypto.Hash) {
 	return h
 }
 
-// A reader at any speed sees each admission once and in order, except for those evicted before it read them.
+// A reader gets the hash of each admitted transaction once and in order. If it falls too far behind, it continues at the
+// oldest retained hash.
 func TestAdmissionsAreReadInOrder(t *testing.T) {
 	var a admissions
 	if hashes, upTo := a.after(0, 10); len(hashes) != 0 || upTo != 0 {
@@ -46,7 +47,7 @@ func TestAdmissionsAreReadInOrder(t *testing.T) {
 	}
 }
 
-func TestAdmissionIsAwaited(t *testing.T) {
+func TestAdmissionsWaitReturnsOnNewEntryOrCancellation(t *testing.T) {
 	var a admissions
 	over, cancel := context.WithCancel(t.Context())
 	cancel()

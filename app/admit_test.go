@@ -46,7 +46,7 @@ func TestAdmitDecodedDoesNotDecodeAgain(t *testing.T) {
 	}
 }
 
-func TestAdmitRefuses(t *testing.T) {
+func TestAdmitRejectsInvalidTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	good := c.pay("alice", 0, "bob", 5)
@@ -90,7 +90,7 @@ func TestAdmitRefuses(t *testing.T) {
 }
 
 // A node holds at most one transaction per sender and nonce, and the rejection of a second one names the first.
-func TestOnePendingPerNonce(t *testing.T) {
+func TestAdmitRejectsSecondTransactionWithSameNonce(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	first, second := c.pay("alice", 3, "bob", 5), c.pay("alice", 3, "carol", 5)
@@ -103,14 +103,13 @@ func TestOnePendingPerNonce(t *testing.T) {
 	}
 	wantCode(t, "another nonce", c.check(c.pay("alice", 4, "bob", 5)), ledger.Applied)
 	wantCode(t, "another sender", c.check(c.pay("bob", 3, "alice", 5)), ledger.Applied)
-	c.block(second) // through another node
+	c.block(second) // the second transaction is committed through another node
 	if _, ok := c.Pending(hash); ok {
 		t.Error("the first still waits")
 	}
 }
 
-// Many goroutines admit and query while blocks are committed. The
-// race detector watches.
+// Many goroutines admit transactions and query the state while blocks are committed. Most useful with -race.
 func TestParallelAdmissionWhileCommitting(t *testing.T) {
 	senders := 8
 	each := 40
@@ -183,8 +182,7 @@ func TestParallelAdmissionWhileCommitting(t *testing.T) {
 	}
 }
 
-// Signer recovery takes no more goroutines than Workers, and admission does not
-// wait for the consensus methods.
+// Admit and Info must return while a consensus method, such as FinalizeBlock, holds the application's mutex.
 func TestAdmitDoesNotWaitForConsensus(t *testing.T) {
 	c := newChain(t, Options{Workers: 1}, nil)
 	c.block()
@@ -208,7 +206,7 @@ func TestAdmitDoesNotWaitForConsensus(t *testing.T) {
 }
 
 // Member attributes a peer's transaction to a member without checking signatures, and ignores malformed bytes.
-func TestMember(t *testing.T) {
+func TestMemberReturnsTheMemberOfATransactionsSender(t *testing.T) {
 	c := newBanks(t, Options{}, "alice 0", "free 0")
 	forged := c.sign(c.transfer("alice 0", 0, "bob", 1), ledger.SchemeBodyHash, "free 0")
 	paid := c.pay("alice 0", 0, "bob", 1)

@@ -18,7 +18,7 @@ func (c *chain) grant(nonce uint64, spender string, expiry int64) []byte {
 	})
 }
 
-// collect is a spender's payment from alice to itself.
+// collect returns a signed transaction in which the spender uses its allowance to take one unit from alice.
 func (c *chain) collect(spender string, nonce uint64) []byte {
 	return c.govern(spender, nonce, &ledger.TransferFrom{Legs: []ledger.Leg{
 		{From: address("alice"), To: address(spender), Asset: c.Network().Settlement, Amount: ledger.NewAmount(1)},
@@ -32,8 +32,8 @@ func (c *chain) approve(nonce ledger.Nonce, amount []byte) []byte {
 	return ledgertest.EthereumRaw(net, key("alice"), ledgertest.EthereumCall(net, ledger.EnvelopeLegacy, nonce, net.Settlement, data))
 }
 
-// Until the upgrade is committed, the new operations get the codes of a release that cannot decode them, even if
-// they have another fault. Afterwards, the same bytes are validated normally.
+// Before the protocol upgrade, allowance operations are rejected with the same codes as in older releases, which cannot
+// decode them. After the upgrade, the same transactions are validated normally.
 func TestAdmissionFollowsTheActiveProtocol(t *testing.T) {
 	const million = ledger.MinFoundingPower
 	c := newChain(t, Options{}, membersOf(million, million, million, million))
@@ -71,7 +71,7 @@ func TestAdmissionFollowsTheActiveProtocol(t *testing.T) {
 
 // A debit uses the spender's quota and does not depend on the owner's keys. If the allowance is revoked, the debit
 // stays pending, so that the spender gets a receipt.
-func TestPendingDebitBelongsToTheSpender(t *testing.T) {
+func TestAllowanceDebitUsesTheSpendersMempoolQuota(t *testing.T) {
 	c := newChain(t, Options{AccountTxs: 1}, atLatest)
 	c.block(c.grant(0, "bob", genesisTime+3600))
 	debit := c.collect("bob", 0)
@@ -93,7 +93,7 @@ func TestPendingDebitBelongsToTheSpender(t *testing.T) {
 	}
 }
 
-func TestLateDebitWaitsForBlockTime(t *testing.T) {
+func TestDebitOfExpiredAllowanceWaitsUntilBlockTimePassesExpiry(t *testing.T) {
 	c := newChain(t, Options{}, atLatest)
 	now := time.Now().Unix()
 	c.time = now - 100

@@ -51,7 +51,7 @@ func benchRecipient(i int) (a crypto.Address) {
 	return a
 }
 
-// benchTx is a transfer to one of the accounts. It is signed and not checked.
+// benchTx returns a signed transfer to one of the benchmark accounts, without validating it.
 func benchTx(c *chain, k *crypto.PrivateKey, nonce, to int, scheme ledger.Scheme) []byte {
 	accounts := scaled(benchAccounts)
 	body := ledger.Body{Sender: k.Address(), Nonce: ledger.Nonce(nonce), Op: &ledger.Transfer{Legs: []ledger.Leg{
@@ -61,7 +61,7 @@ func benchTx(c *chain, k *crypto.PrivateKey, nonce, to int, scheme ledger.Scheme
 	return ledger.EncodeNative(c.Network(), &body, []ledger.Signature{signature})
 }
 
-// BenchmarkAdmit admits new scheme 0 transfers on all cores, including signer recovery.
+// BenchmarkAdmit measures the parallel admission of new transfers with typed-data signatures, including signer recovery.
 func BenchmarkAdmit(b *testing.B) {
 	const senders = 1000
 	c, keys := benchChain(b, senders, Options{})
@@ -124,7 +124,7 @@ func BenchmarkBlock10000(b *testing.B) {
 	}
 }
 
-// stepSeconds returns the total time of each step.
+// stepSeconds returns the total seconds spent in each step of block processing, read from the metrics.
 func stepSeconds(b *testing.B, r *prometheus.Registry) map[string]float64 {
 	b.Helper()
 	families, err := r.Gather()

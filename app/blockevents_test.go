@@ -22,8 +22,8 @@ func (c *chain) holdFor(from string, nonce uint64, to string, amount uint64, exp
 	return c.sign(body, ledger.SchemeBodyHash, from), c.Network().HoldID(address(from), ledger.Nonce(nonce), 0)
 }
 
-// A hold that expires in an empty block emits an event and changes the root; the adjacent blocks do neither. The result
-// is the same whether the block is executed early, late or after a crash.
+// Only the block in which the hold expires emits an event and changes the state root. The response is the same whether
+// that block is executed in ProcessProposal, in FinalizeBlock, or again after a crash.
 func TestAHoldExpiresInAnEmptyBlock(t *testing.T) {
 	c, late := newChain(t, Options{}, nil), newChain(t, Options{Workers: 1}, nil)
 	expiry := c.time + 4
@@ -67,7 +67,7 @@ func TestAHoldExpiresInAnEmptyBlock(t *testing.T) {
 	}
 }
 
-// checkExpired checks that the event names the expired hold, and that the state commits to the event.
+// checkExpired checks that events has only the release of the expired hold, and that the state stores their digest.
 func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height ledger.Height) {
 	c.t.Helper()
 	want := ledger.Event{
@@ -88,7 +88,7 @@ func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height le
 }
 
 // Only events in the form that FinalizeBlock writes are accepted.
-func TestEventsFromABCICorrupted(t *testing.T) {
+func TestEventsFromABCIRejectsCorruptedEvents(t *testing.T) {
 	good := func() []abci.Event {
 		return appendEvents(nil, []ledger.Event{
 			{

@@ -11,7 +11,7 @@ import (
 
 const ms = time.Millisecond
 
-// mean returns count waits with the mean d.
+// mean returns the latency statistics of count transactions that waited for d on average.
 func mean(d time.Duration, count int) waits { return waits{time.Duration(count) * d, count} }
 
 // smallBlock returns a small block whose transactions all waited for d.
@@ -24,8 +24,8 @@ func flooded(weight uint64, d time.Duration) blockLatency {
 	return blockLatency{weight: weight, all: mean(time.Second, 1000), light: mean(d, 3)}
 }
 
-// The usual latency is learned from small blocks. Large blocks count only if they were faster, because a flood delays
-// all transactions.
+// The pacer learns the baseline transaction latency from small blocks. Large blocks can lower the baseline but cannot
+// raise it, because overload delays all transactions.
 func TestPacerLearnsTheUsualLatency(t *testing.T) {
 	p := newBlockPacer(150)
 	for range 200 {
@@ -58,7 +58,8 @@ func TestPacerLearnsTheUsualLatency(t *testing.T) {
 	}
 }
 
-// The limit converges from either side on the target latency for low-traffic members, and stays within its bounds.
+// From any starting value, the pacer adjusts the block weight limit until low-traffic members get the target latency. The
+// limit stays between its minimum and maximum.
 func TestPacerLimitConverges(t *testing.T) {
 	for _, per := range []float64{0.5, 2, 8} { // milliseconds per 10,000 units of weight
 		for _, begin := range []uint64{minPacedWeight, firstPacedWeight, maxPacedWeight} {
@@ -79,7 +80,7 @@ func TestPacerLimitConverges(t *testing.T) {
 	p := newBlockPacer(150)
 	p.committed(smallBlock(50 * ms))
 	for range 100 {
-		p.committed(flooded(maxPacedWeight, time.Minute)) // blocks of nodes that do not pace theirs
+		p.committed(flooded(maxPacedWeight, time.Minute)) // large blocks from proposers that do not limit block weight
 	}
 	if p.limit != minPacedWeight || p.usual != 50*ms {
 		t.Errorf("whatever it does, they wait for long: limit %d, usual %s", p.limit, p.usual)
@@ -105,8 +106,8 @@ func TestPacerLimitConverges(t *testing.T) {
 	}
 }
 
-// If the network slows down during a flood, there are no small blocks to learn from. The limit must not stay at its
-// minimum, which would cut throughput, unless a low limit really reduces latency.
+// If the network slows down under overload, the pacer sees no small blocks from which to learn the new baseline latency.
+// It must still raise the block weight limit from its minimum, because smaller blocks would only cut throughput.
 func TestPacerAdaptsToASlowerNetwork(t *testing.T) {
 	p := newBlockPacer(125)
 	p.committed(smallBlock(50 * ms))
@@ -129,8 +130,9 @@ func TestPacerAdaptsToASlowerNetwork(t *testing.T) {
 	}
 }
 
-// Blocks are paced only if a low-traffic member has sent a transaction recently, and another member has a backlog.
-func TestPacingNeedsBothLightAndHeavyTraffic(t *testing.T) {
+// The pacer limits block weight only for pacingPeriod after a transaction from a low-traffic member. A transaction from a
+// member with a large backlog does not start that period.
+func TestPacerLimitsBlocksOnlyWhileALowTrafficMemberIsActive(t *testing.T) {
 	bank, other := crypto.Address{1}, crypto.Address{2}
 	now := time.Unix(1_800_000_000, 0)
 	p := newBlockPacer(150)
@@ -158,14 +160,15 @@ func TestPacingNeedsBothLightAndHeavyTraffic(t *testing.T) {
 	}
 }
 
-// During a flood, blocks are limited only if a low-traffic member also has a pending transaction, and they include it.
-func TestFloodIsPaced(t *testing.T) {
+// While one member floods the mempool, block weight is unrestricted until a low-traffic member submits a transaction. The
+// next block is then kept small, and includes that transaction.
+func TestBlocksShrinkUnderFloodWhenAnotherMemberSubmits(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0")
 	c.initChain(banks(nil, names...))
 	c.block()
 	c.block(c.pay("bob 0", 0, "bob", 1))
-	c.pacer.committed(smallBlock(hang)) // however slow the machine is
+	c.pacer.committed(smallBlock(hang)) // sets a baseline latency that even a slow machine stays below
 	c.pacer.limit = minPacedWeight
 	c.flood("alice", 40, 0, 10)
 	if n := len(c.prepare()); n != 400 {
@@ -193,8 +196,9 @@ func TestFloodIsPaced(t *testing.T) {
 	}
 }
 
-// A transaction that exceeds the paced limit is still included in its turn, and does not exclude other members.
-func TestPacedBlocksIncludeLargeTransactions(t *testing.T) {
+// A transaction that is larger than the pacer's block weight limit is still included within a few blocks, and so is
+// another member's small transaction.
+func TestTransactionAbovePacerLimitIsStillProposed(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0", "carol 0")
 	c.initChain(banks(nil, names...))

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestProposerLetsBlockTimeCatchUp(t *testing.T) {
+func TestProposerBuildsEmptyBlocksWhileBlockTimeIsStale(t *testing.T) {
 	const (
 		limit, day            = time.Hour, 24 * time.Hour
 		self, other, noCommit = "self", "other", ""
@@ -17,8 +17,8 @@ func TestProposerLetsBlockTimeCatchUp(t *testing.T) {
 	// turn is a proposal by this node, repeated count times.
 	type turn struct {
 		count    int
-		age      time.Duration // of the block time, by this node's wall clock
-		paused   time.Duration // since the last block, by its monotonic clock
+		age      time.Duration // how far the block's timestamp is behind this node's wall clock
+		paused   time.Duration // time since the last block, on the monotonic clock
 		includes bool
 		winner   string // proposer of the block that is then decided
 	}
@@ -32,8 +32,8 @@ func TestProposerLetsBlockTimeCatchUp(t *testing.T) {
 		"clock behind":     {{1, -day, 0, true, self}, {1, 0, day, false, self}, {1, -day, 0, true, self}},
 		"clock ahead": {
 			{maxCatchUpBlocks, day, 0, false, self}, {5, day, 0, true, self},
-			{1, 2 * day, 0, false, self}, {1, day, 0, true, self}, // a halt is still detected
-			fresh, halted, // also after the clock is corrected
+			{1, 2 * day, 0, false, self}, {1, day, 0, true, self}, // a chain halt is detected although the clock is ahead
+			fresh, halted, // a chain halt is also detected after the clock is corrected
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,15 +62,16 @@ func TestProposerLetsBlockTimeCatchUp(t *testing.T) {
 	}
 }
 
-func TestStaleBlockStaysValid(t *testing.T) {
+func TestProcessProposalAcceptsAnOldBlockTime(t *testing.T) {
 	c := newChain(t, Options{MaxBlockTimeAge: time.Second}, nil)
 	if !c.accepts(c.proposal(c.pay("alice", 0, "bob", 1))) {
 		t.Error("a block with a stale time was rejected")
 	}
 }
 
-// The block time lags even without a halt. Only the late captures are delayed.
-func TestLateCaptureWaitsForBlockTime(t *testing.T) {
+// Block time lags behind the wall clock. If a hold has expired by the wall clock, its capture is not proposed until block
+// time has passed the expiry too. Other transactions are not delayed.
+func TestCaptureOfExpiredHoldWaitsUntilBlockTimePassesExpiry(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	now, one := time.Now().Unix(), ledger.NewAmount(1)
 	c.time = now - 100

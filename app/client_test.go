@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// pooled is a chain with CometBFT's own mempool in front, which holds the
-// token.
+// pooled is a test chain with a real CometBFT mempool. That mempool holds only Token, the placeholder which signals that
+// transactions are pending.
 type pooled struct {
 	*chain
 	pool  *mempool.CListMempool
@@ -76,7 +76,7 @@ func (p *pooled) next() *abci.ResponseFinalizeBlock {
 	return res
 }
 
-// rests waits until CometBFT's mempool is empty, or holds the token.
+// rests waits until CometBFT's mempool is empty if empty is true, and otherwise until it is not empty.
 func (p *pooled) rests(empty bool) {
 	p.t.Helper()
 	for end := time.Now().Add(hang); (p.pool.Size() == 0) != empty; time.Sleep(time.Millisecond) {
@@ -88,7 +88,7 @@ func (p *pooled) rests(empty bool) {
 
 // An expired transaction must be dropped automatically. CometBFT produces blocks while any transaction is pending, so
 // an idle network would spin.
-func TestDeadTransactionLeavesTheMempool(t *testing.T) {
+func TestExpiredTransactionIsDroppedFromTheMempool(t *testing.T) {
 	p := newPooled(t, Options{})
 	p.next()
 	body := p.transfer("alice", 0, "bob", 1)
@@ -109,8 +109,8 @@ func TestDeadTransactionLeavesTheMempool(t *testing.T) {
 	p.rests(true)
 }
 
-// CometBFT's mempool accepts only the token, and only while a transaction is pending.
-func TestCometMempoolAcceptsOnlyTheToken(t *testing.T) {
+// CometBFT's mempool rejects real transactions. It accepts the placeholder Token only while a transaction is pending.
+func TestCometMempoolAcceptsOnlyThePlaceholderTransaction(t *testing.T) {
 	p := newPooled(t, Options{})
 	p.next()
 	offer := func(raw []byte, want bool) {
@@ -131,7 +131,7 @@ func TestCometMempoolAcceptsOnlyTheToken(t *testing.T) {
 
 // Many goroutines submit transactions while blocks are produced. Each is applied exactly once, and block production
 // continues until none is pending.
-func TestMempoolInParallel(t *testing.T) {
+func TestConcurrentlySubmittedTransactionsAreAppliedOnce(t *testing.T) {
 	senders, each := 6, 30
 	if testing.Short() {
 		senders, each = 3, 8
@@ -157,7 +157,7 @@ func TestMempoolInParallel(t *testing.T) {
 		})
 	}
 	for applied := 0; applied < senders*each && !t.Failed(); {
-		p.rests(false) // as CometBFT waits for the token
+		p.rests(false) // like CometBFT, wait for a non-empty mempool before proposing
 		for _, code := range codesOf(p.next()) {
 			if code != ledger.Applied {
 				t.Errorf("a transfer: %s", code)

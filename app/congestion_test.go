@@ -7,8 +7,8 @@ import (
 
 const blockMost = 4 << 20
 
-// On links that carry about 100 kB per round, blocks shrink until they are committed again, even under sustained
-// overload.
+// The network can transfer only 100 kB per consensus round. The block size limit must fall until blocks are committed
+// again, even with a large backlog.
 func TestCongestionLimitAdaptsToLinkCapacity(t *testing.T) {
 	const line, round = 100_000, time.Second
 	var c congestion
@@ -41,14 +41,14 @@ func TestCongestionLimitAdaptsToLinkCapacity(t *testing.T) {
 	}
 }
 
-func TestCongestion(t *testing.T) {
+func TestCongestionLimitFallsAfterLateBlocksAndRecovers(t *testing.T) {
 	start := time.Unix(1_800_000_000, 0)
 	var c congestion
 	c.committed(start, 1<<20, 0, blockMost)
 	for _, test := range []struct {
 		name string
-		late time.Duration // since the last block
-		came time.Duration // arrival of the oldest transaction, since the last block
+		late time.Duration // time since the last block
+		came time.Duration // time between the last block and the arrival of the oldest transaction
 		want uint64        // 0 means the protocol's limit
 	}{
 		{"in time", lateBlockThreshold - 1, 0, 0},
@@ -63,7 +63,7 @@ func TestCongestion(t *testing.T) {
 		}
 	}
 	c.committed(start, 1<<18, 0, blockMost)
-	c.committed(start, 1000, 1, blockMost) // a validator was offline, or the links are slow
+	c.committed(start, 1000, 1, blockMost) // reports a commit in round 1, so round 0 failed
 	if got := c.weightLimit(start, start); got != 1<<18 {
 		t.Errorf("after a later round: %d", got)
 	}
@@ -75,8 +75,8 @@ func TestCongestion(t *testing.T) {
 	}
 }
 
-// An offline validator fails rounds just as slow links do. Under light traffic, failed rounds must not lower the limit,
-// which would delay the start of a later burst.
+// Consensus rounds also fail when a validator is offline, without any congestion. If blocks are small, failed rounds must
+// not lower the block size limit, which would slow down a later burst of transactions.
 func TestQuietNetworkIsNotTreatedAsCongested(t *testing.T) {
 	var c congestion
 	now := time.Unix(1_800_000_000, 0)

@@ -48,13 +48,14 @@ func wantExecutions(t testing.TB, r *prometheus.Registry, joined, late, dropped 
 	}
 }
 
-// Early and late execution give byte-identical responses.
-func TestFinalizeBlockReusesEarlyExecution(t *testing.T) {
+// FinalizeBlock returns the same bytes whether it reuses the execution that ProcessProposal started or executes the block
+// itself.
+func TestFinalizeBlockReusesExecutionFromProcessProposal(t *testing.T) {
 	r := prometheus.NewRegistry()
 	early, late := newChain(t, Options{Metrics: r}, nil), newChain(t, Options{Workers: 1}, nil)
 	for n := range uint64(3) {
 		p := early.proposal(early.pay("alice", n, "bob", 5), early.pay("alice", n+100, "newcomer", funds))
-		for range 2 { // the second time in a later round
+		for range 2 { // the block is proposed again in a later round
 			if !early.accepts(p) {
 				t.Fatal("rejected")
 			}
@@ -74,7 +75,7 @@ func TestFinalizeBlockReusesEarlyExecution(t *testing.T) {
 	wantExecutions(t, r, 6, 0, 0)
 }
 
-// Of several proposals only the decided one counts, whichever was executed.
+// Several proposals are executed for one height. Only the block that is finalized and committed changes the state.
 func TestOnlyTheDecidedProposalTakesEffect(t *testing.T) {
 	r := prometheus.NewRegistry()
 	c, plain := newChain(t, Options{Metrics: r}, nil), newChain(t, Options{}, nil)
@@ -88,10 +89,9 @@ func TestOnlyTheDecidedProposalTakesEffect(t *testing.T) {
 			t.Fatal("rejected")
 		}
 	}
-	// None of them wins, as when this node slept through a round.
+	// Finalize a block that ProcessProposal never saw, as happens when a node misses a round.
 	same(t, "a block never judged here", c.finalize(three), plain.finalize(three))
-	// CometBFT asks about the decided block of a height only, but nothing
-	// depends on that.
+	// Finalizing another block at the same height also works, although CometBFT never does that.
 	same(t, "another", c.finalize(one), plain.finalize(one))
 	c.commit()
 	plain.commit()
@@ -101,8 +101,8 @@ func TestOnlyTheDecidedProposalTakesEffect(t *testing.T) {
 	wantExecutions(t, r, 0, 3, 5)
 }
 
-// The next round and Close each cancel a long execution that is in progress.
-func TestCancelledExecutions(t *testing.T) {
+// A block execution in progress is cancelled when another proposal arrives or the application is closed.
+func TestNewProposalOrCloseCancelsBlockExecution(t *testing.T) {
 	n := uint64(900)
 	if testing.Short() {
 		n = 100
@@ -161,8 +161,8 @@ func TestReplayAfterCrashBeforeCommit(t *testing.T) {
 	}
 }
 
-// Committed is called once a block, when reads already see it.
-func TestCommittedCallback(t *testing.T) {
+// The Committed callback runs once per block, after the block's state has become visible to reads.
+func TestCommittedCallbackRunsOncePerBlock(t *testing.T) {
 	var c *chain
 	var last atomic.Uint64
 	c = newChain(t, Options{Committed: func(h ledger.Height) {
@@ -210,7 +210,7 @@ func TestStorageFailureStopsTheApplication(t *testing.T) {
 			if c.Err() != nil {
 				t.Fatal(c.Err())
 			}
-			c.store.Close() // the disk is gone
+			c.store.Close() // simulates a disk failure
 			if err := call(c, p); err == nil {
 				t.Fatal("no error")
 			}
@@ -258,8 +258,8 @@ func TestStorageFailureInAReadIsReported(t *testing.T) {
 	}
 }
 
-// A block that does not follow the committed state is not executed. It indicates a CometBFT bug or mixed-up data.
-func TestFinalizeBlockOutOfOrder(t *testing.T) {
+// FinalizeBlock fails for any height but the next one, which would indicate a CometBFT bug or mismatched databases.
+func TestFinalizeBlockRejectsAnOutOfOrderHeight(t *testing.T) {
 	for name, change := range map[string]int64{"again": -1, "ahead": 1} {
 		c := newChain(t, Options{}, nil)
 		c.block()
@@ -276,7 +276,7 @@ func TestFinalizeBlockOutOfOrder(t *testing.T) {
 }
 
 // Two applications with different settings, one restarted repeatedly, agree on every byte of a long chain.
-func TestApplicationsAgree(t *testing.T) {
+func TestExecutionIsDeterministicAcrossOptionsAndRestarts(t *testing.T) {
 	blocks := uint64(25)
 	if testing.Short() {
 		blocks = 6

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Executed returns exactly the last eight committed blocks, each from the time of its Committed callback.
+// Executed returns only the last eight committed blocks. A block is already available when its Committed callback runs.
 func TestExecutedRemembersTheLastBlocks(t *testing.T) {
 	var c *chain
 	c = newChain(t, Options{Committed: func(h ledger.Height) {
@@ -18,7 +18,7 @@ func TestExecutedRemembersTheLastBlocks(t *testing.T) {
 	}}, nil)
 	for h := ledger.Height(1); h <= recentBlocks+3; h++ {
 		p := c.proposal(c.pay("alice", uint64(h-1), "bob", 1), c.pay("bob", 5000, "bob", 1))
-		if h%2 == 0 { // the second transaction is not includable, so it fails in late execution
+		if h%2 == 0 { // even heights use ProcessProposal, which would reject the second transaction
 			p = c.proposal(c.pay("alice", uint64(h-1), "bob", 1))
 			if !c.accepts(p) {
 				t.Fatal("refused")

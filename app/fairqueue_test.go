@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// small is a network of banks whose blocks hold 64 transfers.
+// small returns a chain with three members, whose blocks hold at most 64 transfers.
 func small(t testing.TB, names ...string) *chain {
 	t.Helper()
 	c := openChain(t, t.TempDir(), Options{})
@@ -36,12 +36,12 @@ func (c *chain) sendersOf(raws [][]byte) map[crypto.Address]int {
 	return count
 }
 
-// However large one member's backlog is, the next block includes another member's transaction, and one from a quiet
-// account of the flooding member.
-func TestFloodDelaysNobodyElse(t *testing.T) {
+// One member has a backlog of several blocks. The next block must still include new transactions from other members, and
+// from that member's own low-traffic account.
+func TestMempoolFloodDoesNotDelayOtherSenders(t *testing.T) {
 	for _, of := range []string{"alice", "free"} {
 		c := small(t, append(customers(of, 4), "bob 0", "carol 0", of+" quiet")...)
-		c.flood(of, 4, 0, 60) // almost four blocks
+		c.flood(of, 4, 0, 60) // enough transactions for almost four blocks
 		for round := range uint64(3) {
 			quiet := [][]byte{c.pay("bob 0", round, "bob", 1), c.pay("carol 0", round, "bob", 1), c.pay(of+" quiet", round, "bob", 1)}
 			for _, raw := range quiet {
@@ -67,7 +67,7 @@ func TestFloodDelaysNobodyElse(t *testing.T) {
 
 // Two members with backlogs each get half of a block, however many accounts they use. Either can use the capacity that
 // the other leaves.
-func TestMembersShareABlock(t *testing.T) {
+func TestBackloggedMembersGetEqualBlockSpace(t *testing.T) {
 	c := small(t, append(customers("alice", 20), customers("bob", 2)...)...)
 	c.flood("alice", 20, 0, 5)
 	c.flood("bob", 2, 0, 40)
@@ -93,8 +93,8 @@ func TestMembersShareABlock(t *testing.T) {
 	wantTxs(t, "after all", c.prepare())
 }
 
-// A member's accounts take turns, and those that one block omitted come first in the next.
-func TestAccountsTakeTurns(t *testing.T) {
+// A member's accounts are served round-robin. Accounts that did not fit into one block are served first in the next.
+func TestAccountsAreServedRoundRobinAcrossBlocks(t *testing.T) {
 	c := small(t, customers("alice", 100)...)
 	c.flood("alice", 100, 0, 2)
 	for block, want := range [][2]int{{0, 64}, {64, 100}} {
@@ -131,9 +131,9 @@ func tableTx(member byte, nonce uint64, size, signatures int) *ledger.Tx {
 	}
 }
 
-// Shares are measured by the scarcest block resource, so a small transaction with many signatures weighs as much as a
-// large one.
-func TestMembersShareABlockByWeight(t *testing.T) {
+// Members get equal shares of a block by weight. Weight measures the block resource that a transaction uses most, so a
+// small transaction with many signatures can outweigh a large one.
+func TestBlockSpaceIsSplitAmongMembersByTransactionWeight(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64
@@ -148,14 +148,14 @@ func TestMembersShareABlockByWeight(t *testing.T) {
 	for _, e := range p.candidates(&params, params.MaxBlockBytes, params.MaxBlockSignatures) {
 		count[e.tx.Sender[0]]++
 	}
-	// The transactions weigh 4, 1 and 2 signatures, and a block holds 64 signatures.
+	// The three members' transactions weigh 4/64, 1/64 and 2/64 of a block.
 	if fmt.Sprint(count) != "map[1:6 2:25 3:13]" && fmt.Sprint(count) != "map[1:7 2:24 3:12]" {
 		t.Errorf("listed of each member: %v", count)
 	}
 }
 
 // Within a member, an account with larger transactions gets fewer of them included.
-func TestAccountsTakeTurnsByWeight(t *testing.T) {
+func TestAccountWithLargerTransactionsGetsFewerIncluded(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64

@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-func TestBlockFillsWhileTransactionsArriveOrProcessorsAreBusy(t *testing.T) {
+func TestProposerWaitsWhileTransactionsArriveOrCPUsAreBusy(t *testing.T) {
 	for name, c := range map[string]struct {
 		pending  int
-		arrivals []int // during each pause; the deadline follows the last
-		busy     int   // number of pauses after which the processors are busy
-		want     int   // pauses
+		arrivals []int // transactions that arrive in each pause; the deadline passes after the last entry
+		busy     int   // number of initial pauses for which the CPUs are reported as busy
+		want     int   // expected number of pauses
 	}{
 		"a backlog":                           {filledTxs, []int{100, 100}, 0, 0},
 		"slow arrivals":                       {100, []int{minArrivals - 1, 100}, 0, 1},
@@ -40,7 +40,7 @@ func TestBlockFillsWhileTransactionsArriveOrProcessorsAreBusy(t *testing.T) {
 	}
 }
 
-// The runtime metric must exist, or blocks would silently stop filling under load.
+// processorsBusy reads a Go runtime metric. This test fails if a Go release removes that metric.
 func TestProcessorsAreBusyIfGoroutinesOutnumberThem(t *testing.T) {
 	var stop atomic.Bool
 	var spinners sync.WaitGroup

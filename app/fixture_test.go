@@ -25,7 +25,7 @@ var ctx = context.Background()
 // hang is the timeout for waits in tests. Only a failing test reaches it.
 const hang = 5 * time.Minute
 
-// key is the key of a person called name.
+// key returns a deterministic private key for the given name.
 func key(name string) *crypto.PrivateKey {
 	if k, known := keys.Load(name); known {
 		return k.(*crypto.PrivateKey)
@@ -53,7 +53,7 @@ const (
 // jointAccount needs the signatures of alice and bob.
 var jointAccount = address("joint")
 
-// genesisDoc is a network where people hold funds of the settlement asset.
+// genesisDoc returns a genesis document that funds each named account. If change is not nil, it edits the document.
 func genesisDoc(people []string, change func(*ledger.Genesis)) []byte {
 	params := ledger.DefaultParams()
 	params.AccountPolicy = ledger.PolicyOpen
@@ -98,7 +98,7 @@ func initRequest(appState []byte) *abci.RequestInitChain {
 	}
 }
 
-// chain drives one application by hand, as CometBFT would.
+// chain is a test fixture that calls an application's ABCI methods directly, in place of CometBFT.
 type chain struct {
 	*Application
 	t     testing.TB
@@ -148,7 +148,7 @@ func (c *chain) reopen() *chain {
 	return openChain(c.t, c.dir, c.options)
 }
 
-// newChain is a chain after InitChain, before block 1.
+// newChain returns a chain on which InitChain has run, and which has no blocks yet.
 func newChain(t testing.TB, o Options, change func(*ledger.Genesis)) *chain {
 	t.Helper()
 	c := openChain(t, t.TempDir(), o)
@@ -159,7 +159,7 @@ func newChain(t testing.TB, o Options, change func(*ledger.Genesis)) *chain {
 func (c *chain) initChain(doc []byte) *abci.ResponseInitChain {
 	c.t.Helper()
 	req := initRequest(doc)
-	req.ConsensusParams.Version = nil // the application takes it from doc
+	req.ConsensusParams.Version = nil // the application reads the protocol version from doc
 	res, err := c.InitChain(ctx, req)
 	if err != nil {
 		c.t.Fatal(err)
@@ -169,7 +169,7 @@ func (c *chain) initChain(doc []byte) *abci.ResponseInitChain {
 
 func (c *chain) nextHeight() int64 { return int64(c.store.Height()) + 1 }
 
-// hashOf stands for CometBFT's block hash.
+// hashOf returns a substitute for CometBFT's block hash.
 func hashOf(height, at int64, txs [][]byte) []byte {
 	h := sha256.New()
 	h.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(height)), uint64(at)))
@@ -188,7 +188,7 @@ func (c *chain) proposal(txs ...[]byte) *abci.RequestProcessProposal {
 	}
 }
 
-// accepts asks the application about a proposal.
+// accepts reports whether ProcessProposal accepts the block.
 func (c *chain) accepts(req *abci.RequestProcessProposal) bool {
 	c.t.Helper()
 	res, err := c.ProcessProposal(ctx, req)
@@ -219,7 +219,7 @@ func (c *chain) commit() {
 	c.time = int64(c.store.Time())
 }
 
-// block decides and commits a block, whether or not it would be accepted.
+// block finalizes and commits a block without validating it in ProcessProposal.
 func (c *chain) block(txs ...[]byte) *abci.ResponseFinalizeBlock {
 	c.t.Helper()
 	res := c.finalize(c.proposal(txs...))
@@ -227,7 +227,7 @@ func (c *chain) block(txs ...[]byte) *abci.ResponseFinalizeBlock {
 	return res
 }
 
-// check offers a transaction as a client does.
+// check submits a transaction as a client would, and returns the admission result.
 func (c *chain) check(raw []byte) Admission {
 	c.t.Helper()
 	v, err := c.Admit(raw)
@@ -237,7 +237,7 @@ func (c *chain) check(raw []byte) Admission {
 	return v
 }
 
-// offer offers a transaction as a peer does.
+// offer submits a transaction as a peer would, and returns the admission result.
 func (c *chain) offer(raw []byte) Admission {
 	c.t.Helper()
 	v, err := c.Offer(raw, "a peer")
@@ -247,7 +247,7 @@ func (c *chain) offer(raw []byte) Admission {
 	return v
 }
 
-// wantCode fails the test unless an admission has a code.
+// wantCode fails the test unless the admission result has the expected code.
 func wantCode(t testing.TB, what string, v Admission, want ledger.Code) {
 	t.Helper()
 	if v.Code != want {
@@ -309,7 +309,7 @@ func (c *chain) sign(body ledger.Body, scheme ledger.Scheme, names ...string) []
 	return tx.Raw
 }
 
-// pay is a signed transfer.
+// pay returns an encoded, signed transfer of the settlement asset.
 func (c *chain) pay(from string, nonce uint64, to string, amount uint64) []byte {
 	c.t.Helper()
 	return c.sign(c.transfer(from, nonce, to, amount), ledger.SchemeBodyHash, from)
@@ -329,7 +329,7 @@ func (c *chain) account(name string) ledger.Account {
 	return a
 }
 
-// balance reads what a person has of the settlement asset.
+// balance returns the named account's available balance of the settlement asset.
 func (c *chain) balance(name string) uint64 {
 	c.t.Helper()
 	raw, err := c.store.Latest().Get(ledger.KeyBalance(address(name), c.Network().Settlement))

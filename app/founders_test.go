@@ -30,7 +30,7 @@ func validator(key byte, power int64) abci.ValidatorUpdate {
 }
 
 // InitChain returns the members' consensus keys and powers, and rejects any other validator set.
-func TestFoundingValidators(t *testing.T) {
+func TestInitChainRequiresValidatorsToMatchGenesisMembers(t *testing.T) {
 	alice, bob := validator(1, ledger.MinFoundingPower), validator(2, ledger.MinFoundingPower+1)
 	c := openChain(t, t.TempDir(), Options{})
 	for _, tc := range []struct {
@@ -67,7 +67,7 @@ func TestFoundingValidators(t *testing.T) {
 }
 
 // Without members, the validators in the genesis document are kept.
-func TestValidatorsWithoutMembers(t *testing.T) {
+func TestInitChainKeepsGenesisValidatorsIfThereAreNoMembers(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{})
 	req := initRequest(genesisDoc(everybody, nil))
 	req.Validators = []abci.ValidatorUpdate{validator(9, 5)}

@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-// seeds are good and hostile transactions.
+// seeds adds valid and invalid transactions to the fuzz corpus.
 func seeds(f *fuzztest.F, c *chain) {
 	for _, raw := range variety(c) {
 		f.Add(raw)

@@ -13,8 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// InitChain writes nothing, answers the same every time, and after a crash
-// before block 1 the chain begins as if nothing had happened.
+// InitChain persists nothing and always returns the same state root, so it can run again after a crash before block 1.
 func TestInitChainIsIdempotentAndPersistsNothing(t *testing.T) {
 	doc := genesisDoc(everybody, nil)
 	c := openChain(t, t.TempDir(), Options{})
@@ -29,7 +28,7 @@ func TestInitChainIsIdempotentAndPersistsNothing(t *testing.T) {
 	if !c.accepts(p) {
 		t.Fatal("block 1 is rejected")
 	}
-	want := c.finalize(p) // and crash before Commit
+	want := c.finalize(p) // the reopen below simulates a crash before Commit
 
 	c = c.reopen()
 	info, err := c.Info(ctx, &abci.RequestInfo{})
@@ -61,7 +60,7 @@ func TestInitChainIsIdempotentAndPersistsNothing(t *testing.T) {
 	}
 }
 
-// A genesis balance that block 1 reduces to zero is removed from both the table and the root.
+// If block 1 reduces a genesis balance to zero, the balance record is deleted from the store.
 func TestBlockOneDeletesEmptiedGenesisBalances(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block(c.pay("alice", 0, "bob", funds))
@@ -74,8 +73,7 @@ func TestBlockOneDeletesEmptiedGenesisBalances(t *testing.T) {
 	}
 }
 
-// An empty block after the first does not change the root.
-func TestEmptyBlocksKeepTheRoot(t *testing.T) {
+func TestEmptyBlocksDoNotChangeTheStateRoot(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	genesis := c.latest.Load().root
 	for range 3 {
@@ -85,7 +83,7 @@ func TestEmptyBlocksKeepTheRoot(t *testing.T) {
 	}
 }
 
-func TestInitChainRefuses(t *testing.T) {
+func TestInitChainRejectsInvalidGenesis(t *testing.T) {
 	cases := []struct {
 		name, want string
 		change     func(*abci.RequestInitChain)
@@ -146,8 +144,8 @@ func TestInitChainSetsTheVersion(t *testing.T) {
 // atLatest starts a network with the latest protocol version.
 func atLatest(g *ledger.Genesis) { g.Protocol = ledger.Protocol }
 
-// CometBFT takes the version of block 1 from InitChain, or from Info if it crashed after the ledger committed that
-// block.
+// CometBFT normally gets the initial protocol version from InitChain. After a crash that follows the commit of block 1,
+// it calls Info instead, so both must report the version.
 func TestGenesisVersionIsReportedAfterEveryCrash(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{})
 	for range 2 {
@@ -172,7 +170,7 @@ func TestInitChainRejectsAnUnsupportedVersion(t *testing.T) {
 }
 
 // Before InitChain, requests are rejected without stopping the application.
-func TestBeforeGenesis(t *testing.T) {
+func TestRequestsBeforeInitChainAreRejected(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{})
 	if _, err := c.Admit([]byte{0x54}); !errors.Is(err, ErrNotReady) {
 		t.Errorf("Admit: %v", err)

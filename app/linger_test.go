@@ -7,7 +7,7 @@ import (
 
 // After a block that changed the state, a proposer briefly waits for up to two transactions. After other blocks it does
 // not wait.
-func TestLinger(t *testing.T) {
+func TestProposerWaitsForTransactionsAfterANonEmptyBlock(t *testing.T) {
 	c := newChain(t, Options{Linger: time.Hour}, nil)
 	c.block(c.pay("bob", 0, "alice", 1))
 	first := c.pay("dave", 0, "bob", 1)
@@ -30,7 +30,7 @@ func TestLinger(t *testing.T) {
 }
 
 // A proposer soon stops waiting if a second transaction never arrives, and resumes waiting once one does.
-func TestLingerBackoff(t *testing.T) {
+func TestProposerWaitsLessOftenIfNoSecondTransactionArrives(t *testing.T) {
 	waits := func(p *lingerPolicy, proposals int, came bool) (n int) {
 		for range proposals {
 			p.recordCommit(true, 1)

@@ -21,7 +21,7 @@ func membersOf(powers ...uint64) func(*ledger.Genesis) {
 	}
 }
 
-// govern is a signed operation of a member.
+// govern returns a transaction with the given operation, signed by the named account.
 func (c *chain) govern(by string, nonce uint64, op ledger.Operation) []byte {
 	c.t.Helper()
 	return c.sign(ledger.Body{Sender: address(by), Nonce: ledger.Nonce(nonce), Op: op}, ledger.SchemeBodyHash, by)
@@ -41,8 +41,8 @@ func (c *chain) pass(actions ...ledger.Action) {
 	}
 }
 
-// A departing member stays connected while blocks need its votes, which is one block longer than it has power.
-// Disconnecting a powerful member earlier would halt the chain.
+// A suspended or removed member's node stays an allowed peer until one block after its voting power reaches zero. Its
+// votes count until then, so disconnecting it earlier could halt the chain.
 func TestDepartingMemberStaysConnectedWhileItVotes(t *testing.T) {
 	alice := address("alice")
 	for name, c := range map[string]struct {
@@ -105,7 +105,8 @@ func (c *chain) accuse(guilty bool, key ledger.ConsensusKey) {
 	c.commit()
 }
 
-// Proposals and power changes cause no rechecks. Suspending a member drops its accounts' pending transactions.
+// Merely proposing to suspend a member causes no mempool rechecks. Once the vote passes, the member's pending
+// transactions are dropped.
 func TestSuspensionDropsAMembersPendingTransactions(t *testing.T) {
 	const million = ledger.MinFoundingPower
 	c := newChain(t, Options{}, membersOf(million, million, million, million))
@@ -126,7 +127,7 @@ func TestSuspensionDropsAMembersPendingTransactions(t *testing.T) {
 	wantTxs(t, "after alice's suspension", c.pendingNow(), other)
 }
 
-// lastChanges is how the members' records differ from those of an earlier state.
+// lastChanges returns the member records that have changed since the given state.
 func (c *chain) lastChanges(before *committed) (changes []ledger.Change) {
 	c.t.Helper()
 	now := c.latest.Load()

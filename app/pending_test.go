@@ -20,8 +20,8 @@ func (c *chain) pendingNow() (raws [][]byte) {
 	return raws
 }
 
-// A commit drops only transactions that no block can include. One that would be refused stays pending, so that its
-// sender gets a receipt.
+// A commit drops pending transactions that have expired or whose nonce is spent. A transaction that merely lacks funds
+// stays pending, so that its sender gets a receipt for the failure.
 func TestCommitDropsOnlyUnincludableTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -34,7 +34,7 @@ func TestCommitDropsOnlyUnincludableTransactions(t *testing.T) {
 	for _, raw := range [][]byte{expiring, poor, loser, kept} {
 		wantCode(t, "new", c.check(raw), ledger.Applied)
 	}
-	c.block(c.pay("alice", 0, "carol", 1), c.pay("carol", 0, "bob", 6)) // alice can no longer pay it all
+	c.block(c.pay("alice", 0, "carol", 1), c.pay("carol", 0, "bob", 6)) // alice's pending payment now exceeds her balance
 	wantTxs(t, "after a rival won", c.pendingNow(), expiring, poor, kept)
 	c.block()
 	wantTxs(t, "after one expired", c.pendingNow(), poor, kept)
@@ -45,7 +45,7 @@ func TestCommitDropsOnlyUnincludableTransactions(t *testing.T) {
 	wantCode(t, "the nonce of the expired one", c.check(c.pay("bob", 0, "carol", 7)), ledger.Applied)
 }
 
-// A transaction that was not includable in its block leaves the mempool, and can be resubmitted.
+// A transaction that failed in a block because its nonce was too high can be submitted again later.
 func TestUnincludableTransactionCanBeResubmitted(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -132,8 +132,8 @@ func (c *chain) changed(name string, change func(*ledger.Account)) ledger.Change
 	return ledger.Change{Key: ledger.KeyAccount(address(name)), Value: value}
 }
 
-// A transaction that this node's proposal could not include is rechecked after the commit, so that even an unforeseen
-// cause cannot leave it pending permanently.
+// If PrepareProposal skips an invalid transaction, the next commit rechecks and drops it, so it cannot stay pending
+// forever.
 func TestTransactionSkippedByAProposalIsRechecked(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -151,7 +151,7 @@ func TestTransactionSkippedByAProposalIsRechecked(t *testing.T) {
 }
 
 // The count and byte limits both apply, and removed transactions free capacity.
-func TestPendingIsBounded(t *testing.T) {
+func TestMempoolEnforcesCountAndByteLimits(t *testing.T) {
 	for name, o := range map[string]Options{"number": {PendingTxs: 2}, "bytes": {PendingBytes: 5000}} {
 		c := newChain(t, o, nil)
 		c.block()
@@ -176,7 +176,7 @@ func TestPendingIsBounded(t *testing.T) {
 }
 
 // A transaction is not added if a commit has replaced the state on which it was validated.
-func TestAddRefusesStaleValidation(t *testing.T) {
+func TestMempoolRejectsTransactionValidatedOnStaleState(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	tx := c.Decode(c.pay("alice", 0, "bob", 1))
@@ -268,7 +268,7 @@ func TestPendingTableMatchesAListModel(t *testing.T) {
 	})
 }
 
-// has reports whether tx was newly added, given the earlier transactions in list.
+// has reports whether the table contains tx, and no transaction in list has the same sender and nonce.
 func (p *pendingTable) has(tx *ledger.Tx, list []*ledger.Tx) bool {
 	for _, x := range list {
 		if x.Sender == tx.Sender && x.Nonce == tx.Nonce {
@@ -310,7 +310,7 @@ func memberBytes(m crypto.Address) []byte {
 	return m[:]
 }
 
-func TestLargeRemovedTransactionsAreReleased(t *testing.T) {
+func TestMempoolFreesMemoryOfRemovedTransactions(t *testing.T) {
 	p, raw := newPendingTable(roomy(10), newBlockPacer(0)), make([]byte, ledger.MaxTxBytes)
 	for nonce := range uint64(200) {
 		tx := numberedTx(1, nonce, 0)

@@ -35,9 +35,9 @@ func (c *chain) forgetReasons() {
 	c.pending.mu.Unlock()
 }
 
-// If all pending transactions fit, all are reported for the next block. A query by sender lists only that sender's, in
-// order of arrival.
-func TestSmallBacklogIsReportedForTheNextBlock(t *testing.T) {
+// If all pending transactions fit into one block, each has the reason WaitsForNextBlock. A query by sender lists only
+// that sender's transactions, in order of arrival.
+func TestPendingTxsReportsNextBlockIfAllTransactionsFit(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	if list, all, err := c.PendingTxs(nil, 0, 10); len(list) != 0 || all != 0 || err != nil {
 		t.Errorf("before anything waits: %v, %d, %v", list, all, err)
@@ -70,7 +70,7 @@ func TestSmallBacklogIsReportedForTheNextBlock(t *testing.T) {
 	}
 }
 
-// With a backlog, this node's next proposal has exactly the transactions that were reported for the next block.
+// With a backlog, the next proposal contains exactly the transactions whose reason was WaitsForNextBlock.
 func TestWaitReasonsPredictTheNextBlock(t *testing.T) {
 	c := small(t, append(customers("alice", 4), "bob 0", "carol 0")...)
 	c.flood("alice", 4, 0, 40)
@@ -98,7 +98,8 @@ func TestWaitReasonsPredictTheNextBlock(t *testing.T) {
 	}
 }
 
-// Wait reasons are recomputed only periodically. Until then, later transactions are reported as new arrivals.
+// The reasons why transactions are pending are cached. A transaction that is newer than the cache is reported as
+// WaitsNew.
 func TestWaitReasonsAreCached(t *testing.T) {
 	c := small(t, append(customers("alice", 4), "bob 0")...)
 	c.flood("alice", 4, 0, 40)
@@ -139,8 +140,8 @@ func TestSkippedTransactionIsReportedAsAwaitingRecheck(t *testing.T) {
 	}
 }
 
-// A transaction that would fit only in an unpaced block is reported as delayed by pacing.
-func TestPacingIsReportedAsAWaitReason(t *testing.T) {
+// A transaction is reported as WaitsForShortBlocks if only the pacer's weight limit keeps it out of the next block.
+func TestWaitReasonShowsDelayByReducedBlockSize(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64
@@ -164,7 +165,7 @@ func TestPacingIsReportedAsAWaitReason(t *testing.T) {
 	}
 }
 
-func TestWaitReasonsPredictAPacedBlock(t *testing.T) {
+func TestWaitReasonsMatchProposalWhenBlockSizeIsReduced(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	c.initChain(banks(nil, append(customers("alice", 40), "bob 0")...))
 	c.block()

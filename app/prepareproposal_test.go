@@ -22,8 +22,8 @@ func wantTxs(t testing.TB, what string, got [][]byte, want ...[]byte) {
 	}
 }
 
-// Senders keep their positions in the block, and each sender's nonces ascend.
-func TestPrepareProposalOrder(t *testing.T) {
+// Each sender's transactions are sorted by nonce, within the block positions that their arrival order gave them.
+func TestPrepareProposalSortsEachSenderByNonce(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	a := func(n uint64) []byte { return c.pay("alice", n, "bob", 1) }
@@ -32,7 +32,7 @@ func TestPrepareProposalOrder(t *testing.T) {
 	wantTxs(t, "nothing waits", c.propose(1<<20))
 }
 
-func TestPrepareProposalFilters(t *testing.T) {
+func TestPrepareProposalOmitsInvalidTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block(c.pay("dave", 0, "bob", 1))
 	good := c.pay("bob", 0, "alice", 1)
@@ -47,7 +47,7 @@ func TestPrepareProposalFilters(t *testing.T) {
 }
 
 // A proposal respects CometBFT's byte limit, measured as CometBFT measures it.
-func TestPrepareProposalMaxTxBytes(t *testing.T) {
+func TestPrepareProposalRespectsMaxTxBytes(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	big := c.transfer("alice", 0, "bob", 1)
@@ -68,9 +68,9 @@ func TestPrepareProposalMaxTxBytes(t *testing.T) {
 	}
 }
 
-// Transactions beyond the block's cap on new accounts wait for the next block. One that exceeds the cap alone would be
-// refused in any block, so it may be included.
-func TestPrepareProposalNewAccounts(t *testing.T) {
+// A transaction is deferred if it would take the block over MaxNewAccounts. If it exceeds that limit by itself, deferring
+// cannot help, so it is included and fails.
+func TestPrepareProposalRespectsTheNewAccountLimit(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxNewAccounts = 2 })
 	c.block()
 	many := c.transfer("dave", 0, "new 1", 1)
@@ -98,7 +98,7 @@ func TestPrepareProposalNewAccounts(t *testing.T) {
 }
 
 // A mempool far larger than a block fills the block in order.
-func TestPrepareProposalLongPool(t *testing.T) {
+func TestPrepareProposalDrainsALargeMempoolInOrder(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxBlockSignatures = ledger.MaxSignatures })
 	c.block()
 	var pool [][]byte

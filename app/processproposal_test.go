@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// delivery is a payment against payment: alice pays bob and bob pays alice.
+// delivery returns a transfer with two legs: alice pays bob, and bob pays alice.
 func (c *chain) delivery(nonce uint64) ledger.Body {
 	b := c.transfer("alice", nonce, "bob", 10)
 	t := b.Op.(*ledger.Transfer)
@@ -22,7 +22,7 @@ func (c *chain) delivery(nonce uint64) ledger.Body {
 	return b
 }
 
-// unsigned builds a transaction with the signatures given, whatever they are.
+// unsigned encodes a transaction with the given signatures, which may be invalid or missing.
 func (c *chain) unsigned(body ledger.Body, signatures ...ledger.Signature) []byte {
 	return ledger.EncodeNative(c.Network(), &body, signatures)
 }
@@ -90,9 +90,9 @@ func hostile(c *chain) []struct {
 	}
 }
 
-// Hostile transactions get a block rejected, whether they precede valid ones, follow them or are alone. The log names
-// the transaction and the reason, and no nonce is spent.
-func TestProcessProposalRejects(t *testing.T) {
+// An invalid transaction at any position causes its block to be rejected. The log gives the transaction's index and the
+// reason, and no nonce is spent.
+func TestProcessProposalRejectsInvalidTransactions(t *testing.T) {
 	var log bytes.Buffer
 	c := newChain(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, nil)
 	c.block(c.pay("dave", 0, "bob", 1))
@@ -143,7 +143,7 @@ func TestFinalizeBlockSurvivesHostileTransactions(t *testing.T) {
 	}
 }
 
-func TestProcessProposalAccepts(t *testing.T) {
+func TestProcessProposalAcceptsAValidBlock(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	joint := ledger.Body{Sender: jointAccount, Nonce: 0, ValidUntil: genesisTime + 3600, Op: &ledger.Transfer{Legs: []ledger.Leg{
@@ -152,7 +152,7 @@ func TestProcessProposalAccepts(t *testing.T) {
 		c.pay("alice", 7, "bob", 1), c.pay("alice", 2, "bob", 1),
 		c.sign(c.delivery(0), ledger.SchemeBodyHash, "alice", "bob"),
 		c.sign(joint, ledger.SchemeTypedData, "alice", "bob"),
-		c.pay("carol", 0, "bob", 2*funds), // refused, which does not invalidate the block
+		c.pay("carol", 0, "bob", 2*funds), // fails for lack of funds, but the block stays valid
 	}
 	p := c.proposal(txs...)
 	if !c.accepts(p) {
@@ -176,8 +176,8 @@ func equal(x, y []ledger.Code) bool {
 	return true
 }
 
-// A block must follow the committed state.
-func TestProcessProposalHeightAndTime(t *testing.T) {
+// A proposal is rejected unless it has the next height and a valid timestamp.
+func TestProcessProposalRejectsWrongHeightOrTime(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	for name, change := range map[string]func(*abci.RequestProcessProposal){
@@ -199,8 +199,8 @@ func TestProcessProposalHeightAndTime(t *testing.T) {
 	}
 }
 
-// A block exactly at a cap is accepted, and one above it is rejected.
-func TestProcessProposalCaps(t *testing.T) {
+// A block with exactly MaxBlockSignatures signatures is accepted. One more signature gets it rejected.
+func TestProcessProposalEnforcesTheSignatureLimit(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) {
 		g.Params.MaxBlockSignatures = ledger.MaxSignatures
 	})
@@ -217,9 +217,9 @@ func TestProcessProposalCaps(t *testing.T) {
 	}
 }
 
-// A block over the cap on signatures is rejected before any is recovered: one
-// transaction carries 64, so bytes alone do not bound the work.
-func TestProcessProposalCountsSignaturesFirst(t *testing.T) {
+// A block with too many signatures is rejected before the expensive signer recovery. The byte limit alone does not bound
+// that work, because a transaction can carry 64 signatures.
+func TestSignatureLimitIsCheckedBeforeSignerRecovery(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxBlockSignatures = ledger.MaxSignatures })
 	c.block()
 	body := c.transfer("alice", 0, "bob", 1)
@@ -241,8 +241,9 @@ func TestProcessProposalCountsSignaturesFirst(t *testing.T) {
 	}
 }
 
-// A proposer cannot spend other senders' nonces by exceeding the block's cap on new accounts.
-func TestProcessProposalNewAccounts(t *testing.T) {
+// A block that exceeds MaxNewAccounts is rejected. Otherwise a proposer could make valid payments fail and waste their
+// nonces.
+func TestProcessProposalEnforcesTheNewAccountLimit(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxNewAccounts = 1 })
 	c.block()
 	first, second := c.pay("alice", 0, "new 1", 1), c.pay("bob", 0, "new 2", 1)
@@ -255,7 +256,7 @@ func TestProcessProposalNewAccounts(t *testing.T) {
 }
 
 // With the Propose option, a node proposes and accepts arbitrary blocks, but validates other nodes' blocks normally.
-func TestProposeOption(t *testing.T) {
+func TestProposeOptionSkipsValidationOnlyForOwnBlocks(t *testing.T) {
 	mine := crypto.Keccak256([]byte("my address"))
 	bad := [][]byte{{1, 2, 3}}
 	var offered [][]byte

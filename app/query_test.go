@@ -26,7 +26,7 @@ func (c *chain) ask(req *abci.RequestQuery) *abci.ResponseQuery {
 
 // A proof at height H verifies against the root from FinalizeBlock of H, which is the AppHash of header H+1. Both our
 // verifier and ics23 accept it.
-func TestQueryProofs(t *testing.T) {
+func TestQueryProofsVerifyAgainstTheAppHash(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	roots := map[int64][]byte{}
 	for h := range int64(5) {
@@ -73,7 +73,7 @@ func verifyICS23(root, key, value []byte, proof *ics23.CommitmentProof) bool {
 }
 
 // A query can name a key in three ways, and height 0 selects the latest available height.
-func TestQueryPathsAndHeights(t *testing.T) {
+func TestQueryAcceptsAllKeyFormatsAndDefaultsToLatestHeight(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	if res := c.ask(&abci.RequestQuery{Path: "/store/params", Prove: true}); res.Code != 0 || res.Height != 1 {
@@ -109,7 +109,7 @@ func TestQueryPathsAndHeights(t *testing.T) {
 	}
 }
 
-func TestQueryNetwork(t *testing.T) {
+func TestQueryReturnsTheNetworkIdentity(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	n := c.Network()
@@ -120,7 +120,7 @@ func TestQueryNetwork(t *testing.T) {
 	}
 }
 
-func TestQueryRefuses(t *testing.T) {
+func TestQueryRejectsInvalidRequests(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	for range store.HistoryHeights + 10 {
 		c.block()
@@ -165,8 +165,8 @@ func TestQueryRefuses(t *testing.T) {
 	}
 }
 
-// A height whose proofs are gone can still be read.
-func TestQueryNoLongerProvable(t *testing.T) {
+// After a restart, the state of an older height can still be read, but no longer with a proof.
+func TestOldHeightIsReadableButNotProvableAfterRestart(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	c.block()

@@ -62,7 +62,7 @@ func (c *chain) wantQuota(what string, raw []byte, want error) {
 
 // An account's pending transactions are limited in number and bytes. Other accounts are unaffected, and a commit frees
 // the quota.
-func TestAccountQuota(t *testing.T) {
+func TestAccountQuotaLimitsPendingTransactions(t *testing.T) {
 	for name, o := range map[string]Options{"number": {AccountTxs: 2}, "bytes": {AccountBytes: 5000, MaxTxBytes: 400}} {
 		c := newChain(t, o, nil)
 		c.block()
@@ -80,7 +80,7 @@ func TestAccountQuota(t *testing.T) {
 }
 
 // A member's accounts share one quota. On a network with members, the accounts without a member share one too.
-func TestMemberQuota(t *testing.T) {
+func TestAccountsOfOneMemberShareAMempoolQuota(t *testing.T) {
 	for name, o := range map[string]Options{"number": {MemberTxs: 2}, "bytes": {MemberBytes: 5000, MaxTxBytes: 400}} {
 		c := newBanks(t, o, "alice 0", "alice 1", "bob 0", "free 0", "free 1", "free 2")
 		for _, from := range []string{"alice 0", "alice 1", "free 0", "free 1"} {
@@ -110,7 +110,8 @@ func TestRemovedTransactionsReleaseTheirQuota(t *testing.T) {
 	wantCode(t, "to be superseded", c.check(c.pay("alice 1", 0, "bob", 1)), ledger.Applied)
 	c.pending.add(hopeless, address("alice"), c.latest.Load().height, "")
 	c.wantQuota("a fourth", c.pay("alice", 0, "bob", 1), ErrMemberQuota)
-	wantTxs(t, "proposed", c.prepare(), c.pendingNow()[1]) // one has expired, and the unincludable one awaits a recheck
+	// Only the second of the three pending transactions can be included.
+	wantTxs(t, "proposed", c.prepare(), c.pendingNow()[1])
 	c.block(c.pay("alice 1", 0, "bob", 2))
 	c.block()
 	if len(c.pending.groups) != 0 || c.pending.size() != 0 {
@@ -158,7 +159,7 @@ func TestFloodsCannotFillTheMempool(t *testing.T) {
 	room(4, 1)
 }
 
-// place adds a transaction of an account of a member.
+// place adds a dummy transaction with nonce n for the given member and account.
 func (p *pendingTable) place(member, account byte, n int) addition {
 	tx := numberedTx(member, uint64(n), 0)
 	tx.Hash, tx.Sender = crypto.Keccak256(fmt.Append(nil, member, account, n)), crypto.Address{member, account}
@@ -167,7 +168,7 @@ func (p *pendingTable) place(member, account byte, n int) addition {
 }
 
 // The default quotas derive from the mempool's limits, and fit the largest transaction.
-func TestQuotaDefaults(t *testing.T) {
+func TestDefaultQuotasDeriveFromMempoolLimits(t *testing.T) {
 	for name, tc := range map[string]struct {
 		o               Options
 		account, member bound
@@ -283,7 +284,7 @@ func TestQuotaUsageFollowsAnAccountToItsNewMember(t *testing.T) {
 	c.wantQuota("of the member, too much", c.pay("carol", 1, "bob", 1), ErrMemberQuota)
 }
 
-// A release is counted when a quota that has rejected a transaction becomes half free.
+// QuotaReleases increases when usage falls to half of a quota, but only if that quota had rejected a transaction.
 func TestQuotaReleaseIsCountedOnlyAfterARejection(t *testing.T) {
 	c := newBanks(t, Options{AccountTxs: 4, MemberTxs: 7}, "alice 0", "alice 1")
 	pay := func(from string, nonce uint64) []byte { return c.pay(from, nonce, "bob", 1) }
@@ -300,7 +301,8 @@ func TestQuotaReleaseIsCountedOnlyAfterARejection(t *testing.T) {
 	c.wantQuota("account", pay("alice 1", 4), ErrAccountQuota)
 	wantCode(t, "new", c.check(pay("alice 0", 4)), ledger.Applied)
 	c.wantQuota("member", pay("alice 0", 5), ErrMemberQuota)
-	for i, want := range []uint64{0, 1, 1, 2} { // the account is down to 2 after two blocks, and the member to 3 after four
+	// Usage falls to half of the account quota in block 2, and of the member quota in block 4.
+	for i, want := range []uint64{0, 1, 1, 2} {
 		c.block([][]byte{pay("alice 1", 0), pay("alice 1", 1), pay("alice 1", 2), pay("alice 0", 2)}[i])
 		if n := c.QuotaReleases(); n != want {
 			t.Errorf("after block %d: %d releases, want %d", i, n, want)

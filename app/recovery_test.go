@@ -24,7 +24,7 @@ func recovered(t *testing.T, r *prometheus.Registry) float64 {
 	return 0
 }
 
-// stuffed is n transactions of 64 signatures each, all in the name of sender.
+// stuffed returns n transactions from sender, each with 64 invalid signatures.
 func stuffed(c *chain, sender string, n uint64) [][]byte {
 	var txs [][]byte
 	for nonce := range n {
@@ -65,7 +65,7 @@ func TestInvalidProposalsCostNoSignerRecovery(t *testing.T) {
 	}
 }
 
-// Signers are recovered once, at admission or with the first block.
+// A transaction's signers are recovered only once: at admission, or when the node first sees it in a block.
 func TestSignersAreRecoveredOnce(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	c := newChain(t, Options{Metrics: registry}, nil)
@@ -83,7 +83,7 @@ func TestSignersAreRecoveredOnce(t *testing.T) {
 	c.commit()
 	c.Decode(unseen)
 	late := c.pay("carol", 0, "bob", 1)
-	c.block(late) // decided by others
+	c.block(late) // a block that this node did not see as a proposal
 	c.Decode(late)
 	if n := recovered(t, registry); n != 3 {
 		t.Errorf("%v signatures recovered of three", n)

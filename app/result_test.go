@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// variety is a block with every kind of result: applied with and without
-// events, refused, not includable, malformed.
+// variety returns transactions that produce every kind of result: success with and without events, failed execution,
+// unknown sender and malformed encoding.
 func variety(c *chain) [][]byte {
 	body := func(from string, nonce uint64, op ledger.Operation) []byte {
 		return c.sign(ledger.Body{Sender: address(from), Nonce: ledger.Nonce(nonce), Op: op}, ledger.SchemeTypedData, from)
@@ -39,7 +39,7 @@ func variety(c *chain) [][]byte {
 	}
 }
 
-// Every result can be read back, and its events carry what the outcome has.
+// Every ABCI result decodes, and encodes back to the same value.
 func TestResultFromABCI(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	txs := variety(c)
@@ -82,7 +82,7 @@ func asLegacy(t *testing.T, c *chain, txs [][]byte, res *abci.ResponseFinalizeBl
 	return &legacy
 }
 
-func TestMigrateResponse(t *testing.T) {
+func TestMigrateResponseConvertsLegacyResults(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	txs := variety(c)
 	res := c.block(txs...)
@@ -225,17 +225,17 @@ func TestResultRoundTrip(t *testing.T) {
 	})
 }
 
-// A receipt is proved by a header: the proof leads from code and Data, which
-// the events recompute, to LastResultsHash.
+// A client can verify a receipt against a block header. It recomputes the result's digest from the events, and checks the
+// Merkle proof against the header's LastResultsHash.
 func TestReceiptIsProvable(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	res := c.block(variety(c)...)
-	lastResultsHash := state.TxResultsHash(res.TxResults) // what the next header carries
+	lastResultsHash := state.TxResultsHash(res.TxResults) // the LastResultsHash of the next block's header
 	results := types.NewResults(res.TxResults)
 	const index = 6
 	proof := results.ProveResult(index)
 
-	// What a client does, with the result, the proof and the header:
+	// Verify the result as a client would.
 	r, err := ResultFromABCI(res.TxResults[index])
 	if err != nil {
 		t.Fatal(err)
@@ -254,7 +254,7 @@ func TestReceiptIsProvable(t *testing.T) {
 	if proof.Verify(lastResultsHash, forged) == nil {
 		t.Error("a forged amount is proved")
 	}
-	// The outcome and codespace are not in the hash themselves.
+	// The results hash does not cover the Info and Codespace fields.
 	for _, in := range res.TxResults {
 		in.Info, in.Codespace = "", ""
 	}

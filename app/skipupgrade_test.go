@@ -12,9 +12,8 @@ import (
 // skipAt3 is the setting that skips the upgrade which `upgrading` schedules.
 var skipAt3 = []ledger.Height{3}
 
-// A node configured to skip the height proposes and accepts a block without the upgrade, and keeps the current protocol
-// version. Once that block is decided, nodes without the setting and nodes that support the upgrade execute it
-// identically.
+// A node with SkipUpgrades proposes a block that skips the upgrade, and keeps its protocol version. All other nodes
+// execute that block identically, whatever their settings and supported versions.
 func TestUpgradeIsSkipped(t *testing.T) {
 	both := []uint64{ledger.FirstProtocol, ledger.Protocol + 1}
 	told := upgrading(t, Options{SkipUpgrades: skipAt3})
@@ -99,8 +98,8 @@ func TestSkippingAndUpgradingNodesRejectEachOther(t *testing.T) {
 	}
 }
 
-// If the other validators apply an unsupported upgrade that this node was configured to skip, it refuses their blocks
-// with an error.
+// This node is configured to skip an upgrade that it does not support. If the other validators apply the upgrade anyway,
+// FinalizeBlock returns an OutdatedError.
 func TestSkippingNodeHaltsIfTheOthersUpgrade(t *testing.T) {
 	c := upgrading(t, Options{SkipUpgrades: skipAt3})
 	c.block()

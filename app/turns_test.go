@@ -17,7 +17,8 @@ func (c *chain) payroll(from string, nonce uint64, legs int) []byte {
 	return c.sign(body, ledger.SchemeBodyHash, from)
 }
 
-// prepareLimited proposes a block of the smallest size, and checks that it exceeds that by at most one transaction.
+// prepareLimited builds a proposal under the minimum block weight limit. It checks that the block exceeds the limit by at
+// most one transaction.
 func (c *chain) prepareLimited() [][]byte {
 	c.t.Helper()
 	c.congestion.limit = minPacedWeight
@@ -33,7 +34,7 @@ func (c *chain) prepareLimited() [][]byte {
 	return block
 }
 
-func TestPayrollDoesNotDelaySmallPayments(t *testing.T) {
+func TestLargeBatchTransfersDoNotDelaySmallPayments(t *testing.T) {
 	for _, payer := range []string{"bob 0", "alice 1"} {
 		c := newBanks(t, Options{}, "alice 0", payer)
 		for nonce := range uint64(12) {
@@ -52,8 +53,9 @@ func TestPayrollDoesNotDelaySmallPayments(t *testing.T) {
 	}
 }
 
-// Each proposer has other transactions of the first member, so it learns of that member's turns only from the blocks.
-func TestTurnsContinueWithTheNextProposer(t *testing.T) {
+// Members are served round-robin even when the proposer changes. Each node has different pending transactions from member
+// alice, so only the committed blocks tell it that she has been served.
+func TestRoundRobinOverMembersContinuesAcrossProposers(t *testing.T) {
 	var nodes []*chain
 	for _, own := range customers("alice", 4) {
 		c := newBanks(t, Options{}, append(customers("alice", 4), "bob 0", "carol 0")...)
@@ -96,7 +98,7 @@ func TestCloseLogsDroppedTransactions(t *testing.T) {
 	var log bytes.Buffer
 	c := newBanks(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, "alice 0")
 	c.flood("alice", 1, 0, 3)
-	c.reopen().Close() // the second application has none
+	c.reopen().Close() // the reopened application has no pending transactions to log
 	if text := log.String(); strings.Count(text, "dropping pending") != 1 || !strings.Contains(text, "count=3") {
 		t.Error(text)
 	}

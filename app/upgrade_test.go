@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// upgrading returns a chain of four members. In block 1, all except alice approved an unsupported protocol version for
-// block 3, which is the minimum notice.
+// upgrading returns a chain at height 1 whose members have scheduled an upgrade to an unsupported protocol version at
+// height 3.
 func upgrading(t *testing.T, o Options) *chain {
 	t.Helper()
 	const million = ledger.MinFoundingPower
@@ -24,9 +24,9 @@ func upgrading(t *testing.T, o Options) *chain {
 	return c
 }
 
-// CometBFT gets the new version exactly one block ahead, after early or late execution, unless that block cancels the
-// upgrade.
-func TestVersionIsAnnounced(t *testing.T) {
+// FinalizeBlock reports the new protocol version to CometBFT in the block before the upgrade, unless that block cancels
+// it.
+func TestNewProtocolVersionIsReportedOneBlockBeforeUpgrade(t *testing.T) {
 	both := Options{Protocols: []uint64{ledger.FirstProtocol, ledger.Protocol + 1}}
 	for _, early := range []bool{true, false} {
 		c := upgrading(t, both)

@@ -6,7 +6,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The ledger must receive the height of each offence, to distinguish old signatures from a new offence.
+// Double-signing evidence from before a member's punishment must not punish it again after its voting power is restored.
+// Evidence of a later offence must.
 func TestOldEvidenceDoesNotPunishARestoredMember(t *testing.T) {
 	const million = ledger.MinFoundingPower
 	c := newChain(t, Options{}, func(g *ledger.Genesis) {
@@ -23,7 +24,7 @@ func TestOldEvidenceDoesNotPunishARestoredMember(t *testing.T) {
 	c.accuse(true, ledger.ConsensusKey{1})
 	wantTarget(0)
 	c.pass(&ledger.SetPowerAction{Member: address("alice"), Power: million})
-	c.accuse(true, ledger.ConsensusKey{1}) // for the previous height, at which the punishment had not taken effect
+	c.accuse(true, ledger.ConsensusKey{1}) // this offence predates the effect of the first punishment
 	wantTarget(million)
 	c.block()
 	c.accuse(true, ledger.ConsensusKey{1})
