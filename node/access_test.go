@@ -35,14 +35,14 @@ func put(t *testing.T, dir, name string, text []byte, mode os.FileMode) string {
 	if err := os.WriteFile(path, text, mode); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(path, mode); err != nil { // whatever the umask
+	if err := os.Chmod(path, mode); err != nil { // WriteFile's mode is subject to the umask
 		t.Fatal(err)
 	}
 	return path
 }
 
-// Errors name an invalid file without revealing its contents. Risky but valid files cause a warning.
-func TestAccessFiles(t *testing.T) {
+// CheckFiles returns an error that names any invalid TLS or API key file. Risky but valid files cause a warning.
+func TestCheckFilesValidatesTLSAndAPIKeyFiles(t *testing.T) {
 	dir := t.TempDir()
 	a := testca.New(t)
 	cert, key := a.Issue("node", time.Now().Add(90*24*time.Hour))
@@ -108,7 +108,7 @@ func TestAccessFiles(t *testing.T) {
 }
 
 // CheckFiles reads every file that the configuration names, and reports all problems together.
-func TestCheckFiles(t *testing.T) {
+func TestCheckFilesReportsAllProblemsTogether(t *testing.T) {
 	dir := t.TempDir()
 	put(t, dir, "webhooks.toml", []byte("[[webhook]]\nname = \"erp\"\nurl = \"http://127.0.0.1:9000\"\nsecret_file = \"erp.secret\"\n"), 0o600)
 	settings := config.Default()
@@ -271,7 +271,7 @@ func TestReload(t *testing.T) {
 	if !s.reloadFailed() {
 		t.Error("the metric does not say that the last one failed")
 	}
-	put(t, home, "keys.toml", []byte("[[key.scopes]]\n"), 0o600) // a version of the library panicked
+	put(t, home, "keys.toml", []byte("[[key.scopes]]\n"), 0o600) // this input made a version of the TOML parser panic
 	s.change(nothing, refused)
 	wants("keys within keys", http.StatusOK, "first")
 
@@ -298,7 +298,8 @@ func TestReload(t *testing.T) {
 		c.Log.Level = "debug"
 	}, taken)
 	wants("a new certificate", http.StatusOK, "second")
-	for deadline := time.Now().Add(devnettest.Patience); s.reloadFailed(); time.Sleep(5 * time.Millisecond) { // set after the log is written
+	// The metric lags behind the log.
+	for deadline := time.Now().Add(devnettest.Patience); s.reloadFailed(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the metric says that the last one failed")
 		}

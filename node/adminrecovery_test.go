@@ -32,8 +32,8 @@ func (n *testnet) wantRecoveryFinding(when string, want bool) {
 	}
 }
 
-// The network starts at the latest protocol version. Its node loses the ledger store while a recovery is pending, and
-// replays the chain from the genesis.
+// A pending admin key recovery appears in the log, the metrics, the doctor's report and the audit. The metric returns
+// after the ledger store is deleted and rebuilt from the blocks.
 func TestPendingRecoveryIsReported(t *testing.T) {
 	t.Parallel()
 	const metric = "tallystick_admin_recovery_effect_timestamp_seconds"

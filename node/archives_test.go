@@ -59,8 +59,9 @@ func (n *testnet) provesLikeNode(a *archive.Archive, nonce ledger.Nonce) {
 	}
 }
 
-// A home with another network's genesis document is not copied, because the copy could not be verified.
-func TestHomeWithAForeignGenesisIsNotCopied(t *testing.T) {
+// Backup refuses a home directory whose genesis document does not match its data, because the backup could not be
+// verified.
+func TestBackupRejectsAMismatchedGenesis(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	text, err := os.ReadFile("../test/compat/testdata/b3fdabc/homes/genesis.json")
@@ -81,7 +82,7 @@ func TestHomeWithAForeignGenesisIsNotCopied(t *testing.T) {
 }
 
 // A backup or archive must not be written into the data directory that it protects.
-func TestCopiesMustBeOutsideTheDataDirectory(t *testing.T) {
+func TestBackupAndArchiveRejectPathInDataDir(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	_, _, backup := recovery.Backup(t.Context(), string(home), home.DataDir(), nil)
@@ -139,7 +140,7 @@ func TestRebuild(t *testing.T) {
 	if _, err := net.rebuild(lost, &foreign); err == nil || !strings.Contains(err.Error(), "different genesis document") {
 		t.Errorf("another genesis document: %v", err)
 	}
-	damaged := *early // another archive has the same blocks
+	damaged := *early // its files are missing, so the restore must use the other archive
 	damaged.Dir = t.TempDir()
 	for _, from := range []*archive.Archive{early, &rest, &rest} {
 		joined, err := net.rebuild(lost, &damaged, from)

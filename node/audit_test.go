@@ -21,7 +21,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// recorded returns a directory of recorded validator homes, whose chain has every kind of transaction.
+// recorded unpacks validator home directories that an earlier release wrote, and returns their parent directory. Their
+// chain has every kind of transaction.
 func recorded(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -36,7 +37,7 @@ func auditOptions(t testing.TB) audit.Request {
 }
 
 // An earlier release's chain passes the audit, after both a clean stop and a kill. The audit does not modify the home.
-func TestAuditRecordedHistory(t *testing.T) {
+func TestAuditPassesOnDataOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	dir := recorded(t)
 	for _, which := range []string{homes.Stopped, homes.Killed} {
@@ -74,7 +75,7 @@ func TestAuditRecordedHistory(t *testing.T) {
 	}
 }
 
-// contents describes the files under dir and their contents.
+// contents returns the path and hash of every file under dir.
 func contents(t testing.TB, dir string) string {
 	t.Helper()
 	text := ""
@@ -92,7 +93,7 @@ func contents(t testing.TB, dir string) string {
 	return text
 }
 
-// stopped opens the databases of the node that was stopped.
+// stopped unpacks the fixture of a cleanly stopped node, and opens its databases.
 func stopped(t testing.TB) (nodehome.Dir, *chaindb.Databases, chaindb.Chain) {
 	t.Helper()
 	home := nodehome.Dir(filepath.Join(recorded(t), homes.Stopped))
@@ -104,8 +105,8 @@ func stopped(t testing.TB) (nodehome.Dir, *chaindb.Databases, chaindb.Chain) {
 	return home, dbs, chain
 }
 
-// In a backup of a running node, the ledger may lag behind CometBFT, which a replay repairs. A home that lacks blocks
-// which its state includes cannot be repaired.
+// The audit passes if the ledger is behind the block store, as in a backup of a running node. It reports missing data if
+// the block store lacks blocks that the ledger has already executed.
 func TestAuditOfStoresAtDifferentHeights(t *testing.T) {
 	t.Parallel()
 	home, dbs, chain := stopped(t)
@@ -129,7 +130,7 @@ func TestAuditOfStoresAtDifferentHeights(t *testing.T) {
 }
 
 // The audit compares the validator set at every height, even if the set did not change.
-func TestAuditOfValidators(t *testing.T) {
+func TestAuditDetectsAnAlteredValidatorSet(t *testing.T) {
 	t.Parallel()
 	home, dbs, chain := stopped(t)
 	const height = 100

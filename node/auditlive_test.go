@@ -45,7 +45,7 @@ func TestAuditAfterRollBack(t *testing.T) {
 	}
 }
 
-// sound audits the homes of all nodes, which it stops.
+// sound stops all nodes, and checks that each node's data passes an audit up to at least height top.
 func (n *testnet) sound(top ledger.Height) {
 	n.t.Helper()
 	n.stop()

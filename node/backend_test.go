@@ -58,7 +58,7 @@ func testSubmitAgain(t *testing.T, refusal error, bound func(*config.Config)) {
 	}
 }
 
-func TestCommittedBytesAreAcceptedBelowTheNonceWindow(t *testing.T) {
+func TestCommittedTxCanBeResubmittedBelowNonceWindow(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -92,14 +92,14 @@ func TestNoStateBeforeTheFirstBlock(t *testing.T) {
 }
 
 // An admitted transaction can always be found, by hash and by nonce, even while it moves from the mempool to the index.
-func TestNothingIsLostBetweenThePoolAndTheIndex(t *testing.T) {
+func TestTransactionIsFoundWhileBeingCommitted(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
 	net.commit(0, 0)
 	b := net.nodes[0].backend
 	sender := net.keys[0].Address()
-	follow := func() { // gives up after a second
+	follow := func() { // Follow times out after a second, so call it until the index catches up
 		for top := b.Store.Height(); b.Height() < top && t.Context().Err() == nil; {
 			b.Follow(t.Context())
 		}

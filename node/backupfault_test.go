@@ -94,7 +94,8 @@ func deleteBlockRecord(key string) func(nodehome.Dir) error {
 	}
 }
 
-// A corrupt node is not backed up, and a backup of it whose file checksums match fails the check.
+// corruptSource checks that Backup refuses a corrupt database. It also checks that CheckBackup detects such corruption in
+// a backup whose file checksums are correct.
 func (f *backupFixture) corruptSource(t *testing.T) {
 	for want, damage := range map[string]func(nodehome.Dir) error{
 		"blockstore.db":              func(home nodehome.Dir) error { return flipBit(home, "blockstore.db") },
@@ -174,7 +175,7 @@ type prunedChain struct{ sm.BlockStore }
 
 func (prunedChain) Base() int64 { return 3 }
 
-// Pruned blocks leave the backup only if the archive has intact copies.
+// prunedIntoArchive checks that a new backup may omit pruned blocks only if the archive has intact copies of them.
 func (f *backupFixture) prunedIntoArchive(t *testing.T) {
 	dbs := &chaindb.Databases{Dir: f.home.DataDir(), ReadOnly: true}
 	chain, err := dbs.Chain()
@@ -197,7 +198,7 @@ func (f *backupFixture) prunedIntoArchive(t *testing.T) {
 	noErrors(t, dbs.Close())
 }
 
-// A 0.1.0 node holds the store's lock but never answers.
+// unresponsiveNode simulates release 0.1.0, which holds the store's file lock but never answers control requests.
 func (f *backupFixture) unresponsiveNode(t *testing.T) {
 	unlock, err := store.Lock(f.home.LedgerDir())
 	noErrors(t, err)

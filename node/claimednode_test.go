@@ -10,8 +10,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Both members list both nodes, so the order of the members cannot give the right answer by chance.
-func TestNodeThatAnotherMemberListsKeepsItsMember(t *testing.T) {
+// Both members register both node IDs. Each node must still be attributed to the member whose validator key it uses,
+// regardless of the order of the members.
+func TestMemberCannotClaimAnotherMembersNode(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 2)
 	n.startAll()

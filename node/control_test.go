@@ -66,7 +66,8 @@ func TestControlRequests(t *testing.T) {
 		noErrors(t, err)
 		inUse, err := checkpoint.Create(t.Context(), home, checkpoint.DefaultTimeouts, quietly)
 		noErrors(t, err)
-		late, err := checkpoint.Create(t.Context(), home, checkpoint.DefaultTimeouts, quietly) // as from a killed backup
+		// Simulates a delayed request from a killed backup.
+		late, err := checkpoint.Create(t.Context(), home, checkpoint.DefaultTimeouts, quietly)
 		if err != nil || late == inUse {
 			t.Errorf("a late request returned %s: %v", late, err)
 		}

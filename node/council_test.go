@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// pass has the members of the first validators vote actions into effect.
+// pass submits a governance proposal with the given actions, and has the first `voters` members approve it.
 func (n *testnet) pass(voters int, actions ...ledger.Action) {
 	n.t.Helper()
 	n.apply(n.act(0, &ledger.Propose{Actions: actions, VotingPeriod: 3600}))
@@ -138,7 +138,7 @@ func (s rejectionSpy) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// admit has the first validators' members vote to admit the stranger as a validating member.
+// admit makes the owner of node `stranger` a member and validator, by a vote of the first `voters` members.
 func (n *testnet) admit(stranger, voters int) {
 	n.t.Helper()
 	identity := n.files.Identities[stranger]
@@ -154,7 +154,8 @@ func (n *testnet) admit(stranger, voters int) {
 	n.pass(voters, action)
 }
 
-// stranger creates a non-member's home with the same genesis, and all other nodes as peers.
+// stranger creates the home directory of a node that belongs to no member, and returns its index. The node has the
+// network's genesis document, and all other nodes as peers.
 func (n *testnet) stranger() (i int) {
 	n.t.Helper()
 	i = len(n.nodes)

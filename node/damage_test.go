@@ -20,8 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/blockreaders"
 )
 
-// The index reads the same block from the application's memory and from
-// CometBFT's stores.
+// A block from the application's cache must equal the same block loaded from CometBFT's stores.
 func TestCachedAndStoredBlocksAgree(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -54,7 +53,7 @@ func TestCachedAndStoredBlocksAgree(t *testing.T) {
 	}
 }
 
-// sameBlock compares what the index reads of two blocks.
+// sameBlock reports whether two blocks are equal in all fields that the receipt index uses.
 func sameBlock(a, b *ledger.ExecutedBlock) bool {
 	if a.Height != b.Height || a.Hash != b.Hash || a.Time != b.Time || a.Root != b.Root || len(a.Txs) != len(b.Txs) || len(a.Results) != len(b.Results) {
 		return false
@@ -76,8 +75,8 @@ func sameBlock(a, b *ledger.ExecutedBlock) bool {
 	return true
 }
 
-// A node with inconsistent stores refuses to start, and gives advice. The advice discards the WAL and keeps the
-// last-sign state, so that state must include the WAL's votes.
+// A node with inconsistent databases refuses to start, and its error explains how to recover. That procedure deletes the
+// WAL, so the node must first save the WAL's latest vote in its last-sign state.
 func TestChainThatDoesNotFitTogetherIsRefusedWithAdvice(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -140,7 +139,7 @@ func TestFailedReadEndsTheNode(t *testing.T) {
 	net := newTestnet(t, 1)
 	net.startAll()
 	height := net.commit(0, 0)
-	net.commit(0, 1) // a node reads its latest block's record when it starts
+	net.commit(0, 1) // startup reads the latest block, so the corrupted block must be an older one
 	net.stop()
 	db, err := cosmosdb.NewPebbleDB("index", net.files.Home(0).IndexDir(), nil)
 	if err != nil {

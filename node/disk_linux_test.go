@@ -41,8 +41,8 @@ func smallDisk(t *testing.T, dir string, mib int) {
 	})
 }
 
-// remount changes the flags of the file system at dir, and waits while the file system is busy. If CometBFT's periodic
-// check of the WAL's size coincides with a stop, the check reopens the file, and a timer closes it up to a second later.
+// remount changes the mount flags of dir, and retries on EBUSY. CometBFT can keep its WAL file open for up to a second
+// after a node stops.
 func remount(t *testing.T, dir string, flags uintptr) {
 	t.Helper()
 	for deadline := time.Now().Add(devnettest.Patience); ; time.Sleep(10 * time.Millisecond) {
@@ -110,7 +110,7 @@ func TestNodeStopsBeforeItsDiskIsFull(t *testing.T) {
 		t.Errorf("a start on a full disk: %v", err)
 	}
 	for _, path := range openFiles(data) {
-		if path != net.files.Home(0).ConsensusLogFile() { // see remount
+		if path != net.files.Home(0).ConsensusLogFile() { // CometBFT may close its WAL up to a second late
 			t.Errorf("%s is still open after a stop and a failed start", path)
 		}
 	}

@@ -70,7 +70,7 @@ func TestChainWithGoEthereum(t *testing.T) {
 	net.stop()
 }
 
-// addUp adds up all logs of each asset and holder, and compares with the state.
+// addUp checks that the Transfer logs of each asset and account sum to the balance in the state.
 func addUp(t *testing.T, client *ethclient.Client, backend rpc.Backend) {
 	t.Helper()
 	logs, err := client.FilterLogs(t.Context(), ethereum.FilterQuery{FromBlock: common.Big0})

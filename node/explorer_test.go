@@ -113,7 +113,8 @@ func sameContents(t *testing.T, near, far *explorer.Block) {
 	}
 }
 
-// checkExplorer follows the node until its state has been compared with proofs.
+// checkExplorer runs an explorer index on src up to at least height top, and checks that it matches the node's proven
+// state.
 func checkExplorer(t *testing.T, src explorer.Source, top ledger.Height) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)

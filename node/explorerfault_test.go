@@ -26,10 +26,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// notebook is a log that a test reads.
+// notebook is a log buffer that is safe for concurrent use.
 type notebook struct {
 	mu   sync.Mutex
-	text bytes.Buffer // owned by mu
+	text bytes.Buffer // guarded by mu
 }
 
 func (b *notebook) Write(p []byte) (int, error) {
@@ -44,7 +44,7 @@ func (b *notebook) has(text string) bool {
 	return strings.Contains(b.text.String(), text)
 }
 
-// faultnet is a node with an explorer, whose database a test disturbs.
+// faultnet is a test network for injecting faults into the database of node 0's explorer.
 type faultnet struct {
 	*testnet
 	log   *notebook
@@ -193,8 +193,8 @@ type relay struct {
 	to      string // a Unix socket
 
 	mu       sync.Mutex
-	listener net.Listener          // owned by mu
-	open     map[net.Conn]struct{} // owned by mu
+	listener net.Listener          // guarded by mu
+	open     map[net.Conn]struct{} // guarded by mu
 }
 
 func newRelay(t *testing.T, to string) *relay {
@@ -204,7 +204,7 @@ func newRelay(t *testing.T, to string) *relay {
 	return r
 }
 
-// mend lets connections through.
+// mend starts or restarts the proxy's listener.
 func (r *relay) mend() {
 	r.t.Helper()
 	l, err := net.Listen("tcp", r.address)
@@ -228,7 +228,7 @@ func (r *relay) mend() {
 			r.mu.Lock()
 			r.open[near], r.open[far] = struct{}{}, struct{}{}
 			r.mu.Unlock()
-			go func() { _, _ = io.Copy(near, far); near.Close() }() // until either is closed
+			go func() { _, _ = io.Copy(near, far); near.Close() }() // copies until either connection closes
 			go func() { _, _ = io.Copy(far, near); far.Close() }()
 		}
 	}()
@@ -265,13 +265,13 @@ func TestExplorerWithoutPostgreSQL(t *testing.T) {
 
 		r.cut()
 		f := newFaultnet(t, u.String())
-		f.startAll() // without PostgreSQL
+		f.startAll() // starts while PostgreSQL is unreachable
 		f.pays(3)
 		f.until("it says that there is none", "/", func(code int, _ string) bool { return code == http.StatusServiceUnavailable })
 		r.mend()
 		f.follows()
 
-		r.cut() // while the node runs
+		r.cut() // PostgreSQL becomes unreachable while the node runs
 		f.pays(10)
 		deadline := time.Now().Add(devnettest.Patience)
 		for !f.log.has("explorer indexing failed; retrying") {

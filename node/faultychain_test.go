@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-// A node that has committed a faulty block can follow docs/OLDER-RELEASES.md#faulty-blocks.
+// This test runs the recovery procedure in docs/OLDER-RELEASES.md#faulty-blocks on a chain that contains a faulty block.
 func TestRecoveryFromFaultyBlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw     archive.Flaw
@@ -75,8 +75,8 @@ func TestRecoveryFromFaultyBlock(t *testing.T) {
 	}
 }
 
-// addFollower prepares a node of member 3 that does not vote, because the peer uses that member's consensus key.
-// It also disables scheduled snapshots.
+// addFollower configures node 3 as a non-voting node, and returns its index. The node gets a new consensus key, because
+// faultyPeer signs with the original one. Scheduled snapshots are disabled on all nodes.
 func (f *faultyPeer) addFollower() int {
 	const follower = 3
 	key, err := os.ReadFile(f.files.Home(f.stranger()).ValidatorKeyFile())
@@ -92,8 +92,8 @@ func (f *faultyPeer) addFollower() int {
 	return follower
 }
 
-// commitTransferBeforeTwoTurns commits a transfer and the block that proves its receipt. The peer's validators then
-// propose in the next two rounds.
+// commitTransferBeforeTwoTurns commits a transfer and one more block, and returns the transfer's hash. It picks the
+// height so that simulated validators are the proposers of the next two rounds.
 func (f *faultyPeer) commitTransferBeforeTwoTurns() crypto.Hash {
 	f.commitValidBlock()
 	for f.proposer(2) == nil || f.proposer(3) == nil {
@@ -109,8 +109,8 @@ func (f *faultyPeer) commitTransferBeforeTwoTurns() crypto.Hash {
 	return tx.Hash
 }
 
-// commitFaultyBlock commits a block with a misstated last commit, or with an unknown field if misstate is nil. The
-// node votes against the block, and the peer outvotes it as validators of an earlier release would.
+// commitFaultyBlock commits a block whose LastCommit is altered by misstate. If misstate is nil, the block has an unknown
+// protobuf field instead. The simulated validators outvote the real node, which rejects the block.
 func (f *faultyPeer) commitFaultyBlock(misstate func(*types.Commit)) (want audit.FaultyBlock) {
 	proposer := func() audit.Proposer {
 		key := f.proposer(0).PubKey()

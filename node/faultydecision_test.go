@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Only node 0 has a block, and only node 1 gets the precommit that decides it, after both have left that round. They must
-// commit the block without further help.
+// Node 0 has the proposed block but lacks the deciding precommit. Node 1 receives that precommit but lacks the block.
+// Both are already in the next round, and must exchange what they have to commit the block.
 func TestDecisionReachesPeersInLaterRounds(t *testing.T) {
 	for _, signsTwice := range []bool{false, true} {
 		t.Run(fmt.Sprint("signs twice: ", signsTwice), func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestDecisionReachesPeersInLaterRounds(t *testing.T) {
 			}
 			n.poll(n.proposal(b, -1), b)
 			vote(0, cmtproto.PrevoteType, b.id, n.played...)
-			vote(0, cmtproto.PrecommitType, b.id, n.played[:5]...) // with node 0, exactly two thirds
+			vote(0, cmtproto.PrecommitType, b.id, n.played[:5]...) // with node 0's vote, one short of a quorum
 			vote(0, cmtproto.PrecommitType, types.BlockID{}, n.played[5])
 			n.awaitRound(n.running(), height, 1)
 			n.joining = true

@@ -23,11 +23,11 @@ import (
 	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
-// evidenceNet has two real validators without peers, of which only node 0 has started. The played validators keep their
-// majority if two of them are punished.
+// evidenceNet has two real validators, which are not connected to each other, and seven that the test simulates. The
+// simulated validators still have a quorum if two of them lose their voting power.
 type evidenceNet struct {
 	*lockstep
-	joining bool // node 1 may contact node 0
+	joining bool // if true, node 1 is configured with node 0 as its peer
 }
 
 // newEvidenceNet commits six blocks. Evidence expires after the given number of blocks.
@@ -59,7 +59,7 @@ func (n *evidenceNet) joinSecondNode(firstHeader ledger.Height) {
 	n.resume(1)
 }
 
-// proposedBy fails rounds until a node proposes, and returns the evidence in its block.
+// proposedBy advances rounds until the given node is the proposer, and returns the evidence in its proposal.
 func (n *evidenceNet) proposedBy(node int) types.EvidenceList {
 	n.t.Helper()
 	for n.nextRound(); n.realProposer() != node; {
@@ -69,7 +69,7 @@ func (n *evidenceNet) proposedBy(node int) types.EvidenceList {
 	return block.Evidence.Evidence
 }
 
-// accepts reports whether a node prevotes for a played validator's block with the evidence.
+// accepts proposes a block that contains evidence e, and reports whether the given node prevotes for it.
 func (n *evidenceNet) accepts(node int, e types.Evidence) bool {
 	n.t.Helper()
 	for n.nextRound(); n.proposer(0) == nil; {
@@ -82,7 +82,7 @@ func (n *evidenceNet) accepts(node int, e types.Evidence) bool {
 func TestEvidenceThatExpiresWhilePending(t *testing.T) {
 	n := newEvidenceNet(t, ledger.Protocol, 4)
 	recent, old := n.doubleVote(n.played[0], 6), n.doubleVote(n.played[1], 3)
-	n.tellEvidence(n.running(), recent) // CometBFT does not prune its pool again until this piece expires
+	n.tellEvidence(n.running(), recent) // CometBFT next prunes its evidence pool when this evidence expires
 	n.commitBlock()
 	n.tellEvidence(n.running(), old)
 	if got := n.proposedBy(0); len(got) != 2 {
@@ -96,7 +96,8 @@ func TestEvidenceThatExpiresWhilePending(t *testing.T) {
 		t.Error("the node prevotes for expired evidence")
 	}
 
-	// Earlier releases give the block a majority, and the node must regain its lock from the WAL.
+	// The other validators prevote for the block with expired evidence, as earlier releases would. The node locks on that
+	// block, and must restore this consensus lock from its WAL after a restart.
 	rs, b := n.round(), n.block(old)
 	for _, key := range n.played {
 		n.tell(n.running(), consensus.VoteChannel, &cmtcons.Vote{Vote: n.signedVote(key, cmtproto.PrevoteType, rs.Height, rs.Round, b.id).ToProto()})
@@ -159,7 +160,8 @@ func TestRecoveredNodeDoesNotProposeCommittedEvidence(t *testing.T) {
 				if got := n.proposedBy(node); got.Has(committed) || !got.Has(uncommitted) {
 					t.Errorf("%s proposes the evidence %v", name, got)
 				}
-				// The joined node lacks the block, and only the ledger of protocol 4 records the punishment.
+				// Node 1 joined from a snapshot and lacks the block with the evidence. It can detect the repetition only
+				// from protocol 4, where the ledger records the punishment.
 				if (node == 0 || protocol >= ledger.ProtocolGrowthLimit) && n.accepts(node, committed) {
 					t.Errorf("%s prevotes for repeated evidence", name)
 				}
@@ -168,7 +170,7 @@ func TestRecoveredNodeDoesNotProposeCommittedEvidence(t *testing.T) {
 	}
 }
 
-func TestJoinedNodeFollowsEvidenceWithoutItsHeader(t *testing.T) {
+func TestNodeCommitsBlockWithUnverifiableEvidence(t *testing.T) {
 	n := newEvidenceNet(t, ledger.Protocol, 100)
 	n.joinSecondNode(5)
 	for _, e := range []types.Evidence{n.doubleVote(n.played[0], 2), n.lightClientAttack(2)} {
@@ -177,11 +179,12 @@ func TestJoinedNodeFollowsEvidenceWithoutItsHeader(t *testing.T) {
 		}
 		n.commitBlock(e)
 	}
-	n.tellEvidence(n.running(), n.doubleVote(n.played[1], 3)) // its sender must stay connected
+	n.tellEvidence(n.running(), n.doubleVote(n.played[1], 3)) // unverifiable evidence must not disconnect its sender
 	n.commitBlock()
 }
 
-// A validator fills its places in the pool with evidence that is about to expire, and then signs twice.
+// The evidence pool has a limit per validator. A validator reaches that limit with nearly expired evidence against
+// itself, and then double-signs. The new offence must still be punished.
 func TestExpiringEvidenceDoesNotHideDoubleSigning(t *testing.T) {
 	n := newEvidenceNet(t, ledger.Protocol, 4)
 	offender := n.played[0]

@@ -18,7 +18,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// The proposer dates its proposal and votes at the limits of the encoding and of UnixNano, in the smallest commit.
+// A faulty proposer puts extreme timestamps, which overflow UnixNano, in its proposal and votes. The next block's time
+// must stay current, even if the commit has only the minimum number of votes.
 func TestExtremeTimesDoNotMoveBlockTime(t *testing.T) {
 	f := newFaultyPeer(t)
 	chainID := f.nodes[0].Network().ID
@@ -60,10 +61,11 @@ func TestExtremeTimesDoNotMoveBlockTime(t *testing.T) {
 		}
 	}
 	f.stop()
-	f.connect() // rebuilds the last commit's votes
+	f.connect() // a restart must be able to reload the votes of the last commit
 }
 
-// Evidence in a proposal is decoded, hashed and verified by consensus itself, which no connection's recovery protects.
+// A proposal contains forged light client evidence with unusual key types and voting powers. The node must reject it
+// without a panic, which would stop the consensus goroutine.
 func TestLightClientEvidenceOfAMinorityIsRejected(t *testing.T) {
 	f := newFaultyPeer(t)
 	for range 3 {

@@ -20,7 +20,7 @@ func TestFloodOfBlockPartsIsPaced(t *testing.T) {
 	part, err := types.NewPartSetFromData(bytes.Repeat([]byte{1}, 1<<20), types.BlockPartSizeBytes).GetPart(0).ToProto()
 	f.must(err)
 	if f.proposer(0) == nil {
-		f.prevote() // the first vote of a round renews the allowance, so it must not arrive during the flood
+		f.prevote() // wait for the node's vote now, because it resets the peer's traffic allowance
 	}
 	const flood, allowance = 100 << 20, 32 << 20
 	began := time.Now()
@@ -32,14 +32,15 @@ func TestFloodOfBlockPartsIsPaced(t *testing.T) {
 		}
 	}
 	f.until("the node logs the parts", func() bool { return f.walBytes() > allowance/2 })
-	time.Sleep(time.Second) // a slower machine only logs less
+	time.Sleep(time.Second) // lets excess parts reach the WAL; a slow machine cannot cause a failure
 	if size, limit := f.walBytes(), allowance+int64(time.Since(began).Seconds()*70_000); size > limit {
 		t.Errorf("the WAL has %d bytes, want at most %d", size, limit)
 	}
 }
 
-// Together, the votes exceed the allowance of one round.
-func TestAllowanceIsRenewedAtEachHeight(t *testing.T) {
+// The peer sends 3,000 votes at each of three heights. The total exceeds its traffic allowance unless each height resets
+// it.
+func TestPeerRateLimitResetsEachHeight(t *testing.T) {
 	f := newFaultyPeer(t)
 	for range 3 {
 		f.takeTurn()
@@ -52,7 +53,7 @@ func TestAllowanceIsRenewedAtEachHeight(t *testing.T) {
 	}
 }
 
-func TestEvidenceOfEmptyItemsIsNotDecoded(t *testing.T) {
+func TestHugeEvidenceListDisconnectsPeer(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.send(evidence.EvidenceChannel, &cmtproto.EvidenceList{Evidence: make([]cmtproto.Evidence, 400_000)})
 	f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })

@@ -25,7 +25,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// lockBeforeTwoTurns locks the node on a block. The peer's validators propose in the next two rounds.
+// lockBeforeTwoTurns makes the node take a consensus lock on a new block, and returns the block. It picks the round so
+// that simulated validators are the proposers of the next two rounds.
 func (f *faultyPeer) lockBeforeTwoTurns() encodedBlock {
 	for f.proposer(0) == nil || f.proposer(1) == nil || f.proposer(2) == nil {
 		f.failRound()
@@ -38,8 +39,9 @@ func (f *faultyPeer) lockBeforeTwoTurns() encodedBlock {
 	return b
 }
 
-// The other honest validators may be locked on the later block, and need the node's vote.
-func TestMajorityInASkippedRoundReleasesOnlyAnotherBlocksLock(t *testing.T) {
+// The node is locked on a block and sees a prevote quorum in a later round. It must unlock only if the quorum is for a
+// different block, which the other validators may need its vote to commit.
+func TestLaterQuorumForAnotherBlockReleasesConsensusLock(t *testing.T) {
 	f := newFaultyPeer(t)
 	for _, same := range []bool{true, false} {
 		b := f.lockBeforeTwoTurns()
@@ -57,7 +59,8 @@ func TestMajorityInASkippedRoundReleasesOnlyAnotherBlocksLock(t *testing.T) {
 	}
 }
 
-// A validator that locked on another block in between is released only by the later majority.
+// If the node locks on the same block twice, its proposal must give the later round as POLRound. The earlier round would
+// not unlock a validator that locked on another block in between.
 func TestProposalCitesTheRoundOfTheLatestLock(t *testing.T) {
 	f := newFaultyPeer(t)
 	b := f.lockBeforeTwoTurns()
@@ -74,8 +77,9 @@ func TestProposalCitesTheRoundOfTheLatestLock(t *testing.T) {
 	}
 }
 
-// The WAL lacks the claim of a majority, so its replay takes other steps, in which consensus never expects the block.
-func TestLockSurvivesAReplayThatDoesNotAssembleItsBlock(t *testing.T) {
+// The node locks on a block only because of a VoteSetMaj23 message, which the WAL does not store. A WAL replay therefore
+// ignores the block's parts, but the consensus lock must still survive a restart.
+func TestConsensusLockSurvivesAnIncompleteWALReplay(t *testing.T) {
 	f := newFaultyPeer(t)
 	for f.proposer(0) == nil || f.proposer(1) == nil {
 		f.failRound()
@@ -117,8 +121,9 @@ func TestLockSurvivesAReplayThatDoesNotAssembleItsBlock(t *testing.T) {
 	}
 }
 
-// After a rollback, a corrected release can find the block invalid. Consensus never validates a locked block again.
-func TestLockOnAnInvalidBlockWithholdsPrevotesUntilItIsReleased(t *testing.T) {
+// After a rollback and a bug fix, a node can be locked on a block that is now invalid. It must not prevote until a later
+// quorum releases that consensus lock.
+func TestValidatorLockedOnAnInvalidBlockDoesNotPrevote(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	for f.proposer(0) == nil || f.proposer(1) == nil {
@@ -145,7 +150,8 @@ func TestLockOnAnInvalidBlockWithholdsPrevotesUntilItIsReleased(t *testing.T) {
 	f.commitValidBlock()
 }
 
-// Without the marker of the last synced block, a restart would not replay the votes and the lock of the next height.
+// Block sync must write an end-of-height marker to the WAL. Without it, a restart would not replay the next height's
+// votes.
 func TestBlockSyncMarksTheWALWithAnExternalSigner(t *testing.T) {
 	f := newFaultyPeer(t)
 	for range 4 {

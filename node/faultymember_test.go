@@ -22,7 +22,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// unknownField returns a protobuf field that a block does not have.
+// unknownField encodes a protobuf field of the given size, with a number that the block schema does not define.
 func unknownField(size int) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, 15, protowire.BytesType), make([]byte, size))
 }
@@ -51,7 +51,7 @@ func (f *faultyPeer) doubleSigning(key cometcrypto.PrivKey, round int32) *types.
 	return e
 }
 
-// validators returns the peer's keys in the order of the validator set.
+// validators returns the private keys of the simulated validators, in the order of the validator set.
 func (f *faultyPeer) validators() (keys []cometcrypto.PrivKey) {
 	for _, v := range f.round().Validators.Validators {
 		if key := f.keys[string(v.Address)]; key != nil {
@@ -71,7 +71,7 @@ var evidenceAlterations = map[string]func(*types.DuplicateVoteEvidence){
 	"a wrong second index":   func(e *types.DuplicateVoteEvidence) { e.VoteB.ValidatorIndex += 1000 },
 }
 
-// proposedEvidence fails rounds until the node proposes, and returns the evidence in its block.
+// proposedEvidence advances rounds until the node is the proposer, and returns the evidence in its proposal.
 func (f *faultyPeer) proposedEvidence() types.EvidenceList {
 	f.t.Helper()
 	return f.ownBlock().Evidence.Evidence
@@ -84,7 +84,7 @@ func (f *faultyPeer) sendEvidence(e types.Evidence) {
 	f.send(evidence.EvidenceChannel, &cmtproto.EvidenceList{Evidence: []cmtproto.Evidence{*message}})
 }
 
-// wantRejected proposes a block, and checks that the node prevotes nil and blames the proposer.
+// wantRejected proposes a block, and checks that the node prevotes nil and counts a fault against the proposer.
 func (f *faultyPeer) wantRejected(what string, b encodedBlock) {
 	f.t.Helper()
 	member := f.proposingMember()
@@ -107,7 +107,8 @@ func TestBlocksWithUnsignedBytesAreRejected(t *testing.T) {
 		f.failRound()
 	}
 	reject("an unknown field", func() encodedBlock { return f.encode(f.validBlock(), unknownField(1)...) })
-	reject("a repeated field", func() encodedBlock { return f.encode(f.validBlock(), 0x12, 0) }) // empty data
+	// The two extra bytes encode a second, empty Data field.
+	reject("a repeated field", func() encodedBlock { return f.encode(f.validBlock(), 0x12, 0) })
 	reject("a last commit at height 1", func() encodedBlock { return f.withLastCommitRound(f.validBlock()) })
 	f.commitValidBlock()
 
@@ -139,7 +140,8 @@ func TestRepeatedBlockWithInvalidLastCommitIsRejected(t *testing.T) {
 	f.commitValidBlock()
 }
 
-// Validators of earlier releases vote for these blocks. If the node refused them, it would halt.
+// Earlier releases vote for padded blocks and altered evidence. Once such a block has a quorum, the node must accept it
+// or it would halt.
 func TestFaultyBlocksAreAcceptedOnceTwoThirdsVoteForThem(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.takeTurn()
@@ -170,10 +172,11 @@ func TestFaultyBlocksAreAcceptedOnceTwoThirdsVoteForThem(t *testing.T) {
 	f.decide(altered)
 }
 
-// proposeLate proposes a variant of the block that the round's prevotes have chosen, and checks that the node is not locked on it.
+// proposeLate proposes a different encoding of a block that already has a prevote quorum. It checks that the node does
+// not lock on that encoding.
 func (f *faultyPeer) proposeLate(variant encodedBlock) {
 	f.t.Helper()
-	if f.proposer(0) != nil { // otherwise the node proposes
+	if f.proposer(0) != nil { // nil means that the real node is the proposer
 		f.propose(variant)
 		f.drain()
 	}
@@ -187,7 +190,8 @@ func (f *faultyPeer) proposeLate(variant encodedBlock) {
 	}
 }
 
-// The proposer gives the node a block with the same header as the block that the others commit, but other parts.
+// A faulty proposer sends the node one encoding of a block, while the other validators commit another with the same hash.
+// The node must fetch and store the committed encoding.
 func TestVariantOfTheCommittedBlockIsReplaced(t *testing.T) {
 	locks := func(f *faultyPeer, b encodedBlock) {
 		f.propose(b)
@@ -351,7 +355,8 @@ func TestUpgradedNodeKeepsItsLockOnAnOversizedBlock(t *testing.T) {
 	}
 }
 
-// Earlier releases are locked on an oversized block, and need the node's vote.
+// Validators on earlier releases can lock on an oversized block. If they propose it again with a prevote quorum, the node
+// must vote for it.
 func TestOversizedBlockIsAcceptedWhenProposedAgain(t *testing.T) {
 	f := newFaultyPeer(t)
 	for f.proposer(0) == nil || f.proposer(1) == nil || f.proposer(2) == nil {
@@ -364,7 +369,7 @@ func TestOversizedBlockIsAcceptedWhenProposedAgain(t *testing.T) {
 		f.sendParts(b)
 		f.drain()
 	}
-	proposeAgain() // before the node knows of the majority
+	proposeAgain() // the node has not seen the prevote quorum yet
 	f.voteIn(first, cmtproto.PrevoteType, b.id)
 	proposeAgain()
 	if id := f.prevote(); !id.Equals(b.id) {
@@ -396,7 +401,7 @@ func TestAlteredEvidenceFromAPeerIsIgnored(t *testing.T) {
 	var want types.EvidenceList
 	for round := range int32(6) {
 		e := f.doubleSigning(signer, round)
-		if f.sendEvidence(e); round < 4 { // the limit for one validator
+		if f.sendEvidence(e); round < 4 { // the pool keeps at most four pieces of evidence per validator
 			want = append(want, e)
 		}
 	}

@@ -33,18 +33,18 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// faultyPeer plays validators 1 to 3 against the real validator 0, over the peer protocol and as the node of member 1.
-// It can therefore act as a faulty proposer, and as the earlier releases that vote for its blocks. The node's timeouts
-// never decide a step, so every test follows one order of events.
+// faultyPeer simulates validators 1 to 3 of a network in which only validator 0 is a real node. It connects over the peer
+// protocol with member 1's node key, and can send faulty proposals and a quorum of votes for them. The node's propose and
+// prevote timeouts are an hour, so the test controls the order of events.
 type faultyPeer struct {
 	*testnet
 	keys map[string]cometcrypto.PrivKey // by consensus address
 	peer p2p.Peer
-	// sent has the hashes of the part sets that the node has received and has not requested again. Like a real node, the
-	// peer does not repeat them.
+	// sent holds the part set hashes of the blocks already sent to the node. A block is sent again only if the node
+	// requests it.
 	sent      sync.Map
 	requested atomic.Bool // the node has requested a block on the block sync channel
-	// serve is optional. It answers a member's requests for blocks, and may return nil.
+	// serve, if set, answers the node's block requests to the given member. It returns nil to send no response.
 	serve func(member int, height int64) proto.Message
 }
 
@@ -82,7 +82,7 @@ func (f *faultyPeer) must(err error) {
 	}
 }
 
-// peerReactor has CometBFT's channels. It ignores all messages except requests for blocks.
+// peerReactor is the simulated peer's p2p reactor. It ignores all messages except requests for blocks.
 type peerReactor struct {
 	p2p.BaseReactor
 	f      *faultyPeer
@@ -93,7 +93,7 @@ func (r *peerReactor) Receive(e p2p.Envelope) {
 	switch m := e.Message.(type) {
 	case *cmtcons.NewValidBlock:
 		var has bits.BitArray
-		if has.FromProto(m.BlockParts); !has.IsFull() { // otherwise it is an acknowledgement
+		if has.FromProto(m.BlockParts); !has.IsFull() { // the node lacks some parts, so the block must be sent again
 			r.f.sent.Delete(string(m.BlockPartSetHeader.Hash))
 		}
 	case *bcproto.BlockRequest:
@@ -125,7 +125,7 @@ func (f *faultyPeer) connect() {
 	f.until("consensus starts", func() bool { return !node.engine.Syncing() && f.round().Step > cstypes.RoundStepNewHeight })
 }
 
-// dial connects to the node as the node of another member.
+// dial connects to node 0, using the given member's node key.
 func (f *faultyPeer) dial(member int) p2p.Peer {
 	f.t.Helper()
 	return f.dialNode(0, member)
@@ -178,7 +178,7 @@ func (f *faultyPeer) drain() {
 
 func (f *faultyPeer) round() *cstypes.RoundState { return f.nodes[0].engine.Consensus.GetRoundState() }
 
-// await waits for a state of consensus, and fails at once if consensus panics.
+// await waits until the node's round state satisfies reached. It fails immediately if consensus panics.
 func (f *faultyPeer) await(what string, reached func(*cstypes.RoundState) bool) {
 	f.t.Helper()
 	f.until(what, func() bool {
@@ -198,7 +198,7 @@ func (f *faultyPeer) proposer(roundsAhead int32) cometcrypto.PrivKey {
 	return f.keys[string(set.GetProposer().Address)]
 }
 
-// takeTurn fails rounds until one of the peer's validators is the proposer.
+// takeTurn advances rounds until a simulated validator is the proposer.
 func (f *faultyPeer) takeTurn() {
 	f.t.Helper()
 	for f.proposer(0) == nil {
@@ -232,7 +232,7 @@ func (f *faultyPeer) signedVote(key cometcrypto.PrivKey, kind cmtproto.SignedMsg
 	return vote
 }
 
-// vote sends the three validators' votes in the current round.
+// vote sends a vote from each of the three simulated validators in the current round.
 func (f *faultyPeer) vote(kind cmtproto.SignedMsgType, id types.BlockID) {
 	f.t.Helper()
 	f.voteIn(f.round().Round, kind, id)
@@ -246,13 +246,14 @@ func (f *faultyPeer) voteIn(round int32, kind cmtproto.SignedMsgType, id types.B
 	}
 }
 
-// encodedBlock is a block in one of its encodings.
+// encodedBlock is a serialized block, split into parts, with the resulting block ID.
 type encodedBlock struct {
 	id    types.BlockID
 	parts *types.PartSet
 }
 
-// validBlock returns a block for the current height, with no transactions and the median of the latest protocol.
+// validBlock returns a block for the current height with the given evidence and no transactions. Its timestamp follows
+// the rule of the latest protocol version.
 func (f *faultyPeer) validBlock(pieces ...types.Evidence) *types.Block {
 	rs, commit := f.round(), &types.Commit{}
 	if rs.Height > 1 {
@@ -274,7 +275,8 @@ func (f *faultyPeer) encode(block *types.Block, suffix ...byte) encodedBlock {
 	return encodedBlock{types.BlockID{Hash: hash, PartSetHeader: parts.Header()}, parts}
 }
 
-// proposal returns the current proposer's signed proposal of a block, which had a majority in polRound unless that is -1.
+// proposal returns a proposal for b, signed by the current proposer. polRound is the round in which b got a prevote
+// quorum, or -1.
 func (f *faultyPeer) proposal(b encodedBlock, polRound int32) *types.Proposal {
 	rs := f.round()
 	proposal := types.NewProposal(rs.Height, rs.Round, polRound, b.id)

@@ -16,7 +16,8 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// overflowWAL leaves only the given own votes in the stopped node's WAL, as if CometBFT had deleted the older files.
+// overflowWAL replaces the stopped node's WAL with just the given votes. This simulates CometBFT deleting older WAL files
+// at its size limit.
 func (f *faultyPeer) overflowWAL(own ...*types.Vote) {
 	var records []*cmtcons.WALMessage
 	for _, vote := range own {
@@ -89,7 +90,7 @@ func TestLockSurvivesAFullWAL(t *testing.T) {
 	}
 }
 
-func TestSlowFirstRoundSurvivesAFullWAL(t *testing.T) {
+func TestRound0VotesSurviveWALOverflow(t *testing.T) {
 	f := newFaultyPeer(t)
 	for f.proposer(0) == nil {
 		f.commitValidBlock()
@@ -111,14 +112,14 @@ func TestSlowFirstRoundSurvivesAFullWAL(t *testing.T) {
 	f.decide(b)
 }
 
-func TestLockRecordDoesNotRestoreTheDecisionOfAnotherHistory(t *testing.T) {
+func TestRestartDiscardsPendingCommitOfAForkedBlock(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	f.failRound()
 	round, block := f.round().Round, f.validBlock()
 	block.LastBlockID.Hash = make([]byte, 32)
 	foreign := f.encode(block)
-	f.sendParts(foreign) // the node logs them, but does not expect them yet
+	f.sendParts(foreign) // the node writes these parts to its WAL, but otherwise ignores them
 	f.drain()
 	f.vote(cmtproto.PrecommitType, foreign.id)
 	f.awaitPrecommit(round)
@@ -144,8 +145,8 @@ func TestReplayedTimeoutStartsNoRound(t *testing.T) {
 	}
 }
 
-// The proposal cites a majority that needs a validator's second prevote. The WAL lacks the claim that made that vote
-// count, so a replay alone would end before the node's prevote.
+// The node's prevote depends on a VoteSetMaj23 message, which the WAL does not store, so a WAL replay stops short of that
+// prevote. After a restart, the node must still resume at the prevote step.
 func TestRestartAfterAPrevoteContinuesTheRound(t *testing.T) {
 	f := newFaultyPeer(t)
 	for f.proposer(0) == nil || f.proposer(1) == nil {
@@ -175,7 +176,7 @@ func TestRestartAfterAPrevoteContinuesTheRound(t *testing.T) {
 func TestNodeSkipsRoundsAsOftenAsItFallsBehind(t *testing.T) {
 	f := newFaultyPeer(t)
 	for _, round := range []int32{10, 20, 30, 40} {
-		for range 2 { // a peer repeats its quorum
+		for range 2 { // real peers also send these votes repeatedly
 			f.voteIn(round, cmtproto.PrevoteType, types.BlockID{})
 		}
 		f.await("the node skips to the quorum's round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
@@ -183,7 +184,7 @@ func TestNodeSkipsRoundsAsOftenAsItFallsBehind(t *testing.T) {
 	f.commitValidBlock()
 }
 
-// The returning node never receives the votes of the earlier rounds, and its timeouts take an hour.
+// A validator starts while its peer is in round 50. It must jump to that round, without earlier votes or timeouts.
 func TestReturningValidatorSkipsToTheCurrentRound(t *testing.T) {
 	f := newFaultyPeer(t)
 	const round = 50
@@ -199,7 +200,8 @@ func TestReturningValidatorSkipsToTheCurrentRound(t *testing.T) {
 	f.until("the returning node reaches that round", func() bool { return node.engine.Consensus.GetRoundState().Round == round })
 }
 
-// The node loses its latest block but keeps its votes, and receives that block again through consensus.
+// The node's databases are reset by one block, but its WAL and last-sign state are kept. After it commits that block
+// again, it must restore its round, votes and locked block at the next height.
 func TestNodeResumesWhenItReachesTheHeightOfItsRecord(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()

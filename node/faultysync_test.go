@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/peers/retention"
 )
 
-// claim connects as a member, and reports the blocks up to a height.
+// claim connects with the given member's node key, and tells block sync that it has all blocks up to height.
 func (f *faultyPeer) claim(member int, height int64) p2p.Peer {
 	peer := f.dial(member)
 	if peer != nil { // the node may have refused the connection
@@ -88,8 +88,8 @@ func TestBlockSyncBlamesOnlyTheSenderOfAFalseBlock(t *testing.T) {
 	}
 }
 
-// Earlier releases could commit such a block.
-func TestBlockSyncPassesANonCanonicalBlock(t *testing.T) {
+// Earlier releases could commit a block with an unknown protobuf field, so block sync must accept it.
+func TestBlockSyncAcceptsNonCanonicalBlock(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	f.takeTurn()
@@ -102,7 +102,7 @@ func TestBlockSyncPassesANonCanonicalBlock(t *testing.T) {
 	var reencoded atomic.Bool
 	f.serve = func(member int, h int64) proto.Message {
 		var block cmtproto.Block
-		if member == 1 && block.Unmarshal(blocks[h]) == nil { // as earlier releases do
+		if member == 1 && block.Unmarshal(blocks[h]) == nil { // re-encode the block, like an earlier release
 			reencoded.CompareAndSwap(false, h == 2)
 			return &bcproto.BlockResponse{Block: &block}
 		}
@@ -118,7 +118,8 @@ func TestBlockSyncPassesANonCanonicalBlock(t *testing.T) {
 	}
 }
 
-// CometBFT's reactor leaves block sync only after it has disconnected the peer for a timeout.
+// One peer falsely claims a huge height. The node must start consensus without waiting for that peer to time out, as
+// CometBFT's own reactor would.
 func TestFalseHeightDoesNotKeepAValidatorInBlockSync(t *testing.T) {
 	f := newStoppedFaultyPeer(t)
 	node := f.start(0)
@@ -142,7 +143,7 @@ func TestUnrequestedBlockDisconnectsItsSender(t *testing.T) {
 	f.wantBlamed(peerMember)
 }
 
-func TestFewLargeMessagesAreQueuedForAPeer(t *testing.T) {
+func TestBlockAndChunkSendQueuesAreShort(t *testing.T) {
 	f := newFaultyPeer(t)
 	queues := map[byte]int{}
 	for _, channel := range f.nodes[0].engine.Peers()[0].Status().Channels {
@@ -155,8 +156,8 @@ func TestFewLargeMessagesAreQueuedForAPeer(t *testing.T) {
 	}
 }
 
-// A block may be that large if the previous block has raised maxBlockBytes. The node blames the sender of an unrequested
-// block only if it has received the whole message.
+// A stalled block sync raises its message size limit for new connections, because maxBlockBytes may have increased. The
+// test sends a large unrequested block: the node counts a fault only if that message was within the limit.
 func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
 	const size = 17 << 20
 	f := newFaultyPeer(t)
@@ -181,7 +182,7 @@ func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
 	f.wantBlamed(peerMember)
 }
 
-func TestFilterLearnsOfClosedConnections(t *testing.T) {
+func TestPeerFilterReactorIsRegistered(t *testing.T) {
 	node := newStoppedFaultyPeer(t).start(0)
 	if reactor, _ := node.engine.Switch().Reactor("FILTER"); reactor != node.filter.Reactor() {
 		t.Errorf("the switch has the reactor %v", reactor)

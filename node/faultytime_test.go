@@ -15,7 +15,8 @@ import (
 // latestTime is the latest time that a message can have.
 var latestTime = time.Date(9999, 12, 31, 23, 59, 59, 999_999_999, time.UTC)
 
-// A proposer cannot choose the time of another validator's vote, whether the block arrives from a peer or from the WAL.
+// CometBFT timestamps a vote later than the proposed block. A proposal with a forged future time must not affect the
+// node's vote, whether it comes from a peer or from the WAL.
 func TestBlockTimeOutOfRange(t *testing.T) {
 	f := newFaultyPeer(t)
 	dated := func(at time.Time) encodedBlock {
@@ -30,7 +31,7 @@ func TestBlockTimeOutOfRange(t *testing.T) {
 				s.Timestamp = at
 			}
 		}
-		c := block.LastCommit // it has cached its hash
+		c := block.LastCommit // copied below to discard its cached hash
 		block.LastCommit = &types.Commit{Height: c.Height, Round: c.Round, BlockID: c.BlockID, Signatures: c.Signatures}
 		block.Time, block.LastCommitHash = at, block.LastCommit.Hash()
 		return f.encode(block)
@@ -39,7 +40,7 @@ func TestBlockTimeOutOfRange(t *testing.T) {
 		second := f.marshal(&cmtproto.Header{Time: at})
 		return f.encode(f.validBlock(), protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), second)...)
 	}
-	for range 2 { // the first block has its own rule
+	for range 2 { // tests heights 1 and 2, because block 1 has a different timestamp rule
 		for _, at := range []time.Time{latestTime, latestTime.Add(-time.Second), time.Now().Add(time.Hour)} {
 			for _, forge := range []func(time.Time) encodedBlock{dated, withForgedVotes, withSecondHeader} {
 				f.takeTurn()
@@ -58,8 +59,8 @@ func TestBlockTimeOutOfRange(t *testing.T) {
 	f.commitValidBlock()
 }
 
-// wantTimelyVote fails the round. It checks that the node's precommit has the node's own time, and that the node has
-// counted more faults of the proposer than before.
+// wantTimelyVote ends the round without a block. It checks that the node's precommit is not dated in the future, and that
+// the proposer's fault count has increased.
 func (f *faultyPeer) wantTimelyVote(proposer string, before float64) {
 	f.t.Helper()
 	f.await("the node handles the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlock != nil || f.faults()[proposer] > before })

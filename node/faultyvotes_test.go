@@ -51,7 +51,8 @@ func TestLockThatNeedsAConflictingVoteSurvivesARestart(t *testing.T) {
 	f.decide(b)
 }
 
-// Validators that have not seen the decision continue to vote.
+// The node has a precommit quorum and is waiting for the block. Votes from later rounds must not make it leave the commit
+// step.
 func TestDecisionSurvivesVotesOfLaterRounds(t *testing.T) {
 	f := newFaultyPeer(t)
 	for _, kind := range []cmtproto.SignedMsgType{cmtproto.PrevoteType, cmtproto.PrecommitType} {

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// submitTagged submits a transfer with a tag of its nonce.
+// submitTagged submits a transfer whose memo is an idempotency tag derived from the nonce.
 func (n *testnet) submitTagged(nonce ledger.Nonce) *ledger.Tx {
 	b := n.nodes[0].backend
 	body := n.transfer(b.Net, nonce).Body
@@ -27,7 +27,7 @@ func (n *testnet) submitTagged(nonce ledger.Nonce) *ledger.Tx {
 	return tx
 }
 
-// awaitPayment polls without a pause until a payment is applied, and fails if the node ever denies it.
+// awaitPayment polls FindPayment until the payment is applied. It fails if the payment is ever reported as unknown.
 func (n *testnet) awaitPayment(tx *ledger.Tx) {
 	for b := n.nodes[0].backend; ; {
 		found, err := b.FindPayment(n.t.Context(), tx.Sender, wire.ContentHash(b.Net, &tx.Body))
@@ -43,7 +43,7 @@ func (n *testnet) awaitPayment(tx *ledger.Tx) {
 	}
 }
 
-func TestAnAdmittedPaymentIsNeverDenied(t *testing.T) {
+func TestAdmittedPaymentIsAlwaysFound(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -56,7 +56,7 @@ func TestAnAdmittedPaymentIsNeverDenied(t *testing.T) {
 	node := net.nodes[0]
 	options, dir := index.Options{Network: node.Network(), Genesis: node.data.Genesis.Events}, node.data.Home.IndexDir()
 	b := *node.backend
-	net.stop(0) // the heights no longer change
+	net.stop(0) // freezes the heights of the ledger and the index
 
 	noWait, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -78,7 +78,7 @@ func TestAnAdmittedPaymentIsNeverDenied(t *testing.T) {
 
 	db, err := pebbledb.Open("index", dir, 0)
 	noErrors(t, err)
-	noErrors(t, db.DeleteSync([]byte("x")), db.Close()) // the supplement's cursor, which release 0.4.0 lacks
+	noErrors(t, db.DeleteSync([]byte("x")), db.Close()) // removes the backfill cursor, as in an index from release 0.4.0
 	expect("an index that awaits the backfill", dir, false, native.ErrIndexing)
 	net.startAll()
 	net.awaitPayment(tx)

@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// emptyVolume leaves a stopped node only its keys, settings and genesis document.
+// emptyVolume simulates the loss of a stopped node's data volume. Its keys, settings and genesis document remain.
 func (n *testnet) emptyVolume(t *testing.T, i int) {
 	t.Helper()
 	noErrors(t, os.RemoveAll(n.files.Home(i).DataDir()), os.RemoveAll(n.files.Home(i).StartedFile()))
@@ -44,7 +44,7 @@ func (n *testnet) voting(i int) {
 	n.until("the validator is voting", func() bool { return len(n.nodes[i].monitor.VotingProblems()) == 0 })
 }
 
-// resume stops a paused validator, and overrides its pause.
+// resume stops validator i and lifts its voting pause (double-sign protection), as an operator would.
 func (n *testnet) resume(t *testing.T, i int) {
 	t.Helper()
 	n.stop(i)
@@ -53,8 +53,9 @@ func (n *testnet) resume(t *testing.T, i int) {
 	noErrors(t, validator.Resume(n.configuration(i), n.files.Home(i), ledger.Height(hold.Waiting)))
 }
 
-// However a sole founder loses its data, it signs no second history while its peer is offline, and then catches up from
-// that peer, which its own state does not list.
+// The only genesis validator admits a second validator, and then loses its data. It must not sign a conflicting chain
+// while its peer is offline. It must then catch up from that peer, although its own state does not list the peer as a
+// member.
 func TestGrownFounderCatchesUp(t *testing.T) {
 	t.Parallel()
 	const resumedInError = "voting resumed while the peer was offline"
@@ -77,7 +78,7 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 			n, backup := newTestnet(t, 1), t.TempDir()
 			second, home := n.stranger(), n.files.Home(0)
 			n.start(0)
-			n.reach(0, 2) // founding is consent, so the offline peer does not matter
+			n.reach(0, 2) // a newly initialized validator does not wait for its offline peer
 			_, _, err := recovery.Backup(t.Context(), string(home), backup, quietly)
 			noErrors(t, err)
 			n.start(second)
@@ -91,7 +92,7 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 			n.peersWait = time.Second
 			n.emptyVolume(t, 0)
 			prepare(t, home, backup)
-			for range 2 { // a restart is not consent
+			for range 2 { // a restart must not lift the voting pause
 				n.stop(0)
 				restored := n.start(0).data.Ledger.Height()
 				n.explains(0, "have not answered: "+n.files.Identities[second].NodeID, "voting is paused")
@@ -114,14 +115,15 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 	}
 }
 
-// A founder on an empty volume starts a new network once its peers have answered, or with its operator's consent.
+// A genesis validator with no data signs block 1 only after all its peers have answered, or its operator has resumed
+// voting.
 func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
 	t.Parallel()
 	for name, allow := range map[string]func(*testing.T, *testnet){
 		"the last peer answers": func(_ *testing.T, n *testnet) { n.start(2) },
 		"the operator consents": func(t *testing.T, n *testnet) {
 			n.stop(0)
-			n.o.Configure = func(i int, c *config.Config) { // removing the peers is not consent
+			n.o.Configure = func(i int, c *config.Config) { // removing the peers must not lift the voting pause
 				devnettest.Quick(i, c)
 				c.P2P.Peers = nil
 			}
@@ -135,7 +137,7 @@ func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newTestnet(t, 1)
-			n.peersWait = time.Millisecond // the wait for block 1 has no limit
+			n.peersWait = time.Millisecond // this timeout must not apply before block 1
 			early, late := n.stranger(), n.stranger()
 			n.emptyVolume(t, 0)
 			n.start(0)
@@ -165,7 +167,8 @@ func (n *testnet) keepalives(i, from, count int) {
 
 func TestUnlistedPeerGetsNoBlocks(t *testing.T) {
 	t.Parallel()
-	for _, blocks := range []ledger.Height{1, 5} { // consensus would send one block, and block sync more
+	// A peer one block behind is served by consensus gossip, otherwise by block sync.
+	for _, blocks := range []ledger.Height{1, 5} {
 		n := newTestnet(t, 1)
 		stranger := n.stranger()
 		n.start(0)
@@ -182,7 +185,8 @@ func TestUnlistedPeerGetsNoBlocks(t *testing.T) {
 	}
 }
 
-// Validators can be recovered one after another if each passes the voting check before the next is stopped.
+// Validators can be rebuilt one at a time without halting the chain, if each reports that it is voting before the next
+// stops. A node that is not a validator fails the /votingz check.
 func TestVotingCheckAllowsTheNextStop(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)

@@ -14,8 +14,9 @@ import (
 	"github.com/tallystick/tallystick/node/tools/doctor"
 )
 
-// One founder's document has another asset name. Its operator follows "Different genesis documents" in docs/TROUBLESHOOTING.md.
-func TestDifferentGenesisDocumentIsNamed(t *testing.T) {
+// One validator's genesis document differs in an asset name. The test checks the diagnosis and the repair described under
+// "Different genesis documents" in docs/TROUBLESHOOTING.md.
+func TestGenesisMismatchIsDiagnosed(t *testing.T) {
 	t.Parallel()
 	const odd = 3
 	n := newTestnet(t, 4)

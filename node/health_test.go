@@ -87,7 +87,7 @@ func TestHealthOfARunningNode(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 	net.isReady(0)
-	net.reach(0, n.Height()+1) // CometBFT counts a block's validators after its commit
+	net.reach(0, n.Height()+1) // CometBFT sets its validator metrics only after a commit
 	if status, _ := get(t, "http://"+n.MetricsAddress()+"/debug/pprof/"); status != http.StatusNotFound {
 		t.Errorf("the profiler is served by default: status %d", status)
 	}
@@ -115,7 +115,7 @@ func TestHealthOfARunningNode(t *testing.T) {
 	}
 }
 
-// Neither an unconfigured peer nor the node itself makes up for a missing configured peer.
+// The peer metrics count only configured peers. They exclude the node's own address and unconfigured inbound peers.
 func TestPeersMissing(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
@@ -143,17 +143,17 @@ func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 		// These metrics appear only after the first transaction, call, error or peer message.
 		"tallystick_app_results_total": true, "tallystick_rpc_calls_total": true, "tallystick_rpc_errors_total": true,
 		"cometbft_p2p_message_send_bytes_total": true, "cometbft_p2p_message_receive_bytes_total": true,
-		"tallystick_webhook_lag_blocks": true, "tallystick_webhook_stuck": true, // with a webhook
-		"tallystick_archive_height": true, "tallystick_archive_failing": true, // with an archive
-		"tallystick_node_peer_faults_total":                  true, // see faultyPeer.faults
-		"tallystick_backup_last_success_timestamp_seconds":   true, // after a backup
+		"tallystick_webhook_lag_blocks": true, "tallystick_webhook_stuck": true, // only if a webhook is configured
+		"tallystick_archive_height": true, "tallystick_archive_failing": true, // only if an archive is configured
+		"tallystick_node_peer_faults_total":                  true, // only after a peer has misbehaved
+		"tallystick_backup_last_success_timestamp_seconds":   true, // only after a backup
 		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingRecoveryIsReported
 
 		// These need protocol 4; see TestGrowingMemberIsNamed.
 		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
 		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
 	}
-	net.until("the explorer and the validators have metrics", func() bool { // they appear after startup
+	net.until("the explorer and the validators have metrics", func() bool { // these metrics are registered after startup
 		families, err := net.nodes[0].registry.Gather()
 		if err != nil {
 			t.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestHeapPercent(t *testing.T) {
+func TestGCPercentFallsAsTheLiveHeapGrows(t *testing.T) {
 	for _, test := range []struct {
 		live uint64
 		want int

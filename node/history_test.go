@@ -182,7 +182,7 @@ func TestNodeListsPendingTransactions(t *testing.T) {
 	n := newTestnet(t, 2)
 	n.startAll()
 	n.commit(0, 0)
-	n.stop(1) // no more blocks
+	n.stop(1) // halts the chain, so the transaction stays pending
 	b := n.nodes[0].backend
 	waits := n.transfer(b.Net, 1)
 	if v, err := b.Submit(t.Context(), waits.Raw); err != nil || v.Code != 0 {

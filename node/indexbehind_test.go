@@ -13,9 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// While a rebuilding index is below the oldest retained state, there is no state to read at its height, so clients are
-// told to wait.
-func TestStateWhileTheIndexIsFarBehind(t *testing.T) {
+// An index that is being rebuilt can be at a height whose state has been pruned. State must then return ErrCatchingUp.
+func TestStateReadFailsWhileIndexLags(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
 	n.startAll()

@@ -56,7 +56,7 @@ func (n *testnet) votes(i int) {
 	}
 }
 
-// notKept checks how a joined validator answers queries for heights before its snapshot.
+// notKept checks that validator i returns NotKeptError for queries about blocks before its retained history.
 func (n *testnet) notKept(i int) {
 	n.t.Helper()
 	b := n.nodes[i].backend
@@ -76,7 +76,7 @@ func (n *testnet) notKept(i int) {
 	}
 }
 
-// startWithoutPeers starts a validator alone, so that it creates its databases but stores no block.
+// startWithoutPeers opens and closes validator i without running it, which leaves empty databases.
 func (n *testnet) startWithoutPeers(i int) {
 	n.t.Helper()
 	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})
@@ -122,7 +122,7 @@ func TestJoin(t *testing.T) {
 		if err := os.RemoveAll(home.DataDir()); err != nil {
 			t.Fatal(err)
 		}
-		net.startWithoutPeers(lost) // operators often try this first
+		net.startWithoutPeers(lost) // joining must work even if the operator has already tried to start the node
 		joined, err := net.join(lost)
 		if err != nil {
 			t.Fatal(err)
@@ -159,8 +159,9 @@ func TestJoin(t *testing.T) {
 	net.keepsBase(2)
 }
 
-// A founder continues alone from a copy of its data that precedes an admission, and overtakes the real chain.
-func TestJoinStopsAtAFoundersSecondHistory(t *testing.T) {
+// The genesis validator is reset to a time when it was the only validator, and builds a longer, conflicting chain. Join
+// must report the conflict, and succeed once only the honest peer is configured.
+func TestJoinFailsIfPeersHaveForkedChains(t *testing.T) {
 	t.Parallel()
 	n, image := newTestnet(t, 1), filepath.Join(t.TempDir(), "data")
 	n.lively()
@@ -250,8 +251,8 @@ func TestJoinRejectsAnotherNetworksSnapshot(t *testing.T) {
 	}
 }
 
-// forgetHeaders removes the old headers that a validator has joined with, as if its chain were too long for
-// its snapshot to have them.
+// forgetHeaders deletes validator i's headers below the given height. This simulates a join from a snapshot that lacks
+// old headers.
 func (n *testnet) forgetHeaders(i int, below ledger.Height) {
 	n.t.Helper()
 	dbs := &chaindb.Databases{Dir: nodehome.Dir(n.files.Home(i)).DataDir(), BufferBytes: config.Default().State.BufferBytes}

@@ -77,7 +77,7 @@ func (s *rpcSender) wantError(text, method string, param any) {
 	}
 }
 
-// wantKeyless requires simulation and admission to reject op because of to.
+// wantKeyless checks that simulating and sending op both fail with CodeKeylessRecipient for the address `to`.
 func (s *rpcSender) wantKeyless(op ledger.Operation, to crypto.Address) {
 	s.t.Helper()
 	tx := s.sign(op)
@@ -89,7 +89,7 @@ func (s *rpcSender) wantKeyless(op ledger.Operation, to crypto.Address) {
 	s.wantError(got.Message, "ledger_sendRawTransaction", wire.Bytes(tx.Raw))
 }
 
-// wantKeylessEthereum requires the Ethereum methods to reject payments to to.
+// wantKeylessEthereum checks that the Ethereum RPC methods reject payments to an address that no key controls.
 func (s *rpcSender) wantKeylessEthereum(to crypto.Address) {
 	s.t.Helper()
 	reason := ledger.CodeKeylessRecipient.Info().Meaning
@@ -159,8 +159,8 @@ func TestKeylessRecipients(t *testing.T) {
 	// An arbiter appears in a hold's events without having an account, and can be paid.
 	s.apply(s.sign(pay(arbiter)))
 
-	// A payment accepted by an older peer stays valid. Resending it returns its
-	// receipt, first while it is pending and then after the commit.
+	// A peer on an older release may relay a payment to a keyless address, which is still valid in a block. Resending it
+	// must return its receipt, both before and after the commit.
 	arbiter = payee
 	doomed := s.net.HoldID(me, s.nonce, 0)
 	tx := s.sign(&ledger.Settle{Legs: pay(own).Legs, Holds: []ledger.Hold{ledger.Hold(*hold(own))}})

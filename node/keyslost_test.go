@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-func TestLostKeysSettingDoesNotOpenTheLedger(t *testing.T) {
+func TestUnsettingKeysFileDoesNotDisableAuth(t *testing.T) {
 	net := newTestnet(t, 1)
 	home, lost := string(net.files.Home(0)), net.configuration(0)
 	lost.Explorer.Listen = "127.0.0.1:0"
@@ -81,7 +81,8 @@ func TestLostKeysSettingDoesNotOpenTheLedger(t *testing.T) {
 		t.Error("the backup contains the marker")
 	}
 
-	// Consent counts only at start-up, applies to one server, and is needed only once.
+	// An empty environment variable turns API keys off. It takes effect only at startup and only for its own server, and
+	// later starts no longer need it.
 	t.Setenv("TALLY_RPC_KEYS_FILE", "")
 	errorContains(t, n.api.Reload(lost), "never turns API keys off")
 	restart(false, `WARN msg="API keys have been turned off`)
@@ -91,7 +92,7 @@ func TestLostKeysSettingDoesNotOpenTheLedger(t *testing.T) {
 	restart(false)
 	expect("", 200, 200)
 
-	// Keys that a reload has turned on are remembered too.
+	// If a reload enables API keys, they are still required after a restart without the setting.
 	noErrors(t, n.api.Reload(keyed))
 	restart(false)
 	expect("", 401, 200)

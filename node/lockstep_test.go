@@ -28,15 +28,15 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// lockstep is like faultyPeer, for a network with several real validators. The test plays the other validators, which
-// have more than two thirds of the voting power. It takes all running nodes through each round together, so that it
-// sees every node's proposals and prevotes. Node 0 must keep running.
+// lockstep is a network of several real validators and a quorum of validators that the test simulates. It advances all
+// running nodes through each consensus round together, so that a test sees every proposal and prevote. Node 0 must keep
+// running.
 type lockstep struct {
 	*faultyPeer
-	names    []string // of the real validators
+	names    []string // names of the real validators
 	protocol uint64
 	links    []p2p.Peer            // the test's connection to each real validator
-	played   []cometcrypto.PrivKey // the other validators' keys, in the order of the members
+	played   []cometcrypto.PrivKey // keys of the simulated validators, in member order
 }
 
 // newLockstep prepares a network, and starts no node. The `configure` function must list each node's peers.
@@ -70,7 +70,7 @@ func (l *lockstep) running() (nodes []int) {
 	return nodes
 }
 
-// resume starts nodes, and gives them the blocks that they do not get from their peers.
+// resume starts the given nodes, connects to them, and sends them any blocks that they need to catch up with node 0.
 func (l *lockstep) resume(nodes ...int) {
 	l.t.Helper()
 	for _, i := range nodes {
@@ -101,7 +101,7 @@ func (l *lockstep) tell(nodes []int, channel byte, messages ...proto.Message) {
 	})
 }
 
-// awaitAll waits for a state of consensus in each of the nodes. It fails at once if one of them exits or disconnects.
+// awaitAll waits until each node's round state satisfies reached. It fails immediately if a node panics or disconnects.
 func (l *lockstep) awaitAll(nodes []int, what string, reached func(node int, rs *cstypes.RoundState) bool) {
 	l.t.Helper()
 	for _, i := range nodes {
@@ -128,7 +128,7 @@ func (l *lockstep) awaitRound(nodes []int, height int64, round int32) {
 	})
 }
 
-// sign returns the precommits of the played validators for a block, or for none.
+// sign returns a commit with the simulated validators' precommits for id. A zero id gives nil precommits.
 func (l *lockstep) sign(height int64, round int32, id types.BlockID) *types.Commit {
 	set, err := l.nodes[0].engine.Chain.LoadValidators(height)
 	l.must(err)
@@ -170,7 +170,7 @@ func (l *lockstep) tellEvidence(nodes []int, e types.Evidence) {
 	l.tell(nodes, evidence.EvidenceChannel, &cmtproto.EvidenceList{Evidence: []cmtproto.Evidence{*message}})
 }
 
-// supply makes nodes commit a block.
+// supply sends a block and its precommits to the given nodes, and waits until they have committed it.
 func (l *lockstep) supply(nodes []int, b encodedBlock, commit *types.Commit) {
 	l.t.Helper()
 	l.awaitRound(nodes, commit.Height, 0)
@@ -190,7 +190,7 @@ func (l *lockstep) block(pieces ...types.Evidence) encodedBlock {
 	return l.encode(block)
 }
 
-// commitBlock commits a block with the given evidence, whatever the real validators think of it.
+// commitBlock commits a block with the given evidence, using only the votes of the simulated validators.
 func (l *lockstep) commitBlock(pieces ...types.Evidence) {
 	l.t.Helper()
 	rs, b := l.round(), l.block(pieces...)
@@ -205,13 +205,13 @@ func (l *lockstep) nextRound() {
 	l.awaitRound(l.running(), rs.Height, rs.Round+1)
 }
 
-// realProposer returns the running node whose turn it is, or -1.
+// realProposer returns the index of the running node that proposes in this round, or -1 if there is none.
 func (l *lockstep) realProposer() int {
 	address := l.round().Validators.GetProposer().Address
 	return slices.IndexFunc(l.nodes, func(n *Node) bool { return n != nil && bytes.Equal(n.engine.PubKey.Address(), address) })
 }
 
-// proposalOf waits for the proposal of the node whose turn it is.
+// proposalOf waits until the given node has proposed, and returns its proposal and block.
 func (l *lockstep) proposalOf(node int) (proposal *types.Proposal, block *types.Block) {
 	l.t.Helper()
 	l.awaitAll([]int{node}, "propose", func(_ int, rs *cstypes.RoundState) bool {
@@ -247,7 +247,8 @@ func (l *lockstep) snapshotNow() {
 	l.until("the snapshot is complete", func() bool { return slices.Contains(l.nodes[0].snapshots.Heights(), height) })
 }
 
-// doubleVote returns new evidence against a played validator, or nil if it had no voting power at that height.
+// doubleVote returns double-signing evidence against the key's validator, or nil if it had no voting power at that
+// height.
 func (l *lockstep) doubleVote(key cometcrypto.PrivKey, height int64) types.Evidence {
 	meta := l.nodes[0].engine.Chain.LoadBlockMeta(height)
 	set, err := l.nodes[0].engine.Chain.LoadValidators(height)
@@ -263,7 +264,7 @@ func (l *lockstep) doubleVote(key cometcrypto.PrivKey, height int64) types.Evide
 	return e
 }
 
-// lightClientAttack returns new evidence that all played validators signed a false successor of a block.
+// lightClientAttack returns evidence that all simulated validators signed a forged block at height common+1.
 func (l *lockstep) lightClientAttack(common int64) types.Evidence {
 	chain := l.nodes[0].engine.Chain
 	trusted := chain.LoadBlockMeta(common + 1)

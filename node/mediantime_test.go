@@ -33,8 +33,8 @@ func newMedianPeer(t *testing.T, protocol uint64, skip ...uint64) *faultyPeer {
 	return f
 }
 
-// commitUnanimously commits the proposed block with four precommits, so that the next block's medians differ. The last
-// two precommits are dated ahead by the given duration.
+// commitUnanimously commits the proposed block with all four precommits, and adds `ahead` to the last two timestamps.
+// With four timestamps, the legacy and strict median rules give different times for the next block.
 func (f *faultyPeer) commitUnanimously(ahead time.Duration) {
 	f.t.Helper()
 	id, rs := f.prevote(), f.round()
@@ -52,7 +52,7 @@ func (f *faultyPeer) commitUnanimously(ahead time.Duration) {
 		f.must(err)
 		return vote
 	}
-	// Consensus would commit at the third precommit and ignore the fourth, so two of them bypass it.
+	// Add two precommits directly to the vote set. Otherwise consensus would commit at the third and ignore the fourth.
 	for _, vote := range []*types.Vote{precommit(0, 0), precommit(1, ahead)} {
 		_, err := rs.Votes.Precommits(rs.Round).AddVote(vote)
 		f.must(err)
@@ -61,7 +61,7 @@ func (f *faultyPeer) commitUnanimously(ahead time.Duration) {
 	f.await("the node commits", func(now *cstypes.RoundState) bool { return now.Height > rs.Height })
 }
 
-// ownBlock fails rounds until the node proposes, and returns a block for which it has prevoted.
+// ownBlock advances rounds until the node is the proposer, and returns the block that it proposes.
 func (f *faultyPeer) ownBlock() *types.Block {
 	f.t.Helper()
 	for f.failRound(); f.proposer(0) != nil; {
@@ -73,7 +73,8 @@ func (f *faultyPeer) ownBlock() *types.Block {
 	return f.round().ProposalBlock
 }
 
-// wantMedian checks that the node proposes one median, and accepts only that one from others. It commits a block.
+// wantMedian checks that the node computes block time with the rule `right`, and rejects a block that uses `wrong`. It
+// then commits a block.
 func (f *faultyPeer) wantMedian(right, wrong median) {
 	f.t.Helper()
 	own := f.ownBlock()
@@ -95,7 +96,7 @@ func (f *faultyPeer) wantMedian(right, wrong median) {
 	f.commitUnanimously(0)
 }
 
-func TestMedianFollowsTheCommittedProtocol(t *testing.T) {
+func TestBlockTimeRuleDependsOnProtocol(t *testing.T) {
 	const upgradeHeight = 3
 	for name, skip := range map[string][]uint64{"upgraded": nil, "skipped": {upgradeHeight}} {
 		t.Run(name, func(t *testing.T) {
@@ -139,7 +140,8 @@ func TestLegacyProposalsAcrossRoundsAndARestart(t *testing.T) {
 	f.ownBlock()
 
 	body := f.transfer(f.nodes[0].Network(), 0).Body
-	body.ValidUntil = ledger.UnixTime(time.Now().Add(time.Hour).Unix()) // between the two medians
+	// The transaction expires between the block times of the legacy and strict median rules.
+	body.ValidUntil = ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	tx, _ := ledger.Sign(f.nodes[0].Network(), body, ledger.SchemeBodyHash, f.testnet.keys[0])
 	if verdict, err := f.nodes[0].Backend().Submit(t.Context(), tx.Raw); err != nil || verdict.Code != ledger.Applied {
 		t.Fatalf("submit: %v, %v", verdict.Code, err)

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
-// A network produces blocks if its genesis document lists no validators, and derives them from the members.
+// If the genesis document has no validator list, the validators are derived from the members, and blocks are produced.
 func TestNetworkStartsWithValidatorsFromMembers(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)

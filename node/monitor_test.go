@@ -37,8 +37,7 @@ func (n *testnet) reports(i int, words ...string) {
 	})
 }
 
-// cannotCatchUp starts node i, which has no blocks while all its peers are pruned, checks its
-// diagnosis and stops it.
+// cannotCatchUp starts the empty node i, checks that it reports that its peers have pruned block 1, and stops it.
 func (n *testnet) cannotCatchUp(i int) {
 	n.t.Helper()
 	log, logged := n.log, new(atomic.Bool)
@@ -136,14 +135,14 @@ func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 
 const unreadKey = "\xff\xffunread"
 
-// corruptUnreadTable adds count tables that hold only unreadKey to the database at path. It
-// corrupts the first of them, and returns its path. An intact table precedes them, because a search
-// for a key above all others reads the next table.
+// corruptUnreadTable adds count SST files that contain only unreadKey to a Pebble database. It corrupts the first one and
+// returns its path. An intact file with a lower key is added too, so that lookups of other keys never reach the corrupt
+// file.
 func corruptUnreadTable(t *testing.T, path string, count int) (table string) {
 	t.Helper()
 	keys := append([]string{"\xff\xffintact"}, slices.Repeat([]string{unreadKey}, count)...)
 	for i := range len(keys) + 1 {
-		db, err := pebbledb.OpenAtRest(filepath.Base(path), filepath.Dir(path)) // turns the previous write into a table
+		db, err := pebbledb.OpenAtRest(filepath.Base(path), filepath.Dir(path)) // flushes the previous write to an SST file
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// Four validators commit a transfer and agree on the state at every height. The chain continues after all restart, and
-// while one is offline, which then catches up.
+// Four validators commit transfers and agree on the state at every height. The chain survives a restart of all validators
+// and an outage of one. That validator catches up when it returns.
 func TestNetworkCommitsAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
@@ -49,7 +49,7 @@ func TestNetworkCommitsAcrossRestarts(t *testing.T) {
 	}
 
 	net.ready(3)
-	net.commit(3, 6) // it votes again
+	net.commit(3, 6) // the restarted validator accepts transactions again
 	home := net.nodes[3].home
 	net.stop(3)
 	readsVotesBack(t, home)
@@ -85,8 +85,8 @@ func readsVotesBack(t *testing.T, home nodehome.Dir) {
 	}
 }
 
-// An idle network produces at most one block per heartbeat. A transaction causes one extra block, which carries its
-// root.
+// An idle network produces at most one block per heartbeat interval. A block with a transaction is followed immediately
+// by one more block, whose header has the new state root.
 func TestIdleNetworkMakesOneBlockPerHeartbeat(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -106,9 +106,8 @@ func TestIdleNetworkMakesOneBlockPerHeartbeat(t *testing.T) {
 		ms := meta.Header.Time.UnixMilli()
 		return &ms
 	}
-	// A block's time is when the block before it was signed. So the time that
-	// passed between the signing of h and of h+1 is that between the headers
-	// of h+1 and h+2. Block busy+1 follows at once, busy+2 and on by heartbeat.
+	// A header's time is the time at which the previous block was signed. Block busy+1 is produced immediately, so the
+	// heartbeat interval first shows between headers busy+2 and busy+3.
 	heartbeat := n.data.Config.Consensus.HeartbeatInterval.Milliseconds()
 	for h := busy + 2; h+1 <= last; h++ {
 		if gap := *at(h + 1) - *at(h); gap < heartbeat*9/10 {

@@ -135,7 +135,7 @@ func TestUnlistedNodeIsRejected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := p2p.NodeKey{PrivKey: ed25519.GenPrivKey()} // validator 0 comes with a key that no member lists
+	other := p2p.NodeKey{PrivKey: ed25519.GenPrivKey()} // a node key that no member has registered
 	if err := other.SaveAs(keyFile); err != nil {
 		t.Fatal(err)
 	}
@@ -183,7 +183,8 @@ func (h turnedAway) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// A node can hold the lock for a long time before it listens, while it replays blocks.
+// While a starting node replays blocks, it holds the store's file lock but has no control socket yet. Commands must wait
+// for it.
 func TestCommandsWaitForANodeThatStartsForTheFirstTime(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -200,7 +201,7 @@ func TestCommandsWaitForANodeThatStartsForTheFirstTime(t *testing.T) {
 	}
 }
 
-// Without the explorer and webhooks, a node rejects their settings before it creates any data.
+// If the explorer and webhook services are not provided, New rejects their settings before it creates any data.
 func TestNewRejectsMissingServices(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// The operators follow "Replacing a node key" in docs/KEYS.md, on a chain that needs every validator.
+// This test runs "Replacing a node key" from docs/KEYS.md on three validators, all of which are needed for a quorum.
 func TestLostNodeKeyIsReplacedOnAHaltedChain(t *testing.T) {
 	t.Parallel()
 	n, next := newTestnet(t, 3), nodehome.Dir(t.TempDir())
@@ -33,5 +33,5 @@ func TestLostNodeKeyIsReplacedOnAHaltedChain(t *testing.T) {
 	ids := make(ledger.NodeIDs, 1)
 	noErrors(t, ids[0].UnmarshalText([]byte(id)))
 	n.apply(n.act(2, &ledger.SetNodes{NodeIDs: ids}))
-	n.agree(n.nodes[0].Height() + 3) // the setting no longer has any effect
+	n.agree(n.nodes[0].Height() + 3) // the new node ID is now on the ledger, so ReplacedNodes no longer applies
 }

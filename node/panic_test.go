@@ -26,8 +26,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// flaw simulates an unknown bug in consensus. It is a log handler that panics at the lines that contain all its
-// texts, and so panics again when the WAL is replayed.
+// flaw is a log handler that simulates a bug in consensus. It panics on any log line that contains all of texts, so the
+// panic recurs when the WAL is replayed.
 type flaw struct {
 	slog.Handler
 	texts *atomic.Pointer[[]string]
@@ -67,7 +67,7 @@ func (n *testnet) wantExit(i int, texts ...string) {
 	n.stop(i)
 }
 
-// wantNoDoubleVotes checks all votes in the WALs of the stopped validators.
+// wantNoDoubleVotes checks that the WALs of the stopped validators contain no conflicting votes.
 func (n *testnet) wantNoDoubleVotes() {
 	blocks := map[string][]byte{}
 	for i := range n.nodes {
@@ -89,7 +89,8 @@ func flawAt(rs *cstypes.RoundState, proposer string) string {
 	return fmt.Sprintf("consensus stopped at height %d, round %d, proposer %q: simulated flaw", rs.Height, rs.Round, proposer)
 }
 
-// failReplay is the first restart of "Consensus panic" in docs/TROUBLESHOOTING.md.
+// failReplay restarts the node after a consensus panic. It checks that the WAL replay panics too, and that the node
+// discards messages and exits. See "Consensus panic" in docs/TROUBLESHOOTING.md.
 func (f *faultyPeer) failReplay(rs *cstypes.RoundState, proposer string) {
 	f.t.Helper()
 	f.start(0)
@@ -98,7 +99,7 @@ func (f *faultyPeer) failReplay(rs *cstypes.RoundState, proposer string) {
 	f.wantExit(0, flawAt(rs, proposer), "were discarded")
 }
 
-func TestRestartAfterAPanicKeepsTheLock(t *testing.T) {
+func TestConsensusLockSurvivesAPanic(t *testing.T) {
 	f := newStoppedFaultyPeer(t)
 	bug := f.installFlaw()
 	f.connect()
@@ -116,7 +117,7 @@ func TestRestartAfterAPanicKeepsTheLock(t *testing.T) {
 	proposer := f.proposingMember()
 	fatal := f.encode(f.blockOf(types.Txs{{1}}))
 	bug.panicAt("received complete proposal block", fatal.id.Hash.String())
-	for range 2 { // the faulty member is still connected after the first restart
+	for range 2 { // the faulty proposer sends its block again after the node has recovered
 		f.propose(fatal)
 		f.wantExit(0, flawAt(rs, proposer), "TROUBLESHOOTING")
 		f.failReplay(rs, proposer)
@@ -136,7 +137,8 @@ func TestRestartAfterAPanicKeepsTheLock(t *testing.T) {
 	f.wantNoDoubleVotes()
 }
 
-// The block that causes the panic precedes the node's latest vote.
+// The node has already prevoted when a block in its WAL starts to cause a panic. After discarding that block, it must
+// resume at the prevote step without voting twice.
 func TestRestartAfterAPanicContinuesTheRound(t *testing.T) {
 	f := newStoppedFaultyPeer(t)
 	bug := f.installFlaw()
@@ -165,7 +167,8 @@ func TestRestartAfterAPanicContinuesTheRound(t *testing.T) {
 	f.wantNoDoubleVotes()
 }
 
-// After the restarts, the chain needs the vote of every honest validator.
+// One proposal makes all three honest validators panic. All three must recover, because the faulty validator stays
+// offline.
 func TestAllValidatorsRestartAfterAPanic(t *testing.T) {
 	t.Parallel()
 	const faulty = 3
@@ -183,13 +186,13 @@ func TestAllValidatorsRestartAfterAPanic(t *testing.T) {
 		}
 		return o
 	}
-	n.start(faulty) // without the flaw, which could stop it before it has sent its block
+	n.start(faulty) // started before the panic is injected, so that it survives to send its block
 	n.installFlaw().panicAt("state machine rejected a proposed block")
 	for i := range faulty {
 		n.start(i)
 	}
 	for i := range n.nodes {
-		n.reach(i, 4) // by then, no validator considers another absent
+		n.reach(i, 4) // by height 4, every validator knows that the others are online
 	}
 	attacking.Store(true)
 	for i := range faulty {
@@ -215,8 +218,9 @@ func TestAllValidatorsRestartAfterAPanic(t *testing.T) {
 	n.wantNoDoubleVotes()
 }
 
-// A sole validator replays its WAL within Start. Its own block cannot be discarded, so only a corrected release helps.
-func TestPanicOverAnOwnBlockDiscardsNothing(t *testing.T) {
+// A sole validator panics on a block that it proposed itself. That block cannot be discarded from the WAL, so Start keeps
+// failing until the bug is fixed.
+func TestPanicOnOwnProposalLeavesWALIntact(t *testing.T) {
 	t.Parallel()
 	const place = `consensus stopped at height 2, round 0, proposer "Devnet 1": simulated flaw`
 	n := newTestnet(t, 1)

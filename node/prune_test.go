@@ -133,7 +133,7 @@ func TestPrune(t *testing.T) {
 	if base := node.data.Index.Base(); !slices.Contains(node.snapshots.Heights(), base) || base < began {
 		t.Errorf("the index began at %d, and begins at %d now that it was made anew; there are snapshots of %v", began, base, node.snapshots.Heights())
 	}
-	// Retained history may come to start at that snapshot, and the final audit then needs it.
+	// Repair the snapshot. Further pruning may make it the oldest one, from which the final audit starts.
 	if err := os.Rename(away, chunk); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}

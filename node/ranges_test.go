@@ -8,7 +8,8 @@ import (
 	"github.com/tallystick/tallystick/test/sweep"
 )
 
-// A new channel, message or field needs a row in test/sweep/ranges.txt, and a subject that delivers it.
+// Every field of every peer message must have its valid range listed in test/sweep/ranges.txt, and be covered by
+// test/sweep.
 func TestEveryPeerFieldHasAStatedRange(t *testing.T) {
 	t.Parallel()
 	var channels []*p2p.ChannelDescriptor

@@ -23,8 +23,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// proofOfReceipt polls validator i for a receipt proof until it has the next block. It may lag behind the node that
-// gave the receipt.
+// proofOfReceipt returns validator i's proof of a receipt. It waits for the following block, which the proof needs.
 func (n *testnet) proofOfReceipt(i int, hash crypto.Hash) *wire.ReceiptProof {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
@@ -48,8 +47,8 @@ func (n *testnet) proofOfReceipt(i int, hash crypto.Hash) *wire.ReceiptProof {
 	}
 }
 
-// overspend submits two transfers that together exceed the balance, so that the second is refused in its block and
-// spends its nonce. If a block intervenes and admission rejects the second, it retries with the remaining balance.
+// overspend submits two transfers that together exceed the sender's balance, so that the second fails during execution.
+// It retries if the first is committed before the second has been admitted.
 func (n *testnet) overspend(network *ledger.Network) []*ledger.Tx {
 	n.t.Helper()
 	key, b := n.keys[2], n.nodes[0].Backend()
@@ -224,7 +223,7 @@ func TestReceiptIsPrunedWhileItsProofIsBuilt(t *testing.T) {
 	net.reach(0, height+2)
 	b := *n.backend
 	b.Blocks = prunedMeanwhile{b.Blocks, func(int64) {
-		// The index publishes its base before it deletes a block's records, so wait for one more.
+		// Prune one block further, so that the records of this block are certain to be deleted.
 		if err := n.data.Index.Prune(t.Context(), height+1); err != nil {
 			t.Error(err)
 		}

@@ -22,8 +22,8 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-// replicated is a running validator that keeps all blocks, and a stopped replica that keeps 20. They take snapshots only
-// on request.
+// replicated is a network of a running validator that retains all blocks and a stopped replica that retains 20 blocks.
+// Both take snapshots only on request.
 type replicated struct {
 	*testnet
 	replica int
@@ -79,7 +79,7 @@ func (n *replicated) prunesTo(height ledger.Height) {
 	n.until("the replica prunes", func() bool { return n.nodes[n.replica].engine.Chain.Base() >= int64(height) })
 }
 
-func TestJoinContinuesTheArchiveOrWarns(t *testing.T) {
+func TestJoinAvoidsOrReportsArchiveGap(t *testing.T) {
 	t.Parallel()
 	n := newReplicated(t)
 	home := n.files.Home(n.replica)
@@ -123,7 +123,7 @@ func TestJoinContinuesTheArchiveOrWarns(t *testing.T) {
 	if err := archiver.Create(t.Context(), home, short.Dir, archiver.Options{}); !strings.Contains(fmt.Sprint(err), "Closing a gap") {
 		t.Errorf("extending across the gap: %v", err)
 	}
-	closed := n.archived(0, short.Dir).Last() // the remedy
+	closed := n.archived(0, short.Dir).Last() // closes the gap in the archive from a node with full history
 	n.grow(archiver.RangeBlocks + 1)
 	n.prunesTo(step)
 	n.until("the replica archives", func() bool { last, _ := archive.LastHeight(short.Dir); return last > closed })
@@ -155,7 +155,7 @@ func TestRestoredNodeContinuesToPrune(t *testing.T) {
 	n.prunesTo(steps[1])
 	n.stop(n.replica)
 
-	// A pruned node's lost links must be restored before any new snapshot is proved.
+	// A restore must recreate the deleted proofs of validator set changes (LinksDir), which new snapshots need.
 	noErrors(t, os.RemoveAll(home.LinksDir()))
 	_, err = n.rebuild(n.replica, archived)
 	_, missing := os.Stat(home.LinksDir())

@@ -16,9 +16,10 @@ import (
 	"github.com/tallystick/tallystick/node/validator/fork"
 )
 
-// awaitFourth starts three of four founders on empty volumes, and checks that they wait for the fourth.
+// awaitFourth starts three of the four genesis validators without data, and checks that they do not vote without the
+// fourth.
 func (n *testnet) awaitFourth(t *testing.T) {
-	n.peersWait = time.Millisecond // the wait for block 1 has no limit
+	n.peersWait = time.Millisecond // this timeout must not apply before block 1
 	for i := range 3 {
 		n.emptyVolume(t, i)
 		n.start(i)
@@ -34,13 +35,13 @@ func (n *testnet) awaitFourth(t *testing.T) {
 	}
 }
 
-func TestFoundersOnEmptyVolumesFetchTheChainOfALatePeer(t *testing.T) {
+func TestWipedValidatorsWaitForLastPeerAndSyncFromIt(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	n.startAll()
 	n.reach(3, 4)
 	n.stop()
-	n.newChainUntil = time.Now() // the consent from the founding has expired
+	n.newChainUntil = time.Now() // the permission to start a new chain has expired
 	n.awaitFourth(t)
 	n.start(3)
 	n.agree(4)
@@ -72,7 +73,7 @@ func TestFoundersOnEmptyVolumesStartANewNetwork(t *testing.T) {
 	}
 }
 
-func TestFounderWithoutPeersSignsOnAnEmptyVolume(t *testing.T) {
+func TestSoleValidatorWithoutDataStartsAChain(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
 	n.emptyVolume(t, 0)
@@ -80,7 +81,7 @@ func TestFounderWithoutPeersSignsOnAnEmptyVolume(t *testing.T) {
 	n.reach(0, 2)
 }
 
-func TestOnlyConsentOverridesAHeightThatAPeerDoesNotProve(t *testing.T) {
+func TestUnprovenPeerHeightPausesVotingUntilOverridden(t *testing.T) {
 	f := newStoppedFaultyPeer(t)
 	configure := f.o.Configure
 	liar := f.files.Identities[1].NodeID + "@" + f.configuration(1).P2P.Listen
@@ -105,7 +106,7 @@ func TestOnlyConsentOverridesAHeightThatAPeerDoesNotProve(t *testing.T) {
 	f.commitValidBlock()
 }
 
-func TestThreeOfFourNewHomesStartUnattended(t *testing.T) {
+func TestNewChainStartsWithThreeOfFourNodes(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	for i := range 3 {
@@ -114,7 +115,8 @@ func TestThreeOfFourNewHomesStartUnattended(t *testing.T) {
 	n.reach(0, 2)
 }
 
-// rebuiltFounder returns a stopped network of two validators, whose founder has its data from before the admission.
+// rebuiltFounder returns a stopped network of two validators. Validator 0's data has been reset to a time when it was the
+// only validator.
 func rebuiltFounder(t *testing.T) (n *testnet, second int) {
 	t.Parallel()
 	n = newTestnet(t, 1)
@@ -136,7 +138,7 @@ func rebuiltFounder(t *testing.T) (n *testnet, second int) {
 	return n, second
 }
 
-func TestRebuiltFounderAsksItsPeerBeforeItSigns(t *testing.T) {
+func TestValidatorWithOldDataSyncsBeforeSigning(t *testing.T) {
 	n, second := rebuiltFounder(t)
 	n.peersWait = devnettest.Patience
 	n.start(0)
@@ -144,8 +146,9 @@ func TestRebuiltFounderAsksItsPeerBeforeItSigns(t *testing.T) {
 	n.explains(0, "voting is paused")
 }
 
-// The founder does not list its peer, and cannot verify the commits of that peer's latest validator set.
-func TestRebuiltFounderRecordsAForkAndContinues(t *testing.T) {
+// Validator 0 restarts from old data and forks the chain. It must record the conflict when its peer returns. It keeps
+// running, because it does not know the peer's validator set and cannot verify its commits.
+func TestForkedValidatorRecordsTheConflict(t *testing.T) {
 	n, second := rebuiltFounder(t)
 	top := n.start(second).data.Ledger.Height()
 	n.stop(second)

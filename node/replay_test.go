@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 )
 
-// prunedSource is a node that has the blocks from base on.
+// prunedSource is a block source that reports the blocks below base as pruned.
 type prunedSource struct {
 	explorer.Source
 	base ledger.Height
@@ -47,7 +47,8 @@ func TestExplorerFromArchives(t *testing.T) {
 	node := net.nodes[0].explorerSource()
 	src := explorerhost.WithArchives(prunedSource{node, a.Last()}, a.Dir)
 	defer src.Close()
-	for _, heights := range [][2]ledger.Height{{3, 4}, {1, a.Last() + 1}, {1, 2}} { // the last range needs a new replay
+	// Going back in height restarts the replay.
+	for _, heights := range [][2]ledger.Height{{3, 4}, {1, a.Last() + 1}, {1, 2}} {
 		for h := heights[0]; h < heights[1]; h++ {
 			want, err := node.Block(t.Context(), h)
 			if err != nil {

@@ -19,7 +19,7 @@ func (n *testnet) pausedByRestore(i int) bool {
 	return err == nil && hold != nil && hold.Restored
 }
 
-// No kind of restore commits any data before it has stored the pause.
+// Every kind of restore must pause voting (double-sign protection) on disk before it writes any blocks.
 func TestRestoresPauseVotingFirst(t *testing.T) {
 	t.Parallel()
 	check := func(err error) {

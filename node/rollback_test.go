@@ -35,7 +35,7 @@ func TestRollBack(t *testing.T) {
 	for nonce := ledger.Nonce(0); nonce < 5; nonce++ {
 		last = net.commit(0, nonce)
 	}
-	last++ // this block carries the payment's root, and then the chain is idle
+	last++ // one more block records the state root after the last payment; then the chain is idle
 	explorer := func() ledger.Height {
 		needs := net.nodes[0].readers().Needs()["the explorer"]
 		return needs.Above
@@ -85,7 +85,7 @@ func TestRollBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	net.startAll()
-	net.agree(net.commit(0, 5)) // unless the earlier proposal already included this payment
+	net.agree(net.commit(0, 5)) // resubmits the payment that was pending during the halt
 	if got := net.balance(2); got != strconv.Itoa(before+1) {
 		t.Errorf("after one more payment the balance is %s, and was %d", got, before)
 	}
@@ -142,7 +142,7 @@ func TestRollBackExplainsACorruptDatabase(t *testing.T) {
 	net.commit(0, 0)
 	net.stop()
 	home := net.files.Home(0)
-	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, home.DataDir()) // moves the log into a table
+	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, home.DataDir()) // flushes Pebble's WAL to an SST file
 	noErrors(t, err)
 	noErrors(t, db.Close())
 	tables, err := filepath.Glob(filepath.Join(chaindb.DBPath(home.DataDir(), chaindb.BlockDB), "*.sst"))
@@ -152,7 +152,7 @@ func TestRollBackExplainsACorruptDatabase(t *testing.T) {
 	for _, table := range tables {
 		data, err := os.ReadFile(table)
 		noErrors(t, err)
-		for i := 4; i < len(data)/2; i += 256 { // in every data block
+		for i := 4; i < len(data)/2; i += 256 { // corrupts every data block
 			data[i] ^= 1
 		}
 		noErrors(t, os.WriteFile(table, data, 0o600))

@@ -68,7 +68,7 @@ func TestIndexedResultsCanBeDeletedFromCometBFT(t *testing.T) {
 	}
 	same("after that")
 
-	// The node can stop during a replay of any length.
+	// Stopping the node cancels a block replay.
 	n, quit := net.nodes[0], make(chan struct{})
 	close(quit)
 	stopping := &replay.Results{Data: n.data, Chain: n.engine.Chain, Stopping: quit}

@@ -21,14 +21,14 @@ import (
 	"github.com/tallystick/tallystick/node/tools/doctor"
 )
 
-func TestColdDamageIsReportedUntilItIsRepaired(t *testing.T) {
+func TestScrubReportsCorruptFilesUntilRepaired(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
 	home := net.files.Home(0)
 	name, err := net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
 	noErrors(t, err)
-	_, err = net.nodes[0].snapshots.TakeNow(t.Context(), quietly) // this one stays intact
+	_, err = net.nodes[0].snapshots.TakeNow(t.Context(), quietly) // a second snapshot, which is not corrupted
 	net.stop()
 	snapshot := filepath.Join(home.SnapshotsDir(), name)
 	chunks, _ := filepath.Glob(snapshot + "/state-*")
@@ -64,7 +64,8 @@ func TestColdDamageIsReportedUntilItIsRepaired(t *testing.T) {
 	net.until("only the unrepaired files are reported", func() bool { return len(scrub.Load(home).Damaged) <= 2 })
 }
 
-// CometBFT's gossip routines read old blocks for a peer that is behind.
+// CometBFT's gossip goroutines read old blocks for a lagging peer. A corrupt block must stop the node with an error, not
+// a panic.
 func TestCorruptBlockThatAPeerNeedsDoesNotPanic(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -82,8 +83,8 @@ func TestCorruptBlockThatAPeerNeedsDoesNotPanic(t *testing.T) {
 	errorContains(t, n.Wait(), table+" is corrupt")
 }
 
-// corruptBlockTwo makes only the content of block 2 unreadable, and returns the damaged table. The record gets two
-// intact neighbours, at which the searches for other keys end.
+// corruptBlockTwo corrupts the stored body of block 2, and returns the path of the damaged SST file. It adds an intact
+// key on each side, so that lookups of other keys do not reach the damage.
 func corruptBlockTwo(t *testing.T, dir string) (table string) {
 	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, dir)
 	noErrors(t, err)

@@ -132,7 +132,7 @@ func (n *testnet) saysHalted(i int, nonce ledger.Nonce) {
 	}
 }
 
-// skipped checks how clients see the block that skipped the upgrade.
+// skipped checks that the block at height has an upgrade cancellation event, and that the protocol version is unchanged.
 func (n *testnet) skipped(height ledger.Height) {
 	n.t.Helper()
 	b := n.nodes[0].Backend()

@@ -27,7 +27,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Validators mostly wait, so TestMain raises the default number of parallel tests.
+// TestMain raises the default number of parallel tests, because these tests spend most of their time waiting.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
 		panic(err)

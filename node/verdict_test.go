@@ -27,30 +27,30 @@ var (
 	verdictRuns = flag.Uint64("verdict.runs", 1, "the number of seeds that it tries")
 )
 
-// The real validators of a verdictRun, by their history.
+// Indexes of the real validators in a verdictRun, named after how each got its data.
 const (
 	genesisNode = iota
 	restartedNode
 	restoredNode
 	prunedNode
-	joinedNode // it has no peer that supplies older headers
+	joinedNode // joined from a snapshot, and cannot fetch older headers
 )
 
 var historyNames = []string{"the node from genesis", "the restarted node", "the restored node", "the pruned node", "the joined node"}
 
 const (
-	verdictAge       = 6 // the blocks after which evidence expires, and a node prunes
-	verdictOffenders = 3 // the played validators that sign twice; the others keep their majority
-	verdictHeights   = 6 // the heights at which a run compares the nodes
+	verdictAge       = 6 // maximum age of evidence, and retention of the pruned node, in blocks
+	verdictOffenders = 3 // number of simulated validators that double-sign; the rest still form a quorum
+	verdictHeights   = 6 // number of heights at which the nodes' votes are compared
 )
 
-// Nodes with different histories receive evidence around each limit on its age, and a majority commits some of it,
-// valid or not. These rules hold throughout:
+// Nodes that were restarted, restored, pruned or joined from a snapshot must agree on which evidence is valid. They
+// receive evidence close to its expiry, and a majority commits some of it, valid or not. These rules must hold:
 //
-//   - A node proposes only evidence that the chain permits.
-//   - A node that has the blocks since the offence prevotes for evidence if and only if the chain permits it.
+//   - A node proposes only valid evidence.
+//   - A node that has the blocks since the offence prevotes for evidence if and only if it is valid.
 //   - Every node follows the majority, and none blames a member or disconnects a peer.
-//   - The chain passes an audit, which reports the blocks with forbidden evidence, and a restore from an archive.
+//   - The chain passes an audit, which reports the blocks with invalid evidence, and a restore from an archive.
 func TestVerdictDependsOnlyOnTheChain(t *testing.T) {
 	t.Parallel()
 	for seed := *verdictSeed; seed < *verdictSeed+*verdictRuns; seed++ {
@@ -74,10 +74,10 @@ type verdictRun struct {
 	*lockstep
 	random    *rand.Rand
 	backup    string
-	joining   bool               // the joined node may contact node 0
-	created   types.EvidenceList // all of it is correctly signed
+	joining   bool               // if true, joinedNode is configured with node 0 as its peer
+	created   types.EvidenceList // recently generated evidence, all correctly signed
 	committed types.EvidenceList
-	faulty    []ledger.Height // the blocks with forbidden evidence
+	faulty    []ledger.Height // heights of the blocks with expired or repeated evidence
 }
 
 // newVerdictRun starts a network, and runs it until the oldest headers have been pruned.
@@ -104,20 +104,21 @@ func newVerdictRun(t *testing.T, protocol, seed uint64) *verdictRun {
 
 func (v *verdictRun) tip() int64 { return v.round().Height - 1 }
 
-// offender returns the validator whose evidence a step commits. Each recovery begins with one that still has its power.
+// offender returns the key of the validator that is punished in the given step. It changes at each step that calls
+// recoverNodes, so that the offender still has voting power then.
 func (v *verdictRun) offender(step int) cometcrypto.PrivKey { return v.played[(step+2)/3] }
 
 func (v *verdictRun) expired(e types.Evidence) bool { return v.tip()-e.Height() > verdictAge }
 
-// permits is the chain's verdict on evidence in the next block.
+// permits reports whether evidence is valid in the next block: neither expired nor already committed.
 func (v *verdictRun) permits(e types.Evidence) bool { return !v.expired(e) && !v.committed.Has(e) }
 
 func (v *verdictRun) describe(e types.Evidence) string {
 	return fmt.Sprintf("%T for height %d in block %d (expired: %t, committed: %t)", e, e.Height(), v.tip()+1, v.expired(e), v.committed.Has(e))
 }
 
-// recoverNodes restarts, restores and joins a node each. The last two miss five blocks, after which they need no pause
-// in voting.
+// recoverNodes restarts one node, restores a second from a backup, and joins a third from a snapshot. The second and
+// third miss five blocks, so they cannot double-sign and their voting pause is removed.
 func (v *verdictRun) recoverNodes(step int) {
 	v.stop(restoredNode, joinedNode)
 	v.commitBlock()
@@ -148,7 +149,8 @@ func (v *verdictRun) recoverNodes(step int) {
 	v.resume(restartedNode, restoredNode, joinedNode)
 }
 
-// circulateEvidence gives all nodes the committed evidence, and random nodes new evidence of several ages.
+// circulateEvidence resends the committed evidence to all nodes. It also sends new evidence of several ages to random
+// nodes.
 func (v *verdictRun) circulateEvidence(step int) {
 	for _, e := range v.committed {
 		v.tellEvidence(v.running(), e)
@@ -168,7 +170,8 @@ func (v *verdictRun) circulateEvidence(step int) {
 	v.created = append(slices.DeleteFunc(v.created, func(e types.Evidence) bool { return v.tip()-e.Height() > verdictAge+2 }), fresh...)
 }
 
-// compareVerdicts fails rounds until every node has proposed. The played validators propose random evidence meanwhile.
+// compareVerdicts advances rounds until every real node has proposed, and checks the prevotes for each proposal.
+// Simulated validators propose blocks with random evidence.
 func (v *verdictRun) compareVerdicts() {
 	for waiting := v.running(); len(waiting) > 0; {
 		v.nextRound()
@@ -203,8 +206,8 @@ func (v *verdictRun) checkPrevotes(accepts map[int]bool, pieces ...types.Evidenc
 	}
 }
 
-// commitSome commits most of the evidence against the step's offender. The last block has all evidence of attacks on
-// light clients too, which costs the played validators their majority two blocks later.
+// commitSome commits a block with most of the evidence against the step's offender. Light client attack evidence is
+// included only in the last step, because it soon takes away the simulated validators' quorum.
 func (v *verdictRun) commitSome(step int) {
 	offender := string(v.offender(step).PubKey().Address())
 	pieces := slices.DeleteFunc(slices.Clone(v.created), func(e types.Evidence) bool {

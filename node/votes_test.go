@@ -56,7 +56,7 @@ func TestSoleValidatorContinuesWithStaleSignState(t *testing.T) {
 	}
 }
 
-// Validators that all lose their data wait, and start over only once their markers are removed.
+// If all validators lose their data, they refuse to sign a new chain until their chain-started marker files are deleted.
 func TestValidatorsThatLostTheirDataStartNoNewHistory(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
@@ -73,7 +73,7 @@ func TestValidatorsThatLostTheirDataStartNoNewHistory(t *testing.T) {
 		net.start(i)
 	}
 	for i, n := range net.nodes {
-		// A validator that has reached the prevote step was asked for its signature.
+		// Wait for the prevote step, in which consensus asks the validator to sign.
 		for n.engine.Consensus.GetRoundState().Step < cstypes.RoundStepPrevote && n.Height() == 0 {
 			awake.Sleep(t.Context(), 10*time.Millisecond)
 		}

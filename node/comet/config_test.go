@@ -36,7 +36,7 @@ func TestMempoolLimitMustFitTheLargestTransaction(t *testing.T) {
 	}
 }
 
-func TestCometConfig(t *testing.T) {
+func TestConfigTranslatesNodeSettingsForCometBFT(t *testing.T) {
 	c := config.Default()
 	c.P2P.Peers = []string{
 		"0123456789abcdef0123456789abcdef01234567@a.example:26656",
@@ -69,7 +69,7 @@ func TestCometConfig(t *testing.T) {
 	}
 }
 
-func TestRawCometSettings(t *testing.T) {
+func TestCometSettingOverridesAreApplied(t *testing.T) {
 	c := config.Default()
 	c.Comet = map[string]any{
 		"p2p":       map[string]any{"send_rate": int64(1_000_000), "dial_timeout": "7s", "allow_duplicate_ip": false},
@@ -90,7 +90,7 @@ func TestRawCometSettings(t *testing.T) {
 	}
 }
 
-// A home from the first release may have this setting, so it is accepted but has no effect.
+// Configuration files from the first release may set adaptive_sync, so the setting is accepted and ignored.
 func TestAdaptiveSyncIsIgnored(t *testing.T) {
 	c := config.Default()
 	c.Comet = map[string]any{"blocksync": map[string]any{"adaptive_sync": true}}
@@ -104,7 +104,7 @@ func TestAdaptiveSyncIsIgnored(t *testing.T) {
 	}
 }
 
-func TestRawCometSettingsRefused(t *testing.T) {
+func TestInvalidCometSettingOverridesAreRejected(t *testing.T) {
 	section := func(name, key string, value any) map[string]any {
 		return map[string]any{name: map[string]any{key: value}}
 	}
@@ -144,8 +144,8 @@ func TestRawCometSettingsRefused(t *testing.T) {
 	}
 }
 
-// Every problem is reported at once.
-func TestRawCometSettingsAllReported(t *testing.T) {
+// One error lists all invalid CometBFT settings.
+func TestInvalidCometSettingsAreReportedTogether(t *testing.T) {
 	c := config.Default()
 	c.Comet = map[string]any{"db_dir": "x", "p2p": map[string]any{"pex": true, "sendrate": int64(1)}}
 	_, err := Config(c, nodehome.Dir(t.TempDir()), slog.Default())
@@ -154,8 +154,8 @@ func TestRawCometSettingsAllReported(t *testing.T) {
 	}
 }
 
-// Every entry in the table of owned settings is a real CometBFT setting.
-func TestOwnedSettingsExist(t *testing.T) {
+// ownedSettings lists the CometBFT settings that operators cannot override. Each must exist in CometBFT.
+func TestNonOverridableSettingsExistInCometBFT(t *testing.T) {
 	known, err := cometKeys()
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ func TestClassifyHandshakeError(t *testing.T) {
 		sm.ErrAppBlockHeightTooLow{AppHeight: 4, StoreBase: 9}:   true,
 		errors.New("permission denied"):                          false,
 	} {
-		flattened := fmt.Errorf("error during handshake: %v", cause) // as NewNode does
+		flattened := fmt.Errorf("error during handshake: %v", cause) // CometBFT's NewNode also uses %v, not %w
 		err := classifyHandshakeError(flattened)
 		if _, damaged := errors.AsType[*DamagedError](err); damaged != want || !errors.Is(err, flattened) {
 			t.Errorf("%v: got %#v, want damaged=%t", cause, err, want)
@@ -24,7 +24,7 @@ func TestClassifyHandshakeError(t *testing.T) {
 	}
 }
 
-func TestPanicAdvice(t *testing.T) {
+func TestPanicOverFutureBlockTimeSuggestsCheckingTheClock(t *testing.T) {
 	for reason, want := range map[string]string{
 		"block time 2026-01-02 is too far in the future (wall clock 2026-01-01 + tolerance 1m0s)": "clock is more than 1m0s " +
 			"behind the network's, correct it, " +

@@ -20,7 +20,7 @@ type printsItself struct{ secret int }
 
 func (printsItself) String() string { return "printed" }
 
-func TestCometLogLevels(t *testing.T) {
+func TestCometLogLevelsAreMappedToSlogLevels(t *testing.T) {
 	for _, c := range []struct {
 		module string
 		quiet  bool
@@ -111,7 +111,7 @@ func TestSuppressedMessagesAreCounted(t *testing.T) {
 	})
 }
 
-func TestDistinctMessagesAreBounded(t *testing.T) {
+func TestLogLimiterBoundsTheNumberOfDistinctMessages(t *testing.T) {
 	limited(t, func(t *testing.T, l Logger, out *strings.Builder) {
 		for i := range 10 * maxLogKinds {
 			l.Error(fmt.Sprint("message ", i))

@@ -19,7 +19,7 @@ type tokens struct {
 
 func (p *tokens) CheckTx(tx types.Tx, _ func(*abci.ResponseCheckTx), _ mempool.TxInfo) error {
 	p.offered <- string(tx)
-	return mempool.ErrTxInCache // the signal must continue after an error
+	return mempool.ErrTxInCache // mempoolSignal must keep working after this error
 }
 
 func (p *tokens) RemoveTxByKey(key types.TxKey) error {
@@ -27,12 +27,12 @@ func (p *tokens) RemoveTxByKey(key types.TxKey) error {
 	return mempool.ErrTxNotFound
 }
 
-// Raise never blocks, and always causes at least one offer of the token. Lower removes the token.
-func TestSignalOffersAndRemovesTheToken(t *testing.T) {
+// Raise submits the placeholder transaction app.Token to the mempool, without blocking. Lower removes it.
+func TestMempoolSignalAddsAndRemovesThePlaceholderTransaction(t *testing.T) {
 	pool := &tokens{offered: make(chan string)}
 	s := newMempoolSignal(pool)
 	s.Raise()
-	s.Raise() // nobody reads yet
+	s.Raise() // must not block, although run has not started
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {

@@ -10,7 +10,7 @@ import (
 )
 
 // When metrics are gathered, buffered byte counts reach CometBFT's counters exactly once, with their labels.
-func TestByteCounters(t *testing.T) {
+func TestByteCountersAreFlushedExactlyOnce(t *testing.T) {
 	vector := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "sent"}, []string{"peer_id", "chID"})
 	m := p2p.NopMetrics()
 	m.PeerSendBytesTotal = kit.NewCounter(vector)

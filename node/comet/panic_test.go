@@ -56,7 +56,7 @@ func TestEveryPanicHasAVerdict(t *testing.T) {
 	}
 }
 
-// checkEntry checks one verdict, and removes its sites from the unlisted ones.
+// checkEntry validates one entry of testdata/panics.txt, and deletes the call sites that it covers from unlisted.
 func checkEntry(t *testing.T, entry string, unlisted, tests map[string]bool) {
 	reason, sites, _ := strings.Cut(entry, "\n\t")
 	named := testName.FindAllString(reason, -1)
@@ -83,7 +83,7 @@ func checkEntry(t *testing.T, entry string, unlisted, tests map[string]bool) {
 	}
 }
 
-// addSites adds a file's functions, and their calls that panic or exit.
+// addSites records in sites each function of a Go file, and each call that panics or exits.
 func addSites(t *testing.T, sites map[string]bool, path string, source []byte) {
 	if strings.HasSuffix(path, "_test.go") {
 		return

@@ -123,7 +123,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"statesync.maxOfferBytes", "statesync/messages.go", `snapshotMsgSize = int(4e6)`},
 	{"statesync.maxChunkBytes", "statesync/messages.go", `chunkMsgSize = int(16e6)`},
 
-	// The checks of peers' messages.
+	// Validation of peer messages.
 	{"screen.Screen.Admits", "consensus/state.go", `case mi = <-cs.peerMsgQueue: … cs.wal.Write(mi) … cs.handleMsg(mi)`},
 	{"screen.dataChannel", "consensus/reactor.go", `DataChannel = byte(0x21)`},
 	{"screen.Screen.Client", "consensus/state.go",
@@ -143,7 +143,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 
-	// The changes to consensus.
+	// Hooks into CometBFT's consensus state machine (package amend).
 	{"amend.privateField", "consensus/state.go", `privValidator types.PrivValidator … blockExec *sm.BlockExecutor … mtx cmtsync.RWMutex … state sm.State
 		… privValidatorPubKey crypto.PubKey … decideProposal func(height int64, round int32) doPrevote func(height int64, round int32) … evsw cmtevents.EventSwitch`},
 	{"amend.eventHook", "consensus/state.go", `cs.evsw.FireEvent(types.EventNewRoundStep, cs.RoundState) … cs.Votes.AddVote(vote, peerID, extEnabled)

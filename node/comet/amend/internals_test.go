@@ -38,7 +38,7 @@ func TestPanicIsReportedAndLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestLatePrecommitIsNoErrorButAForgedOneIs(t *testing.T) {
+func TestErrorIsLoggedForForgedButNotLatePrecommits(t *testing.T) {
 	set, keys := types.RandValidatorSet(1, 10)
 	lastCommit := types.NewVoteSet("network", 5, 1, cmtproto.PrecommitType, set)
 	var out strings.Builder

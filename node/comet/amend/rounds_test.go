@@ -13,7 +13,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-func TestAThirdOfThePowerCannotMakeANodeTrackRounds(t *testing.T) {
+func TestTrackingAFutureRoundNeedsOverAThirdOfVotingPower(t *testing.T) {
 	set, keys := types.RandValidatorSet(3, 10)
 	votes := cstypes.NewHeightVoteSet("network", 5, set)
 	later := newLaterRounds("network", &cstypes.RoundState{Votes: votes, Validators: set})
@@ -53,7 +53,7 @@ func TestSkippingRoundsDoesNotChangeTheProposer(t *testing.T) {
 		stepped := set
 		for round := int32(1); round <= 12; round++ {
 			stepped = stepped.CopyIncrementProposerPriority(1)
-			state.Round, state.Validators = round, set.CopyIncrementProposerPriority(round) // as consensus skips
+			state.Round, state.Validators = round, set.CopyIncrementProposerPriority(round) // how CometBFT skips rounds
 			if !bytes.Equal(state.Validators.GetProposer().Address, stepped.GetProposer().Address) {
 				affected++
 			}

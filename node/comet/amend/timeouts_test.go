@@ -19,8 +19,8 @@ func TestOnlyTheWaitsOfAnAbsentProposersRoundAreSkipped(t *testing.T) {
 		validators     int
 		round          int32
 		step           cstypes.RoundStepType
-		proposerAbsent bool // otherwise, all the others are
-		nils, blocks   int  // precommits
+		proposerAbsent bool // if false, all validators except the proposer are absent
+		nils, blocks   int  // numbers of precommits for nil and for a block
 		skipped        bool
 	}{
 		"an absent proposer":              {4, 0, propose, true, 0, 0, true},

@@ -46,7 +46,7 @@ func testBlock(txs ...[]byte) *cmtproto.Block {
 	return b
 }
 
-func TestMessagesAreThoseOfCometBFT(t *testing.T) {
+func TestMessageEncodingIsCompatibleWithCometBFT(t *testing.T) {
 	const largest = 1<<63 - 1
 	for _, m := range []proto.Message{
 		&bcproto.StatusRequest{}, &bcproto.StatusResponse{Base: largest, Height: largest},
@@ -68,7 +68,7 @@ func TestMessagesAreThoseOfCometBFT(t *testing.T) {
 	}
 }
 
-// decodeHead returns the bytes that the node allocates for a message from a peer, and the error.
+// decodeHead decodes and validates a peer's message as the node does, and returns the number of bytes allocated.
 func decodeHead(data []byte) (allocated uint64, err error) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -82,7 +82,7 @@ func decodeHead(data []byte) (allocated uint64, err error) {
 	return after.TotalAlloc - before.TotalAlloc, err
 }
 
-func TestListsAreNotDecoded(t *testing.T) {
+func TestDecodingHugeRepeatedFieldsUsesBoundedMemory(t *testing.T) {
 	emptyTxs := marshal(t, &bcproto.BlockResponse{Block: testBlock(make([][]byte, 1<<20)...)})
 	withCommit := func(signatures int, signature []byte) []byte {
 		b := testBlock()

@@ -11,7 +11,7 @@ import (
 
 const testMaxSize = 1 << 20
 
-// simulatedPeer answers its requests in order, and takes its delay for each. It never answers if the delay is negative.
+// simulatedPeer answers block requests one at a time, each after delay. It never answers if delay is negative.
 type simulatedPeer struct {
 	p2p.Peer
 	id       p2p.ID
@@ -19,21 +19,22 @@ type simulatedPeer struct {
 	block    *Block
 	reverses bool // it answers the latest request first
 	requests []int64
-	free     time.Time // when it started on the first request
+	free     time.Time // when the peer started to serve its current request
 	served   int
-	sent     int64 // bytes on the connection
+	sent     int64 // total bytes sent to the node
 }
 
 func (p *simulatedPeer) ID() p2p.ID      { return p.id }
 func (p *simulatedPeer) IsRunning() bool { return true }
 
-// blockOfSize returns a block that has only a body.
+// blockOfSize returns an encoded block with one transaction of the given size.
 func blockOfSize(size int) *Block {
 	data, _ := testBlock(make([]byte, size)).Marshal()
 	return &Block{Encoded: data}
 }
 
-// simulate syncs 1,000 blocks, of which it accepts only the valid one. It returns the simulated time and the most bytes held.
+// simulate syncs 1,000 heights from the peers, and rejects any block other than valid. It returns the simulated duration
+// and the pool's peak memory use in bytes.
 func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Duration, peak int64) {
 	t.Helper()
 	began := time.Unix(1, 0)
@@ -52,7 +53,7 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 			return true
 		})
 		for _, peer := range peers {
-			p.claim(peer, 1, 1001, now) // the first peer has had a head start
+			p.claim(peer, 1, 1001, now) // all peers but the first become known only after the first requests
 			for peer.delay >= 0 && len(peer.requests) > 0 && now.Sub(peer.free) >= peer.delay {
 				if peer.reverses {
 					slices.SortFunc(peer.requests, func(a, b int64) int { return int(b - a) })
@@ -103,7 +104,7 @@ func TestLargeBlocksOnASlowLinkAreFetchedOnce(t *testing.T) {
 	}
 }
 
-func TestBlockAfterARaiseOfTheLimitIsFetchedAgain(t *testing.T) {
+func TestTooLargeBlockIsRefetchedAfterSizeLimitRises(t *testing.T) {
 	limit := int64(testMaxSize)
 	now := time.Unix(1, 0)
 	peer := &simulatedPeer{}
@@ -128,7 +129,7 @@ func TestBlockAfterARaiseOfTheLimitIsFetchedAgain(t *testing.T) {
 	}
 }
 
-func TestOnlyRequestedBlocksAreAcceptedEvenAfterTheEnd(t *testing.T) {
+func TestPoolAcceptsOnlyRequestedBlocksAfterSyncEnds(t *testing.T) {
 	now := time.Unix(1, 0)
 	peer := &simulatedPeer{}
 	b := blockOfSize(0)

@@ -13,7 +13,7 @@ import (
 const (
 	fullBlock      = 4 << 20 // the default maxBlockBytes
 	defaultMaxSize = 7 << 20
-	linkRate       = 230_000 // bytes per second that a link of 2 Mbit/s leaves for messages
+	linkRate       = 230_000 // usable bytes per second on a 2 Mbit/s link
 )
 
 // Status implements p2p.Peer.
@@ -22,7 +22,7 @@ func (p *simulatedPeer) Status() (s conn.ConnectionStatus) {
 	return s
 }
 
-// slowRun returns a run whose chain is too recent to earn extra patience.
+// slowRun returns a block sync run whose latest block is dated now. An older block would extend the timeout for stalls.
 func slowRun(now time.Time) *run {
 	s := &run{Reactor: &Reactor{pool: newPool(1, func() int64 { return defaultMaxSize })}, started: now}
 	s.state.LastBlockTime, s.o.HaveThird = now, func([]p2p.ID) bool { return false }
@@ -74,7 +74,7 @@ func syncOverSlowLink(blocks []*Block, count int) int64 {
 	return p.next
 }
 
-func TestWorkingSlowLinkIsNotAbandoned(t *testing.T) {
+func TestBlockSyncCompletesOverASlowConnection(t *testing.T) {
 	sizes := []*Block{blockOfSize(0), blockOfSize(fullBlock / 8), blockOfSize(fullBlock)}
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -92,7 +92,7 @@ func TestWorkingSlowLinkIsNotAbandoned(t *testing.T) {
 	}
 }
 
-func TestTrafficWithoutBlocksDelaysTheEndWithinALimit(t *testing.T) {
+func TestBlockSyncTimesOutIfPeerSendsBytesButNoBlocks(t *testing.T) {
 	for _, rate := range []int64{0, 1000, linkRate, 1 << 30} {
 		for _, reconnectEvery := range []int{3, 20, 1000} {
 			for level, limit := range []time.Duration{15 * time.Minute, 90 * time.Second, 3 * time.Second} {

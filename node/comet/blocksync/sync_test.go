@@ -9,7 +9,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 )
 
-func TestCaughtUp(t *testing.T) {
+func TestCaughtUpDependsOnPeerHeightsAndIdleTime(t *testing.T) {
 	type claim struct{ base, height int64 }
 	level := claim{1, 102}
 	ahead := claim{1, 103}
@@ -17,7 +17,7 @@ func TestCaughtUp(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
 		claims        []claim
-		idle, age     time.Duration // since the last progress, and of the latest block
+		idle, age     time.Duration // time since the last progress, and age of the latest block
 		executed, end bool
 	}{
 		"no peers":                                {idle: day, age: day},

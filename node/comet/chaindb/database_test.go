@@ -51,7 +51,7 @@ func keysOf(t *testing.T, it cometdb.Iterator) []string {
 	return keys
 }
 
-func TestDatabaseKeepsValues(t *testing.T) {
+func TestDatabaseSetsGetsAndDeletesValues(t *testing.T) {
 	db := newDatabase(t)
 	for _, c := range []struct {
 		name  string
@@ -240,7 +240,7 @@ func TestDatabaseKeepsWritesAfterReopening(t *testing.T) {
 }
 
 // A database cannot be opened twice at the same time.
-func TestDatabaseIsLocked(t *testing.T) {
+func TestDatabaseCannotBeOpenedTwiceAtOnce(t *testing.T) {
 	dir := t.TempDir()
 	db, err := openDatabase("test", dir, 0)
 	if err != nil {
@@ -253,8 +253,8 @@ func TestDatabaseIsLocked(t *testing.T) {
 	}
 }
 
-// CometBFT's routines use its databases for a while after they are closed.
-// That must neither panic nor look like data, and nothing may be written.
+// CometBFT's goroutines briefly keep using a database after it is closed. Reads must then find nothing and writes must
+// fail, without a panic.
 func TestClosedDatabaseIsEmpty(t *testing.T) {
 	db := newDatabase(t)
 	set(t, db, "a")

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// CometBFT's keys and its interval between full validator sets are private. RemoveHeaders must
-// delete the old records, except for the checkpoint that later heights refer to.
+// CometBFT stores the full validator set at periodic checkpoint heights, and later heights refer to it. RemoveHeaders
+// must delete old records, but keep the checkpoint that is still referenced.
 func TestRemoveHeadersKeepsCometBFTsCheckpoint(t *testing.T) {
 	const from, to = validatorCheckpointInterval - 2, validatorCheckpointInterval + 2
 	c := chaintest.New(t, rand.New(rand.NewPCG(1, 1)), 0)
@@ -26,7 +26,7 @@ func TestRemoveHeadersKeepsCometBFTsCheckpoint(t *testing.T) {
 	if err := RemoveHeaders(cometdb.NewMemDB(), c.States, from, to); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.States.Delete(validatorsKey(1)); err != nil { // only the checkpoint has the set now
+	if err := c.States.Delete(validatorsKey(1)); err != nil { // leaves the checkpoint as the only copy of the validator set
 		t.Fatal(err)
 	}
 	if _, err := c.LoadValidators(to); err != nil {
@@ -37,7 +37,8 @@ func TestRemoveHeadersKeepsCometBFTsCheckpoint(t *testing.T) {
 	}
 }
 
-// CometBFT's stores must read the records that SaveHeaders writes, on both sides of a checkpoint.
+// CometBFT's stores must be able to read the records that SaveHeaders writes. The heights span a checkpoint, at which
+// CometBFT expects a full validator set.
 func TestSavedHeadersAreReadByCometBFT(t *testing.T) {
 	const lowest, top = validatorCheckpointInterval - 2, validatorCheckpointInterval + 1
 	source, c := chaintest.New(t, rand.New(rand.NewPCG(1, 1)), 2), emptyChain(t)

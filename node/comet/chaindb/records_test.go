@@ -72,7 +72,7 @@ func TestDeleteResultsRemovesCometBFTsRecords(t *testing.T) {
 	if more, err := c.DeleteResults(3); more || err != nil {
 		t.Fatal(more, err)
 	}
-	c = NewChain(c.BlockDB, c.StateDB) // the block store caches commits
+	c = NewChain(c.BlockDB, c.StateDB) // discards the block store's cache of commits
 	for h := int64(1); h <= 5; h++ {
 		_, missing := c.States.LoadFinalizeBlockResponse(h)
 		has, err := c.HasResults(h)
@@ -108,7 +108,7 @@ func TestResultsAreHiddenFromEarlierReleases(t *testing.T) {
 	want("after a deletion", "", "")
 }
 
-// Only the slow method advances the proposer priorities from the height at which the set was stored.
+// LoadValidatorsFast returns the same validators as LoadValidators, but does not recompute their proposer priorities.
 func TestLoadValidatorsFastSkipsPriorities(t *testing.T) {
 	c := storedChain(t, 1)
 	stored, err := c.LoadValidators(1)

@@ -112,7 +112,7 @@ func (n *network) run(d time.Duration) {
 
 func (n *network) meshed(a, b int) bool { return n.nodes[a].Meshed(n.ends[[2]int{a, b}].ID()) }
 
-// settle is enough time for every report to converge and for a missing validator to become absent.
+// settle is long enough for presence reports to reach all nodes, and for an offline validator to be marked absent.
 const settle = (maxHops+2)*interval + absentAfter
 
 func TestValidatorBehindSentriesIsAbsentOnlyWhileItIsDown(t *testing.T) {
@@ -150,7 +150,7 @@ func TestValidatorBehindSentriesIsAbsentOnlyWhileItIsDown(t *testing.T) {
 	}
 }
 
-func TestNoValidatorIsAbsentWhileANodeSendsNoReports(t *testing.T) {
+func TestAbsenceDetectionIsOffWhileAnOlderReleaseIsConnected(t *testing.T) {
 	n := newNetwork(4, 1, mesh(3)...)
 	n.old = 4
 	n.connect(3, 4)
@@ -164,7 +164,7 @@ func TestNoValidatorIsAbsentWhileANodeSendsNoReports(t *testing.T) {
 	}
 }
 
-func TestReconnectingPeerDoesNotEndAnAbsence(t *testing.T) {
+func TestOfflineValidatorStaysAbsentWhenAnotherPeerConnects(t *testing.T) {
 	n := newNetwork(4, 1, mesh(3)...)
 	n.run(settle)
 	n.connect(4, 0)
@@ -173,11 +173,11 @@ func TestReconnectingPeerDoesNotEndAnAbsence(t *testing.T) {
 	}
 }
 
-func TestMeshed(t *testing.T) {
+func TestMeshedRequiresDirectConnectionsToReachableValidators(t *testing.T) {
 	for name, c := range map[string]struct {
 		net    *network
 		change func(*network)
-		want   bool // for nodes 0 and 1
+		want   bool // whether nodes 0 and 1 are both directly connected to every reachable validator
 	}{
 		"a full mesh":                    {newNetwork(4, 0, mesh(4)...), nil, true},
 		"a validator is down":            {newNetwork(4, 0, mesh(3)...), nil, true},
@@ -196,7 +196,7 @@ func TestMeshed(t *testing.T) {
 	}
 }
 
-func TestAddressesOutsideTheValidatorSetAreNotPassedOn(t *testing.T) {
+func TestPresenceReportOmitsNonValidatorAddresses(t *testing.T) {
 	n := newNetwork(2, 0, mesh(2)...)
 	n.nodes[0].peers[n.ends[[2]int{0, 1}].ID()].report = report{address(1): 0, address(9): 0}
 	if own, _ := n.nodes[0].merge(n.locals[0]); len(own) != 2 || own[address(1)] != 1 {

@@ -26,7 +26,7 @@ func quiet(t *testing.T) (*fixture, time.Time) {
 	return f, now
 }
 
-func TestGossipRunsOnlyWhenPushingIsNotEnough(t *testing.T) {
+func TestGossipRunsOnlyAsFallbackForDirectSending(t *testing.T) {
 	const late = lateAfter + time.Millisecond
 	for name, c := range map[string]struct {
 		change func(*fixture, time.Time)
@@ -79,7 +79,7 @@ func TestGossipRunsOnlyWhenPushingIsNotEnough(t *testing.T) {
 	}
 }
 
-func TestAnnouncementsThatOnlyGossipUsesAreOmitted(t *testing.T) {
+func TestVoteAndStepAnnouncementsAreOmittedWhileGossipIsOff(t *testing.T) {
 	f, now := quiet(t)
 	announce := func() {
 		b := broadcaster{reactor: f.reactor}

@@ -42,7 +42,7 @@ func TestOnlyACompleteNewBlockIsAcknowledged(t *testing.T) {
 	}
 }
 
-func TestSmallBlockInTimeIsNotAcknowledged(t *testing.T) {
+func TestSmallBlockIsNotAcknowledgedWhileGossipIsOff(t *testing.T) {
 	for size, want := range map[int][]string{smallBlockBytes: nil, smallBlockBytes + 1: {"NewValidBlock"}} {
 		f, _ := quiet(t)
 		f.reactor.PartAdded(proposed(size))
@@ -50,12 +50,12 @@ func TestSmallBlockInTimeIsNotAcknowledged(t *testing.T) {
 	}
 }
 
-func TestLengthOfTheHeadStart(t *testing.T) {
+func TestBlockRelayDelayDependsOnArrivalTimeAndSize(t *testing.T) {
 	const ms = time.Millisecond
 	type state = cstypes.RoundState
 	large := func(_ *fixture, rs *state) { *rs = *proposed(maxPushedParts*int(types.BlockPartSizeBytes) + 1) }
 	for name, c := range map[string]struct {
-		arrives, relayed time.Duration // since the peer started the round
+		arrives, relayed time.Duration // when the block arrives and is relayed, measured from the start of the peer's round
 		change           func(*fixture, *state)
 	}{
 		"an early block":       {10 * ms, 500 * ms, nil},
@@ -78,7 +78,8 @@ func TestLengthOfTheHeadStart(t *testing.T) {
 				f.enter(7, rs.Round, cstypes.RoundStepPropose)
 				time.Sleep(c.arrives)
 				f.reactor.PartAdded(rs)
-				f.enter(7, rs.Round, cstypes.RoundStepPrevote) // a step does not restart the wait
+				// A new step in the same round must not restart the relay delay.
+				f.enter(7, rs.Round, cstypes.RoundStepPrevote)
 				part := &cmtcons.BlockPart{Height: 7, Round: rs.Round}
 				part.Part.Proof.Total = int64(rs.ProposalBlockParts.Total())
 				if got := c.arrives + f.reactor.headStart(f.ID(), part, time.Now()); got != c.relayed {

@@ -18,7 +18,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// fixture is a reactor with one meshed peer, which records the types of the messages that it is sent.
+// fixture is a reactor with one mock peer, which records the types of the messages sent to it. By default, both count as
+// directly connected to all validators (meshed).
 type fixture struct {
 	*mock.Peer
 	t        *testing.T
@@ -106,7 +107,7 @@ func TestPushWaitsUntilThePeerIsReady(t *testing.T) {
 	f.expect("Vote", "Proposal", "BlockPart")
 }
 
-func TestPeerAtTheNextHeightGetsOnlyAPrecommitThatItCanUse(t *testing.T) {
+func TestPeerOneHeightAheadGetsPrecommitOnlyInNewHeightStep(t *testing.T) {
 	for step, want := range map[cstypes.RoundStepType][]string{cstypes.RoundStepNewHeight: {"Vote"}, cstypes.RoundStepPropose: nil} {
 		f := newFixture(t)
 		f.enter(8, 0, step)
@@ -130,7 +131,7 @@ func TestPeerThatExpectsAnotherBlockGetsNoProposal(t *testing.T) {
 	f.expect("Vote")
 }
 
-func TestMessagesThatDoNotFitAreLeftToGossip(t *testing.T) {
+func TestMessagesAreNotMarkedSentIfTheSendQueueIsFull(t *testing.T) {
 	f := newFixture(t)
 	f.enter(7, 0, cstypes.RoundStepPropose)
 	f.full = true
@@ -140,7 +141,7 @@ func TestMessagesThatDoNotFitAreLeftToGossip(t *testing.T) {
 	}
 }
 
-func TestOwnMessagesAreBounded(t *testing.T) {
+func TestReactorKeepsOnlyItsLatestOutgoingMessages(t *testing.T) {
 	f := newFixture(t)
 	for height := range int64(3 * keptMessages) {
 		f.vote(cmtproto.PrecommitType, height+1, 0, 100)
@@ -150,7 +151,7 @@ func TestOwnMessagesAreBounded(t *testing.T) {
 	}
 }
 
-func TestOnlyAProposerWaitsForTheConsensusLock(t *testing.T) {
+func TestNonProposerSendsVoteWithoutReadingRoundState(t *testing.T) {
 	f := newFixture(t)
 	f.enter(7, 0, cstypes.RoundStepPropose)
 	f.reactor.StartRound(6, 3, f.self.Address)

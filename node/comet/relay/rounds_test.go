@@ -8,7 +8,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 )
 
-func TestEarlierReleaseKeepsACatchUpRoundForTheCommit(t *testing.T) {
+func TestPeerOnOlderReleaseMaySkipRoundsOncePerHeight(t *testing.T) {
 	for _, upgraded := range []bool{false, true} {
 		f := newFixture(t)
 		f.reactor.peers.AcceptsAnyRound = func(p2p.Peer) bool { return upgraded }
@@ -30,7 +30,7 @@ func TestEarlierReleaseKeepsACatchUpRoundForTheCommit(t *testing.T) {
 	}
 }
 
-func TestAnnouncementsSlowDownUntilTheirSubjectChanges(t *testing.T) {
+func TestAnnouncementsBackOffUntilTheRoundChanges(t *testing.T) {
 	var b backoff[position]
 	var sent []int
 	for second := range 102 {

@@ -19,18 +19,18 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// These tests connect reactors and CometBFT's peer states in one round in which every connection gossips. The proposer is not
-// among the nodes. test/simulation runs whole nodes, but has no sentries or older releases.
+// These tests simulate the gossip of one block between relay reactors, within a single consensus round. The proposer
+// itself is not simulated. They cover sentry nodes and older releases, which test/simulation does not.
 
 const latency, gossipSleep = 10 * time.Millisecond, 25 * time.Millisecond
 
 type site struct {
 	*Reactor
 	id     p2p.ID
-	older  bool // like release 0.5.0, it neither acknowledges nor delays a block
+	older  bool // behaves like release 0.5.0: relays blocks immediately and sends no acknowledgements
 	meshed bool
 	block  *cstypes.RoundState
-	copies atomic.Int32 // of the block that it has received
+	copies atomic.Int32 // number of times that the node has received the block
 	wires  []*wire
 }
 
@@ -133,14 +133,15 @@ func TestEachValidatorOfALateMeshReceivesABlockOnce(t *testing.T) {
 	})
 }
 
-func TestSelectivelySentBlockSpreadsInGeneratedTopologies(t *testing.T) {
+func TestBlockSentToFewNodesReachesAllInRandomTopologies(t *testing.T) {
 	for seed := range uint64(60) {
 		clocktest.Run(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var nodes topology
 			public, sentries := 3+random.IntN(13), seed%3 == 0
 			for range public {
-				nodes.add(!sentries || random.IntN(2) == 0, nodes...) // false reports can make sentries seem meshed
+				// A sentry may wrongly appear connected to all validators.
+				nodes.add(!sentries || random.IntN(2) == 0, nodes...)
 			}
 			for _, s := range nodes[:public] {
 				s.older = seed%2 == 1 && random.IntN(4) == 0

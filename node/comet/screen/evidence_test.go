@@ -12,7 +12,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-func TestPoolOfAnEarlierReleaseIsCleaned(t *testing.T) {
+func TestInvalidPendingEvidenceIsDeletedAtStartup(t *testing.T) {
 	validator := types.NewValidator(ed25519.GenPrivKeyFromSecret(nil).PubKey(), 1)
 	s := New(Options{
 		Genesis: &types.GenesisDoc{ConsensusParams: types.DefaultConsensusParams()}, Log: slog.New(slog.DiscardHandler),
@@ -34,7 +34,7 @@ func TestPoolOfAnEarlierReleaseIsCleaned(t *testing.T) {
 	}}}
 	db := cometdb.NewMemDB()
 	for key, e := range map[string]*cmtproto.Evidence{
-		"\x00committed": oversized, // only pending evidence is read
+		"\x00committed": oversized, // kept, because only pending evidence is checked
 		"\x01a padded":  against(validator.Address, 1, cmtproto.Vote{Extension: []byte{1}}),
 		"\x01b index":   against(validator.Address, 1, cmtproto.Vote{ValidatorIndex: 1}),
 		"\x01c large":   oversized,

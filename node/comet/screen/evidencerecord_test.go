@@ -30,9 +30,9 @@ func (c *partialChain) LoadBlock(height int64) *types.Block {
 	return &types.Block{Evidence: types.EvidenceData{Evidence: c.evidence[height]}}
 }
 
-// Whichever blocks a node lacks, its record never treats committed evidence as new, and includes all evidence in its
-// chain.
-func TestRecordIsCompleteForTheEvidenceThatItCovers(t *testing.T) {
+// evidenceRecord tracks which evidence has been committed, on a node that may lack old blocks. Whenever covers returns
+// true for some evidence, has must report correctly whether it was committed.
+func TestCommittedEvidenceIsRecognizedWithPartialHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const top = 3 * scanBudget
 		c := &partialChain{evidence: map[int64]types.EvidenceList{}, firstHeader: rapid.Int64Range(1, top).Draw(t, "first header")}
@@ -68,7 +68,7 @@ func TestRecordIsCompleteForTheEvidenceThatItCovers(t *testing.T) {
 			}
 		}
 
-		before := r.above.Swap(top) // the node prunes all blocks, and restarts
+		before := r.above.Swap(top) // simulates a restart after all blocks have been pruned
 		c.firstBlock = top + 1
 		for range top / scanBudget {
 			r.extend(all...)

@@ -29,15 +29,17 @@ func allocated(message []byte) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// This test finds CometBFT's lists by trying every field path, so it fails if an upgrade adds one that the schemas lack.
-func TestEveryListIsCounted(t *testing.T) {
+// The test finds every repeated field in CometBFT's block message by trying all field paths. It fails if a CometBFT
+// upgrade adds a repeated field that blockSchema does not limit.
+func TestBlockSchemaLimitsEveryRepeatedField(t *testing.T) {
 	const repeats = 2 * spareItems
 	lists := 0
 	var explore func(path ...protowire.Number)
 	explore = func(path ...protowire.Number) {
 		for field := range protowire.Number(8) {
 			field++
-			// A field is a message if it rejects malformed content, and a list if repeating it changes the result.
+			// A field is a nested message if malformed content fails to decode. It is a repeated field if a second
+			// occurrence makes the decoded block larger.
 			decoded := func(content []byte, times int) (int, error) {
 				var m cmtproto.Block
 				err := m.Unmarshal(nested(bytes.Repeat(nested(content, field), times), path...))
@@ -64,7 +66,7 @@ func TestEveryListIsCounted(t *testing.T) {
 	}
 }
 
-func TestDenseValidBlocksPass(t *testing.T) {
+func TestBlockSchemaAcceptsManySmallTransactions(t *testing.T) {
 	absent := types.NewCommitSigAbsent()
 	block := &cmtproto.Block{LastCommit: &cmtproto.Commit{}}
 	for range types.MaxVotesCount {

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestAllowanceIsPerPeerAndRound(t *testing.T) {
+func TestTrafficLimitAppliesPerPeerAndResetsEachRound(t *testing.T) {
 	s := New(Options{
 		Genesis: &types.GenesisDoc{ConsensusParams: types.DefaultConsensusParams()}, MaxBlockBytes: func() uint64 { return 4 << 20 },
 		Registry: prometheus.NewRegistry(),
@@ -29,7 +29,7 @@ func TestAllowanceIsPerPeerAndRound(t *testing.T) {
 	if s.RenewAllowances(1, 0); undelayed("a", vote) > 0 {
 		t.Error("another vote of the same round renewed the allowance")
 	}
-	if now = now.Add(time.Minute); undelayed("b", vote) != 60*8-1 { // the delayed vote counts too
+	if now = now.Add(time.Minute); undelayed("b", vote) != 60*8-1 { // one less, for the vote that was delayed above
 		t.Error("the rate beyond the allowance is not eight votes per second")
 	}
 	for _, at := range [][2]int32{{1, 1}, {2, 1}} {

@@ -8,7 +8,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// Honest votes of every kind are presented under every flag, and with every shape of block ID.
+// The test builds commits from correctly signed votes, with every combination of vote type, BlockIDFlag and block ID.
+// Only precommits for the commit's own block may verify.
 func TestOnlyPrecommitsForABlockVerifyAsItsCommit(t *testing.T) {
 	set, keys := types.RandValidatorSet(2, 10)
 	var ids []types.BlockID

@@ -25,7 +25,7 @@ func largeBlock(parts int) *types.PartSet {
 	return types.NewPartSetFromData(data, types.BlockPartSizeBytes)
 }
 
-func TestBlockFindsPartsBeforeAMarker(t *testing.T) {
+func TestBlockIsAssembledFromPartsBeforeEndHeightMarker(t *testing.T) {
 	parts := largeBlock(2)
 	head := write(t, slices.Concat(partRecord(t, partsOf(1), 0), partRecord(t, parts, 1), encode(t, 7)))
 	if got, err := Block(head, 8, parts.Header()); err != nil || got != nil {

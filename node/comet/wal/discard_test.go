@@ -26,7 +26,7 @@ func partsOf(block byte) *types.PartSet {
 	return types.NewPartSetFromData([]byte{block}, types.BlockPartSizeBytes)
 }
 
-// newEntry returns a message whose round and signature are its number.
+// newEntry returns a random WAL message. It uses number as the round and signature, to make the message unique.
 func newEntry(t *testing.T, r *rand.Rand, number byte) entry {
 	e := entry{own: r.IntN(5) == 0, vote: r.IntN(2) == 0, block: byte(r.IntN(5))}
 	parts := partsOf(e.block)
@@ -48,7 +48,7 @@ func newEntry(t *testing.T, r *rand.Rand, number byte) entry {
 	return e
 }
 
-func TestDiscardKeepsExactlyWhatSignaturesDependOn(t *testing.T) {
+func TestDiscardKeepsOnlyOwnMessagesAndTheirDependencies(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r, head := rand.New(rand.NewPCG(seed, 0)), filepath.Join(t.TempDir(), "wal")

@@ -11,7 +11,7 @@ import (
 
 func TestLargeWALNeedsLittleMemory(t *testing.T) {
 	part := partRecord(t, largeBlock(2), 0)
-	head := write(t, slices.Concat(encode(t, 7), bytes.Repeat(part, 768), part[:100])) // 48 MiB with a torn end
+	head := write(t, slices.Concat(encode(t, 7), bytes.Repeat(part, 768), part[:100])) // 48 MiB, ending in a partial record
 	check := func(name string, f func() (any, error)) {
 		t.Run(name, func(t *testing.T) {
 			waltest.LimitHeap(t, 24<<20, func() {

@@ -65,7 +65,8 @@ func modelDamage(data []byte) int {
 	return len(data)
 }
 
-// damagedFile generates records whose payloads contain records, and damages some of them.
+// damagedFile generates a WAL file with random corruption. Each record's payload embeds bytes that look like another
+// record.
 func damagedFile(t *testing.T, r *rand.Rand, maxPadding int) (data []byte) {
 	for i := range int64(20) {
 		raw := stepRecord(t, i, strings.Repeat("x", r.IntN(maxPadding))+string(encode(t, 100+i))+"end")
@@ -88,11 +89,11 @@ func damagedFile(t *testing.T, r *rand.Rand, maxPadding int) (data []byte) {
 	return data
 }
 
-func TestStreamingMatchesTheModel(t *testing.T) {
+func TestStreamingWALReadersMatchAnInMemoryModel(t *testing.T) {
 	for seed := range uint64(100) {
 		maxPadding := 100
 		if seed%50 == 0 {
-			maxPadding = maxPayloadBytes - 100 // the file spans several windows
+			maxPadding = maxPayloadBytes - 100 // makes the file larger than the read buffer
 		}
 		data := damagedFile(t, rand.New(rand.NewPCG(seed, 0)), maxPadding)
 		head := write(t, data)

@@ -28,7 +28,7 @@ func read(t *testing.T, path string) []byte {
 	return data
 }
 
-// write returns the head of a new WAL with one file.
+// write creates a WAL with a single file that contains data, and returns the file's path.
 func write(t *testing.T, data []byte) string {
 	head := filepath.Join(t.TempDir(), "wal")
 	must(t, os.WriteFile(head, data, 0o600))
@@ -56,7 +56,7 @@ func intactMarkers(t *testing.T, data []byte) (heights []int64) {
 	return heights
 }
 
-func TestReadersTreatDamageDifferently(t *testing.T) {
+func TestOnlyScanUncheckedReturnsRecordsWithBadChecksums(t *testing.T) {
 	badChecksum := encode(t, 2)
 	badChecksum[0] ^= 1
 	torn := binary.BigEndian.AppendUint32(make([]byte, 4), 1000)
@@ -89,7 +89,7 @@ func TestPayloadLimitMatchesCometBFT(t *testing.T) {
 	}
 }
 
-func TestFilesMatchCometBFT(t *testing.T) {
+func TestFilesListsRotatedWALFilesNewestFirst(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "cs.wal", "wal")
 	if files, err := Files(head); err != nil || len(files) > 0 {
 		t.Errorf("a missing WAL has the files %v: %v", files, err)

@@ -29,8 +29,9 @@ func stepRecord(t *testing.T, height int64, step string) []byte {
 	return raw
 }
 
-// records encodes a digit as a marker, "?" as an intact record without a message, "!" as a damaged record that contains
-// the marker 7, and a letter as an ordinary record.
+// records encodes one WAL record per character of text. A digit is the end-of-height marker for that height, and a letter
+// is an ordinary record. "?" is an intact record without a message. "!" is a corrupt record that embeds the marker for
+// height 7.
 func records(t *testing.T, text string) (data []byte) {
 	for _, c := range text {
 		raw := stepRecord(t, 0, string(c))
@@ -49,7 +50,8 @@ func records(t *testing.T, text string) (data []byte) {
 	return data
 }
 
-// writeFiles writes files that are separated by "|" and numbered from `first`. The last one is the head.
+// writeFiles creates a WAL with one file per "|"-separated section of text, and returns the path of the newest file. The
+// older files are numbered from first.
 func writeFiles(t *testing.T, first int, text string) string {
 	files := strings.Split(text, "|")
 	head := write(t, records(t, files[len(files)-1]))
@@ -99,7 +101,7 @@ func TestReplaySelectsTheCurrentHeight(t *testing.T) {
 	}
 }
 
-func TestReplayIgnoresLaterChanges(t *testing.T) {
+func TestReplayIgnoresFileChangesAfterOpening(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		head := writeFiles(t, 0, "07a|b")
 		stream, err := Replay(head, 7, admitAll)
@@ -112,7 +114,7 @@ func TestReplayIgnoresLaterChanges(t *testing.T) {
 	})
 }
 
-func TestOverflowedWALIsRepairedButGetsNoMarker(t *testing.T) {
+func TestEnsureEndHeightRepairsTrimmedWALWithoutAddingMarker(t *testing.T) {
 	head := writeFiles(t, 3, "a|b!c")
 	must(t, EnsureEndHeight(head, 7))
 	if got := read(t, head); !bytes.Equal(got, records(t, "bc")) {
@@ -120,7 +122,7 @@ func TestOverflowedWALIsRepairedButGetsNoMarker(t *testing.T) {
 	}
 }
 
-func TestDiscardDoesNotHideAnOverflow(t *testing.T) {
+func TestTrimmedWALIsStillDetectedAfterDiscardingMessages(t *testing.T) {
 	head := write(t, partRecord(t, partsOf(1), 0))
 	n, err := DiscardUnneeded(head, 7, LastVote{})
 	must(t, err)

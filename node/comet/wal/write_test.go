@@ -15,7 +15,7 @@ import (
 )
 
 // Old rotated files are deleted, but only once the chain has advanced since the node started.
-func TestTrim(t *testing.T) {
+func TestTrimDeletesOldWALFilesOnlyAfterTheChainAdvances(t *testing.T) {
 	head, now := filepath.Join(t.TempDir(), "wal"), time.Now()
 	for name, age := range map[string]time.Duration{"": time.Hour, ".000": time.Hour, ".001": time.Minute, ".bak": time.Hour} {
 		if err := errors.Join(os.WriteFile(head+name, nil, 0o600), os.Chtimes(head+name, now, now.Add(-age))); err != nil {
@@ -38,10 +38,10 @@ func TestTrim(t *testing.T) {
 	}
 }
 
-// A torn record must not hide later ones from CometBFT, which replays them from the end-of-height marker.
+// A crash can leave a partially written record in the WAL. CometBFT must still be able to replay records appended later.
 func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
 	whole := encode(t, 19, 20)
-	part := make([]byte, 30_000) // the flushed start of a block part
+	part := make([]byte, 30_000) // a partially written record of a block part
 	binary.BigEndian.PutUint32(part[4:], 65_600)
 	for name, c := range map[string]struct{ file, kept []byte }{
 		"intact": {whole, whole}, "torn": {slices.Concat(whole, part), whole},
@@ -68,7 +68,7 @@ func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
 	}
 }
 
-// The records after a damaged one can include the validator's votes for the current height.
+// Repair must keep the records that follow a corrupt record, because they may contain the validator's latest votes.
 func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
 	before := encode(t, 18)
 	damaged := encode(t, 19)
@@ -88,8 +88,9 @@ func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
 	}
 }
 
-// A transaction can contain bytes that look like a record.
-func TestTornRecordIsNotSearchedForRecords(t *testing.T) {
+// A transaction can contain bytes that look like a WAL record, so repair must not search inside a partially written
+// record.
+func TestRepairIgnoresRecordsEmbeddedInATruncatedRecord(t *testing.T) {
 	whole, part := encode(t, 19), make([]byte, 100)
 	binary.BigEndian.PutUint32(part[4:], 65_600)
 	if got := repaired(t, slices.Concat(whole, part, encode(t, 20))); !bytes.Equal(got, whole) {
@@ -100,10 +101,11 @@ func TestTornRecordIsNotSearchedForRecords(t *testing.T) {
 	}
 }
 
-func TestOnlyAppendRepeatsAMarker(t *testing.T) {
+func TestEnsureEndHeightIsIdempotentUnlikeAppendEndHeight(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "wal")
 	must(t, errors.Join(EnsureEndHeight(head, 7), EnsureEndHeight(head, 7), AppendEndHeight(head, 8), AppendEndHeight(head, 8)))
-	if got, want := intactMarkers(t, read(t, head)), []int64{0, 7, 8, 8}; !slices.Equal(got, want) { // CometBFT starts a file with 0
+	// CometBFT writes marker 0 to a new WAL.
+	if got, want := intactMarkers(t, read(t, head)), []int64{0, 7, 8, 8}; !slices.Equal(got, want) {
 		t.Errorf("got the markers %v, want %v", got, want)
 	}
 }
