@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-func TestIdleConnectionsDoNotLockOutStaff(t *testing.T) {
+func TestIdleConnectionsAreEvictedForUnrestrictedAPIKeys(t *testing.T) {
 	c := config.Default()
 	dir := t.TempDir()
 	authority := testca.New(t)
@@ -72,7 +72,7 @@ func TestIdleConnectionsDoNotLockOutStaff(t *testing.T) {
 	ask(dial(), "POST /key/revoked", http.StatusUnauthorized)
 	ask(dial(), "POST /key/customer", http.StatusOK)
 	ask(dial(), "GET /", http.StatusOK)
-	for range 2 { // each evicts one of the last two connections
+	for range 2 { // the server is full, so each new connection evicts a non-staff connection
 		ask(dial(), "POST /key/staff", http.StatusOK)
 	}
 	ask(staff, "POST /key/staff", http.StatusOK)
@@ -109,7 +109,7 @@ func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
 		}
 		defer conn.Close()
 	}
-	for range 5 { // more than the headroom
+	for range 5 { // more attempts than the server has spare connections
 		_, response, err := dialer.Dial("ws://"+s.RPCAddress(), nil)
 		if response == nil || response.StatusCode != http.StatusServiceUnavailable {
 			t.Fatalf("handshake: %+v, %v", response, err)
@@ -122,7 +122,7 @@ func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
 	}
 }
 
-func TestLargeHeadersAreServedButDoNotAccumulate(t *testing.T) {
+func TestOldWebSocketsWithLargeHeadersAreEvicted(t *testing.T) {
 	s := serveWithoutMethods(t, 100)
 	dialer, header := websocket.Dialer{HandshakeTimeout: 5 * time.Minute}, http.Header{}
 	var sockets []*websocket.Conn

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-func TestReloadReportsAnExplorerThatStaysOpen(t *testing.T) {
+func TestReloadWarnsThatNewExplorerKeysAreNotInEffect(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys.toml")
 	if err := os.WriteFile(keys, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestReloadReportsAnExplorerThatStaysOpen(t *testing.T) {
 	}
 }
 
-func TestReloadDoesNotAskForARestoredExplorerSetting(t *testing.T) {
+func TestReloadOnlyAdvisesARestartWhenKeysFileIsSetAgain(t *testing.T) {
 	home, c := nodehome.Dir(t.TempDir()), config.Default()
 	if err := os.WriteFile(home.KeysRequiredFile("explorer"), nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-func TestCompareKeys(t *testing.T) {
+func TestCompareKeysListsAddedRemovedAndChangedAPIKeys(t *testing.T) {
 	key := func(name, secret string, s apikey.Scopes) apikey.Key {
 		return apikey.Key{Name: name, Hash: apikey.HashOf(secret), Scopes: s}
 	}
@@ -41,7 +41,7 @@ func TestCompareKeys(t *testing.T) {
 	}
 }
 
-func TestServerThatEndsIsReported(t *testing.T) {
+func TestServeReportsAClosedListener(t *testing.T) {
 	c := config.Default()
 	c.RPC.Listen, c.Metrics.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)})

@@ -218,7 +218,7 @@ func TestCallOrWaitsForTheLockHolder(t *testing.T) {
 	t.Parallel()
 	data := newDataDir(t)
 	c, attempts := newClient(data), 0
-	_, err := c.CallOr(t.Context(), request, locked) // must not wait for an hour
+	_, err := c.CallOr(t.Context(), request, locked) // must time out after 3 s, although the client's Timeout is an hour
 	wantError(t, err, "within 3s: if it is a node of release 0.2.0 or earlier")
 
 	must(t, os.Mkdir(Dir(data), 0o700))
@@ -264,7 +264,7 @@ func TestOnlyTheOwnerCanConnect(t *testing.T) {
 		}
 	}
 	if os.Getuid() == 0 {
-		must(t, os.Chmod(SocketFile(data), 0o777)) // as between bind and chmod
+		must(t, os.Chmod(SocketFile(data), 0o777)) // simulates the socket's mode between bind and chmod
 		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 		child.Env = append(os.Environ(), dataVariable+"="+dir)
 		if out, err := child.CombinedOutput(); err != nil {
@@ -291,8 +291,8 @@ func TestLinksAreNotFollowed(t *testing.T) {
 	wantEcho(t, other)
 }
 
-// Systems without /proc use this for long paths.
-func TestThroughLink(t *testing.T) {
+// On systems without /proc, a socket whose path is too long is reached through a temporary symbolic link.
+func TestSymlinkDial(t *testing.T) {
 	t.Parallel()
 	data := newDataDir(t)
 	start(t, data, echo)
@@ -320,7 +320,7 @@ func TestSocketsAreClosedWhenTheTasksEnd(t *testing.T) { // not parallel, so tha
 		}
 		return count
 	}
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a goroutine that nothing waits for runs late
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // on one processor, a goroutine that outlives stop is easier to detect
 	data, before := newDataDir(t), sockets()
 	start(t, data, echo)()
 	if left := sockets() - before; left > 0 {

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// demoTest observes a devnet with the demo load through its explorer.
+// demoTest queries the explorer of a devnet that generates demo transactions.
 type demoTest struct {
 	t        *testing.T
 	explorer string
@@ -85,9 +85,9 @@ func (d *demoTest) until(path string, least int) (items []map[string]any) {
 	}
 }
 
-// The demo produces payments in both assets; captured, released and open holds; proposals with votes; sponsored
-// accounts, one controlled by a board; and a refused transaction. It stops and resumes with the devnet.
-func TestDevnetDemo(t *testing.T) {
+// The demo generates transfers in two assets, holds, proposals, votes, sponsored accounts and a refused transaction. It
+// continues after the devnet restarts.
+func TestDevnetDemoGeneratesActivityAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "devnet")
 	d := startDemo(t, dir)
@@ -146,7 +146,7 @@ func TestDevnetDemo(t *testing.T) {
 	}
 }
 
-// boardIsPaid checks that the board's account is refunded for its payments, so that it never runs out of funds.
+// boardIsPaid checks that the demo's multi-signature account, `board`, receives at least as much as it pays out.
 func (d *demoTest) boardIsPaid(board any) {
 	d.t.Helper()
 	d.until(fmt.Sprintf("movements?type=transfer&account=%s", board), 12)

@@ -48,7 +48,7 @@ func runDevnet(t *testing.T, o Options) (Description, error) {
 	return *ready, err
 }
 
-func TestDevnet(t *testing.T) {
+func TestDevnetStartsRestartsAndResets(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "devnet")
 	var out bytes.Buffer
@@ -100,9 +100,9 @@ func TestDevnet(t *testing.T) {
 	}
 }
 
-// The startup screen always fits the smallest terminal, including the command line and the cursor. Its commands name
-// the node, because $TALLY_RPC may point elsewhere.
-func TestDevnetScreenFits(t *testing.T) {
+// The startup screen must fit an 80x24 terminal, with two lines left for the command and the cursor. Its example commands
+// must include --rpc, because $TALLY_RPC may point to another node.
+func TestDevnetStartupScreenFitsAn80x24Terminal(t *testing.T) {
 	network, err := ledger.NewNetwork("devnet-01234567", 4503599627370476, crypto.Address{19: 1}, 18)
 	if err != nil {
 		t.Fatal(err)
@@ -164,7 +164,7 @@ func checkDevnet(t *testing.T, d Description, validators int) {
 	}
 }
 
-func TestDevnetRefuses(t *testing.T) {
+func TestDevnetRejectsInvalidOptionsAndDirectories(t *testing.T) {
 	t.Parallel()
 	holdAddress := filepath.Join(t.TempDir(), "made")
 	o := Options{Network: layout.Network{Dir: holdAddress, Validators: 1}}
@@ -251,7 +251,7 @@ func TestIncompleteDevnetIsRecreated(t *testing.T) {
 	}
 }
 
-// failing is a node that has failed.
+// failing is a fake node that reports a failure if err is set.
 type failing struct{ err error }
 
 func (f failing) Failed() <-chan struct{} {

@@ -34,8 +34,8 @@ func (d placesDialer) DialPeerWithAddress(a *p2p.NetAddress) error {
 
 func (d placesDialer) Peers() p2p.IPeerSet { return nil }
 
-// If a peer's name does not resolve, its last working address is used, even after a restart. Otherwise the name is
-// followed.
+// If a peer's host name does not resolve, or resolves to an unreachable address, the node dials the last address that
+// worked. That address is saved across restarts.
 func TestLastPeerAddressIsUsedIfLookupFails(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "peers.json")
 	log := slog.New(slog.DiscardHandler)
@@ -62,7 +62,7 @@ func TestLastPeerAddressIsUsedIfLookupFails(t *testing.T) {
 }
 
 // A damaged address file does not prevent startup, and is rewritten.
-func TestDamagedAddresses(t *testing.T) {
+func TestDamagedPeerAddressFileIsRewritten(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "peers.json")
 	log := slog.New(slog.DiscardHandler)
 	for _, damage := range []string{"", "null", "{", `{"x":7}`} {
@@ -82,7 +82,7 @@ func TestDamagedAddresses(t *testing.T) {
 }
 
 // A slow name server delays only the peers that are new or have moved.
-func TestSlowLookupsConnect(t *testing.T) {
+func TestSlowDNSDelaysOnlyNewOrMovedPeers(t *testing.T) {
 	const old, current = "127.0.0.2:26656", "127.0.0.3:26656"
 	for _, delay := range []time.Duration{0, 1500 * time.Millisecond, 11 * time.Second, lookupTimeout - 1, time.Hour} {
 		for _, c := range []struct{ stored, answers string }{{"", current}, {old, current}, {old, old}, {current, current}} {

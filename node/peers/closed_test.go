@@ -29,7 +29,7 @@ func (p closedPeer) Status() (s conn.ConnectionStatus) {
 func TestPeerCannotMultiplyItsBuffersByReconnecting(t *testing.T) {
 	for name, c := range map[string]struct {
 		peer         closedPeer
-		refusedAfter int // closed connections
+		refusedAfter int // number of closed connections after which the peer is refused
 	}{
 		"idle":             {closedPeer{}, 97},
 		"busy for hours":   {closedPeer{received: 1 << 40}, 2},

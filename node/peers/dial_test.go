@@ -108,8 +108,8 @@ func TestRedialNeverGivesUp(t *testing.T) {
 	})
 }
 
-// A connected peer is not dialled, and one that is lost is dialled at once.
-func TestRedialAfterLoss(t *testing.T) {
+// A connected peer is not dialled again. After it disconnects, it is redialled at once.
+func TestDisconnectedPeerIsRedialledAtOnce(t *testing.T) {
 	dialling(t, highID, func(t *testing.T, s *fakeSwitch) {
 		before := 0 // the first dial may have come already, and failed
 		s.change(func() { s.up[highID], before = true, len(s.dials) })
@@ -128,7 +128,7 @@ func TestRedialAfterLoss(t *testing.T) {
 }
 
 // A peer that closes each connection at once is redialled slowly, and the likely cause is logged once.
-func TestRedialOfPeerThatHangsUp(t *testing.T) {
+func TestRedialBacksOffIfThePeerClosesEveryConnection(t *testing.T) {
 	var log bytes.Buffer
 	defer func() {
 		if told := strings.Count(log.String(), errRejected.Error()); told != 1 {
@@ -160,7 +160,6 @@ func TestNodeWithTheLowerIDDialsFirst(t *testing.T) {
 	}
 }
 
-// A node in its own list of peers is not dialled.
 func TestNodeDoesNotDialItself(t *testing.T) {
 	dialling(t, selfID, func(t *testing.T, s *fakeSwitch) {
 		time.Sleep(time.Minute)
@@ -172,7 +171,7 @@ func TestNodeDoesNotDialItself(t *testing.T) {
 	})
 }
 
-func TestDialErrors(t *testing.T) {
+func TestDialPeerIgnoresOnlyAlreadyConnectedErrors(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want bool // whether an error is expected
@@ -197,8 +196,9 @@ type failingDialer struct{ err error }
 func (d failingDialer) DialPeerWithAddress(*p2p.NetAddress) error { return d.err }
 func (d failingDialer) Peers() p2p.IPeerSet                       { return nil }
 
-// A joining node chooses among the offers of its first second, so the order of the IDs must not delay a peer.
-func TestDialAtOnceWaitsForNoPeer(t *testing.T) {
+// A joining node chooses among the snapshots that peers offer in the first second. So DialAtOnce, unlike Dial, must not
+// wait for peers with a lower node ID to dial first.
+func TestDialAtOnceDialsAllPeersWithoutDelay(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		s := newFakeSwitch()
 		s.up[lowID], s.up[highID] = true, true

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet"
 )
 
-// askedApp is an application that remembers its queries.
+// askedApp is a fake ABCI application that records the paths of the queries it receives.
 type askedApp struct {
 	abcicli.Client
 	paths []string
@@ -31,13 +31,14 @@ func (a *askedApp) Query(_ context.Context, req *abci.RequestQuery) (*abci.Respo
 	return &abci.ResponseQuery{Value: []byte("answer")}, nil
 }
 
-// ungoverned is the state of a network without members.
+// ungoverned implements FilterOptions.Nodes for a network that has no members.
 func ungoverned() (map[ledger.NodeID]bool, bool, error) { return nil, false, nil }
 
 func caughtUp() bool { return false }
 
-// On a network with members, their node lists decide. Configured peers count only while those lists may be stale.
-func TestPeerFilterFollowsMembers(t *testing.T) {
+// The filter accepts the node IDs that members have registered on the ledger. It accepts other configured peers only while
+// the node is catching up, because its copy of the ledger may then be stale.
+func TestPeerFilterAcceptsNodesRegisteredByMembers(t *testing.T) {
 	var member ledger.NodeID
 	if err := member.UnmarshalText([]byte(highID)); err != nil {
 		t.Fatal(err)
@@ -84,7 +85,7 @@ func TestPeerFilterFollowsMembers(t *testing.T) {
 	}
 }
 
-func TestReplacingNodeIsServedWhileTheOldIDIsListed(t *testing.T) {
+func TestReplacementNodeIsAcceptedWhileItsOldIDIsRegistered(t *testing.T) {
 	var old ledger.NodeID
 	if err := old.UnmarshalText([]byte(highID)); err != nil {
 		t.Fatal(err)
@@ -121,7 +122,7 @@ func TestPeerFilterLetsInConfiguredPeers(t *testing.T) {
 	}{
 		{comet.PeerIDQuery + lowID, true},
 		{comet.PeerIDQuery + highID, true},
-		{comet.PeerAddressQuery + "10.1.2.3:4567", true}, // the ID decides
+		{comet.PeerAddressQuery + "10.1.2.3:4567", true}, // peers are filtered by ID, not by address
 		{comet.PeerIDQuery + selfID, false},
 		{comet.PeerIDQuery + strings.ToUpper("abcdef") + lowID[6:], false},
 		{comet.PeerIDQuery, false},
@@ -143,8 +144,8 @@ func TestPeerFilterLetsInConfiguredPeers(t *testing.T) {
 	}
 }
 
-// Strangers cannot fill the log or the memory.
-func TestPeerFilterLogsSeldom(t *testing.T) {
+// A rejected peer is logged once, and the filter remembers a limited number of rejected IDs.
+func TestPeerFilterLogsARejectedPeerOnce(t *testing.T) {
 	var log strings.Builder
 	filter := newFilter(&askedApp{}, nil, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
 	for range 1000 {

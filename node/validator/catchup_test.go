@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestOnlyReportsOfNoBlocksAllowTheFirstBlock(t *testing.T) {
+func TestNetworkCountsAsNewOnlyIfAllPeersReportHeightZero(t *testing.T) {
 	heights := []ledger.Height{0, 1, math.MaxInt64, math.MaxInt64 + 1, math.MaxUint64}
 	for _, a := range heights {
 		for _, b := range heights {
@@ -24,7 +24,8 @@ func TestOnlyReportsOfNoBlocksAllowTheFirstBlock(t *testing.T) {
 	}
 }
 
-// everyStanding calls f with each combination of the peers' answers, for a validator with a share of four votes.
+// everyStanding calls f for each combination of highest peer height, unresponsive peers and block sync progress. The
+// validator has `own` of the network's 4 units of voting power.
 func everyStanding(own int64, f func(s standing, caughtUp bool)) {
 	for _, highest := range []int64{0, 1, math.MaxInt64} {
 		for _, silent := range [][]string{nil, {"a"}} {
@@ -35,7 +36,7 @@ func everyStanding(own int64, f func(s standing, caughtUp bool)) {
 	}
 }
 
-func TestSilenceKeepsEveryUnconfirmedFounderInBlockSync(t *testing.T) {
+func TestFounderWithoutSignStateWaitsForAllPeersToRespond(t *testing.T) {
 	for own := int64(1); own <= 4; own++ {
 		everyStanding(own, func(s standing, caughtUp bool) {
 			s.stale, s.unconfirmed = true, true
@@ -46,9 +47,9 @@ func TestSilenceKeepsEveryUnconfirmedFounderInBlockSync(t *testing.T) {
 	}
 }
 
-func TestConsentOverridesSilenceAndUnprovenHeightsAfterAWait(t *testing.T) {
+func TestOperatorConsentLimitsTheWaitForPeers(t *testing.T) {
 	const never = 1000
-	for _, c := range []struct{ own, connects, reports, signs int64 }{ // in seconds after the start
+	for _, c := range []struct{ own, connects, reports, signs int64 }{ // own is voting power; the rest are seconds
 		{4, never, never, 5},
 		{4, 3, 3, 33},
 		{1, never, never, never},
@@ -68,7 +69,7 @@ func TestConsentOverridesSilenceAndUnprovenHeightsAfterAWait(t *testing.T) {
 	}
 }
 
-func TestUnprovenHeightsNeverExtendTheWaitOfASoleValidator(t *testing.T) {
+func TestSoleValidatorEndsSyncOnTimeoutDespitePeerHeights(t *testing.T) {
 	everyStanding(4, func(s standing, caughtUp bool) {
 		answered := len(s.silent) == 0 && s.highest == 0
 		if !s.endsSync(caughtUp, true) || s.endsSync(caughtUp, false) != answered {

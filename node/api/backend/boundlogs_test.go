@@ -50,7 +50,7 @@ func (c *crowdedChain) Block(height ledger.Height) (*ledger.ExecutedBlock, error
 	return b, nil
 }
 
-// serve indexes the chain on disk, and returns a server with the customer's key, whose secret is "customer".
+// serve indexes the chain on disk and returns an RPC server. Its API key "customer" is bound to the customer's account.
 func (c *crowdedChain) serve(b *testing.B, genesis *ledger.GenesisState) *rpc.Server {
 	x, err := index.Open(b.TempDir(), index.Options{Network: genesis.Network, Genesis: genesis.Events})
 	if err != nil {
@@ -74,8 +74,8 @@ func (c *crowdedChain) serve(b *testing.B, genesis *ledger.GenesisState) *rpc.Se
 	return s
 }
 
-// BenchmarkBoundLogs measures a bound key's eth_getLogs over the whole chain, as the ledger grows and the key's
-// account does not.
+// BenchmarkBoundLogs measures eth_getLogs over the whole chain, with an API key that is bound to one account. The chains
+// differ in size, but that account always has the same number of payments.
 func BenchmarkBoundLogs(b *testing.B) {
 	g := ledgertest.Genesis(ledger.PolicyOpen, "payer")
 	genesis, err := g.Build()

@@ -11,8 +11,9 @@ import (
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
-// An unreadable block fails the node with the reason. A pruned block does not.
-func TestUnreadableBlock(t *testing.T) {
+// If a block is corrupt or missing, the backend calls Failed with the cause, which stops the node. Reading a pruned block
+// only returns an error.
+func TestUnreadableBlockStopsTheNodeUnlessPruned(t *testing.T) {
 	for _, c := range []struct {
 		name, want string
 		store      unreadable
@@ -32,8 +33,8 @@ func TestUnreadableBlock(t *testing.T) {
 	}
 }
 
-// A validator set that is pruned while a client reads its block does not fail the node.
-func TestUnreadableValidators(t *testing.T) {
+// A missing validator set stops the node, unless its block has been pruned. Pruning can race with a client's read.
+func TestMissingValidatorSetStopsTheNodeUnlessPruned(t *testing.T) {
 	for _, base := range []int64{1, 1 << 40} {
 		failed := false
 		b := &Backend{Blocks: unreadable{base: base}, States: noStates{}, Failed: func(error) { failed = true }}

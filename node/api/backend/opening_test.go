@@ -31,8 +31,9 @@ var (
 	genesisHash  = crypto.Hash{7}
 )
 
-// successor serves a successor's block 0, in which the payer has a hold and an allowance for the payee. The API key
-// "payee" is bound to the payee, and the key "all" is unbound.
+// successor is an RPC server for a successor network, which starts from the final state of an earlier network. In that
+// state, the payer has a hold and an allowance for the payee. The API key "payee" is restricted to the payee's account,
+// and the key "all" is unrestricted.
 type successor struct {
 	*rpc.Server
 	t       testing.TB
@@ -117,7 +118,7 @@ func call[T any](s *successor, key, method, params string) T {
 	return *response.Result
 }
 
-// where returns the opening events that meet a condition.
+// where returns the opening events (the events of block 0) that meet a condition.
 func (s *successor) where(condition func(*ledger.Event) bool) (events []wire.Event) {
 	for i := range s.events.Len() {
 		if e := s.events.At(i); condition(&e) {
@@ -254,7 +255,7 @@ func TestOpeningLogsMatchTheLogsOfAnOrdinaryGenesis(t *testing.T) {
 	}
 }
 
-// padded appends MaxOpeningLogs balances of strangers to the opening events, without the cost of indexing them.
+// padded appends MaxOpeningLogs dummy issue events to the events of block 0, without the cost of indexing them.
 type padded struct{ feed.Opening }
 
 func (p padded) Len() int { return p.Opening.Len() + eth.MaxOpeningLogs }
@@ -288,7 +289,7 @@ func TestTooManyOpeningLogsAreRefused(t *testing.T) {
 	}
 }
 
-// BenchmarkOpeningIndex measures the creation of a successor's index with 1,000,000 accounts.
+// BenchmarkOpeningIndex measures indexing the initial state of a successor network with 1,000,000 accounts.
 func BenchmarkOpeningIndex(b *testing.B) {
 	accounts := 1_000_000
 	if testing.Short() {

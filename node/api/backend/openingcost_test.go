@@ -35,7 +35,7 @@ func newCounted(t *testing.T, customers int) (*successor, *counted) {
 	return s, c
 }
 
-func TestOpeningLookupsSkipRepeatedAndInvalidSubjects(t *testing.T) {
+func TestGenesisEventLookupSkipsDuplicateAndInvalidAddresses(t *testing.T) {
 	s, c := newCounted(t, 0)
 	var topics []string
 	for i := range 10 {
@@ -51,7 +51,7 @@ func TestOpeningLookupsSkipRepeatedAndInvalidSubjects(t *testing.T) {
 	}
 }
 
-func TestOpeningLogsOfOneHolderDoNotListAllHolders(t *testing.T) {
+func TestGenesisLogQueryForOneHolderDoesNotScanAllHolders(t *testing.T) {
 	const customers = 100
 	s, c := newCounted(t, customers)
 	for _, q := range [][2]string{{"all", "null,null," + topic(payee)}, {"all", "null," + topic(payer)}, {"payee", ""}} {
@@ -63,7 +63,7 @@ func TestOpeningLogsOfOneHolderDoNotListAllHolders(t *testing.T) {
 	}
 }
 
-func TestOpeningHistoryPageListsOnlyItsOwnEvents(t *testing.T) {
+func TestGenesisHistoryPageReadsOnlyTheEventsItReturns(t *testing.T) {
 	s, c := newCounted(t, native.HistoryEvents+100)
 	for options := `{"limit":1}`; ; {
 		c.found = 0
@@ -78,7 +78,7 @@ func TestOpeningHistoryPageListsOnlyItsOwnEvents(t *testing.T) {
 	}
 }
 
-func TestBoundReaderListsItsOpeningEventsOnce(t *testing.T) {
+func TestAccountFeedLooksUpGenesisEventsOnlyOnce(t *testing.T) {
 	s, c := newCounted(t, 2*feed.PartEvents)
 	bank := ledgertest.Address("bank")
 	want := s.where(func(e *ledger.Event) bool { parties := e.Parties(); return slices.Contains(parties[:], bank) })

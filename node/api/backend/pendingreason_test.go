@@ -8,8 +8,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A client learns why a transaction is still pending.
-func TestPendingReason(t *testing.T) {
+func TestPendingReasonExplainsWhyATransactionWaits(t *testing.T) {
 	for _, test := range []struct {
 		waits      app.WaitReason
 		catchingUp bool

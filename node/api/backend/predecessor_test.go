@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-func TestNonceSpentOnThePredecessorIsNotReportedAsUnspent(t *testing.T) {
+func TestReceiptByNonceReportsNoncesSpentOnThePreviousNetwork(t *testing.T) {
 	state := openingState(t, 0)
 	x, err := index.Open(t.TempDir(), index.Options{Network: state.Network, Successor: &index.Successor{
 		State:  func() (*ledger.GenesisState, error) { return state, nil },

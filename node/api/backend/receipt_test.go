@@ -7,8 +7,9 @@ import (
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
-// Thousands of clients can wait for one large receipt, and the index notifies them while it holds its lock.
-func TestWatchersShareOneConversion(t *testing.T) {
+// A receipt must be converted to the wire format only once. Thousands of clients can wait for the same large receipt, and
+// the index holds its mutex while it notifies them.
+func TestReceiptIsConvertedToWireFormatOnlyOnce(t *testing.T) {
 	r := &index.Receipt{TxResult: ledger.TxResult{Events: make([]ledger.Event, 100)}}
 	if first := wireReceipt(r); len(first.Events) != 100 || first.Status != "applied" || wireReceipt(r) != first {
 		t.Errorf("the receipt was converted twice, or wrongly: %+v", first)

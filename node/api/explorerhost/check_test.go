@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-func TestCheckFiles(t *testing.T) {
+func TestCheckFilesValidatesExplorerKeySettings(t *testing.T) {
 	home := t.TempDir()
 	if err := errors.Join(
 		os.WriteFile(filepath.Join(home, "keys.toml"), nil, 0o600),

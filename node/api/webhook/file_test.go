@@ -147,7 +147,7 @@ func TestSignatureIsTheDocumentedOne(t *testing.T) {
 	}
 }
 
-func TestVerify(t *testing.T) {
+func TestVerifyRejectsInvalidWebhookSignatures(t *testing.T) {
 	secret := []byte("a secret of some length")
 	body := []byte(`{"notices":[]}`)
 	at := time.Unix(1_700_000_000, 0)

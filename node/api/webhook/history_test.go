@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// recovered is a chain whose blocks above a height were replaced.
+// recovered simulates a chain after disaster recovery: blocks above the height `kept` have different hashes.
 type recovered struct {
 	*chain
 	kept ledger.Height
@@ -24,13 +24,14 @@ func (c recovered) BlockResults(height ledger.Height) (*feed.BlockResults, error
 	return done, err
 }
 
-// The webhook has passed block 7 when the node restarts with the blocks up to 5.
-func TestOnlyAnotherHashAtTheCursorStopsAWebhook(t *testing.T) {
+// The webhook's cursor is at block 7 when the node restarts with only blocks 1 to 5. The webhook must stop if the new
+// block 7 has a different hash than the cursor recorded.
+func TestWebhookStopsIfTheBlockAtItsCursorWasReplaced(t *testing.T) {
 	for name, c := range map[string]struct {
 		from       *ledger.Height
 		kept, gone ledger.Height
 		edit       func(*cursorRecord)
-		resumes    uint64 // 0: the webhook stops
+		resumes    uint64 // first height delivered after the restart; 0 if the webhook must stop
 	}{
 		"lost blocks":                   {from: from(1), kept: 5},
 		"lost before any delivery":      {kept: 6},

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// sparse is a long chain whose only matching receipt is in block 1, and whose upper half cannot be read yet.
+// sparse is a long chain whose only receipt is in block 1. Reads of its second half wait until release is closed.
 type sparse struct {
 	*chain
 	release chan struct{}

@@ -122,7 +122,7 @@ type receiver struct {
 	mu    sync.Mutex            // guards what follows
 	judge func(attempt int) int // returns an HTTP status, breaksOff or hangs
 	count int
-	bytes int // size of the request that judge is called for
+	bytes int // body size of the current request
 	taken []webhooktest.Delivery
 }
 
@@ -245,7 +245,7 @@ func (r *receiver) hook(name string) Hook { return Hook{Name: name, URL: r.URL, 
 func from(h ledger.Height) *ledger.Height { return &h }
 
 // A failing receiver still gets every notice in order. Acknowledged notices are not repeated while the node runs.
-func TestReceiverThatFails(t *testing.T) {
+func TestFailingReceiverGetsEveryNoticeInOrder(t *testing.T) {
 	random, moods := rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(1, 2))
 	statuses := []int{200, 204, 500, 503, 429, 404, 401, 301, 307, breaksOff, 299, 200, 200}
 	r := newReceiver(t, func(attempt int) int {
@@ -262,7 +262,7 @@ func TestReceiverThatFails(t *testing.T) {
 	for range 60 {
 		g.chain.grow()
 		if random.IntN(3) == 0 {
-			time.Sleep(time.Millisecond) // sometimes a block comes alone
+			time.Sleep(time.Millisecond) // lets the sender catch up, so that delivery sizes vary
 		}
 	}
 	want := everything(1, 100)
@@ -289,7 +289,7 @@ func TestReceiverThatFails(t *testing.T) {
 }
 
 // A delivery that times out is retried. The receiver may get notices twice, but misses none.
-func TestReceiverThatHangs(t *testing.T) {
+func TestTimedOutDeliveryIsRetried(t *testing.T) {
 	r := newReceiver(t, func(attempt int) int {
 		if attempt < 2 {
 			return hangs
@@ -324,7 +324,7 @@ func TestReceiverThatHangs(t *testing.T) {
 
 // After a crash, the node repeats only notices beyond its stored cursor. A receiver that deduplicates by cursor sees
 // each notice exactly once.
-func TestNodeDiesBetweenDeliveryAndCursor(t *testing.T) {
+func TestCrashBeforeSavingTheCursorLosesNoNotices(t *testing.T) {
 	var kill context.CancelFunc
 	r := newReceiver(t, nil)
 	r.judge = func(attempt int) int {
@@ -368,8 +368,7 @@ func TestNodeDiesBetweenDeliveryAndCursor(t *testing.T) {
 	}
 }
 
-// seenOnce deduplicates notices as a receiver does, by skipping those at or before its cursor. A gap in the deliveries
-// shows in the result.
+// seenOnce removes duplicates as a webhook receiver would: it drops every cursor that is not after the last one it kept.
 func seenOnce(t testing.TB, got []wire.Cursor) (out []wire.Cursor) {
 	t.Helper()
 	for _, c := range got {
@@ -381,7 +380,7 @@ func seenOnce(t testing.TB, got []wire.Cursor) (out []wire.Cursor) {
 }
 
 // Events after the first start are delivered even if the node stops before its first delivery.
-func TestFirstCursorIsWrittenAtOnce(t *testing.T) {
+func TestNewWebhookSavesItsCursorBeforeTheFirstDelivery(t *testing.T) {
 	r := newReceiver(t, func(int) int { return 200 })
 	g := newRig(t, 10)
 	g.sender(t, r.hook("erp")) // created, but never run
@@ -477,7 +476,7 @@ func TestWebhookStopsIfItsBlocksArePruned(t *testing.T) {
 	}
 }
 
-func TestCursorFile(t *testing.T) {
+func TestCursorFileRoundTripsAndRejectsInvalidContent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
 	f := cursorFile{path, "test"}
 	if _, ok, err := f.read(); ok || err != nil {

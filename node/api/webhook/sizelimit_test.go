@@ -58,7 +58,7 @@ func (r *receiver) awaitExactly(top uint64) {
 	}
 }
 
-func TestBacklogDrainsThroughSizeLimit(t *testing.T) {
+func TestBacklogIsDeliveredDespiteTheReceiversSizeLimit(t *testing.T) {
 	for _, rejection := range []int{413, 408, 504, 500, breaksOff} {
 		t.Run(strconv.Itoa(rejection), func(t *testing.T) {
 			r := newReceiver(t, nil)

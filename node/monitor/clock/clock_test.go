@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestClockDifferences(t *testing.T) {
+func TestClockSkewIsMeasuredAgainstTheMajority(t *testing.T) {
 	type clocks map[string]time.Duration
 	m := Monitor{Self: "s", Owner: func(id string) string { return id[:1] }}
 	for name, c := range map[string]struct{ ahead, want clocks }{
@@ -43,7 +43,7 @@ func TestOnlyLastingSkewIsExported(t *testing.T) {
 }
 
 // Lasting clock skew causes periodic warnings. Brief skew causes none.
-func TestClockWatch(t *testing.T) {
+func TestOnlyPersistentClockSkewCausesWarnings(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	told := map[string]int{}
 	watch := suspects{}

@@ -6,7 +6,7 @@ import (
 )
 
 // The forecast extrapolates the recent loss of free space, and the warning is logged once a day.
-func TestForecast(t *testing.T) {
+func TestForecastWarnsDailyWhileTheDiskFills(t *testing.T) {
 	t.Parallel()
 	const gib = 1 << 30
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -26,7 +26,7 @@ func (s signers) LoadBlockCommit(height int64) *types.Commit {
 	return commit
 }
 
-// missed returns the metric's values by "member/own".
+// missed returns the values of the missed-blocks metric, keyed by its labels "member" and "own", such as "B/false".
 func missed(t *testing.T, tracker *Tracker) map[string]float64 {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestMemoryLimit(t *testing.T) {
+func TestMemoryLimitIsReadFromCgroups(t *testing.T) {
 	type files map[string]string // under /sys/fs/cgroup
 	const unit = "0::/system.slice/tally.service\n"
 	for _, c := range []struct {

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/peers/retention"
 )
 
-// seen returns the view of one of four equal validators. Its latest block has height 100 and the given age, and its
-// peers report the given heights.
+// seen returns the network as one of four equal validators sees it. The validator's latest block has height 100 and the
+// given age. `others` are the heights that its peers report.
 func seen(age time.Duration, others ...ledger.Height) *view {
 	now := time.Unix(1_800_000_000, 0)
 	v := &view{now: now, height: 100, blockTime: now.Add(-age), quiet: age.Abs(), fresh: 35 * time.Second, total: 4, own: 1}
@@ -22,7 +22,7 @@ func seen(age time.Duration, others ...ledger.Height) *view {
 	return v
 }
 
-func TestSyncStatus(t *testing.T) {
+func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 	syncing := seen(0, 100, 100, 100)
 	syncing.syncing = true
 	lost := seen(2*time.Minute, 100, 100, 100)
@@ -105,8 +105,8 @@ func TestSyncStatus(t *testing.T) {
 	}
 }
 
-// A node that lacks its peers' block for seconds is behind until it has that block, even if they have advanced since. A
-// node that always lags by one block is not behind.
+// A node that keeps advancing one block after its peers is Current. A node that is stuck for several seconds is Behind. It
+// becomes Current again at the height that its peers had when it got stuck.
 func TestOnlyALastingLagCountsAsBehind(t *testing.T) {
 	var o observer
 	last, committed := ledger.Height(0), 0

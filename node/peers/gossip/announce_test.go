@@ -14,10 +14,11 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// hop is the longest time from a transaction's arrival to its prompt announcement.
+// hop is the longest time that a node takes to announce a received transaction, unless it postpones the announcement.
 const hop = relayAfter + pollInterval
 
-// meshView lists the meshed peers, and whether each is a validator. With an empty view, a node behaves like release 0.5.0.
+// meshView lists the peers that are connected to all validators. The value is true if the peer is itself a validator. With
+// an empty meshView, a node gossips like release 0.5.0.
 type meshView map[p2p.ID]bool
 
 func (v meshView) Meshed(id p2p.ID) bool {
@@ -34,7 +35,8 @@ func (v meshView) ValidatorOf(id p2p.ID) []byte {
 
 func nodeID(i int) p2p.ID { return p2p.ID(fmt.Sprintf("%02d", i)) }
 
-// site is a node of a topology. A faulty node sends only what a test gives to its peers.
+// site is a node in a test network. A faulty node relays nothing; tests simulate its messages by calling give on its
+// peers.
 type site struct {
 	validator, faulty, older bool
 	peers                    []int
@@ -76,7 +78,7 @@ func (nodes topology) start(t *testing.T) (links []*link) {
 			}
 		}
 		n.member = newMemberWith(t, func(r *Reactor) { r.self, r.mesh = nodeID(i), view })
-		n.syncing.Store(n.faulty) // it accepts nothing, and so relays nothing
+		n.syncing.Store(n.faulty) // a syncing node accepts no transactions, so it relays none
 		for _, j := range n.peers {
 			if j < i {
 				ab, ba := connect(t, n.member, nodes[j].member)
@@ -105,7 +107,7 @@ func (nodes topology) expectEverywhere(t *testing.T, count int, within time.Dura
 	}
 }
 
-func TestSelectivelySentTransactionsSpreadInGeneratedTopologies(t *testing.T) {
+func TestTransactionsSentToFewNodesReachAllHonestNodes(t *testing.T) {
 	for seed := range uint64(24) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			network(t, func(t *testing.T) {
@@ -135,7 +137,7 @@ func TestSelectivelySentTransactionsSpreadInGeneratedTopologies(t *testing.T) {
 	}
 }
 
-// surrounded returns sixteen validators, in which only faulty ones get the prompt announcements of node 0.
+// surrounded returns a full mesh of 16 validators. The five peers to which node 0 announces without delay are all faulty.
 func surrounded() topology {
 	nodes := fullMesh(16)
 	for _, i := range []int{1, 2, 3, 4, 8} {
@@ -144,7 +146,7 @@ func surrounded() topology {
 	return nodes
 }
 
-func TestFaultySuccessorsOnlyDelayABusyMember(t *testing.T) {
+func TestFaultyRelaysDelayOnlyHighVolumeSenders(t *testing.T) {
 	network(t, func(t *testing.T) {
 		nodes := surrounded()
 		nodes.start(t)
@@ -160,7 +162,7 @@ func TestFaultySuccessorsOnlyDelayABusyMember(t *testing.T) {
 	})
 }
 
-func TestTransactionsOfAReplicaAreNotPostponed(t *testing.T) {
+func TestTransactionsFromANonValidatorAreRelayedPromptly(t *testing.T) {
 	network(t, func(t *testing.T) {
 		nodes := append(surrounded(), &site{})
 		nodes.join(0, 16)
@@ -170,7 +172,7 @@ func TestTransactionsOfAReplicaAreNotPostponed(t *testing.T) {
 	})
 }
 
-func TestBusyMeshAnnouncesToFewPeers(t *testing.T) {
+func TestFullMeshUnderLoadAnnouncesEachHashToFewPeers(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const count = 400
 		nodes := fullMesh(16)
@@ -187,7 +189,8 @@ func TestBusyMeshAnnouncesToFewPeers(t *testing.T) {
 	})
 }
 
-// The connection is often full, and the peer and the source enter and leave the mesh.
+// Every transaction is announced once or twice, although the send queue is often full, and the mesh membership and the
+// announcement delay change at random.
 func TestNoAnnouncementIsOmitted(t *testing.T) {
 	network(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 0))

@@ -28,7 +28,7 @@ func (p *listPool) flood(member byte, count, size int) {
 	for n := range count {
 		_ = p.add(memberTx(member, n, size), "")
 	}
-	p.submit(0, 0) // signals the arrivals
+	p.submit(0, 0) // adds nothing, but wakes the reactor
 }
 
 // order returns the member of each pending transaction, in order of arrival.
@@ -40,8 +40,8 @@ func (p *listPool) order() (members []byte) {
 	return members
 }
 
-// On a slow connection, each message has transactions of every member, regardless of arrival order. Eventually each
-// transaction is sent exactly once.
+// One member floods a congested connection. Later transactions of two other members must still be in the first three
+// messages. In the end, every transaction is sent exactly once.
 func TestFloodDoesNotDelayOthersAtTheSender(t *testing.T) {
 	for name, size := range map[string]int{"small": 1000, "a message each": batchBytes + 1} {
 		t.Run(name, func(t *testing.T) {
@@ -207,7 +207,7 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 				place = i
 			}
 		}
-		// The bound covers the FIFO part of the queue, plus one batch of the flood per worker.
+		// The other member's transaction may wait behind the FIFO part of the queue, and about one batch per worker.
 		if most := (fifoBytes + (b.workers+2)*batchBytes) / size; place > most {
 			t.Errorf("it is judged after %d of %d, want %d at most", place, n, most)
 		}
@@ -218,8 +218,8 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 	})
 }
 
-// The per-peer limit also covers the per-member queues, and flooding members leave capacity for others.
-func TestSortedQueueIsBounded(t *testing.T) {
+// The receive queue limits the bytes and jobs of each peer. Members that flood it cannot use up a peer's whole limit.
+func TestPerMemberQueuesRespectThePerPeerLimit(t *testing.T) {
 	q := newQueue()
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	fill := func(member byte) (bytes int64) {

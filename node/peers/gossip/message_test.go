@@ -45,7 +45,7 @@ func TestMessageRoundTrip(t *testing.T) {
 }
 
 // Every release must be able to read these encodings.
-func TestMessageBytes(t *testing.T) {
+func TestGossipMessageEncodingIsStable(t *testing.T) {
 	for name, test := range map[string]struct {
 		m    *Message
 		want []byte
@@ -61,7 +61,7 @@ func TestMessageBytes(t *testing.T) {
 	}
 }
 
-func TestMalformedMessages(t *testing.T) {
+func TestMalformedGossipMessagesAreRejected(t *testing.T) {
 	many := []byte{kindTxs}
 	for range maxTxs + 1 {
 		many = append(many, 1, 0)

@@ -33,7 +33,7 @@ type listPool struct {
 	known map[crypto.Hash]int // indexes into list; guarded by mu
 	room  int                 // guarded by mu
 
-	behind   atomic.Uint32 // result code for peers' transactions while the state is stale; 0 for none
+	behind   atomic.Uint32 // if nonzero, the code with which Offer rejects transactions
 	quota    int           // limit on transactions from peers; guarded by mu
 	releases uint64        // guarded by mu
 	refused  int           // quota rejections; guarded by mu
@@ -121,7 +121,7 @@ func (p *listPool) QuotaReleases() uint64 {
 	return p.releases
 }
 
-// setQuota sets the quota for peers' transactions, and counts a release.
+// setQuota sets the limit on transactions from peers, and increments QuotaReleases to signal free capacity.
 func (p *listPool) setQuota(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -174,7 +174,7 @@ func newPatientMember(t *testing.T, relay time.Duration) *member {
 func newMemberWith(t *testing.T, configure func(*Reactor)) *member {
 	m := &member{pool: newListPool()}
 	m.Reactor = New("", meshView{}, m.pool, m.syncing.Load, prometheus.NewRegistry())
-	m.workers = max(m.workers, 2) // the race detector needs several, although it runs on one processor
+	m.workers = max(m.workers, 2) // lets the race detector see concurrent workers, even on one processor
 	configure(m.Reactor)
 	if err := m.Start(); err != nil {
 		t.Fatal(err)
@@ -189,11 +189,11 @@ type link struct {
 	to   *member
 	back *link
 	busy atomic.Bool
-	room atomic.Int64 // messages that it takes before it is busy; 0: any number
-	txs  atomic.Int64 // that were sent on it
-	asks atomic.Int64 // messages about hashes that were sent on it
+	room atomic.Int64 // messages to accept before busy is set; 0 for no limit
+	txs  atomic.Int64 // number of transactions sent
+	asks atomic.Int64 // number of messages sent that announce or request hashes
 
-	hashes atomic.Int64 // in those messages
+	hashes atomic.Int64 // total number of hashes sent
 }
 
 // ID implements p2p.Peer. It is random unless the other end has an ID.
@@ -266,7 +266,7 @@ func (m *member) established(t *testing.T, peers int) {
 }
 
 // In a full mesh, each transaction is sent once from its origin to each peer, and is never relayed.
-func TestFullMesh(t *testing.T) {
+func TestFullMeshSendsEachTransactionOncePerPeer(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const nodes, each = 4, 1000
 		var members []*member
@@ -366,7 +366,7 @@ func TestLatePeersReceivePendingTransactions(t *testing.T) {
 }
 
 // Messages that overflow the queue are dropped without blocking, and their transactions are sent again.
-func TestQueueOverflows(t *testing.T) {
+func TestTransactionsDroppedByAFullQueueAreResent(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		_, ba := connect(t, a, b)
@@ -395,7 +395,6 @@ func TestQueueOverflows(t *testing.T) {
 	})
 }
 
-// A peer's share of the queue is bounded in bytes too.
 func TestQueueIsBoundedInBytes(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
@@ -414,7 +413,7 @@ func TestQueueIsBoundedInBytes(t *testing.T) {
 }
 
 // A temporarily busy connection loses no transactions, and does not delay other peers.
-func TestBusyConnection(t *testing.T) {
+func TestBusyConnectionLosesNoTransactions(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a := newMember(t)
 		slow := newMember(t)
@@ -470,7 +469,8 @@ func TestTransactionsRejectedOnStaleStateAreResent(t *testing.T) {
 	})
 }
 
-// Transactions above a quota are requested again only after the quota is released.
+// Transactions that the mempool rejects for exceeding a member's quota are requested again only when the quota has
+// capacity.
 func TestTransactionsAreResentAfterAQuotaRelease(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
@@ -496,7 +496,7 @@ func TestQuotaReleaseDuringARejectionIsNotMissed(t *testing.T) {
 	if p.quotaReleased(7) {
 		t.Error("released of nothing")
 	}
-	p.await(7) // the count before validation; it has since risen to 8
+	p.await(7) // a rejection that saw 7 releases, racing with the 8th
 	p.await(8) // a later rejection
 	if !p.quotaReleased(8) || p.quotaReleased(9) {
 		t.Error("the release is missed, or counts twice")
@@ -507,8 +507,8 @@ func TestQuotaReleaseDuringARejectionIsNotMissed(t *testing.T) {
 	}
 }
 
-// A peer's next message waits for at most one message of each other peer.
-func TestPeersTakeTurns(t *testing.T) {
+// The receive queue serves peers round-robin, so one peer's backlog does not delay the others.
+func TestReceiveQueueServesPeersRoundRobin(t *testing.T) {
 	q := newQueue()
 	var peers []*peer
 	for range 3 {
@@ -548,7 +548,8 @@ func TestPeersTakeTurns(t *testing.T) {
 	}
 }
 
-// If a peer requests more hashes than the limit, all hashes are announced again, and the requests use no more memory.
+// Requests beyond maxWanted hashes are dropped to bound memory. The peer is then marked to receive all announcements
+// again.
 func TestRequestedHashesAreBounded(t *testing.T) {
 	t.Parallel()
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
@@ -575,7 +576,7 @@ func TestRequestedHashesAreBounded(t *testing.T) {
 }
 
 // Messages of an unknown type or from an unknown peer are ignored.
-func TestStrayMessages(t *testing.T) {
+func TestReactorIgnoresUnknownPeersAndMessageTypes(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		_, ba := connect(t, a, b)

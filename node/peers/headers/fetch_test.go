@@ -32,7 +32,7 @@ func (c chain) ValidatorsSince(height int64) (int64, error) {
 	return chaindb.ValidatorsSince(c.States, height)
 }
 
-// joined is a node that began with a snapshot.
+// joined holds the stores of a node that joined the network from a snapshot.
 type joined struct {
 	*cometstore.BlockStore
 	sm.Store
@@ -82,12 +82,12 @@ func connect(t *testing.T, reactors ...p2p.Reactor) {
 	}
 }
 
-// allowLongestTimeout keeps a slow machine from causing further requests.
+// allowLongestTimeout gives every peer the maximum response timeout, so that a slow test machine causes no retries.
 func (r *Reactor) allowLongestTimeout() {
 	r.Switch.Peers().ForEach(func(p p2p.Peer) { r.used[p.ID()] = maxResponseTimeout })
 }
 
-// observed calls before for each message that its reactor receives.
+// observed wraps a Reactor, and calls the `before` hook ahead of each Receive.
 type observed struct {
 	*Reactor
 	before func()
@@ -107,8 +107,9 @@ func (l liar) LoadBlockMeta(height int64) *types.BlockMeta {
 	return meta
 }
 
-// A joined node fetches the headers needed to verify all unexpired evidence, even if some peers lack or forge them.
-func TestFetch(t *testing.T) {
+// A node that joined from a snapshot fetches the older headers that it needs to verify double-signing evidence. This works
+// even if one peer lacks the headers and another forges them.
+func TestFetchGetsOldHeadersDespiteFaultyPeers(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	const top, known = 350, 10
@@ -165,7 +166,7 @@ func TestFetchResumesAndStopsAtTheEvidenceAge(t *testing.T) {
 }
 
 // Unsolicited responses do not displace the expected one.
-func TestFetchUnderFlood(t *testing.T) {
+func TestFetchIgnoresAFloodOfUnsolicitedResponses(t *testing.T) {
 	const top, known = 350, 50
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
 	j := join(t, c, top, known)
@@ -220,8 +221,9 @@ func (w wrongRounds) LoadBlockCommit(height int64) *types.Commit {
 	return commit
 }
 
-// The node stores the commits that the validators signed, even if a faulty block or the peer misstates them.
-func TestFetchCorrectsCommits(t *testing.T) {
+// A faulty block or peer can supply a commit with a wrong round, height or block ID. Fetch must correct these fields, so
+// that the signatures of the stored commit verify.
+func TestFetchCorrectsWrongCommitMetadata(t *testing.T) {
 	const top, known = 30, 5
 	c := chain{chaintest.NewFaulty(t, rand.New(rand.NewPCG(7, 7)), top+2, map[int64]int64{10: 1500}, map[int64]chaintest.Fault{
 		5:  {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},

@@ -18,7 +18,7 @@ func field(number protowire.Number, content []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), content)
 }
 
-func TestMessageOfEmptyItemsIsNotDecoded(t *testing.T) {
+func TestFilterRejectsMessagesWithTooManyEmptyItems(t *testing.T) {
 	for name, message := range map[string][]byte{
 		"headers":    bytes.Repeat(field(headersField, field(1, nil)), 100_000),
 		"signatures": field(headersField, field(2, bytes.Repeat(field(4, nil), 100_000))),

@@ -35,8 +35,8 @@ func (p *timedPeer) TrySend(e p2p.Envelope) bool {
 	return true
 }
 
-// A faulty peer takes no more time than the honest one, plus one timeout, even if the honest peer once failed to answer.
-// The clock is simulated.
+// A slow or silent peer can at most double the time to fetch old headers, plus one timeout. This also holds if the honest
+// peer misses its first request. The clock is simulated.
 func TestFaultyPeerCannotStallTheBackfill(t *testing.T) {
 	const top, known, requests = 210, 10, 2
 	const quick, never = 100 * time.Millisecond, 24 * time.Hour

@@ -156,7 +156,7 @@ func TestPeersExchangeHeights(t *testing.T) {
 }
 
 // Every release must be able to read this encoding, even with unknown fields.
-func TestStatusBytes(t *testing.T) {
+func TestKeepaliveStatusEncodingIsStable(t *testing.T) {
 	want := Status{300, 1_800_000_000_000}
 	bytes, err := proto.Marshal(&want)
 	if err != nil || !slices.Equal(bytes, []byte{0x08, 0xac, 0x02, 0x10, 0x80, 0xa0, 0xf1, 0xc2, 0xb1, 0x34}) {

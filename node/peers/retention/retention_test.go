@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestFindGap(t *testing.T) {
+func TestFindGapReportsBlocksThatNoPeerRetains(t *testing.T) {
 	for name, c := range map[string]struct {
 		peers []Range
 		want  *Gap

@@ -17,15 +17,16 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// The archive ends at block 29, and the validators changed after block 10.
-func TestFetchFavoursTheArchiveOnlyIfThatIsSafe(t *testing.T) {
+// Fetch prefers a snapshot that leaves no gap after the node's block archive, if the node can safely catch up from it. In
+// every case, the archive ends at block 29, and the validator set changed after block 10.
+func TestFetchPrefersASafeSnapshotThatLeavesNoArchiveGap(t *testing.T) {
 	type heights = []ledger.Height
 	for name, c := range map[string]struct {
-		offers        heights // one per peer
+		offers        heights // the snapshot height that each peer offers
 		base          int64   // the peers' first block; 0 if they do not report it
-		newest, begun bool    // `begun` refers to the first offer
+		newest, begun bool    // newest sets Options.Newest; begun leaves a partial download of offers[0]
 		mute          bool    // the first peer sends no chunks
-		slow          bool    // the first peer sends none during the survey
+		slow          bool    // the first peer sends no chunks while Fetch compares the peers' proofs
 		want          ledger.Height
 	}{
 		"the newest without a gap":       {offers: heights{20, 30, 40}, base: 1, want: 30},

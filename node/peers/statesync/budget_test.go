@@ -37,7 +37,7 @@ func paced(t *testing.T, height ledger.Height, chunks, size, seconds int) *scrip
 	}}
 }
 
-// withTwin adds a peer that has the first peer's snapshot and rate, so that the snapshot is not oversized.
+// withTwin appends a copy of the first peer. Fetch distrusts a much larger snapshot if only one peer offers it.
 func withTwin(peers ...*scripted) []*scripted {
 	twin := *peers[0]
 	return append(peers, &twin)
@@ -65,7 +65,7 @@ func TestSlowDownloadYieldsToAnotherPeersSnapshot(t *testing.T) {
 	}
 }
 
-func TestSlowPeerCannotEscapeWithAnotherSnapshot(t *testing.T) {
+func TestFetchIgnoresANewSnapshotFromASlowPeer(t *testing.T) {
 	slow := paced(t, 100, 200, 1, 50)
 	answer := slow.act
 	slow.act = func(p *scripted, second int) {

@@ -66,7 +66,7 @@ func (s *server) LoadSnapshotChunk(_ context.Context, req *abci.RequestLoadSnaps
 
 func honest(_ int, packed []byte) []byte { return packed }
 
-// made returns a snapshot with several chunks. These tests do not check its root.
+// made writes a snapshot with several chunks. Its state root is unset, because these tests do not verify it.
 func made(t *testing.T, height ledger.Height) *snapshot.Snapshot {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "s")
@@ -93,7 +93,7 @@ func made(t *testing.T, height ledger.Height) *snapshot.Snapshot {
 	return s
 }
 
-// fetch connects a new node with servers, and returns what it has restored.
+// fetch connects a new node to the servers, runs Fetch, and returns the height of the restored snapshot.
 func fetch(t *testing.T, ctx context.Context, o Options, servers ...*server) (ledger.Height, error) {
 	t.Helper()
 	r := NewReactor()
@@ -148,7 +148,7 @@ func fetch(t *testing.T, ctx context.Context, o Options, servers ...*server) (le
 }
 
 // The newest valid snapshot is fetched, even if some peers misbehave.
-func TestFetch(t *testing.T) {
+func TestFetchRestoresTheNewestSnapshotDespiteFaultyPeers(t *testing.T) {
 	old, newest := made(t, 5), made(t, 9)
 	good := &server{snapshots: []*snapshot.Snapshot{old, newest}, chunk: honest}
 	for name, bad := range map[string]*server{
@@ -195,8 +195,8 @@ func TestFetchSkipsInvalidSnapshots(t *testing.T) {
 	}
 }
 
-// One peer cannot stall a new node with a withheld or damaged snapshot, whether or not it also has a valid one.
-func TestFetchFromBadPeer(t *testing.T) {
+// If a peer withholds or corrupts the newest snapshot, Fetch uses an older snapshot. If there is none, Fetch fails.
+func TestFetchSkipsWithheldOrCorruptSnapshots(t *testing.T) {
 	t.Parallel()
 	old, newest := made(t, 5), made(t, 9)
 	over := make(chan struct{})
@@ -242,7 +242,7 @@ func (f *fetcher) offer(t *testing.T, p p2p.Peer, height ledger.Height) {
 }
 
 // Withdrawn offers are discarded, because a peer could otherwise fill memory with new ones.
-func TestOffersAreForgotten(t *testing.T) {
+func TestWithdrawnSnapshotOffersAreDiscarded(t *testing.T) {
 	f, p := newFetcher(Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}), mock.NewPeer(nil)
 	for height := range ledger.Height(5) {
 		if err := f.handle(event{peer: p}); err != nil { // the peer reconnects
@@ -304,7 +304,7 @@ func TestPartialDownloadSurvivesABriefDisconnect(t *testing.T) {
 }
 
 // Fetching stops if the disk is nearly full.
-func TestFetchWithoutSpace(t *testing.T) {
+func TestFetchStopsIfTheDiskIsNearlyFull(t *testing.T) {
 	t.Parallel()
 	full := errors.New("the disk is nearly full")
 	left := 3

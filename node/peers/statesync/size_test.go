@@ -77,8 +77,9 @@ func TestOversizedPartialDownloadIsDiscarded(t *testing.T) {
 	}
 }
 
-// A chunk can contain about 600,000 tiny keys, whose hashes take nine times the space of the chunk.
-func TestKeysCountTowardsAnOffersSize(t *testing.T) {
+// The size of an offered snapshot must account for its number of keys. A chunk can contain about 600,000 tiny keys, whose
+// hashes need nine times as much space as the chunk.
+func TestSnapshotSizeEstimateIncludesItsKeyCount(t *testing.T) {
 	for _, keys := range []uint64{9 * 600_000, math.MaxUint64} {
 		dense := paced(t, 9, 10, 1, 1)
 		dense.has.Keys = keys
@@ -93,7 +94,7 @@ func TestKeysCountTowardsAnOffersSize(t *testing.T) {
 	}
 }
 
-func TestTinyOfferCannotBlockTheHonestOffer(t *testing.T) {
+func TestFaultyPeerWithATinySnapshotCannotBlockFetch(t *testing.T) {
 	tiny := []*snapshot.Snapshot{paced(t, 3, 3, 1, 1).has, paced(t, 4, 3, 1, 1).has}
 	for name, act := range map[string]func(*scripted, int){
 		"answers Missing":         func(p *scripted, _ int) { p.refuse(); p.offer() },
@@ -126,7 +127,7 @@ func TestTinyOfferCannotBlockTheHonestOffer(t *testing.T) {
 	}
 }
 
-func TestTinyOfferIsNotPreferredToTwoPeersOfSimilarSize(t *testing.T) {
+func TestLargeSnapshotIsChosenIfTwoPeersOfferASimilarSize(t *testing.T) {
 	if height, err := simulate(t, paced(t, 3, 2, 1, 1), paced(t, 9, 30, 1, 1), paced(t, 8, 25, 1, 1)); height != 9 || err != nil {
 		t.Errorf("restored height %d, %v", height, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// scripted is a peer of a simulated Fetch.
+// scripted is a fake snapshot peer. The test defines its behaviour in the act function.
 type scripted struct {
 	p2p.Peer
 	t          *testing.T
@@ -26,7 +26,7 @@ type scripted struct {
 	act        func(p *scripted, second int) // runs once per simulated second
 	requests   []*ssproto.ChunkRequest
 	offerDue   bool
-	offersFrom int  // the second before which it answers no request for offers
+	offersFrom int  // the simulated second from which it offers its snapshot
 	full       bool // its send queue accepts no chunk requests
 }
 
@@ -187,15 +187,16 @@ func TestOnePeerCannotStallFetch(t *testing.T) {
 	}
 }
 
-func TestOffersAloneDoNotKeepFetchWaiting(t *testing.T) {
+func TestFetchGivesUpOnAPeerThatOffersAndDisconnects(t *testing.T) {
 	brief := &scripted{has: made(t, 9), act: func(p *scripted, _ int) { p.reconnect(); p.disconnect() }}
 	if _, err := simulate(t, brief); !errors.Is(err, errSilence) {
 		t.Error(err)
 	}
 }
 
-// The peer first answers just before the limit on silence, and then loses its connection.
-func TestPeerThatHasJustAnsweredMayReconnect(t *testing.T) {
+// The peer first responds just before Fetch would give up after ten minutes, and then disconnects. Fetch must wait for a
+// reconnection that takes 25 s, but not for one that takes 35 s.
+func TestFetchWaitsBrieflyForAPeerToReconnect(t *testing.T) {
 	has := made(t, 5)
 	for offline, want := range map[int]error{25: nil, 35: errSilence} {
 		late := &scripted{has: has, act: func(p *scripted, second int) {
@@ -213,7 +214,7 @@ func TestPeerThatHasJustAnsweredMayReconnect(t *testing.T) {
 	}
 }
 
-// A peer that does not list the node accepts each connection and closes it at once.
+// The peer accepts each connection and closes it at once, as a peer does when the node is not on its allowlist.
 func TestRejectedConnectionsDoNotKeepFetchWaiting(t *testing.T) {
 	rejecting := &scripted{has: made(t, 5), act: func(p *scripted, second int) {
 		if second%2 == 0 {

@@ -16,8 +16,9 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// forkedHistory describes a network whose founder admitted others at block 10. From there, snapshots of odd heights are
-// from the founder's own chain. Proofs of heights above 100 are invalid.
+// forkedHistory implements Options.History for a chain that forks after block 10. Snapshots at even heights are from a
+// branch with new validators. Those at odd heights are from a branch that the founding validator continued alone.
+// Snapshots above height 100 have invalid proofs.
 func forkedHistory(s *snapshot.Snapshot) (*chainproof.History, error) {
 	height := int64(s.Height)
 	if height > 100 {
@@ -56,7 +57,7 @@ func TestOnlyVerifiedConflictsStopFetch(t *testing.T) {
 	corrupt.chunk = []byte("other")
 	for name, c := range map[string]struct {
 		peers []*scripted
-		want  string // the restored height, or the peers of each side
+		want  string // the restored height or, for a conflict, the peer indexes grouped by branch
 	}{
 		"one history":                       {[]*scripted{at(20), at(30), at(5)}, "30"},
 		"the founder is ahead":              {[]*scripted{at(51), at(20), at(20), at(22)}, "[[1 2 3] [0]]"},
@@ -100,8 +101,9 @@ func TestOnlyVerifiedConflictsStopFetch(t *testing.T) {
 	}
 }
 
-// A member was suspended from block 11 to 30. One faulty node serves that period, and another omits it from its proof.
-func TestFalseConflictAlsoListsTheHonestPeers(t *testing.T) {
+// The validator set was different from block 11 to 30. One peer offers a snapshot from that period, and another omits the
+// period from its proof, so the two seem to conflict. The error must also list the third, honest peer.
+func TestConflictErrorAlsoListsUninvolvedPeers(t *testing.T) {
 	f, suspended := newFetcher(Options{}), crypto.Hash{1}
 	for id, sets := range map[p2p.ID][]chainproof.SetSpan{
 		"old":      {{Last: 10}, {Hash: suspended, Last: 20}},

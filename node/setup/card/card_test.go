@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden file anew")
 
-// keysOf derives keys from a letter.
+// keysOf returns deterministic test keys, using letter as the seed.
 func keysOf(letter byte) Keys {
 	seed := bytes.Repeat([]byte{letter}, 32)
 	admin, err := crypto.PrivateKeyFromBytes(seed)
@@ -45,7 +45,7 @@ func signed(t testing.TB, c Card, letter byte) *Card {
 	return made
 }
 
-// The bytes of a card never change.
+// The encoding of a signed member card must match the golden file.
 func TestGoldenCard(t *testing.T) {
 	const golden = "testdata/card.json"
 	text := signed(t, bank(), 'a').Text()
@@ -89,7 +89,7 @@ func TestCardIgnoresWhiteSpace(t *testing.T) {
 }
 
 // Any change to a signed card is detected and reported.
-func TestChangedCard(t *testing.T) {
+func TestCardChangedAfterSigningIsRejected(t *testing.T) {
 	other := signed(t, bank(), 'b')
 	const altered = "changed after it was signed"
 	for _, c := range []struct {
@@ -211,8 +211,8 @@ func TestAmbiguousCardTextIsRejected(t *testing.T) {
 	}
 }
 
-// A key for which anybody can make signatures proves nothing.
-func TestKeyOfSmallOrder(t *testing.T) {
+// Anyone can forge signatures for an Ed25519 key of small order, so a card with such a key must be rejected.
+func TestCardWithASmallOrderKeyIsRejected(t *testing.T) {
 	c := *signed(t, bank(), 'a')
 	c.ConsensusKey = ledger.ConsensusKey{1} // the neutral element
 	message := c.message()
@@ -230,7 +230,7 @@ func TestKeyOfSmallOrder(t *testing.T) {
 }
 
 // Sign rejects a card that does not describe a valid member.
-func TestSignRefuses(t *testing.T) {
+func TestSignRejectsAnInvalidMemberCard(t *testing.T) {
 	for want, spoil := range map[string]func(*Card, *Keys){
 		"name":      func(c *Card, _ *Keys) { c.Name = " " },
 		"address":   func(c *Card, _ *Keys) { c.Address = "nowhere" },

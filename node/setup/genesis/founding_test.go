@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-// testKeys derives a founder's keys from a letter.
+// testKeys returns deterministic keys for a founding member, using letter as the seed.
 func testKeys(t *testing.T, letter byte) card.Keys {
 	t.Helper()
 	seed := bytes.Repeat([]byte{letter}, 32)
@@ -59,7 +59,7 @@ func testFounding(t *testing.T) Founding {
 	return f
 }
 
-// The document depends on the cards, not on who makes it, when or in what order.
+// The same member cards produce the same genesis document, in whatever order they are given.
 func TestFounding(t *testing.T) {
 	f := testFounding(t)
 	document, err := f.Document()
@@ -94,7 +94,7 @@ func TestFounding(t *testing.T) {
 }
 
 // A founder without a validator has no voting power, but is still a member.
-func TestFoundingWithAuditor(t *testing.T) {
+func TestFoundingAuditorIsAMemberButNotAValidator(t *testing.T) {
 	f := testFounding(t)
 	f.Cards = append(f.Cards, testCard(t, 'e', func(c *card.Card, _ *card.Keys) { c.Roles, c.Power = []string{"auditor"}, 0 }))
 	document, err := f.Document()
@@ -107,8 +107,8 @@ func TestFoundingWithAuditor(t *testing.T) {
 	}
 }
 
-// The error for an invalid founding names the field, or both conflicting cards.
-func TestFoundingRefused(t *testing.T) {
+// The error names the invalid field. If two member cards conflict, it names both.
+func TestFoundingRejectsInvalidOrConflictingInputs(t *testing.T) {
 	replaceCard := func(change func(*card.Card, *card.Keys)) func(*testing.T, *Founding) {
 		return func(t *testing.T, f *Founding) { f.Cards[0] = testCard(t, 'd', change) }
 	}
@@ -172,8 +172,8 @@ func TestFoundingRefused(t *testing.T) {
 	}
 }
 
-// Changes to a genesis document that contradict its cards are detected.
-func TestFoundedDocumentRefused(t *testing.T) {
+// Parse rejects a genesis document that was edited so that it no longer matches the founders' signed cards.
+func TestGenesisThatContradictsItsMemberCardsIsRejected(t *testing.T) {
 	good, err := testFounding(t).Document()
 	if err != nil {
 		t.Fatal(err)
@@ -244,8 +244,7 @@ func TestFoundedDocumentRefused(t *testing.T) {
 	}
 }
 
-// inOrder writes a document with the fields of its cards in their order, which a
-// map has lost.
+// inOrder encodes a genesis document as JSON. It restores the field order of the member cards, which Parse requires.
 func inOrder(t *testing.T, document map[string]any) []byte {
 	t.Helper()
 	if cards, ok := document["cards"].([]any); ok {

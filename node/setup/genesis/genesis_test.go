@@ -32,7 +32,7 @@ func testSpec(t testing.TB) Spec {
 	return spec
 }
 
-func TestGenesisDocument(t *testing.T) {
+func TestGenesisDocumentRoundTripsAndIsDeterministic(t *testing.T) {
 	spec := testSpec(t)
 	data, err := spec.Document()
 	if err != nil {
@@ -56,7 +56,7 @@ func TestGenesisDocument(t *testing.T) {
 	}
 }
 
-func TestGenesisSpecRefused(t *testing.T) {
+func TestInvalidGenesisSpecIsRejected(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(*Spec)
@@ -92,8 +92,8 @@ func TestGenesisSpecRefused(t *testing.T) {
 	}
 }
 
-// Each change to a good document is refused, and the field is named.
-func TestGenesisDocumentRefused(t *testing.T) {
+// Each case makes one field of a valid genesis document invalid. The error must name that field.
+func TestParseNamesTheInvalidGenesisField(t *testing.T) {
 	good, err := testSpec(t).Document()
 	if err != nil {
 		t.Fatal(err)
@@ -175,13 +175,13 @@ func change(t *testing.T, table map[string]any, path []string, value any) {
 	table[last] = value
 }
 
-func TestGenesisFileMissing(t *testing.T) {
+func TestReadFailsIfTheGenesisFileIsMissing(t *testing.T) {
 	if _, err := Read(filepath.Join(t.TempDir(), "genesis.json")); err == nil {
 		t.Error("no error")
 	}
 }
 
-// Bad documents never panic.
+// FuzzGenesis checks that Parse never panics, and never accepts a document without a chain ID, a time or validators.
 func FuzzGenesis(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, members := range []bool{false, true} {
@@ -204,8 +204,8 @@ func FuzzGenesis(tf *testing.F) {
 	})
 }
 
-// Founders are warned about a symbol that wallets reject while they can still change it.
-func TestSymbolWarning(t *testing.T) {
+// The genesis report warns about asset symbols longer than 11 characters, because wallets reject them.
+func TestGenesisReportWarnsOfLongAssetSymbols(t *testing.T) {
 	r := &Report{Validators: 4, StoppedBy: 2, Signed: true, Members: make([]MemberReport, 4), Assets: []AssetReport{
 		{Symbol: "ELEVENCHARS", IssuerName: "Bank A"}, {Symbol: "TWELVELETTER", IssuerName: "Bank A"},
 	}}

@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-// founder is a home with its card.
+// founder initialises a founding member's home directory, and returns it with the member's signed card.
 func founder(t *testing.T, letter byte) (nodehome.Dir, *card.Card) {
 	t.Helper()
 	home, admin := nodehome.Dir(t.TempDir()), testKeys(t, letter).Admin.(card.LocalAdmin).PrivateKey
@@ -37,7 +37,7 @@ func founder(t *testing.T, letter byte) (nodehome.Dir, *card.Card) {
 	return home, c
 }
 
-// foundedBy writes the document of a network of these cards.
+// foundedBy writes a genesis document whose founders have the given cards, and returns its path.
 func foundedBy(t *testing.T, networkID string, cards ...*card.Card) string {
 	t.Helper()
 	f := testFounding(t)
@@ -55,7 +55,7 @@ func foundedBy(t *testing.T, networkID string, cards ...*card.Card) string {
 	return path
 }
 
-func TestInstall(t *testing.T) {
+func TestInstallWritesTheGenesisAndConfiguresPeers(t *testing.T) {
 	home, a := founder(t, 'a')
 	_, b := founder(t, 'b')
 	path := foundedBy(t, "two-banks", a, b)
@@ -73,7 +73,7 @@ func TestInstall(t *testing.T) {
 		t.Errorf("peers %v, %v", settings.P2P.Peers, err)
 	}
 
-	// A document that an editor has re-saved is installed with its original bytes.
+	// Install undoes an editor's changes to the encoding, such as a byte-order mark or CRLF line endings.
 	document, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +105,8 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// A later member's peers are the founders and the members whose cards it supplies, without duplicates.
+// For a member that joins after genesis, Install configures the founders as peers. AddPeers adds further peers from their
+// cards, and skips duplicates and the member's own node.
 func TestInstallConfiguresPeersOfALaterMember(t *testing.T) {
 	_, a := founder(t, 'a')
 	_, b := founder(t, 'b')
@@ -140,8 +141,8 @@ func TestInstallConfiguresPeersOfALaterMember(t *testing.T) {
 	}
 }
 
-// Install rejects a genesis document that does not match the home, and leaves the home unchanged.
-func TestInstallRefuses(t *testing.T) {
+// Install rejects a genesis document that is invalid or does not match the node's home directory, and changes no files.
+func TestInstallRejectsAnInvalidOrMismatchedGenesis(t *testing.T) {
 	home, a := founder(t, 'a')
 	_, b := founder(t, 'b')
 	stranger, c := founder(t, 'c')
@@ -199,7 +200,7 @@ func TestInstallRefuses(t *testing.T) {
 }
 
 // InitMember overwrites no file, and writes no configuration if it fails.
-func TestInitMemberRefuses(t *testing.T) {
+func TestFailedInitMemberWritesNoConfiguration(t *testing.T) {
 	home, _ := founder(t, 'a')
 	if _, err := nodehome.InitMember(home, config.Default(), nodehome.Organisation{}, func(string) error {
 		t.Error("a key was stored")
@@ -216,7 +217,6 @@ func TestInitMemberRefuses(t *testing.T) {
 	}
 }
 
-// The voting powers determine how many offline validators halt the network.
 func TestNumberOfOfflineValidatorsThatHaltTheNetwork(t *testing.T) {
 	for _, c := range []struct {
 		powers []uint64
@@ -233,7 +233,7 @@ func TestNumberOfOfflineValidatorsThatHaltTheNetwork(t *testing.T) {
 }
 
 // The report shows whether a genesis document includes a given card.
-func TestReportIncludes(t *testing.T) {
+func TestReportIncludesDetectsAMissingOrDifferentCard(t *testing.T) {
 	f := testFounding(t)
 	path := foundedBy(t, "eu-clearing", f.Cards...)
 	report, err := Describe(path)

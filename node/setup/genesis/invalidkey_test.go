@@ -9,7 +9,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-// Commands reject these keys, but a network may already have been founded with one.
+// The CLI rejects invalid consensus keys, but Read must accept them, because an existing network's genesis may contain
+// one.
 func TestGenesisWithAnInvalidConsensusKeyIsRead(t *testing.T) {
 	for name, key := range map[string]ledger.ConsensusKey{"small order": {1}, "off the curve": {2}} {
 		if card.CheckKey(key) == nil {

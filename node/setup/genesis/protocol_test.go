@@ -22,7 +22,7 @@ func foundedAt(t *testing.T, protocol uint64) []byte {
 }
 
 // Releases 0.1.0 and 0.2.0 reject a document that has app_state.protocol.
-func TestOnlyLaterProtocolsChangeTheDocument(t *testing.T) {
+func TestGenesisOmitsTheProtocolFieldForProtocol1(t *testing.T) {
 	standard := foundedAt(t, 0)
 	if bytes.Contains(standard, []byte(`"protocol"`)) || !bytes.Equal(standard, foundedAt(t, ledger.FirstProtocol)) {
 		t.Errorf("the default document names a protocol, or differs from that of protocol 1:\n%s", standard)
@@ -55,7 +55,7 @@ func TestBothProtocolFieldsMustAgree(t *testing.T) {
 	}
 }
 
-func TestOddPowersAreRejectedFromProtocol3(t *testing.T) {
+func TestOddVotingPowersAreRejectedSinceProtocol3(t *testing.T) {
 	for _, protocol := range ledger.Protocols() {
 		f, memberless := testFounding(t), testSpec(t)
 		f.Cards = append(f.Cards, testCard(t, 'e', func(c *card.Card, _ *card.Keys) { c.Power++ }))

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The valid file is the example in the founding guide.
-func TestStartFileIsStrict(t *testing.T) {
+// Each case replaces some text in the example start file from docs/FOUNDING.md, and gives the expected error.
+func TestParseStartFileRejectsInvalidFieldsWithLineNumbers(t *testing.T) {
 	guide, err := os.ReadFile("../../../docs/FOUNDING.md")
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestStartFileAcceptsEveryLedgerField(t *testing.T) {
 	}
 }
 
-// Different decoders read the parts of a document; each error has the line in the whole file.
+// Errors give line numbers relative to the whole file, although its sections are decoded separately.
 func TestDocumentErrorsNameLineAndField(t *testing.T) {
 	document, err := testFounding(t).Document()
 	if err != nil {

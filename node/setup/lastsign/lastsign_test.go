@@ -60,7 +60,7 @@ func TestCometBFTReadsEverySavedState(t *testing.T) {
 }
 
 // Without the checksum, a write of height 200 over 199 that is torn after the first digit reads as height 299.
-func TestTornStateIsOldNewOrLost(t *testing.T) {
+func TestPartiallyWrittenLastSignStateIsDetected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	var states []privval.FilePVLastSignState
 	var files [][]byte

@@ -17,7 +17,7 @@ import (
 )
 
 // A damaged or missing key file returns an error that names the file, without a panic or an exit.
-func TestDamagedKeys(t *testing.T) {
+func TestDamagedKeyFileIsNamedInTheError(t *testing.T) {
 	const private = `{"priv_key":{"type":"tendermint/PrivKeyEd25519","value":"%s"}}`
 	short, halves := base64.StdEncoding.EncodeToString([]byte("abc")), base64.StdEncoding.EncodeToString(make([]byte, 64))
 	for _, file := range []func(nodehome.Dir) string{nodehome.Dir.NodeKeyFile, nodehome.Dir.ValidatorKeyFile, nodehome.Dir.ValidatorStateFile} {
@@ -42,7 +42,7 @@ func TestDamagedKeys(t *testing.T) {
 			err := errors.Join(first, second)
 			isState := path == home.ValidatorStateFile()
 			if isState && (damage == "null" || strings.HasPrefix(damage, `{"priv_key"`)) {
-				continue // reads as a state that has signed nothing
+				continue // this JSON decodes as a valid, empty last-sign state
 			}
 			if isState {
 				if lost == nil || !strings.Contains(lost.Error(), path) || err != nil {

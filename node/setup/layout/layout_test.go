@@ -61,7 +61,7 @@ func appendTo(t *testing.T, path, text string) {
 	devnettest.Replace(t, path, append(before, text...))
 }
 
-// A devnet's validators are members, founded from cards as in any other network.
+// Each devnet validator belongs to a member with a signed card in the genesis document, as on a production network.
 func TestDevnetValidatorsAreMembers(t *testing.T) {
 	t.Parallel()
 	o := layout.Network{Dir: t.TempDir(), Validators: 4, BasePort: layout.DefaultBasePort}
@@ -94,7 +94,7 @@ func TestDevnetValidatorsAreMembers(t *testing.T) {
 }
 
 // --reset removes a devnet that an earlier release created.
-func TestReset(t *testing.T) {
+func TestResetReplacesADevnetOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	o := layout.Network{Dir: t.TempDir(), Reset: true, BasePort: layout.DefaultBasePort}
 	record := filepath.Join(o.Dir, layout.RecordFile)
@@ -111,7 +111,7 @@ func TestReset(t *testing.T) {
 	}
 }
 
-// A directory that only has the name of a devnet's node is never removed.
+// --reset must not delete files that the devnet did not create, even if they are named like its node directories.
 func TestResetKeepsOtherFiles(t *testing.T) {
 	t.Parallel()
 	for file, record := range map[string]string{

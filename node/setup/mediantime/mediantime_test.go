@@ -79,7 +79,7 @@ func attackable(t *testing.T, powers []uint64) bool {
 }
 
 // The test covers every set of up to five validators with powers from 1 to 7.
-func TestExposedAgreesWithCometBFT(t *testing.T) {
+func TestWarningMatchesWhenAMinorityCanSetTheBlockTime(t *testing.T) {
 	counts := map[bool]int{}
 	var extend func(powers []uint64, least uint64)
 	extend = func(powers []uint64, least uint64) {
@@ -98,7 +98,7 @@ func TestExposedAgreesWithCometBFT(t *testing.T) {
 	}
 }
 
-func TestWarning(t *testing.T) {
+func TestWarningFlagsVulnerableVotingPowers(t *testing.T) {
 	defaults := func(n int, more ...uint64) []uint64 { return append(slices.Repeat([]uint64{million}, n), more...) }
 	var varied, variedEven []uint64
 	for i := range uint64(40) {

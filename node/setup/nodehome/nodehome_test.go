@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-func TestInit(t *testing.T) {
+func TestInitCreatesConfigurationAndPrivateKeyFiles(t *testing.T) {
 	home := Dir(filepath.Join(t.TempDir(), "new", "node"))
 	c := config.Default()
 	c.Moniker = "bank-a"
@@ -47,7 +47,7 @@ func TestInit(t *testing.T) {
 }
 
 // Init never overwrites an existing file.
-func TestInitRefuses(t *testing.T) {
+func TestInitNeverOverwritesAnExistingFile(t *testing.T) {
 	for _, file := range []func(Dir) string{Dir.ConfigFile, Dir.NodeKeyFile, Dir.ValidatorKeyFile, Dir.ValidatorStateFile} {
 		home := Dir(t.TempDir())
 		path := file(home)
@@ -66,7 +66,7 @@ func TestInitRefuses(t *testing.T) {
 	}
 }
 
-func TestInitCannotWrite(t *testing.T) {
+func TestInitFailsIfTheDirectoryCannotBeCreated(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func TestInitCannotWrite(t *testing.T) {
 }
 
 // A validator key file whose public and private keys do not match is rejected.
-func TestMixedValidatorKey(t *testing.T) {
+func TestMismatchedValidatorKeyPairIsRejected(t *testing.T) {
 	home, other := Dir(t.TempDir()), Dir(t.TempDir())
 	for _, h := range []Dir{home, other} {
 		if _, err := Init(h, config.Default()); err != nil {

@@ -62,7 +62,7 @@ func extend(t testing.TB, w *Writer, to, want ledger.Height) {
 	}
 }
 
-// check verifies the archive from the founders of its chain.
+// check verifies the archive in dir. If it starts at block 1, it is checked against the genesis validators of c.
 func check(t *testing.T, dir string, c *chain) error {
 	t.Helper()
 	a, err := Open(dir)
@@ -86,7 +86,7 @@ func manifest(t *testing.T, dir string) string {
 }
 
 // An archive has the chain's blocks, commits and validators, and is identical however often its writer was killed.
-func TestArchive(t *testing.T) {
+func TestArchiveMatchesTheChainDespiteInterruptions(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := newChain(t, seed, 57)
@@ -146,8 +146,9 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// A joined or pruned node starts a new archive at its first block, and can extend an older archive.
-func TestArchiveOfLaterBlocks(t *testing.T) {
+// A node that lacks early blocks starts a new archive at the first block it has. It can also extend an existing archive,
+// unless that would leave a gap.
+func TestPrunedNodeCanStartOrExtendAnArchive(t *testing.T) {
 	c := newChain(t, 1, 40)
 	old := writer(t.TempDir(), c)
 	extend(t, old, 20, 20)
@@ -173,7 +174,7 @@ func TestArchiveOfLaterBlocks(t *testing.T) {
 	}
 }
 
-// The files' contents match FORMATS.md.
+// The manifest, which includes each file's checksum, must match the golden file. FORMATS.md describes the format.
 func TestGolden(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 7, 31))
 	extend(t, w, 30, 30)
@@ -189,7 +190,7 @@ func TestGolden(t *testing.T) {
 }
 
 // A writer does not modify a directory that holds anything other than its own chain's archive.
-func TestWriterRefuses(t *testing.T) {
+func TestWriterRejectsAForeignDamagedOrLockedArchive(t *testing.T) {
 	c := newChain(t, 2, 30)
 	for name, test := range map[string]struct {
 		change func(w *Writer)
@@ -223,7 +224,7 @@ func TestWriterRefuses(t *testing.T) {
 	}
 }
 
-// half and more damage a file.
+// half truncates a file's content, and more appends garbage to it.
 func half(text []byte) []byte { return text[:len(text)/2] }
 func more(text []byte) []byte { return append(text, "more"...) }
 

@@ -80,7 +80,7 @@ func TestWriterContinuesAfterAnotherWriter(t *testing.T) {
 	}
 }
 
-func TestSweepFindsAnUnnoticedRemoval(t *testing.T) {
+func TestMissingFileIsFoundEvenIfDirectoryMtimeIsUnchanged(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 1, 11))
 	extend(t, w, 10, 10)
 	a := mustOpen(t, w.Dir)
@@ -94,7 +94,7 @@ func TestSweepFindsAnUnnoticedRemoval(t *testing.T) {
 	extend(t, w, 10, 10)
 	unnoticed(t, w.Dir, func() { remove(t, w.Dir, last.fileName()) })
 	extend(t, w, 10, 10)
-	for range 3 { // the error lasts while the sweep checks other files
+	for range 3 { // the error must persist while later calls check other files
 		_, err := w.Extend(10)
 		wantError(t, err, last.fileName()+" is missing")
 	}

@@ -20,8 +20,8 @@ func TestWriterWarnsOfNonCanonicalBlock(t *testing.T) {
 	}
 }
 
-// Verification names a faulty block and says how to continue.
-func TestVerifyDiagnosesFlaws(t *testing.T) {
+// The verification error names the malformed block, and tells the operator which command or snapshot to use.
+func TestArchiveVerificationNamesTheMalformedBlock(t *testing.T) {
 	for diagnosis, fault := range map[string]chaintest.Fault{
 		"block 7 was committed in a non-canonical encoding":        {Padded: true},
 		"block 7 contains a commit for block 6 with a wrong round": {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},
@@ -38,8 +38,9 @@ func TestVerifyDiagnosesFlaws(t *testing.T) {
 	}
 }
 
-// A file can be confirmed for pruning, and read without a manifest, if a faulty block misstated its last commit.
-func TestScanToleratesFlaws(t *testing.T) {
+// Confirm, and Open without a manifest, must accept an archive file whose last block has a non-canonical encoding or a
+// commit with wrong metadata. A faulty proposer can cause both.
+func TestConfirmAndOpenAcceptCommittedMalformedBlocks(t *testing.T) {
 	for name, faults := range map[string]map[int64]chaintest.Fault{
 		"encoding": {10: {Padded: true}},
 		"round":    {11: {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }}},

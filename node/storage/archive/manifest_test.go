@@ -36,7 +36,7 @@ func TestManifestIsParsedLikeAnyJSON(t *testing.T) {
 	wantError(t, err, "larger than the limit")
 }
 
-// Release 0.5.0 read at most 256 MiB.
+// The manifest here has 257 MiB, which exceeds the 256 MiB limit of release 0.5.0.
 func TestManifestHasNoSizeLimit(t *testing.T) {
 	text, err := os.ReadFile("testdata/manifest.json")
 	must(t, err)
@@ -50,7 +50,7 @@ func TestManifestHasNoSizeLimit(t *testing.T) {
 	}
 }
 
-func TestOnlyASilentVolumeTimesOut(t *testing.T) {
+func TestArchiveReadTimesOutOnlyWithoutProgress(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		for pause, fails := range map[time.Duration]bool{silenceTimeout / 3: false, 3 * silenceTimeout: true} {
 			e, err := whileResponding("volume", func(progress func()) (Extent, error) {
@@ -63,7 +63,7 @@ func TestOnlyASilentVolumeTimesOut(t *testing.T) {
 			if (err != nil) != fails || (e.Last == 0) != fails {
 				t.Errorf("pauses of %s: %v, %v", pause, e, err)
 			}
-			time.Sleep(20 * pause) // an abandoned read ends
+			time.Sleep(20 * pause) // lets the goroutine of a timed-out read finish
 		}
 	})
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A header without a validators hash has an empty hash, like the block ID of a nil vote.
-func TestNilPrecommitsSignNoBlock(t *testing.T) {
+func TestVerifyCommitRejectsNilPrecommits(t *testing.T) {
 	set, keys := types.RandValidatorSet(1, 10)
 	vote, err := types.MakeVote(keys[0], "network", 0, 1, 0, cmtproto.PrecommitType, types.BlockID{}, time.Now())
 	if err != nil {

@@ -50,8 +50,8 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-// A missing or damaged file is repaired while the node has its blocks, and reported afterwards.
-func TestRepair(t *testing.T) {
+// The writer rebuilds a missing or damaged archive file from the node's blocks. If those are pruned, it returns an error.
+func TestWriterRepairsArchiveFilesFromRetainedBlocks(t *testing.T) {
 	c := newChain(t, 1, 41)
 	for fault, apply := range map[string]func(dir string){
 		"missing": func(dir string) { remove(t, dir, secondFile) },
@@ -84,8 +84,9 @@ func TestRepair(t *testing.T) {
 	}
 }
 
-// A node of a different history changes nothing, whatever is missing and however far it has come.
-func TestDifferentHistory(t *testing.T) {
+// A node on a different fork must not modify the archive, even to replace a missing file. This holds whether the node is
+// behind the archive or ahead of it.
+func TestNodeOnAnotherForkCannotModifyTheArchive(t *testing.T) {
 	c, other := newChain(t, 1, 31), newChain(t, 2, 41)
 	for _, lost := range []string{"", secondFile, thirdFile, manifestName} {
 		w := writer(t.TempDir(), c)
@@ -106,14 +107,14 @@ func TestDifferentHistory(t *testing.T) {
 	}
 }
 
-func TestOutdatedManifest(t *testing.T) {
+func TestOpenValidatesFilesMissingFromTheManifest(t *testing.T) {
 	c := newChain(t, 1, 31)
 	complete, foreign := writer(t.TempDir(), c), writer(t.TempDir(), newChain(t, 2, 31))
 	extend(t, complete, 30, 30)
 	extend(t, foreign, 30, 30)
 	for name, test := range map[string]struct {
 		change func(dir string)
-		want   string // "" if all blocks are used
+		want   string // expected error text; empty for success
 	}{
 		"newer files":            {func(string) {}, ""},
 		"no manifest":            {func(dir string) { remove(t, dir, manifestName) }, ""},
@@ -151,8 +152,9 @@ func mustOpen(t *testing.T, dir string) *Archive {
 	return a
 }
 
-// Before its first range, 0.2.0 wrote only genesis.json. Killed writers leave temporary files.
-func TestLeftovers(t *testing.T) {
+// The writer accepts a new archive of release 0.2.0, which has only genesis.json. It removes the temporary files of killed
+// writers, and keeps unrelated files.
+func TestArchiveWriterRemovesLeftoverTemporaryFiles(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 1, 11))
 	w.MayStart = false
 	put(t, w.Dir, genesisName, string(w.Genesis))
@@ -166,7 +168,7 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// metrics returns the values of the failing and height metrics.
+// metrics returns the archive's "failing" and "height" gauges, separated by a space.
 func metrics(t *testing.T, k *Keeper) string {
 	t.Helper()
 	registry := prometheus.NewRegistry()
@@ -178,7 +180,7 @@ func metrics(t *testing.T, k *Keeper) string {
 	return fmt.Sprint(families[0].Metric[0].Gauge.GetValue(), families[1].Metric[0].Gauge.GetValue())
 }
 
-func TestEmptyMountPoint(t *testing.T) {
+func TestArchivingFailsWhileItsVolumeIsUnmounted(t *testing.T) {
 	c := newChain(t, 1, 31)
 	known := KnownIn(t.TempDir())
 	dir := filepath.Join(t.TempDir(), "volume")

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// Root's cron job may have a strict umask, and the node may run as another user.
-func TestNodeCanReadWhatTheCommandWrites(t *testing.T) {
+// The list of known archives must be world-readable: root may write it with a strict umask, and the node may run as
+// another user.
+func TestKnownArchivesFileIsWorldReadableDespiteUmask(t *testing.T) {
 	defer syscall.Umask(syscall.Umask(0o077))
 	home := t.TempDir()
 	known := KnownIn(home)

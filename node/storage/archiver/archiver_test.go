@@ -17,9 +17,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A node with fewer than two blocks has no provable block, and reports that even if the archive exists. Otherwise
-// another network's archive would appear up to date.
-func TestArchiveOfNoBlocks(t *testing.T) {
+// A block can be archived only once the next block exists. With fewer than two blocks, extend must fail. Otherwise it
+// would report any archive as up to date, even one from another network.
+func TestArchivingFailsOnANodeWithoutBlocks(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "archive")
 	err := extend(t.Context(), "home", chaindb.Chain{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())},
@@ -29,7 +29,7 @@ func TestArchiveOfNoBlocks(t *testing.T) {
 	}
 }
 
-func TestMayStartArchive(t *testing.T) {
+func TestNodeWithBlocksStartsNoArchiveOnAPossibleMountPoint(t *testing.T) {
 	t.Parallel()
 	home, mountPoint := t.TempDir(), t.TempDir()
 	if err := os.Mkdir(filepath.Join(home, "volume"), 0o700); err != nil {
@@ -45,7 +45,7 @@ func TestMayStartArchive(t *testing.T) {
 	}
 }
 
-func TestWriterChecksTheHome(t *testing.T) {
+func TestNewWriterRejectsAWrongGenesisOrAPathInTheDataDir(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
 	text, err := os.ReadFile("../../../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err := errors.Join(err, os.WriteFile(home.GenesisFile(), text, 0o600), os.Mkdir(home.DataDir(), 0o700),

@@ -23,7 +23,7 @@ func quietly(string) {}
 
 func everything(string) Method { return Copy }
 
-// home makes a directory of files, each modified at its own time.
+// home creates a directory with the given files. Each file's modification time is derived from its length.
 func home(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -85,7 +85,7 @@ func extract(t *testing.T, open func(string) (*Backup, error), dir string) (map[
 	return contents(t, to), err
 }
 
-// restores checks that a generation contains exactly the given files.
+// restores checks that the backup returned by open extracts to exactly the wanted files.
 func restores(t *testing.T, open func(string) (*Backup, error), dir string, want map[string]string) {
 	t.Helper()
 	if got, err := extract(t, open, dir); err != nil || !maps.Equal(got, want) {
@@ -130,8 +130,9 @@ func TestKeepsTwoGenerationsAndCopiesOnlyNewFiles(t *testing.T) {
 	}
 }
 
-// rsync may read the manifest on one side of a backup and the stored files on the other.
-func TestOverlappingCopyHasACompleteGeneration(t *testing.T) {
+// If rsync copies the directory while a backup runs, the copy can have a manifest that is newer or older than its files.
+// In both cases, the earlier backup must be restorable from the copy.
+func TestDirectoryCopiedDuringABackupIsRestorable(t *testing.T) {
 	dir := t.TempDir()
 	backUp(t, dir, first)
 	before := contents(t, dir)
@@ -168,7 +169,8 @@ func TestInterruptedBackupResumes(t *testing.T) {
 	}
 }
 
-// The rejected source has different content under the same path, size and modification time.
+// A backup that fails verification must not damage the two previous backups. Its corrupt file has the same path, size and
+// modification time as a good file that is already stored.
 func TestFailedVerificationKeepsBothGenerations(t *testing.T) {
 	dir, corrupt := t.TempDir(), errors.New("corrupt")
 	backUp(t, dir, first)
@@ -206,7 +208,7 @@ func TestDamagedFileIsDetectedAndRepaired(t *testing.T) {
 	}
 }
 
-func TestForeignFilesSurvive(t *testing.T) {
+func TestBackupKeepsUnrelatedFiles(t *testing.T) {
 	dir := home(t, map[string]string{"lost+found/#12": "orphan"})
 	backUp(t, dir, first)
 	foreign := map[string]string{"files/lease.txt": "a", "files/data/old/mail@1": "b", "check/notes": "c", storedSecond: "d"}
@@ -228,7 +230,7 @@ func TestForeignFilesSurvive(t *testing.T) {
 	}
 }
 
-func TestLinksAreNotFollowed(t *testing.T) {
+func TestBackupDoesNotFollowSymlinks(t *testing.T) {
 	dir, elsewhere := t.TempDir(), filepath.Join(t.TempDir(), "moved")
 	backUp(t, dir, first)
 	linked := within(dir, "files/data/old")
@@ -296,7 +298,7 @@ func TestDirectoriesAreSyncedBeforeTheManifest(t *testing.T) {
 	}
 }
 
-func TestScratchRemovesOnlyAbandonedScratch(t *testing.T) {
+func TestOnlyAbandonedScratchDirectoriesAreRemoved(t *testing.T) {
 	abandoned := scratchPrefix + strings.Repeat("A", 26)
 	b := &Backup{Dir: home(t, map[string]string{abandoned + "/" + lockName: "", abandoned + "/home/x": "x", "check/notes": "mine"})}
 	busy, removeBusy, err := b.Scratch()
@@ -320,7 +322,7 @@ func TestLastSuccessMetric(t *testing.T) {
 	}
 }
 
-func TestFormat(t *testing.T) {
+func TestBackupFormatMatchesTheGoldenFile(t *testing.T) {
 	dir := t.TempDir()
 	backUp(t, dir, map[string]string{"data/1.sst": "one"})
 	golden, err := os.ReadFile("testdata/format1.golden")

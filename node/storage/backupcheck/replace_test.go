@@ -35,9 +35,9 @@ func (c headers) LoadBlockMeta(height int64) *types.BlockMeta {
 	}
 }
 
-func TestMayReplace(t *testing.T) {
+func TestMayReplaceRejectsABackupThatWouldLoseHistory(t *testing.T) {
 	full := &backup.Manifest{Base: 1, Height: 100, Hash: hashOf(100)}
-	released := &backup.Manifest{Height: 100, Hash: hashOf(100)} // 0.2.0 did not record the base
+	released := &backup.Manifest{Height: 100, Hash: hashOf(100)} // release 0.2.0 did not record Base
 	pruned := &backup.Manifest{Height: 100, Hash: hashOf(100), Files: []backup.File{{Path: "data/snapshots/0000000000000000050/manifest.json"}}}
 	chain := func(base, top int64) sm.BlockStore { return headers{base: base, top: top} }
 	for name, c := range map[string]struct {
@@ -71,7 +71,7 @@ func TestMayReplace(t *testing.T) {
 	}
 }
 
-func TestSameNode(t *testing.T) {
+func TestSameNodeRejectsAnotherNodeIDOrNetwork(t *testing.T) {
 	existing := &backup.Manifest{NodeID: "a", NetworkHash: crypto.Hash{1}}
 	for _, other := range []*backup.Manifest{{NodeID: "b", NetworkHash: crypto.Hash{1}}, {NodeID: "a", NetworkHash: crypto.Hash{2}}} {
 		if SameNode(existing, other) == nil {

@@ -10,7 +10,8 @@ import (
 )
 
 func TestTableDetectsDamageToAnyByte(t *testing.T) {
-	db, err := pebbledb.OpenCached("x", t.TempDir(), 0, func(key []byte) int { return len(key) }) // its tables also have a filter
+	// So that its tables have a Bloom filter.
+	db, err := pebbledb.OpenCached("x", t.TempDir(), 0, func(key []byte) int { return len(key) })
 	if err != nil {
 		t.Fatal(err)
 	}

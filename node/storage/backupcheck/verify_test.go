@@ -9,10 +9,11 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
-// It flips every bit of the footer, and one bit of every eighth byte before it.
+// The test flips every bit of an SSTable's footer, and one bit in every eighth byte of the rest of the file.
 func TestDatabaseDetectsFlippedBits(t *testing.T) {
 	home := t.TempDir()
-	db, err := pebbledb.OpenCached("source", home, 0, func(key []byte) int { return len(key) }) // its tables also have a filter
+	// So that its tables have a Bloom filter.
+	db, err := pebbledb.OpenCached("source", home, 0, func(key []byte) int { return len(key) })
 	if err != nil {
 		t.Fatal(err)
 	}

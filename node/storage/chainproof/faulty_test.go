@@ -21,14 +21,15 @@ var flaws = map[string]chaintest.Fault{
 	"parts":    {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }},
 }
 
-// faultyChain returns a chain with a faulty block, and with a link at the given height.
+// faultyChain returns a chain with a faulty block at faultyHeight. Its validator set changes after the block at height
+// `link`.
 func faultyChain(t *testing.T, fault chaintest.Fault, link int64) *chain {
 	faults := map[int64]chaintest.Fault{faultyHeight: fault}
 	return &chain{chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), faultyHeight+4, map[int64]int64{link - 1: 1500}, faults)}
 }
 
 // A node can start from a snapshot of the block after a faulty block, as docs/OLDER-RELEASES.md says.
-func TestProofAboveFaultyBlock(t *testing.T) {
+func TestProofIsValidForTheBlockAfterAFaultyBlock(t *testing.T) {
 	t.Parallel()
 	for name, fault := range flaws {
 		t.Run(name, func(t *testing.T) {
@@ -45,8 +46,9 @@ type withoutHeaders struct{ *chain }
 func (withoutHeaders) Base() int64                          { return faultyHeight + 1 }
 func (withoutHeaders) LoadBlockMeta(int64) *types.BlockMeta { return nil }
 
-// Receipt proofs get valid links if the block after a link is faulty.
-func TestLinksBelowFaultyBlock(t *testing.T) {
+// A link is the signed header of the last block before a validator set change. Links.Until must return a valid link even
+// if the next block, which contains its commit, is faulty.
+func TestValidatorChangeIsProvableIfTheNextBlockIsFaulty(t *testing.T) {
 	t.Parallel()
 	for name, fault := range flaws {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +65,7 @@ func TestLinksBelowFaultyBlock(t *testing.T) {
 			check(links, c)
 			check(links, withoutHeaders{c})
 
-			// Earlier releases stored the misstated commit.
+			// Store the header with its uncorrected commit, as earlier releases did.
 			if err := links.Keep(&types.LightBlock{SignedHeader: chaindb.LoadSignedHeader(c, faultyHeight-1), ValidatorSet: c.Founders}); err != nil {
 				t.Fatal(err)
 			}
@@ -73,7 +75,8 @@ func TestLinksBelowFaultyBlock(t *testing.T) {
 	}
 }
 
-// A key of small order has a signature that is valid for every message, so its vote does not show a commit's round.
+// An Ed25519 key of small order has a signature that is valid for every message. isVotedOn must not accept that signature
+// as proof of a commit's round.
 func TestSmallOrderKeyDoesNotProveRound(t *testing.T) {
 	t.Parallel()
 	c := faultyChain(t, chaintest.Fault{}, faultyHeight)

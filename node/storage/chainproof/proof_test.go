@@ -63,13 +63,13 @@ func prove(t *testing.T, c *chain, links Links, height int64) (*Proof, []byte) {
 	return p, b.Bytes()
 }
 
-// read reads the proof of a height.
+// read decodes the proof for the given height from text.
 func (c *chain) read(text []byte, height int64) (*Proof, error) {
 	p, _, err := Read(func() io.Reader { return bytes.NewReader(text) }, height, chaintest.ID, c.Founders, *c.Genesis.ConsensusParams)
 	return p, err
 }
 
-// Given only the founders, a proof reproduces CometBFT's state at each height, including proposer priorities.
+// Verifying a proof against the genesis validators must reproduce CometBFT's state, including proposer priorities.
 func TestProofReproducesCometBFTState(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -134,8 +134,8 @@ func TestAlteredChainProofIsRejected(t *testing.T) {
 	}
 }
 
-// Even if an earlier validator set returns, a proof must include the changes in between, because proposer priorities
-// depend on them.
+// The validator set changes, and later changes back. A proof must include both changes, because they affect proposer
+// priorities.
 func TestProofCannotOmitValidatorSetChanges(t *testing.T) {
 	c := &chain{chaintest.NewPlanned(t, rand.New(rand.NewPCG(9, 9)), 40, map[int64]int64{5: 2500, 10: 1000})}
 	p, _ := prove(t, c, Links(t.TempDir()), 35)
@@ -158,8 +158,9 @@ type pruned struct {
 
 func (p pruned) Base() int64 { return p.base }
 
-// If the links are lost and their blocks are pruned, an earlier proof still supplies them.
-func TestLinksAreRecoveredFromAnEarlierProof(t *testing.T) {
+// Links are the signed headers that prove validator set changes. If their files are lost and the blocks are pruned,
+// KeepAll restores them from an earlier proof.
+func TestValidatorChangesAreRecoveredFromAnEarlierProof(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(7, 7)), 60)
 	earlier, _ := prove(t, c, Links(t.TempDir()), 40)
 	links := Links(t.TempDir())
@@ -239,7 +240,7 @@ func split(t *testing.T, stream []byte) (messages [][]byte) {
 	return messages
 }
 
-// join makes a stream of messages.
+// join concatenates messages into a stream, each with a length prefix.
 func join(parts ...[][]byte) (stream []byte) {
 	for _, message := range slices.Concat(parts...) {
 		stream = append(binary.AppendUvarint(stream, uint64(len(message))), message...)
@@ -261,7 +262,7 @@ func marshal(t *testing.T, signed *types.LightBlock) []byte {
 }
 
 // advance computes proposer priorities over many heights without iterating over each one.
-func TestAdvance(t *testing.T) {
+func TestAdvanceMatchesCometBFTProposerPriorities(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 3))
 	c := newChain(t, r, 1)
 	for range 20 {

@@ -10,7 +10,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// withHeaders builds and verifies a proof with the given number of headers, without its first `omitted` links.
+// withHeaders builds a proof with the given number of headers, drops its first `omitted` validator set changes, and
+// verifies it.
 func withHeaders(t *testing.T, c *chain, links Links, height, headers int64, omitted int) error {
 	t.Helper()
 	p, err := links.Build(c, height, headers)
@@ -23,7 +24,8 @@ func withHeaders(t *testing.T, c *chain, links Links, height, headers int64, omi
 	return err
 }
 
-// faultyOf picks a set's largest validator, or its smallest ones up to a third of the power.
+// faultyOf selects the validators that will misbehave. It returns the most powerful validator if `largest` is set, and
+// otherwise the least powerful ones, up to a third of the total power.
 func faultyOf(set *types.ValidatorSet, largest bool) []*types.Validator {
 	if largest {
 		return set.Validators[:1]
@@ -36,11 +38,11 @@ func faultyOf(set *types.ValidatorSet, largest bool) []*types.Validator {
 	}
 }
 
-func TestMisnamedProposersDoNotSpoilAProof(t *testing.T) {
+func TestProofVerifiesDespiteWrongProposerAddresses(t *testing.T) {
 	const top = 24
 	for seed := range uint64(6) {
 		r, faults := rand.New(rand.NewPCG(seed, 1)), map[int64]chaintest.Fault{}
-		var plan map[int64]int64 // random changes
+		var plan map[int64]int64 // nil selects random validator set changes
 		if seed < 2 {
 			plan = map[int64]int64{}
 		}
@@ -65,7 +67,7 @@ func TestMisnamedProposersDoNotSpoilAProof(t *testing.T) {
 	}
 }
 
-func TestChangesOmittedBeforeTheHeadersAreDetected(t *testing.T) {
+func TestProofThatOmitsEarlyValidatorChangesIsRejected(t *testing.T) {
 	c := &chain{chaintest.NewPlanned(t, rand.New(rand.NewPCG(9, 9)), 40, map[int64]int64{5: 2500, 10: 1000})}
 	if withHeaders(t, c, Links(t.TempDir()), 35, 12, 2) == nil {
 		t.Error("the proof is accepted")

@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// hasty is a chain whose commits omit one dispensable vote, as if it arrived late. Every third commit is complete.
+// hasty is a chain in which two of every three commits lack one vote, as if it arrived late. Each commit still has a
+// quorum.
 type hasty struct{ *chain }
 
 func (h hasty) LoadBlockCommit(height int64) *types.Commit {
@@ -27,7 +28,8 @@ func (h hasty) LoadBlockCommit(height int64) *types.Commit {
 	return commit
 }
 
-// If most commits lack votes, choosing the blocks with the most signatures lets a proof omit more links.
+// When most commits lack a vote, Links.Until adds blocks that have more signatures. These let Shorten skip more validator
+// set changes.
 func TestBlocksWithMoreSignaturesShortenProofs(t *testing.T) {
 	c := hasty{newChain(t, rand.New(rand.NewPCG(5, 5)), 400)}
 	links := Links(t.TempDir())
@@ -51,7 +53,7 @@ func TestBlocksWithMoreSignaturesShortenProofs(t *testing.T) {
 	verifyLinks(t, c.Founders, append(without, last))
 }
 
-// verifyLinks follows links by CometBFT's own rule for light clients.
+// verifyLinks verifies a sequence of signed headers from the genesis validators, as a CometBFT light client does.
 func verifyLinks(t *testing.T, founders *types.ValidatorSet, links []*types.LightBlock) {
 	t.Helper()
 	before, next := founders, founders.Hash()
@@ -68,8 +70,8 @@ func verifyLinks(t *testing.T, founders *types.ValidatorSet, links []*types.Ligh
 	}
 }
 
-// Shortening removes links, and the rest still verify every height under CometBFT's light client rule.
-func TestShorten(t *testing.T) {
+// Shorten drops some of a proof's signed headers. The remaining headers must still pass light client verification.
+func TestShortenedProofPassesLightClientVerification(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := newChain(t, rand.New(rand.NewPCG(seed, 0)), 120)

@@ -41,8 +41,9 @@ func lock(t *testing.T, home nodehome.Dir) {
 
 var longTimeouts = Timeouts{Accept: time.Hour, Complete: time.Hour}
 
-// If root's backup is killed, the node must be able to open the locks and empty the directories.
-func TestRootLeavesNothingThatTheNodeCannotRemove(t *testing.T) {
+// A backup that runs as root must give its directories and lock files to the node's user. Otherwise the node could not
+// clean up after a killed backup.
+func TestCheckpointByRootIsOwnedByTheNodeUser(t *testing.T) {
 	t.Parallel()
 	home := newHome(t)
 	lock(t, home)
@@ -68,7 +69,7 @@ func TestCreateContinuesOfflineWhenTheLockIsReleased(t *testing.T) {
 	}
 }
 
-func TestLegacyNodeFailsOrStalls(t *testing.T) {
+func TestCreateReportsLegacyNodeFailures(t *testing.T) {
 	t.Parallel()
 	for want, answer := range map[string]func(dir string) error{
 		"could not create a checkpoint: disk full": func(dir string) error {
@@ -87,7 +88,7 @@ func TestLegacyNodeFailsOrStalls(t *testing.T) {
 	}
 }
 
-func TestNodeCannotRedirectTheBackup(t *testing.T) {
+func TestCheckpointNameCannotEscapeItsDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must(t, os.MkdirAll(filepath.Join(dir, liveName, "1"), 0o700), os.Symlink(t.TempDir(), filepath.Join(dir, liveName, "link")))
@@ -98,8 +99,9 @@ func TestNodeCannotRedirectTheBackup(t *testing.T) {
 	}
 }
 
-// Removing it would race with the node's writes, and fail with "directory not empty".
-func TestLockLeavesACheckpointThatTheNodeMayBeWriting(t *testing.T) {
+// Lock must keep an unfinished checkpoint: removing it would race with the node's writes, and fail with "directory not
+// empty".
+func TestLockKeepsAnUnfinishedCheckpoint(t *testing.T) {
 	t.Parallel()
 	home := newHome(t)
 	unfinished := filepath.Join(home.CheckpointDir(), liveName, "1")

@@ -14,7 +14,7 @@ import (
 )
 
 // Unrelated files in the data directory do not prevent startup.
-func TestForeignFilesAmongData(t *testing.T) {
+func TestCheckWritableIgnoresUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	if err := errors.Join(os.MkdirAll(home.LedgerDir(), 0o700), os.Mkdir(home.DataDir()+"/lost+found", 0), os.Symlink("nowhere", home.DataDir()+"/link"),
@@ -35,7 +35,7 @@ func TestForeignFilesAmongData(t *testing.T) {
 	}
 }
 
-func TestJoinLeftoversAreRemovedWithoutOtherFiles(t *testing.T) {
+func TestRemoveStagedKeepsUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	for _, linked := range []bool{false, true} {
 		home := nodehome.Dir(t.TempDir())

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-func TestDiskAdvice(t *testing.T) {
+func TestAdviceSuggestsAFixForEachDiskError(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for err, want := range map[error]string{
@@ -34,8 +34,8 @@ func TestDiskAdvice(t *testing.T) {
 	}
 }
 
-// If a file cannot be created, the advice names the directory's owner and the remedy.
-func TestPermissionAdvice(t *testing.T) {
+// For a permission error, Advice names the directory's owner and suggests chmod or chown.
+func TestAdviceNamesTheOwnerOnPermissionErrors(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	err := &fs.PathError{Op: "open", Path: filepath.Join(dir, ".writable-1"), Err: syscall.EACCES}
@@ -53,8 +53,8 @@ func TestPermissionAdvice(t *testing.T) {
 	}
 }
 
-// If a file exists in place of a directory, the advice names the file.
-func TestFileInPlaceOfDirectory(t *testing.T) {
+// If a path is a file but should be a directory, Advice says so and names the path.
+func TestAdviceNamesAFileThatShouldBeADirectory(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

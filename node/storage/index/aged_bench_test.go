@@ -20,8 +20,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// BenchmarkAgedNode compares a fresh node with one that has executed a million transactions, and has a state of the
-// same size. In each iteration, each node commits and indexes a full block of transfers and some empty blocks.
+// BenchmarkAgedNode checks whether a long history slows a node down. It compares a new node with a node that has executed
+// a million transactions; their states have the same size. In each iteration, both commit and index one full block of
+// transfers and 50 empty blocks.
 func BenchmarkAgedNode(b *testing.B) {
 	const emptyBlocks = 50
 	accounts, cycles := int(ledger.DefaultParams().MaxBlockSignatures), 8
@@ -33,7 +34,7 @@ func BenchmarkAgedNode(b *testing.B) {
 		aged.age(cycle + 1)
 	}
 	b.Logf("%d transactions; %d records, and %d on the fresh node", aged.index.counts[spaceReceipt], aged.store.Records(), fresh.store.Records())
-	if extra := aged.store.Records() - fresh.store.Records(); extra > 3 { // the schedule's cursor, the events digest and the growth budget
+	if extra := aged.store.Records() - fresh.store.Records(); extra > 3 { // allows for three bookkeeping records
 		b.Fatalf("the aged state has %d more records", extra)
 	}
 	nodes := []*benchNode{fresh, aged}
@@ -81,7 +82,7 @@ type benchNode struct {
 	store       *store.Store
 	index       *Index
 	keys        []*crypto.PrivateKey
-	nonce       ledger.Nonce // the next one of every account
+	nonce       ledger.Nonce // the next nonce, which is the same for all accounts
 	time        ledger.UnixTime
 	full, empty time.Duration
 }
@@ -183,8 +184,8 @@ func (n *benchNode) idle(blocks int) {
 	}
 }
 
-// age executes eight transactions from each account, which leave no records behind. The partner of account i is
-// account i+offset.
+// age adds history without growing the state: each account sends eight transactions that leave no state records. The holds
+// and allowances of account i are for account i+offset.
 func (n *benchNode) age(offset int) {
 	const blocks, day = 8, 24 * 3600
 	net, one := n.app.Network(), ledger.NewAmount(1)
@@ -225,7 +226,7 @@ func (n *benchNode) age(offset int) {
 	paid := run(ledger.Applied, func(i int) ledger.Operation { return n.transfer(i, 1) })
 	n.block(ledger.CodeNonceSpent, paid[:1])
 	run(ledger.CodeInsufficientBalance, func(i int) ledger.Operation { return n.transfer(i, 1<<40) })
-	hold(4 * day) // by the end, about half of the deleted schedule entries are in the past
+	hold(4 * day) // about half of these expiry times pass before the measurement starts
 	run(ledger.Applied, func(i int) ledger.Operation {
 		return &ledger.Settle{Captures: []ledger.Capture{{Hold: net.HoldID(n.account(i-offset), n.nonce-1, 0), By: n.account(i), Amount: one}}}
 	})

@@ -36,7 +36,7 @@ func (c *chain) payments(height ledger.Height, n int) *ledger.ExecutedBlock {
 	return b
 }
 
-// One operation is a block of 1,000 single transfers.
+// BenchmarkIndexBlock measures indexing a block of 1,000 transfers.
 func BenchmarkIndexBlock(b *testing.B) {
 	const size = 1000
 	c := newChain(b, 1)
@@ -61,7 +61,7 @@ func BenchmarkIndexBlock(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*size), "ns/tx")
 }
 
-// One operation is the check of an index of 200 blocks of 1,000 transfers.
+// BenchmarkOpen measures opening an index of 200 blocks with 1,000 transfers each.
 func BenchmarkOpen(b *testing.B) {
 	c, dir := newChain(b, 1), b.TempDir()
 	x, err := Open(dir, c.options())

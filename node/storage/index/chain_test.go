@@ -24,7 +24,7 @@ type chain struct {
 
 	extra func() []*ledger.Tx // more transactions for each block; optional
 
-	captured crypto.Address // a hold of block 1
+	captured crypto.Address // ID of the hold that block 1 creates and blocks 2 to 4 capture
 
 	mu     sync.Mutex
 	states []table // by height
@@ -101,7 +101,7 @@ func (c *chain) options() Options {
 	return Options{Network: c.genesis.Network, Genesis: c.genesis.Events}
 }
 
-// grow adds a block of random operations, refused ones among them.
+// grow appends a block of random transactions, some of which the ledger refuses.
 func (c *chain) grow() *ledger.ExecutedBlock {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// metered counts lookups, and the deleted keys that iterators pass if the database is never compacted.
+// metered wraps a database to count point lookups, and the tombstones that iterators would skip without compaction.
 type metered struct {
 	dbm.DB
 	deleted         table
@@ -72,7 +72,7 @@ func indexOf(t *testing.T, dir string, c *chain, blocks ...*ledger.ExecutedBlock
 	return x
 }
 
-func TestOnlyUnspentTransactionsAreLookedUp(t *testing.T) {
+func TestIndexLooksForDuplicatesOnlyIfTheNonceIsUnspent(t *testing.T) {
 	c := newChain(t, 1)
 	x := indexOf(t, t.TempDir(), c)
 	defer x.Close()
@@ -87,8 +87,9 @@ func TestOnlyUnspentTransactionsAreLookedUp(t *testing.T) {
 	}
 }
 
-// A transaction that is included again neither looks like damage nor hides the loss of any key.
-func TestRecountAfterRepeatedInclusion(t *testing.T) {
+// Open counts the index's keys to detect damage. A transaction that appears in two blocks must not cause a false alarm,
+// and must not hide a missing key.
+func TestKeyCountCheckHandlesATransactionInTwoBlocks(t *testing.T) {
 	c := newChain(t, 1)
 	first, second := c.payments(1, 3), c.payments(2, 1)
 	second.Txs[0] = first.Txs[0]
@@ -112,7 +113,7 @@ func TestRecountAfterRepeatedInclusion(t *testing.T) {
 	}
 }
 
-func TestPruningAndHistoriesPassNoDeletedKeys(t *testing.T) {
+func TestPruningAndHistoryQueriesScanNoTombstones(t *testing.T) {
 	c := newChain(t, 41)
 	for range 30 {
 		c.grow()

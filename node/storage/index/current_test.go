@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// unreliable is a state that fails every fifth read, as a view does when its height expires.
+// unreliable is a ledger state that fails every fifth read, as if its height had been pruned.
 type unreliable struct {
 	table
 	reads *int
@@ -21,7 +21,7 @@ func (u unreliable) Get(key []byte) ([]byte, error) {
 	return u.table.Get(key)
 }
 
-func TestReadingTheLedgerGivesTheSameIndex(t *testing.T) {
+func TestIndexIsIdenticalWithOrWithoutLedgerStateReads(t *testing.T) {
 	c := newChain(t, 46)
 	_, want := closedIndex(t, c, 200)
 	o, reads := c.options(), 0
@@ -47,10 +47,10 @@ func TestReadingTheLedgerGivesTheSameIndex(t *testing.T) {
 	}
 }
 
-func TestHaveHistoryReadsFilteredTables(t *testing.T) {
+func TestHaveHistoryFindsAddressesInFlushedSSTables(t *testing.T) {
 	c := newChain(t, 46)
 	dir, _ := closedIndex(t, c, 10)
-	x, stop := follow(t, dir, c) // opening converts the log into a table
+	x, stop := follow(t, dir, c) // opening flushes Pebble's write-ahead log to an SSTable
 	defer stop()
 	neighbour := c.captured
 	neighbour[crypto.AddressSize-1]++

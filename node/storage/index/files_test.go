@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestOpeningKeepsForeignFiles(t *testing.T) {
+func TestDiscardingTheIndexKeepsUnrelatedFiles(t *testing.T) {
 	for name, file := range map[string]string{
 		"a file among the discarded ones": "damaged/notes.txt",
 		"a subdirectory":                  "damaged/saved/000004.sst",

@@ -81,7 +81,7 @@ func TestAnOlderFormatIsRebuilt(t *testing.T) {
 
 // A released index format is migrated in place, even if the blocks are pruned. The migration survives a kill between
 // any two batches.
-func TestReferencesAreRekeyed(t *testing.T) {
+func TestReferenceKeyMigrationSurvivesACrash(t *testing.T) {
 	c := newChain(t, 20)
 	_, all := closedIndex(t, c, 4)
 	o := c.options()

@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// The bytes on the disk are those that record.go describes.
+// The index's keys and values must match the golden file. record.go describes the format.
 func TestGoldenFormat(t *testing.T) {
 	_, all := closedIndex(t, newChain(t, 20), 4)
 	var out strings.Builder

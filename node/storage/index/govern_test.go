@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A receipt's record preserves every field of every event type.
-func TestEveryEventIsKept(t *testing.T) {
+// Every event type keeps its attributes when a receipt is encoded for storage and decoded again.
+func TestEveryEventTypeRoundTripsThroughAStoredReceipt(t *testing.T) {
 	one := crypto.Address{1}
 	for _, kind := range ledger.EventTypes() {
 		want := ledger.Event{

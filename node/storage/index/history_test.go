@@ -13,14 +13,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// happening is an entry in the naive reference model of histories.
+// happening is a transaction, or a block's own events, in the reference model against which history queries are checked.
 type happening struct {
 	at     ledger.Place
 	sender crypto.Address
 	events []ledger.Event
 }
 
-// happenings returns the model's entries in order, starting with the genesis.
+// happenings lists the chain's transactions and block-level events in order, starting with the genesis events.
 func (c *chain) happenings() []happening {
 	all := []happening{{at: ledger.FirstPlace(0), events: c.genesis.Events}}
 	for _, b := range c.blocks {
@@ -146,8 +146,8 @@ func TestHistoriesBeginWithTheGenesis(t *testing.T) {
 	}
 }
 
-// Queries do not see blocks that are written but not yet published.
-func TestPlacesOmitUnpublishedBlocks(t *testing.T) {
+// Queries must ignore blocks that are already in the database but above the height that the index reports.
+func TestQueriesIgnoreBlocksAboveTheIndexHeight(t *testing.T) {
 	c := newChain(t, 43)
 	dir := t.TempDir()
 	x, stop := follow(t, dir, c)
@@ -172,7 +172,7 @@ func TestPlacesOmitUnpublishedBlocks(t *testing.T) {
 }
 
 // Every way of reading a block's receipts gives the same result.
-func TestReceiptsOfABlockAreThoseOfItsTransactions(t *testing.T) {
+func TestReceiptLookupsByBlockHashAndPositionAgree(t *testing.T) {
 	c := newChain(t, 44)
 	x, stop := follow(t, t.TempDir(), c)
 	defer stop()
@@ -206,7 +206,7 @@ func TestReceiptsOfABlockAreThoseOfItsTransactions(t *testing.T) {
 	}
 }
 
-// A reference of any length matches only its full text, and never a prefix.
+// A search by payment reference matches only the exact text, and never a prefix.
 func TestReferencesMatchOnlyExactly(t *testing.T) {
 	c := newChain(t, 45)
 	x, err := Open(t.TempDir(), c.options())

@@ -30,8 +30,8 @@ func TestHistoricalStateIsCorrectAtEveryHeight(t *testing.T) {
 	c.compareEvents(x)
 }
 
-// compareEvents checks that block-level events are stored and appear in the right histories, and that the chain covers
-// every outcome of a hold.
+// compareEvents checks that block-level events are stored, and are listed in the histories of their accounts. It also
+// checks that the test chain creates, captures and releases holds.
 func (c *chain) compareEvents(x *Index) {
 	c.t.Helper()
 	seen := map[ledger.EventType]int{}
@@ -71,7 +71,7 @@ func (c *chain) compare(x *Index, height ledger.Height, state table) {
 	err := x.AssetsAt(crypto.Address{}, height, func(a crypto.Address, got *ledger.Asset) bool {
 		assets = append(assets, a)
 		want, err := ledger.DecodeAsset(state[string(ledger.KeyAsset(a))])
-		want.Holds = 0 // see AssetAt
+		want.Holds = 0 // the index does not track this field; see AssetAt
 		if err != nil || *got != want {
 			c.t.Errorf("height %d: asset %s is %+v, want %+v (%v)", height, a, *got, want, err)
 		}
@@ -173,7 +173,7 @@ func receipts(t *testing.T, x *Index, c *chain) string {
 	return out.String()
 }
 
-func TestWaitersAreServedOnceTheHeightIsVisible(t *testing.T) {
+func TestWaitReceiptReturnsOnlyAfterTheIndexHeightAdvances(t *testing.T) {
 	c := newChain(t, 3)
 	x, stop := follow(t, t.TempDir(), c)
 	defer stop()
@@ -240,7 +240,7 @@ func TestLookupsOfMissingItemsFindNothing(t *testing.T) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRejectsAnIndexOfAnotherNetworkOrNewerFormat(t *testing.T) {
 	c := newChain(t, 6)
 	dir := t.TempDir()
 	x, stop := follow(t, dir, c)
@@ -287,7 +287,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// restore puts a good cursor back.
+// restore writes meta back as the index's metadata record.
 func restore(t *testing.T, dir string, meta []byte) {
 	t.Helper()
 	db, _, err := openDatabase(dir, 0)

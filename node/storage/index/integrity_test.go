@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// closedIndex is an index of a chain of some blocks, and every key and value
-// in it.
+// closedIndex adds blocks to the chain, indexes them and closes the index. It returns the directory and all keys and
+// values.
 func closedIndex(t *testing.T, c *chain, blocks int) (dir string, all table) {
 	t.Helper()
 	dir = t.TempDir()
@@ -44,7 +44,7 @@ func dump(t *testing.T, db dbm.DB) table {
 	return out
 }
 
-// edit changes the database behind the index's back.
+// edit modifies the database of a closed index directly.
 func edit(t *testing.T, dir string, change func(dbm.DB) error) {
 	t.Helper()
 	db, _, err := openDatabase(dir, 0) // the index is not marked as intact, so the next start counts its keys
@@ -56,7 +56,8 @@ func edit(t *testing.T, dir string, change func(dbm.DB) error) {
 	}
 }
 
-// Open detects missing keys and keys that contradict the cursor. A rebuild from the blocks restores the same bytes.
+// Open detects missing or extra keys by comparing their number with the stored counts. Rebuilding the index from the
+// blocks restores the same bytes.
 func TestDamagedIndexIsDetectedAndRebuilt(t *testing.T) {
 	c := newChain(t, 11)
 	dir, all := closedIndex(t, c, 30)
@@ -111,7 +112,8 @@ func TestDamagedIndexIsDetectedAndRebuilt(t *testing.T) {
 	}
 }
 
-// A database with a damaged manifest either fails to open, is complete, or is detected as incomplete and rebuilt.
+// A bit flip in Pebble's MANIFEST file must never cause silent data loss. Either Open fails, or the index is complete
+// after it has caught up.
 func TestDamagedManifest(t *testing.T) {
 	c := newChain(t, 14)
 	dir := t.TempDir()
@@ -205,7 +207,7 @@ func mustNotWarn(t *testing.T, dir string, c *chain) {
 
 // Faulty validators could commit a block with a duplicate transaction. The index counts it once, at the position where
 // it took effect.
-func TestATransactionTwiceIsCountedOnce(t *testing.T) {
+func TestDuplicateTransactionIsIndexedOnce(t *testing.T) {
 	c := newChain(t, 12)
 	dir := t.TempDir()
 	x, err := Open(dir, c.options())

@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// successorOf returns a chain whose height 0 is the state of a random chain, with its nonces and open holds, and the
-// options for its index. Extra accounts spread the opening events over several chunks.
+// successorOf returns a chain that starts from the state of another chain, including nonces and open holds, and the
+// options for its index. extraAccounts enlarges that state, so that the events of block 0 span several storage chunks.
 func successorOf(t *testing.T, seed uint64, extraAccounts int) (*chain, Options) {
 	c := newChain(t, seed)
 	c.grow()
@@ -41,7 +41,7 @@ func successorOf(t *testing.T, seed uint64, extraAccounts int) (*chain, Options)
 	}}
 }
 
-// openingQueries returns a query for every kind of subject, including two that have no events.
+// openingQueries returns queries by reference, account, asset and hold. Two of them match no events.
 func (c *chain) openingQueries() []Query {
 	queries := []Query{{Reference: "h"}, {Reference: "unused"}, {Account: &crypto.Address{9}}, {Asset: &c.genesis.Network.Settlement}}
 	for _, k := range c.keys {
@@ -55,7 +55,7 @@ func (c *chain) openingQueries() []Query {
 	return queries
 }
 
-// compareOpening checks that the index finds and returns exactly the opening events of each subject.
+// compareOpening checks that each of the openingQueries finds exactly the matching events of block 0.
 func (c *chain) compareOpening(x *Index) {
 	c.t.Helper()
 	if x.OpeningLen() != len(c.genesis.Events) {

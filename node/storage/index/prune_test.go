@@ -7,7 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// atBase rewrites records from before base as if they dated from base, because earlier heights cannot be queried.
+// atBase normalises an index dump for comparison. In balance, account and asset keys, it raises any height below base to
+// base.
 func atBase(all table, base ledger.Height) table {
 	out := table{}
 	for k, v := range all {
@@ -20,7 +21,7 @@ func atBase(all table, base ledger.Height) table {
 	return out
 }
 
-// A pruned index equals one that started at the same base, also after further blocks.
+// An index that is pruned to a height must equal an index that started from a snapshot at that height.
 func TestPrune(t *testing.T) {
 	for _, seed := range []uint64{41, 42, 43} {
 		c := newChain(t, seed)
@@ -64,7 +65,7 @@ func TestPrune(t *testing.T) {
 }
 
 // Records that are pruned during a read are not reported as damage.
-func TestPruneWhileReading(t *testing.T) {
+func TestPruningDuringAReadIsNotReportedAsDamage(t *testing.T) {
 	c := newChain(t, 44)
 	for range 300 {
 		c.grow()

@@ -9,7 +9,7 @@ import (
 )
 
 // Each event of a regulated asset updates the current state, and is read back unchanged from a receipt.
-func TestRegulatedEvents(t *testing.T) {
+func TestRegulatedAssetEventsUpdateTheIndexedState(t *testing.T) {
 	c := newChain(t, 31)
 	x, err := Open(t.TempDir(), c.options())
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// noted is a batch that notes in which order keys are set.
+// noted is a fake batch that records the order of its Set calls and the final values.
 type noted struct {
 	dbm.Batch
 	keys []string

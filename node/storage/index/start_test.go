@@ -25,9 +25,9 @@ func (c *chain) startAt(height int) *Start {
 	}
 }
 
-// An index that starts from the state at a height answers like a full index from there, and is rebuilt from the same
-// state.
-func TestStartFromState(t *testing.T) {
+// An index that starts from a snapshot must answer queries correctly from that height on. If it is damaged, it is rebuilt
+// from the same snapshot.
+func TestIndexCanStartFromASnapshot(t *testing.T) {
 	const base, top = 12, 40
 	c := newChain(t, 31)
 	for range top {

@@ -23,8 +23,8 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// newTaggedChain returns a chain whose senders share tags, repeat payments, spend nonces out of order and debit
-// co-signers. Some of these transactions are refused.
+// newTaggedChain returns a chain of random payments with idempotency tags in their memos. Tags and payments repeat, and
+// nonces are used out of order. Some payments debit a co-signer's account, and some are refused.
 func newTaggedChain(t *testing.T, seed uint64) *chain {
 	c := newChain(t, seed)
 	memos := []string{"", "idem:0", fmt.Sprintf("idem:%032x", 1), fmt.Sprintf("rent idem:%032x", 1)}
@@ -92,7 +92,8 @@ func checkPayments(t *testing.T, x *Index, c *chain, txs []*ledger.Tx) (found in
 	return found
 }
 
-// checkDebits pages through an account's debits, and returns the number that other senders made.
+// checkDebits compares DebitPlaces for a random account with a scan of the chain. It returns the number of debits in
+// transactions that other accounts sent.
 func checkDebits(t *testing.T, x *Index, c *chain) (byOthers int) {
 	t.Helper()
 	account, asset := c.keys[c.random.IntN(3)].Address(), c.assets(c.states[0])[c.random.IntN(2)]
@@ -142,7 +143,8 @@ func replaceSupplement(t *testing.T, db dbm.DB, with table) {
 	}
 }
 
-// changeBlocks adds, prunes or replaces a block. As after a rollback, a replacement has the same hash and another root.
+// changeBlocks randomly adds, prunes or replaces a block. A replacement keeps the block hash but has a different state
+// root, as after a rollback.
 func changeBlocks(t *testing.T, x *Index, c *chain) (added []*ledger.Tx) {
 	switch choice, top := c.random.IntN(5), x.Height(); {
 	case choice == 0:
@@ -160,7 +162,7 @@ func changeBlocks(t *testing.T, x *Index, c *chain) (added []*ledger.Tx) {
 	return b.Txs
 }
 
-// restartAfterKill opens the supplement in a process that is killed after some batches, and then reopens the index.
+// restartAfterKill starts a backfill, simulates a crash after up to two write batches, and reopens the index.
 func restartAfterKill(t *testing.T, x *Index, c *chain) *Index {
 	x.db = &mortal{DB: x.db, writes: c.random.IntN(3)}
 	err := x.openSupplement(false)
@@ -178,7 +180,7 @@ func restartAfterKill(t *testing.T, x *Index, c *chain) *Index {
 	return reopened
 }
 
-func TestSupplementMatchesAWalkThroughTheChain(t *testing.T) {
+func TestPaymentAndDebitLookupsMatchAChainScan(t *testing.T) {
 	payments, debits := 0, 0
 	for seed := range uint64(6) {
 		c := newTaggedChain(t, seed)
@@ -186,10 +188,10 @@ func TestSupplementMatchesAWalkThroughTheChain(t *testing.T) {
 		var txs []*ledger.Tx
 		for range 30 {
 			switch c.random.IntN(9) {
-			case 0: // only an earlier release has written the index
+			case 0: // simulate an index written by a release without the payment and debit keys
 				replaceSupplement(t, x.db, nil)
 				x = restartAfterKill(t, x, c)
-			case 1, 2: // an earlier release runs for a while
+			case 1, 2: // simulate a temporary downgrade, which leaves the payment and debit keys stale
 				untouched := supplementOf(t, x.db)
 				for range c.random.IntN(4) {
 					txs = append(txs, changeBlocks(t, x, c)...)
@@ -213,7 +215,8 @@ func TestSupplementMatchesAWalkThroughTheChain(t *testing.T) {
 	}
 }
 
-// checkAgainstJoinedIndex requires the bytes of an index that started from a snapshot at the same base.
+// checkAgainstJoinedIndex checks that x has the same payment and debit keys as a new index built from the state at
+// x.Base().
 func checkAgainstJoinedIndex(t *testing.T, x *Index, c *chain) {
 	o := c.options()
 	if x.Base() > 0 {
@@ -228,7 +231,7 @@ func checkAgainstJoinedIndex(t *testing.T, x *Index, c *chain) {
 	}
 }
 
-func TestLostSupplementKeysAreRestoredWithoutARebuild(t *testing.T) {
+func TestLostPaymentAndDebitKeysAreBackfilled(t *testing.T) {
 	c := newTaggedChain(t, 1)
 	dir, all := closedIndex(t, c, 10)
 	keys := slices.Sorted(maps.Keys(all))
@@ -258,8 +261,9 @@ func TestBackfillSkipsPrunedBlocks(t *testing.T) {
 	finishBackfill(t, x, broken{base: 3, err: errKilled})
 }
 
-// Incoming payments, clawbacks and copied tags add no work.
-func TestLookupsCostTheSameWhateverOthersSend(t *testing.T) {
+// Other accounts cannot slow down an account's lookups by paying it, clawing back its funds or copying its idempotency
+// tag.
+func TestLookupCostIsIndependentOfOtherAccountsActivity(t *testing.T) {
 	cost := func(others int) (debits, payment int) {
 		c := newChain(t, 1)
 		b := c.payments(1, 1+others)
@@ -288,8 +292,9 @@ func TestLookupsCostTheSameWhateverOthersSend(t *testing.T) {
 	}
 }
 
-// The newest transaction can have the lowest nonce of the window, but a page need not read the nonces below that.
-func TestDebitsReadOneNonceWindow(t *testing.T) {
+// Nonces can be used out of order within a window, so the newest transaction can have the window's lowest nonce.
+// DebitPlaces must find that transaction without scanning the nonces below the window.
+func TestDebitQueryScansOnlyRecentNonces(t *testing.T) {
 	c := newChain(t, 1)
 	b := c.payments(1, 40)
 	sender, last := b.Txs[0].Sender, len(b.Txs)-1
@@ -309,7 +314,7 @@ func TestDebitsReadOneNonceWindow(t *testing.T) {
 	}
 }
 
-func TestPlainTransfersAddNoKeys(t *testing.T) {
+func TestUntaggedTransfersAddNoPaymentOrDebitKeys(t *testing.T) {
 	c := newChain(t, 1)
 	x := indexOf(t, t.TempDir(), c, c.payments(1, 50))
 	defer x.Close()

@@ -10,7 +10,7 @@ import (
 )
 
 // Undoing a block restores the index byte for byte, and a checkpoint is an exact copy of the index.
-func TestUndo(t *testing.T) {
+func TestUndoRestoresTheIndexByteForByte(t *testing.T) {
 	c := newChain(t, 33)
 	x, err := Open(t.TempDir(), c.options())
 	if err != nil {
@@ -63,11 +63,11 @@ func TestUndo(t *testing.T) {
 	}
 }
 
-func TestUndoWithUnspentNonces(t *testing.T) {
+func TestUndoHandlesTransactionsThatSpentNoNonce(t *testing.T) {
 	c, failed := newChain(t, 1), ledger.TxResult{Code: ledger.CodeUnauthorized}
 	blocks := []*ledger.ExecutedBlock{c.payments(1, 3), c.payments(2, 0), c.payments(3, 3), c.payments(4, 3)}
 	blocks[0].Results[0] = failed
-	last := blocks[3] // repeats an earlier failure, and has a new one twice
+	last := blocks[3] // repeats the failed transaction of block 1, and includes another failed transaction twice
 	last.Txs[0], last.Txs[2] = blocks[0].Txs[0], last.Txs[1]
 	last.Results = []ledger.TxResult{failed, failed, failed}
 	x := indexOf(t, t.TempDir(), c)
@@ -85,7 +85,7 @@ func TestUndoWithUnspentNonces(t *testing.T) {
 	}
 }
 
-func TestUndoOfARepeatedInclusionLosesNoReceipt(t *testing.T) {
+func TestUndoOfADuplicateTransactionKeepsTheFirstReceipt(t *testing.T) {
 	c, failed := newChain(t, 1), ledger.TxResult{Code: ledger.CodeUnauthorized}
 	for _, corrected := range []ledger.TxResult{{Code: ledger.Applied}, failed} {
 		first, second := c.payments(1, 1), c.payments(2, 1)

@@ -33,7 +33,7 @@ func (c archivable) ValidatorsSince(height int64) (int64, error) {
 	return chaindb.ValidatorsSince(c.States, height)
 }
 
-// agedHeight is the last block that an agedNode has pruned when it is created.
+// agedHeight is the number of blocks that a new agedNode pretends to have pruned.
 const agedHeight = 1_000_000_000
 
 // agedNode is a node with a long archive. It implements Archive.
@@ -44,8 +44,8 @@ type agedNode struct {
 	sealed ledger.Height
 }
 
-// newAgedNode returns a node with the given number of blocks, of which some are archived. Its archive starts with `files`
-// empty stand-ins for the pruned blocks.
+// newAgedNode returns a node with `blocks` blocks, of which the first `archived` are archived. The archive also has
+// `files` empty placeholder files, which represent older, pruned blocks.
 func newAgedNode(t testing.TB, files int, rangeBlocks, archived, blocks ledger.Height) *agedNode {
 	n := &agedNode{t: t, chain: chaintest.NewFrom(t, rand.New(rand.NewPCG(1, 1)), agedHeight+1, agedHeight+int64(blocks)+1)}
 	n.Writer = &archive.Writer{
@@ -60,7 +60,7 @@ func newAgedNode(t testing.TB, files int, rangeBlocks, archived, blocks ledger.H
 		old[i] = a.Ranges[0]
 		old[i].First = ledger.Height(agedHeight - (files-i)*archive.RangeBlocks + 1)
 		old[i].Last = old[i].First + archive.RangeBlocks - 1
-		if os.Link(a.File(old[i-i%10_000]), a.File(old[i])) != nil { // links are faster, but their number is limited
+		if os.Link(a.File(old[i-i%10_000]), a.File(old[i])) != nil { // hard links are faster, but limited per file
 			must(t, os.WriteFile(a.File(old[i]), nil, 0o600))
 		}
 	}
@@ -78,7 +78,7 @@ func (n *agedNode) extend(to ledger.Height) {
 	must(n.t, err)
 }
 
-// prune offers the pruner a snapshot at height, and reports whether the node's blocks then start there.
+// prune runs the pruner as if a snapshot existed at height, and reports whether all earlier blocks were removed.
 func (n *agedNode) prune(height ledger.Height) bool {
 	p := New(Options{
 		Keep: config.Keep{Blocks: 1}, Blocks: n.chain.BlockStore, States: n.chain.Store, Index: indexAt(height), Archive: n,
@@ -93,7 +93,7 @@ func (n *agedNode) prune(height ledger.Height) bool {
 	return n.chain.Base() == int64(height)
 }
 
-func TestBlocksOfUnlistedFilesAreNotPruned(t *testing.T) {
+func TestBlocksAreKeptUntilTheArchiveManifestListsThem(t *testing.T) {
 	n := newAgedNode(t, 10_000, 10, 10, 50)
 	wantUnlisted := func(want int) {
 		t.Helper()
@@ -138,7 +138,7 @@ func BenchmarkLongArchive(b *testing.B) {
 	if testing.Short() {
 		files, blocks = 200, 10
 	}
-	batch := ledger.Height(files/10_000 + 1) // the files per rewrite of the long manifest
+	batch := ledger.Height(files/10_000 + 1) // number of new files after which the large manifest is rewritten
 	for b.Loop() {
 		var nodes [2]*agedNode
 		var startMs, ms [2]float64
@@ -158,7 +158,8 @@ func BenchmarkLongArchive(b *testing.B) {
 				}) / rounds
 			}
 		}
-		// The rounds are too few to rewrite the long manifest. Add one file's share of a batch, which has one block per file.
+		// The loop above adds too few files to trigger a rewrite of the large manifest. Trigger it with a batch of
+		// one-block files, and add the amortised cost per file.
 		long := nodes[1]
 		long.RangeBlocks = 1
 		ms[1] += cpuMs(b, func() { long.extend(long.Last() + batch) }) / float64(batch)

@@ -31,14 +31,15 @@ func (c hourly) LoadBlockMeta(height int64) *types.BlockMeta {
 	return &types.BlockMeta{Header: types.Header{Height: height, Time: time.Unix(height*3600, 0)}}
 }
 
-// Retained history starts at the latest snapshot before which no block is still needed.
+// The pruner keeps blocks from a snapshot's height on. It picks the latest snapshot that keeps every block needed by the
+// retention setting, the block readers and the archive.
 func TestPruningChoosesTheBaseSnapshot(t *testing.T) {
 	const top = 1000
 	for name, test := range map[string]struct {
 		keep    config.Keep
 		first   int64
 		readers map[string]Reader
-		want    ledger.Height // with an archive up to 950
+		want    ledger.Height // expected first retained height, if blocks up to 950 are archived
 		newest  ledger.Height // height of the newest snapshot; 0 for the last block
 	}{
 		"a number of blocks":                {config.Keep{Blocks: 200}, 1, nil, 800, 0},
@@ -110,8 +111,8 @@ type indexAt ledger.Height
 func (x indexAt) Base() ledger.Height                      { return ledger.Height(x) }
 func (indexAt) Prune(context.Context, ledger.Height) error { return nil }
 
-// After long downtime, headers kept for evidence are pruned before further blocks. Otherwise the headers of those
-// blocks would be mistaken for the oldest ones.
+// Headers outlive their blocks so that double-signing evidence can be verified. Expired headers must be pruned before more
+// blocks are. Otherwise a gap in the headers would hide the oldest ones from the pruner.
 func TestOldHeadersArePrunedBeforeBlocks(t *testing.T) {
 	blocks, states := cometdb.NewMemDB(), cometdb.NewMemDB()
 	info, err := (&cmtstate.ValidatorsInfo{LastHeightChanged: 1}).Marshal()
@@ -132,8 +133,8 @@ func TestOldHeadersArePrunedBeforeBlocks(t *testing.T) {
 	}
 }
 
-// killed is a chain whose blocks start at base. Its state store still has earlier heights, as if pruning was killed
-// between the two stores.
+// killed is a fake block store whose blocks start at base. Tests use it to simulate a crash after the block store was
+// pruned, but before the state store was.
 type killed struct {
 	hourly
 	base int64
@@ -164,7 +165,8 @@ func (s *results) PruneStates(from, to, _ int64) error {
 	return nil
 }
 
-// Results that a kill or an error left behind are removed by the next pruning step.
+// If a crash or an error leaves the execution results of pruned blocks in the state store, a later pruning step removes
+// them.
 func TestLeftoverResultsArePrunedLater(t *testing.T) {
 	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
 	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
@@ -191,9 +193,9 @@ func TestLeftoverResultsArePrunedLater(t *testing.T) {
 	}
 }
 
-// An index that was rebuilt from a later snapshot, because the first was damaged, must not cause retained blocks to be
-// pruned.
-func TestLaterIndexBaseDoesNotShortenRetention(t *testing.T) {
+// The index can start later than the block store, if it was rebuilt from a newer snapshot. The pruner must still keep all
+// blocks that the retention setting requires.
+func TestBlocksAreRetainedEvenIfTheIndexStartsLater(t *testing.T) {
 	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
 	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
 	blocks := &killed{base: 200}
@@ -206,8 +208,8 @@ func TestLaterIndexBaseDoesNotShortenRetention(t *testing.T) {
 	}
 }
 
-// A node configured to keep all blocks prunes none, even if its headers from before those blocks have expired.
-func TestKeepAll(t *testing.T) {
+// Without a retention limit, the pruner removes no blocks, even if the index starts at a later height.
+func TestNoBlocksArePrunedWithoutARetentionLimit(t *testing.T) {
 	state := sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}
 	state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 960, MaxAgeDuration: 960 * time.Hour}
 	p := New(Options{Blocks: leftovers{hourly{base: 200}, t}, States: oneState{state: state}, Index: indexAt(500)})
@@ -254,7 +256,7 @@ func (a *archived) Confirm(first, last ledger.Height) error {
 	return a.err
 }
 
-// fromBase is a chain without headers below its base, which fails the test if it is pruned.
+// fromBase is a block store without headers below its base height. Calling its PruneBlocks fails the test.
 type fromBase struct{ leftovers }
 
 func (c fromBase) LoadBlockMeta(height int64) *types.BlockMeta {
@@ -264,7 +266,7 @@ func (c fromBase) LoadBlockMeta(height int64) *types.BlockMeta {
 	return c.hourly.LoadBlockMeta(height)
 }
 
-func TestUnconfirmedBlocksAreNotPruned(t *testing.T) {
+func TestBlocksAreNotPrunedIfTheArchiveCheckFails(t *testing.T) {
 	archive := &archived{sealed: 950, err: errors.New("a file is missing")}
 	p := New(Options{
 		Keep: config.Keep{Blocks: 200}, Blocks: fromBase{leftovers{hourly{base: 200}, t}}, Index: indexAt(800), Archive: archive,

@@ -19,7 +19,7 @@ import (
 )
 
 // Block-level events are decoded from CometBFT's saved response, and invalid ones cause an error.
-func TestSourceReadsTheBlocksOwnEvents(t *testing.T) {
+func TestSourceDecodesBlockLevelEvents(t *testing.T) {
 	want := ledger.Event{
 		Type: ledger.EventHoldReleased, Other: crypto.Address{1}, From: crypto.Address{2}, To: crypto.Address{3}, Asset: crypto.Address{4},
 		Amount: ledger.NewAmount(5), Number: uint64(ledger.HoldExpired),
@@ -41,13 +41,13 @@ func TestSourceReadsTheBlocksOwnEvents(t *testing.T) {
 	}
 }
 
-// resultless has every block, but no results.
+// resultless is a fake block store that returns an empty block for every height.
 type resultless struct{ sm.BlockStore }
 
 func (resultless) LoadBlockMeta(int64) *types.BlockMeta { return new(types.BlockMeta) }
 func (resultless) LoadBlock(int64) *types.Block         { return new(types.Block) }
 
-func TestStoredFailsIfItCannotReplay(t *testing.T) {
+func TestReadingAStoredBlockFailsIfItsResultsAreMissing(t *testing.T) {
 	s := &Source{Blocks: resultless{}, Results: sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{}), Index: new(index.Index)}
 	if _, err := s.Stored(9); err == nil || !strings.Contains(err.Error(), "results of block 9 are missing") {
 		t.Errorf("got %v", err)

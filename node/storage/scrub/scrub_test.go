@@ -45,7 +45,7 @@ func withDamaged(t *testing.T, names ...string) *datadir.Dir {
 	}
 }
 
-// runFor runs a new scrubber, and checks the state that it leaves.
+// runFor runs a new scrubber for d, and checks its saved position and its list of damaged files.
 func runFor(t *testing.T, data *datadir.Dir, d time.Duration, after string, damaged ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -56,7 +56,7 @@ func runFor(t *testing.T, data *datadir.Dir, d time.Duration, after string, dama
 	}
 }
 
-func TestPassContinuesAfterARestart(t *testing.T) {
+func TestScrubResumesAfterARestart(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		data := withDamaged(t, "snapshots/2", "snapshots/3", "snapshots/partial")
 		runFor(t, data, confirmAfter*3/2, "snapshots/2", "snapshots/2")
@@ -74,7 +74,7 @@ func TestFileThatIsBeingDeletedIsNotDamaged(t *testing.T) {
 	})
 }
 
-func TestBadStateOnlyDelaysVerification(t *testing.T) {
+func TestScrubRecoversFromAnInvalidProgressFile(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		for _, text := range []string{"", "null", `{"after": 1`, `{"after": "z", "damaged": {"unknown": "x"}}`} {
 			data := withDamaged(t, "snapshots/1")
@@ -84,7 +84,7 @@ func TestBadStateOnlyDelaysVerification(t *testing.T) {
 	})
 }
 
-func TestReadingIsPaced(t *testing.T) {
+func TestScrubReadsAreRateLimited(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		s, began := new(Scrubber), time.Now()
 		for range 1024 {

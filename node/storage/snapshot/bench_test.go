@@ -90,7 +90,7 @@ func (m *million) commit(b *testing.B, changes []ledger.Change) {
 	}
 }
 
-// block commits the next block of transfers. Only their nonces change, so no signer is recovered.
+// block commits a block of 1,000 transfers. It reuses decoded transactions with new nonces, to avoid signature checks.
 func (m *million) block(b *testing.B, number int) {
 	b.Helper()
 	const size = 1000

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The chain has 1,000 blocks, one per hour.
-func TestReplaySnapshotsCoverOnlyTheRetention(t *testing.T) {
+// While a chain of 1,000 hourly blocks is replayed, snapshots are taken only for the period that pruning will retain.
+func TestReplayTakesSnapshotsOnlyForTheRetentionPeriod(t *testing.T) {
 	for keep, want := range map[config.Keep][]ledger.Height{
 		{}:                         nil,
 		{Blocks: 400}:              {500, 600, 700, 800, 900, 1000},

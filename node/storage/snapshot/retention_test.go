@@ -18,7 +18,7 @@ func takenAt(h ledger.Height) *Snapshot {
 	return &Snapshot{Manifest: &Manifest{Height: h, Time: ledger.UnixTime(h)}}
 }
 
-func TestUsefulSnapshots(t *testing.T) {
+func TestRetentionKeepsNewestSnapshotsAndPruningPoints(t *testing.T) {
 	for name, test := range map[string]struct {
 		base ledger.Height
 		keep uint64
@@ -43,8 +43,8 @@ func TestUsefulSnapshots(t *testing.T) {
 	}
 }
 
-// Whenever pruning is enabled, an announced removal is never postponed. One retention later, and from then on, the
-// history exceeds the retention by at most a quarter and one interval.
+// New snapshots never postpone the pruning that NextPruning has announced. Once pruning has been enabled for a full
+// retention period, the node keeps at most 125% of that period, plus one snapshot interval.
 func TestPruningHappensAsAnnounced(t *testing.T) {
 	const interval, retained = 7, 1000
 	for _, r := range []Retention{

@@ -14,7 +14,8 @@ import (
 
 func TestChunkRequestsCannotFillTheLog(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
-		for chunk, want := range map[uint32]int{0: 1, 1: 0, math.MaxUint32: 0} { // the only chunk's file is lost
+		// Only chunk 0 is valid; its file is missing.
+		for chunk, want := range map[uint32]int{0: 1, 1: 0, math.MaxUint32: 0} {
 			var log strings.Builder
 			k := &Keeper{Options: Options{Log: slog.New(slog.NewTextHandler(&log, nil))}}
 			k.all = []*Snapshot{{Manifest: &Manifest{Height: 5, ProofChunks: make([]crypto.Hash, 1)}, Dir: t.TempDir()}}

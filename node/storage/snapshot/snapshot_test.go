@@ -38,7 +38,7 @@ func rows(n int) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// write makes a snapshot with n keys and some proof.
+// write creates a snapshot with n keys and the given text as its proof.
 func write(t *testing.T, n int, proof string) *Snapshot {
 	t.Helper()
 	tree, err := smt.Build(7, rows(n))
@@ -99,7 +99,7 @@ func TestRoundTrip(t *testing.T) {
 }
 
 // The bytes of a snapshot are the same on every machine and in every release.
-func TestFormat(t *testing.T) {
+func TestSnapshotFormatMatchesTheGoldenFile(t *testing.T) {
 	s := write(t, 3, "proof")
 	var b bytes.Buffer
 	b.Write(s.Text)
@@ -127,7 +127,7 @@ func TestFormat(t *testing.T) {
 }
 
 // Any changed or missing byte of a snapshot is detected.
-func TestSnapshotDamage(t *testing.T) {
+func TestChangedOrTruncatedSnapshotFileIsDetected(t *testing.T) {
 	s := write(t, 50, "proof")
 	taken := func() bool {
 		again, err := Open(s.Dir)
@@ -184,7 +184,7 @@ func TestExtractRejectsInvalidFiles(t *testing.T) {
 	}
 }
 
-// Whatever a snapshot says of its size, its state is refused before it takes the memory for that.
+// An invalid snapshot is rejected with bounded memory, even if it has very many keys, a false key count or a gzip bomb.
 func TestSnapshotWithFalseSizeIsRejected(t *testing.T) {
 	endless := func(yield func(key, value []byte) bool) { // these keys compress to almost nothing
 		var key [5]byte

@@ -96,7 +96,8 @@ func TestSignedButInvalidBlocksAreDetected(t *testing.T) {
 	}
 }
 
-// found checks the subject and height of the reported difference. An empty subject expects none.
+// found checks that the audit reported a Difference with the given subject and height, or no Difference if subject is
+// empty.
 func found(t *testing.T, report *Report, err error, subject string, height ledger.Height) {
 	t.Helper()
 	if subject == "" {
@@ -156,7 +157,8 @@ func TestForgedBlocksAreDetected(t *testing.T) {
 	}
 }
 
-// A block's last commit can differ from the valid commit that the source supplies with the previous block.
+// Block 7's LastCommit has an invalid signature. The audit must detect it, although the source supplies a valid commit
+// with block 6.
 func TestLastCommitIsVerifiedSeparately(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -198,7 +200,8 @@ func (s rereads) Blocks(ctx context.Context, from, to ledger.Height, use func(*a
 	})
 }
 
-// Evidence is checked against the audited blocks. A failure to reread them is not reported as a fault of the chain.
+// To verify double-signing evidence, the audit rereads earlier blocks. It must detect blocks that have changed since the
+// first read. A read error is returned as an ordinary error, and not as a Difference.
 func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -230,7 +233,7 @@ func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
 		}
 	}
 	_, err = audit(func(b *archive.Block) error {
-		if b.Height == 6 { // a header without this field has no hash
+		if b.Height == 6 { // a header without ValidatorsHash has a nil hash
 			b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit}
 			b.ValidatorsHash = nil
 		}
@@ -245,7 +248,7 @@ func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
 	}
 }
 
-// since is a source without the first blocks.
+// since is a block source that lacks the blocks below `first`.
 type since struct {
 	Archives
 	first ledger.Height
@@ -258,9 +261,9 @@ func (s since) Blocks(ctx context.Context, from, to ledger.Height, use func(*arc
 	return s.Archives.Blocks(ctx, from, to, use)
 }
 
-// An audit that starts from a snapshot checks earlier evidence against the headers in the snapshot's proof. Without
-// those headers, it reports the evidence as unverified.
-func TestStartWithEvidence(t *testing.T) {
+// An audit that starts from a snapshot can meet evidence of double-signing before the snapshot's height. It verifies the
+// evidence if the snapshot includes that height's header, and otherwise counts it as unverified.
+func TestEvidenceOlderThanTheSnapshotNeedsItsHeaderToVerify(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 6 {
@@ -339,7 +342,7 @@ func TestOverlappingArchivesAreAllChecked(t *testing.T) {
 }
 
 // An interrupted audit resumes, and produces the same report.
-func TestResume(t *testing.T) {
+func TestInterruptedAuditResumesWithTheSameReport(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for h := range 30 {
@@ -376,7 +379,7 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// interruptAt begins an audit, and ends it at a block.
+// interruptAt runs an audit, and cancels it at the given height.
 func interruptAt(t *testing.T, o Options, height ledger.Height) {
 	t.Helper()
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -412,7 +415,7 @@ func TestResumeSurvivesAKill(t *testing.T) {
 	}
 }
 
-// The error names the truncated file, and does not report a fault of the chain.
+// The error names the truncated file. It is not a Difference, which would mean that the chain itself is invalid.
 func TestTruncatedArchiveFileIsNamed(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -430,7 +433,7 @@ func TestTruncatedArchiveFileIsNamed(t *testing.T) {
 	}
 }
 
-// The error gives advice for an auditor, and not for a node operator.
+// The error must tell an auditor which release to use, and omit the instructions for restarting a node.
 func TestUnsupportedProtocolStopsTheAudit(t *testing.T) {
 	t.Parallel()
 	err := withUpgradeAdvice(fmt.Errorf("run it: %w", &app.OutdatedError{Needs: ledger.Upgrade{Version: 3, Height: 50, Name: "v3"}}))
@@ -441,7 +444,7 @@ func TestUnsupportedProtocolStopsTheAudit(t *testing.T) {
 }
 
 // All evidence in a block is verified in one pass over the earlier blocks.
-func TestEvidenceRereadsOncePerBlock(t *testing.T) {
+func TestEvidenceCheckRereadsEachEarlierBlockOnce(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for h := range 12 {

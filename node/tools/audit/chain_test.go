@@ -30,7 +30,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// people are the names of the accounts on a maker's chain.
+// people are the names of the test chain's accounts.
 var people = func() (names []string) {
 	for i := range 1000 {
 		names = append(names, fmt.Sprintf("person %d", i))

@@ -24,7 +24,8 @@ type faults = map[int64]chaintest.Fault
 
 func wrongRound(c *types.Commit) { c.Round += 7 }
 
-// faultyChain makes 14 blocks with validators that are members. Its archive has blocks 1 to 10 in one file, and 11 to 13 in another.
+// faultyChain builds a chain of 14 blocks with the given faults. Each validator belongs to a member. When the chain is
+// archived, blocks 1 to 10 are in one file, and 11 to 13 in another.
 func faultyChain(t *testing.T, f faults) *maker {
 	m := newMaker(t, func(spec *genesis.Spec) {
 		for i, v := range spec.Validators {
@@ -44,7 +45,7 @@ func faultyChain(t *testing.T, f faults) *maker {
 	return m
 }
 
-// home returns the maker's stores as a source.
+// home returns an audit source that reads the test chain's databases, as for a node's home directory.
 func (m *maker) home() *Home {
 	dir := filepath.Join(m.t.TempDir(), "ledger")
 	if err := m.ledger.Checkpoint(dir); err != nil {
@@ -129,8 +130,8 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 	}
 }
 
-// A flaw that the source may have introduced is a Difference, and no proposer is blamed for it.
-func TestUnprovenFlawsDiffer(t *testing.T) {
+// If a defect could come from tampering with the archive, the audit reports a Difference and does not blame the proposer.
+func TestProposerIsNotBlamedForPossibleArchiveTampering(t *testing.T) {
 	t.Parallel()
 	commit := func(b *archive.Block) { b.Commit = b.Commit.Clone(); wrongRound(b.Commit) }
 	lastCommit := func(b *archive.Block) { b.LastCommit = b.LastCommit.Clone(); wrongRound(b.LastCommit) }
@@ -162,8 +163,9 @@ func TestUnprovenFlawsDiffer(t *testing.T) {
 	}
 }
 
-// A node stores the bytes that the validators signed, so its directory proves flaws that an archive cannot prove.
-func TestHomeProvesCombinedFlaws(t *testing.T) {
+// A node's block store keeps the exact bytes that the validators signed, but an archive does not. So an audit of the
+// node's directory can identify a faulty block even if both its encoding and its LastCommit are wrong.
+func TestNodeDirectoryAuditReportsBlocksWithSeveralFaults(t *testing.T) {
 	t.Parallel()
 	m := faultyChain(t, faults{
 		3: {Round: 1, Padded: true, LastCommit: wrongRound},
@@ -187,8 +189,8 @@ func TestHomeProvesCombinedFlaws(t *testing.T) {
 	}
 }
 
-// Stored bytes that the validators did not sign are a Difference, even if they decode to the same block.
-func TestAlteredEncodingDiffers(t *testing.T) {
+// The audit reports a Difference if a block's stored bytes were altered, even if they still decode to the same block.
+func TestAlteredBlockEncodingFailsTheAudit(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		faults  faults

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// lastReviewed is the last event type for which it was decided whether reports count it.
+// lastReviewed is the newest event type that this test knows. For a new type, decide whether Period.count should count it.
 const lastReviewed = ledger.EventRecoveryEnded
 
 func TestEveryEventIsCountedOrIgnored(t *testing.T) {
@@ -60,8 +60,8 @@ func TestAllowanceUsesAreAddedUpByPurpose(t *testing.T) {
 	}
 }
 
-// The audited range can begin after a recovery has started.
-func TestRecoveryStepsAreListedWithoutTheStart(t *testing.T) {
+// The report lists the steps of a member's key recovery, even if the recovery began before the audited blocks.
+func TestReportListsAKeyRecoveryBegunBeforeTheAuditedRange(t *testing.T) {
 	member := crypto.Address{1}
 	r := Report{Top: Top{Last: 7, Time: 70}}
 	r.listRecoveries([]ledger.Event{

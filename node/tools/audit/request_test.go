@@ -10,7 +10,7 @@ import (
 )
 
 // If a range cannot be audited, the error names the available blocks or the snapshot needed.
-func TestAuditRange(t *testing.T) {
+func TestAuditExplainsWhyABlockRangeIsUnavailable(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		from, to ledger.Height

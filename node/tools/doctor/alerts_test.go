@@ -24,13 +24,14 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// uncheckedAlerts states why an alert has no check.
+// uncheckedAlerts lists the Prometheus alerts that have no matching doctor check, with the reason for each.
 var uncheckedAlerts = map[string]string{
 	"Down":           "a node may be stopped on purpose; the report says that it is stopped, and what would prevent its start",
 	"StateGrowsFast": "it needs ten minutes of samples, which no node keeps; the report shows the size and the largest growth",
 }
 
-// condition changes the evidence of a healthy node, so that a check reports some words, or so that nothing is reported.
+// condition is a test case. `cause` introduces a problem into the data collected from a healthy node. The check named
+// `check` must then report a finding that contains `words`. If `check` is empty, no finding is expected.
 type condition struct {
 	check, words string
 	cause        func(*evidence)
@@ -101,7 +102,8 @@ func alertConditions(t *testing.T) map[string]condition {
 	}
 }
 
-// verify runs every check on a node that has committed 5,000 blocks, one per second, and returns the node's metrics.
+// verify applies the condition to a simulated node with 5,000 blocks, and checks the findings. It returns the node's
+// metrics.
 func (c condition) verify(t *testing.T) (metrics string) {
 	const height = 5000
 	e := &evidence{home: newNetwork(t, 1).Home(0), now: time.Unix(time.Now().Unix(), 0), running: true, settings: config.Default()}
@@ -119,7 +121,7 @@ func (c condition) verify(t *testing.T) (metrics string) {
 	return e.metrics
 }
 
-func TestEveryAlertHasACheckOrAReason(t *testing.T) {
+func TestEveryPrometheusAlertHasADoctorCheckOrIsExempt(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../../deploy/alerts.yml")
 	if err != nil {
@@ -191,7 +193,7 @@ func TestStallsAreDistinguishedFromNormalLag(t *testing.T) {
 	}
 }
 
-func TestBacklogsAndBackupsOfARealNode(t *testing.T) {
+func TestDoctorFindsOldBackupAndLag(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)

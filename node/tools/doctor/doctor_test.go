@@ -129,7 +129,7 @@ func until(t *testing.T, home nodehome.Dir, what string, good func(*Report) bool
 
 func healthy(r *Report) bool { return len(r.Findings) == 0 }
 
-// finds reports whether a check has a finding with all the words.
+// finds reports whether the named check produced a finding whose problem or remedy contains all the given strings.
 func (r *Report) finds(check string, words ...string) bool {
 	for _, f := range r.Findings {
 		found := f.Check == check && f.Problem != "" && f.Cost != "" && f.Remedy != ""
@@ -143,8 +143,8 @@ func (r *Report) finds(check string, words ...string) bool {
 	return false
 }
 
-// The doctor finds no problem while all nodes run, or after all have stopped. It reports since when a node has been
-// offline, and whose votes a halted chain lacks.
+// The doctor reports nothing for healthy nodes, whether running or stopped. If a validator is offline, it reports the last
+// connection time. If the chain halts, it names the members whose votes are missing.
 func TestDoctorDiagnosesALiveNetwork(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4)
@@ -187,8 +187,8 @@ func TestDoctorDiagnosesALiveNetwork(t *testing.T) {
 	damageStores(t, n.Home(0))
 }
 
-// hangs blocks one of a node's servers until the other has answered all queries, and queries the working server for a
-// block's votes.
+// hangs checks that the doctor still completes its JSON-RPC queries to node i while the metrics server hangs. It also
+// checks that signedBy finds the signers of block 1.
 func (n *network) hangs(i int) {
 	n.t.Helper()
 	settings, err := config.Load(n.Home(i).ConfigFile())
@@ -314,8 +314,8 @@ func TestDirectoryWithoutANodeGetsNoReport(t *testing.T) {
 	}
 }
 
-// If two nodes on one machine have the same rpc.listen, only one of them gets the port.
-func TestAnotherNodeAtTheSameAddress(t *testing.T) {
+// If two nodes on one machine have the same rpc.listen, the doctor may reach the wrong node. Its report must say so.
+func TestDoctorDetectsWrongNodeOnPort(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 2)
 	n.start(0)

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestLostVotesAreNotBlamedOnOthers(t *testing.T) {
+func TestHaltCausedByOwnLostVotesIsNotBlamedOnPeers(t *testing.T) {
 	e := &evidence{now: time.Now()}
 	e.status = &wire.Status{Reason: "votes are missing from Bank B; it precommitted; " + signer.LostVotesRemedy}
 	if found := append(halted(e), pausedVoting(e)...); len(found) != 1 || found[0].Severity != Failure || found[0].Remedy != signer.LostVotesRemedy {

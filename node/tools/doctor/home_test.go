@@ -37,8 +37,8 @@ func setting(t *testing.T, home nodehome.Dir, change func(*config.Config)) {
 	}
 }
 
-// Each problem in a stopped node's home produces its finding, and no other.
-func TestProblemsInAStoppedHomeAreFound(t *testing.T) {
+// Each case introduces one problem into a stopped node's home directory, and expects exactly one finding.
+func TestDoctorFindsProblemsOfAStoppedNode(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		check string
@@ -96,7 +96,7 @@ func TestProblemsInAStoppedHomeAreFound(t *testing.T) {
 		}},
 		"data that the node's user cannot write": {"permissions", []string{"webhooks"}, func(t *testing.T, home nodehome.Dir) {
 			err := os.Mkdir(home.WebhooksDir(), 0o500)
-			if os.Getuid() == 0 { // root can write everywhere, so simulate a node that root once started
+			if os.Getuid() == 0 { // root ignores the mode, so also give the directory another owner
 				err = errors.Join(err, os.Chown(home.WebhooksDir(), 1, 1))
 			}
 			if err != nil {
@@ -146,7 +146,7 @@ func TestProblemsInAStoppedHomeAreFound(t *testing.T) {
 	}
 }
 
-// Only the network's age distinguishes a node that lost its data from a new node.
+// A node without blocks is normal on a new network. On a month-old network, it has probably lost its data.
 func TestNodeWithoutBlocksOnAnOldNetworkIsReported(t *testing.T) {
 	t.Parallel()
 	e := &evidence{home: newNetwork(t, 1).Home(0), now: time.Now(), empty: true}
@@ -160,7 +160,7 @@ func TestNodeWithoutBlocksOnAnOldNetworkIsReported(t *testing.T) {
 	}
 }
 
-// The forecast is based on the last week's growth.
+// The doctor estimates when the disk will be full from the data's growth in the last week.
 func TestDaysUntilTheDiskIsFull(t *testing.T) {
 	t.Parallel()
 	home, now := nodehome.Dir(t.TempDir()), time.Now()
@@ -175,7 +175,7 @@ func TestDaysUntilTheDiskIsFull(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A third of the seven megabytes counts as new, which is a third of a megabyte per day.
+	// A third of the block files date from the last week. So the estimated growth is a third of all 7 MiB per week.
 	for spareBytes, want := range map[uint64]string{0: "is full", 1 << 20: "about 3 days", 1 << 19: "about 36 hours", 5 << 20: ""} {
 		e := &evidence{home: home, now: now, spareKnown: true, spareBytes: spareBytes}
 		found := diskSpace(e)

@@ -245,8 +245,8 @@ func scheduled(outcome upgrade.Outcome, unsupported uint64) func(*evidence) {
 	}
 }
 
-// lastSigned finds a validator's last signature with few queries, however old it is.
-func TestLastSigned(t *testing.T) {
+// lastSigned finds the last block that a validator signed with at most 150 queries, on a chain of three million blocks.
+func TestLastSignedBlockIsFoundWithFewQueries(t *testing.T) {
 	t.Parallel()
 	const newest, window = 3_000_000, 100
 	for _, away := range []uint64{1, 2, 3, 77, 5_000, 2_999_000, newest - window} {
@@ -278,7 +278,7 @@ func TestLastSigned(t *testing.T) {
 }
 
 // Clock offsets are read from a node's metrics.
-func TestClockMetrics(t *testing.T) {
+func TestClockOffsetsAreParsedFromMetrics(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text := "# TYPE " + clock.Metric + " gauge\n" + clock.Metric + "{node=\"abc\"} -50.5\nother 1\n"
@@ -295,8 +295,9 @@ func TestClockMetrics(t *testing.T) {
 	}
 }
 
-// The finding states the combined impact of the missing validators, and that of losing one more.
-func TestImpactOfMissingValidators(t *testing.T) {
+// The message gives the percentage of voting power that is offline, and warns if losing one more validator could halt the
+// chain.
+func TestDoctorReportsTheShareOfMissingVotingPower(t *testing.T) {
 	t.Parallel()
 	signed, early := uint64(99), uint64(2)
 	for _, c := range []struct {

@@ -10,8 +10,9 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// The disk keeps filling while pruning waits for its first snapshot to expire.
-func TestPruningThatWasEnabledLate(t *testing.T) {
+// If pruning is enabled on an old node, nothing is removed until a snapshot is older than the retention period. Until
+// then, the doctor must assume that the data keeps growing.
+func TestDoctorDetectsThatPruningHasNotStartedYet(t *testing.T) {
 	now := time.Now()
 	for _, test := range []struct {
 		keep    string

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// rotate announces the key of a new home for validator i's member, and returns that key's file.
+// rotate submits a transaction that rotates validator i to a new consensus key, and returns the path of the new key file.
 func (n *network) rotate(i int) (keyFile string) {
 	n.t.Helper()
 	next := nodehome.Dir(n.t.TempDir())
@@ -41,7 +41,7 @@ func (n *network) rotate(i int) (keyFile string) {
 	return next.ValidatorKeyFile()
 }
 
-func TestRotatedKey(t *testing.T) {
+func TestDoctorFindsOutdatedKey(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)
@@ -67,7 +67,7 @@ func TestRotatedKey(t *testing.T) {
 	until(t, home, "the rotation is complete", func(r *Report) bool { return healthy(r) && r.Height > 0 })
 }
 
-func TestArchiveAndConflicts(t *testing.T) {
+func TestDoctorFindsLostDataAndForks(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)
@@ -116,7 +116,7 @@ func TestArchiveAndConflicts(t *testing.T) {
 	expect("the data is lost", "archive", "this node only up to 0", "`tally archive restore", "do not run `tally resume-votes`")
 }
 
-func TestOnlyASoleFounderMustListPeers(t *testing.T) {
+func TestEmptyPeerListIsReportedOnlyForASoleFounder(t *testing.T) {
 	t.Parallel()
 	other := ledger.NodeID{1}
 	running := evidence{responses: responses{members: []wire.Member{{Status: "active", NodeIDs: ledger.NodeIDs{other}}}}}
@@ -134,8 +134,9 @@ func TestOnlyASoleFounderMustListPeers(t *testing.T) {
 	}
 }
 
-// The only copy of the chain may be on a peer that the restored state does not list.
-func TestRestoredFounderKeepsItsSilentPeer(t *testing.T) {
+// After a restore, the doctor must not advise removing an unreachable peer that no member lists. That peer may have joined
+// after the backup, and may have the only copy of later blocks.
+func TestRestoredNodeIsToldToKeepOfflinePeer(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)

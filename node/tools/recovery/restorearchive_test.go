@@ -13,7 +13,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// A restore stops before a faulty block or its misstated commit is saved, and names the faulty block.
+// An archive restore rejects a block with a non-canonical encoding or a wrong commit round. The error names the faulty
+// block.
 func TestRestoreDiagnosesFaultyBlocks(t *testing.T) {
 	t.Parallel()
 	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 9, nil, map[int64]chaintest.Fault{

@@ -57,7 +57,7 @@ func homeWithWAL(t *testing.T, messages ...consensus.Message) *Source {
 	return s
 }
 
-func TestLaterBlocksAreReported(t *testing.T) {
+func TestBlocksAfterTheLastStoredHeightAreFoundInWALs(t *testing.T) {
 	set, keys := types.RandValidatorSet(4, 10)
 	state := sm.State{ChainID: "old", LastBlockHeight: 7, Validators: set, NextValidators: set}
 	block := types.MakeBlock(8, []types.Tx{make([]byte, types.BlockPartSizeBytes), {2}}, &types.Commit{}, nil)
@@ -110,7 +110,7 @@ func TestFloodedWALNeedsLittleMemory(t *testing.T) {
 	})
 }
 
-// After blocks were lost everywhere, only the last-sign state shows that they existed.
+// If every node has lost the latest blocks, a validator's last-sign state is the only evidence that they existed.
 func TestLastSignStateIsReported(t *testing.T) {
 	for state, want := range map[string]ledger.Height{`"8", "step": 2`: 0, `"8", "step": 3`: 8, `"900", "step": 1`: 900, `"7", "step": 3`: 0} {
 		s := homeWithWAL(t)
@@ -122,7 +122,8 @@ func TestLastSignStateIsReported(t *testing.T) {
 	}
 }
 
-// If the best copy is one block short, restored validators have that block's precommits only in their last-sign states.
+// All sources end at block 7, and the precommits for block 8 survive only in last-sign state files. Block 8 must count as
+// committed once three of the four validators have such a precommit.
 func TestPrecommitsInLastSignStatesAreCounted(t *testing.T) {
 	set, keys := types.RandValidatorSet(4, 10)
 	state := sm.State{ChainID: "old", LastBlockHeight: 7, Validators: set, NextValidators: set}
@@ -167,7 +168,7 @@ func TestConflictingHistoriesAreRejected(t *testing.T) {
 	}
 }
 
-func TestTooLittleDiskSpace(t *testing.T) {
+func TestSuccessorExportRequiresEnoughDiskSpace(t *testing.T) {
 	if err := checkSpace("dir", disk.Space{Free: 4 << 20, Reserve: 1 << 20}, 1<<20); err == nil ||
 		!strings.Contains(err.Error(), "4.0 MiB free, and the export needs about 5.0 MiB") {
 		t.Errorf("got the error %v", err)
@@ -175,8 +176,9 @@ func TestTooLittleDiskSpace(t *testing.T) {
 	must(t, checkSpace("dir", disk.Space{Free: 5 << 20, Reserve: 1 << 20}, 1<<20))
 }
 
-// An ordinary archive that ends at a block shows that a home with the same last block is behind.
-func TestEveryHighestSourceMustBeFinal(t *testing.T) {
+// A block is normally archived only after the next block is committed. So if an archive ends at block 7, checkEnd must
+// reject another source's claim that block 7 is the chain's last.
+func TestExportIsRejectedIfAnArchiveImpliesALaterBlock(t *testing.T) {
 	for height, accepted := range map[ledger.Height]bool{6: true, 7: false} {
 		p := predecessor{sources: []*Source{{Height: 7, Final: true}, {Height: height, Archive: true}}}
 		if err := p.checkEnd(0); (err == nil) != accepted {

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
-// link is a guard's connection to a simulated peer, which responds only when told to.
+// link is a fake peer connected to the Guard under test. It answers requests only when the test calls respond.
 type link struct {
 	p2p.Peer
 	t         *testing.T
@@ -73,7 +73,8 @@ func (l *link) take(list *[]proto.Message) (taken []proto.Message) {
 	return taken
 }
 
-// grow replaces the local chain. Timers call IsRunning before they read it, so l.mu orders the two.
+// grow replaces the local chain. Holding l.mu avoids a data race with the Guard's timers, which call IsRunning before they
+// read the chain.
 func (l *link) grow(local, to *chain) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +90,7 @@ func (linkSwitch) StopPeerGracefully(p p2p.Peer) {
 	l.stopped = true
 }
 
-// recorder is a gated reactor.
+// recorder is a reactor that records the messages that Gate lets through.
 type recorder struct{ p2p.Reactor }
 
 func (recorder) Receive(e p2p.Envelope) { l := e.Src.(*link); l.add(&l.delivered, e.Message) }
@@ -152,13 +153,13 @@ func (l *link) expect(want ...proto.Message) {
 	}
 }
 
-// advance moves the bubble's fake clock.
+// advance moves synctest's fake clock forward by d, and waits until all goroutines are blocked.
 func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
 
-// forBothReleases runs a test against a peer with the channel and one without it.
+// forBothReleases runs a test twice: with a current peer, and with a legacy peer that lacks the fork detection channel.
 func forBothReleases(t *testing.T, name string, test func(t *testing.T, legacy bool)) {
 	for _, legacy := range []bool{false, true} {
 		t.Run(fmt.Sprintf("%s/legacy=%t", name, legacy), func(t *testing.T) {
@@ -167,7 +168,7 @@ func forBothReleases(t *testing.T, name string, test func(t *testing.T, legacy b
 	}
 }
 
-func TestOnlyADifferentHashDisconnects(t *testing.T) {
+func TestPeerIsDisconnectedOnlyIfItsBlockHashDiffers(t *testing.T) {
 	common := new(chain).extended(t, "common", 3)
 	ours, other := common.extended(t, "ours", 6), common.extended(t, "other", 9)
 	pruned, forged := other.extended(t, "", 9), common.extended(t, "forged", 6)
@@ -215,8 +216,9 @@ func TestOnlyADifferentHashDisconnects(t *testing.T) {
 	}
 }
 
-// No hash covers the height or the block ID of a block's last commit.
-func TestMisstatedLastCommitIsNotADifferentHistory(t *testing.T) {
+// The block hash does not cover LastCommit's height or block ID, so a faulty proposer can falsify them. Wrong values there
+// must not be mistaken for a fork.
+func TestWrongLastCommitMetadataIsNotTreatedAsAFork(t *testing.T) {
 	for flaw, misstate := range map[string]func(*types.Commit){
 		"block ID": func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) },
 		"height":   func(c *types.Commit) { c.Height = 1 },
@@ -250,7 +252,7 @@ func TestMisstatedLastCommitIsNotADifferentHistory(t *testing.T) {
 	}
 }
 
-func TestPeerThatConnectedBeforeTheFork(t *testing.T) {
+func TestForkIsDetectedOnAnExistingConnection(t *testing.T) {
 	common := new(chain).extended(t, "common", 3)
 	other := common.extended(t, "other", 9)
 	pruned := other.extended(t, "", 9)
@@ -277,7 +279,7 @@ func TestPeerThatConnectedBeforeTheFork(t *testing.T) {
 	}
 }
 
-func TestCatchingUpAndKeepingUpNeedNoRequests(t *testing.T) {
+func TestNormalSyncCausesNoExtraForkCheckRequests(t *testing.T) {
 	all := new(chain).extended(t, "common", 9)
 	forBothReleases(t, "", func(t *testing.T, legacy bool) {
 		ours := all.extended(t, "", 2)
@@ -295,7 +297,7 @@ func TestCatchingUpAndKeepingUpNeedNoRequests(t *testing.T) {
 	})
 }
 
-func TestSilentPeerIsPreviewedAndThenAdmitted(t *testing.T) {
+func TestQueuedMessagesAreDeliveredIfTheForkCheckGetsNoReply(t *testing.T) {
 	ours := new(chain).extended(t, "ours", 3)
 	forBothReleases(t, "timeout", func(t *testing.T, legacy bool) {
 		l := connect(t, newGuard(t, ours), ours, legacy)
@@ -316,7 +318,7 @@ func TestSilentPeerIsPreviewedAndThenAdmitted(t *testing.T) {
 	})
 }
 
-func TestPollingFindsALaterForkAndARepairedPeerReturns(t *testing.T) {
+func TestPollingDetectsAForkAndBansThePeerTemporarily(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		common := new(chain).extended(t, "common", 3)
 		ours := common.extended(t, "", 3)
@@ -352,7 +354,8 @@ func (b blocked) Receive(p2p.Envelope) {
 	<-b.release
 }
 
-// The switch starts receiving before it calls AddPeer, which runs on its only accept routine.
+// CometBFT's switch can deliver a peer's messages before it calls AddPeer. If AddPeer waited for such a delivery, it would
+// block the only goroutine that accepts connections.
 func TestAddPeerDoesNotWaitForABlockedReactor(t *testing.T) {
 	g, l := newGuard(t, new(chain)), &link{stopped: true}
 	reactor := blocked{entered: make(chan struct{}), release: make(chan struct{})}
@@ -399,7 +402,7 @@ func TestDroppedRequestForABlockIsRepeated(t *testing.T) {
 	}
 }
 
-func TestQueueIsChargedForDecodedLists(t *testing.T) {
+func TestQueuedBytesIncludesSliceHeaderOverhead(t *testing.T) {
 	const aunts, sliceHeader = 100_000, 24
 	part := &cmtcons.BlockPart{}
 	part.Part.Proof.Aunts = make([][]byte, aunts)

@@ -24,7 +24,7 @@ func TestEvidenceIsBoundedAndNeverReplaced(t *testing.T) {
 	}
 }
 
-func TestOnlyAMissingOrForeignMarkerMeansNotStarted(t *testing.T) {
+func TestChainStartedMarkerIsPerNetworkAndCountsIfDamaged(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "chain-started")
 	marker := func(network, state string) Marker {
 		m, err := NewMarker(file, &types.GenesisDoc{ChainID: network, AppState: []byte(state)})

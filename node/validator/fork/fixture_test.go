@@ -23,7 +23,7 @@ const (
 
 var validators, keys = types.RandValidatorSet(4, 10)
 
-// chain is a signed history. Index 0 is height 1.
+// chain is an in-memory sequence of blocks and their signed commits. Index 0 is height 1.
 type chain struct {
 	base    int64 // blocks below it are pruned
 	headers int64 // the number of pruned blocks whose headers and commits are kept

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-func TestCommitOfEmptySignaturesIsNotDecoded(t *testing.T) {
+func TestCommitWithTooManyEmptySignaturesIsRejected(t *testing.T) {
 	in := append([]byte{kindResponse, 0, 0, 0, 0, 0, 0, 0, 1}, bytes.Repeat([]byte{4<<3 | 2, 0}, maxMessageBytes/2-prefixBytes)...)
 	if err := new(message).Unmarshal(in); err == nil || !strings.Contains(err.Error(), "list items") {
 		t.Errorf("got %v, want an error about the number of items", err)

@@ -23,7 +23,7 @@ func nilCommit(t *testing.T, height int64) *types.Commit {
 	return commit
 }
 
-func TestNilPrecommitsAreNoConflict(t *testing.T) {
+func TestNilPrecommitsAreNotStoredAsForkEvidence(t *testing.T) {
 	ours := new(chain).extended(t, "common", 3)
 	forged := ours.extended(t, "forged", 4)
 	forged.blocks[3].LastBlockID, forged.blocks[3].LastCommit = types.BlockID{}, nilCommit(t, 3)

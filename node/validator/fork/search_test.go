@@ -9,7 +9,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// The histories have the same validators only up to their first difference.
+// The two forks have different validators after their first differing block, so only that block gives verifiable evidence.
+// The binary search for it must continue across reconnections.
 func TestSearchFindsTheFirstDifferenceAcrossConnections(t *testing.T) {
 	const height = 9
 	ours := new(chain).extended(t, "ours", height)
@@ -24,7 +25,7 @@ func TestSearchFindsTheFirstDifferenceAcrossConnections(t *testing.T) {
 				}
 				return validators.Copy(), nil
 			}
-			for range bits.Len(height) { // each connection allows the comparison and one step
+			for range bits.Len(height) { // each connection lasts for one step of the binary search
 				l := connect(t, g, other, false)
 				l.respond()
 				l.respond()
@@ -40,7 +41,7 @@ func TestSearchFindsTheFirstDifferenceAcrossConnections(t *testing.T) {
 	}
 }
 
-func TestPeerIsMatchedOnlyIfItsLastBlockWasCompared(t *testing.T) {
+func TestPeerChainMatchesOnlyIfItsLatestBlockWasCompared(t *testing.T) {
 	ours := new(chain).extended(t, "ours", 3)
 	for height, matched := range map[int64]bool{0: true, 2: true, 3: true, 4: false} {
 		clocktest.Run(t, func(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/wal/waltest"
 )
 
-// record encodes a consensus message as the WAL stores it. from is "" for the node's own.
+// record encodes a consensus message as a WAL record. `from` is the sending peer, or "" for the node's own message.
 func record(t *testing.T, from p2p.ID, m proto.Message) []byte {
 	info := &cmtcons.MsgInfo{Msg: *m.(p2p.Wrapper).Wrap().(*cmtcons.Message), PeerID: string(from)}
 	data, err := (&cmtcons.TimedWALMessage{Msg: &cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}}}).Marshal()
@@ -37,7 +37,7 @@ func firstPart(t *testing.T, block *types.Block) proto.Message {
 	return &cmtcons.BlockPart{Height: block.Height, Part: *part}
 }
 
-func TestCleanWALRemovesOnlyAQuorumForAForeignBlock(t *testing.T) {
+func TestCleanWALRemovesVotesOnlyIfTheyCommitAForkedBlock(t *testing.T) {
 	common := new(chain).extended(t, "common", 2)
 	ours, other := common.extended(t, "ours", 3), common.extended(t, "other", 4)
 	next := ours.extended(t, "ours", 4)
@@ -54,7 +54,7 @@ func TestCleanWALRemovesOnlyAQuorumForAForeignBlock(t *testing.T) {
 		"forged signature": {other, forged, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// The votes span a rotation, and the head ends with a torn record.
+			// The votes are split between two WAL files, and the newer file ends with a partially written record.
 			own, unrelated := record(t, "", c.history.vote(4, 3)), record(t, peerID, ours.vote(3, 0))
 			part, torn := record(t, peerID, firstPart(t, c.history.blocks[3])), own[:20]
 			head := filepath.Join(t.TempDir(), "wal")
@@ -88,7 +88,8 @@ func TestCleanWALRemovesOnlyAQuorumForAForeignBlock(t *testing.T) {
 	}
 }
 
-// The WAL's framing and the names of its rotated files are private to CometBFT.
+// This package relies on CometBFT's unexported WAL record format and file naming, so test it against a WAL that CometBFT
+// wrote.
 func TestReadsCometBFTsWAL(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "wal")
 	wal, err := consensus.NewWAL(head)
@@ -133,7 +134,7 @@ func TestCleanWALNeedsLittleMemory(t *testing.T) {
 	}
 }
 
-func TestVoteCountsAfterItsValidatorExceedsTheBallotLimit(t *testing.T) {
+func TestQuorumIsFoundEvenIfOneValidatorFloodsTheWAL(t *testing.T) {
 	set, keys := types.RandValidatorSet(4, 10)
 	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: types.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
 	var data []byte

@@ -12,7 +12,8 @@ import (
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-// ErrHSMUnavailable becomes exit code 1, after which a supervisor restarts the signer.
+// Only device failures may return ErrHSMUnavailable, because that error makes the supervisor restart the signer and log in
+// again.
 func TestOnlyDeviceFailuresAtLoginAreRetried(t *testing.T) {
 	for _, c := range []struct {
 		code  pkcs11.Error

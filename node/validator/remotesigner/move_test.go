@@ -18,7 +18,7 @@ import (
 
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
-// signAt has a home sign a prevote at a height.
+// signAt opens the signer in directory h, and signs a prevote for test block n at the given height.
 func signAt(t *testing.T, h Home, height int64, n byte) error {
 	t.Helper()
 	o, err := Open(h, nil, 0)
@@ -73,7 +73,7 @@ func TestKeyMovesToExactlyOneSigner(t *testing.T) {
 	_, err = Send(old.dir(), "0x12", quiet)
 	refused(t, "a shortened invitation", err, "64 hexadecimal digits")
 
-	// The key alone, copied by hand, signs nothing.
+	// A key that was copied by hand without its last-sign state cannot be used for signing.
 	copied := Home(filepath.Join(dir, "copied"))
 	if err := errors.Join(os.CopyFS(string(copied), os.DirFS(string(old))), os.Remove(copied.RecordFile())); err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestKeyMovesToExactlyOneSigner(t *testing.T) {
 	}
 	sealed := must(Send(old.dir(), invitation, quiet))(t)
 	refused(t, "the old signer", signAt(t, old, 8, 1), nodehome.ErrMoved.Error())
-	// Simulate a crash after the key was sealed, or an operator who restores the key file.
+	// Simulate a crash before Send deleted the key file, or an operator who restores that file.
 	if err := os.WriteFile(old.dir().ValidatorKeyFile(), key, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestKeyMovesToExactlyOneSigner(t *testing.T) {
 	if err := running.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(next.file()); err != nil { // an operator removes the file that is in the way
+	if err := os.Remove(next.file()); err != nil { // an operator tries to bypass the "already contains a signer" error
 		t.Fatal(err)
 	}
 	_, err = Receive(next, sealed, nil, nil)

@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
-// Horcrux generates a new connection key at every start.
-func TestSignerWithChangingIDWorksWithoutSignerID(t *testing.T) {
+// If signer.id is unset, the node accepts a signer whose connection key changes at every start, as Horcrux's does.
+func TestSignerMayChangeItsIDIfNoneIsConfigured(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")
 	for height := range int64(2) {
@@ -33,7 +33,7 @@ func TestSignerWithChangingIDWorksWithoutSignerID(t *testing.T) {
 	}
 }
 
-// abandonWrite leaves what a writer that was killed in dir would, and returns its path.
+// abandonWrite creates the temporary file that a crash during an atomic write would leave in dir, and returns its path.
 func abandonWrite(t *testing.T, dir string) (path string) {
 	t.Helper()
 	killed := errors.New("killed")
@@ -50,7 +50,7 @@ func abandonWrite(t *testing.T, dir string) (path string) {
 	return path
 }
 
-func TestOpenRemovesTemporaryFilesOnlyWithTheLock(t *testing.T) {
+func TestOpenRemovesTemporaryFilesUnlessASignerIsRunning(t *testing.T) {
 	h := Home(t.TempDir())
 	must(Init(h, nil, nil, Unknown))(t)
 	running := must(Open(h, nil, 0))(t)

@@ -31,14 +31,14 @@ const chainID = "test"
 // patience is the timeout for waits in tests. Only a failing test reaches it.
 const patience = time.Minute
 
-// soon returns a context that times out after patience.
+// soon returns a context with the standard test timeout.
 func soon(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// block is the ID of some block.
+// block returns a dummy block ID derived from n.
 func block(n byte) cmtproto.BlockID {
 	hash := bytes.Repeat([]byte{n}, 32)
 	return cmtproto.BlockID{Hash: hash, PartSetHeader: cmtproto.PartSetHeader{Total: 1, Hash: hash}}
@@ -59,7 +59,7 @@ func proposal(height int64, round int32, n byte, second int64) *cmtproto.Proposa
 	return &cmtproto.Proposal{Type: cmtproto.ProposalType, Height: height, Round: round, PolRound: -1, BlockID: block(n), Timestamp: time.Unix(second, 0).UTC()}
 }
 
-// newKey is a validator's key.
+// newKey generates a consensus key.
 func newKey() stded25519.PrivateKey { return stded25519.PrivateKey(ed25519.GenPrivKey()) }
 
 // open returns a Keeper with the last-sign state in file, as after a restart.
@@ -192,7 +192,7 @@ func (e *nodeEnd) addressed() Node {
 	return Node{p2p.PubKeyToID(e.key.PubKey()), e.client.Address()}
 }
 
-// serve runs a signer until stop is called, which returns how it ended.
+// serve runs a signer in the background. Calling stop shuts it down and returns the error from Run.
 func serve(t *testing.T, k *Keeper, key ed25519.PrivKey, chain string, nodes ...Node) (stop func() error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -237,8 +237,8 @@ func TestRemoteSignerSignsAcrossRestarts(t *testing.T) {
 	}
 }
 
-// A mismatched signer is rejected with the reason, and signs nothing.
-func TestWrongSigners(t *testing.T) {
+// The node rejects a signer with the wrong consensus key, network or signer ID. The error names the mismatch.
+func TestNodeRejectsASignerWithTheWrongKeyNetworkOrID(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	other, _ := newKeeper(t)
@@ -262,7 +262,7 @@ func TestWrongSigners(t *testing.T) {
 			var err error
 			for began := time.Now(); !errors.Is(err, ErrWrongSigner) && time.Since(began) < patience; time.Sleep(time.Millisecond) {
 				ctx, cancel := context.WithCancel(t.Context())
-				cancel() // after an unknown signer, the node keeps waiting for the right one
+				cancel() // only poll, because WaitReady would keep waiting for the right signer
 				err = e.client.WaitReady(ctx)
 			}
 			if !errors.Is(err, ErrWrongSigner) || !strings.Contains(err.Error(), test.want) {
@@ -321,7 +321,7 @@ func TestSignerServesOneNodeAtATime(t *testing.T) {
 }
 
 // If two signers connect simultaneously, one becomes active and the other a standby.
-func TestTwoSignersAtOnce(t *testing.T) {
+func TestSecondConcurrentSignerBecomesAStandby(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")
 	s := &Server{Keeper: k, Key: ed25519.GenPrivKey(), ChainID: chainID, Log: slog.New(slog.DiscardHandler)}
@@ -404,7 +404,7 @@ func TestSignerWithInvalidSignaturesIsReplaced(t *testing.T) {
 	}
 }
 
-// An unresponsive signer costs one vote. The node reports it, and uses the next signer.
+// If the signer hangs, the vote fails with ErrUnreachable. Signing works again after the signer reconnects.
 func TestUnresponsiveSignerIsReplaced(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
@@ -460,8 +460,8 @@ func TestSignerExitsIfItsHSMIsUnavailable(t *testing.T) {
 	}
 }
 
-// A signer can sign a member's card before the network exists, but cannot be made to sign a vote as a card.
-func TestSignsCards(t *testing.T) {
+// A signer without a configured network can sign a member card. It refuses a vote that is submitted as a card.
+func TestSignerSignsMemberCardsButNotDisguisedVotes(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNodeOf(t, CardChain, k.Public(), "")
 	serve(t, k, ed25519.GenPrivKey(), "", e.addressed())

@@ -13,7 +13,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 )
 
-// cosigner redials as soon as its connection ends, as Horcrux does.
+// cosigner simulates one process of a Horcrux threshold signer cluster. It redials as soon as its connection ends.
 type cosigner struct {
 	dials, pings, votes atomic.Int64
 	hung                atomic.Bool
@@ -88,7 +88,7 @@ func TestStandbySignersTakeOver(t *testing.T) {
 	}
 }
 
-func TestRejectedClusterIsSlowedAndLoggedOnce(t *testing.T) {
+func TestRejectedCosignersAreThrottledAndLoggedOnce(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	e, began := newNode(t, k.Public(), "another ID"), time.Now()

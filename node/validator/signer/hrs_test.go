@@ -8,7 +8,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 )
 
-// The step numbers in the last-sign state are private to CometBFT.
+// CometBFT does not export the step numbers of its last-sign state, so check that this package's copies match.
 func TestStepsMatchCometBFT(t *testing.T) {
 	file := privval.GenFilePV("", filepath.Join(t.TempDir(), "state.json"))
 	check := func(want HRS, err error) {

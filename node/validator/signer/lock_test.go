@@ -18,16 +18,16 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// others are the validators whose prevotes form majorities. Two of them have exactly two thirds of the power.
+// others are three more validators with equal power. A quorum needs all three, because two have only exactly two thirds.
 var others, otherKeys = types.RandValidatorSet(3, 10)
 
-// consensus returns a consensus that has no votes yet.
+// consensus resets the simulated round state, and returns a Consensus that uses it.
 func (v *validator) consensus() Consensus {
 	v.state = new(cstypes.RoundState)
 	return Consensus{Chain: v.chain, Round: v.state, Validators: func(int64) (*types.ValidatorSet, error) { return others, nil }}
 }
 
-// enter moves consensus to a height.
+// enter moves the simulated consensus state to the given height.
 func (v *validator) enter(height int64) {
 	if v.state.Height != height {
 		*v.state = cstypes.RoundState{Height: height, Votes: cstypes.NewHeightVoteSet(chainID, height, others)}
@@ -42,7 +42,8 @@ func votesOfOthers(t *testing.T, network string, kind cmtproto.SignedMsgType, he
 	return votes
 }
 
-// majority gives consensus the others' prevotes, unless they have already voted in that round.
+// majority adds a quorum of prevotes for id to the consensus state, unless the other validators already voted in that
+// round.
 func (v *validator) majority(height int64, round int32, id types.BlockID) {
 	v.enter(height)
 	for _, vote := range votesOfOthers(v.t, chainID, prevote, height, round, id) {
@@ -57,7 +58,7 @@ func (v *validator) forbids(height int64, round int32, n byte) {
 	}
 }
 
-// startExternal starts a process whose key is in an external signer.
+// startExternal simulates a restart of the node with its consensus key in an external signer.
 func (v *validator) startExternal() {
 	v.Signer = New(privval.GenFilePV("", ""), v.Options)
 	v.check(v.OpenExternal(v.consensus(), v.key.PubKey(), v.path("cs.wal/wal")))
@@ -68,7 +69,8 @@ func (v *validator) hasLockFile() bool {
 	return err == nil
 }
 
-// overflow replaces the WAL with what a flood leaves of it.
+// overflow simulates a message flood that has rotated out all older WAL files. Only a peer's vote and the given records
+// remain.
 func (v *validator) overflow(records ...[]byte) {
 	v.bare = true
 	v.check(errors.Join(os.RemoveAll(v.path("cs.wal")), os.Mkdir(v.path("cs.wal"), 0o700)))
@@ -76,7 +78,7 @@ func (v *validator) overflow(records ...[]byte) {
 	v.check(os.WriteFile(v.path("cs.wal/wal.007"), append(flood, slices.Concat(records...)...), 0o600))
 }
 
-func TestOnlyAVerifiedLaterMajorityReleasesALock(t *testing.T) {
+func TestConsensusLockIsReleasedOnlyByALaterPrevoteQuorum(t *testing.T) {
 	in := func(round int32, id types.BlockID) []*types.Vote {
 		return votesOfOthers(t, chainID, prevote, 20, round, id)
 	}
@@ -115,8 +117,10 @@ func TestOnlyAVerifiedLaterMajorityReleasesALock(t *testing.T) {
 	}
 }
 
-// An earlier release has signed "prevote0 precommit0 prevote1 nil1 prevote2", and left the listed records in a full WAL.
-func TestLockIsRebuiltOnlyFromAWALThatMustHaveIt(t *testing.T) {
+// The validator locked on a block in round 0, under a release that did not save its consensus lock to a file. Each case
+// lists the records that survive in the WAL, such as "precommit0" for round 0. After a restart, the validator must recover
+// the lock from the WAL, or else pause voting.
+func TestVotingPausesUnlessTheWALRestoresTheConsensusLock(t *testing.T) {
 	for left, paused := range map[string]bool{
 		"prevote0 precommit0 prevote1 nil1 prevote2": false,
 		"precommit0 prevote1 nil1":                   false,
@@ -151,7 +155,7 @@ func TestLockIsRebuiltOnlyFromAWALThatMustHaveIt(t *testing.T) {
 			v.start()
 			v.must(prevote, 20, 3, 2)
 
-			v.check(os.Remove(v.path("lock"))) // the operators have not consented to a second loss
+			v.check(os.Remove(v.path("lock"))) // the earlier Resume must not cover a second loss of the consensus lock
 			v.start()
 			v.withholds(prevote, 20, 4)
 			v.check(Resume(v.path("hold"), 19, 20))
@@ -161,7 +165,7 @@ func TestLockIsRebuiltOnlyFromAWALThatMustHaveIt(t *testing.T) {
 	}
 }
 
-func TestUpgradeWithoutALockCausesNoPause(t *testing.T) {
+func TestUpgradeDoesNotPauseVotingIfNoBlockIsLocked(t *testing.T) {
 	for _, first := range []string{"end18", "prevote0"} {
 		v := newValidator(t)
 		v.LockFile = v.path("unused")
@@ -171,7 +175,7 @@ func TestUpgradeWithoutALockCausesNoPause(t *testing.T) {
 	}
 }
 
-func TestWALOfAnotherNodeOrAnEarlierRoundProvesNothing(t *testing.T) {
+func TestVotingPausesIfTheWALIsStaleOrFromAnotherNode(t *testing.T) {
 	for _, sender := range []string{"peer", ""} {
 		v := newValidator(t)
 		v.LockFile = v.path("unused")
@@ -183,7 +187,7 @@ func TestWALOfAnotherNodeOrAnEarlierRoundProvesNothing(t *testing.T) {
 	}
 }
 
-func TestOnlyAQuorumExplainsASkipToAnUnloggedProposal(t *testing.T) {
+func TestSkippedRoundPausesVotingUnlessTheWALHasAQuorum(t *testing.T) {
 	for votes, paused := range map[int]bool{2: true, 3: false} {
 		v := newValidator(t)
 		v.LockFile = v.path("unused")
@@ -198,7 +202,7 @@ func TestOnlyAQuorumExplainsASkipToAnUnloggedProposal(t *testing.T) {
 	}
 }
 
-func TestDamageAfterAResumePausesVotingAgain(t *testing.T) {
+func TestWALDamageAfterResumePausesVotingAgain(t *testing.T) {
 	v := newValidator(t)
 	v.restore()
 	v.withholds(prevote, 20, 0)
@@ -210,7 +214,7 @@ func TestDamageAfterAResumePausesVotingAgain(t *testing.T) {
 	v.withholds(prevote, 20, 2)
 }
 
-func TestRestoredValidatorResumesWithTheBlockInItsRecord(t *testing.T) {
+func TestRestoredValidatorResumesWithItsSavedLockedBlock(t *testing.T) {
 	v := newValidator(t)
 	v.chain[19] = &types.Commit{}
 	golden, _ := goldenLockRecord()
@@ -226,7 +230,7 @@ func TestRestoredValidatorResumesWithTheBlockInItsRecord(t *testing.T) {
 	}
 }
 
-func TestRestoredValidatorReportsTheVotesInItsRecord(t *testing.T) {
+func TestRestoredValidatorReportsSavedVotesOfOtherValidators(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 20, 1, 1)
 	v.restore()
@@ -238,7 +242,7 @@ func TestRestoredValidatorReportsTheVotesInItsRecord(t *testing.T) {
 	}
 }
 
-func TestResumeKeepsAnIntactLock(t *testing.T) {
+func TestResumingVotingKeepsTheSavedConsensusLock(t *testing.T) {
 	for _, lostState := range []bool{false, true} {
 		v := newValidator(t)
 		v.chain[19] = &types.Commit{}
@@ -257,7 +261,7 @@ func TestResumeKeepsAnIntactLock(t *testing.T) {
 	}
 }
 
-func TestOnlyASlowOrFailedRoundWritesTheLockRecord(t *testing.T) {
+func TestConsensusLockIsSavedInSlowRoundsButNotFastOnes(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		v := newValidator(t)
 		v.must(prevote, 19, 0, 1)
@@ -280,7 +284,7 @@ func TestOnlyASlowOrFailedRoundWritesTheLockRecord(t *testing.T) {
 	})
 }
 
-func TestNothingIsSignedUnlessTheLockRecordIsSaved(t *testing.T) {
+func TestSigningFailsIfTheConsensusLockCannotBeSaved(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 20, 0, 1)
 	before := v.record()
@@ -294,7 +298,7 @@ func TestNothingIsSignedUnlessTheLockRecordIsSaved(t *testing.T) {
 	}
 }
 
-func TestCrashBetweenTheRecordAndTheSignatureRepeatsTheRequest(t *testing.T) {
+func TestSavedSigningRequestIsRepeatedAfterACrash(t *testing.T) {
 	v := newValidator(t)
 	v.chain[19] = &types.Commit{}
 	v.must(prevote, 20, 3, 1)
@@ -307,10 +311,10 @@ func TestCrashBetweenTheRecordAndTheSignatureRepeatsTheRequest(t *testing.T) {
 	if r.Request.HRS != (HRS{20, 3, StepPrecommit}) || r.Lock.Round != 3 || len(r.Votes) != others.Size() {
 		t.Fatalf("consensus resumes from %+v", r)
 	}
-	v.check(v.SignVote(chainID, v.ask(precommit, 20, 3, 1).ToProto())) // before consensus has the prevotes again
+	v.check(v.SignVote(chainID, v.ask(precommit, 20, 3, 1).ToProto())) // must work before the prevotes are received again
 }
 
-func TestLockRecordOfAnotherKeyOrNetworkIsIgnored(t *testing.T) {
+func TestSavedConsensusLockOfAnotherKeyOrNetworkIsIgnored(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 20, 1, 1)
 	for network, address := range map[string]types.Address{"successor": v.address, chainID: ed25519.GenPrivKey().PubKey().Address()} {

@@ -14,17 +14,18 @@ import (
 	"pgregory.net/rapid"
 )
 
-// lockGame makes arbitrary requests at height 20, as a broken consensus could, and restarts the validator in between.
+// lockGame is a model-based test of the consensus locking rule. It makes random signing requests at height 20, as a faulty
+// consensus engine could, and restarts the validator between them.
 type lockGame struct {
 	*validator
 	kind          string
 	file          *sharedSigner // a remote or external signer
 	signs         types.PrivValidator
 	at            HRS
-	majorities    map[int32]byte // by round
+	majorities    map[int32]byte // for each round, the block with a quorum of prevotes
 	lockRound     int32
-	locked        byte // 0 if there is no lock
-	withoutRecord bool // the record has been deleted
+	locked        byte // the block that the validator is locked on; 0 for none
+	withoutRecord bool // the file that saves the consensus lock was deleted
 }
 
 func (g *lockGame) restart() {
@@ -87,7 +88,7 @@ func (g *lockGame) step(t *rapid.T) {
 	case "nothing":
 		return
 	case "flood":
-		g.lock.since = time.Time{} // a flood takes time
+		g.lock.since = time.Time{} // makes the round count as slow, as it would during a flood
 		g.SaveSlowRound()
 		g.overflow()
 	case "delete the record":
@@ -97,7 +98,7 @@ func (g *lockGame) step(t *rapid.T) {
 	g.restart()
 }
 
-func TestEveryKindOfSignerKeepsTheLockingRule(t *testing.T) {
+func TestEverySignerTypeEnforcesTheConsensusLockingRule(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		g := &lockGame{validator: newValidator(t), majorities: map[int32]byte{}}
 		g.kind = rapid.SampledFrom([]string{"local", "remote", "external"}).Draw(r, "signer")

@@ -37,7 +37,7 @@ func TestLockRecordKeepsItsFormat(t *testing.T) {
 	}
 }
 
-func TestDamageNeverChangesALockRecord(t *testing.T) {
+func TestCorruptLockRecordNeverDecodesToWrongValues(t *testing.T) {
 	want, _ := goldenLockRecord()
 	golden, err := os.ReadFile(goldenLockFile)
 	if err != nil {
@@ -48,7 +48,7 @@ func TestDamageNeverChangesALockRecord(t *testing.T) {
 		flipped[i] ^= 1
 		for _, damaged := range [][]byte{flipped, golden[:i]} {
 			f, err := decodeLockFile(damaged)
-			if f.Parts == nil { // a damaged block leaves the lock intact
+			if f.Parts == nil { // if only the saved block is damaged, the other fields must still be read
 				f.Parts = want.Parts
 			}
 			if err == nil && !reflect.DeepEqual(f.LockRecord, want) {

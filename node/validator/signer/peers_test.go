@@ -114,7 +114,7 @@ func FuzzLog(tf *testing.F) {
 	})
 }
 
-// link is a connection to a peer that may be of an earlier release, or silent.
+// link is a fake peer that records the messages sent to it. If `old` is set, it rejects them, like an earlier release.
 type link struct {
 	*mock.Peer
 	old bool
@@ -135,9 +135,9 @@ func (l *link) TrySend(e p2p.Envelope) bool {
 	return !l.old
 }
 
-// Consensus waits up to a second for all peers to answer, except those of an earlier release. A validator that cannot
-// commit alone also waits for its first peer.
-func TestWaitForAnswers(t *testing.T) {
+// At startup, a validator asks its peers for its own latest vote. Wait allows responseTimeout for the answers, and skips
+// peers of earlier releases. If the validator cannot commit blocks alone, Wait also blocks until a peer connects.
+func TestValidatorWaitsForPeerAnswersUntilTheTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		commitsAlone bool
 		peers        func(*Peers)

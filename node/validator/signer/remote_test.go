@@ -83,7 +83,7 @@ func TestStatelessRemoteSignerCannotDoubleSign(t *testing.T) {
 }
 
 // The latest vote that was missed while the signer was offline is signed when it reconnects.
-func TestMissedVotes(t *testing.T) {
+func TestMissedVoteIsSignedWhenTheSignerReconnects(t *testing.T) {
 	v := newValidator(t)
 	f := &forgetful{t: t, key: v.key, away: true}
 	v.Remote = f

@@ -26,14 +26,14 @@ func (v *validator) fails(err error, want string) {
 	}
 }
 
-// restore pauses voting as a restore does, and starts the next process.
+// restore pauses voting as `tally restore` does, and restarts the validator.
 func (v *validator) restore() {
 	v.t.Helper()
 	v.check(PauseRestored(v.path("hold")))
 	v.start()
 }
 
-func TestRestoreAlwaysPauses(t *testing.T) {
+func TestRestoreAlwaysPausesVoting(t *testing.T) {
 	for name, earlier := range map[string]string{
 		"no earlier pause": "", "damaged": `{"hei`, "expired": `{"height": 2, "reason": "x", "waiting": 3}`,
 		"overridden": `{"height": 10, "reason": "x", "waiting": 11, "resumed": 11}`,
@@ -59,7 +59,7 @@ func TestRestoreAlwaysPauses(t *testing.T) {
 	}
 }
 
-func TestRestoredReplicaVotesOnceItIsAValidator(t *testing.T) {
+func TestRestorePausesVotingOnlyIfTheNodeWasAValidator(t *testing.T) {
 	for _, validates := range []bool{false, true} {
 		v := newValidator(t)
 		v.restore()
@@ -71,8 +71,9 @@ func TestRestoredReplicaVotesOnceItIsAValidator(t *testing.T) {
 	}
 }
 
-// `tally restore` leaves a replica without a last-sign state, which is a second reason to pause.
-func TestExemptReplicaGetsALastSignState(t *testing.T) {
+// A restored node has no last-sign state, which normally pauses voting. If the node is not a validator, ExemptReplica must
+// create that state, so that the node can vote if it becomes a validator later.
+func TestRestoredNonValidatorGetsANewLastSignState(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		v := newValidator(t)
 		v.check(os.Remove(v.path("state")))
@@ -88,7 +89,7 @@ func TestExemptReplicaGetsALastSignState(t *testing.T) {
 	}
 }
 
-func TestLostBlockIsReportedUntilItIsFound(t *testing.T) {
+func TestMissingPrecommittedBlockPreventsResumeUntilFetched(t *testing.T) {
 	for _, restored := range []bool{false, true} {
 		v := newValidator(t)
 		last := v.must(precommit, 20, 0, 1)
@@ -112,8 +113,9 @@ func TestLostBlockIsReportedUntilItIsFound(t *testing.T) {
 	}
 }
 
-// The chain halted in mid-round, so the restored validator is asked only for the vote in its last-sign state.
-func TestPauseCanBeResumedAfterARepeatedVote(t *testing.T) {
+// The chain halted in mid-round, so consensus asks the restored validator only to repeat its last vote. That request must
+// record the height of the pause, which Resume needs.
+func TestVotingCanBeResumedAfterRepeatingTheLastVote(t *testing.T) {
 	v := newValidator(t)
 	v.must(prevote, 20, 0, 1)
 	v.restore()
@@ -124,7 +126,7 @@ func TestPauseCanBeResumedAfterARepeatedVote(t *testing.T) {
 	v.check(Resume(v.path("hold"), 19, 20))
 }
 
-func TestManyLostBlocksAreReported(t *testing.T) {
+func TestResumeFailsIfTheChainIsFarBelowTheLastSignedHeight(t *testing.T) {
 	v := newValidator(t)
 	v.must(prevote, 20, 0, 1)
 	v.restore()
@@ -136,7 +138,7 @@ func TestManyLostBlocksAreReported(t *testing.T) {
 	v.check(v.Blocked())
 }
 
-func TestRefusalAfterResumeIsReported(t *testing.T) {
+func TestRefusalToSignAfterResumeIsReportedAsLostVotes(t *testing.T) {
 	for _, remote := range []bool{false, true} {
 		v := newValidator(t)
 		if !remote {
@@ -158,7 +160,7 @@ func TestRefusalAfterResumeIsReported(t *testing.T) {
 	}
 }
 
-// failingClient is CometBFT's client of an external signer.
+// failingClient is a fake client of an external signer. Its SignVote returns err.
 type failingClient struct {
 	types.PrivValidator
 	err error
@@ -181,8 +183,8 @@ func TestRefusalOfAnExternalSignerIsReported(t *testing.T) {
 	v.check(v.Blocked())
 }
 
-// Releases 0.2.0 and 0.3.0 ignore the "restored" field. They pause voting if they cannot decode the file, and otherwise
-// only until its height has passed.
+// After a restore, releases 0.2.0 and 0.3.0 must be unable to decode the pause file, which makes them pause voting. If
+// they could decode it, they would ignore its "restored" field and vote too early.
 func TestEarlierReleasesPauseAfterARestore(t *testing.T) {
 	v := newValidator(t)
 	for range 2 {

@@ -23,7 +23,7 @@ import (
 
 const chainID = "test"
 
-// validator is a key and its directory, which persist across simulated restarts.
+// validator is the test fixture for a Signer. Its key and directory persist across simulated restarts.
 type validator struct {
 	t     *testing.T
 	key   ed25519.PrivKey
@@ -38,7 +38,7 @@ type validator struct {
 	*Signer
 }
 
-// commits is a chain of which only the commits matter.
+// commits is a fake block store that holds only commits, by height.
 type commits map[int64]*types.Commit
 
 func (c commits) Height() (top int64) {
@@ -119,7 +119,8 @@ func (v *validator) ask(kind cmtproto.SignedMsgType, height int64, round int32, 
 	}
 }
 
-// vote asks for a signature. A precommit for a block follows a majority for that block.
+// vote asks the Signer to sign a vote for test block n. For a non-nil precommit, it first adds the required quorum of
+// prevotes.
 func (v *validator) vote(kind cmtproto.SignedMsgType, height int64, round int32, n byte) (*types.Vote, error) {
 	v.t.Helper()
 	if v.enter(height); kind == precommit && n != 0 {
@@ -200,9 +201,9 @@ func TestKnownOwnVotesDoNotPauseVoting(t *testing.T) {
 	}
 }
 
-// If peers have a vote that the last-sign state lacks, voting is paused, even across restarts, until a later height is
-// committed without this validator. It never signs a conflicting vote.
-func TestForgottenVotePausesVoting(t *testing.T) {
+// The validator restarts with an outdated last-sign state, and then sees a newer vote that it signed earlier. It must
+// pause voting for quietHeights further blocks, even across restarts, and never sign a conflicting vote.
+func TestOwnVoteNewerThanTheLastSignStatePausesVoting(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -210,7 +211,7 @@ func TestForgottenVotePausesVoting(t *testing.T) {
 	v.forget(old)
 	v.See(seen)
 	for range 2 {
-		v.withholds(prevote, 11, 0) // it still fetches blocks
+		v.withholds(prevote, 11, 0) // the node is still catching up
 		v.withholds(prevote, 20, 2)
 		v.See(seen)
 		if _, err := v.vote(precommit, 20, 1, 2); err == nil {
@@ -234,8 +235,8 @@ func TestForgottenVotePausesVoting(t *testing.T) {
 	}
 }
 
-// Commits at later heights can also contain votes that the last-sign state lacks.
-func TestForgottenVoteInCommit(t *testing.T) {
+// Voting also pauses if a commit contains a vote of this validator that is newer than its last-sign state.
+func TestUnrecordedOwnVoteInACommitPausesVoting(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -253,9 +254,9 @@ func TestForgottenVoteInCommit(t *testing.T) {
 	v.must(prevote, 31+quietHeights, 0, 1)
 }
 
-// A forgotten vote is found in an older block, stored before startup or fetched later, even if neither recent commits
-// nor peers show it.
-func TestForgottenVoteIsFoundInAnOlderBlock(t *testing.T) {
+// The validator's last-sign state is outdated, and its newest vote is in a commit several blocks below the tip. It must
+// find that vote and pause, whether the block was stored before startup or fetched afterwards.
+func TestUnrecordedOwnVoteInAnOlderBlockPausesVoting(t *testing.T) {
 	for name, fetched := range map[string]bool{"stored": false, "fetched": true} {
 		t.Run(name, func(t *testing.T) {
 			v, other := newValidator(t), newValidator(t)
@@ -279,7 +280,7 @@ func TestForgottenVoteIsFoundInAnOlderBlock(t *testing.T) {
 	}
 }
 
-// A vote that was cast elsewhere while this process runs stops the node.
+// The node stops if it sees a vote that another machine signed with the same key after this process started.
 func TestVoteFromAnotherMachineStopsTheNode(t *testing.T) {
 	for name, see := range map[string]func(*validator, *types.Vote){
 		"from a peer": func(v *validator, vote *types.Vote) { v.See(vote) },
@@ -292,7 +293,7 @@ func TestVoteFromAnotherMachineStopsTheNode(t *testing.T) {
 			v := newValidator(t)
 			v.must(prevote, 10, 0, 1)
 			v.must(precommit, 10, 0, 1)
-			see(v, v.elsewhere(precommit, 10, 0, 1, v.began.Add(time.Minute))) // the same block at another time
+			see(v, v.elsewhere(precommit, 10, 0, 1, v.began.Add(time.Minute))) // differs only in its timestamp
 			if len(v.stops) != 1 || !strings.Contains(v.stops[0].Error(), "another machine") {
 				t.Fatalf("it stops with %v", v.stops)
 			}
@@ -359,8 +360,9 @@ func TestLostWALPausesVoting(t *testing.T) {
 	v.must(prevote, 21+quietHeights, 0, 2)
 }
 
-// If a round needs a vote that every node has lost, operators also remove the last-sign state.
-func TestResumeWithoutWALAndLastSignState(t *testing.T) {
+// After the WAL is lost, the last-sign state still forbids signing an earlier step again, even after Resume. If the halted
+// chain needs that vote, the operator must also remove the last-sign state.
+func TestSigningAnEarlierStepRequiresRemovingTheLastSignState(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 20, 0, 0)
 	if err := os.RemoveAll(v.path("cs.wal")); err != nil {
@@ -381,7 +383,7 @@ func TestResumeWithoutWALAndLastSignState(t *testing.T) {
 	v.must(prevote, 20, 0, 2)
 }
 
-// An empty pause file, as after a power loss, restarts the pause.
+// If the file that records a voting pause is empty or truncated, as after a power loss, the pause starts over.
 func TestDamagedPauseFileRestartsThePause(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
@@ -398,7 +400,7 @@ func TestDamagedPauseFileRestartsThePause(t *testing.T) {
 	v.must(prevote, 11+quietHeights, 0, 1)
 }
 
-// Operators can override a pause only at the height at which the chain is halted.
+// Resume ends a voting pause only if the operator gives the height at which the chain is halted.
 func TestResumeOverridesPause(t *testing.T) {
 	v := newValidator(t)
 	refuses := func(height int64, want string) {
@@ -442,8 +444,9 @@ func TestResumeOverridesPause(t *testing.T) {
 	}
 }
 
-// The pause survives a kill while the node is recording a forgotten vote.
-func TestKilledWhileRecordingAForgottenVote(t *testing.T) {
+// On seeing its own vote that the last-sign state lacks, a validator saves the pause file and then updates that state.
+// Voting must stay paused if the process is killed between the two writes.
+func TestKillBeforeSavingTheLastSignStateKeepsVotingPaused(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -456,8 +459,8 @@ func TestKilledWhileRecordingAForgottenVote(t *testing.T) {
 	v.withholds(prevote, 20, 2)
 }
 
-// A vote dated in the future came from a wrong clock. It counts as a forgotten vote, and not as a sign of another
-// machine.
+// The validator sees an unknown vote with its own key and a future timestamp. It must assume that it signed the vote
+// earlier with a wrong clock, so it pauses voting but does not stop the node.
 func TestFutureDatedVoteDoesNotStopTheNode(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
@@ -470,9 +473,9 @@ func TestFutureDatedVoteDoesNotStopTheNode(t *testing.T) {
 	}
 }
 
-// Another machine votes at the height at which this process starts. Its vote is in transit when consensus first
-// requests a signature here.
-func TestAnotherMachineVotesMeanwhile(t *testing.T) {
+// Another machine with the same key has just voted, and the vote arrives 100 ms after this node is first asked to sign.
+// The node must wait long enough to see it, and refuse to sign a conflicting vote.
+func TestInFlightVoteFromAnotherMachinePreventsSigning(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		v := newValidator(t)
 		v.must(precommit, 6, 0, 1)

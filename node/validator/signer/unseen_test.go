@@ -15,8 +15,8 @@ import (
 type sharedSigner struct {
 	*privval.FilePV
 	requests      int
-	dropped       int  // the number of a request that does not arrive
-	failing, mute bool // it refuses every request; its responses are lost
+	dropped       int  // which request to drop, counting from 1
+	failing, mute bool // failing refuses every request; mute signs, but loses the response
 }
 
 func (s *sharedSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
@@ -81,8 +81,9 @@ func (c signerClient) wantPaused(height int64) {
 	}
 }
 
-// Another node has precommitted block 1. No peer tells this node, which visits each subset of the first three rounds.
-func TestSecondNodeOfASignerNeverVotesAgainstItsLock(t *testing.T) {
+// Two nodes share a signer. The first has precommitted a block, which locks the validator on it. The second node never
+// sees that precommit, but must still not vote at that height, whichever rounds it skips.
+func TestNodesSharingASignerNeverViolateTheConsensusLock(t *testing.T) {
 	for locked := range int32(3) {
 		for visited := range 8 {
 			t.Run(fmt.Sprintf("locked in round %d, rounds %03b", locked, visited), func(t *testing.T) {
@@ -106,7 +107,7 @@ func TestSecondNodeOfASignerNeverVotesAgainstItsLock(t *testing.T) {
 	}
 }
 
-func TestOperatorsCanResumeASecondNode(t *testing.T) {
+func TestOperatorCanResumeVotingOnANodeThatSharesASigner(t *testing.T) {
 	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
 		c.check(c.shared.SignVote(chainID, c.ask(precommit, 20, 0, 1).ToProto()))
 		c.fails(c.request(prevote, 20, 1, 2), "paused")
@@ -116,14 +117,16 @@ func TestOperatorsCanResumeASecondNode(t *testing.T) {
 
 		c.check(c.request(precommit, 20, 1, 2))
 		c.check(c.request(prevote, 20, 2, 2))
-		c.check(os.Remove(c.path("lock"))) // the operators have not consented to a second loss
+		c.check(os.Remove(c.path("lock"))) // the earlier Resume must not cover a second loss of the consensus lock
 		c.restart()
 		c.fails(c.request(prevote, 20, 3, 1), "paused")
 	})
 }
 
-// The node loses its signer after each number of probes. Another node then precommits in the earliest possible round.
-func TestInterruptedProbesMissNoPrecommit(t *testing.T) {
+// Before a node votes in round 5, it probes the signer by requesting a precommit for each skipped round. The connection
+// fails partway, and another node precommits in the first unprobed round. After a restart, the node must detect this and
+// pause voting.
+func TestOtherNodesPrecommitIsDetectedAfterASignerOutage(t *testing.T) {
 	for probes := range 5 {
 		forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
 			c.shared.dropped = probes + 1
@@ -135,7 +138,7 @@ func TestInterruptedProbesMissNoPrecommit(t *testing.T) {
 	}
 }
 
-func TestSignerIsProbedOnlyIfAPrecommitIsSkipped(t *testing.T) {
+func TestSignerGetsOneExtraRequestPerSkippedRound(t *testing.T) {
 	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
 		for _, round := range []int32{0, 1, 2, 7} {
 			c.check(errors.Join(c.request(prevote, 20, round, 1), c.request(precommit, 20, round, 1)))
@@ -161,7 +164,7 @@ func TestLostResponseOfASignerCausesNoPause(t *testing.T) {
 	}
 }
 
-func TestPauseEndsWithATemporaryFaultOfTheSigner(t *testing.T) {
+func TestVotingResumesWhenTheSignerRecovers(t *testing.T) {
 	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
 		c.shared.failing = true
 		c.fails(c.request(prevote, 20, 1, 1), "too few cosigners")
@@ -172,7 +175,7 @@ func TestPauseEndsWithATemporaryFaultOfTheSigner(t *testing.T) {
 	})
 }
 
-func TestProbeDoesNotEndThePauseForAnUnknownVote(t *testing.T) {
+func TestUnrecordedVoteKeepsVotingPausedAfterSignerRecovery(t *testing.T) {
 	v := newValidator(t)
 	v.Remote = &sharedSigner{failing: true}
 	v.withholds(prevote, 20, 1)
@@ -182,7 +185,8 @@ func TestProbeDoesNotEndThePauseForAnUnknownVote(t *testing.T) {
 	v.withholds(prevote, 21, 0)
 }
 
-// A power cut can leave a gap or a torn tail, and so can a disk that has lost a synced precommit.
+// Zeroed bytes in the WAL can be harmless remains of a power cut, or can hide a precommit. The node must pause voting only
+// if its external signer really signed a precommit.
 func TestExternalSignerPausesOnlyIfDamageHidesAPrecommit(t *testing.T) {
 	for _, precommitted := range []bool{false, true} {
 		for _, gap := range []bool{false, true} {

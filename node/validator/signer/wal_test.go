@@ -70,7 +70,8 @@ func (v *validator) logged(vote *types.Vote, peer string) consensus.WALMessage {
 	return message(v.t, cmtcons.Message{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: vote.ToProto()}}}, peer)
 }
 
-// A stale last-sign state is advanced to the WAL's newest own vote, including its signature, without pausing voting.
+// If the WAL has a newer vote of this validator than the last-sign state, the state is updated from it. Voting does not
+// pause.
 func TestWALAdvancesAStaleLastSignState(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
@@ -100,7 +101,7 @@ func TestWALAdvancesAStaleLastSignState(t *testing.T) {
 }
 
 // A proposal in the WAL also advances the last-sign state, if this key signed it.
-func TestProposalInLog(t *testing.T) {
+func TestOwnProposalInTheWALAdvancesTheLastSignState(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -133,8 +134,8 @@ func TestProposalInLog(t *testing.T) {
 	v.must(prevote, 41, 0, 1)
 }
 
-// A torn record does not hide later ones. Older WAL files are read if the newer ones have no vote.
-func TestTornLog(t *testing.T) {
+// A partially written WAL record does not hide later records. Older WAL files are read if the newer files have no vote.
+func TestVotesAreFoundAfterATruncatedWALRecord(t *testing.T) {
 	v := newValidator(t)
 	old := v.record()
 	v.writes(v.logged(v.must(prevote, 20, 0, 1), ""))
@@ -166,7 +167,8 @@ func TestTornLog(t *testing.T) {
 	}
 }
 
-// The damaged record may be one from which consensus would rebuild the validator's lock.
+// WAL damage at the current height pauses voting, because replay may no longer restore the block that the validator is
+// locked on. Damage at an earlier height is harmless.
 func TestDamageBeforeAPrecommitPausesVoting(t *testing.T) {
 	for damaged, paused := range map[int64]bool{18: false, 19: true} {
 		v := newValidator(t)
@@ -188,8 +190,9 @@ func TestDamageBeforeAPrecommitPausesVoting(t *testing.T) {
 	}
 }
 
-// A peer's torn block part can contain bytes that look like a WAL record. They must not be trusted as the node's own.
-func TestForgedRecord(t *testing.T) {
+// A peer can embed a forged WAL record in a block part. If the enclosing record is truncated, a scan of the WAL finds the
+// forged record. The signer must not accept it as its own vote.
+func TestForgedWALRecordInABlockPartIsIgnored(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	forger := newValidator(t)
@@ -223,7 +226,8 @@ func TestForgedRecord(t *testing.T) {
 	v.must(prevote, 11, 0, 1)
 }
 
-// Computing the sign bytes of such a record would panic at every startup.
+// A WAL record with a malformed block ID or vote type must be skipped. Computing its sign bytes would panic at every
+// startup.
 func TestForgedRecordWithMalformedBlockIDIsIgnored(t *testing.T) {
 	key := newValidator(t).key.PubKey()
 	own, id := ownRecords{chainID: chainID, key: key, address: key.Address()}, cmtproto.BlockID{Hash: []byte{1}}

@@ -27,8 +27,8 @@ func (v *validator) encoded(m consensus.WALMessage) []byte {
 	return record.Bytes()
 }
 
-// walRecord returns the record that a word describes, at height 20. It signs the validator's own messages. A "part"
-// is a peer's block part that contains the `embedded` bytes.
+// walRecord returns an encoded WAL record by name. For example, "prevote1" is the validator's signed prevote in round 1 of
+// height 20, and "end19" marks the end of height 19. "part" is a peer's block part that contains `embedded`.
 func (v *validator) walRecord(word string, embedded []byte) []byte {
 	v.t.Helper()
 	switch word {
@@ -64,9 +64,10 @@ func (v *validator) walRecord(word string, embedded []byte) []byte {
 	return nil
 }
 
-// Each case lists the WAL's records. A suffix names the damage to a record, and "|" rotates the file. A block part
-// contains a copy of all earlier records. There is no lock record.
-func TestWALDamagePausesVotingOnlyIfALockMayBeLost(t *testing.T) {
+// Each case lists the WAL's records by their walRecord names. A suffix such as ":torn" damages the record, and "|" starts
+// a new file. A "part" embeds a copy of the earlier records. The consensus lock is not saved separately, so only the WAL
+// can restore it.
+func TestWALDamagePausesVotingOnlyIfTheLockedBlockMayBeLost(t *testing.T) {
 	for records, paused := range map[string]bool{
 		"end19 prevote0 precommit0:flipped peer prevote1":           true,
 		"end19 prevote0 precommit0:zeroed proposal1":                true,
