@@ -21,7 +21,7 @@ func mustAddress(t testing.TB, text string) Address {
 	return a
 }
 
-// The addresses in the text of EIP-55.
+// eip55 lists the example addresses from the EIP-55 specification.
 var eip55 = []string{
 	"0x52908400098527886E0F7030069857D2E4169EE7",
 	"0x8617E340B3D01FA5F11F306F4090FD50E238070D",
@@ -33,7 +33,7 @@ var eip55 = []string{
 	"0xD1220A0cf47c7B9Be7A2E6BA89F429762e7b9aDb",
 }
 
-func TestAddressEIP55(t *testing.T) {
+func TestAddressFormatMatchesEIP55Examples(t *testing.T) {
 	for _, text := range eip55 {
 		a := mustAddress(t, text)
 		if a.String() != text {
@@ -83,7 +83,7 @@ func TestAddressAgainstGoEthereum(t *testing.T) {
 	})
 }
 
-func TestParseAddressRefused(t *testing.T) {
+func TestParseAddressRejectsMalformedText(t *testing.T) {
 	good := eip55[4]
 	refused := []struct {
 		name, text string
@@ -125,7 +125,7 @@ func swapCase(s string) string {
 	}, s)
 }
 
-func TestAddressOrderAndZero(t *testing.T) {
+func TestAddressCompareAndIsZero(t *testing.T) {
 	low, high := Address{19: 1}, Address{0: 1}
 	if low.Compare(high) != -1 || high.Compare(low) != 1 || low.Compare(low) != 0 {
 		t.Error("addresses are not ordered by their bytes")
@@ -156,7 +156,7 @@ func TestAddressFromPublicKey(t *testing.T) {
 	key := mustKey(t, "0000000000000000000000000000000000000000000000000000000000000001")
 	public := key.PublicKey()
 	a, err := AddressFromPublicKey(public)
-	// The address of the key 1 is known to every Ethereum developer.
+	// This is the well-known Ethereum address of private key 1.
 	if err != nil || a.String() != "0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf" || a != key.Address() {
 		t.Fatalf("AddressFromPublicKey = %s, %v", a, err)
 	}

@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The "Ether Mail" example in the text of EIP-712, with every hash it names.
-func TestEtherMail(t *testing.T) {
+// The hashes and the signature must match the "Ether Mail" example in the EIP-712 specification.
+func TestTypedDataMatchesTheEIP712MailExample(t *testing.T) {
 	const person = "Person(string name,address wallet)"
 	const mail = "Mail(Person from,Person to,string contents)" + person
 	personHash := func(name, wallet string) Hash {
@@ -102,7 +102,7 @@ func TestTypedDataAgainstGoEthereum(t *testing.T) {
 	})
 }
 
-// members pairs names and types.
+// members builds the field list of an EIP-712 struct from alternating field names and types.
 func members(pairs ...string) []apitypes.Type {
 	var list []apitypes.Type
 	for i := 0; i < len(pairs); i += 2 {

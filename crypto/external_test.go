@@ -47,7 +47,7 @@ func TestSignatureFromDER(t *testing.T) {
 	}
 }
 
-func TestSignatureFromDERRefuses(t *testing.T) {
+func TestSignatureFromDERRejectsInvalidSignatures(t *testing.T) {
 	key, other := mustKey(t, strings.Repeat("07", 32)), mustKey(t, strings.Repeat("08", 32))
 	digest := Keccak256([]byte("pay"))
 	made := key.Sign(digest)
@@ -57,7 +57,7 @@ func TestSignatureFromDERRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	long := append([]byte{0x30, 0x81, good[1]}, good[2:]...) // BER: a length in two bytes
+	long := append([]byte{0x30, 0x81, good[1]}, good[2:]...) // encodes the length in two bytes: valid BER, invalid DER
 	huge := new(big.Int).Lsh(big.NewInt(1), 256)
 	for name, c := range map[string]struct {
 		der    []byte
@@ -104,7 +104,7 @@ func TestAddressFromPKIX(t *testing.T) {
 	if got, err := AddressFromPKIX(der); err != nil || got != key.Address() {
 		t.Errorf("%s, %v, want %s", got, err, key.Address())
 	}
-	p256 := strings.Replace(hex.EncodeToString(der), "06052b8104000a", "06052b81040022", 1) // another curve
+	p256 := strings.Replace(hex.EncodeToString(der), "06052b8104000a", "06052b81040022", 1) // the OID of P-384
 	curve, err := hex.DecodeString(p256)
 	if err != nil {
 		t.Fatal(err)

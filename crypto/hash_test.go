@@ -20,8 +20,7 @@ func mustHash(t testing.TB, text string) Hash {
 	return h
 }
 
-// The hashes of the empty string and of "abc" are those of the Keccak team's
-// original submission; Ethereum's empty code hash is the first.
+// The expected values are the original Keccak-256 hashes of "" and "abc", which differ from SHA3-256.
 func TestKeccak256Vectors(t *testing.T) {
 	vectors := []struct {
 		parts []string

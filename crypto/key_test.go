@@ -21,8 +21,8 @@ func mustKey(t testing.TB, digits string) *PrivateKey {
 	return k
 }
 
-// RFC 6979 with SHA-256 on secp256k1: the vectors that Bitcoin libraries have
-// shared since 2013. The messages are hashed with SHA-256; s is the low one.
+// These RFC 6979 test vectors for secp256k1 come from Bitcoin libraries. Messages are hashed with SHA-256, and
+// signatures are in low-s form.
 func TestSignRFC6979(t *testing.T) {
 	vectors := []struct{ key, message, want string }{
 		{
@@ -72,7 +72,7 @@ func TestSignThenRecover(t *testing.T) {
 	}
 }
 
-func TestPrivateKeyForms(t *testing.T) {
+func TestPrivateKeyParsesHexAndCopiesItsBytes(t *testing.T) {
 	digits := "f8b8af8ce3c7cca5e300d33939540c10d45ce001b8f252bfbc57ba0342904181"
 	k := mustKey(t, digits)
 	for _, text := range []string{"0x" + digits, strings.ToUpper(digits)} {
@@ -99,7 +99,7 @@ func TestPrivateKeyForms(t *testing.T) {
 	}
 }
 
-func TestPrivateKeyRefused(t *testing.T) {
+func TestMalformedOrOutOfRangePrivateKeysAreRejected(t *testing.T) {
 	order := hex.EncodeToString(curveOrder[:])
 	refused := map[string]string{
 		"empty":           "",

@@ -16,7 +16,7 @@ func TestRandomizedSignaturesAreValidAndDistinct(t *testing.T) {
 		if signer, err := Recover(digest, first); err != nil || signer != key.Address() || first == second {
 			t.Fatalf("key %d: signer %s, %v; repeated: %t", i, signer, err, first == second)
 		}
-		// A repeated r for two digests would reveal the key.
+		// Even with a broken random source, two digests must get different r values. Reusing r reveals the private key.
 		stuck := make([]byte, 32)
 		a, b := key.signWithExtra(digest, stuck), key.signWithExtra(secret, stuck)
 		if [32]byte(a[:32]) == [32]byte(b[:32]) {

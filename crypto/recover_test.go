@@ -45,7 +45,7 @@ func recoverBoth(t rapid.TB, digest Hash, sig Signature) (Address, error) {
 	return address, err
 }
 
-// noncePoint returns r and the parity of Y of the point k·G.
+// noncePoint returns the r and v of an ECDSA signature that uses the nonce k.
 func noncePoint(t testing.TB, k int64) (r *big.Int, v byte) {
 	t.Helper()
 	b := word(t, big.NewInt(k))
@@ -53,8 +53,7 @@ func noncePoint(t testing.TB, k int64) (r *big.Int, v byte) {
 	return new(big.Int).Mod(public.X(), bigOrder), byte(public.Y().Bit(0))
 }
 
-// offCurve returns the first r in start, start+step, … that is not the X coordinate of a point on the curve y² = x³
-// + 7.
+// offCurve returns a number that is not the X coordinate of any secp256k1 point. It tries start, start+step, and so on.
 func offCurve(start *big.Int, step int64) *big.Int {
 	p := btcec.S256().P
 	for x := new(big.Int).Set(start); ; x.Add(x, big.NewInt(step)) {
@@ -65,7 +64,7 @@ func offCurve(start *big.Int, step int64) *big.Int {
 	}
 }
 
-// hardCase is an input near an edge of the recovery's arithmetic.
+// hardCase is an arithmetic edge case of public key recovery.
 type hardCase struct {
 	name   string
 	digest Hash
@@ -112,7 +111,7 @@ func hardCases(t testing.TB) []hardCase {
 	return cases
 }
 
-func TestRecoverHardCases(t *testing.T) {
+func TestRecoverHandlesArithmeticEdgeCases(t *testing.T) {
 	for _, c := range hardCases(t) {
 		t.Run(c.name, func(t *testing.T) {
 			sig := makeSignature(t, c.r, c.s, c.v)
@@ -148,8 +147,8 @@ func TestRecoverDependsOnEveryBit(t *testing.T) {
 	}
 }
 
-// Both libraries must agree on random signatures, about half of which recover an address.
-func TestRecoverDifferential(t *testing.T) {
+// Recover and btcec must agree on random signatures. About half of those signatures are valid.
+func TestRecoveryLibrariesAgreeOnRandomSignatures(t *testing.T) {
 	draw32 := rapid.SliceOfN(rapid.Byte(), 32, 32)
 	recovered, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {

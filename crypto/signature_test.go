@@ -38,7 +38,7 @@ var (
 	bigMax   = new(big.Int).Sub(new(big.Int).Lsh(big.NewInt(1), 256), big.NewInt(1))
 )
 
-func TestHalfOrder(t *testing.T) {
+func TestHalfOrderConstantIsHalfTheCurveOrder(t *testing.T) {
 	if !bytes.Equal(bigHalf.Bytes(), halfOrder[:]) {
 		t.Errorf("half of n is %x", bigHalf)
 	}

@@ -13,8 +13,7 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2/ecdsa"
 )
 
-// wycheproofFile is the shape of the trimmed files in testdata; see the README
-// there.
+// wycheproofFile is the JSON structure of the Wycheproof vector files. The README in testdata describes them.
 type wycheproofFile struct {
 	NumberOfTests int `json:"numberOfTests"`
 	TestGroups    []struct {
@@ -87,8 +86,8 @@ func recovers(t *testing.T, key []byte, digest Hash, r, s *big.Int) bool {
 	return hits == 1
 }
 
-// reducedR reports whether the signature's point has an X coordinate of n or
-// more, so that it would need v 2 or 3, which the ledger refuses.
+// reducedR reports whether a signature recovers the key with recovery ID 2 or 3, which the ledger rejects. Those IDs
+// mean that r was reduced modulo the curve order.
 func reducedR(key []byte, digest Hash, r, s *big.Int) bool {
 	compact := make([]byte, SignatureSize)
 	r.FillBytes(compact[1:33])
@@ -105,7 +104,7 @@ func reducedR(key []byte, digest Hash, r, s *big.Int) bool {
 
 // Wycheproof's verification vectors are adapted to recovery: a valid signature recovers its public key for exactly
 // one v, and an invalid one never does. If s is above n/2, the signature is rejected, but n - s recovers the key.
-func TestWycheproofP1363(t *testing.T) {
+func TestRecoverMatchesWycheproofP1363Vectors(t *testing.T) {
 	valid := 0
 	high := 0
 	reduced := 0
@@ -163,7 +162,7 @@ func strictDER(sig []byte) (r, s *big.Int, fits bool) {
 }
 
 // The Bitcoin vectors require a low s, so apart from the DER encoding their rules match this package's exactly.
-func TestWycheproofBitcoin(t *testing.T) {
+func TestRecoverMatchesWycheproofBitcoinVectors(t *testing.T) {
 	valid, refused := 0, 0
 	path := "testdata/wycheproof_ecdsa_secp256k1_sha256_bitcoin.json"
 	eachWycheproof(t, path, func(t *testing.T, test wycheproofTest, key []byte, digest Hash) {

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-func TestFileName(t *testing.T) {
+func TestKeyFileNameContainsUTCTimeAndAddress(t *testing.T) {
 	address, err := crypto.ParseAddress("0x008AeEda4D805471dF9b2A5B0f38A0C3bCBA786b")
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestStoreAndLoad(t *testing.T) {
 	}
 }
 
-func TestLoadRefuses(t *testing.T) {
+func TestLoadRejectsBadKeyFilesAndWrongPassphrases(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, data []byte) string {
 		path := filepath.Join(dir, name)

@@ -32,7 +32,7 @@ func testKey(t testing.TB) *crypto.PrivateKey {
 	return key
 }
 
-// quickFile returns a key file whose derivation costs next to nothing.
+// quickFile returns a key file with minimal scrypt parameters, so that it decrypts quickly.
 func quickFile(t testing.TB, key *crypto.PrivateKey) []byte {
 	t.Helper()
 	section, err := gethkeystore.EncryptDataV3(key.Bytes(), []byte(passphrase), 2, 1)
@@ -50,7 +50,7 @@ func quickFile(t testing.TB, key *crypto.PrivateKey) []byte {
 	return data
 }
 
-func TestPublishedVectors(t *testing.T) {
+func TestDecryptMatchesWeb3KeystoreVectors(t *testing.T) {
 	data, err := os.ReadFile("testdata/web3.json")
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestPublishedVectors(t *testing.T) {
 }
 
 // go-ethereum can decrypt this package's key files, and vice versa.
-func TestExchangeWithGoEthereum(t *testing.T) {
+func TestKeyFilesAreCompatibleWithGoEthereum(t *testing.T) {
 	key := testKey(t)
 	data, err := Encrypt(key, passphrase, true)
 	if err != nil {
@@ -104,7 +104,7 @@ func TestExchangeWithGoEthereum(t *testing.T) {
 	}
 }
 
-func TestEncryptParameters(t *testing.T) {
+func TestEncryptUsesStandardOrLightScryptParameters(t *testing.T) {
 	for _, c := range []struct {
 		light bool
 		n, p  int64
@@ -252,7 +252,7 @@ func edit(t testing.TB, data []byte, value any, path ...string) []byte {
 	return changed
 }
 
-// refusal is a key file that is wrong in one way, and the error it must give.
+// refusal is a test case: an invalid key file and the error that Decrypt must return.
 type refusal struct {
 	name string
 	data []byte
@@ -274,7 +274,7 @@ func checkRefusals(t *testing.T, cases []refusal) {
 	}
 }
 
-func TestDecryptRefuses(t *testing.T) {
+func TestDecryptRejectsMalformedKeyFiles(t *testing.T) {
 	good := quickFile(t, testKey(t))
 	with := func(value any, path ...string) []byte { return edit(t, good, value, path...) }
 	checkRefusals(t, []refusal{
@@ -318,7 +318,7 @@ func TestDecryptRefuses(t *testing.T) {
 	})
 }
 
-func TestDecryptRefusesPassphrase(t *testing.T) {
+func TestDecryptRejectsAWrongPassphrase(t *testing.T) {
 	good := quickFile(t, testKey(t))
 	for _, wrong := range []string{"", passphrase + " ", strings.ToUpper(passphrase), "correct horse e"} {
 		if key, err := Decrypt(good, wrong); !errors.Is(err, ErrPassphrase) || key != nil {
@@ -410,7 +410,7 @@ func TestDecryptRefusesOutOfRangeKeys(t *testing.T) {
 
 // The KDF cost limits accept the parameters of go-ethereum (standard and light), ethers and the published vectors,
 // and values exactly at the limits.
-func TestCostBoundsAdmitRealFiles(t *testing.T) {
+func TestKDFCostLimitsAcceptCommonParameters(t *testing.T) {
 	for _, k := range []kdfParams{
 		{N: 1 << 18, R: 8, P: 1}, {N: 1 << 12, R: 8, P: 6}, {N: 1 << 17, R: 8, P: 1},
 		{N: 1 << 18, R: 1, P: 8}, {N: 1 << 18, R: 8, P: 8}, {N: 2, R: 1, P: 1},

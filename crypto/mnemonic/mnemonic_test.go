@@ -89,7 +89,7 @@ func TestBIP32Vectors(t *testing.T) {
 	}
 }
 
-// parsePath reads a path as BIP-32 writes it, with H for hardened steps.
+// parsePath parses a BIP-32 derivation path such as m/0H/1. H marks a hardened index.
 func parsePath(t *testing.T, path string) []uint32 {
 	t.Helper()
 	var steps []uint32
@@ -108,8 +108,8 @@ func parsePath(t *testing.T, path string) []uint32 {
 	return steps
 }
 
-// The ten accounts that development networks of Ethereum share.
-func TestWellKnownAccounts(t *testing.T) {
+// The standard test mnemonic must derive the ten default accounts of Ethereum development networks.
+func TestDeriveMatchesEthereumDevelopmentAccounts(t *testing.T) {
 	want := []string{
 		"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
 		"0x70997970C51812dc3A010C7d01b50e0d17dc79C8",
@@ -140,9 +140,8 @@ func TestWellKnownAccounts(t *testing.T) {
 	}
 }
 
-// The seed was computed with another implementation of PBKDF2 and NFKD. The
-// passphrase holds a letter that is composed, a compatibility character, a
-// ligature and a voiced kana, each of which NFKD takes apart.
+// The two passphrases are equal after NFKD normalization. They cover an accented letter, the angstrom sign, a ligature
+// and a voiced kana. The expected seed comes from an independent implementation.
 func TestPassphraseIsNormalized(t *testing.T) {
 	const want = "4ad125d23767c2f144849620efd066a26d743c4b8ce6eae52df2b56d611a1482" +
 		"7f803915096b211e7703aa81279457a5d88d29a49efb59fd0f6bdba0ee1c8734"
@@ -199,7 +198,7 @@ func TestNormalizeAcceptsFormattingVariations(t *testing.T) {
 	}
 }
 
-func TestNormalizeRefuses(t *testing.T) {
+func TestNormalizeRejectsInvalidMnemonics(t *testing.T) {
 	words := strings.Fields(junk)
 	refused := []struct {
 		name, text string
@@ -245,7 +244,7 @@ func TestDeriveRefusesHardenedIndex(t *testing.T) {
 	}
 }
 
-func TestNew(t *testing.T) {
+func TestNewGeneratesValidDistinctMnemonics(t *testing.T) {
 	for _, count := range []int{12, 15, 18, 21, 24} {
 		seen := map[string]bool{}
 		for range 20 {

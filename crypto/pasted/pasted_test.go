@@ -14,7 +14,7 @@ const (
 	hash    = "0x5f3c0a1be1a4c7ee3f0d1cf3f43a21e86a2b5ddd9b4a2a7f4a1bb1f2f6c6a0d1"
 )
 
-func TestPastedTextIsRead(t *testing.T) {
+func TestAddressesAndHashesAreExtractedFromPastedText(t *testing.T) {
 	for _, form := range []string{
 		"%", " %\r\n", "%,", "%;", "%.", "<%>", `"%"`, "'%'", "“%”", "«%»", "`%`", "(%)", "\ufeff%", "\u200b%\u00a0", "\u2066%\u2069",
 		"https://explorer.example/x/%", "https://explorer.example/x/%?tab=1#%", "<https://explorer.example/%/>,", "ethereum:%@1", "ethereum:pay-%",

@@ -2,8 +2,8 @@ package smt
 
 import "testing"
 
-// checkAccounts checks that the arenas' allocations equal the memory reachable from the retained versions. No stage
-// may be open. Extra allocations are a leak, and missing ones are a use after free.
+// checkAccounts checks the tree's memory accounting: exactly the nodes and keys reachable from retained versions must be
+// allocated. More means a leak, and fewer a use after free. Commit or discard all staged batches before calling it.
 func checkAccounts(t interface {
 	Helper()
 	Fatalf(string, ...any)
@@ -13,7 +13,7 @@ func checkAccounts(t interface {
 		t.Fatalf("%d stages open", len(tree.open))
 	}
 	nodes := make(map[handle]bool)
-	keys := make(map[uint32]uint32) // first cell of each key -> number of cells
+	keys := make(map[uint32]uint32) // maps a key's arena offset to its size in cells
 	view := tree.nodes.view()
 	var visit func(h handle)
 	visit = func(h handle) {
@@ -45,8 +45,8 @@ func checkAccounts(t interface {
 	}
 }
 
-// After pruning many versions, the arenas contain only the head's nodes, and the freed memory is reused.
-func TestPruneFreesAllButTheHeadNodes(t *testing.T) {
+// After older versions are pruned, only the latest version's nodes remain allocated, and the freed memory is reused.
+func TestPruneFreesTheNodesOfOldVersions(t *testing.T) {
 	const batch = 3000
 	tree := New()
 	var changes []Change
@@ -89,7 +89,8 @@ func TestPruneFreesAllButTheHeadNodes(t *testing.T) {
 	}
 }
 
-// A member can grow its records through every length, which leaves free space behind in each smaller size class.
+// A value that grows one byte at a time leaves a free slot in each smaller size class of the allocator. Users can cause
+// this, so the wasted memory must be bounded.
 func TestGrowingValuesUseBoundedMemory(t *testing.T) {
 	const records, keyBytes = 100, 28
 	tree := New()

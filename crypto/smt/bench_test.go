@@ -11,7 +11,7 @@ import (
 // benchKeyLength is about the length of the ledger's balance keys.
 const benchKeyLength = 48
 
-// retainedVersions is how many versions the benchmarks keep provable.
+// retainedVersions is the number of recent tree versions that the benchmarks do not prune.
 const retainedVersions = 16
 
 // benchKey returns the i-th key in ascending order.

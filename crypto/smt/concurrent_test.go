@@ -11,8 +11,8 @@ import (
 // history computes the expected value of each key at any version, without using a tree.
 type history struct{ keys int }
 
-// value returns the value of key i at a version, or nil: every version touches
-// the keys of one residue modulo 3, and each fifth version deletes them.
+// value returns the value of key i at a version, or nil if the key is absent. Each version writes every third key. Every
+// fifth version deletes those keys instead.
 func (h history) value(i int, version uint64) []byte {
 	for v := version; v > 0; v-- {
 		if (uint64(i)+v)%3 != 0 {
@@ -38,7 +38,7 @@ func (h history) batch(version uint64) (changes []Change) {
 
 func keyNumber(key []byte) int { return int(key[14])<<8 | int(key[15]) }
 
-// getOne checks that Get returns the value of a version that was the head during the call.
+// getOne reads key i during concurrent commits. The value must come from a version that was current during the read.
 func (h history) getOne(tree *Tree, i int) error {
 	first := tree.Version()
 	got, _ := tree.Get(benchKey(i))
@@ -106,8 +106,8 @@ func (h history) contend(t *testing.T, tree *Tree, version uint64) {
 	}
 }
 
-// When stages and commits race, each stage is either committed or rejected as stale, and no memory leaks.
-func TestRacingStagesCommitOrBecomeStale(t *testing.T) {
+// When goroutines call Stage and Commit concurrently, each batch is committed or fails with ErrStale. No memory leaks.
+func TestConcurrentBatchesCommitOrFailAsStale(t *testing.T) {
 	tree := New()
 	var mu sync.Mutex
 	var group sync.WaitGroup

@@ -11,8 +11,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// TestGolden compares roots and encoded proofs with testdata/golden.txt. Every
-// machine must give these bytes: they are the AppHash.
+// Roots and encoded proofs must match testdata/golden.txt on every platform, because the root is the AppHash on which
+// all nodes must agree.
 func TestGolden(t *testing.T) {
 	var out bytes.Buffer
 	for _, n := range []int{0, 1, 2, 3, 10, 100, 1000} {

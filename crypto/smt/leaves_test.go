@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Hashing a table in parts gives the root of the whole tree, wherever the table is split.
+// Hashing eight subtrees separately and joining them gives the same root as hashing the whole tree.
 func TestJoinedSubtreesGiveTheTreeRoot(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 3, 10, 100, 1000} {
 		content := table{}

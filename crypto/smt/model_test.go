@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// stagedModel pairs a stage with the content expected after it is committed.
+// stagedModel pairs a staged batch with the tree's expected content after that batch is committed.
 type stagedModel struct {
 	staged *Staged
 	want   table
@@ -22,7 +22,7 @@ type stagedModel struct {
 // model applies random operations to both a tree and the naive implementation.
 type model struct {
 	tree     *Tree
-	contents map[uint64]table // by retained version
+	contents map[uint64]table // the expected content of each retained version
 	head     uint64
 	open     []stagedModel
 	stale    []*Staged
@@ -31,7 +31,7 @@ type model struct {
 func TestRandomOperationsAgreeWithNaiveTree(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := &model{tree: New(), contents: map[uint64]table{0: {}}}
-		// Short tags make keys collide in the hash table.
+		// Masking the hash function forces collisions in the tree's key lookup table.
 		mask := rapid.SampledFrom([]uint64{0, 0x1f, math.MaxUint64}).Draw(rt, "tag mask")
 		m.tree.index.tag = func(key []byte) uint64 { return uint64(crc32.ChecksumIEEE(key)) & mask }
 		rt.Repeat(map[string]func(*rapid.T){
@@ -210,7 +210,7 @@ func checkGet(t fataler, tree *Tree, head table) {
 		if string(got) != want || (got == nil) != (want == "") || found != present || tree.LeafHash([]byte(key)) != leaf {
 			t.Fatalf("Get(%q) = %q, %v; want %q, %v and the leaf %x", key, got, found, want, present, leaf)
 		}
-		clear(got) // it must be a copy
+		clear(got) // corrupts the tree unless Get returned a copy
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// table is the content of a tree, for the naive implementation.
+// table holds a tree's keys and values in a plain map, for the reference implementation.
 type table map[string]string
 
 // naiveRoot computes the root slowly, by following the definition in the package comment literally.
@@ -22,8 +22,7 @@ func naiveRoot(content table) [32]byte {
 	return naiveSubtree(content, paths, 0)
 }
 
-// naiveSubtree is the subtree of the given keys, which agree in the first depth
-// bits of their paths.
+// naiveSubtree returns the hash of the subtree that holds the given paths. The paths share their first depth bits.
 func naiveSubtree(content table, paths map[[32]byte]string, depth int) [32]byte {
 	if len(paths) == 0 {
 		return [32]byte{}
@@ -67,7 +66,7 @@ func (c table) read(key []byte) ([]byte, error) {
 	return []byte(c[string(key)]), nil
 }
 
-// apply makes the changes to the content.
+// apply applies a batch of writes and deletions to the table.
 func (c table) apply(changes []Change) {
 	for _, ch := range changes {
 		if ch.Value == nil {
@@ -78,8 +77,8 @@ func (c table) apply(changes []Change) {
 	}
 }
 
-// poolKeys are the keys of the random tests: some short, some long, and pairs
-// whose paths agree in many bits, which make deep trees with empty children.
+// poolKeys returns the keys that the randomized tests use. They include pairs whose hashes share a long prefix, which
+// makes the tree deep.
 var poolKeys = sync.OnceValue(func() []string {
 	type entry struct {
 		prefix uint64
@@ -108,7 +107,7 @@ var poolKeys = sync.OnceValue(func() []string {
 	return slices.Compact(keys)
 })
 
-func TestPoolKeysShareLongPathPrefixes(t *testing.T) {
+func TestFixtureKeysIncludeLongSharedHashPrefixes(t *testing.T) {
 	if n := len(poolKeys()); n < 30 || n > 120 {
 		t.Fatalf("%d keys in the pool", n)
 	}

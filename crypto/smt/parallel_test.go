@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestGoroutinesForABalancedBatch(t *testing.T) {
+func TestGoroutineCountDependsOnBatchSizeAndWorkers(t *testing.T) {
 	var goroutines func(items, depth, workers int) int
 	goroutines = func(items, depth, workers int) int {
 		if !inParallel(items, depth, workers) {
@@ -34,7 +34,7 @@ func TestRootDoesNotDependOnGOMAXPROCS(t *testing.T) {
 	const keys = 6000
 	content := make(table)
 	trees := map[int]*Tree{1: New(), 2: New(), 3: New(), 4: New(), 7: New(), 16: New()}
-	// After the first batch, the tree has leaves and empty subtrees at the depths where the second batch is split.
+	// The first batch is tiny, so that the parallel workers of the second batch start on leaves and empty subtrees.
 	for i, size := range []int{5, 3000, parallelItems - 1, parallelItems, 1 + random.IntN(keys), keys} {
 		var changes []Change
 		for _, key := range random.Perm(keys)[:size] {

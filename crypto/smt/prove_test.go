@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// byPath returns the keys of a content in path order.
+// byPath returns the table's keys sorted by SHA-256 hash, which is their order in the tree.
 func (c table) byPath() []string {
 	var keys []string
 	for key := range c {
@@ -125,7 +125,7 @@ func TestProveErrors(t *testing.T) {
 }
 
 // A callback that modifies its key argument does not affect the tree or the proof.
-func TestCallbackMayChangeItsKey(t *testing.T) {
+func TestProveCallbackMayModifyItsKeyArgument(t *testing.T) {
 	content := numbered(5)
 	tree := mustBuild(t, 1, content)
 	for range 2 {

@@ -60,7 +60,7 @@ func TestReadersDuringCommits(t *testing.T) {
 }
 
 // Batches that are large enough to be split give the same root as Build, for any number of goroutines.
-func TestLargeBatchesOnManyGoroutines(t *testing.T) {
+func TestLargeBatchRootIsTheSameForAnyWorkerCount(t *testing.T) {
 	const keys = 9000
 	for _, workers := range []int{1, 2, 3, 4, 7} {
 		content := make(table)
@@ -69,7 +69,7 @@ func TestLargeBatchesOnManyGoroutines(t *testing.T) {
 			var changes []Change
 			for i := range keys {
 				switch {
-				case v == 2 && i%3 == 0: // delete a third, some of them twice
+				case v == 2 && i%3 == 0: // delete a third of the keys
 					changes = append(changes, Change{Key: benchKey(i)})
 				case v != 2 && uint64(i)%v == 0:
 					changes = append(changes, Change{benchKey(i), bytes.Repeat([]byte{byte(i)}, int(v))})

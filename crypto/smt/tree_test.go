@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestWorkedExample is the example of the package comment.
-func TestWorkedExample(t *testing.T) {
+// This test runs the example from the package comment.
+func TestRootsMatchThePackageDocExample(t *testing.T) {
 	a, b := sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))
 	if a[0]>>4 != 0b1100 || b[0]>>4 != 0b0011 {
 		t.Fatal("the paths of a and b start otherwise")
@@ -65,7 +65,7 @@ func TestStageRefusesBadChanges(t *testing.T) {
 	}
 }
 
-func TestBuildRefusesBadStreams(t *testing.T) {
+func TestBuildRejectsInvalidOrUnsortedEntries(t *testing.T) {
 	long := strings.Repeat("k", MaxKeyLength+1)
 	for _, c := range []struct {
 		name string
@@ -94,7 +94,7 @@ func TestBuildRefusesBadStreams(t *testing.T) {
 	}
 }
 
-func TestCommitMakesSiblingStagesStale(t *testing.T) {
+func TestCommitInvalidatesOtherStagedBatches(t *testing.T) {
 	tree := mustBuild(t, 1, table{"a": "1", "b": "2"})
 	before := tree.Root()
 	first := mustStage(t, tree, set("c", "3"))
@@ -149,7 +149,7 @@ func TestDiscardedStageCannotBeCommitted(t *testing.T) {
 	}
 }
 
-func TestCommitRejectsAStageOfAnotherTree(t *testing.T) {
+func TestCommitRejectsABatchStagedOnAnotherTree(t *testing.T) {
 	one, two := New(), New()
 	s := mustStage(t, one, set("a", "1"))
 	if err := two.Commit(s, 1); !errors.Is(err, ErrStale) {
@@ -174,7 +174,7 @@ func TestPruneRemovesOlderVersions(t *testing.T) {
 		{25, []uint64{30, 40, 50}},
 		{10, []uint64{30, 40, 50}}, // pruned versions are not restored
 		{40, []uint64{40, 50}},
-		{99, []uint64{50}}, // the head is never pruned
+		{99, []uint64{50}}, // the latest version is never pruned
 	}
 	for _, s := range steps {
 		tree.Prune(s.from)
@@ -251,13 +251,13 @@ func TestFullTreeRejectsBatchAndRemainsUsable(t *testing.T) {
 
 // The root is correct for paths that share up to 255 bits. No known keys have such paths, so the test constructs
 // them.
-func TestDeepestPaths(t *testing.T) {
+func TestRootIsCorrectAtMaximumTreeDepth(t *testing.T) {
 	content := table{"a": "1", "b": "2", "c": "3", "d": "4"}
 	for _, shared := range []int{63, 64, 65, 200, 253} {
 		paths := make(map[[32]byte]string)
 		var items []item
 		for i, key := range []string{"a", "b", "c", "d"} {
-			var path hash // shared zero bits, then the two bits of i
+			var path hash // a common prefix of zero bits, followed by i as two bits
 			path[shared/8] |= byte(i>>1) << (7 - shared%8)
 			path[(shared+1)/8] |= byte(i&1) << (7 - (shared+1)%8)
 			paths[path] = key
@@ -271,7 +271,7 @@ func TestDeepestPaths(t *testing.T) {
 	}
 }
 
-// If the path prefixes stored in two entries are equal, Build compares their full paths.
+// Build sorts keys by a short prefix of their hash. If two prefixes are equal, it must compare the full hashes.
 func TestBuildSeparatesEntriesWithEqualPrefixes(t *testing.T) {
 	w := newWriter(newNodeArena(maxNodes), newKeyArena(maxSlabs))
 	left, right := "", ""

@@ -10,13 +10,12 @@ import (
 	ics23 "github.com/cosmos/ics23/go"
 )
 
-// fixture is a tree with a proof of presence and one of absence, the latter
-// with both neighbours.
+// fixture is a tree with an existence proof and a non-existence proof. The absent key has a neighbour on each side.
 type fixture struct {
 	content table
 	tree    *Tree
 	root    [32]byte
-	order   []string // keys by path
+	order   []string // the keys in tree order
 
 	present, absent []byte
 	exist, nonexist *ics23.CommitmentProof
@@ -60,8 +59,7 @@ func clone(t testing.TB, p *ics23.CommitmentProof) *ics23.CommitmentProof {
 
 func (f *fixture) value() []byte { return []byte(f.content[string(f.present)]) }
 
-// mustRefuse checks that a proof is refused with this package's error, and by a
-// check rather than by a panic that was caught.
+// mustRefuse checks that Verify rejects a proof with ErrProof, and that the error does not come from a recovered panic.
 func mustRefuse(t *testing.T, root [32]byte, key, value []byte, proof *ics23.CommitmentProof) {
 	t.Helper()
 	err := Verify(root, key, value, proof)
@@ -80,7 +78,7 @@ func TestVerifyAcceptsProofsFromProve(t *testing.T) {
 	}
 }
 
-func TestVerifyRefusesCorruptExistence(t *testing.T) {
+func TestVerifyRejectsCorruptExistenceProofs(t *testing.T) {
 	f := newFixture(t)
 	for name, corrupt := range existenceCorruptions {
 		t.Run(name, func(t *testing.T) {
@@ -102,7 +100,7 @@ func TestVerifyRefusesCorruptExistence(t *testing.T) {
 	}
 }
 
-// existenceCorruptions each break one thing in the proof of one leaf.
+// existenceCorruptions lists functions that each corrupt one part of an existence proof.
 var existenceCorruptions = map[string]func(p *ics23.ExistenceProof){
 	"no key":           func(p *ics23.ExistenceProof) { p.Key = nil },
 	"another key":      func(p *ics23.ExistenceProof) { p.Key = []byte("key-x") },
@@ -163,7 +161,7 @@ var existenceCorruptions = map[string]func(p *ics23.ExistenceProof){
 	},
 }
 
-func TestVerifyRefusesFalseAbsence(t *testing.T) {
+func TestVerifyRejectsForgedNonExistenceProofs(t *testing.T) {
 	f := newFixture(t)
 	exist := func(key string) *ics23.ExistenceProof { return f.prove(t, key).GetExist() }
 	non := f.nonexist.GetNonexist()
@@ -207,7 +205,7 @@ func absence(key string, left, right *ics23.ExistenceProof) *ics23.CommitmentPro
 	}}
 }
 
-func TestVerifyRefusesWrongClaims(t *testing.T) {
+func TestVerifyRejectsAWrongRootKeyValueOrProofType(t *testing.T) {
 	f := newFixture(t)
 	otherRoot := f.root
 	otherRoot[31] ^= 1
