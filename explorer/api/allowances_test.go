@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// decode requests a path as the named customer, or with an unbound key if the name is empty. It checks the response
-// against the OpenAPI document.
+// decode requests a path, validates the response against the OpenAPI document, and decodes it. If name is not empty, the
+// request uses an API key that is restricted to that account.
 func decode[T any](t *testing.T, h *harness, name, path, parameters string) (v T) {
 	t.Helper()
 	target := h.fill(Prefix+path, h.good()) + parameters
@@ -29,7 +29,7 @@ func decode[T any](t *testing.T, h *harness, name, path, parameters string) (v T
 	return v
 }
 
-func TestMandates(t *testing.T) {
+func TestAPIReportsAllowancesDirectDebitsAndKeyRecovery(t *testing.T) {
 	m := explorertest.NewMandates(t)
 	known := indextest.Known{"member": ledgertest.Address("m1").String(), "hash": m.Debits.Hash.String(), "asset": "EUR"}
 	h := harnessOf(t, indextest.Indexed(t, explorertest.SQLite(t), m.Chain), known)
@@ -105,7 +105,7 @@ func testPartialCollection(t *testing.T, h *harness) {
 	}
 }
 
-// A third party pays carol and issues to alice under allowances.
+// A payee's statement shows the memo of a payment or issuance that a third party made using an allowance.
 func testPayeesMemos(t *testing.T, h *harness) {
 	for name, memo := range map[string]string{"carol": "ORDER-MEMO", "alice": "ISSUE-MEMO"} {
 		payee := ledgertest.Address(name)

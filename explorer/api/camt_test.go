@@ -19,12 +19,12 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// october selects the month of backofficetest that has a clock change.
+// october holds the query parameters for October 2025 in Berlin, the month in which daylight saving time ends.
 const october = "&firstDay=2025-10-01&lastDay=2025-10-31&timeZone=Europe/Berlin"
 
 var aliceCamt = Prefix + "/accounts/" + ledgertest.Address("alice").String() + "/statement.xml?asset="
 
-// backOffice returns the API over the chain of backofficetest.
+// backOffice returns an API harness that serves the sample chain from package backofficetest.
 func backOffice(t *testing.T) *harness {
 	return &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), backofficetest.New(t).Chain)})}
 }
@@ -95,7 +95,7 @@ func TestCamtHasTheBookedEntriesOfAMonth(t *testing.T) {
 	}
 }
 
-func TestCamtConvertsOrRejectsEachAsset(t *testing.T) {
+func TestCamtExportValidatesParametersAndFormatsValues(t *testing.T) {
 	h := backOffice(t)
 	const newest = " 2025-11-30; "
 	for parameters, want := range map[string]string{
@@ -132,7 +132,8 @@ func TestCamtConvertsOrRejectsEachAsset(t *testing.T) {
 	}
 }
 
-// Importers reject an unknown currency, and round amounts to the decimals of a known one.
+// Accounting software rejects unknown currency codes, and rounds amounts to the currency's decimals. If the default
+// currency would cause either problem, the export must fail and ask for a currency.
 func TestDefaultCurrencyNeverChangesAnAmount(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	chain := explorertest.NewOf(t, 1, func(g *ledger.Genesis) {
@@ -154,7 +155,7 @@ func TestDefaultCurrencyNeverChangesAnAmount(t *testing.T) {
 	}
 }
 
-// The paths are those that genkgo/camt, Odoo's OCA parser and AqBanking read.
+// The expected XML elements are those that three camt.053 importers read: genkgo/camt, Odoo's OCA parser and AqBanking.
 func TestCamtHasTheElementsThatImportersRead(t *testing.T) {
 	h, carol := backOffice(t), "Account "+ledgertest.Address("carol").String()
 	for version, party := range map[string]string{"02": "<Nm>%s</Nm>", "08": "<Pty><Nm>%s</Nm></Pty>"} {
@@ -175,8 +176,9 @@ func TestCamtHasTheElementsThatImportersRead(t *testing.T) {
 	}
 }
 
-// The balances are whole, and the only amounts that are not whole are on the statement's second page.
-func TestCamtIsRejectedBeforeItsFirstByte(t *testing.T) {
+// The default currency XXX allows no decimals, and the only fractional amount is on the statement's second page. The
+// export must still fail with an error status before it sends any XML.
+func TestCamtExportValidatesAllAmountsBeforeStreaming(t *testing.T) {
 	books, alice := backofficetest.New(t), ledgertest.Address("alice")
 	leg := ledger.Leg{From: alice, To: alice, Asset: books.Assets["USDT18"], Amount: ledger.NewAmount(1e18)}
 	fraction := ledger.Leg{From: alice, To: ledgertest.Address("bob"), Asset: leg.Asset, Amount: ledger.NewAmount(23456e13)}
@@ -191,7 +193,7 @@ func TestCamtIsRejectedBeforeItsFirstByte(t *testing.T) {
 	}
 }
 
-func TestISODecimalsAreExact(t *testing.T) {
+func TestAmountsAreFormattedForISO20022WithoutRounding(t *testing.T) {
 	for _, c := range []struct {
 		units    string
 		decimals uint8

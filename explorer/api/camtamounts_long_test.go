@@ -21,7 +21,8 @@ func (h *history) holdAndCapture(units *big.Int) {
 	h.payments[h.Top()] = []*big.Int{new(big.Int).Neg(units)}
 }
 
-// step adds a random payment. An incoming one has at most maxDigits digits, and is often round or just below that.
+// step adds a random payment to or from alice. The amount has up to maxDigits digits, unless it is her whole balance.
+// Amounts such as 1200 and 9999 are frequent.
 func (h *history) step(r *rand.Rand, maxDigits int) {
 	digits := 1 + r.IntN(maxDigits)
 	text := fmt.Sprint(1 + r.IntN(9))
@@ -44,7 +45,7 @@ func (h *history) step(r *rand.Rand, maxDigits int) {
 	}
 }
 
-func TestCamtAddsUpAndChainsForAnyHistory(t *testing.T) {
+func TestConsecutiveCamtStatementsReconcileForRandomPayments(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r, h := rand.New(rand.NewPCG(seed, 0)), newHistory(t, []uint8{0, 2, 5, 6, 18}[seed%5])

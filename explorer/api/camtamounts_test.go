@@ -24,7 +24,7 @@ type history struct {
 	t        *testing.T
 	asset    crypto.Address
 	decimals uint8
-	payments map[ledger.Height][]*big.Int // negative for a debit
+	payments map[ledger.Height][]*big.Int // alice's payments by block; debits are negative
 }
 
 func newHistory(t *testing.T, decimals uint8) *history {
@@ -90,7 +90,8 @@ func (h *history) parse(text string) *big.Int {
 	return units
 }
 
-// cut is a second implementation of rounding down, which works on text. It ignores the sign.
+// cut rounds an absolute amount down to ISO 20022's limits of 18 digits and 5 decimals. It truncates a string, so that
+// it is independent of the production code.
 func (h *history) cut(units *big.Int) *big.Int {
 	whole, fraction, _ := strings.Cut(new(big.Rat).SetFrac(new(big.Int).Abs(units), pow10(int(h.decimals))).FloatString(int(h.decimals)), ".")
 	if len(whole) > 18 {
@@ -105,7 +106,7 @@ var (
 	exactBalances = regexp.MustCompile(`opening (\S+) TOKEN, closing (\S+) TOKEN, available (\S+) TOKEN`)
 )
 
-// read parses an amount that must be within the schema's limits.
+// read parses an amount, and fails the test if it has more digits than ISO 20022 allows.
 func (h *history) read(a camtAmount) *big.Int {
 	if !schemaAmount.MatchString(a.Value) || len(strings.ReplaceAll(a.Value, ".", "")) > 18 {
 		h.t.Fatalf("ISO 20022 does not allow %s", a.Value)
@@ -135,7 +136,8 @@ func (h *history) checkSums(d camtDocument) {
 	}
 }
 
-// checkBalances checks that the ledger's balances are rounded down, and that the statement also has them exactly.
+// checkBalances checks that the statement shows the ledger's balances rounded down. If rounding changes a balance, the
+// statement's free-text note must give the exact value.
 func (h *history) checkBalances(d camtDocument, balances []*big.Int) {
 	for i, want := range balances {
 		written := h.read(d.Statement.Balances[i].Amount)
@@ -149,7 +151,8 @@ func (h *history) checkBalances(d camtDocument, balances []*big.Int) {
 	}
 }
 
-// checkPayments checks that each payment has one entry with its exact amount, which is rounded only as far as necessary.
+// checkPayments checks that each payment has one statement entry. An amount may be rounded only if it exceeds ISO
+// 20022's precision, and the entry's text must then give the exact amount.
 func (h *history) checkPayments(d camtDocument, want []*big.Int) {
 	var got []*big.Int
 	for _, e := range d.Statement.Entries {
@@ -175,7 +178,8 @@ func (h *history) checkPayments(d camtDocument, want []*big.Int) {
 	}
 }
 
-// statement returns the statement of a range of blocks after checking it, both with and without a currency.
+// statement fetches, validates and returns the camt.053 statement for a range of blocks. It also checks the response to
+// the same request without the currency parameter.
 func (h *history) statement(api *harness, first, last ledger.Height) camtDocument {
 	period := fmt.Sprintf("TOKEN&from=%d&to=%d", h.At(first-1).Time+1, h.At(last).Time+1)
 	d := api.camt(h.t, period+"&currency=XXX")
@@ -207,8 +211,9 @@ func (h *history) statement(api *harness, first, last ledger.Height) camtDocumen
 	return d
 }
 
-// Only the balance after the second payment is too long, and a statement of all three does not contain it.
-func TestCamtHasNoAdjustmentsIfItsAmountsFit(t *testing.T) {
+// Only the balance after the second payment exceeds ISO 20022's 18 digits. A statement that ends there needs an extra
+// entry for the rounding difference. A statement of all three payments does not.
+func TestCamtAddsRoundingEntriesOnlyWhenNeeded(t *testing.T) {
 	h := newHistory(t, 5)
 	h.pay("bob", "alice", big.NewInt(1))
 	h.pay("bob", "alice", pow10(20))
@@ -221,7 +226,7 @@ func TestCamtHasNoAdjustmentsIfItsAmountsFit(t *testing.T) {
 	}
 }
 
-func TestExactAmountSurvivesTheLongestTexts(t *testing.T) {
+func TestTruncatedEntryTextKeepsTheExactAmount(t *testing.T) {
 	c := &camt{statementFile: statementFile{Statement: &query.Statement{}}}
 	line := &query.StatementLine{Amount: ledgertest.Amount(pow10(38).String()), Memo: strings.Repeat("ü", 450)}
 	line.Height = 1

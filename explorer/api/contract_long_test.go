@@ -28,8 +28,8 @@ var hostile = []string{
 
 var markup = regexp.MustCompile(`(?i)<script|<img`)
 
-// No parameter value causes a server error, or a response that is neither JSON nor CSV.
-func TestHostileParameters(t *testing.T) {
+// No parameter value may cause a 5xx status or an HTML response. Errors must be JSON.
+func TestMaliciousAPIParametersCauseNoServerError(t *testing.T) {
 	eachHarness(t, hostileParameters)
 }
 

@@ -64,7 +64,7 @@ func newHarness(t *testing.T) (*harness, indextest.Hostile) {
 	return harnessOf(t, index.Reader, index.Known), index
 }
 
-// eachHarness runs a test on the API over a hostile chain in each kind of database.
+// eachHarness runs an API test on each database backend. The indexed chain contains malicious text and extreme amounts.
 func eachHarness(t *testing.T, test func(*testing.T, *harness)) {
 	indextest.Each(t, func(t *testing.T, index indextest.Hostile) { test(t, harnessOf(t, index.Reader, index.Known)) })
 }
@@ -81,7 +81,7 @@ func harnessOf(t *testing.T, q *query.Reader, known indextest.Known) *harness {
 		t.Fatal(err)
 	}
 	closeObjects(whole)
-	h.compiler = jsonschema.NewCompiler() // of draft 2020-12, which OpenAPI 3.1 uses
+	h.compiler = jsonschema.NewCompiler() // defaults to JSON Schema 2020-12, which OpenAPI 3.1 uses
 	if err := h.compiler.AddResource("https://document.test/", whole); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func (h *harness) fill(path string, values map[string]string) string {
 			path = strings.ReplaceAll(path, "{"+p.Name+"}", url.PathEscape(values[p.Name]))
 		case p.Required && p.In == "query":
 			query.Set(p.Name, values[p.Name])
-		case p.Name == "currency": // required, because no asset of the chain is a currency
+		case p.Name == "currency": // needed because no test asset has an ISO 4217 code as its symbol
 			query.Set(p.Name, cmp.Or(values[p.Name], "XXX"))
 		}
 	}
@@ -187,7 +187,7 @@ func everyOperationAnswers(t *testing.T, h *harness) {
 			continue
 		}
 		if strings.HasSuffix(path, "/events") && path == Prefix+"/events" {
-			continue // package live tests the stream
+			continue // the event stream is tested in package explorer/live
 		}
 		target := h.fill(path, h.good())
 		w := h.get(target)

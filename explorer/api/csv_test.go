@@ -18,7 +18,7 @@ import (
 var aliceStatement = Prefix + "/accounts/" + ledgertest.Address("alice").String() + "/statement.csv?asset="
 
 // An export is complete, follows RFC 4180, and has no cell that a spreadsheet would run as a formula.
-func TestStatementCSV(t *testing.T) {
+func TestStatementExportIsValidCSVWithoutFormulas(t *testing.T) {
 	h, _ := newHarness(t)
 	w := h.get(aliceStatement + "huge")
 	if w.Code != 200 || !strings.HasPrefix(w.Header().Get("Content-Type"), "text/csv") {
@@ -91,7 +91,7 @@ func TestSpreadsheetExportHasBOMAndPreservesText(t *testing.T) {
 	}
 }
 
-// The chain includes maximal amounts and malicious references.
+// The test data includes the largest possible amount, and payment references that contain spreadsheet formulas.
 func TestCSVExportMatchesThePagedStatement(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		lines := 0
@@ -151,8 +151,8 @@ func exported(t *testing.T, h *harness, path string) [][]string {
 	return rows
 }
 
-// addUp checks that each row's amounts lead to its available and held balances. It returns the number of rows in
-// which another account captured a hold.
+// addUp checks that each row's available and held balances equal the previous row's plus the row's amounts. It returns
+// the number of rows that record a hold capture.
 func addUp(t *testing.T, asset string, rows [][]string) (captured int) {
 	t.Helper()
 	units := func(cell string) *big.Int {

@@ -31,15 +31,15 @@ func withParameter(target, name string, value any) string {
 	return fmt.Sprintf("%s?%s=%v", target, name, value)
 }
 
-func TestEveryAnswerStatesItsHeight(t *testing.T) {
+func TestEveryAPIResponseReportsItsBlockHeight(t *testing.T) {
 	h, index := newHarness(t)
 	top := index.Chain.Top()
-	// These bodies name their own block. The exports have their own tests.
+	// These operations have no asOf field, so only their Tally-Height header is checked.
 	headerOnly := []string{"getStatus", "getBlock", "getTransaction", "getReceipt", "getReceiptProof", "getFullReceiptProof", "exportStatement",
 		"exportCamt053", "exportHolders", "exportPayments", "exportLegs"}
 	for path, item := range h.document.Paths {
 		if item.Get.OperationID == "followEvents" {
-			continue // the ID of each event is its height
+			continue // the event stream reports heights as event IDs instead
 		}
 		base := h.fill(path, h.good())
 		targets := map[string]ledger.Height{base: top}
@@ -62,13 +62,13 @@ func TestEveryAnswerStatesItsHeight(t *testing.T) {
 	}
 }
 
-// disconnected is a follower whose node is unreachable.
+// disconnected is a stub indexer that reports that its node is unreachable.
 type disconnected struct{}
 
 func (disconnected) Head() ledger.Height { return 0 }
 func (disconnected) Problem() string     { return "no node answers" }
 
-func TestLaggingIndex(t *testing.T) {
+func TestAPIReturns503ForTimesNotYetIndexed(t *testing.T) {
 	chain, db := explorertest.New(t, 42), explorertest.SQLite(t).Open(t)
 	chain.At(0).Time = 1_700_000_000 // 2023-11-14
 	chain.Pause(3 * Day)
@@ -98,7 +98,7 @@ func TestLaggingIndex(t *testing.T) {
 			}
 		}
 		if strings.HasSuffix(path, "{hash}/status") {
-			wantHeight(t, base, h.get(base), http.StatusOK, 1) // "unknown" is a status
+			wantHeight(t, base, h.get(base), http.StatusOK, 1) // an unknown hash gets 200 with the status "unknown"
 		} else if strings.Contains(path, "{hash}") {
 			w := h.get(base)
 			wantHeight(t, base, w, http.StatusNotFound, 1)
@@ -137,7 +137,8 @@ func TestExportIgnoresNewBlocks(t *testing.T) {
 	w := interruptedResponse{httptest.NewRecorder(), func() { pay(1) }}
 	New(Options{Queries: query.New(db, nil)}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, aliceStatement+"COIN", nil))
 	rows, err := csv.NewReader(w.Body).ReadAll()
-	if want := 3 + query.MaxLimit; err != nil || len(rows) != want { // with header, opening balance and genesis
+	// 3 extra rows: header, opening balance, genesis funding.
+	if want := 3 + query.MaxLimit; err != nil || len(rows) != want {
 		t.Fatalf("%d rows, want %d (%v)", len(rows), want, err)
 	}
 	for _, row := range rows[1:] {

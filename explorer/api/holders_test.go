@@ -9,12 +9,12 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestHoldersExportAtARecordDate(t *testing.T) {
+func TestHoldersExportShowsBalancesAtTheRequestedDate(t *testing.T) {
 	h := backOffice(t)
 	const path = Prefix + "/assets/EUR/holders"
 	for moment, want := range map[string]struct{ file, available, held string }{
 		"day=2025-10-31&timeZone=Europe/Berlin": {"at-2025-10-31", "49391.05", "300.00"},
-		"day=2025-10-31":                        {"at-2025-10-31", "49404.05", "300.00"}, // in Berlin, November has begun
+		"day=2025-10-31":                        {"at-2025-10-31", "49404.05", "300.00"}, // the UTC day ends an hour later
 		"time=2025-10-06T07:00:00Z":             {"at-2025-10-06T070000Z", "51589.00", "900.00"},
 		"height=1":                              {"at-block-1", "50000.00", "0.00"},
 		"day=2999-01-01":                        {"at-block-14", "49704.01", "0.00"},

@@ -38,7 +38,7 @@ func TestExtremeTimesAndHeightsCauseNoServerError(t *testing.T) {
 }
 
 // A modified cursor is either rejected or accepted as some position. It never causes a server error.
-func TestTamperedCursors(t *testing.T) {
+func TestTamperedCursorsCauseNoServerError(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		tampered := 0
 		for path, item := range h.document.Paths {

@@ -13,7 +13,7 @@ import (
 )
 
 // Lists, details, receipts and searches match the OpenAPI document even for malicious transactions.
-func TestHostileTransactions(t *testing.T) {
+func TestResponsesForMaliciousTransactionsMatchOpenAPI(t *testing.T) {
 	indextest.Each(t, func(t *testing.T, index indextest.Hostile) {
 		h := harnessOf(t, index.Reader, index.Known)
 		for _, order := range []string{"asc", "desc"} {
@@ -33,7 +33,7 @@ func TestHostileTransactions(t *testing.T) {
 	})
 }
 
-// answers requests a target that must exist, and checks the response.
+// answers requests a URL, and checks that the response has status 200 and matches the OpenAPI document.
 func (h *harness) answers(t *testing.T, path, target string) {
 	t.Helper()
 	w := h.get(target)
@@ -73,7 +73,7 @@ func TestDocumentedNumericBoundsAreEnforced(t *testing.T) {
 }
 
 // With an empty index, every operation returns 200 or 404, except that balances return 503.
-func TestEmptyIndex(t *testing.T) {
+func TestEveryAPIOperationHandlesAnEmptyIndex(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		h := harnessOf(t, query.New(d.Open(t), nil), indextest.Unknown())
 		for path := range h.document.Paths {
@@ -82,7 +82,7 @@ func TestEmptyIndex(t *testing.T) {
 			}
 			target := h.fill(path, h.good())
 			w := h.get(target)
-			if strings.HasSuffix(path, "/balances") { // an empty list would be a wrong balance
+			if strings.HasSuffix(path, "/balances") { // an empty list would wrongly suggest a zero balance
 				wantHeight(t, target, w, http.StatusServiceUnavailable, 0)
 			} else if w.Code != http.StatusOK && w.Code != http.StatusNotFound {
 				t.Errorf("%s: %d %s", target, w.Code, w.Body)

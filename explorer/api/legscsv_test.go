@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-func TestLegsCSV(t *testing.T) {
+func TestTransactionCSVListsThePaymentsTheCallerMaySee(t *testing.T) {
 	chain := explorertest.NewMandates(t)
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/internal/alloctest"
 )
 
-// Every parameter in the OpenAPI document gets values that fill the server's limit on a request's headers.
+// The test sends 32 KiB values, the server's header size limit, for every parameter in the OpenAPI document.
 func TestOversizedQueriesAreRefusedCheaply(t *testing.T) {
 	const size = 32 << 10
 	fill := func(unit string) string { return strings.Repeat(unit, size/len(unit)) }
@@ -23,7 +23,7 @@ func TestOversizedQueriesAreRefusedCheaply(t *testing.T) {
 	h, _ := newHarness(t)
 	refusals := 0
 	for path, item := range h.document.Paths {
-		if path == Prefix+"/events" { // package live serves it
+		if path == Prefix+"/events" { // the event stream is served by package explorer/live
 			continue
 		}
 		base, query, _ := strings.Cut(h.fill(path, h.good()), "?")

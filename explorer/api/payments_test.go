@@ -16,8 +16,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestPayments(t *testing.T) {
-	const legs = query.MaxLimit + 1 // an export needs two pages
+func TestPaymentsAPIFiltersSumsAndExportsPayments(t *testing.T) {
+	const legs = query.MaxLimit + 1 // enough payments to make the CSV export read a second page
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	chain := explorertest.New(t, 3)
 	batch := &ledger.Transfer{}

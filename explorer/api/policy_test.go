@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// getAs sends a request with a key that is bound to one account.
+// getAs sends a request with an API key that is restricted to one account.
 func getAs(t *testing.T, a *API, account crypto.Address, method, target string) *httptest.ResponseRecorder {
 	ctx := apikey.NewContext(t.Context(), &apikey.Key{Binding: apikey.Bind(account)})
 	w := httptest.NewRecorder()
@@ -45,7 +45,7 @@ func TestEveryRouteDeclaresAPolicy(t *testing.T) {
 	}
 }
 
-func TestUndeclaredRouteIsDenied(t *testing.T) {
+func TestRouteWithoutAnAccessPolicyDeniesCustomers(t *testing.T) {
 	a := New(Options{})
 	a.mux.HandleFunc("GET "+Prefix+"/new", func(http.ResponseWriter, *http.Request) { t.Error("the handler ran") })
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
@@ -58,8 +58,9 @@ func TestUndeclaredRouteIsDenied(t *testing.T) {
 	}
 }
 
-// Every operation treats a bound key as its policy says, and its answers match the document.
-func TestPolicies(t *testing.T) {
+// Each route has an access policy for API keys that are restricted to certain accounts. Every route must enforce its
+// policy, and its responses must match the OpenAPI document.
+func TestEveryAPIRouteEnforcesItsAccessPolicy(t *testing.T) {
 	h, _ := newHarness(t)
 	alice, outsider := ledgertest.Address("alice"), ledgertest.Address("outsider")
 	values := h.good()
@@ -70,7 +71,7 @@ func TestPolicies(t *testing.T) {
 			t.Errorf("%s: the document does not describe access", path)
 		}
 		switch path {
-		case Prefix + "/events": // package live
+		case Prefix + "/events": // the event stream is tested in package explorer/live
 			continue
 		case Prefix + "/movements":
 			target += "?account=" + alice.String()
@@ -110,9 +111,9 @@ func strangersLookMissing(t *testing.T, h *harness, outsider crypto.Address) {
 	}
 }
 
-// An export stops when its key is revoked. The client can tell that it is incomplete even if a proxy hides the
-// aborted connection.
-func TestInterruptedExportIsInvalid(t *testing.T) {
+// An export stops when its API key is revoked. The partial file must be invalid CSV, so that the client notices even if
+// a proxy hides the aborted connection.
+func TestInterruptedExportDoesNotParseAsCSV(t *testing.T) {
 	ctx, revoke := context.WithCancel(t.Context())
 	defer revoke()
 	export := new(server).download("x.csv", csvType, query.AsOf{}, func(_ context.Context, w io.Writer) error {

@@ -18,8 +18,8 @@ import (
 // prover is a fake node that returns a well-formed placeholder proof, or err.
 type prover struct {
 	err     error
-	without bool // it does not have the transaction
-	pruned  bool // it has pruned the transaction's block
+	without bool // simulates a node that does not have the transaction
+	pruned  bool // simulates a node that has pruned the transaction's block
 }
 
 func (p *prover) Pruned(context.Context, ledger.Height) (bool, error) { return p.pruned, nil }
@@ -44,7 +44,7 @@ func (p *prover) ReceiptProof(_ context.Context, hash crypto.Hash) (*wire.Receip
 }
 
 // The API forwards the node's proof. On failure it gives a documented reason, without the node's error text.
-func TestReceiptProof(t *testing.T) {
+func TestAPIForwardsReceiptProofsAndMapsNodeErrors(t *testing.T) {
 	h, index := newHarness(t)
 	path := Prefix + "/transactions/{hash}/proof"
 	target := h.fill(path, h.good())
@@ -93,7 +93,7 @@ func (p *prover) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.
 }
 
 // The response is exactly the file that proof verifiers accept.
-func TestFullReceiptProof(t *testing.T) {
+func TestFullProofResponseParsesAsAProofFile(t *testing.T) {
 	h, _ := newHarness(t)
 	w := h.get(h.fill(Prefix+"/transactions/{hash}/full-proof", h.good()))
 	if _, err := proof.ReadFull(w.Body.Bytes()); err != nil || w.Code != http.StatusOK {
@@ -101,8 +101,8 @@ func TestFullReceiptProof(t *testing.T) {
 	}
 }
 
-// A node answers for a pruned transaction as it does for an unknown one.
-func TestProofOfPrunedTransactionIsGone(t *testing.T) {
+// A node returns no proof for both pruned and unknown transactions. The API must detect pruning and return 410 Gone.
+func TestProofOfPrunedTransactionReturns410(t *testing.T) {
 	h, _ := newHarness(t)
 	*h.node = prover{without: true, pruned: true}
 	for _, route := range []string{"proof", "full-proof"} {

@@ -16,7 +16,7 @@ func closeObjects(document any) {
 	}
 }
 
-func TestOnlyOurTestsRejectNewResponseFields(t *testing.T) {
+func TestPublishedSchemasAllowNewResponseFields(t *testing.T) {
 	h := harnessOf(t, nil, nil)
 	if bytes.Contains(h.Document(), []byte(`"additionalProperties":false`)) {
 		t.Error("a schema forbids additional fields")

@@ -14,7 +14,7 @@ func mustZone(t testing.TB, name string) Zone {
 	return z
 }
 
-func TestDaysFollowClockChanges(t *testing.T) {
+func TestDayBoundariesFollowDaylightSavingTime(t *testing.T) {
 	for _, c := range []struct {
 		zone, day, start string
 		length           time.Duration
@@ -25,7 +25,7 @@ func TestDaysFollowClockChanges(t *testing.T) {
 		{"Europe/Berlin", "2024-10-27", "2024-10-26T22:00:00Z", 25 * time.Hour},
 		{"America/Santiago", "2024-09-07", "2024-09-07T04:00:00Z", 24 * time.Hour},
 		{"America/Santiago", "2024-09-08", "2024-09-08T04:00:00Z", 23 * time.Hour}, // midnight is skipped
-		{"Asia/Beirut", "2024-03-31", "2024-03-30T22:00:00Z", 23 * time.Hour},      // the same, east of Greenwich
+		{"Asia/Beirut", "2024-03-31", "2024-03-30T22:00:00Z", 23 * time.Hour},      // midnight is skipped, east of UTC
 		{"America/Havana", "2024-11-03", "2024-11-03T04:00:00Z", 25 * time.Hour},   // midnight occurs twice
 		{"America/Santiago", "2024-04-06", "2024-04-06T03:00:00Z", 25 * time.Hour}, // the last hour occurs twice
 		{"Australia/Lord_Howe", "2024-10-06", "2024-10-05T13:30:00Z", 23*time.Hour + 30*time.Minute},
@@ -40,7 +40,7 @@ func TestDaysFollowClockChanges(t *testing.T) {
 	}
 }
 
-func TestTimesThatAClockChangeMakesAmbiguousAreRejected(t *testing.T) {
+func TestAmbiguousOrSkippedLocalTimesAreRejected(t *testing.T) {
 	berlin := mustZone(t, "Europe/Berlin")
 	for text, want := range map[string]string{
 		"2024-10-27T01:59":          "2024-10-26T23:59:00Z",
@@ -61,7 +61,7 @@ func TestTimesThatAClockChangeMakesAmbiguousAreRejected(t *testing.T) {
 	}
 }
 
-func TestZonesOfTheHostAreRejected(t *testing.T) {
+func TestHostSpecificAndInvalidTimeZonesAreRejected(t *testing.T) {
 	for _, name := range []string{"Local", "localtime", "right/UTC", "posixrules", "../UTC", "/UTC", "Europe", "Europe/Atlantis", "+01:00"} {
 		if _, err := ParseZone(name); err == nil {
 			t.Errorf("%s is accepted", name)
@@ -69,7 +69,7 @@ func TestZonesOfTheHostAreRejected(t *testing.T) {
 	}
 }
 
-func TestPresetsUseTheDateInTheZone(t *testing.T) {
+func TestDateRangePresetsUseTheRequestedTimeZone(t *testing.T) {
 	now := time.Date(2024, time.March, 31, 22, 30, 0, 0, time.UTC) // a Sunday; in Berlin it is Monday, 1 April
 	want := map[string][2]string{
 		"today":       {"2024-03-31 2024-03-31", "2024-04-01 2024-04-01"},

@@ -17,7 +17,7 @@ const (
 	aheadRoundTrip = 120 * time.Millisecond
 )
 
-// ahead is a source that commits each block before the previous one has been fetched.
+// ahead is a fake block source whose fetch latency exceeds its block interval, so the indexer never catches up.
 type ahead struct {
 	explorer.Source
 	start time.Time
@@ -50,7 +50,7 @@ func (a ahead) Block(ctx context.Context, h ledger.Height) (*explorer.Block, err
 	return b, err
 }
 
-func TestAnIndexThatIsAlwaysOneBlockBehindCommitsPromptly(t *testing.T) {
+func TestIndexerCommitsPromptlyEvenIfItNeverCatchesUp(t *testing.T) {
 	const height = 15
 	chain := newFinished(t, 10, aheadBlocks*busyWork, busyWork)
 	clocktest.Run(t, func(t *testing.T) {

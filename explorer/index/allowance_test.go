@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestAllowancesAndRecoveriesAfterRestartsAndRollbacks(t *testing.T) {
+func TestAllowanceAndRecoveryRowsAreCorrectAfterRestartOrRollback(t *testing.T) {
 	chain := explorertest.NewLatest(t, 6)
 	chain.GrowAllowances(20)
 	chain.StartRecovery()
@@ -32,7 +32,7 @@ func TestAllowancesAndRecoveriesAfterRestartsAndRollbacks(t *testing.T) {
 	})
 }
 
-// Each earlier schema is migrated, also after an attempt that failed in the middle of the last migration.
+// For schema versions 1 to 5, a migration fails partway and is retried. Allowances must then be indexed correctly.
 func TestAllowancesAreIndexedAfterAMigration(t *testing.T) {
 	chain := explorertest.NewLatest(t, 7)
 	chain.Grow(3)
@@ -47,7 +47,8 @@ func TestAllowancesAreIndexedAfterAMigration(t *testing.T) {
 			run(t, db, until{chain.Source(), 3}, 3, Options{})
 			alter(t, db, func(w *store.Writer) error {
 				explorertest.Downgrade(t, w, version)
-				return w.Exec(t.Context(), "CREATE INDEX allowances_spender ON counts (value)") // the migration's last name
+				// A name clash fails the migration.
+				return w.Exec(t.Context(), "CREATE INDEX allowances_spender ON counts (value)")
 			})
 			if s, err := store.Open(t.Context(), d.Where); err == nil {
 				s.Close()

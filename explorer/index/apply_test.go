@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// An event type that the index does not handle would stop the explorer. These empty
-// events may fail for other reasons.
+// An unhandled event type would stop the indexer. The test events have empty fields, so errors other than "unknown
+// event" are ignored.
 func TestEveryEventIsHandled(t *testing.T) {
 	w, err := explorertest.SQLite(t).Open(t).Writer(t.Context())
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// finished is a chain of transfers between accounts funded at genesis. It generates blocks on demand, without
-// the cost of execution or signatures.
+// finished is a fake chain of fixed length, with transfers between accounts funded at genesis. It generates blocks on
+// demand, without executing or signing transactions.
 type finished struct {
 	explorer.Source
 	genesis  *explorer.Block

@@ -150,7 +150,7 @@ func BenchmarkCost(b *testing.B) {
 	}{
 		{"backlog", scale/4 + 1, 1000, 0},
 		{"2000-per-second", scale/5 + 1, 500, 250 * time.Millisecond},
-		{"500-per-second", 8 * scale, 25, 50 * time.Millisecond}, // as many transfers as the ranking defers
+		{"500-per-second", 8 * scale, 25, 50 * time.Millisecond}, // enough to trigger a holder ranking update
 	} {
 		b.Run(load.name, func(b *testing.B) {
 			m.perBlock, m.interval = load.perBlock, load.interval

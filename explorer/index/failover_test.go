@@ -15,15 +15,15 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// cluster is a directory of PostgreSQL servers. Each listens only on a socket in its data directory, and the symbolic
-// link "service" is the address that a failover moves.
+// cluster runs PostgreSQL servers under one directory. Each server listens on a Unix socket in its data directory.
+// Clients connect through the symbolic link "service", which the test repoints to simulate a failover.
 type cluster struct {
 	t   *testing.T
 	dir string
 }
 
 func newCluster(t *testing.T) cluster {
-	dir, err := os.MkdirTemp("", "failover") // the servers' user cannot enter t.TempDir
+	dir, err := os.MkdirTemp("", "failover") // the user that runs PostgreSQL cannot access t.TempDir
 	c := cluster{t, dir}
 	c.check(err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
@@ -64,8 +64,8 @@ func (c cluster) route(server string) {
 	c.check(errors.Join(os.Symlink(server, c.path("next")), os.Rename(c.path("next"), c.path("service"))))
 }
 
-// The promoted server lacks the last blocks. The former primary returns as a standby before the address has moved, and
-// keeps running without receiving changes.
+// The test promotes a PostgreSQL standby that lacks the latest blocks. The old primary restarts read-only, and the
+// indexer reconnects to it first. Once the address points to the new primary, the indexer must switch and catch up.
 func TestIndexingSurvivesAFailover(t *testing.T) {
 	t.Run("postgres", func(t *testing.T) {
 		if os.Getenv("TALLY_TEST_POSTGRES_BIN") == "" {
@@ -89,7 +89,7 @@ func TestIndexingSurvivesAFailover(t *testing.T) {
 		}
 		grow()
 		c.run("pg_basebackup", "-D", "b", "-h", c.path("a"), "-U", "tally", "--checkpoint=fast", "--no-sync")
-		c.check(os.Remove(c.path("b/.s.PGSQL.5432.lock"))) // a copy of the primary's
+		c.check(os.Remove(c.path("b/.s.PGSQL.5432.lock"))) // pg_basebackup copied the primary's socket lock file
 		c.markStandby("b")
 		c.start("b")
 		grow()
@@ -98,7 +98,7 @@ func TestIndexingSurvivesAFailover(t *testing.T) {
 		c.run("pg_ctl", "restart", "-D", "a", "-l", "log", "-m", "fast")
 		c.run("pg_ctl", "promote", "-D", "b")
 		chain.Grow(1)
-		// Wait until both the writer and a reader have reached the standby.
+		// Wait until the write connection and a read connection have reconnected to the old primary, now read-only.
 		for x.Problem() != "its database is read-only" || db.CheckSchema(ctx) != nil {
 			c.check(ctx.Err())
 			time.Sleep(5 * time.Millisecond)

@@ -41,8 +41,8 @@ func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
 		name      string
 		each      int
 		endsEmpty bool
-		age       time.Duration // of the first block
-		want      time.Duration // when block 1 becomes visible
+		age       time.Duration // the age of block 1 when indexing starts
+		want      time.Duration // the expected delay until block 1 is committed
 	}{
 		{"light load", busyWork - 1, false, 0, pace},
 		{"heavy load", busyWork, false, 0, pace + maxCommitDelay},
@@ -67,7 +67,7 @@ func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
 	}
 }
 
-// slowSource takes `pace` to return a block that it already has.
+// slowSource delays every block request by the duration `pace`.
 type slowSource struct{ explorer.Source }
 
 func (s slowSource) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
@@ -75,7 +75,7 @@ func (s slowSource) Block(ctx context.Context, h ledger.Height) (*explorer.Block
 	return s.Source.Block(ctx, h)
 }
 
-func TestBacklogOfLargeTransfersIsCommittedTogether(t *testing.T) {
+func TestBacklogOfBatchTransfersIsIndexedInOneCommit(t *testing.T) {
 	const backlog = 8
 	chain := newGrowing(t, backlog, busyWork/4)
 	clocktest.Run(t, func(t *testing.T) {

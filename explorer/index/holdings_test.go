@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestMain lowers the ranking limits, so that kills, restarts and rollbacks happen while changes are partly
-// applied.
+// TestMain makes the indexer update the holder ranking in small steps, so that the tests' kills, restarts and rollbacks
+// interrupt an update.
 func TestMain(m *testing.M) {
 	rankLimits = store.RankLimits{Changes: 100, Batches: 3, Part: 8}
 	os.Exit(m.Run())
@@ -38,8 +38,9 @@ func countRows(t *testing.T, db *store.Store, rows string) (n int) {
 	return n
 }
 
-// A transfer between holders changes no table that is sorted by account or balance, except entries.
-func TestTransfersOnlyAddEntries(t *testing.T) {
+// A transfer between existing holders must not write to the tables subjects, holdings or ranks, because random writes
+// are slow. Triggers make any such write fail.
+func TestTransfersBetweenHoldersDoNotWriteToHolderTables(t *testing.T) {
 	useDefaultRankLimits(t)
 	clocktest.Run(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
@@ -62,7 +63,7 @@ func TestTransfersOnlyAddEntries(t *testing.T) {
 	})
 }
 
-func TestIdleIndexAppliesTheRanking(t *testing.T) {
+func TestIndexerUpdatesTheHolderRankingWhenIdle(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Part = 8
 	clocktest.Run(t, func(t *testing.T) {
@@ -104,7 +105,8 @@ func (l lateBlock) Block(ctx context.Context, h ledger.Height) (*explorer.Block,
 	return l.finished.Block(ctx, h)
 }
 
-// An account's main assets depend only on the chain: not on batching, a rollback or the migration.
+// The index treats an account's first few assets specially (see store.MainAssets). The resulting rows must be the same
+// after a rollback or a schema migration as after indexing in one pass.
 func TestHoldingsOfManyAssets(t *testing.T) {
 	chain := explorertest.ManyAssets(t, 1, 24)
 	want := single(t, chain)
@@ -133,7 +135,7 @@ func TestHoldingsOfManyAssets(t *testing.T) {
 	})
 }
 
-// interrupter is a log that cancels a migration after a number of steps.
+// interrupter is a log writer that cancels a migration once the given number of steps has been logged.
 type interrupter struct {
 	steps  int
 	cancel context.CancelFunc

@@ -66,8 +66,8 @@ func (a *asked) Block(ctx context.Context, h ledger.Height) (*explorer.Block, er
 	return a.Source.Block(ctx, h)
 }
 
-// dump returns all rows derived from blocks, as text, by table. It includes the subjects that entries imply, and
-// applies the pending changes to the ranks.
+// dump returns the indexed rows of every table as text, for comparing two databases. It normalises two tables: it adds
+// the rows that `subjects` may omit, and it applies pending changes to `ranks`.
 func dump(t testing.TB, db *store.Store) map[string][]string {
 	t.Helper()
 	all := map[string][]string{store.Ranks.Name(): dumpRanks(t, db)}
@@ -138,7 +138,7 @@ func text(v any) string {
 	return fmt.Sprint(v)
 }
 
-// same fails at the first row that differs.
+// same compares two database dumps, and fails the test at the first row that differs.
 func same(t testing.TB, got, want map[string][]string) {
 	t.Helper()
 	for table := range store.FromBlocks {
@@ -181,7 +181,7 @@ func TestRowsDoNotDependOnBatchingRestartsOrDatabase(t *testing.T) {
 	})
 }
 
-// until is a chain that ends at a height.
+// until wraps a block source and hides all blocks above the height top.
 type until struct {
 	explorer.Source
 	top ledger.Height
@@ -204,8 +204,8 @@ func (u until) WaitHeight(ctx context.Context, h ledger.Height) error {
 	return nil
 }
 
-// A restarted explorer decodes wallet transactions with the stored network, so it needs the settlement asset's
-// decimals too.
+// After a restart, the explorer decodes Ethereum wallet transactions with the network parameters from its database.
+// Those parameters must therefore include the settlement asset's decimals.
 func TestDatabaseStoresTheCompleteNetworkIdentity(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		chain := explorertest.NewOf(t, 5, func(g *ledger.Genesis) {

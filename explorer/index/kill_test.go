@@ -26,7 +26,7 @@ const (
 	killBlocks  = 120
 )
 
-// kills returns the number of kills per database. TALLY_KILLS overrides it.
+// kills returns how many times to kill the indexer on each database backend. TALLY_KILLS overrides the default.
 func kills(t *testing.T) int {
 	text := os.Getenv("TALLY_KILLS")
 	switch {
@@ -167,8 +167,8 @@ func briefly(t *testing.T, d explorertest.Database, work func(*store.Store)) {
 	}
 }
 
-// untilNobodyWrites waits until PostgreSQL detects the dead client. Until then, a pending commit can still
-// complete.
+// untilNobodyWrites waits until PostgreSQL releases the killed indexer's writer lock. Until then, that indexer's last
+// commit can still complete.
 func untilNobodyWrites(t *testing.T, d explorertest.Database) {
 	t.Helper()
 	if d.Kind != "postgres" {
@@ -190,7 +190,7 @@ func untilNobodyWrites(t *testing.T, d explorertest.Database) {
 	}
 }
 
-// checkWhole checks that the index has complete blocks up to its cursor, and no rows of later blocks.
+// checkWhole checks that the database has no rows for blocks above its recorded height.
 func checkWhole(t *testing.T, db *store.Store) {
 	t.Helper()
 	height, ok := db.Height()

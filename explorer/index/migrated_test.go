@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-func TestIndexStopsIfMigratedWhileItsNodeIsDown(t *testing.T) {
+func TestIndexerStopsIfAnotherProcessMigratesTheSchema(t *testing.T) {
 	chain := explorertest.New(t, 11)
 	chain.Grow(6)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

@@ -25,8 +25,9 @@ func (s withGenesis) Block(ctx context.Context, h ledger.Height) (*explorer.Bloc
 	return s.Source.Block(ctx, h)
 }
 
-// An interrupted genesis block leaves no rows. The next attempt writes the same rows as if the block were one part.
-func TestOpeningEventsAreIndexedExactlyOnce(t *testing.T) {
+// A large genesis block delivers its events in chunks. If indexing fails between chunks, no rows remain. A retry writes
+// the same rows as indexing all events at once.
+func TestChunkedGenesisEventsAreIndexedExactlyOnce(t *testing.T) {
 	chain := explorertest.NewSuccessor(t)
 	chain.Grow(5)
 	whole := withGenesis{chain.Source(), *chain.At(0)}

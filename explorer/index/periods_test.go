@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// outageChain has absences, outages and halts that overlap each other and a key change. The validator of m1 is
-// down after 5 blocks, and that of m2 after 58.
+// outageChain returns a chain in which missed votes, validator outages, network halts and a key rotation overlap.
+// Validator m1 counts as down after missing 5 blocks, and m2 after missing 58.
 func outageChain(t *testing.T) *explorertest.Chain {
 	chain := explorertest.New(t, 5)
 	chain.Vote(3, 10)
@@ -26,9 +26,9 @@ func outageChain(t *testing.T) *explorertest.Chain {
 	return chain
 }
 
-// At each of the first heights the indexer restarts, indexes a block too many and rolls that block back. The rows
-// must equal those of a single pass.
-func TestPeriodsAfterRestartsAndRollbacks(t *testing.T) {
+// At each of the first 30 heights, the indexer restarts, indexes one extra block and rolls it back. The final rows must
+// equal those of an uninterrupted run.
+func TestOutageRowsAreCorrectAfterRestartsAndRollbacks(t *testing.T) {
 	const eventful = 30
 	chain := outageChain(t)
 	want := single(t, chain)
@@ -79,8 +79,9 @@ func resume(t *testing.T, db *store.Store, w *store.Writer, chain *explorertest.
 	}
 }
 
-// A migration in the middle of an outage gives the same rows as indexing, and indexing continues from it.
-func TestPeriodsAreMigrated(t *testing.T) {
+// The schema is migrated during a validator outage. The migration must compute the same outage rows as the indexer, and
+// indexing must then resume correctly.
+func TestMigrationBackfillsValidatorOutages(t *testing.T) {
 	const height = 16
 	chain := outageChain(t)
 	want := single(t, chain)

@@ -24,7 +24,7 @@ type distant struct {
 
 	mu      sync.Mutex
 	asked   int // requests in flight
-	most    int // peak value of asked
+	most    int // the peak number of requests in flight
 	refused int
 	lapses  map[ledger.Height]bool
 }

@@ -43,7 +43,7 @@ func singleTo(t *testing.T, chain *explorertest.Chain, height ledger.Height) map
 	return dump(t, db)
 }
 
-// changed is a chain whose blocks a test changes.
+// changed wraps a block source, and lets a test modify each block or replace the network identity.
 type changed struct {
 	explorer.Source
 	change func(*explorer.Block)
@@ -68,7 +68,7 @@ func (c changed) Network() *ledger.Network {
 	return c.Source.Network()
 }
 
-// The error gives the reason, and the index stays at the previous block.
+// The indexer rejects an inconsistent block with an error that gives the reason, and stays at the previous height.
 func TestInconsistentBlockIsNotIndexed(t *testing.T) {
 	chain := explorertest.New(t, 6)
 	chain.Grow(30)
@@ -180,7 +180,8 @@ func TestNewerIndexSchemaIsRejected(t *testing.T) {
 	})
 }
 
-// A difference between the index and a proof is recorded once, and reported until it is resolved.
+// Reconciliation compares the index with the node's state proofs. It records each mismatch, and marks it resolved after
+// the index is rebuilt.
 func TestReconciliationRecordsAndResolvesDifferences(t *testing.T) {
 	chain := explorertest.New(t, 9)
 	chain.Grow(40)

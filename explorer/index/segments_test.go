@@ -8,7 +8,8 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// The indexer resumes counting transactions from the newest segment, and starts another when that one is full.
+// The transaction hash table is partitioned into segments of SegmentSize rows. After a restart, the indexer fills the
+// last segment before it starts a new one.
 func TestHashSegmentsContinueAfterARestart(t *testing.T) {
 	chain := newFinished(t, 10, 3, 3)
 	db := explorertest.SQLite(t).Open(t)
@@ -32,9 +33,9 @@ func TestHashSegmentsContinueAfterARestart(t *testing.T) {
 	}
 }
 
-// Readers need segments that never decrease in chain order. Segment 0 can be oversized, because migration 9 puts all
-// movements there, and a rollback can reopen a segment.
-func TestMovementSegmentsContinueAfterARollback(t *testing.T) {
+// The movements table is partitioned into numbered segments, and queries require that the numbers never decrease. This
+// must also hold if segment 0 is overfull, as after migration 9, or if a rollback removes rows from a full segment.
+func TestSegmentNumbersStayOrderedAfterARollback(t *testing.T) {
 	chain, d := newFinished(t, 10, 6, 3), explorertest.SQLite(t)
 	db := d.Open(t)
 	run(t, db, until{chain, 0}, 0, Options{})
@@ -63,7 +64,7 @@ func TestMovementSegmentsContinueAfterARollback(t *testing.T) {
 	}
 	reindex("0,0,0,0,0,0")
 
-	exec("DROP INDEX movements_asset") // only to fill the table sooner
+	exec("DROP INDEX movements_asset") // speeds up the bulk insert below
 	exec("DELETE FROM movements WHERE position = 0")
 	exec("WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ?)"+
 		" INSERT INTO movements (position, n, type, asset, amount, reference) SELECT 0, n, 0, x'', x'', '' FROM s", store.SegmentSize+5)

@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Bulk writes produce the same rows. Large batches use COPY, a staging table, and flushes in the middle of a
-// block.
+// Indexing in large batches must store the same rows as indexing one block at a time. Only large batches use COPY, a
+// staging table, and flushes in the middle of a block.
 func TestBulkInsertsStoreTheSameRows(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Changes = 10_000

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// The message has every block in order, but only ten transactions, taken from the newest blocks. Each event
-// counts the transactions that it omits.
+// Blocks that arrive together are broadcast in one message, with one event per block. The message includes only the ten
+// newest transactions, and each event reports how many it omits.
 func TestSimultaneousBlocksAreSentInOneMessage(t *testing.T) {
 	world := newLedger(20)
 	h := New(Options{Queries: world, MaxStreams: 10, MaxPerAddress: 10})
@@ -66,7 +66,7 @@ func parse(t *testing.T, text string) (events []Event) {
 	return events
 }
 
-// A single viewer has no delay.
+// The pause between broadcasts grows with the number of connected clients, up to maxPause.
 func TestBroadcastDelayGrowsWithViewersUpToALimit(t *testing.T) {
 	h := New(Options{})
 	for viewers, want := range map[int64]time.Duration{0: idlePause, 1: pausePerViewer, 1000: time.Second, 4096: maxPause} {

@@ -22,7 +22,7 @@ import (
 
 var customer, stranger = crypto.Address{1}, crypto.Address{2}
 
-// paying is a ledger in which the customer has two payments in every fifth block. A page has one payment.
+// paying is a fake ledger in which the customer has two payments in every fifth block. It returns one payment per page.
 type paying struct {
 	*growing
 	reads atomic.Int64 // calls of Payments
@@ -45,7 +45,7 @@ func (p *paying) Payments(ctx context.Context, f query.PaymentFilter, page query
 	return &query.PaymentList{Items: []query.Movement{{Place: query.Place{Height: uint64(height)}}}, Next: new(page.Cursor + "+")}, nil
 }
 
-// boundStream is the stream of the customer's key. Call its methods in a synctest bubble.
+// boundStream records an event stream that is restricted to certain accounts. Call its methods in a synctest bubble.
 type boundStream struct {
 	*httptest.ResponseRecorder
 	mu     sync.Mutex // guards Body
@@ -69,10 +69,10 @@ func openBound(t *testing.T, h *Hub, binding *apikey.Binding, query string) *bou
 	return s
 }
 
-// want checks the events since its last call. It describes a block as height:payments.
+// want checks the events received since the previous call. A block event is written as "height:number of payments".
 func (s *boundStream) want(t *testing.T, want string) {
 	t.Helper()
-	time.Sleep(2 * statusInterval) // on the bubble's clock
+	time.Sleep(2 * statusInterval) // advances synctest's fake clock
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *boundStream) want(t *testing.T, want string) {
 	}
 }
 
-func TestBoundStream(t *testing.T) {
+func TestCustomerStreamCarriesOnlyTheCustomersPayments(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
@@ -148,7 +148,7 @@ func TestAccountParameterFiltersTheStream(t *testing.T) {
 	})
 }
 
-// stalling is a ledger in which reading the stranger's payments never finishes.
+// stalling is a fake ledger in which payment queries for the account `stranger` block until they are cancelled.
 type stalling struct {
 	*paying
 	stalled atomic.Int64
@@ -163,7 +163,7 @@ func (s *stalling) Payments(ctx context.Context, f query.PaymentFilter, page que
 	return nil, ctx.Err()
 }
 
-func TestUnboundClientsShareOneReaderAndDoNotDelayCustomers(t *testing.T) {
+func TestSlowUnrestrictedStreamsDoNotDelayCustomerStreams(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := &stalling{paying: &paying{growing: newLedger(21)}}
 		h, _ := served(t, world, Options{})
@@ -179,7 +179,7 @@ func TestUnboundClientsShareOneReaderAndDoNotDelayCustomers(t *testing.T) {
 	})
 }
 
-func TestNotificationsReadNoPaymentsAndIgnoreStrangers(t *testing.T) {
+func TestNotifyModeReportsAccountChangesWithoutQueryingPayments(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})

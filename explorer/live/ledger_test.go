@@ -10,11 +10,11 @@ import (
 
 // growing is a fake ledger to which tests add blocks. Block n has n % 4 transactions.
 type growing struct {
-	Queries // nil; only streams of bound keys call its other methods
+	Queries // nil; embedded only to satisfy the interface
 
 	mu     sync.Mutex // guards the fields below
 	status query.Status
-	grown  chan struct{} // closed at the next change
+	grown  chan struct{} // closed and replaced whenever status changes
 }
 
 func newLedger(height uint64) *growing {

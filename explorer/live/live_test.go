@@ -43,7 +43,7 @@ func served(t *testing.T, queries Queries, o Options) (*Hub, *pipenet.Listener) 
 // event is a server-sent event.
 type event struct{ id, name, data string }
 
-// viewer reads a stream.
+// viewer is a test client that reads a server-sent event stream.
 type viewer struct {
 	t     *testing.T
 	lines *bufio.Scanner
@@ -204,7 +204,7 @@ func TestStalledViewerIsDroppedWithoutDelayingOthers(t *testing.T) {
 	})
 }
 
-func TestStreamsAreBounded(t *testing.T) {
+func TestEventStreamsAreLimitedPerAddressAndInTotal(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		_, network := served(t, newLedger(5), Options{MaxStreams: 3, MaxPerAddress: 2})
 		a := network.Client("192.0.2.1")

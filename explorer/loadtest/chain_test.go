@@ -15,8 +15,8 @@ import (
 
 const (
 	seed     = 1
-	preface  = 200    // initial blocks executed by the ledger: members, proposals, refusals
-	accounts = 60_000 // created and funded after the preface
+	preface  = 200    // the number of initial blocks that the real ledger executes
+	accounts = 60_000 // the number of accounts created after the initial blocks
 	opening  = preface + accounts/each
 	each     = 100 // transactions per generated block
 	apart    = 13  // seconds between blocks

@@ -32,11 +32,11 @@ func variable[T any](t testing.TB, name string, otherwise T, parse func(string) 
 	return v
 }
 
-// The targets for latency, page size and memory. A route gets only about a hundred requests, so its own p99 would be
-// its slowest request.
+// These are the targets for latency, page size and memory. Each route gets only about 100 requests, too few for a p99,
+// so individual routes are checked by their median.
 const (
-	promisedP99    = 100 * time.Millisecond // of all requests
-	promisedMedian = 50 * time.Millisecond  // of each route
+	promisedP99    = 100 * time.Millisecond // p99 latency over all requests
+	promisedMedian = 50 * time.Millisecond  // median latency of each route
 	promisedPage   = 100 << 10
 	promisedMemory = 200 // MiB
 )
@@ -105,10 +105,10 @@ func everyOperation(t *testing.T, base string) {
 	}
 	for path := range document.Paths {
 		name := strings.TrimPrefix(path, apiPrefix)
-		notTimed := name == "/events" || // a stream
+		notTimed := name == "/events" || // the event stream never ends
 			name == "/assets/{asset}/holders.csv" || // streams every holder
-			name == "/allowances" || // the generated chain has none
-			strings.HasSuffix(name, "proof") || strings.HasSuffix(name, "/pending") // made by a node, of which there is none here
+			name == "/allowances" || // the generated chain has no allowances
+			strings.HasSuffix(name, "proof") || strings.HasSuffix(name, "/pending") // these need a running node
 		if operations[name] == nil && !notTimed {
 			t.Errorf("nobody asks for %s", path)
 		}
@@ -220,7 +220,8 @@ func report(t *testing.T, list []route, results []taken, readers int, pause, las
 				t.Errorf("%s answered %v", list[i].name, r.failed)
 			}
 		}
-		if !strings.HasPrefix(list[i].name, "/api") && r.largest > promisedPage { // the API reference does not grow with the chain
+		// The size limit excludes the API and its docs.
+		if !strings.HasPrefix(list[i].name, "/api") && r.largest > promisedPage {
 			t.Errorf("a page of %s has %d bytes; at most %d are promised", list[i].name, r.largest, promisedPage)
 		}
 	}

@@ -76,7 +76,7 @@ func (c skewedChain) Block(ctx context.Context, h ledger.Height) (*explorer.Bloc
 	return b, err
 }
 
-// indexAll brings a database up to the top of the chain.
+// indexAll indexes all blocks that the database does not have yet.
 func (c skewedChain) indexAll(b *testing.B, db *store.Store) {
 	if h, _ := db.Height(); h >= c.top {
 		return
@@ -121,7 +121,8 @@ func (c skewedChain) randomFilter(r *rand.Rand) string {
 		maybe(heavy, heavy, role+c.who[supplier].String(), role+c.who[r.IntN(accounts)].String(), role+crypto.Address{19: 1}.String())
 	}
 	maybe("asset="+c.symbols[0], "asset="+c.symbols[1])
-	units := func(least, most int) string { return fmt.Sprintf("min=0.%018d&max=0.%018d", least, most) } // of the main asset
+	// The main asset has 18 decimals.
+	units := func(least, most int) string { return fmt.Sprintf("min=0.%018d&max=0.%018d", least, most) }
 	maybe("about=1,200", "min=0", "min=900000000000000", units(777, 777), units(1, 2_300), units(1, 20_000), units(1, 300_000))
 	maybe("reference=I", "reference=INV-2020", "reference=INV-2023-47", "reference=PAY-00", "reference=PAY-01",
 		"reference=INV-2020-1", "reference=PAY-042", "reference=none")

@@ -55,7 +55,7 @@ func (a *asker) text() string {
 		word+" "+fmt.Sprint(a.IntN(a.txs)), "z", "nothing like it", "1"))
 }
 
-// payments returns a filter of the payments list that has few matches. BenchmarkPayments measures all others.
+// payments returns a query string that matches few payments. BenchmarkPayments measures less selective filters.
 func (a *asker) payments() string {
 	return a.one("payee="+a.who[10+a.IntN(accounts-10)].String(), fmt.Sprintf("reference=INV-%d", 1000+a.IntN(9000)))
 }

@@ -108,8 +108,9 @@ func checkAllowanceFilters(t *testing.T, r *Reader, all []wire.Allowance) {
 	}
 }
 
-// The first recovery is postponed by a halt and then cancelled. The second completes.
-func TestRecoveriesEqualTheLedger(t *testing.T) {
+// The chain has two recoveries of a member's admin key. The first is delayed by a network halt and then cancelled. The
+// second completes.
+func TestIndexedKeyRecoveriesMatchTheLedger(t *testing.T) {
 	chain, m1 := explorertest.NewLatest(t, 9), ledgertest.Address("m1")
 	chain.Apply(chain.Sign("m1", &ledger.Approve{Asset: chain.Network().Settlement, Spender: ledgertest.Address("bob"), Amount: ledger.NewAmount(5)}, ""))
 	chain.StartRecovery()
@@ -150,7 +151,7 @@ func checkRecovery(t *testing.T, r *Reader, state ledger.MapState, member crypto
 	}
 }
 
-// The ledger removes a limited number of expired allowances in each block.
+// The ledger deletes only a limited number of expired allowances per block, so the query must filter out the rest.
 func TestExpiredAllowanceIsNotListed(t *testing.T) {
 	m := explorertest.NewMandates(t)
 	m.At(m.Top()).Time += 2 * 365 * 24 * 3600

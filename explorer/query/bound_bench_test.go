@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// customerAmong returns a chain in which a customer has 1,000 payments and 1,000 holds, and strangers have the given
-// number of each. Half of the customer's belong to its first account.
+// customerAmong returns a chain in which the named accounts have 1,000 payments and 1,000 holds in total, half of them
+// in the first account. The parameter strangers is the number of payments, and of holds, in unrelated accounts.
 func customerAmong(b *testing.B, names []string, strangers int) *explorertest.Chain {
 	const blocks, ownPerBlock = 100, 10
 	chain, issuer := explorertest.New(b, 56), ledgertest.Address("issuer")
@@ -64,8 +64,8 @@ func pagesRead(b *testing.B, r *Reader, db *store.Store, read func() (any, error
 	return pages
 }
 
-// BenchmarkBoundLists reads the first page of a bound key's lists while the rest of the ledger grows tenfold. It uses
-// PostgreSQL if it runs under scripts/postgres.
+// BenchmarkBoundLists measures list queries with a customer's API key, at two ledger sizes. The cost should not depend
+// on the amount of other customers' data. It uses PostgreSQL if it runs under scripts/postgres.
 func BenchmarkBoundLists(b *testing.B) {
 	names := hundredAccounts()
 	sizes := []int{10_000, 100_000}

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// boundTo returns the context of a request whose key is bound to the named accounts.
+// boundTo returns a request context with an API key that is restricted to the named accounts.
 func boundTo(t testing.TB, names ...string) context.Context {
 	var accounts []crypto.Address
 	for _, name := range names {
@@ -27,7 +27,7 @@ func boundTo(t testing.TB, names ...string) context.Context {
 	return apikey.NewContext(t.Context(), &apikey.Key{Binding: apikey.Bind(accounts...)})
 }
 
-// hundredAccounts returns the names followed by enough others for the largest key.
+// hundredAccounts pads names to 100 entries, the maximum number of accounts for one API key.
 func hundredAccounts(names ...string) []string {
 	for len(names) < 100 {
 		names = append(names, fmt.Sprint("customer ", len(names)))
@@ -62,8 +62,9 @@ func allPayments(t *testing.T, ctx context.Context, r *Reader, f PaymentFilter, 
 	})
 }
 
-// On a random chain, a bound key gets exactly the part of the unbound results that concerns its accounts.
-func TestBoundResults(t *testing.T) {
+// An API key that is restricted to certain accounts gets the same results as an unrestricted key, filtered to those
+// accounts.
+func TestCustomerKeyGetsOnlyResultsForItsAccounts(t *testing.T) {
 	eachQuery(t, 31, 40, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, names := range [][]string{{"bob"}, {"alice", "carol"}, hundredAccounts("bob", "dave")} {
 			ctx := boundTo(t, names...)
@@ -99,7 +100,8 @@ func ownPaymentsOnly(t *testing.T, ctx context.Context, r *Reader, coin crypto.A
 	r.scanLimit = MaxPaymentScan
 }
 
-// A bound key reads its movements through another index than an unbound key does.
+// sameMovements checks that restricted and unrestricted API keys get the same movements for an account. Their queries
+// use different database indexes.
 func sameMovements(t *testing.T, bound context.Context, r *Reader, account crypto.Address) {
 	for _, f := range []MovementFilter{{Account: &account}, {Account: &account, Type: "holdCreated"}} {
 		read := func(ctx context.Context) []Movement {
@@ -175,8 +177,8 @@ func strangersAreForbidden(t *testing.T, r *Reader, coin crypto.Address) {
 	}
 }
 
-// twinChains returns two chains that differ only in strangers' transactions, which the second chain has in addition.
-// They resemble the customer's in counterparty, amount and reference, so that they match the same filters.
+// twinChains returns two chains with the same transactions for bob and carol. The busy chain also has transactions
+// between other accounts, with the same amounts and references, so that they match the same filters.
 func twinChains(t *testing.T) (quiet, busy *explorertest.Chain) {
 	signer := explorertest.New(t, 7)
 	quiet = explorertest.New(t, 7)
@@ -198,7 +200,8 @@ func twinChains(t *testing.T) (quiet, busy *explorertest.Chain) {
 	return quiet, busy
 }
 
-// transcript returns every page of a bound key's lists, with their cursors, totals and scan limits.
+// transcript runs list queries with an API key that is restricted to bob and carol. It returns every page, including
+// cursors and totals.
 func transcript(t *testing.T, r *Reader, coin crypto.Address) (answers []any) {
 	ctx, alice := boundTo(t, "bob", "carol"), ledgertest.Address("alice")
 	r.scanLimit, r.rewindLimit = 4, 12
@@ -231,7 +234,7 @@ func transcript(t *testing.T, r *Reader, coin crypto.Address) (answers []any) {
 	return answers
 }
 
-func TestOtherAccountsDoNotAffectBoundKeyResults(t *testing.T) {
+func TestOtherAccountsDoNotAffectACustomersResults(t *testing.T) {
 	quiet, busy := twinChains(t)
 
 	r, _ := indexed(t, explorertest.SQLite(t), quiet)

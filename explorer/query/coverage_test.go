@@ -19,7 +19,7 @@ type fixedFollower struct {
 func (f fixedFollower) Head() ledger.Height { return f.head }
 func (f fixedFollower) Problem() string     { return f.problem }
 
-// scriptedWait replaces waiting for the index.
+// scriptedWait wraps a database and replaces its Wait method with a test function.
 type scriptedWait struct {
 	database
 	wait func() error
@@ -27,7 +27,7 @@ type scriptedWait struct {
 
 func (s scriptedWait) Wait(context.Context, ledger.Height) error { return s.wait() }
 
-func TestTimeAfterNewestBlock(t *testing.T) {
+func TestQueryPastTheNewestBlockIsProvisionalOrFails(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		chain := explorertest.New(t, 92)
 		grow := func(intervals ...ledger.UnixTime) {
@@ -38,7 +38,7 @@ func TestTimeAfterNewestBlock(t *testing.T) {
 		}
 		grow(10, 10, 10, 3600, 10)
 		r, db := indexed(t, d, chain)
-		// age and asked are seconds after the newest block.
+		// age is the current time, and asked is the queried time. Both are in seconds after the newest block.
 		check := func(name string, f fixedFollower, age, asked int64, want string) {
 			t.Helper()
 			newest := int64(chain.At(chain.Top()).Time)

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-func TestHashesAreFoundInEverySegmentAndComparedInFull(t *testing.T) {
+func TestHashLookupSearchesAllSegmentsAndComparesFullHashes(t *testing.T) {
 	eachQuery(t, 85, 8, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		w, err := r.db.(*store.Store).Writer(t.Context())
 		if err != nil {
@@ -36,7 +36,7 @@ func TestHashesAreFoundInEverySegmentAndComparedInFull(t *testing.T) {
 					t.Errorf("a search for %s does not find %s", text, id)
 				}
 			}
-			hash[16]++ // keeps the short hash
+			hash[16]++ // changes a byte that store.ShortHash ignores
 			if _, err := r.Transaction(t.Context(), hash); !errors.Is(err, ErrNotFound) || searchFinds(hash.String(), id) {
 				t.Errorf("%s is mistaken for %s: %v", hash, id, err)
 			}

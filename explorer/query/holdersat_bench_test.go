@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// BenchmarkLargeBooks reads an asset with a million holders, and an account with as many lines as a request adds up.
-// It uses PostgreSQL if it runs under scripts/postgres.
+// BenchmarkLargeBooks measures listing the holders of an asset that has a million of them, and totalling a statement of
+// MaxSummedLines lines. It uses PostgreSQL if it runs under scripts/postgres.
 func BenchmarkLargeBooks(b *testing.B) {
 	const blocks = 100
 	holdersPerBlock := 10_000

@@ -51,8 +51,9 @@ func TestPastHoldersMatchTheLedger(t *testing.T) {
 	})
 }
 
-// A page checks a bounded number of accounts, and later pages ignore new blocks.
-func TestPastHoldersContinueAfterAnEmptyPage(t *testing.T) {
+// HoldersAt scans a limited number of accounts per page, so a page can be empty and still have a next cursor. Later
+// pages ignore blocks that were indexed after the first page.
+func TestHistoricalHolderListContinuesAfterAnEmptyPage(t *testing.T) {
 	chain := explorertest.New(t, 55)
 	coin, transfer := chain.Network().Settlement, &ledger.Transfer{}
 	for i := range scanned { // these addresses sort first

@@ -16,7 +16,7 @@ const (
 	decomposed = "Cafe\u0301 fu\u0308r O\u0308l"
 )
 
-// letters returns a chain with text in both Unicode forms.
+// letters returns a chain whose references, memos and names contain composed and decomposed Unicode text.
 func letters(t *testing.T) *explorertest.Chain {
 	chain := explorertest.NewOf(t, 71, func(g *ledger.Genesis) { g.Members[0].Name = decomposed })
 	alice := ledgertest.Address("alice")
@@ -35,7 +35,7 @@ func letters(t *testing.T) *explorertest.Chain {
 	return chain
 }
 
-// foundByLetters checks that a search in either form finds each text.
+// foundByLetters checks that searches in composed and in decomposed Unicode form both find all matching records.
 func foundByLetters(t *testing.T, r *Reader) {
 	t.Helper()
 	for _, text := range []string{composed, decomposed} {

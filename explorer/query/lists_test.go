@@ -177,7 +177,8 @@ func addressPointer(name string) *crypto.Address {
 	return &a
 }
 
-// chosen returns a line for each state record under a prefix that choose accepts, in key order.
+// chosen calls choose for each state record with the given key prefix, in key order. It returns the lines for which
+// choose reports true.
 func chosen(t *testing.T, state ledger.MapState, prefix string, choose func(key string, value []byte) (string, bool)) []string {
 	t.Helper()
 	keys := []string{}
@@ -197,7 +198,7 @@ func chosen(t *testing.T, state ledger.MapState, prefix string, choose func(key 
 }
 
 // An account's history lists every version of its ledger record, with the height of the change.
-func TestAccountHistory(t *testing.T) {
+func TestAccountHistoryListsEveryChange(t *testing.T) {
 	eachBook(t, 83, func(t *testing.T, r *Reader, b *book) {
 		for _, account := range b.accounts() {
 			key := string(ledger.KeyAccount(account))
@@ -269,7 +270,7 @@ func TestHoldListMatchesTheEventsForEveryFilter(t *testing.T) {
 				}
 			}
 		}
-		slices.SortStableFunc(all, func(a, b *heldOnce) int { // holds at the same position are sorted by ID
+		slices.SortStableFunc(all, func(a, b *heldOnce) int { // holds from the same transaction are sorted by ID
 			if a.made.height == b.made.height && a.made.index == b.made.index {
 				return strings.Compare(string(a.hold[:]), string(b.hold[:]))
 			}
@@ -298,8 +299,8 @@ func TestHoldListMatchesTheEventsForEveryFilter(t *testing.T) {
 	})
 }
 
-// AssetEvents lists all of an asset's events except its movements.
-func TestAssetEvents(t *testing.T) {
+// AssetEvents lists all of an asset's events except those that move funds.
+func TestAssetEventsExcludeMovementsOfFunds(t *testing.T) {
 	eachBook(t, 85, func(t *testing.T, r *Reader, b *book) {
 		want := map[crypto.Address][]string{somebody: {}}
 		enter := func(h ledger.Height, index int, events []ledger.Event) {
@@ -324,7 +325,7 @@ func TestAssetEvents(t *testing.T) {
 	})
 }
 
-func TestForgedBlockCursorStaysWithinTheChain(t *testing.T) {
+func TestOutOfRangeBlockCursorIsClampedToTheChain(t *testing.T) {
 	eachQuery(t, 86, 5, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		nowhere := newCursor('b', int64(1<<63-1)).String()
 		down, err := r.Blocks(t.Context(), BlockFilter{Proposer: &ledger.ConsensusAddress{1}}, Page{Cursor: nowhere})

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 )
 
-func TestMembersUseTheIndexIfOneSponsorsAllAccounts(t *testing.T) {
+func TestMemberQueryUsesAnIndexEvenIfOneMemberHasAllAccounts(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		db := d.Open(t)
 		w, err := db.Writer(t.Context())

@@ -22,16 +22,16 @@ type book struct {
 	holds int // number of holds created
 }
 
-// moved is a movement event and its position in the chain.
+// moved is an event that moves funds, with its position in the chain.
 type moved struct {
 	ledger.Event
 	height ledger.Height
 	time   ledger.UnixTime
-	index  int // of the transaction; -1 for the block
+	index  int // the transaction's index in its block, or -1 for a block-level event
 	n      int
 	hash   *crypto.Hash
 
-	holdReference string // set for a capture
+	holdReference string // the hold's payment reference, if the event captures a hold
 }
 
 type purse struct{ account, asset crypto.Address }
@@ -116,7 +116,7 @@ func (b *book) line(t *testing.T, at moved, account crypto.Address, side string,
 	b.lines[p] = append(b.lines[p], l)
 }
 
-// prove compares the book with the ledger's state after a block.
+// prove checks the reference model's balances against the ledger's state after block h.
 func (b *book) prove(t *testing.T, h ledger.Height) {
 	t.Helper()
 	for p, lines := range b.lines {
@@ -164,8 +164,8 @@ func heightAt(chain *explorertest.Chain, time ledger.UnixTime) (h ledger.Height,
 // pausedAfter is the height after which a moneyChain has no block for two hours.
 const pausedAfter = 44
 
-// moneyChain returns a chain with long pauses, maximal amounts, self-payments, and an account that appears at
-// more positions than one page of movements scans.
+// moneyChain returns a chain with long gaps between blocks, maximal amounts and self-payments. Alice has more
+// transactions than the Movements query scans for one page.
 func moneyChain(t *testing.T, seed uint64) *explorertest.Chain {
 	chain := explorertest.Hostile(t, seed, 0)
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
@@ -251,7 +251,7 @@ func (b *book) showsEnough(t *testing.T) {
 // somebody is an address that never appears in the chain.
 var somebody = crypto.Address{0xee, 1}
 
-// accounts returns the book's accounts and one unknown account.
+// accounts returns every account in the reference model, plus m3 and an unknown address, in sorted order.
 func (b *book) accounts() []crypto.Address {
 	all := map[crypto.Address]bool{somebody: true, ledgertest.Address("m3"): true}
 	for p := range b.lines {

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// concerns reports whether a movement has an entry in an account's books.
+// concerns reports whether the movement appears on the statement of account a.
 func (m *moved) concerns(a crypto.Address) bool {
 	if m.Type == ledger.EventHoldCreated || m.Type == ledger.EventHoldReleased {
 		return m.From == a

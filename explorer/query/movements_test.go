@@ -62,7 +62,7 @@ func TestMovementListMatchesTheChainForEveryFilter(t *testing.T) {
 
 // A statement's lines and its opening, running and closing balances match the model, for any page size and
 // order.
-func TestStatement(t *testing.T) {
+func TestStatementLinesAndBalancesMatchTheReferenceModel(t *testing.T) {
 	eachBook(t, 52, func(t *testing.T, r *Reader, b *book) {
 		chain := b.chain
 		at := func(h ledger.Height) *ledger.UnixTime { time := chain.At(h).Time; return &time }

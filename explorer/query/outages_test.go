@@ -46,10 +46,10 @@ func checkAvailability(t *testing.T, r *Reader, key, want string) {
 	}
 }
 
-func TestOutagesAcrossHaltAndKeyChange(t *testing.T) {
+func TestOutagesAreTrackedAcrossAHaltAndAKeyRotation(t *testing.T) {
 	chain := explorertest.New(t, 5)
 	chain.Vote(5, 10)
-	chain.Vote(4, 10, "m1", "m2") // too short for an outage
+	chain.Vote(4, 10, "m1", "m2") // too few missed votes to count as an outage
 	chain.Vote(1, 10)
 	chain.Vote(5, 10, "m1")
 	chain.Vote(1, 500, "m1")
@@ -80,7 +80,8 @@ func TestOutagesAcrossHaltAndKeyChange(t *testing.T) {
 	})
 }
 
-// An outage that ended more than 90 days ago is omitted, and one that began earlier counts only in part.
+// Uptime covers the last 90 days. An outage that ended before that window is omitted. An outage that crosses the start
+// of the window counts only from that start.
 func TestUptimeCoversNinetyDays(t *testing.T) {
 	const halt = UptimeDays*86_400 - 100
 	chain := explorertest.New(t, 5)
@@ -101,7 +102,7 @@ func TestUptimeCoversNinetyDays(t *testing.T) {
 	})
 }
 
-func TestPercentNeverRoundsUp(t *testing.T) {
+func TestUptimePercentageNeverRoundsUp(t *testing.T) {
 	for want, a := range map[string]Availability{
 		"unknown": {Uptime: 1},
 		"100%":    {Uptime: 1, ObservedSeconds: 1},

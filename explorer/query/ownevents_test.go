@@ -19,8 +19,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// addBatches adds random batches that dave sends: direct debits that can exhaust allowances, payrolls and settlements.
-// They create the accounts new0, new1, and so on.
+// addBatches adds a block of random batch transactions from dave: direct debits, a payroll and settlements. The debits
+// may use up their allowances, and the payments may create an account named "new<round>".
 func addBatches(chain *explorertest.Chain, random *rand.Rand, round int) {
 	coin, dave := chain.Network().Settlement, ledgertest.Address("dave")
 	expiry := chain.At(chain.Top()).Time + 100_000
@@ -55,7 +55,7 @@ func addBatches(chain *explorertest.Chain, random *rand.Rand, round int) {
 	chain.Apply(append(txs, chain.Sign("dave", &ledger.Settle{Legs: toAlice, Holds: holds}, "memo"))...)
 }
 
-func TestBatchesFollowTheRulesOfVisibility(t *testing.T) {
+func TestCustomersSeeOnlyTheirOwnPartOfRandomBatches(t *testing.T) {
 	const seed, rounds = 69, 12
 	chain, random := explorertest.NewLatest(t, seed), rand.New(rand.NewPCG(seed, 0))
 	for round := range rounds {
@@ -92,7 +92,7 @@ func TestBatchesFollowTheRulesOfVisibility(t *testing.T) {
 // wholeBatch matches a step of an SQLite plan that reads a range of a transaction's events or movements.
 var wholeBatch = regexp.MustCompile(`\(position=\?( AND n>\?)?\)`)
 
-func TestAPayerDoesNotReadTheOtherLegs(t *testing.T) {
+func TestQueriesForOnePayerDoNotScanTheWholeBatch(t *testing.T) {
 	chain, bob := explorertest.NewLatest(t, 69), ledgertest.Address("bob")
 	coin, carol := chain.Network().Settlement, ledgertest.Address("carol")
 	legs := slices.Repeat([]ledger.Leg{{From: ledgertest.Address("alice"), To: bob, Asset: coin, Amount: ledger.NewAmount(1)}}, 20)

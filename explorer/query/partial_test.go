@@ -14,7 +14,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// visibleTransactionsOnly compares what the index shows of every transaction with the rules of package visible.
+// visibleTransactionsOnly checks that the API key in ctx sees exactly the transactions, events and memos that the
+// package `visible` allows.
 func visibleTransactionsOnly(t *testing.T, ctx context.Context, r *Reader, chain *explorertest.Chain) {
 	b := apikey.BindingOf(ctx)
 	listed, partials := []Transaction{}, 0
@@ -51,8 +52,9 @@ func visibleTransactionsOnly(t *testing.T, ctx context.Context, r *Reader, chain
 	wantSame(t, "transactions", pages(t, 7, true, func(p Page) (*List[Transaction], error) { return r.Transactions(ctx, TransactionFilter{}, p) }), listed)
 }
 
-// A payee of a batch sees its own legs and nothing about the batch. The payer sees everything.
-func TestBatchIsPartialForAPayee(t *testing.T) {
+// A payee of a batch transfer sees only the payments to itself, and not the batch's memo, size or signers. The payer
+// sees everything.
+func TestPayeeSeesOnlyItsOwnPaymentsInABatch(t *testing.T) {
 	chain := explorertest.New(t, 8)
 	coin, bob := chain.Network().Settlement, ledgertest.Address("bob")
 	leg := func(to string) ledger.Leg {
@@ -135,7 +137,7 @@ func paymentsOfTheBatch(t *testing.T, r *Reader) {
 	}
 }
 
-func TestPayeeUnderAnAllowanceSeesTheMemoButGetsNoProof(t *testing.T) {
+func TestPayeeOfAnAllowancePaymentSeesTheMemoButNoProof(t *testing.T) {
 	m := explorertest.NewMandates(t)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, _ := indexed(t, d, m.Chain)

@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// paymentModel answers payment filters by checking every movement of a book.
+// paymentModel is a reference implementation of the payment filters. It uses a linear scan instead of the index.
 type paymentModel struct {
 	*book
 	values []*big.Rat // each movement's amount in whole units
@@ -50,10 +50,10 @@ func (b *paymentModel) matches(f PaymentFilter, i int) bool {
 		(starts(m.Reference) || starts(m.holdReference)) && (f.From == nil || m.time >= *f.From) && (f.To == nil || m.time <= *f.To)
 }
 
-// randomFilter takes most of its values from one movement, so that combinations often have matches.
+// randomFilter returns a random payment filter. Most of its values come from a single payment, so that it often matches.
 func (b *paymentModel) randomFilter(random *rand.Rand) (f PaymentFilter) {
 	model := random.IntN(len(b.moved))
-	if random.IntN(2) == 0 { // the first half of the book is repetitive
+	if random.IntN(2) == 0 { // favour the end of the chain, where the payments are more varied
 		model = len(b.moved) - 1 - random.IntN(len(b.moved)/5)
 	}
 	near := func(factors ...int64) func(int) *big.Rat {
@@ -92,7 +92,7 @@ func (b *paymentModel) randomFilter(random *rand.Rand) (f PaymentFilter) {
 	return f
 }
 
-// inAndOut adds up the matching payments to and from the filter's account. Both are empty if it has none.
+// inAndOut sums the matching payments to and from f.Account. It returns empty strings if f.Account is nil.
 func (b *paymentModel) inAndOut(f PaymentFilter, asset crypto.Address) (string, string) {
 	if f.Account == nil {
 		return "", ""
@@ -169,8 +169,8 @@ func (b *paymentModel) check(t *testing.T, r *Reader, f PaymentFilter, p Page) (
 	return first
 }
 
-// Random filters give the model's payments, counts and sums, however early a scan must stop.
-func TestPaymentSearches(t *testing.T) {
+// For random filters and scan limits, the payments, counts and sums must match the reference model.
+func TestRandomPaymentFiltersMatchTheReferenceModel(t *testing.T) {
 	eachBook(t, 51, func(t *testing.T, r *Reader, b *book) {
 		model, random := newPaymentModel(t, r, b), rand.New(rand.NewPCG(1, 2))
 		exact, inexact := 0, 0
@@ -186,7 +186,7 @@ func TestPaymentSearches(t *testing.T) {
 		if exact < 10 || inexact < 10 {
 			t.Errorf("only %d lists were exact and not empty, and %d inexact", exact, inexact)
 		}
-		for _, r.scanLimit = range []int{70, 71} { // a scan stops between the two entries of a payment to oneself
+		for _, r.scanLimit = range []int{70, 71} { // one limit falls between a self-payment's debit and credit
 			model.check(t, r, PaymentFilter{Payee: addressPointer("alice")}, Page{Limit: 40, Ascending: true})
 		}
 		for _, m := range b.moved[len(b.moved)-60:] {
@@ -198,8 +198,8 @@ func TestPaymentSearches(t *testing.T) {
 	})
 }
 
-// shopChain has 20 assets in alice's account, a hold that is captured with and without a reference of its own, a
-// batch of 30 invoices, and then 30 other payments.
+// shopChain returns a chain in which alice owns 20 assets. It has a hold that is captured three times with different
+// references, a batch of 30 invoice payments, and a batch of 30 other payments.
 func shopChain(t *testing.T) *explorertest.Chain {
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	chain := explorertest.NewOf(t, 5, func(g *ledger.Genesis) {
@@ -226,7 +226,7 @@ func shopChain(t *testing.T) *explorertest.Chain {
 	return chain
 }
 
-func TestPaymentsOfAShop(t *testing.T) {
+func TestPaymentSearchFindsHoldCapturesAndBatchPayments(t *testing.T) {
 	chain := shopChain(t)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, db := indexed(t, d, chain)
@@ -296,7 +296,7 @@ func legsAreFound(t *testing.T, r *Reader) {
 	if _, err := r.Payment(t.Context(), "P5-1-30"); !errors.Is(err, ErrNotFound) {
 		t.Errorf("a leg that does not exist: %v", err)
 	}
-	// P4-1048577-0 would be the position of P5-1-0.
+	// In P4-1048577-0, the transaction number would overflow into the height, and so alias the valid ID P5-1-0.
 	for _, id := range []string{"", "5-1-0", "P05-1-0", "P5-1", "P5-1-0\n", "P4-1048577-0", "P99999999999999999999-1-0"} {
 		if _, err := r.Payment(t.Context(), id); !errors.As(err, new(*InvalidError)) {
 			t.Errorf("%q: %v", id, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// silentNode never answers.
+// silentNode is a fake node whose requests block until they are cancelled.
 type silentNode struct {
 	explorer.Mempool
 	calls atomic.Int32
@@ -27,7 +27,7 @@ func (n *silentNode) FindTransaction(ctx context.Context, _ crypto.Hash) (*ledge
 	return nil, false, ctx.Err()
 }
 
-func TestCallsToASilentNodeAreBounded(t *testing.T) {
+func TestCallsToAnUnresponsiveNodeAreLimitedAndTimeOut(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		r, node := New(nil, nil), new(silentNode)
 		start := time.Now()

@@ -184,7 +184,8 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 	}
 }
 
-// askOutdated requests pages that must undo many later blocks, or one.
+// askOutdated requests holders and holds with cursors from earlier heights, so that the queries must reconstruct past
+// state. One cursor is many blocks old, and the other is one block old.
 func askOutdated(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	t.Helper()
 	for _, height := range []uint64{20, uint64(chain.Top()) - 1} {
@@ -199,7 +200,7 @@ func askOutdated(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	}
 }
 
-// askBound requests a bound key's lists, with few accounts and with many.
+// askBound runs the list queries with API keys that are restricted to 1, 2 and 100 accounts.
 func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 	t.Helper()
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
@@ -230,21 +231,21 @@ func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 	}
 }
 
-// sharedRange matches a step of an SQLite plan that reads a range in which the rows of all customers are mixed.
+// sharedRange matches an SQLite query plan step that scans rows without restricting them to one account.
 var sharedRange = regexp.MustCompile(`(?m)^SCAN (` + growing + `)\b|\((rowid|position|created|height)[<>]|\(segment=|` +
 	`\((asset|kind|code|status)(=\?\)|[<>]|=\? AND (status|created|position[<>]))`)
 
-// allAtPosition matches a step of an SQLite plan that reads every movement at a position.
+// allAtPosition matches an SQLite query plan step that reads all `movements` rows of one transaction or block.
 var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
 
-// unsegmented matches a step of an SQLite plan that reads all movements, or a whole index of amounts or references, as
-// a search does if it lacks store.EverySegment.
+// unsegmented matches an SQLite query plan step that fully scans the movements table, or its amount or reference index.
+// This happens if a query omits the store.EverySegment condition.
 var unsegmented = regexp.MustCompile(`(?m)^SCAN m$|^SCAN \w+ USING (COVERING )?INDEX movements_(amount|\w*reference)`)
 
 // bounded matches the queries for the newest block and for assets, which read no customer's rows.
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
-// growing are the tables that grow with the chain.
+// growing is a regular expression for the names of the tables that grow with the chain.
 const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|holdings|ranks|" +
 	"rank_changes|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
 
@@ -275,11 +276,11 @@ func readsWhole(t *testing.T, db *store.Store, query string, args ...any) (plan 
 	return plan, sequential.MatchString(plan) || scanned1.MatchString(plan) && (sorted.MatchString(plan) || !strings.Contains(query, "LIMIT"))
 }
 
-// sortsSegments reports whether SQLite sorts the rows that it finds in a segmented index of movements, instead of
-// reading them in order until it has enough.
+// sortsSegments reports whether SQLite's plan sorts the rows from an index of the movements table. A sort reads every
+// match, whereas reading in index order can stop at the LIMIT.
 func sortsSegments(t *testing.T, db *store.Store, query string, args []any) bool {
 	t.Helper()
-	searches, sorts := map[int]bool{}, false // by the step's parent
+	searches, sorts := map[int]bool{}, false // searches is keyed by the ID of the parent plan step
 	err := store.Each(t.Context(), db, func(scan store.Scanner) error {
 		var parent int
 		var step string
@@ -303,7 +304,7 @@ func TestNoQueryScansAGrowingTable(t *testing.T) {
 		}
 		r, db := indexed(t, d, chain)
 		spy := asked{db, new(sync.Mutex), map[string][]any{}}
-		r.db, r.scanLimit = spy, 5 // so that the payments list tries every index
+		r.db, r.scanLimit = spy, 5 // a low scan limit makes the Payments query try every index
 		askEverything(t, r, chain)
 		askOutdated(t, r, chain)
 		if len(spy.queries) < 60 {
@@ -314,7 +315,7 @@ func TestNoQueryScansAGrowingTable(t *testing.T) {
 			if whole || unsegmented.MatchString(plan) {
 				t.Errorf("a table is read whole:\n%s\n%s", query, plan)
 			}
-			// SQLite limits the sort of store.LeastKeys in each segment.
+			// Queries built by store.LeastKeys may sort, because SQLite limits the rows that it sorts for them.
 			if d.Kind == "sqlite" && !strings.Contains(query, inTransaction) && sortsSegments(t, db, query, args) {
 				t.Errorf("all matches in the segments are sorted:\n%s\n%s", query, plan)
 			}
@@ -323,9 +324,10 @@ func TestNoQueryScansAGrowingTable(t *testing.T) {
 		askBound(t, r, chain.Network().Settlement)
 		for query, args := range spy.queries {
 			plan, whole := readsWhole(t, db, query, args...)
-			// PostgreSQL chooses among indexes by cost, which is equal on so few rows. BenchmarkBoundLists covers it.
+			// Check only SQLite: on so few rows, PostgreSQL's choice of index is arbitrary. BenchmarkBoundLists covers
+			// PostgreSQL.
 			strangers := d.Kind == "sqlite" && sharedRange.MatchString(plan) && !bounded.MatchString(query)
-			// One position can have a movement for every customer, as the genesis block does.
+			// A query must not read a whole transaction or the genesis block, because either can pay every customer.
 			wholePositions := strings.Contains(query, "ORDER BY m.position") && allAtPosition.MatchString(plan)
 			if whole || strangers || wholePositions {
 				t.Errorf("a bound key's query reads other customers' rows:\n%s\n%s", query, plan)
@@ -343,7 +345,7 @@ func TestNoQueryScansAGrowingTable(t *testing.T) {
 }
 
 // A later page of holders must not read the earlier holders that have the same balance.
-func TestHoldersSeekPastEqualBalances(t *testing.T) {
+func TestHolderPaginationDoesNotRescanEqualBalances(t *testing.T) {
 	chain := explorertest.New(t, 31)
 	r, db := indexed(t, explorertest.SQLite(t), chain)
 	spy := asked{db, new(sync.Mutex), map[string][]any{}}

@@ -13,9 +13,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The history of any set of accounts has each transaction that involves one of them once, whether a subject, an
-// entry in a main asset, or both lead to it.
-func TestHistoryOfAccountsWithManyAssets(t *testing.T) {
+// The transaction history of a set of accounts merges rows from the tables `subjects` and `entries`. Each transaction
+// must be listed exactly once, even if it is in both tables.
+func TestMultiAssetAccountHistoryListsEachTransactionOnce(t *testing.T) {
 	chain, everyone := explorertest.ManyAssets(t, 2, 30), slices.Concat(explorertest.People, explorertest.Collectors)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, db := indexed(t, d, chain)
@@ -59,7 +59,7 @@ func TestHistoryOfAccountsWithManyAssets(t *testing.T) {
 	})
 }
 
-func TestBalancesOfAccountsWithManyAssets(t *testing.T) {
+func TestMultiAssetAccountBalancesMatchTheLedger(t *testing.T) {
 	chain := explorertest.ManyAssets(t, 3, 30)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, _ := indexed(t, d, chain)

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// crowded is a successor with additional accounts, each of which is created, admitted and has a balance.
+// crowded wraps a block source and adds many funded accounts to its genesis block.
 type crowded struct {
 	explorer.Source
 	first    []ledger.Event
@@ -52,7 +52,7 @@ func (c *crowded) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 	b, err := c.Source.Block(ctx, h)
 	if h == 0 && err == nil {
 		b.OpeningEvents = func(_ context.Context, from int) ([]ledger.Event, bool, error) {
-			heap := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}} // the size at which the next collection ends
+			heap := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}} // the garbage collector's target heap size
 			metrics.Read(heap)
 			c.peakHeap = max(c.peakHeap, heap[0].Value.Uint64())
 			events, more := explorertest.EventsPart(c, from, 2000)
@@ -62,7 +62,8 @@ func (c *crowded) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 	return b, err
 }
 
-// BenchmarkOpening indexes a successor's genesis block with b.N accounts, and then times the queries that read it.
+// BenchmarkOpening indexes a genesis block that imports b.N accounts from a previous network. It then times the queries
+// that read that block.
 //
 //	scripts/postgres go test ./explorer/query -run '^$' -bench Opening -benchtime 100000x
 func BenchmarkOpening(b *testing.B) {

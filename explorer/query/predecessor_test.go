@@ -44,7 +44,7 @@ func checkState(t *testing.T, r *Reader, chain *explorertest.Chain, h ledger.Hei
 	}
 }
 
-func TestSuccessorIndexEqualsTheLedger(t *testing.T) {
+func TestStateImportedFromAPreviousNetworkIsIndexedCorrectly(t *testing.T) {
 	chain := explorertest.NewSuccessor(t)
 	holds, orphan := chain.Holds(), ledgertest.Address("orphan")
 	chain.Apply(chain.Sign("bob", &ledger.CaptureHold{Hold: holds[0], Amount: ledger.NewAmount(60)}, ""),
@@ -81,7 +81,7 @@ func TestSuccessorIndexEqualsTheLedger(t *testing.T) {
 	}
 }
 
-func TestSuccessorOfRandomOperationsEqualsTheLedger(t *testing.T) {
+func TestRandomStateImportedAtGenesisIsIndexedCorrectly(t *testing.T) {
 	old := explorertest.NewLatest(t, 14)
 	old.Grow(60)
 	old.GrowAllowances(10)
@@ -91,7 +91,7 @@ func TestSuccessorOfRandomOperationsEqualsTheLedger(t *testing.T) {
 	checkState(t, r, chain, chain.Top())
 }
 
-func TestCarriedOverBalanceIsNotAPayment(t *testing.T) {
+func TestBalanceFromAPreviousNetworkIsNotListedAsAPayment(t *testing.T) {
 	chain, alice := explorertest.NewSuccessor(t), ledgertest.Address("alice")
 	coin, start := chain.Network().Settlement, chain.At(0).Time
 	chain.Apply(chain.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{{From: alice, To: crypto.Address{1}, Asset: coin, Amount: ledger.NewAmount(5)}}}, ""))
@@ -120,7 +120,7 @@ func TestCarriedOverBalanceIsNotAPayment(t *testing.T) {
 	}
 }
 
-func TestPaymentIDsCoverMillionsOfOpeningEvents(t *testing.T) {
+func TestPaymentIDsSupportMillionsOfGenesisEvents(t *testing.T) {
 	const n = 300_000_000
 	if key, ok := parsePaymentID(paymentID(Place{}, n)); !ok || key != (movementKey{0, n}) {
 		t.Errorf("the key is %+v", key)

@@ -113,7 +113,7 @@ func (x *told) concerns(a crypto.Address) bool {
 	return false
 }
 
-// sameList fails at the first line that differs.
+// sameList compares two lists of strings, and fails the test at the first difference.
 func sameList(t testing.TB, what string, got, want []string) {
 	t.Helper()
 	for i := range max(len(got), len(want)) {
@@ -126,7 +126,7 @@ func sameList(t testing.TB, what string, got, want []string) {
 }
 
 // The index returns a transaction's original bytes, body, signers and events.
-func TestTransactionDetail(t *testing.T) {
+func TestTransactionDetailsMatchTheChain(t *testing.T) {
 	eachQuery(t, 12, 60, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, x := range everyTx(chain) {
 			d, err := r.Transaction(t.Context(), x.tx.Hash)

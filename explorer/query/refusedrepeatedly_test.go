@@ -9,7 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The transaction is included more than a hundred times before it consumes its nonce.
+// A transaction that is refused without consuming its nonce can be included again. Here it is refused 101 times and then
+// applied. A lookup by hash must return the applied result.
 func TestRepeatedlyRefusedTransactionShowsItsFinalResult(t *testing.T) {
 	eachQuery(t, 85, 150, func(t *testing.T, r *Reader, _ *explorertest.Chain) {
 		const often = 101

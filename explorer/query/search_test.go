@@ -158,7 +158,7 @@ func TestSearchFindsDaysAndAmounts(t *testing.T) {
 }
 
 // Search finds proposals by action and by text, newest first. Each hit describes its proposal.
-func TestSearchProposals(t *testing.T) {
+func TestSearchFindsProposalsByActionAndText(t *testing.T) {
 	chain := explorertest.New(t, 24)
 	long := strings.Repeat("a word of many ", 30) + "before the last one"
 	for i, actions := range []ledger.ActionList{

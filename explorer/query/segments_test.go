@@ -28,8 +28,8 @@ func execute(t testing.TB, db *store.Store, query string, args ...any) {
 	}
 }
 
-// searchesFor returns the first pages of searches for the amounts and references of random movements. The
-// scans are short, so that many stop early.
+// searchesFor searches for the amounts and references of random movements, and returns up to three result pages of each
+// search as JSON. It often uses a low scan limit, so that many searches stop early.
 func searchesFor(t *testing.T, r *Reader, movements []Movement) (answers []string) {
 	t.Helper()
 	ctx, random := t.Context(), rand.New(rand.NewPCG(3, 4))
@@ -84,13 +84,13 @@ func searchesFor(t *testing.T, r *Reader, movements []Movement) (answers []strin
 	return answers
 }
 
-// Every answer, including its cursor and the point at which a scan stops, is the same wherever the segments begin.
-func TestSegmentsDoNotAffectAnswers(t *testing.T) {
+// The movements table is partitioned into segments. Moving the segment boundaries must not change any result or cursor.
+func TestTableSegmentBoundariesDoNotAffectQueryResults(t *testing.T) {
 	eachQuery(t, 31, 30, func(t *testing.T, r *Reader, _ *explorertest.Chain) {
 		movements := pages(t, MaxLimit, true, func(p Page) (*List[Movement], error) { return r.Movements(t.Context(), MovementFilter{}, p) })
 		want, random := searchesFor(t, r, movements), rand.New(rand.NewPCG(5, 6))
 		for range 2 {
-			for range 20 { // a boundary can be inside a transaction, and two at the same place leave a segment empty
+			for range 20 { // random boundaries, which may split a transaction or leave a segment empty
 				first := movements[random.IntN(len(movements))]
 				execute(t, r.db.(*store.Store),
 					"UPDATE movements SET segment = segment + 1 WHERE (position, n) >= (?, ?)", first.position(),
@@ -105,8 +105,8 @@ func TestSegmentsDoNotAffectAnswers(t *testing.T) {
 	})
 }
 
-// fillSegments replaces all movements with `count` others, whose amounts and references are given by valueOf. The first
-// `opening` of them belong to the genesis block, and the rest to the first transaction of block 1.
+// fillSegments replaces the movements table with `count` generated rows, spread evenly over the segments. valueOf gives
+// each row's amount and invoice number. The first `opening` rows belong to the genesis block, and the rest to block 1.
 func fillSegments(t testing.TB, db *store.Store, asset crypto.Address, count, opening, segments int, valueOf func(i int) uint64) {
 	t.Helper()
 	w, err := db.Writer(t.Context())
@@ -134,8 +134,8 @@ func fillSegments(t testing.TB, db *store.Store, asset crypto.Address, count, op
 
 func invoice(number uint64) string { return fmt.Sprintf("inv-%08d", number) }
 
-// A search for a prefix returns the least references of all segments. The genesis block has lesser ones, but has no
-// transaction to show.
+// A prefix search returns the payment references that sort first across all table segments. It skips references in the
+// genesis block, because they have no transaction to link to.
 func TestPrefixSearchMergesSegments(t *testing.T) {
 	const count, opening = 1000, 2 * MaxHits
 	eachQuery(t, 1, 1, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
@@ -163,8 +163,8 @@ func TestPrefixSearchMergesSegments(t *testing.T) {
 	})
 }
 
-// BenchmarkSegments times searches among 300,000 movements, in one segment and in as many as 100 million would
-// have. Every tenth movement has the same amount and reference, and those of the others are unique and in random order.
+// BenchmarkSegments times searches in a movements table of 300,000 rows. It compares one segment with the number of
+// segments that 100 million rows would need. A tenth of the rows share one amount and reference; the rest are unique.
 //
 //	scripts/postgres go test ./explorer/query -run '^$' -bench Segments -benchtime 20x
 func BenchmarkSegments(b *testing.B) {

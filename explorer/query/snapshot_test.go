@@ -15,10 +15,10 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// pinnedList reads a page of any list.
+// pinnedList fetches one page of a list whose cursor is pinned to a block height.
 type pinnedList func(Page) (any, error)
 
-// pinnedLists returns every list of balances or payments, by each index that serves it.
+// pinnedLists returns the list queries to test, by name. Their filters vary so that they use different database indexes.
 func pinnedLists(ctx context.Context, r *Reader, assets []Asset) map[string]pinnedList {
 	alice, lists := ledgertest.Address("alice"), map[string]pinnedList{}
 	for _, account := range []*crypto.Address{nil, &alice} {
@@ -38,7 +38,8 @@ func pinnedLists(ctx context.Context, r *Reader, assets []Asset) map[string]pinn
 	return lists
 }
 
-// page returns a page's items, each with the page's height and closing balance, and its next cursor.
+// page fetches one page, and returns its items as strings and the next cursor. Each string also includes the page's
+// height and closing balance, so that comparisons cover those fields.
 func (l pinnedList) page(t *testing.T, p Page) (items []string, next string) {
 	t.Helper()
 	answer, err := l(p)
@@ -71,8 +72,8 @@ func (l pinnedList) rest(t *testing.T, p Page) (items []string) {
 	return items
 }
 
-// busyChain ends with a block that opens holds and pays new accounts. change adds a block
-// that ends holds, and that reorders, empties and adds balances.
+// busyChain returns a chain with six open holds and six new accounts. Calling change adds a block that releases or
+// captures some holds, changes the order of the holders, and funds another account.
 func busyChain(t *testing.T) (chain *explorertest.Chain, change func()) {
 	chain = explorertest.New(t, 91)
 	alice := ledgertest.Address("alice")
@@ -130,7 +131,7 @@ func TestLaterPagesIgnoreNewBlocks(t *testing.T) {
 	})
 }
 
-func TestCursorsAfterNewBlocks(t *testing.T) {
+func TestOldCursorsResumeCorrectlyOrAreRejected(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		chain, change := busyChain(t)
 		r, _ := indexed(t, d, chain)
@@ -141,7 +142,7 @@ func TestCursorsAfterNewBlocks(t *testing.T) {
 		_, holdCursor := holds.page(t, Page{Limit: 1})
 		_, holderCursor := holders.page(t, Page{Limit: 1})
 		open := holds.rest(t, Page{Limit: 1, Cursor: holdCursor})
-		const released = "dAAAAAAAEAAB" // from 0.2.0: after the first transaction of block 1
+		const released = "dAAAAAAAEAAB" // a cursor issued by release 0.2.0; it points after the first transaction
 		_, successor := txs.page(t, Page{Limit: 1, Ascending: true, Cursor: released})
 		change()
 		indexed(t, d, chain)

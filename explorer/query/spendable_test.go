@@ -84,7 +84,7 @@ func TestSpendableIsWhatTheLedgerAccepts(t *testing.T) {
 	})
 }
 
-func TestBoundKeyOfAFrozenAccountDoesNotLearnItsMembersStatus(t *testing.T) {
+func TestSponsorSuspensionIsHiddenFromAFrozenCustomer(t *testing.T) {
 	chain, alice := explorertest.New(t, 78), ledgertest.Address("alice")
 	chain.Apply(chain.Sign("m0", &ledger.FreezeAccount{Account: alice}, ""))
 	chain.Decide(&ledger.SuspendMemberAction{Member: ledgertest.Address("m0")})

@@ -10,7 +10,7 @@ import (
 )
 
 // The totals are the same on every page, and reconcile with the ledger's balances.
-func TestStatementTotals(t *testing.T) {
+func TestStatementTotalsMatchTheLedgerOnEveryPage(t *testing.T) {
 	chain := explorertest.New(t, 53)
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")

@@ -28,7 +28,7 @@ func (b *book) periodsOf(seconds uint64) (list []Statistic) {
 				s.Refused++
 			}
 		}
-		if h > 1 { // block 1 has no interval
+		if h > 1 { // the time from genesis to block 1 does not count as a block interval
 			before := b.chain.At(h - 1)
 			ms := uint64(block.Time-before.Time)*1000 + uint64(block.Millis) - uint64(before.Millis)
 			intervals, sum = intervals+1, sum+ms
@@ -52,7 +52,7 @@ func (b *book) periodsOf(seconds uint64) (list []Statistic) {
 func near(a, b float64) bool { return math.Abs(a-b) <= 1e-6*(1+math.Abs(b)) }
 
 // Each period's statistics match its blocks. Empty periods are omitted, and both bounds are inclusive.
-func TestStatistics(t *testing.T) {
+func TestStatisticsPerMinuteHourAndDayMatchTheBlocks(t *testing.T) {
 	eachBook(t, 71, func(t *testing.T, r *Reader, b *book) {
 		for period, seconds := range map[string]uint64{Minute: 60, Hour: 3600, Day: 86400} {
 			all := b.periodsOf(seconds)

@@ -23,8 +23,9 @@ func voteOf(chain *explorertest.Chain, h ledger.Height, a ledger.ConsensusAddres
 	return explorer.Vote{}, false
 }
 
-// Every key that has ever voted has a heat map with one letter per recent block.
-func TestHeatMap(t *testing.T) {
+// HeatMap returns one letter per recent block, showing how a validator voted. The test checks every past and current
+// validator.
+func TestHeatMapShowsAValidatorsVoteOnEachBlock(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, key := range everyKey(chain) {
 			for _, blocks := range []int{1, 7, 100, UptimeWindow} {

@@ -33,7 +33,7 @@ func everyKey(chain *explorertest.Chain) (keys []ledger.ConsensusAddress) {
 	return keys
 }
 
-// eachVotes runs a test on chains that are shorter and longer than the vote window.
+// eachVotes runs a test on chains of several lengths, both below and above UptimeWindow blocks.
 func eachVotes(t *testing.T, test func(*testing.T, *Reader, *explorertest.Chain)) {
 	for _, blocks := range []int{0, 1, 2, 90, UptimeWindow + 60} {
 		t.Run(fmt.Sprint(blocks), func(t *testing.T) {
@@ -53,7 +53,7 @@ func eachVotes(t *testing.T, test func(*testing.T, *Reader, *explorertest.Chain)
 
 // Voting power and the counts of signed, missed and proposed blocks match the last 1,000 commits. Occasional
 // missed votes do not reduce the uptime.
-func TestValidators(t *testing.T) {
+func TestValidatorPowerAndVoteCountsMatchRecentCommits(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		got, err := r.Validators(t.Context())
 		if err != nil {
@@ -116,7 +116,7 @@ func TestValidators(t *testing.T) {
 }
 
 // A validator's power history matches the validator set changes in the commits.
-func TestPowerHistory(t *testing.T) {
+func TestVotingPowerHistoryMatchesValidatorSetChanges(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, key := range append(everyKey(chain), ledger.ConsensusAddress{1}) {
 			want, before := []string{}, ""

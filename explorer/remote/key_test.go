@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 )
 
-func TestBoundKeyIsRejected(t *testing.T) {
+func TestRemoteSourceRejectsAnAccountRestrictedAPIKey(t *testing.T) {
 	denying := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var c call
 		_ = json.NewDecoder(r.Body).Decode(&c)

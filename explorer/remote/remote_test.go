@@ -140,7 +140,7 @@ func TestMissingBlockIsRequestedFromOtherNodes(t *testing.T) {
 	}
 }
 
-// A halted node, such as one that needs an upgrade, still responds to requests.
+// A halted node still responds to requests, so the explorer must fail over when another node has newer blocks.
 func TestExplorerFailsOverFromAHaltedNode(t *testing.T) {
 	s := sourceOf(t, nil, fakeNode(t, 4, 1), fakeNode(t, 10, 1))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -162,7 +162,7 @@ func TestExplorerFailsOverFromAHaltedNode(t *testing.T) {
 	}
 }
 
-func TestSourceStartedOfflineRejectsAnotherNetwork(t *testing.T) {
+func TestRemoteSourceRejectsANodeOfAnotherNetwork(t *testing.T) {
 	own, err := ledger.NewNetwork("own", 7077, [20]byte{}, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestOpeningEventsAreFetchedInParts(t *testing.T) {
+func TestGenesisEventsAreFetchedInChunks(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var c call
 		_ = json.NewDecoder(r.Body).Decode(&c)
@@ -18,7 +18,7 @@ func TestOpeningEventsAreFetchedInParts(t *testing.T) {
 		if c.Method == "ledger_getBlockContents" {
 			var from uint64
 			_ = json.Unmarshal(c.Params[1], &from)
-			next := map[uint64]*uint64{0: new(uint64(1)), 5: new(uint64(9))}[from] // the part at 5 skips events
+			next := map[uint64]*uint64{0: new(uint64(1)), 5: new(uint64(9))}[from] // offset 5 wrongly continues at 9
 			result = map[string]any{"events": []wire.Event{{Event: ledger.Event{Type: ledger.EventUpgradeApplied, Number: from}}}, "next": next}
 		}
 		w.Header().Set("Content-Type", "application/json")

@@ -30,7 +30,7 @@ func writeBook(t *testing.T, path, rows string) {
 	}
 }
 
-// withBook returns options under which requests made by the ask function may see the address book.
+// withBook returns server options with an address book that the test client's IP address is allowed to see.
 func withBook(t *testing.T) Options {
 	return Options{
 		Queries: reader(t), Limits: Limits{Rate: -1}, AddressBook: filepath.Join(t.TempDir(), "book.csv"),
@@ -53,7 +53,7 @@ func TestNamesReachOnlyViewers(t *testing.T) {
 		for target, seen := range crawl(t, viewer, start...) {
 			page := seen.Body.String()
 			if seen.Header().Get("Content-Disposition") != "" && seen.Header().Get("Cache-Control") == "no-store" {
-				page = "" // a viewer's exports contain names
+				page = "" // skip downloads, which may contain names for an authorised client
 			}
 			if strings.Contains(page, "Zebra") && (seen.Header().Get("Cache-Control") != "private, no-store" || strings.HasPrefix(target, "/api/")) {
 				t.Errorf("%s discloses the name, with the headers %v", target, seen.Header())
@@ -72,7 +72,7 @@ func TestNamesReachOnlyViewers(t *testing.T) {
 				t.Errorf("%s: status %d, or no name with its address", target, w.Code)
 			}
 		}
-		for _, target := range []string{"/accounts", "/overview"} { // a viewer has just loaded the shared overview
+		for _, target := range []string{"/accounts", "/overview"} { // /overview is cached, and must not leak names
 			if page := ask(viewer, http.MethodGet, target, "X-Forwarded-For", "192.0.2.9").Body.String(); strings.Contains(page, "local") {
 				t.Errorf("%s: an untrusted proxy counts as a viewer", target)
 			}
@@ -114,7 +114,7 @@ func TestExportsHaveOnlyTheNamesThatTheClientMaySee(t *testing.T) {
 	}
 }
 
-func TestInvalidAddressBookOnlyHidesNames(t *testing.T) {
+func TestPagesAreServedWithoutNamesIfTheAddressBookIsInvalid(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		var log bytes.Buffer
 		o := withBook(t)

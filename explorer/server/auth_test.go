@@ -40,14 +40,15 @@ func testKey(name string, accounts ...string) apikey.Key {
 	return k
 }
 
-// protected is a server that requires keys.
+// protected is a test server that requires API keys.
 type protected struct {
 	*Server
 	t   *testing.T
 	log *bytes.Buffer
 }
 
-// newProtected returns a server with the keys. If o has no index, the server gets one with only the genesis block.
+// newProtected returns a server that accepts the given API keys. If o.Queries is nil, it serves a chain that has only a
+// genesis block.
 func newProtected(t *testing.T, o Options, keys ...apikey.Key) protected {
 	if o.Queries == nil {
 		o.Queries = indextest.Indexed(t, explorertest.SQLite(t), explorertest.New(t, 1))
@@ -150,7 +151,7 @@ func TestNothingIsServedWithoutAKey(t *testing.T) {
 	}
 }
 
-func TestBearerTokens(t *testing.T) {
+func TestBearerTokensAreValidatedAndOverrideSessionCookies(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		submitter, expired := testKey("submitter"), testKey("expired")
 		submitter.Scopes, expired.Expires = apikey.Submit|apikey.Admin, time.Now()
@@ -158,7 +159,7 @@ func TestBearerTokens(t *testing.T) {
 		for _, path := range []string{"/blocks", api.Prefix + "/blocks"} {
 			p.expect(http.StatusOK, path, bearer("staff")...)
 			p.expect(http.StatusOK, path, "Authorization", "bearer  "+secretOf("staff"))
-			p.expect(http.StatusForbidden, path, bearer("alice")...) // the binding has reached the route's policy
+			p.expect(http.StatusForbidden, path, bearer("alice")...) // a customer's key may not list blocks
 			p.expect(http.StatusForbidden, path, bearer("submitter")...)
 			p.expect(http.StatusUnauthorized, path, bearer("expired")...)
 		}
@@ -169,7 +170,7 @@ func TestBearerTokens(t *testing.T) {
 	})
 }
 
-func TestAnswersAreNeverCached(t *testing.T) {
+func TestResponsesAreNotCacheableIfAPIKeysAreRequired(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newProtected(t, Options{Queries: reader(t)}, testKey("staff"))
 		check := func(path string, header http.Header) {
@@ -206,7 +207,7 @@ func TestCORSAllowsTokensButNotCookies(t *testing.T) {
 	}
 }
 
-func TestKeyInURLIsNeverRepeated(t *testing.T) {
+func TestAPIKeyInAURLIsNeverEchoedOrLogged(t *testing.T) {
 	p, secret := newGate(t, Options{}, testKey("staff")), secretOf("staff")
 	random := strings.TrimPrefix(secret, apikey.Prefix)[:40]
 	for path, status := range map[string]int{
@@ -227,7 +228,7 @@ func TestKeyInURLIsNeverRepeated(t *testing.T) {
 	}
 }
 
-func TestKeyRateReplacesAddressRate(t *testing.T) {
+func TestPerKeyRateLimitOverridesThePerIPLimit(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		own, admin := testKey("own"), testKey("admin")
 		own.Rate = 1
@@ -243,12 +244,12 @@ func TestKeyRateReplacesAddressRate(t *testing.T) {
 			p.expect(http.StatusOK, statusPath, bearer("admin")...)
 		}
 		writeKeys(t, p.o.KeysFile, own)
-		p.keys.reload() // an unchanged key keeps its limiter
+		p.keys.reload() // reloading must not reset the rate limiter of an unchanged key
 		p.expect(http.StatusTooManyRequests, statusPath, bearer("own")...)
 	})
 }
 
-func TestBoundKeysNeverSeeLabels(t *testing.T) {
+func TestAccountPageHidesAddressBookNamesFromCustomers(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		o := withBook(t)
 		writeBook(t, o.AddressBook, alice+",Zebra,\n")

@@ -29,7 +29,7 @@ func open(t *testing.T, network *pipenet.Listener, path string, header []string)
 	return response
 }
 
-// drain reads a response in the background. The returned context ends with the response.
+// drain reads a response in the background. The returned context is cancelled when the body ends.
 func drain(response *http.Response) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
@@ -39,7 +39,7 @@ func drain(response *http.Response) context.Context {
 	return ctx
 }
 
-// endlessExport replaces the pages with a response that continues until its context ends.
+// endlessExport is a handler that keeps its response open until the request is cancelled.
 func endlessExport(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, "first row")
 	http.NewResponseController(w).Flush()
@@ -88,9 +88,9 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 	}
 }
 
-func TestEveryRewriteIsNoticed(t *testing.T) {
+func TestKeyFileIsReloadedEvenIfSizeAndMtimeAreUnchanged(t *testing.T) {
 	for name, tc := range map[string]struct {
-		age, newAge time.Duration // of the file's modification time, before and after the rewrite
+		age, newAge time.Duration // the age of the file's mtime before and after the rewrite
 		delay       time.Duration
 	}{
 		"new modification time":        {time.Hour, time.Minute, 0},
@@ -106,7 +106,7 @@ func TestEveryRewriteIsNoticed(t *testing.T) {
 			}
 			setAge(tc.age)
 			p.keys.reload()
-			writeKeys(t, p.o.KeysFile, testKey("new")) // keeps the size
+			writeKeys(t, p.o.KeysFile, testKey("new")) // the file size stays the same
 			setAge(tc.newAge)
 			if tc.delay > 0 && p.keys.changed() {
 				t.Errorf("%s: the file was read although its metadata is unchanged", name)
@@ -123,7 +123,7 @@ func TestEveryRewriteIsNoticed(t *testing.T) {
 	}
 }
 
-func TestAWriteInProgressEndsNoSession(t *testing.T) {
+func TestPartlyWrittenKeyFileDoesNotEndSessions(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		cookie := p.signInAs("staff")
@@ -141,7 +141,7 @@ func TestAWriteInProgressEndsNoSession(t *testing.T) {
 	})
 }
 
-func TestUnusableKeyFileClosesTheExplorer(t *testing.T) {
+func TestExplorerReturns503WhileTheKeyFileIsUnusable(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		for name, damage := range map[string]func(path string) error{

@@ -60,7 +60,7 @@ func TestCustomersLeaveCapacityForStaff(t *testing.T) {
 	}
 }
 
-func TestOneKeyCannotTakeEveryExport(t *testing.T) {
+func TestConcurrentExportsAreLimitedPerAPIKey(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		customer, path := testKey("alice", "alice"), "/accounts/"+alice+"/statement"
 		customer.MaxConnections = 32

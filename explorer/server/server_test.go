@@ -61,7 +61,7 @@ func TestSecurityAndCORSHeaders(t *testing.T) {
 }
 
 // A conditional request gets 304 Not Modified until the content changes.
-func TestETag(t *testing.T) {
+func TestMatchingETagReturns304UntilContentChanges(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain, db := explorertest.New(t, 72), explorertest.SQLite(t).Open(t)
 		chain.Grow(20)
@@ -86,7 +86,7 @@ func TestETag(t *testing.T) {
 	})
 }
 
-func TestCompression(t *testing.T) {
+func TestPagesAreGzippedOnlyIfTheClientAcceptsGzip(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t)})
 		plain := ask(d, http.MethodGet, "/blocks").Body.String()

@@ -46,7 +46,7 @@ func TestSignInExplainsARejectedKey(t *testing.T) {
 	}
 }
 
-func TestSessionCookie(t *testing.T) {
+func TestSessionCookieHasSecurityAttributesAndIsNotLogged(t *testing.T) {
 	p, form := newGate(t, Options{BasePath: "/ledger"}, testKey("staff")), url.Values{"key": {secretOf("staff")}}
 	for _, tc := range []struct {
 		target string
@@ -68,13 +68,13 @@ func TestSessionCookie(t *testing.T) {
 	}
 }
 
-func TestOtherHostsCannotPlantASession(t *testing.T) {
+func TestSiblingSubdomainsCannotSetTheSessionCookie(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p, https := newGate(t, Options{}, testKey("alice", "alice")), []string{"X-Forwarded-Proto", "https"}
 		cookie := p.signInAs("alice", https...)
 		p.expect(http.StatusOK, "/", append(https, cookie...)...)
 		p.expect(http.StatusOK, "/", p.signInAs("alice", "Origin", "https://example.com")...)
-		// Another host of the domain can set only a cookie without the prefix.
+		// A sibling subdomain can set only cookies without the __Host- prefix, so the server must ignore those.
 		p.expect(http.StatusUnauthorized, "/", append(https, "Cookie", strings.TrimPrefix(cookie[1], "__Host-"))...)
 	})
 }
@@ -108,7 +108,7 @@ func TestSignInReplacesThePreviousSession(t *testing.T) {
 	})
 }
 
-func TestSignInNamesAChangedHostHeader(t *testing.T) {
+func TestSignInErrorExplainsAHostAndOriginMismatch(t *testing.T) {
 	p := newGate(t, Options{}, testKey("staff"))
 	w := p.post("http://bank.test/sign-in", url.Values{"key": {secretOf("staff")}}, "Origin", "http://bank.test:8081")
 	for _, want := range []string{"http://bank.test:8081", "Host header &#34;bank.test&#34;", "proxy"} {
@@ -137,14 +137,14 @@ func TestFormsRejectOtherOrigins(t *testing.T) {
 	})
 }
 
-func TestSessionLifetime(t *testing.T) {
+func TestSessionsExpireAfterIdleTimeoutOrMaximumLifetime(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		active := p.signInAs("staff")
 		idle := p.signInAs("staff")
 		start := time.Now()
 		time.Sleep(sessionIdle - time.Second)
-		p.expect(http.StatusOK, "/overview", idle...) // background requests are not activity
+		p.expect(http.StatusOK, "/overview", idle...) // background polling does not reset the idle timeout
 		if !isBackground(statusPath) || !isBackground(eventsPath) || !isBackground("/accounts/"+alice+"/overview") ||
 			!isBackground("/api/v1/transactions/0x01/status") {
 			t.Error("live updates count as activity")
@@ -163,7 +163,7 @@ func TestSessionLifetime(t *testing.T) {
 	})
 }
 
-func TestAKeyEvictsOnlyItsOwnSessions(t *testing.T) {
+func TestSessionLimitEvictsOnlySessionsOfTheSameAPIKey(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
 		staff, oldest := p.signInAs("staff"), p.signInAs("alice")

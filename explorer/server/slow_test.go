@@ -86,7 +86,7 @@ func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 		if waited := longest("198.51.100.2", 4*sendTimeout); waited > 0 {
 			t.Errorf("one address keeps others waiting for %s", waited)
 		}
-		for range 6 { // two addresses together take every slot
+		for range 6 { // two IP addresses together reach the limit on concurrent requests
 			deaf("203.0.113.1")
 			deaf("203.0.113.2")
 		}
@@ -97,8 +97,8 @@ func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 	})
 }
 
-// One address cannot take every export slot, and an export times out if its client stops reading.
-func TestExportsAreBounded(t *testing.T) {
+// A client IP address that has reached its limit of concurrent exports gets 429. Other addresses are not affected.
+func TestConcurrentExportsAreLimitedPerClientIP(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), TrustedProxies: proxies})
 		var leaves []func()
@@ -135,7 +135,7 @@ func request(from string) *http.Request {
 	return r
 }
 
-// faulty is a prover that panics.
+// faulty is a fake source of receipt proofs whose methods all panic.
 type faulty struct{}
 
 func (faulty) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, error) {

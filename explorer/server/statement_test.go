@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// Only a buffered response has a Content-Length, and a buffer would have to hold a whole statement.
+// A full statement can be large, so it must be streamed. The test detects buffering by the Content-Length header.
 func TestStatementsAreNotBuffered(t *testing.T) {
 	s := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), explorertest.New(t, 1))})
 	account := "/accounts/" + ledgertest.Address("alice").String()

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-func TestWriterAnalysesATableThatHasDoubled(t *testing.T) {
+func TestWriterRunsAnalyzeWhenATableDoublesInSize(t *testing.T) {
 	onPostgres(t, func(t *testing.T, d explorertest.Database) {
 		ctx, db := t.Context(), d.Open(t)
 		w, err := db.Writer(ctx)

@@ -21,7 +21,7 @@ func TestBufferPreservesValues(t *testing.T) {
 	}
 }
 
-func TestBufferGroupsScatteredRowsInChainOrder(t *testing.T) {
+func TestBufferSortsRowsByKeyThenByInsertionOrder(t *testing.T) {
 	b := rowBuffer{table: Subjects}
 	for position, subject := range []string{"b", "a", "b", "a"} {
 		b.add([]any{[]byte(subject), int64(position)})

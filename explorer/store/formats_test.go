@@ -13,9 +13,9 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// docs/FORMATS.md lists the actual tables, primary keys and schema version of both databases, and its examples
-// run.
-func TestFormats(t *testing.T) {
+// The tables, primary keys and schema version in docs/FORMATS.md must match both SQLite and PostgreSQL. The document's
+// example queries must run on SQLite.
+func TestDocumentedExplorerSchemaMatchesTheDatabase(t *testing.T) {
 	text, err := os.ReadFile("../../docs/FORMATS.md")
 	if err != nil {
 		t.Fatal(err)

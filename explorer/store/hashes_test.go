@@ -8,10 +8,11 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// The migration assigns the same segments and short hashes as the indexer, and a lookup searches every segment.
+// Migration 7 partitions the transaction hashes into segments of SegmentSize rows, as the indexer does. A lookup must
+// find a hash on both sides of a segment boundary.
 func TestHashesAreMigratedIntoSegments(t *testing.T) {
 	const count = store.SegmentSize + 2
-	hash := crypto.Hash{0, 0xff, 0x80, 0, 4, 29: 29, 30: 0, 31: 0xc3} // not valid text
+	hash := crypto.Hash{0, 0xff, 0x80, 0, 4, 29: 29, 30: 0, 31: 0xc3} // invalid UTF-8, in case SQL treats it as text
 	d := explorertest.SQLite(t)
 	w, err := d.Open(t).Writer(t.Context())
 	if err != nil {

@@ -6,8 +6,9 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 )
 
-// Nothing repeats a migration once its version is recorded, so a kill would skip any later step.
-func TestMigrationCommitsStatisticsWithItsVersion(t *testing.T) {
+// A migration must run ANALYZE in the transaction that records the new schema version. Otherwise, a crash between the
+// two steps would leave the new tables without planner statistics.
+func TestMigrationRunsAnalyzeInsideItsTransaction(t *testing.T) {
 	onPostgres(t, func(t *testing.T, d explorertest.Database) {
 		ctx := t.Context()
 		w, err := d.Open(t).Writer(ctx)

@@ -8,16 +8,16 @@ import (
 	"testing"
 )
 
-// stretch is a run of commits of four validators, of which only the last one ever misses a vote.
+// stretch describes consecutive blocks of a network with four validators. Only the fourth validator ever misses a vote.
 type stretch struct {
 	intervalMs int64
-	// votes has one letter per commit for the last validator: s signed, n voted nil, m missing, p missing but
-	// proposed the block, and - not in the validator set.
+	// votes has one letter per block for the fourth validator: 's' = signed, 'n' = voted nil, 'm' = missed, 'p' = missed
+	// but proposed the block, '-' = not in the validator set.
 	votes string
-	power uint64 // of the last validator; the others have 1,000 each
+	power uint64 // the fourth validator's voting power; the others have 1,000 each
 }
 
-// periodsOf returns the halts and the last validator's outages, as ranges of heights.
+// periodsOf returns the network halts and validator outages that a PeriodTracker detects, as ranges of heights.
 func periodsOf(stretches []stretch) string {
 	var t PeriodTracker
 	var height, ms int64
@@ -51,7 +51,7 @@ func periodsOf(stretches []stretch) string {
 	return strings.Join(found, ", ")
 }
 
-func TestDefinitionOfOutagesAndHalts(t *testing.T) {
+func TestTrackerDetectsValidatorOutagesAndNetworkHalts(t *testing.T) {
 	const busy, idle = 20, 10_000
 	times := strings.Repeat
 	for _, c := range []struct {

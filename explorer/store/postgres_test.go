@@ -21,8 +21,8 @@ func onPostgres(t *testing.T, test func(*testing.T, explorertest.Database)) {
 	})
 }
 
-// pooled returns d as reached through the PgBouncer of scripts/postgres, whose databases are
-// named after their pool mode.
+// pooled changes d to connect through the PgBouncer that scripts/postgres starts. The database name selects the pool
+// mode.
 func pooled(t *testing.T, d explorertest.Database, mode string) explorertest.Database {
 	t.Helper()
 	u, err := url.Parse(d.Where)
@@ -46,9 +46,9 @@ func writerOf(t *testing.T, s *store.Store) *store.Writer {
 	return w
 }
 
-// Without these settings, the server keeps the lock of a dead host for two hours. Their values
-// read as 0 on a Unix socket, so the test checks that the session has set them.
-func TestServerDetectsADeadWriter(t *testing.T) {
+// Without these TCP settings, PostgreSQL holds a crashed host's writer lock for two hours. The settings read as 0 on a
+// Unix socket, so the test checks only that the session has set them.
+func TestWriterSessionSetsTCPKeepalives(t *testing.T) {
 	onPostgres(t, func(t *testing.T, d explorertest.Database) {
 		w := writerOf(t, d.Open(t))
 		for _, name := range []string{"tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_keepalives_count", "tcp_user_timeout"} {
@@ -73,7 +73,7 @@ func TestPgBouncerWorksInSessionMode(t *testing.T) {
 	})
 }
 
-func TestPgBouncerIsRejectedInOtherModes(t *testing.T) {
+func TestPgBouncerIsRejectedInTransactionAndStatementMode(t *testing.T) {
 	onPostgres(t, func(t *testing.T, d explorertest.Database) {
 		for _, mode := range []string{"transaction", "statement"} {
 			if _, err := store.Open(t.Context(), pooled(t, d, mode).Where); !errors.Is(err, store.ErrSharedSession) {

@@ -15,7 +15,8 @@ import (
 
 const rankedAssets, rankedAccounts = 3, 256
 
-// totals is the model of the ranking. Assets and accounts are numbered by the first byte of their address.
+// totals holds each account's balance of each asset, as a reference model for the holder ranking. The array indexes are
+// the first bytes of the addresses.
 type totals [rankedAssets][rankedAccounts]ledger.Amount
 
 func (m *totals) ranks(asset byte) (ranks []store.Rank) {
@@ -28,7 +29,8 @@ func (m *totals) ranks(asset byte) (ranks []store.Rank) {
 	return ranks
 }
 
-// change moves some accounts, or empties the largest holders of an asset, whose rows readers must then skip.
+// change sets random balances in both the model and the Ranker. Occasionally it instead zeroes an asset's largest
+// balances, which leaves outdated rows that queries must skip.
 func (m *totals) change(random *rand.Rand, k *store.Ranker) {
 	set := func(asset, account byte, total ledger.Amount) {
 		k.Move(crypto.Address{asset}, crypto.Address{account}, m[asset][account], total)
@@ -80,8 +82,8 @@ func openRanker(t *testing.T, db *store.Store, limits store.RankLimits) (*store.
 	return w, k
 }
 
-// After any sequence of commits, idle steps and crashes, every page of the ranking is exact and the pending changes
-// are within their limit. Readers get that answer while the writer is in a transaction.
+// The holder ranking must match the model after any sequence of commits, background updates and crashes, even while a
+// write transaction is open. The number of pending changes must stay below its limit.
 func TestRankingIsAlwaysExact(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		ctx := t.Context()
@@ -91,7 +93,7 @@ func TestRankingIsAlwaysExact(t *testing.T) {
 		w, k := openRanker(t, db, limits)
 		defer func() { w.Close() }()
 		var committed totals
-		mixed := 0 // commits that left both parts and batches
+		mixed := 0 // counts commits after which the pending changes were only partly applied
 		for range 200 {
 			must(t, w.Begin(ctx))
 			next := committed
@@ -143,7 +145,8 @@ func TestCorruptRankChangesAreReported(t *testing.T) {
 	}
 }
 
-// The first distribution of an asset is only in rank_changes, and a page must not read all of it.
+// The holders of a newly distributed asset exist only in the table rank_changes. Reading the top 25 holders must not
+// load all of them.
 func TestPageOfPendingRanksNeedsLittleMemory(t *testing.T) {
 	const holders = 50_000
 	ctx, db := t.Context(), explorertest.SQLite(t).Open(t)

@@ -7,7 +7,7 @@ import (
 
 // SQLite must sort in the database's directory. A table may not fit in memory, and a container may have no other
 // writable directory.
-func TestNewIndexesAreSortedInFiles(t *testing.T) {
+func TestSQLiteMigrationsUseTempFilesInTheDatabaseDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "it's here")
 	s := &Store{}
 	if err := s.openSQLite(filepath.Join(dir, "explorer.db")); err != nil {

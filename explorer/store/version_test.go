@@ -19,14 +19,14 @@ func TestSchemaChangeDuringAReadIsNoticed(t *testing.T) {
 			explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 				db := d.Open(t)
 				err := db.View(t.Context(), func(r store.Read) error {
-					_, _, err := store.Cursor(t.Context(), r) // takes the snapshot
+					_, _, err := store.Cursor(t.Context(), r) // the first query establishes the read snapshot
 					d.Exec(t, change)
 					return err
 				})
 				if !errors.Is(err, store.ErrSchemaChanged) || !strings.Contains(err.Error(), advice) {
 					t.Errorf("the read: %v", err)
 				}
-				for range 2 { // the first attempt must release the lock
+				for range 2 { // the second attempt shows that the first released the writer lock
 					if _, err := db.Writer(t.Context()); !errors.Is(err, store.ErrSchemaChanged) {
 						t.Fatalf("the writer: %v", err)
 					}
@@ -44,7 +44,7 @@ func (l logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestMigrationNamesTheSessionThatBlocksIt(t *testing.T) {
+func TestBlockedMigrationLogsTheBlockingPostgresSession(t *testing.T) {
 	onPostgres(t, func(t *testing.T, d explorertest.Database) {
 		ctx := t.Context()
 		w, err := d.Open(t).Writer(ctx)
@@ -54,7 +54,7 @@ func TestMigrationNamesTheSessionThatBlocksIt(t *testing.T) {
 		must(t, w.Close())
 		warnings, migrated := make(logLines, 100), make(chan error, 1)
 		log := slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
-		_ = report.View(ctx, func(r store.Read) error { // its result depends on how soon the migration ends
+		_ = report.View(ctx, func(r store.Read) error { // may fail if the migration finishes first
 			var pid string
 			must(t, r.QueryRow(ctx, "SELECT pg_backend_pid(), count(*) FROM movements").Scan(&pid, new(int)))
 			go func() {

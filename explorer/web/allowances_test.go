@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestMandatePages(t *testing.T) {
+func TestPagesShowAllowancesDirectDebitsAndKeyRecovery(t *testing.T) {
 	m := explorertest.NewMandates(t)
 	pages := pagesAndAPI(indextest.Indexed(t, explorertest.SQLite(t), m.Chain))
 	t.Run("allowances", func(t *testing.T) { testAllowancePages(t, pages, m) })
@@ -32,7 +32,7 @@ func TestMandatePages(t *testing.T) {
 	})
 }
 
-func TestOldIssuersAllowanceIsShownAsDormant(t *testing.T) {
+func TestAllowanceFromAFormerIssuerIsShownAsDormant(t *testing.T) {
 	m := explorertest.NewMandates(t)
 	body := ledger.Body{Sender: ledgertest.Address("issuer"), Nonce: 100, ValidUntil: m.At(m.Top()).Time + 3600,
 		Op: &ledger.ChangeIssuer{Asset: m.Issue.Op.(*ledger.IssueFor).Asset, To: ledgertest.Address("carol")}}

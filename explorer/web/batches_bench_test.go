@@ -18,7 +18,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// directDebits returns a chain in which carol pays the middle leg of each batch. The issuer stands for the other payers.
+// directDebits returns a chain with batches of direct debits. In each batch, one payment in the middle debits carol, and
+// all others debit the issuer.
 func directDebits(b *testing.B, batches, size int) *explorertest.Chain {
 	chain, bob := explorertest.NewLatest(b, 36), ledgertest.Address("bob")
 	coin, plenty := chain.Network().Settlement, ledger.NewAmount(500_000)
@@ -33,8 +34,8 @@ func directDebits(b *testing.B, batches, size int) *explorertest.Chain {
 	return chain
 }
 
-// BenchmarkCustomerInBatches alternates the requests of a customer and of staff, and reports their CPU time. Under
-// scripts/postgres it reports the elapsed time, because the server is another process.
+// BenchmarkCustomerInBatches compares the CPU time of the same requests with a customer's API key and with a staff key.
+// Under scripts/postgres it measures elapsed time instead, because the database runs in another process.
 func BenchmarkCustomerInBatches(b *testing.B) {
 	const maxRatio, minSamples = 5, 20
 	batches, size := 36, 4000

@@ -40,7 +40,7 @@ func asCustomer(next http.Handler, names ...string) http.Handler {
 	return withKey(next, &apikey.Key{Name: "key-of-" + names[0], Binding: apikey.Bind(accounts...)})
 }
 
-// pagesAndAPI serves both, because pages link to downloads.
+// pagesAndAPI serves the web pages and the REST API together, because the pages link to API downloads.
 func pagesAndAPI(q *query.Reader) http.Handler {
 	rest, mux := api.New(api.Options{Queries: q, Version: "test"}), http.NewServeMux()
 	mux.Handle(api.Prefix+"/", rest)
@@ -50,8 +50,9 @@ func pagesAndAPI(q *query.Reader) http.Handler {
 
 // bank is a chain in which bob is the customer. Everything that he must not see contains SECRET or 7,777.77.
 type bank struct {
-	pages                   http.Handler
-	batch, foreign, capture *ledger.Tx // pays bob and dave; does not concern bob; bob's refused capture of foreignHold
+	pages http.Handler
+	// batch pays bob and dave; foreign does not involve bob; capture is bob's and is refused.
+	batch, foreign, capture *ledger.Tx
 	own                     *ledger.Tx
 	foreignHold             crypto.Address
 	batchHeight             ledger.Height
@@ -101,7 +102,7 @@ func expect(t *testing.T, pages http.Handler, path string, code int, texts ...st
 
 func addressOf(name string) string { return ledgertest.Address(name).String() }
 
-func TestEveryPageHasAPolicy(t *testing.T) {
+func TestEveryPageDeclaresAnAccessPolicy(t *testing.T) {
 	for pattern, policy := range Policies() {
 		if policy == apikey.Undeclared {
 			t.Errorf("%s has no policy for bound keys", pattern)
@@ -109,7 +110,7 @@ func TestEveryPageHasAPolicy(t *testing.T) {
 	}
 }
 
-func TestUndeclaredPageIsDenied(t *testing.T) {
+func TestPageWithoutAnAccessPolicyDeniesCustomers(t *testing.T) {
 	q := query.New(explorertest.SQLite(t).Open(t), nil)
 	s := newSite(Options{Queries: q})
 	pages := s.serve([]route{{pattern: "GET /new", handler: http.RedirectHandler("/", http.StatusFound)}})
@@ -117,7 +118,7 @@ func TestUndeclaredPageIsDenied(t *testing.T) {
 	expect(t, withKey(pages, &apikey.Key{Name: "staff"}), "/new", http.StatusFound)
 }
 
-func TestCustomerPages(t *testing.T) {
+func TestPagesShowCustomersOnlyTheirOwnData(t *testing.T) {
 	b := newBank(t)
 	for name, test := range map[string]func(*testing.T, http.Handler){
 		"home": b.testHome, "shared overview": b.testOverview, "staff": b.testStaff, "denials": b.testDenials,
@@ -158,7 +159,7 @@ func (b *bank) testHome(t *testing.T, bob http.Handler) {
 	}
 }
 
-// Requests that follow each other closely would share one rendering if they were all from staff.
+// The overview page is cached briefly for staff. The cache must not leak content between staff and customers.
 func (b *bank) testOverview(t *testing.T, bob http.Handler) {
 	staff := withKey(b.pages, &apikey.Key{Name: "staff-key"})
 	expect(t, staff, "/overview", http.StatusOK, "Ledger overview", "SECRET", "!staff-key")
@@ -204,7 +205,7 @@ func (b *bank) testTransactions(t *testing.T, bob http.Handler) {
 	expect(t, asCustomer(b.pages, "alice"), batch, http.StatusOK, "!"+notice, "SECRET-LEG", "SECRET-MEMO")
 }
 
-// A stranger's identifier and a missing one get the same response, except for the identifier itself.
+// A request for another customer's data gets the same response as a request for data that does not exist.
 func (b *bank) testStrangers(t *testing.T, bob http.Handler) {
 	accounts := [2]string{addressOf("dave"), addressOf("nobody")}
 	holds := [2]string{b.foreignHold.String(), addressOf("nobody")}
@@ -230,7 +231,8 @@ func (b *bank) testStrangers(t *testing.T, bob http.Handler) {
 	expect(t, bob, "/transactions/"+hashes[0], http.StatusNotFound, "does not prove that nothing was paid")
 }
 
-// The names in sentences are looked up while the page is rendered, after the page's own queries.
+// Member names and hold details are looked up separately, during rendering. Those lookups must also apply the customer's
+// access restrictions.
 func (b *bank) testNames(t *testing.T, bob http.Handler) {
 	capture := "/transactions/" + b.capture.Hash.String()
 	expect(t, b.pages, capture, http.StatusOK, "43.21 EUR")
@@ -282,7 +284,7 @@ func (b *bank) testWalletLinks(t *testing.T, bob http.Handler) {
 }
 
 // The random chain has every kind of transaction, including those of issuers and members.
-func TestCustomersHaveNoDeadLinks(t *testing.T) {
+func TestCustomerPagesHaveNoBrokenLinks(t *testing.T) {
 	h := indextest.HostileIn(t, explorertest.SQLite(t))
 	differ(t, h.DB)
 	pages := pagesAndAPI(h.Reader)
@@ -302,7 +304,7 @@ func crawl(t *testing.T, pages http.Handler, perKind int) map[string]string {
 		w := get(pages, path)
 		bodies[path] = w.Body.String()
 		switch {
-		case w.Code == http.StatusConflict && strings.HasSuffix(path, "/proof"): // permitted, but the test has no prover
+		case w.Code == http.StatusConflict && strings.HasSuffix(path, "/proof"): // the test has no node to supply proofs
 		case w.Code == http.StatusNotFound && strings.HasPrefix(path, "/assets/0x"): // a refused transaction can name any asset
 		case w.Code != http.StatusOK:
 			t.Errorf("%s links to %s: status %d", sources[path], path, w.Code)

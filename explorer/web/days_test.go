@@ -62,7 +62,7 @@ func TestDateFilterCoversTheWholeDay(t *testing.T) {
 		for _, path := range []string{"/blocks?", "/transactions?", account + "?asset=COIN&"} {
 			want := paid[day]
 			if day == "2027-01-15" && path == account+"?asset=COIN&" {
-				want++ // her genesis balance
+				want++ // the first day also has a row for alice's genesis balance
 			}
 			page := get(pages, path+"from="+day+"&to="+day).Body.String()
 			if rows := strings.Count(page, `<td data-label="Time"`) - strings.Count(page, `<td data-label="Payment ID"`); rows != want {

@@ -24,7 +24,7 @@ func TestValidatorPagesShowOutages(t *testing.T) {
 	chain := explorertest.New(t, 5)
 	chain.Vote(5, 10)
 	chain.Vote(1, 300)
-	chain.Vote(6, 10, "m1", "m2") // m2 has too little power for this to be an outage
+	chain.Vote(6, 10, "m1", "m2") // m2 has little voting power, so six missed votes are not yet an outage
 	chain.RotateKey("m1", "new", 10, "m1")
 	chain.Vote(6, 10, "new")
 	db := explorertest.SQLite(t).Open(t)

@@ -42,7 +42,7 @@ func TestNetworkIsUnhealthyAfterThreeMissedHeartbeats(t *testing.T) {
 }
 
 // A validator whose votes are always late degrades the network's health only if it has an ongoing outage.
-func TestHealthCountsOnlyOutages(t *testing.T) {
+func TestMissedVotesDegradeHealthOnlyDuringAnOutage(t *testing.T) {
 	const newest = 1_800_000_000
 	for want, downSince := range map[string]*uint64{"good": nil, "fair": new(uint64(newest - 60))} {
 		validators := &query.Validators{Height: 500, TotalPower: 4, Items: []query.Validator{

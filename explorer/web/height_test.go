@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestPagesOfLaggingIndex(t *testing.T) {
+func TestPagesReportTheLastIndexedBlockWhenTheIndexLags(t *testing.T) {
 	chain, db := explorertest.New(t, 70), explorertest.SQLite(t).Open(t)
 	chain.At(0).Time = 1_700_000_000 // 2023-11-14
 	chain.Grow(3)

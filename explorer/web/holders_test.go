@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 )
 
-func TestHoldersPageUsesTheRecordDate(t *testing.T) {
+func TestHoldersPageListsHoldersAtTheRequestedDate(t *testing.T) {
 	chain, newcomer, _ := days(t) // the newcomer is first paid early on 16 January (UTC)
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
 	for filters, want := range map[string]struct{ newcomer, provisional bool }{

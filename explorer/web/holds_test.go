@@ -14,7 +14,7 @@ import (
 )
 
 // A hold is shown as expired from its expiry time, even before a block releases the remaining amount.
-func TestHoldExpiresAtItsTime(t *testing.T) {
+func TestHoldIsShownAsExpiredBeforeABlockReleasesIt(t *testing.T) {
 	for began, want := range map[int64]string{1_700_000_000: "chip-expired", time.Now().Unix(): "chip-open"} {
 		chain := explorertest.New(t, 66)
 		chain.At(0).Time = ledger.UnixTime(began)

@@ -15,17 +15,18 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// largestChain fills the pages' lists with the longest rows that the ledger allows. Every party is a member, because
-// a member's name can be longer than an address. The busiest account is that of m0.
+// largestChain is a test chain that produces the largest possible web pages. All of its accounts belong to members,
+// because a member's name can be longer than an address. Member m0 has the busiest account.
 type largestChain struct {
 	*explorertest.Chain
 	admins []crypto.Address
 	asset  crypto.Address
 	amount ledger.Amount
-	values map[string][]string // for each wildcard of a route
+	values map[string][]string // the values to substitute for each route wildcard, such as {hash}
 }
 
-// longest returns valid text of up to n bytes that grows the most on a page: a soft hyphen's 2 bytes become 12.
+// longest pads prefix with soft hyphens to at most n bytes. This maximises the HTML size, because each 2-byte soft
+// hyphen is escaped as 12 bytes.
 func longest(prefix string, n int) string {
 	return prefix + strings.Repeat("\u00ad", (n-len(prefix))/2)
 }
@@ -60,7 +61,7 @@ func (c *largestChain) sign(member int, op ledger.Operation) *ledger.Tx {
 }
 
 func (c *largestChain) genesis(g *ledger.Genesis) {
-	const assets = 1200 // their totals would exceed a page
+	const assets = 1200 // enough that listing a total for each asset would exceed the page size limit
 	council := ledgertest.CouncilGenesis(slices.Repeat([]uint64{1 << 40}, ledger.MaxMembers)...)
 	g.Protocol = ledger.Protocol
 	g.Members = council.Members
@@ -75,7 +76,7 @@ func (c *largestChain) genesis(g *ledger.Genesis) {
 	}
 }
 
-// propose adds a page of the longest proposals. Every member votes on the first.
+// propose adds enough proposals of maximum size to fill a list page. Every member votes on the first proposal.
 func (c *largestChain) propose() {
 	resolution := &ledger.ResolutionAction{Text: longest("", ledger.MaxResolutionBytes), Hash: crypto.Hash{1}}
 	actions := slices.Repeat(ledger.ActionList{resolution}, ledger.MaxActions)
@@ -113,7 +114,7 @@ func (c *largestChain) grantAndHold() {
 	c.remember("{hold}", c.Apply(txs...).Results[0].Events[0].Other)
 }
 
-// pay adds the largest batch.
+// pay adds a batch transfer with the maximum number of payments.
 func (c *largestChain) pay() {
 	batch := &ledger.Transfer{}
 	for i := range ledger.MaxLegs {
@@ -126,9 +127,9 @@ func (c *largestChain) pay() {
 	c.remember("{id}", fmt.Sprintf("P%d-1-1", c.Apply(tx).Height))
 }
 
-// includeInvalid adds transactions of a faulty proposer, whose fields and lists exceed the ledger's limits.
+// includeInvalid adds a block of transactions that exceed the ledger's size limits, as a faulty block proposer could.
 func (c *largestChain) includeInvalid() {
-	text := strings.Repeat("\x7f", 30_000) // each byte becomes 12, even in JSON
+	text := strings.Repeat("\x7f", 30_000) // each byte is escaped as 12 bytes on the page
 	var txs []*ledger.Tx
 	add := func(op ledger.Operation, memo string) crypto.Hash {
 		body := ledger.Body{Sender: c.admins[0], Nonce: ledger.Nonce(len(txs)), Op: op, Memo: memo}
@@ -145,8 +146,8 @@ func (c *largestChain) includeInvalid() {
 	c.Block(txs...)
 }
 
-// addBlockEvents adds the events of executed proposals: resolutions, and a recovery of every member. It inserts them
-// into a block, because passing the proposals would take tens of thousands of votes.
+// addBlockEvents adds a block with resolution events and a key recovery event for every member. It inserts the events
+// directly, because passing real proposals would take tens of thousands of votes.
 func (c *largestChain) addBlockEvents() {
 	b := c.Block()
 	for range effectRows {

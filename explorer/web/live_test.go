@@ -68,7 +68,7 @@ func TestLivePageShowsASingleCommit(t *testing.T) {
 	})
 }
 
-func TestOpenHomePagesShareOneRendering(t *testing.T) {
+func TestOverviewPageIsCachedUntilItsTTLExpires(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain, db := explorertest.New(t, 71), explorertest.SQLite(t).Open(t)
 		pages := newPages(query.New(db, nil))
@@ -86,7 +86,7 @@ func TestOpenHomePagesShareOneRendering(t *testing.T) {
 	})
 }
 
-func TestAccountPageAndItsUpdateShowDirections(t *testing.T) {
+func TestAccountPageAndLiveUpdatesShowPlusAndMinusSigns(t *testing.T) {
 	chain := explorertest.New(t, 73)
 	pay := func(from, to string) *ledger.Tx {
 		return chain.Sign(from, &ledger.Transfer{Legs: []ledger.Leg{coinLeg(chain, from, to, 1)}}, "")
@@ -111,12 +111,12 @@ func TestAccountPageAndItsUpdateShowDirections(t *testing.T) {
 	}
 }
 
-func TestOnlyAMissingAccountHasALive404Page(t *testing.T) {
+func TestNotFoundPageAutoRefreshesOnlyForAMissingAccount(t *testing.T) {
 	chain := explorertest.New(t, 75)
 	chain.Grow(1)
 	staff, missing := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain)), "/accounts/"+addressOf("newcomer")
 	for _, pages := range []http.Handler{staff, asCustomer(staff, "alice", "newcomer")} {
-		// If the account exists, a live 404 page would reload indefinitely.
+		// A 404 page must not update itself if the account exists, because it would reload in a loop.
 		for path, want := range map[string]bool{missing: true, missing + "/overview": true, "/accounts/" + addressOf("alice") + "?asset=NONE": false} {
 			w := get(pages, path)
 			live := followed.MatchString(w.Body.String()) && strings.Contains(w.Body.String(), `data-account="0x`)

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-func TestAnotherReleasesSchemaIsNotServed(t *testing.T) {
+func TestExplorerReturns503AfterANewerReleaseMigratesTheSchema(t *testing.T) {
 	m := explorertest.NewMandates(t)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		q := indextest.Indexed(t, d, m.Chain)

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 )
 
-func TestMissingAccountPageRefreshesItsCoverage(t *testing.T) {
+func TestMissingAccountPageRefreshesTheLastIndexedHeight(t *testing.T) {
 	chain := explorertest.New(t, 75)
 	chain.Grow(1)
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
@@ -19,7 +19,7 @@ func TestMissingAccountPageRefreshesItsCoverage(t *testing.T) {
 	if !regexp.MustCompile(`data-refresh><bdi>[^<]*not in the index`).MatchString(missing) {
 		t.Error("the text that names the last indexed block is not refreshed")
 	}
-	// The script reloads the page if an update has a different number of parts.
+	// The page's JavaScript does a full reload if a live update has a different number of data-refresh elements.
 	for name, want := range map[string]bool{"newcomer": false, "alice": true} {
 		update := get(pages, "/accounts/"+addressOf(name)+"/overview").Body.String()
 		if reloads := strings.Count(update, "data-refresh") != strings.Count(missing, "data-refresh"); reloads != want {

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestAmountsAsPeopleTypeThem(t *testing.T) {
+func TestAmountFilterParsesRegionalNumberFormats(t *testing.T) {
 	const rejected = ""
 	for text, want := range map[string]string{
 		"1200": "1,200", "1,200": "1,200", "1,200.50": "1,200.5", "1.200,50": "1,200.5", "1.200.000": "1,200,000", "1200,5": "1,200.5",
@@ -43,7 +43,7 @@ func visibleText(page string) string {
 	return strings.Join(strings.Fields(html.UnescapeString(anyTag.ReplaceAllString(page, ""))), " ")
 }
 
-func TestFindingAPayment(t *testing.T) {
+func TestPaymentPagesFindPaymentsByAmountReferenceAndID(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")
 	carol := ledgertest.Address("carol")
@@ -105,7 +105,7 @@ func TestFindingAPayment(t *testing.T) {
 	}
 }
 
-func TestPaymentsPageAdmitsAnInexactCount(t *testing.T) {
+func TestPaymentsPageSaysWhenItsCountIsIncomplete(t *testing.T) {
 	chain := explorertest.New(t, 3)
 	leg := ledger.Leg{From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(1)}
 	batch := &ledger.Transfer{Legs: slices.Repeat([]ledger.Leg{leg}, query.MaxPaymentScan/2)}
@@ -118,7 +118,8 @@ func TestPaymentsPageAdmitsAnInexactCount(t *testing.T) {
 			t.Errorf("%s does not say %q, or claims to be complete:\n%.900s", target, phrase, text)
 		}
 	}
-	// The first page counted nothing, but the last page has the issues at genesis, and must offer their export.
+	// The first page reached the scan limit without a match. The next page finds the genesis issuances, and must offer a
+	// CSV download.
 	older := regexp.MustCompile(`href="([^"]*)">Search older`).FindStringSubmatch(get(pages, "/payments?type=issue").Body.String())
 	if text := visibleText(get(pages, html.UnescapeString(older[1])).Body.String()); !strings.Contains(text, "P0-0-") ||
 		!strings.Contains(text, "Download CSV") {

@@ -36,7 +36,7 @@ func eachHelpDesk(t *testing.T, test func(*testing.T, *helpDesk)) {
 	})
 }
 
-// pay returns alice's transfer of an amount to the first payee, of one more to the second, and so on.
+// pay returns a signed transfer from alice that pays amount+i to payees[i].
 func (h *helpDesk) pay(amount uint64, payees ...string) *ledger.Tx {
 	op := &ledger.Transfer{}
 	for i, payee := range payees {
@@ -46,7 +46,7 @@ func (h *helpDesk) pay(amount uint64, payees ...string) *ledger.Tx {
 	return h.Sign("alice", op, "")
 }
 
-func TestATransactionIsFollowedFromTheMempoolToItsBlock(t *testing.T) {
+func TestTransactionStatusGoesFromUnknownToPendingToApplied(t *testing.T) {
 	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
 		tx := h.pay(4321, "bob")
 		page, list := "/transactions/"+tx.Hash.String(), "/accounts/"+addressOf("alice")+"/pending"
@@ -86,7 +86,7 @@ func TestATransactionIsFollowedFromTheMempoolToItsBlock(t *testing.T) {
 	})
 }
 
-func TestARefusedPaymentIsExplainedButIsNoPayment(t *testing.T) {
+func TestRefusedTransferShowsItsReasonAndIsNotListedAsAPayment(t *testing.T) {
 	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
 		tx, account := h.pay(7_654_321, "bob"), "/accounts/"+addressOf("alice")
 		h.Block(tx)
@@ -134,7 +134,7 @@ func TestAnEmptiedBalanceLinksToItsStatement(t *testing.T) {
 	})
 }
 
-func TestAnAccountsListShowsItsOwnLegOfABatch(t *testing.T) {
+func TestAccountFilterShowsThatAccountsPaymentInABatch(t *testing.T) {
 	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
 		h.Apply(h.pay(1001, "dave", "carol", "bob", "bob"))
 		h.index()

@@ -23,7 +23,7 @@ import (
 
 // A transaction's page links to its receipt proof once the next block exists. Until then, it says that the proof
 // is pending.
-func TestProofLink(t *testing.T) {
+func TestTransactionPageLinksToItsProofAfterTheNextBlock(t *testing.T) {
 	chain := explorertest.New(t, 68)
 	older, newest := chain.Sign("alice", &ledger.SetKeys{}, ""), chain.Sign("bob", &ledger.SetKeys{}, "")
 	chain.Block(older)
@@ -64,7 +64,7 @@ func (p *prover) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullRecei
 
 // The printable receipt has a description, the proof as QR codes, and verification instructions. A proof that is
 // too long to print is offered only as a file.
-func TestProofPage(t *testing.T) {
+func TestPrintableReceiptShowsQRCodesOrExplainsWhyNot(t *testing.T) {
 	chain := explorertest.New(t, 69)
 	tx := chain.Sign("alice", &ledger.SetKeys{}, "for ever")
 	chain.Block(tx)
@@ -102,7 +102,7 @@ func TestProofPage(t *testing.T) {
 	check(http.StatusGone, "has pruned the block")
 }
 
-func TestPagesReceiptAndCSVHaveEveryLegOnce(t *testing.T) {
+func TestEachBatchPaymentAppearsOnceInPagesReceiptAndCSV(t *testing.T) {
 	var want []string
 	for i := range query.MaxLimit + 1 {
 		want = append(want, fmt.Sprint("salary-", i))
@@ -119,7 +119,7 @@ func TestPagesReceiptAndCSVHaveEveryLegOnce(t *testing.T) {
 	chain.Block(applied, refused)
 	reader := indextest.Indexed(t, explorertest.SQLite(t), chain)
 	pages, rest := New(Options{Queries: reader, Proofs: &prover{genesis: "{}"}}), api.New(api.Options{Queries: reader})
-	reference := regexp.MustCompile(`(salary-\d+)[<,]`) // does not match in JSON
+	reference := regexp.MustCompile(`(salary-\d+)[<,]`) // matches in HTML and CSV, but not in the page's raw JSON
 	for verdict, tx := range map[string]*ledger.Tx{"Applied": applied, "Refused": refused} {
 		path := "/transactions/" + tx.Hash.String()
 		paged, file := strings.Join(allPages(t, pages, path), ""), api.Prefix+path+"/legs.csv"

@@ -46,7 +46,7 @@ func TestNoPageExceedsTheSizeLimit(t *testing.T) {
 	chain := newLargestChain(t)
 	reader := indextest.Indexed(t, explorertest.SQLite(t), chain.Chain)
 	proofs := &prover{}
-	for i := range 30 * pageProofCodes { // needs almost pageProofCodes codes
+	for i := range 30 * pageProofCodes { // makes the proof need almost as many QR codes as a page allows
 		proofs.genesis += crypto.Keccak256(fmt.Append(nil, i)).String()
 	}
 	staff := New(Options{
@@ -71,7 +71,7 @@ func TestNoPageExceedsTheSizeLimit(t *testing.T) {
 		}
 	}
 
-	// Shortened pages still reach every row.
+	// If the size limit shortens a page, the remaining rows must appear on the following pages.
 	for _, c := range []struct {
 		path, row string
 		want      int
@@ -102,7 +102,7 @@ func (c *largestChain) targets(t *testing.T, pattern string) (paths []string) {
 		"/accounts/{account}/statement": {"asset=" + largestSymbol(0)},
 	}[path]
 	if queries == nil {
-		queries = []string{"limit=1000"} // pages must ignore this parameter of the API
+		queries = []string{"limit=1000"} // only the API accepts limit; web pages must ignore it
 	}
 	for _, value := range c.values[name] {
 		for _, query := range queries {

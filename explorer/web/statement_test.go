@@ -128,7 +128,8 @@ func TestStatementWithHoldsAddsUp(t *testing.T) {
 	}
 }
 
-// The printable statement continues past a page of the query, and reports a failure instead of ending early.
+// The printable statement includes every line, even beyond the query's page limit. If reading fails partway, the
+// statement is marked incomplete.
 func TestPrintableStatementIsComplete(t *testing.T) {
 	chain, db := explorertest.New(t, 65), explorertest.SQLite(t).Open(t)
 	alice := ledgertest.Address("alice")
@@ -186,7 +187,7 @@ func TestReferenceFilterCombinesWithOtherFilters(t *testing.T) {
 }
 
 // Submitting a form preserves the filters for which it has no input.
-func TestFormsKeepOtherFilters(t *testing.T) {
+func TestFormsPreserveActiveFiltersInHiddenInputs(t *testing.T) {
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), held(t)))
 	alice := ledgertest.Address("alice").String()
 	for path, filters := range map[string]url.Values{
@@ -227,7 +228,7 @@ func TestRefusedTransactionShowsTimeAndDecimalAmounts(t *testing.T) {
 }
 
 // If the period has not ended, a statement shows the time that it covers instead of a closing balance.
-func TestStatementOfRunningPeriod(t *testing.T) {
+func TestStatementOfAnUnfinishedPeriodHasNoClosingBalance(t *testing.T) {
 	chain, _, _ := days(t) // 2027-01-15 to 17
 	reader := indextest.Indexed(t, explorertest.SQLite(t), chain)
 	pages, rest := newPages(reader), api.New(api.Options{Queries: reader})

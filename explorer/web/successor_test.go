@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestSuccessorNamesItsPredecessor(t *testing.T) {
+func TestPagesIdentifyThePreviousNetworkAndItsImportedState(t *testing.T) {
 	chain := explorertest.NewSuccessor(t)
 	q := indextest.Indexed(t, explorertest.SQLite(t), chain)
 	opening, err := q.Movements(t.Context(), query.MovementFilter{Type: "issue"}, query.Page{})

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestNoTotalAddsOppositeDirections(t *testing.T) {
+func TestIncomingAndOutgoingPaymentsAreTotalledSeparately(t *testing.T) {
 	books := backofficetest.New(t)
 	leg := func(from, to string, cents uint64) ledger.Leg {
 		return ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: books.Assets["EUR"],
@@ -67,7 +67,7 @@ func TestBatchWithANewPayeeHasATotal(t *testing.T) {
 
 func TestRefusedBatchHasACountAndATotal(t *testing.T) {
 	chain := explorertest.New(t, 74)
-	leg := coinLeg(chain, "bob", "alice", 4) // Bob does not sign
+	leg := coinLeg(chain, "bob", "alice", 4) // bob does not sign, so the transfer is refused
 	unknown := leg
 	unknown.Asset = ledgertest.Address("no asset")
 	paths := map[string]string{}

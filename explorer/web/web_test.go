@@ -262,7 +262,7 @@ func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
 }
 
 // An unambiguous search redirects to its hit. Other searches list their hits by type.
-func TestSearchPage(t *testing.T) {
+func TestSearchPageRedirectsOrListsResults(t *testing.T) {
 	pages, _ := hostilePages(t)
 	if w := get(pages, "/search?q=55"); w.Code != http.StatusFound || w.Header().Get("Location") != "/blocks/55" {
 		t.Errorf("a height: %d %s", w.Code, w.Header().Get("Location"))
@@ -373,8 +373,8 @@ func TestNotFoundPagesExplainWhatIsMissing(t *testing.T) {
 	}
 }
 
-// Users would take "address" to mean an account.
-func TestErrorPagesDoNotCallAURLAnAddress(t *testing.T) {
+// Error pages must not use the word "address" for a URL, because users would read it as an account address.
+func TestErrorPagesAvoidTheWordAddressForURLs(t *testing.T) {
 	pages, h := hostilePages(t)
 	account := "/accounts/" + h.Known["account"]
 	for path, says := range map[string]string{
@@ -393,7 +393,7 @@ func TestErrorPagesDoNotCallAURLAnAddress(t *testing.T) {
 }
 
 // The error page reveals no details of a database failure.
-func TestPagesWhenTheDatabaseFails(t *testing.T) {
+func TestPagesReturn500WithoutDetailsIfTheDatabaseFails(t *testing.T) {
 	pages, h := hostilePages(t)
 	if err := h.DB.Close(); err != nil {
 		t.Fatal(err)
@@ -410,7 +410,7 @@ func TestPagesWhenTheDatabaseFails(t *testing.T) {
 }
 
 // The theme form sets a cookie, redirects only within this site, and rejects cross-site requests.
-func TestTheme(t *testing.T) {
+func TestThemeFormSetsACookieAndRejectsUnsafeRequests(t *testing.T) {
 	pages := emptyPages(t, explorertest.SQLite(t))
 	post := func(form url.Values, origin string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest(http.MethodPost, "http://explorer.test/theme", strings.NewReader(form.Encode()))
