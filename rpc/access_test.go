@@ -34,7 +34,7 @@ func without(a jsonrpc.Access, name string) jsonrpc.Access {
 	return a
 }
 
-// as posts a body, with the API key in the header if one is given.
+// as posts a request body with the given API key in the Authorization header. An empty key omits the header.
 func (h *harness) as(secret, body string) *httptest.ResponseRecorder {
 	header := map[string]string{}
 	if secret != "" {
@@ -65,7 +65,7 @@ func outcome(t testing.TB, w *httptest.ResponseRecorder) string {
 	return a.Error.Data.Name
 }
 
-// The response gives the reason, with an HTTP status that clients do not retry.
+// The response says whether the key is missing or unknown, and has HTTP status 401, which clients do not retry.
 func TestMissingOrUnknownAPIKeyIsRejected(t *testing.T) {
 	access, secrets := keyed()
 	good := secrets["read"]
@@ -226,7 +226,7 @@ var privateNames = regexp.MustCompile(`(?i)^(personal|admin|debug|miner|txpool|e
 	`ecRecover|sendTransactionAs|start.*|stop.*|add(Peer|Key).*|remove(Peer|Key).*|` +
 	`(set|add|new|list|revoke)(Key|Scope|Access).*|modules)$`)
 
-// This covers both signing keys and API keys.
+// No RPC method may manage or accept signing keys or API keys.
 func TestNoMethodManagesKeys(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for _, m := range everyMethod {

@@ -106,7 +106,7 @@ func TestKeyRevocationClosesOnlyItsWebSockets(t *testing.T) {
 	})
 }
 
-func TestHandshakeRefused(t *testing.T) {
+func TestWebSocketHandshakeEnforcesAPIKeyAndRateLimit(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate, access.Burst = 1, 2
 	h, _ := limited(t, access) // the clock is frozen
@@ -127,7 +127,7 @@ func TestHandshakeRefused(t *testing.T) {
 }
 
 // A preflight request needs no key, and its response lists what the browser may send.
-func TestCORSPreflight(t *testing.T) {
+func TestCORSPreflightSucceedsOnlyForAllowedOrigins(t *testing.T) {
 	access, secrets := keyed()
 	access.AllowedOrigins = []string{"https://app.example"}
 	h := newHarness(t, jsonrpc.Options{Access: access})

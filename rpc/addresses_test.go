@@ -82,7 +82,7 @@ func TestRateLimitPerIPAddress(t *testing.T) {
 	}
 }
 
-// This includes batched, WebSocket, invalid and waiting calls. A malformed message counts as one call.
+// Batched, WebSocket, invalid and long-polling calls all count. A malformed message counts as one call.
 func TestEveryCallCountsTowardsRateLimit(t *testing.T) {
 	good := request("ledger_status")
 	for _, c := range []struct {
@@ -129,7 +129,7 @@ func TestEveryCallCountsTowardsRateLimit(t *testing.T) {
 	if answers[0].Error != nil || answers[1].Error != nil || answers[2].Error == nil || answers[2].Error.Code != wire.CodeUnavailable {
 		t.Errorf("%+v", answers)
 	}
-	// A notification above the limit does nothing.
+	// A JSON-RPC notification above the rate limit is not executed.
 	_, raw := h.rawTx(t, 0, 1)
 	before := h.node.Height()
 	h.post(strings.Replace(request("ledger_sendRawTransaction", raw), `"id":1,`, "", 1))
@@ -140,7 +140,7 @@ func TestEveryCallCountsTowardsRateLimit(t *testing.T) {
 
 // Ethereum clients automatically retry a whole batch after HTTP status 429 or code -32005, so no call of a
 // rate-limited batch may be executed.
-func TestRateLimitOfEthereumMethods(t *testing.T) {
+func TestRateLimitRejectsEthereumBatchesAsAWhole(t *testing.T) {
 	const late = "rateLimited"
 	h, clock := limited(t, jsonrpc.Access{Rate: 1, Burst: 3})
 	one, other := request("eth_chainId"), request("ledger_status")
@@ -193,7 +193,8 @@ func TestRateLimitOfEthereumMethods(t *testing.T) {
 	clock.pass(2 * time.Second)
 	send(batch(one, one, one, one, one), 429, "-32005", "-32005", "-32005", "-32005", "-32005")
 	clock.pass(time.Second)
-	// A full bucket admits a batch larger than the burst, which could otherwise never run.
+	// If the client's token bucket is full, a batch larger than the burst size is accepted. Otherwise it could never
+	// run.
 	send(batch(one, one, one, one, one), 200, "", "", "", "", "")
 	clock.pass(2 * time.Second)
 	send(one, 429, "-32005")
@@ -216,8 +217,8 @@ func TestRateLimitOfEthereumMethods(t *testing.T) {
 	}
 }
 
-// A key's own rate limit applies across all addresses. A key without a limit uses that of its address. The
-// operator's key is exempt from both.
+// If an API key has a rate limit, that limit applies across all IP addresses. Otherwise, the per-IP limit applies. A key
+// with the admin scope is exempt.
 func TestRateLimitPerAPIKey(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate, access.Burst = 1, 1

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// founder is the only member of the network of newBankWithAllowances. It sponsors every account except Bob's.
+// founder is the only consortium member in newBankWithAllowances. It sponsors every account except Bob's.
 var founder = ledgertest.Address("founder")
 
 func newBankWithAllowances(t *testing.T) *bank {
@@ -71,7 +71,7 @@ func TestAllowanceIsShownAsOfTheLatestBlock(t *testing.T) {
 	}
 }
 
-func TestAllowanceListsArePagedInOneOrder(t *testing.T) {
+func TestAllowanceListOrderDoesNotDependOnPageSize(t *testing.T) {
 	k := newBankWithAllowances(t)
 	accounts := slices.SortedFunc(slices.Values([]crypto.Address{alice, bob, k.shop, founder}), crypto.Address.Compare)
 	var all []ledger.AllowanceID
@@ -82,7 +82,8 @@ func TestAllowanceListsArePagedInOneOrder(t *testing.T) {
 				if terms.Purpose = purpose; purpose == ledger.PurposeAdmit {
 					terms.Asset = crypto.Address{}
 				}
-				if k.node.receipts[k.do(owner, terms).Hash].Code == 0 { // only Alice issues, and only the founder admits
+				// Some grants fail, because only Alice may issue the asset, and only the founder may admit accounts.
+				if k.node.receipts[k.do(owner, terms).Hash].Code == 0 {
 					all = append(all, ledger.AllowanceID{Owner: owner, Spender: spender, Purpose: purpose, Asset: terms.Asset})
 				}
 			}
@@ -115,7 +116,7 @@ func TestAllowanceListsArePagedInOneOrder(t *testing.T) {
 	}
 }
 
-// These parameters fit their schemas.
+// These parameters pass JSON Schema validation, so the handlers must reject them.
 func TestInconsistentAllowanceParametersAreRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_listAllowances", wire.AllowanceFilter{})
@@ -129,7 +130,7 @@ func TestInconsistentAllowanceParametersAreRejected(t *testing.T) {
 	}
 }
 
-func TestSponsoredPartsAddUp(t *testing.T) {
+func TestGetSponsoredTotalsDoNotDependOnPageSize(t *testing.T) {
 	k := newBankWithAllowances(t)
 	retired := k.node.net.AssetAddress(alice, k.do(alice, &ledger.CreateAsset{Symbol: "OLD", Name: "Old"}).Nonce)
 	k.do(alice, &ledger.RetireAsset{Asset: retired})
@@ -155,7 +156,7 @@ func TestSponsoredPartsAddUp(t *testing.T) {
 	}
 }
 
-func TestMemberShowsItsRecoveryAndConfirmation(t *testing.T) {
+func TestGetMemberReportsKeyRecoveryAndUnconfirmedStatus(t *testing.T) {
 	k := newBankWithAllowances(t)
 	h, keys := k.unbound(), []ledger.Key{{Address: alice, Weight: 1}}
 	member := func(address crypto.Address) (m wire.Member) {
@@ -179,7 +180,7 @@ func TestMemberShowsItsRecoveryAndConfirmation(t *testing.T) {
 	}
 }
 
-func TestOwnerFindsADebitThatItDidNotSend(t *testing.T) {
+func TestAllowanceOwnerSeesDebitsInHistoryAndSubscriptions(t *testing.T) {
 	k := newBankWithAllowances(t)
 	terms := k.terms(k.shop, 100)
 	terms.Expiry = genesisTime + 3
@@ -201,7 +202,7 @@ func TestOwnerFindsADebitThatItDidNotSend(t *testing.T) {
 	}
 }
 
-func TestOlderProtocolExplainsHowToUpgrade(t *testing.T) {
+func TestAllowanceErrorsOnOldProtocolExplainHowToUpgrade(t *testing.T) {
 	k := newBank(t, func(g *ledger.Genesis) { ledgertest.AddMember(g, "founder", ledger.MinFoundingPower, "validator") })
 	k.keys[founder] = ledgertest.Key("founder")
 	h, tx := k.unbound(), k.sign(k.body(bob, k.terms(k.shop, 5)))

@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// rejection simulates and submits an operation with the sender's key. It requires the simulation's code and the name
-// of the submission's error.
+// rejection simulates and then submits op with the sender's API key. It checks that the simulation returns the code
+// `simulated`, and that the submission fails with the named error.
 func (k *bank) rejection(sender crypto.Address, op ledger.Operation, simulated ledger.Code, name string) *answerError {
 	k.t.Helper()
 	body := k.body(sender, op)
@@ -26,7 +26,7 @@ func TestOnlyOwnerAndSpenderSeeAnAllowance(t *testing.T) {
 	terms.AnyPayee, terms.Payees = false, []crypto.Address{k.notary}
 	grant := k.do(bob, terms)
 	k.do(bob, k.terms(alice, 7))
-	for _, spender := range []crypto.Address{k.shop, founder} { // only the first has an allowance
+	for _, spender := range []crypto.Address{k.shop, founder} { // only the shop has an allowance
 		k.fails("notPermitted", k.notary, "ledger_getAllowance", k.allowanceID(bob, spender))
 		k.fails("notPermitted", k.notary, "ledger_listAllowances", wire.AllowanceFilter{Spender: &spender})
 		k.fails("notPermitted", k.notary, "ledger_listAllowances", wire.AllowanceFilter{Owner: &bob, Spender: &spender})
@@ -45,7 +45,7 @@ func TestOnlyOwnerAndSpenderSeeAnAllowance(t *testing.T) {
 	}
 }
 
-func TestBoundKeyGrantsUsesAndRevokes(t *testing.T) {
+func TestBoundKeyCanGrantUseAndRevokeAllowances(t *testing.T) {
 	k := newBankWithAllowances(t)
 	asset, one := k.node.net.Settlement, ledger.NewAmount(1)
 	issue, admit := k.terms(k.shop, 5), k.terms(k.shop, 5)
@@ -110,7 +110,7 @@ func TestPayeeSeesTheMemoIfItSeesEveryLeg(t *testing.T) {
 		{k.shop, debitOfLegs(own, own), "memo"},
 		{k.shop, &ledger.IssueFor{Owner: alice, Asset: own.Asset, To: k.notary, Amount: issue.Amount}, "memo"}, // exhausts the allowance
 		{k.shop, debitOfLegs(own, other), ""},
-		{bob, &ledger.RevokeAllAllowances{}, ""}, // also concerns the shop
+		{bob, &ledger.RevokeAllAllowances{}, ""}, // also revokes the shop's allowance
 	} {
 		hash := k.do(c.sender, c.op).Hash
 		if tx := askFor[wire.Transaction](k, k.notary, "ledger_getTransaction", hash); tx.Tx.Memo != c.memo || !tx.Partial || len(tx.Raw) > 0 {
@@ -146,7 +146,7 @@ func TestSpenderDoesNotLearnWhyTheOwnerCannotPay(t *testing.T) {
 		return op
 	}
 	tooPoor := k.rejection(k.shop, debit(600, 401), ledger.Applied, "reasonWithheld")
-	for _, first := range []uint64{1000, 1001} { // a later leg that always fails must not show whether the first was funded
+	for _, first := range []uint64{1000, 1001} { // the second leg's error must not reveal whether the first is funded
 		if e := k.rejection(k.shop, debit(first, 5000), ledger.CodeExceedsAllowance, "exceedsAllowance"); *e.Data.Leg != 1 {
 			t.Errorf("%+v", e)
 		}
@@ -177,7 +177,7 @@ func TestHugeDebitCannotOverflowAPayeesBalance(t *testing.T) {
 	}
 }
 
-func TestGrantDoesNotTellAFrozenSpenderFromAMissingOne(t *testing.T) {
+func TestGrantErrorIsTheSameForFrozenAndMissingSpenders(t *testing.T) {
 	k := newBankWithAllowances(t)
 	approve := func(spender crypto.Address, amount uint64) *ledger.Approve {
 		return &ledger.Approve{Asset: k.node.net.Settlement, Spender: spender, Amount: ledger.NewAmount(amount)}
@@ -198,8 +198,9 @@ func TestGrantDoesNotTellAFrozenSpenderFromAMissingOne(t *testing.T) {
 	}
 }
 
-// docs/BOUND-KEYS.md lists this under "What a customer can learn".
-func TestSpenderThatMayAdmitAnyoneLearnsWhetherAnAccountExists(t *testing.T) {
+// An allowance to admit accounts lets its spender find out whether an account exists. This known disclosure is listed in
+// docs/BOUND-KEYS.md, under "What a customer can learn".
+func TestAdmissionAllowanceRevealsWhetherAnAccountExists(t *testing.T) {
 	k := newBankWithAllowances(t)
 	admit := k.terms(k.shop, 5)
 	admit.Purpose, admit.Asset = ledger.PurposeAdmit, crypto.Address{}

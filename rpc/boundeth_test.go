@@ -23,14 +23,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The supplier is the customer whose key these tests use. Alice, bob and the rival are strangers to it.
+// These tests use an API key that is bound to the supplier's account. Alice, Bob and the rival are other customers,
+// whose data that key must not reveal.
 var (
 	supplierKey     = ledgertest.Key("supplier")
 	supplier, rival = supplierKey.Address(), ledgertest.Address("rival")
 )
 
-// walletNode is a node that requires keys, and commits blocks only on request. Each key's secret is its name:
-// "supplier" and "rival" are bound to those accounts, and "staff" and "auditor" are unbound.
+// walletNode is a node that requires API keys, and commits blocks only on request. Each key's secret is its name. The
+// keys "supplier" and "rival" are restricted (bound) to those accounts; "staff" and "auditor" are unrestricted.
 type walletNode struct {
 	*harness
 	nonces map[crypto.Address]ledger.Nonce
@@ -65,7 +66,7 @@ func (w *walletNode) ask(t testing.TB, key, method string, params ...any) answer
 	t.Helper()
 	a := readAnswer(t, w.as(key, request(method, params...)).Body.Bytes())
 	standard := a
-	standard.Result = bytes.ReplaceAll(a.Result, []byte(`,"partial":true`), nil) // the only extension
+	standard.Result = bytes.ReplaceAll(a.Result, []byte(`,"partial":true`), nil) // the only non-standard field
 	w.contract.check(t, method, standard)
 	return a
 }
@@ -122,8 +123,8 @@ func (w *walletNode) supplierPaysEuro(to crypto.Address) []byte {
 	return ledgertest.EthereumRaw(w.node.net, supplierKey, inner)
 }
 
-// payroll commits a block with bob's payments to the rival, a batch from alice in which the supplier gets 7, and a
-// payment of 3 by the supplier. The strangers make `others` payments, both before the batch and within it.
+// payroll commits a block in which the supplier receives 7 units in a batch transfer from Alice, and then pays 3.
+// `others` is the number of unrelated payments before the batch, and also the number of unrelated legs in it.
 func (w *walletNode) payroll(t testing.TB, others int) (batch, own *ledger.Tx) {
 	t.Helper()
 	var legs []ledger.Leg
@@ -145,7 +146,7 @@ func logAmounts(logs []*eth.Log) string {
 	return fmt.Sprint(amounts)
 }
 
-func TestBoundEthAnswersDoNotDependOnStrangers(t *testing.T) {
+func TestBoundKeyEthResponsesDoNotDependOnOtherCustomers(t *testing.T) {
 	transcript := func(others int, rivalBalance uint64) (answers []string) {
 		w := newWalletNode(t, jsonrpc.Options{}, rivalBalance)
 		batch, own := w.payroll(t, others)
@@ -179,7 +180,7 @@ func TestBoundEthAnswersDoNotDependOnStrangers(t *testing.T) {
 	}
 }
 
-func TestBoundEthSupplierSeesItsLegOfABatch(t *testing.T) {
+func TestEthPayeeSeesOnlyItsOwnLegOfABatchTransfer(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	batch, own := w.payroll(t, 3)
 	whole := string(w.ask(t, "staff", "eth_getBlockByNumber", "0x1", true).Result)
@@ -204,7 +205,8 @@ func TestBoundEthSupplierSeesItsLegOfABatch(t *testing.T) {
 		t.Errorf("an unbound key's block changed: %s", got)
 	}
 
-	// go-ethereum's client compares the transaction root with the list, and libraries skip blocks by their bloom.
+	// Filtered blocks must be consistent: go-ethereum's client verifies the transaction root, and libraries use the
+	// bloom filter to skip blocks.
 	client, err := ethclient.Dial(listening(t, w.harness).URL + "/key/supplier")
 	if err != nil {
 		t.Fatal(err)
@@ -223,7 +225,7 @@ func TestBoundEthSupplierSeesItsLegOfABatch(t *testing.T) {
 	}
 }
 
-func TestBoundEthStrangersTransactionLooksMissing(t *testing.T) {
+func TestEthReturnsNullForOtherCustomersTransactions(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	committed := w.alicePays(t, w.tally(alice, rival, 1))
 	refused := w.alicePays(t, w.tally(alice, supplier, 2_000_000))
@@ -243,7 +245,7 @@ func TestBoundEthStrangersTransactionLooksMissing(t *testing.T) {
 	}
 }
 
-func TestBoundEthCoSignerLearnsTheOutcome(t *testing.T) {
+func TestEthCoSignerSeesPendingAndFailedTransaction(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	swap := &ledger.Transfer{Legs: []ledger.Leg{w.tally(supplier, alice, 1), w.tally(alice, rival, 2_000_000)}}
 	tx := w.pend(w.sign(t, swap, aliceKey, supplierKey))
@@ -259,7 +261,7 @@ func TestBoundEthCoSignerLearnsTheOutcome(t *testing.T) {
 	}
 }
 
-func TestBoundEthCallsMustNameOwnAccounts(t *testing.T) {
+func TestBoundKeyEthCallsAreDeniedForOtherAccounts(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.node.commit(t)
 	token := func(from crypto.Address, function string, args ...any) map[string]any {
@@ -288,7 +290,7 @@ func TestBoundEthCallsMustNameOwnAccounts(t *testing.T) {
 	}
 }
 
-func TestBoundEthDoesNotSayWhyAPayeeCannotReceive(t *testing.T) {
+func TestEthErrorsHidePayeeFreezeFromBoundKey(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.pend(w.sign(t, &ledger.FreezeHolder{Asset: w.euro(), Account: rival}, bobKey))
 	w.node.commit(t)
@@ -303,7 +305,7 @@ func TestBoundEthDoesNotSayWhyAPayeeCannotReceive(t *testing.T) {
 	}
 }
 
-func TestBoundEthSubmission(t *testing.T) {
+func TestBoundKeySubmitsOnlyOwnOrCoSignedEthTransactions(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	name := func(method string, raw []byte) string {
 		if e := w.ask(t, "supplier", method, hexutil.Encode(raw)).Error; e != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestBoundEthLogs(t *testing.T) {
+func TestEthGetLogsReturnsOnlyLogsOfTheKeysAccounts(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.payroll(t, 2)
 	w.alicePays(t, w.tally(alice, rival, 9))
@@ -52,12 +52,12 @@ func TestBoundEthLogs(t *testing.T) {
 	}
 }
 
-// sparse is a chain in which every block has strangers' payments, and every step-th block also pays the supplier.
-// Reading a whole block is an error.
+// sparse is a fake chain in which only every step-th block pays the supplier. Reading a whole block returns an error, so
+// the server must use the account index.
 type sparse struct {
 	*memory
 	top, step ledger.Height
-	legs      int // to the supplier, in each of its blocks
+	legs      int // the number of payments to the supplier in each block that pays it
 }
 
 func (s *sparse) Height() ledger.Height { return s.top }
@@ -89,7 +89,7 @@ func newSparseNode(t testing.TB, top, step ledger.Height, legs int) *walletNode 
 	return w
 }
 
-func TestBoundEthLogLimitsCountOnlyOwnPayments(t *testing.T) {
+func TestEthLogLimitsCountOnlyPaymentsOfTheKeysAccounts(t *testing.T) {
 	for _, c := range []struct {
 		top, step ledger.Height
 		legs      int
@@ -107,7 +107,7 @@ func TestBoundEthLogLimitsCountOnlyOwnPayments(t *testing.T) {
 	}
 }
 
-func TestBoundEthFilterFollowsTheKey(t *testing.T) {
+func TestEthFilterUsesTheAPIKeysCurrentAccounts(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	logs := walletResult[string](t, w, "supplier", "eth_newFilter", map[string]any{"fromBlock": "0x1"})
 	first := walletResult[string](t, w, "supplier", "eth_newFilter", map[string]any{"fromBlock": "0x1", "toBlock": "0x1"})
@@ -156,7 +156,7 @@ func TestBoundEthFilterIsUnknownToOtherKeys(t *testing.T) {
 	}
 }
 
-func TestBoundEthFilterQuota(t *testing.T) {
+func TestEthFilterQuotaAppliesPerBoundKey(t *testing.T) {
 	now := time.Unix(genesisTime, 0)
 	w := newWalletNode(t, jsonrpc.Options{Now: func() time.Time { return now }}, 1)
 	full := func(key string, filter map[string]any) bool {
@@ -183,7 +183,7 @@ func TestBoundEthFilterQuota(t *testing.T) {
 	}
 }
 
-func TestBoundEthSubscriptions(t *testing.T) {
+func TestEthSubscriptionsMatchQueryResultsForEachAPIKey(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	url := listening(t, w.harness).URL
 	subscribe := func(key, kind string) (next func() string, e *answerError) {

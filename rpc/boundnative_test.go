@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// bank is a node whose customers have bound keys. Alice issues the settlement asset, which she can freeze and
-// claw back. Bob, the shop and the notary each start with 1000 units of it.
+// bank is a test node on which each customer has an API key that is restricted (bound) to its account. Alice issues the
+// settlement asset, and can freeze it and claw it back. Bob, the shop and the notary each start with 1000 units.
 type bank struct {
 	*harness
 	t            *testing.T
@@ -158,7 +158,7 @@ func (k *bank) payroll() *ledger.Tx {
 	return k.do(alice, transferOfLegs(k.leg(alice, k.notary, 7, "other"), k.leg(alice, k.shop, 5, "mine")))
 }
 
-func TestNativeSubscriptionsAreDeclared(t *testing.T) {
+func TestNativeSubscriptionsAreFilteredForBoundKeys(t *testing.T) {
 	want := map[string]apikey.Policy{native.FollowBlocks: apikey.Filtered, native.FollowReceipts: apikey.Filtered}
 	if got := native.SubscriptionPolicies(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -224,7 +224,7 @@ func TestPayeeSeesOnlyItsLegs(t *testing.T) {
 	}
 }
 
-func TestProofNeedsTheWholeTransaction(t *testing.T) {
+func TestReceiptProofIsDeniedForPartlyVisibleTransaction(t *testing.T) {
 	k := newBank(t)
 	batch, single := k.payroll(), k.do(alice, transferOfLegs(k.leg(alice, k.shop, 1, "")))
 	k.node.commit(t)
@@ -236,7 +236,7 @@ func TestProofNeedsTheWholeTransaction(t *testing.T) {
 	}
 }
 
-func TestStrangersTransactionLooksMissing(t *testing.T) {
+func TestOtherCustomersTransactionsAreReportedAsNotFound(t *testing.T) {
 	k := newBank(t)
 	committed := k.payroll() // in the latest block, so it is not provable yet
 	pending := k.queue(alice, transferOfLegs(k.leg(alice, bob, 1, "")))
@@ -281,7 +281,7 @@ func TestHoldIsVisibleToItsParties(t *testing.T) {
 	}
 }
 
-func TestBoundPendingCountsOneSender(t *testing.T) {
+func TestBoundKeyListsOnlyItsOwnPendingTransactions(t *testing.T) {
 	k := newBank(t)
 	for _, sender := range []crypto.Address{alice, alice, bob, alice, bob} {
 		k.queue(sender, transferOfLegs(k.leg(sender, k.shop, 1, "")))

@@ -16,14 +16,14 @@ func (k *bank) connect(customer crypto.Address) *listener {
 	return &listener{t: k.t, socket: dialTo(k.t, &httptest.Server{URL: url})}
 }
 
-func TestBoundReceiptSubscription(t *testing.T) {
+func TestReceiptSubscriptionHidesOtherCustomersEvents(t *testing.T) {
 	k := newBank(t)
 	k.native.Progress = 0
 	k.hold(alice, k.shop, crypto.Address{}, 3)
 	k.hold(alice, k.notary, crypto.Address{}, 3)
 	k.queue(alice, transferOfLegs(k.leg(alice, k.notary, 1, "mine")))
 	k.payroll()    // block 3, in which both holds expire
-	for range 40 { // a reader that is far behind seeks instead of scanning
+	for range 40 { // enough blocks that the subscription uses the index instead of scanning
 		k.node.commit(t)
 	}
 	k.do(bob, transferOfLegs(k.leg(bob, k.shop, 1, "last")))
@@ -62,7 +62,7 @@ func TestBoundReceiptSubscription(t *testing.T) {
 	}
 }
 
-func TestBoundBlockSubscription(t *testing.T) {
+func TestBlockSubscriptionHidesOtherCustomersData(t *testing.T) {
 	k := newBank(t)
 	k.hold(alice, k.shop, crypto.Address{}, 3)
 	k.hold(alice, k.notary, crypto.Address{}, 3)

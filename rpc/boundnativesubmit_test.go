@@ -44,8 +44,9 @@ func TestAnotherCustomersHoldIsUnknown(t *testing.T) {
 	}
 }
 
-// Anyone can compute a hold's ID from an address and a nonce, so the ID would reveal a stranger's nonces and holds.
-func TestOnlyItsPartiesLearnThatAPayeeIsAHold(t *testing.T) {
+// Anyone can compute a hold's ID from an address and a nonce. If simulating a payment to that ID failed with a distinct
+// error, customers could discover each other's holds and nonces.
+func TestPaymentToHoldIDRevealsTheHoldOnlyToItsParties(t *testing.T) {
 	k := newBank(t)
 	open, ended := k.hold(bob, k.shop, crypto.Address{}, 99), k.hold(bob, k.shop, crypto.Address{}, 99)
 	k.do(k.shop, &ledger.ReleaseHold{Hold: ended})
@@ -116,7 +117,7 @@ func TestCaptureHidesWhetherThePayerIsFrozen(t *testing.T) {
 	k.fails("reasonWithheld", k.shop, "ledger_sendRawTransaction", wire.Bytes(k.sign(capture(50)).Raw))
 }
 
-func TestSubmissionWithoutAStrangersSignatureRevealsNothing(t *testing.T) {
+func TestMissingSignatureErrorRevealsNoAccountState(t *testing.T) {
 	k := newBank(t)
 	committed := k.payroll()
 	k.fails("notPermitted", k.shop, "ledger_sendRawTransaction", wire.Bytes(committed.Raw))
@@ -140,7 +141,7 @@ func TestSubmissionWithoutAStrangersSignatureRevealsNothing(t *testing.T) {
 	}
 }
 
-// swap is a body that Bob sends and the shop co-signs.
+// swap returns a transfer in which Bob pays the notary and the shop pays Bob. Bob sends it, and the shop co-signs.
 func (k *bank) swap(bobPays, shopPays uint64) ledger.Body {
 	return k.body(bob, transferOfLegs(k.leg(bob, k.notary, bobPays, ""), k.leg(k.shop, bob, shopPays, "")))
 }
@@ -189,7 +190,7 @@ func TestRejectionsHideACoSignersState(t *testing.T) {
 	}
 }
 
-func TestCoSignersOutcomeIgnoresTheSendersNonces(t *testing.T) {
+func TestGetOutcomeHidesSendersNoncesFromCoSigner(t *testing.T) {
 	k := newBank(t)
 	spent, unspent := k.swap(1, 1), k.swap(1, 1)
 	spent.ValidUntil = genesisTime + 1
@@ -225,7 +226,7 @@ func (overQuota) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict
 	return native.Verdict{}, native.ErrAccountQuota
 }
 
-func TestOnlyTheSenderLearnsOfItsQuota(t *testing.T) {
+func TestMempoolQuotaErrorIsShownOnlyToTheSender(t *testing.T) {
 	k := newBank(t)
 	k.harness = newHarnessOver(t, k.options, k.node, overQuota{k.node})
 	raw := wire.Bytes(k.sign(k.swap(1, 1)).Raw)
@@ -233,14 +234,16 @@ func TestOnlyTheSenderLearnsOfItsQuota(t *testing.T) {
 	k.fails("poolFull", k.shop, "ledger_sendRawTransaction", raw)
 }
 
-// A node that is behind may lack a co-signer's current keys, and the network may have paid the transaction.
+// A lagging node may not know a co-signer's current keys, so it must return a retryable error. The network may already
+// have executed the transaction.
 func TestLaggingNodeDoesNotRejectACoSignersSignature(t *testing.T) {
 	k := newBank(t)
 	k.node.catching = true
 	k.fails("catchingUp", bob, "ledger_sendRawTransaction", wire.Bytes(k.sign(k.swap(1, 1), bob, k.notary).Raw))
 }
 
-// paidTwin is a node that has committed a body with other signatures, and has since frozen the sender.
+// paidTwin is a fake node that rejects every submission because the sender is frozen. It also reports that the same
+// transaction body was already committed with different signatures.
 type paidTwin struct {
 	*memory
 	bodyHash crypto.Hash
@@ -250,7 +253,7 @@ func (n paidTwin) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdic
 	return native.Verdict{Code: ledger.CodeSenderInactive, HolderHash: &crypto.Hash{1}, HolderBodyHash: &n.bodyHash}, nil
 }
 
-func TestCoSignerLearnsThatItsBodyWasCommitted(t *testing.T) {
+func TestCoSignerIsToldThatTransactionWasAlreadyCommitted(t *testing.T) {
 	k := newBank(t)
 	tx := k.sign(k.swap(1, 1))
 	k.harness = newHarnessOver(t, k.options, k.node, paidTwin{k.node, tx.BodyHash})
@@ -259,14 +262,15 @@ func TestCoSignerLearnsThatItsBodyWasCommitted(t *testing.T) {
 	}
 }
 
-// refusing is a node that, like the real mempool, reports a refusal before a nonce conflict.
+// refusing is a fake node that always reports an insufficient balance. The real mempool also reports that error in
+// preference to a duplicate nonce.
 type refusing struct{ *memory }
 
 func (refusing) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict, error) {
 	return native.Verdict{Code: ledger.CodeInsufficientBalance}, nil
 }
 
-func TestPendingNonceCannotBeUsedToTestABalance(t *testing.T) {
+func TestReusingAPendingNonceDoesNotRevealOtherBalances(t *testing.T) {
 	k := newBank(t)
 	probe := k.sign(k.body(alice, &ledger.Clawback{Asset: k.node.net.Settlement, From: bob, To: alice, Amount: ledger.NewAmount(1001), Reason: 1}))
 	pending := k.queue(alice, transferOfLegs(k.leg(alice, bob, 1, "")))

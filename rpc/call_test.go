@@ -166,7 +166,7 @@ func (h *harness) result(t testing.TB, into any, method string, params ...any) {
 	}
 }
 
-// refused calls a method that must fail with a code and a name.
+// refused calls a method, and checks that it fails with the given JSON-RPC error code and error name.
 func (h *harness) refused(t testing.TB, code int, name, method string, params ...any) *answerError {
 	t.Helper()
 	a := h.call(t, method, params...)
@@ -189,7 +189,7 @@ func (h *harness) payment(nonce uint64, amount uint64) ledger.Body {
 	}}}
 }
 
-// signed is a body signed by alice.
+// signed signs a transaction body with Alice's key.
 func (h *harness) signed(t testing.TB, b ledger.Body) *ledger.Tx {
 	t.Helper()
 	tx, code := ledger.Sign(h.node.net, b, ledger.SchemeTypedData, aliceKey)

@@ -42,7 +42,7 @@ func (c *cutter) serve() {
 	}
 }
 
-// Connections are cut at hundreds of random points, and the followers switch between nodes.
+// Proxies cut the connections at hundreds of random points, so the subscribers keep switching between two nodes.
 func TestFollowersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
 	blocks, least := 200, int64(200)
 	if testing.Short() {
@@ -50,7 +50,7 @@ func TestFollowersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
 	}
 	h := newHarness(t, jsonrpc.Options{})
 	other := newHarnessOf(t, jsonrpc.Options{}, h.node)
-	h.native.Progress, other.native.Progress = 0, 0 // so that followers without matches also reach the last block
+	h.native.Progress, other.native.Progress = 0, 0 // lets subscribers without matching events report progress
 	random := rand.New(rand.NewPCG(1, 1))
 	var mu sync.Mutex
 	bytes := func() int64 { mu.Lock(); defer mu.Unlock(); return 200 + random.Int64N(9_000) }

@@ -24,7 +24,7 @@ type cutter struct {
 	listener net.Listener
 	behind   string // the server's address
 	bytes    func() int64
-	over     context.Context // ends with the test
+	over     context.Context // cancelled when the test ends
 	cuts     atomic.Int64
 	wait     sync.WaitGroup
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// whole assembles a block from its parts.
+// whole fetches all pages of ledger_getBlockContents for a height, and merges them.
 func (h *harness) whole(t *testing.T, height uint64) (all wire.BlockContents, parts int) {
 	t.Helper()
 	from := uint64(0)
@@ -35,8 +35,7 @@ func (h *harness) whole(t *testing.T, height uint64) (all wire.BlockContents, pa
 	}
 }
 
-// The parts reassemble into the block, both for the genesis and for a block with transactions.
-func TestBlockContents(t *testing.T) {
+func TestGetBlockContentsReturnsGenesisAndLaterBlocks(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	_, raw := h.rawTx(t, 0, 1)
 	h.result(t, new(wire.Receipt), "ledger_sendRawTransactionSync", raw, 1000)
@@ -58,7 +57,7 @@ func TestBlockContents(t *testing.T) {
 }
 
 // A large block is returned in parts, each limited in events and bytes.
-func TestBlockContentsInParts(t *testing.T) {
+func TestGetBlockContentsPaginatesLargeBlocks(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	done := &feed.BlockResults{Height: 0, Events: make([]ledger.Event, 3*native.ContentsEvents+1)}
 	for i := range done.Events {
@@ -77,7 +76,7 @@ func TestBlockContentsInParts(t *testing.T) {
 }
 
 // A large signed block is returned in parts, which reassemble into the original.
-func TestSignedBlock(t *testing.T) {
+func TestGetSignedBlockPaginatesLargeBlocks(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getSignedBlock", 0)
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getSignedBlock", 1)
@@ -105,7 +104,7 @@ func TestSignedBlock(t *testing.T) {
 }
 
 // Until a height is provable, ledger_getStateProof returns the retryable error catchingUp.
-func TestStateProof(t *testing.T) {
+func TestGetStateProofCoversPresentAndAbsentKeys(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.refused(t, wire.CodeUnavailable, "catchingUp", "ledger_getStateProof", hexOf([]byte("params")))
 	for nonce := range uint64(3) {

@@ -18,7 +18,7 @@ import (
 const docsPath = "../docs/RPC.md"
 
 // The generated parts of docs/RPC.md lie between marker comments; the rest is written by hand.
-func TestDocsAreGenerated(t *testing.T) {
+func TestGeneratedRPCReferenceIsUpToDate(t *testing.T) {
 	raw, err := os.ReadFile(docsPath)
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +94,7 @@ func methodReference(t *testing.T, ethereum bool) string {
 			fmt.Fprintf(&out, "- `%s` %s: %s\n", p.Name, typeText(p.Schema), p.Description)
 		}
 		result := typeText(m.Result.Schema)
-		if m.Result.Description != "" { // "null when …"
+		if m.Result.Description != "" { // the description says when the result is null
 			result = strings.TrimSuffix(result, " or null") + ", or " + m.Result.Description
 		}
 		out.WriteString("- returns " + result)

@@ -53,7 +53,8 @@ func (w *walletNode) euroCall(from crypto.Address, data hexutil.Bytes) map[strin
 	return map[string]any{"from": from, "to": w.euro(), "data": data}
 }
 
-// signEuroCall returns an Ethereum transaction that calls EUR under the key's next nonce, which it does not reserve.
+// signEuroCall signs an Ethereum transaction that calls the EUR token. It uses the account's next nonce, but does not
+// increment it.
 func (w *walletNode) signEuroCall(key *crypto.PrivateKey, data []byte) hexutil.Bytes {
 	inner := &types.LegacyTx{Nonce: uint64(w.nonces[key.Address()]), Gas: eth.GasCall, To: new(common.Address(w.euro())), Data: data}
 	return ledgertest.EthereumRaw(w.node.net, key, inner)
@@ -144,7 +145,7 @@ func TestEthApproveAndTransferFrom(t *testing.T) {
 }
 
 // Renewal and expiry change the allowance without a log.
-func TestEthAllowanceFollowsBlockTime(t *testing.T) {
+func TestEthAllowanceRenewsAndExpiresWithBlockTime(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	w.sendNative(t, bobKey, w.euroGrant(alice)) // in block 2, at genesisTime + 2
 	w.sendEuroCall(t, aliceKey, tokenData(t, "transferFrom", bob, alice, 30))
@@ -196,7 +197,7 @@ func TestEthShowsNativeAllowanceOperations(t *testing.T) {
 	}
 }
 
-func TestEthApprovalFilters(t *testing.T) {
+func TestEthFiltersAndSubscriptionsReturnApprovalLogs(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	heard := make(chan types.Log, 4)
 	subscription, err := dialEth(t, w.harness).SubscribeFilterLogs(t.Context(), ethereum.FilterQuery{Topics: [][]common.Hash{{eth.ApprovalTopic}}}, heard)
@@ -235,8 +236,8 @@ func TestEthApprovalFilters(t *testing.T) {
 	}
 }
 
-// Calls, estimates and submissions give the same reason.
-func TestEthAllowanceRejections(t *testing.T) {
+// eth_call, eth_estimateGas and eth_sendRawTransaction must all give the same reason for a rejection.
+func TestInvalidEthAllowanceCallsAreRejectedConsistently(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	restricted := w.euroGrant(supplier)
 	restricted.AnyPayee, restricted.Payees = false, []crypto.Address{supplier}
@@ -284,7 +285,7 @@ func (w *walletNode) wantRevert(t testing.TB, call map[string]any, want string) 
 	}
 }
 
-func TestEthAllowancesNeedAnUpgrade(t *testing.T) {
+func TestEthAllowanceCallsFailBeforeProtocolUpgrade(t *testing.T) {
 	w := newTokenNode(t, ledger.ProtocolAllowances-1)
 	hint := must(native.UpgradeHint(w.node.top(), ledger.KindApprove))
 	for name, data := range map[string]hexutil.Bytes{
@@ -315,7 +316,7 @@ func (n withoutOldStates) StateAt(height ledger.Height) (ledger.Reader, ledger.U
 	return n.memory.StateAt(height)
 }
 
-func TestEthPrunedAllowanceIsNotZero(t *testing.T) {
+func TestEthAllowanceAtPrunedHeightReturnsAnError(t *testing.T) {
 	for _, protocol := range []uint64{ledger.ProtocolAllowances - 1, ledger.Protocol} {
 		w := newTokenNode(t, protocol)
 		w.node.commit(t)
@@ -327,7 +328,7 @@ func TestEthPrunedAllowanceIsNotZero(t *testing.T) {
 	}
 }
 
-// upgradedAtBlock2 is a withoutOldStates whose first block had the protocol version before allowances.
+// upgradedAtBlock2 is a pruned node whose protocol version supports allowances only from block 2.
 type upgradedAtBlock2 struct{ withoutOldStates }
 
 func (n upgradedAtBlock2) ProtocolAt(height ledger.Height) (uint64, error) {
@@ -350,7 +351,8 @@ func TestEthAllowanceBeforeTheUpgradeStaysZero(t *testing.T) {
 	}
 }
 
-// The supplier is the spender, and the rival is only a payee.
+// Bob grants an allowance to the account "supplier", which uses it to pay the account "rival". The payee must see the
+// payment, but not the allowance.
 func TestBoundKeysSeeOnlyTheirAllowances(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	other := w.sendEuroCall(t, bobKey, tokenData(t, "approve", alice, 77))

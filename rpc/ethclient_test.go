@@ -69,7 +69,7 @@ func (h *harness) dial(t *testing.T) *ethclient.Client {
 }
 
 // go-ethereum's client reads the state, sends the coin and a token, and reads the results.
-func TestWalletWithGoEthereum(t *testing.T) {
+func TestGoEthereumClientSendsCoinsAndTokens(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, ctx := h.dial(t), context.Background()
 	must := func(err error) {
@@ -288,8 +288,7 @@ func (h *harness) sendToken(t *testing.T, c *ethclient.Client) {
 	}
 }
 
-// go-ethereum's client can read blocks that contain native transactions.
-func TestNativeTransactionsWithGoEthereum(t *testing.T) {
+func TestGoEthereumClientReadsNativeTransactions(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, ctx := h.dial(t), context.Background()
 	native, raw := h.rawTx(t, 0, 250)
@@ -314,8 +313,8 @@ func TestNativeTransactionsWithGoEthereum(t *testing.T) {
 	}
 }
 
-// A refused transaction has status 0, no logs, and its reason in the native receipt.
-func TestRefusedTransactionWithGoEthereum(t *testing.T) {
+// A transaction that fails in a block has a receipt with status 0 and no logs, and still spends its nonce.
+func TestGoEthereumClientReadsReceiptOfFailedTransaction(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, ctx := h.dial(t), context.Background()
 	h.node.hold = true

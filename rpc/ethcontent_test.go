@@ -20,8 +20,8 @@ func (c *counting) Raw(height ledger.Height) ([][]byte, error) {
 	return c.memory.Raw(height)
 }
 
-// Repeated requests for a block's receipts share one translation.
-func TestBlockIsTranslatedOnce(t *testing.T) {
+// The server caches a block's Ethereum form, so repeated requests for its receipts read the block only once.
+func TestBlockIsConvertedToEthereumFormatOnlyOnce(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	tx := h.sendEth(t, 0, 1)
 	node := &counting{memory: h.node}

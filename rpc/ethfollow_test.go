@@ -223,7 +223,7 @@ func TestLaggingEthSubscriptionEndsTheWebSocket(t *testing.T) {
 	}
 }
 
-func TestEthSubscriptionsRefused(t *testing.T) {
+func TestInvalidEthSubscriptionsAreRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	s := dial(t, h)
 	for _, c := range []struct {
@@ -248,9 +248,9 @@ func TestEthSubscriptionsRefused(t *testing.T) {
 }
 
 // Polling returns each log and block exactly once and in order, whenever the polls happen.
-func TestFilterChangesGiveEverythingOnce(t *testing.T) {
+func TestFilterPollingReturnsEachChangeExactlyOnce(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
-	h.block(t, h.mixed(0, 1)) // before the filters
+	h.block(t, h.mixed(0, 1)) // committed before the filters exist, so polls must omit it
 	carol := crypto.Address{19: 0xca}
 	topics := []any{nil, nil, common.BytesToHash(carol[:])}
 	var all, some, blocks, later, never string

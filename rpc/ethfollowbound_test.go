@@ -64,7 +64,7 @@ func TestFiltersOfSubscriptionsAreBounded(t *testing.T) {
 	}
 }
 
-// This applies to both addresses and topics.
+// The order and repetition of addresses and topics in a log filter do not affect the result.
 func TestFilterIgnoresOrderAndDuplicates(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.block(t, h.payment(0, 5))

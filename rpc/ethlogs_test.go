@@ -53,7 +53,7 @@ func (h *harness) grow(t *testing.T) {
 }
 
 // Each filter returns its logs in chain order. The test identifies logs by their amounts.
-func TestEthLogs(t *testing.T) {
+func TestEthGetLogsFiltersByBlockAddressAndTopic(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.grow(t)
 	euro, coin := h.euro(), h.node.net.Settlement
@@ -147,7 +147,7 @@ func TestEthLogsRejectsInvalidRangeAndUnknownBlock(t *testing.T) {
 }
 
 // A query for a block that the node does not have yet must fail, instead of returning no logs.
-func TestEthLogsAboveTheNewestBlock(t *testing.T) {
+func TestEthGetLogsRejectsRangeBeyondLatestBlock(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.grow(t)
 	for _, filter := range []map[string]any{
@@ -173,7 +173,7 @@ func TestEthLogsAboveTheNewestBlock(t *testing.T) {
 type long struct {
 	*memory
 	top  ledger.Height
-	logs int // in each block
+	logs int // the number of logs in each block
 }
 
 func (l *long) Height() ledger.Height { return l.top }

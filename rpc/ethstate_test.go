@@ -26,7 +26,7 @@ func (h *harness) text(t testing.TB, method string, params ...any) string {
 }
 
 // Balances are scaled to 18 decimals, for every form of block identifier.
-func TestEthBalances(t *testing.T) {
+func TestEthGetBalanceScalesTo18Decimals(t *testing.T) {
 	h := newScaled(t)
 	h.sendEth(t, 0, 7)
 	hash := h.node.blocks[0].Hash
@@ -94,7 +94,7 @@ func TestEthBalanceIncludesHeldFunds(t *testing.T) {
 }
 
 // The pending count includes pending transactions up to the first nonce gap.
-func TestEthTransactionCount(t *testing.T) {
+func TestEthPendingTransactionCountStopsAtNonceGap(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.sendEth(t, 0, 1)
 	h.node.hold = true
@@ -154,7 +154,7 @@ func TestEthPendingStateDuringACommit(t *testing.T) {
 	}
 }
 
-func TestEthCodeAndStorage(t *testing.T) {
+func TestEthAssetsHaveStubCodeAndEmptyStorage(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for address, want := range map[crypto.Address]string{h.euro(): "0x600080fd", h.node.net.Settlement: "0x600080fd", alice: "0x", strangerAddress: "0x"} {
 		if got := h.text(t, "eth_getCode", address, "earliest"); got != want {
@@ -182,7 +182,7 @@ func revertReason(t testing.TB, e *answerError) string {
 }
 
 // An asset's read-only ERC-20 functions work through go-ethereum's ABI package.
-func TestEthCallReads(t *testing.T) {
+func TestEthCallServesERC20ReadFunctions(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for _, c := range []struct {
 		name string
@@ -206,7 +206,7 @@ func TestEthCallReads(t *testing.T) {
 	}
 }
 
-func TestEthCallAndEstimate(t *testing.T) {
+func TestEthCallAndEstimateGasReturnResultOrRevertReason(t *testing.T) {
 	h := newScaled(t)
 	h.sendEth(t, 0, 1) // height 0 supports reads, but not simulation
 	euro := h.euro()
@@ -217,8 +217,8 @@ func TestEthCallAndEstimate(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		call           map[string]any
-		answer, reason string // of eth_call
-		gas, refusal   string // of eth_estimateGas
+		answer, reason string // eth_call's expected result or revert reason
+		gas, refusal   string // eth_estimateGas's expected result or revert reason
 	}{
 		{"value", map[string]any{"from": alice, "to": bob, "value": "0xe8d4a51000"}, "0x", "", "0x5208", ""},
 		{"a token", map[string]any{"from": bob, "to": euro, "data": pay}, "0x" + strings.Repeat("0", 63) + "1", "", "0xfde8", ""},
@@ -299,8 +299,8 @@ func TestEthCallAndEstimate(t *testing.T) {
 		map[string]any{"to": euro}, "latest", map[string]any{alice.String(): map[string]any{"balance": "0x1"}})
 }
 
-// web3.py treats an error of eth_call or eth_estimateGas as a revert if its data is an object. These errors
-// therefore omit the object, except with HTTP status 429, which web3.py checks first. Other methods keep it.
+// web3.py mistakes an eth_call or eth_estimateGas error for a revert if its data field is an object, so these two
+// methods omit the field. Responses with HTTP status 429 keep it, because web3.py checks the status first.
 func TestEthCallErrorsHaveNoDataObject(t *testing.T) {
 	h, _ := limited(t, jsonrpc.Access{Rate: 1, Burst: 6})
 	poor := map[string]any{"from": alice, "to": bob, "value": "0xffffffffffff"}
@@ -377,7 +377,7 @@ func TestEthCallAppliesLedgerRules(t *testing.T) {
 	}
 }
 
-func TestEthFees(t *testing.T) {
+func TestEthFeeMethodsReportZeroFees(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.sendEth(t, 0, 1)
 	h.sendEth(t, 1, 1)
@@ -439,7 +439,7 @@ func TestEthNodeInformationMethods(t *testing.T) {
 }
 
 // eth_call and eth_estimateGas both report an issuer's freeze or restriction as the reason for failure.
-func TestEthCallOfRegulatedAssets(t *testing.T) {
+func TestEthCallReportsIssuerFreezesAndRestrictions(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	share := h.node.net.AssetAddress(bob, 1)
 	nonce := ledger.Nonce(0)

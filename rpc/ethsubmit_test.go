@@ -30,11 +30,11 @@ func newScaled(t testing.TB) *harness {
 }
 
 // Every rejection has go-ethereum's message and code, and the ledger's error name and code.
-func TestEthSendRefusals(t *testing.T) {
+func TestEthSubmissionErrorsMatchGoEthereum(t *testing.T) {
 	h := newScaled(t)
 	to, euro := common.Address(bob), common.Address(h.euro())
 	chain := new(big.Int).SetUint64(h.node.net.ChainID)
-	unit := big.NewInt(1_000_000_000_000) // of the settlement asset, in wei
+	unit := big.NewInt(1_000_000_000_000) // the settlement asset's smallest unit, in wei
 	value := func(nonce uint64, wei *big.Int) *types.LegacyTx {
 		return &types.LegacyTx{Nonce: nonce, Gas: 21000, To: &to, Value: wei, GasPrice: new(big.Int)}
 	}
@@ -133,7 +133,7 @@ func TestEthSendRefusals(t *testing.T) {
 }
 
 // The test resends a pending transaction, and then sends another transaction with the same nonce.
-func TestEthSendPending(t *testing.T) {
+func TestEthSendRejectsDuplicateOrReplacementTransaction(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	tx := h.ethTx(t, ledger.EnvelopeLegacy, 0, 5)
@@ -152,8 +152,8 @@ func TestEthSendPending(t *testing.T) {
 	}
 }
 
-// The call waits briefly, also in a batch. A library that misses the receipt polls again only at the next block,
-// which is slow on an idle network.
+// eth_getTransactionReceipt waits briefly for a pending transaction, even in a batch. A client library that gets null
+// polls again only after the next block, which can take long on an idle network.
 func TestEthReceiptWaitsForPendingTransaction(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		h := newHarness(t, jsonrpc.Options{})
@@ -194,7 +194,7 @@ func TestEthReceiptWaitsForPendingTransaction(t *testing.T) {
 }
 
 // As in EIP-7966, the call returns the receipt, or code 4 with the hash. A resend also waits for the receipt.
-func TestEthSendSync(t *testing.T) {
+func TestEthSendSyncReturnsReceiptOrTimeout(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	tx := h.ethTx(t, ledger.EnvelopeDynamicFee, 0, 5)

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A wrong key is rejected. If the key is revoked later, the follower ends with that reason.
+// If a subscriber's API key is revoked, Follow ends with the error keyUnknown. Other keys keep working.
 func TestFollowerAuthenticatesWithAPIKey(t *testing.T) {
 	access, secrets := keyed()
 	h := newHarness(t, jsonrpc.Options{Access: access})

@@ -86,7 +86,7 @@ func TestStalledSubscriptionsRetainNoBlocks(t *testing.T) {
 	for i := range uint64(count) {
 		say(t, c, request("ledger_subscribe", "receipts", wire.SubscribeOptions{Cursor: &wire.Cursor{Height: i + 1, Index: wire.IndexBlockBegin}}))
 	}
-	for range 2 * count { // an answer and a first notice for each
+	for range 2 * count { // each subscription sends a response and an initial notification
 		hear(t, c)
 	}
 	peer.stalled.Store(true)
@@ -110,7 +110,7 @@ func TestStalledSubscriptionsRetainNoBlocks(t *testing.T) {
 }
 
 // Unsubscribing on a connection whose client does not read must not block other calls.
-func TestStalledUnsubscribeHoldsNoCallSlot(t *testing.T) {
+func TestStalledUnsubscribeDoesNotBlockOtherCalls(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConcurrent: 2})
 	c, peer := dialStalling(t, h)
 	say(t, c, request("ledger_subscribe", "newBlocks"))
@@ -128,7 +128,7 @@ func TestStalledUnsubscribeHoldsNoCallSlot(t *testing.T) {
 	}
 }
 
-// panicking is a node that fails while a subscription waits for it.
+// panicking is a fake node that panics when a subscription waits for a pending transaction.
 type panicking struct{ *memory }
 
 func (panicking) AwaitAdmission(context.Context, uint64) error { panic("a bug") }

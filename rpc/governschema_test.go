@@ -15,7 +15,7 @@ import (
 )
 
 // The bodies and typed data in the ledger's golden files match the OpenRPC schemas.
-func TestGoldenBodiesFitTheDocument(t *testing.T) {
+func TestGoldenTransactionBodiesMatchOpenRPCSchemas(t *testing.T) {
 	c := theContract(t)
 	golden, err := os.ReadFile(filepath.Join("..", "ledger", "testdata", "bodies.txt"))
 	if err != nil {
@@ -49,7 +49,7 @@ func TestGoldenBodiesFitTheDocument(t *testing.T) {
 var goldenAttribute = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*")`)
 
 // The events in the ledger's golden files match the OpenRPC schemas.
-func TestGoldenEventsFitTheDocument(t *testing.T) {
+func TestGoldenEventsMatchOpenRPCSchemas(t *testing.T) {
 	c := theContract(t)
 	var golden []byte
 	for _, file := range []string{"outcomes.txt", "protocol3.txt"} {

@@ -92,9 +92,8 @@ func newHistory(t *testing.T) *harness {
 	return h
 }
 
-// For every kind of subject and every page size, the history is complete and ordered from the newest item to the
-// genesis.
-func TestHistoryOfEverySubject(t *testing.T) {
+// The history of an account, asset or payment reference is complete and ordered newest first, for every page size.
+func TestHistoryIsCompleteByAccountAssetAndReference(t *testing.T) {
 	h := newHistory(t)
 	settlement := h.node.net.Settlement
 	for _, test := range []struct {
@@ -110,7 +109,7 @@ func TestHistoryOfEverySubject(t *testing.T) {
 		{map[string]any{"asset": alice}, nil},
 		{map[string]any{"reference": "inv-1"}, []string{"2:0", "1:0"}},
 		{map[string]any{"reference": "inv"}, nil},
-		{map[string]any{"reference": "inv-3"}, nil}, // of a refused transaction
+		{map[string]any{"reference": "inv-3"}, nil}, // only a failed transaction has this reference
 		{map[string]any{"reference": "a\x00b"}, nil},
 		{crypto.Address{9}, nil},
 	} {
@@ -129,7 +128,7 @@ func TestHistoryOfEverySubject(t *testing.T) {
 }
 
 // A pruned node returns the items that it retains, and then reports that older items may be missing.
-func TestHistoryOnPrunedNode(t *testing.T) {
+func TestHistoryReportsThatOlderItemsWerePruned(t *testing.T) {
 	h := newHistory(t)
 	h.node.gone = 1
 	for limit, want := range map[int]int{1: 1, 2: 2, 3: 2, 100: 2} {
@@ -146,7 +145,7 @@ func TestHistoryOnPrunedNode(t *testing.T) {
 }
 
 // An incomplete list of debits must not look complete, or a duplicate payment would go unnoticed.
-func TestDebitsReportMissingBlocks(t *testing.T) {
+func TestListDebitsFailsIfRequiredBlocksArePruned(t *testing.T) {
 	h := newHistory(t)
 	h.node.gone = 1
 	asset := h.node.net.Settlement
@@ -160,8 +159,8 @@ func TestDebitsReportMissingBlocks(t *testing.T) {
 	}
 }
 
-// A transaction's item has the same receipt as ledger_getReceipt. A block's item has only the events that concern
-// the subject.
+// A history item for a transaction has the same receipt that ledger_getReceipt returns. An item for block-level events,
+// such as the genesis, has only the events of the requested account.
 func TestHistoryItemsHaveReceiptsAndEvents(t *testing.T) {
 	h := newHistory(t)
 	var page historyPageJSON
@@ -228,7 +227,7 @@ func TestHistoryRejectsMalformedAndFutureCursors(t *testing.T) {
 	} {
 		h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_getHistory", alice, map[string]any{"cursor": cursor})
 	}
-	// A cursor from a node that is ahead would leave a gap.
+	// A cursor above this node's height is rejected, because the results would omit the blocks that the node lacks.
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getHistory", alice, map[string]any{"cursor": "5.1"})
 	for _, cursor := range []string{"0.0", "0.1", "4.4294967295", "2.0.9999"} { // any well-formed position is accepted
 		h.result(t, new(historyPageJSON), "ledger_getHistory", alice, map[string]any{"cursor": cursor})

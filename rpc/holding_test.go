@@ -23,7 +23,7 @@ func (h *harness) apply(t *testing.T, nonce ledger.Nonce, op ledger.Operation) {
 	}
 }
 
-func TestHoldsRestrictionsAndKeysAreReadBack(t *testing.T) {
+func TestQueriesReturnHoldsHolderRestrictionsAndAccountKeys(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	terms := ledger.CreateHold{
 		From: alice, To: bob, Arbiter: strangerAddress, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(70),

@@ -93,7 +93,7 @@ func TestMalformedJSONRPCMessagesAreRejected(t *testing.T) {
 	h.result(t, new(wire.Status), "ledger_status") // the server still responds
 }
 
-func TestBatch(t *testing.T) {
+func TestBatchAnswersCallsInOrderAndSkipsNotifications(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	w := h.post(`[
 		{"jsonrpc":"2.0","id":1,"method":"ledger_status"},
@@ -131,7 +131,7 @@ func TestBatch(t *testing.T) {
 }
 
 // No call of an oversized batch is executed. Each call gets its own error, because clients match responses by ID.
-func TestLargeBatch(t *testing.T) {
+func TestBatchAboveTheCallLimitIsRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBatch: 4})
 	_, raw := h.rawTx(t, 0, 1)
 	const notification = `{"jsonrpc":"2.0","method":"ledger_status"}`
@@ -171,7 +171,7 @@ func TestLargeBatch(t *testing.T) {
 	}
 }
 
-func TestDiscoverByBothNames(t *testing.T) {
+func TestRPCDiscoverAcceptsDotAndUnderscoreNames(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Version: "v9"})
 	for _, body := range []string{
 		`{"jsonrpc":"2.0","id":1,"method":"rpc.discover"}`,
@@ -207,7 +207,7 @@ func TestWaitingCallsPerBatchAreLimited(t *testing.T) {
 	}
 }
 
-func TestAnswersOfABatchAreBounded(t *testing.T) {
+func TestBatchResponseSizeIsLimited(t *testing.T) {
 	n := jsonrpc.MaxBatchResponse/len(theDocument) + 2
 	h := newHarness(t, jsonrpc.Options{MaxBatch: n})
 	w := h.post("[" + strings.TrimSuffix(strings.Repeat(request("rpc_discover")+",", n), ",") + "]")
@@ -234,7 +234,7 @@ func TestNotificationHasNoAnswer(t *testing.T) {
 	h.result(t, new(wire.Receipt), "ledger_getReceipt", tx.Hash)
 }
 
-// No error here may have a status that clients retry.
+// An invalid request must not get an HTTP status that clients retry automatically.
 func TestHTTPRequestValidation(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Access: jsonrpc.Access{AllowedOrigins: []string{"https://app.example"}}})
 	good := request("ledger_status")
@@ -315,7 +315,7 @@ func postTo(t testing.TB, url string, body io.Reader) (*http.Response, []byte) {
 	return response, raw
 }
 
-func TestBodiesTooLong(t *testing.T) {
+func TestRequestBodyAboveSizeLimitIsRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBodyBytes: 1 << 20})
 	server := listening(t, h)
 	chunked := func(b []byte) io.Reader { return io.MultiReader(bytes.NewReader(b)) }
@@ -351,7 +351,7 @@ func TestBodiesTooLong(t *testing.T) {
 	}
 }
 
-func TestSlowBody(t *testing.T) {
+func TestSlowRequestBodyTimesOut(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{ReadTimeout: 50 * time.Millisecond})
 	server := listening(t, h)
 	conn, err := net.Dial("tcp", server.Listener.Addr().String())
@@ -370,7 +370,7 @@ func TestSlowBody(t *testing.T) {
 }
 
 // A connection stays reusable after a call that waits for longer than ReadTimeout.
-func TestReadTimeoutIsForTheBodyAlone(t *testing.T) {
+func TestReadTimeoutAppliesOnlyToTheRequestBody(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{ReadTimeout: 30 * time.Millisecond})
 	server := listening(t, h)
 	for range 2 {
@@ -428,7 +428,7 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 }
 
 // History searches cannot starve other calls.
-func TestSearchesAreBounded(t *testing.T) {
+func TestConcurrentHistorySearchesAreLimited(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConcurrent: 1})
 	h.Searches.TryAcquire()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -438,7 +438,7 @@ func TestSearchesAreBounded(t *testing.T) {
 	}
 	eventually(t, "all wait", func() bool { return h.Searches.Waiting() == 4 })
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_getHistory", alice)
-	// The genesis receipt, which lists all initial balances.
+	// The genesis receipt lists all initial balances, so fetching it counts as an expensive search.
 	h.refused(t, wire.CodeUnavailable, "busy", "eth_getTransactionReceipt", h.node.done[0].Hash)
 	for _, m := range []string{"eth_getLogs", "eth_getBlockReceipts", "eth_getFilterChanges", "eth_getFilterLogs"} {
 		if !methodNamed(m).Heavy {
@@ -496,7 +496,7 @@ func TestShutdownAnswersWaitingCalls(t *testing.T) {
 	}
 }
 
-func TestMetrics(t *testing.T) {
+func TestRPCMetricsCountCallsAndErrors(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	h := newHarness(t, jsonrpc.Options{Metrics: registry})
 	h.call(t, "ledger_status")
@@ -533,7 +533,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-func TestOptionsOutOfRange(t *testing.T) {
+func TestNewServerRejectsNegativeLimits(t *testing.T) {
 	for _, o := range []jsonrpc.Options{
 		{MaxBodyBytes: -1}, {MaxBatch: -1}, {MaxWaiting: -1}, {MaxConcurrent: -1}, {MaxConnections: -1},
 		{WaitTimeout: -1}, {ReadTimeout: -1},

@@ -81,7 +81,7 @@ func TestOnlyAPendingProposalHasADryRun(t *testing.T) {
 	}
 }
 
-func TestOldIssuersAllowanceIsDormant(t *testing.T) {
+func TestIssueAllowanceBecomesDormantWhenIssuerChanges(t *testing.T) {
 	k := newBankWithAllowances(t)
 	issuing := k.terms(k.shop, 5)
 	issuing.Purpose = ledger.PurposeIssue

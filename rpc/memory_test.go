@@ -24,14 +24,14 @@ type memory struct {
 	mu       sync.Mutex // guards the fields below
 	net      *ledger.Network
 	states   []map[string][]byte
-	blocks   []*wire.Block        // from height 1
-	done     []*feed.BlockResults // from height 0
+	blocks   []*wire.Block        // blocks[0] has height 1
+	done     []*feed.BlockResults // the results of each block, indexed by height
 	receipts map[crypto.Hash]*wire.Receipt
 	raws     map[crypto.Hash]*native.Transaction
 	byNonce  map[string]crypto.Hash
 	pending  []*ledger.Tx
 	peers    []wire.Peer
-	hold     bool          // keep what is submitted pending until commit is called
+	hold     bool          // if true, submitted transactions stay pending until commit is called
 	changed  chan struct{} // closed and replaced by commit
 	fail     error         // if set, every method returns this error
 	crash    bool          // Status panics
@@ -397,7 +397,7 @@ func (m *memory) HaveHistory(addresses []crypto.Address) (have []bool, err error
 	return have, nil
 }
 
-// Places scans the whole chain.
+// Places returns the positions of the transactions and events that match q, by scanning every block.
 func (m *memory) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -449,8 +449,8 @@ func (m *memory) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
 	return one, nil
 }
 
-// Follow does not wait, because commit updates the mempool and the chain atomically. Some tests commit a block from
-// its hook.
+// Follow only calls the test hook m.followed. It need not wait for the chain to catch up with the mempool, because
+// commit updates both atomically.
 func (m *memory) Follow(context.Context) {
 	if m.followed != nil {
 		m.followed()

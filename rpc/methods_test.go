@@ -32,7 +32,7 @@ func TestTransferFromTypedDataToReceipt(t *testing.T) {
 		t.Fatal("digests differ from the ledger's")
 	}
 	signature := aliceKey.Sign(typed.Digest)
-	signature[64] += 27 // as wallets write it
+	signature[64] += 27 // wallets encode the recovery ID as 27 or 28
 	sent := map[string]any{"tx": body, "signatures": []any{map[string]any{"scheme": 0, "signature": hexOf(signature[:])}}}
 	var hash, again crypto.Hash
 	h.result(t, &hash, "ledger_sendTransaction", sent)
@@ -155,7 +155,7 @@ func TestListAssetsInPages(t *testing.T) {
 	}
 }
 
-// This covers each operation's typed data and events.
+// Each operation's EIP-712 typed data, receipt and transaction are validated against the OpenRPC schemas.
 func TestEveryOperationMatchesOpenRPCSchemas(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	gold := h.node.net.AssetAddress(alice, 0)
@@ -193,7 +193,7 @@ func TestEveryOperationMatchesOpenRPCSchemas(t *testing.T) {
 	h.call(t, "ledger_listAssets")
 }
 
-func TestTypedDataRefusesWhatCannotBeIncluded(t *testing.T) {
+func TestTypedDataRejectsInvalidTransactionBodies(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	leg := func(change func(*ledger.Leg)) ledger.Operation {
 		l := ledger.Leg{From: alice, To: bob, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(1)}
@@ -226,7 +226,7 @@ func TestTypedDataRefusesWhatCannotBeIncluded(t *testing.T) {
 	}
 }
 
-func TestSendIsRefusedWithTheLedgersCode(t *testing.T) {
+func TestRejectedSubmissionReturnsLedgerErrorCode(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	spent, raw := h.rawTx(t, 0, 1)
 	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw)
@@ -307,7 +307,7 @@ func TestMalformedSignatureParametersAreRejected(t *testing.T) {
 	}
 }
 
-func TestDuplicateNonceNamesThePendingOne(t *testing.T) {
+func TestDuplicateNonceErrorIncludesPendingTransactionHash(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	first, raw := h.rawTx(t, 0, 1)
@@ -349,7 +349,7 @@ func TestNodeFailuresAreRetryableAndHideDetails(t *testing.T) {
 	h.refused(t, wire.CodeUnavailable, "internal", "ledger_status")
 }
 
-func TestUnknownHeights(t *testing.T) {
+func TestQueriesAtUnknownHeightsReturnNotFound(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getBlock", "latest")
 	_, raw := h.rawTx(t, 0, 1)
@@ -362,7 +362,7 @@ func TestUnknownHeights(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_getBlock", 0)
 }
 
-func TestTimeoutNamesTheTransaction(t *testing.T) {
+func TestTimeoutErrorIncludesTransactionHash(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	tx, raw := h.rawTx(t, 0, 1)

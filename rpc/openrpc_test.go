@@ -176,7 +176,7 @@ type contract struct {
 	data    *jsonschema.Schema
 	// ethereum has the result schemas from Ethereum's specification.
 	ethereum map[string]*jsonschema.Schema
-	bytes    *jsonschema.Schema // the data of some errors of Ethereum's methods
+	bytes    *jsonschema.Schema // the schema of hex error data, which some Ethereum methods return
 	codes    map[string][]int
 	names    map[int][]string
 }
@@ -297,7 +297,7 @@ func (c *contract) checkError(t testing.TB, method string, a answer) {
 	if err := schema.Validate(parse(t, e.RawData)); err != nil {
 		t.Errorf("%s: the error's data is not what the document says: %v\n%s", method, err, e.RawData)
 	}
-	if c.results[method] == nil { // no method was reached
+	if c.results[method] == nil { // the request did not name a known method
 		return
 	}
 	if !slices.Contains(c.codes[method], e.Code) {

@@ -132,7 +132,8 @@ func (d *requestSource) vary(s *paramSchema, request string, try func(request st
 	}
 }
 
-// refusedCheaply sends a request with a value in its slot, and checks the allocations if the request is refused.
+// refusedCheaply substitutes value for the placeholder in request, and sends the request. If the server rejects it,
+// refusedCheaply checks that the server did not allocate too much memory.
 func (h *harness) refusedCheaply(t *testing.T, request, value string) (response string) {
 	t.Helper()
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(strings.Replace(request, slot, value, 1)))
@@ -146,7 +147,7 @@ func (h *harness) refusedCheaply(t *testing.T, request, value string) (response 
 
 func TestOversizedParametersAreRefusedCheaply(t *testing.T) {
 	g := memoryGenesis()
-	g.Protocol = 3 // has every list with a limit
+	g.Protocol = 3 // this version supports every operation that has a length-limited list
 	h, d := newHarnessOf(t, jsonrpc.Options{}, newMemoryOf(t, g)), requestSource{varied: map[*paramSchema]bool{}}
 	if err := json.Unmarshal(theDocument, &d); err != nil {
 		t.Fatal(err)
@@ -155,7 +156,7 @@ func TestOversizedParametersAreRefusedCheaply(t *testing.T) {
 	overLimit := regexp.MustCompile(`its length limit|more than \d|too long`)
 	tried := map[*paramSchema]bool{}
 	try := func(request string, s *paramSchema) {
-		if tried[s] { // with an earlier method
+		if tried[s] { // this schema was already tested with another method
 			if s.Items != nil || strings.Count(request, "{") == 1 {
 				h.refusedCheaply(t, request, overlong[0])
 			}
@@ -199,7 +200,7 @@ func TestOversizedParametersAreRefusedCheaply(t *testing.T) {
 	}
 }
 
-// These are the positions that the document does not describe.
+// This test puts oversized values in fields that the OpenRPC document does not describe, such as id and method.
 func TestOversizedEnvelopesAreRefusedCheaply(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	values := append(overlongValues(), overlongList("1")+"x")
@@ -219,7 +220,7 @@ func TestOversizedEnvelopesAreRefusedCheaply(t *testing.T) {
 	}
 }
 
-// An item that cannot be decoded takes precedence over the length of its list.
+// If a list is too long and also has a malformed item, the error reports the malformed item.
 func TestOversizedListsReportMalformedItems(t *testing.T) {
 	h, address := newHarness(t, jsonrpc.Options{}), `"`+alice.String()+`"`
 	leg := `{"from":` + address + `,"to":` + address + `,"asset":` + address + `,"amount":"1"}`

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// overlongTransactions returns raw transactions of the largest size, each with one list of its shortest items.
+// overlongTransactions returns raw transactions near the maximum size. Each fills one list field with minimal items.
 func overlongTransactions(net *ledger.Network) map[string][]byte {
 	raws := map[string][]byte{
 		"signatures": ledger.EncodeNative(net, &ledger.Body{Op: new(ledger.Transfer)}, make([]ledger.Signature, 7000)),
@@ -60,7 +60,7 @@ func TestOversizedRawTransactionsAreRefusedCheaply(t *testing.T) {
 	for name, raw := range raws {
 		check(k.harness, "eth_sendRawTransaction", "bound", name, raw, ledger.CodeLimitExceeded)
 	}
-	const name = "scheduleUpgrade" // the most memory per byte
+	const name = "scheduleUpgrade" // decoding this action allocates the most memory per input byte
 	for _, m := range k.Methods() {
 		if m.Scope != apikey.Submit || m.Name == "ledger_sendTransaction" {
 			continue
@@ -89,7 +89,8 @@ func corruptions(item string) []string {
 	return slices.DeleteFunc(out, func(text string) bool { return !json.Valid([]byte(text)) })
 }
 
-// The error is invalidParams exactly if the ledger cannot decode the whole transaction.
+// If the ledger's decoder finds a malformed field, the server must report that field. Otherwise, it must report that the
+// list is too long.
 func TestOversizedListsKeepDecodingErrors(t *testing.T) {
 	h, address := newHarness(t, jsonrpc.Options{}), `"`+alice.String()+`"`
 	check := func(operation, value string) {

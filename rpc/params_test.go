@@ -177,7 +177,7 @@ func badBodies() []string {
 }
 
 // For every invalid value of every parameter, the error names the parameter and the expected form.
-func TestWrongParametersAreNamed(t *testing.T) {
+func TestInvalidParameterErrorNamesTheParameter(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	valid := validParams(t, h)
 	count := 0

@@ -12,7 +12,7 @@ import (
 
 // ledger_pending pages through pending transactions in order of arrival, optionally for one sender, with the reason
 // why each is pending. Committed transactions are omitted.
-func TestPendingIsListed(t *testing.T) {
+func TestPendingTransactionsAreListedInArrivalOrder(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	var want []crypto.Hash
@@ -60,8 +60,8 @@ func TestPendingIsListed(t *testing.T) {
 	}
 }
 
-// Each peer is shown with the member that registered its node.
-func TestPeerListNamesMembers(t *testing.T) {
+// ledger_peers lists every connected peer, including those that no consortium member has registered.
+func TestPeerListIncludesUnregisteredPeers(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	height := uint64(7)
 	h.node.peers = []wire.Peer{

@@ -31,7 +31,7 @@ func declaredPolicies(t *testing.T) map[string]apikey.Policy {
 	return policies
 }
 
-func TestEveryMethodDeclaresAPolicy(t *testing.T) {
+func TestEveryMethodDeclaresAnAccessPolicyForBoundKeys(t *testing.T) {
 	for name, policy := range declaredPolicies(t) {
 		if policy == apikey.Undeclared {
 			t.Errorf("%s does not declare what a bound key gets: see rpc/jsonrpc/bound.go", name)
@@ -39,7 +39,7 @@ func TestEveryMethodDeclaresAPolicy(t *testing.T) {
 	}
 }
 
-func TestPolicyTableIsGenerated(t *testing.T) {
+func TestAccessPolicyTableInDocsIsUpToDate(t *testing.T) {
 	policies := declaredPolicies(t)
 	table := "| Policy | Methods and subscriptions |\n| --- | --- |\n"
 	for _, policy := range []apikey.Policy{apikey.Allowed, apikey.Checked, apikey.Filtered, apikey.Denied} {

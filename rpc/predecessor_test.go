@@ -19,14 +19,14 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// successor is a node whose network continues another network's state.
+// successor is a node of a new network that starts from the final state of an old network, its predecessor.
 type successor struct {
 	*memory
 	predecessor *ledger.Predecessor
 	base        int // the last pruned block
 }
 
-// newSuccessor continues the last state of a node. The successor begins at genesisTime, and has one block.
+// newSuccessor starts a new network at genesisTime from the latest state of old, and commits one block.
 func newSuccessor(t *testing.T, old *memory) *successor {
 	var state ledger.SortedState
 	for key, value := range old.top() {
@@ -83,7 +83,8 @@ func (h *harness) spend(t *testing.T, nonces ...uint64) {
 	}
 }
 
-// newSuccession returns a network on which alice has spent some nonces up to 5000, and its successor.
+// newSuccession returns an old network, on which Alice has spent some nonces up to 5000, and a new network that starts
+// from its state.
 func newSuccession(t *testing.T) (old, next *harness, node *successor) {
 	old = newHarness(t, jsonrpc.Options{})
 	old.spend(t, 0, 1000, 2000, 3000, 4000, 5000)
@@ -91,7 +92,7 @@ func newSuccession(t *testing.T) (old, next *harness, node *successor) {
 	return old, newHarnessOver(t, jsonrpc.Options{}, node.memory, node), node
 }
 
-func TestSuccessorReportsFailureOnlyForItsOwnTransactions(t *testing.T) {
+func TestSuccessorNetworkNeverReportsOldPaymentsAsFailed(t *testing.T) {
 	old, h, node := newSuccession(t)
 	payment := func(nonce, amount uint64, validUntil ledger.UnixTime) ledger.Body {
 		body := h.payment(nonce, amount)
@@ -106,7 +107,7 @@ func TestSuccessorReportsFailureOnlyForItsOwnTransactions(t *testing.T) {
 	const earlier, notRetained = "unknown predecessor", "unknown notRetained"
 	for name, c := range map[string]struct {
 		body                            ledger.Body
-		withoutHash, withHash, onPruned string // the hash is the successor's
+		withoutHash, withHash, onPruned string // the expected outcomes; withHash passes the new network's body hash
 	}{
 		"paid on the predecessor":       {payment(5000, 1, 0), earlier, earlier, notRetained},
 		"paid below the window":         {payment(0, 1, 0), earlier, earlier, notRetained},
@@ -134,10 +135,10 @@ func TestSuccessorReportsFailureOnlyForItsOwnTransactions(t *testing.T) {
 	old.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_getOutcome", refused, h.node.net.BodyHash(&refused))
 }
 
-func TestNoTransactionOfThePredecessorIsValidOnTheSuccessor(t *testing.T) {
+func TestSuccessorNetworkRejectsReplayedTransactions(t *testing.T) {
 	old, h, _ := newSuccession(t)
 	oldNet, net := old.node.net, h.node.net
-	// invalid checks that the predecessor would apply a transaction, and that the successor would not include it.
+	// invalid checks that the old network accepts raw, and that the new network rejects onSuccessor with the code want.
 	invalid := func(name string, raw, onSuccessor []byte, want ledger.Code) {
 		for m, c := range map[*memory]struct {
 			raw  []byte
@@ -199,7 +200,7 @@ func TestNoTransactionOfThePredecessorIsValidOnTheSuccessor(t *testing.T) {
 	}
 }
 
-func TestPaymentSignedAgainForTheSuccessorIsPaidOnlyIfItsNonceIsUnspent(t *testing.T) {
+func TestSuccessorNetworkRejectsNoncesSpentOnOldNetwork(t *testing.T) {
 	_, h, _ := newSuccession(t)
 	expired := h.payment(5001, 1)
 	expired.ValidUntil = genesisTime - 1
@@ -212,7 +213,7 @@ func TestPaymentSignedAgainForTheSuccessorIsPaidOnlyIfItsNonceIsUnspent(t *testi
 	h.refused(t, wire.CodeRejected, "nonceSpent", "ledger_sendRawTransaction", hexOf(h.signed(t, h.payment(5001, 2)).Raw))
 }
 
-func TestPrunedSuccessorDoesNotAttributeItsOwnPaymentsToThePredecessor(t *testing.T) {
+func TestPrunedSuccessorNetworkReportsNotRetainedForSpentNonce(t *testing.T) {
 	_, h, node := newSuccession(t)
 	h.spend(t, 5001)
 	pruned := newHarnessOver(t, jsonrpc.Options{}, node.memory, &successor{node.memory, node.predecessor, int(node.Height())})
@@ -221,7 +222,7 @@ func TestPrunedSuccessorDoesNotAttributeItsOwnPaymentsToThePredecessor(t *testin
 	}
 }
 
-func TestReferenceSearchOnASuccessorIsNeverComplete(t *testing.T) {
+func TestReferenceSearchOnSuccessorNetworkReportsMissingHistory(t *testing.T) {
 	_, h, _ := newSuccession(t)
 	subject := wire.Subject{Reference: "inv-1"}
 	h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", subject)
@@ -235,7 +236,7 @@ func TestReferenceSearchOnASuccessorIsNeverComplete(t *testing.T) {
 	}
 }
 
-func TestCoSignersOutcomeIgnoresTheSendersNoncesOnThePredecessor(t *testing.T) {
+func TestSuccessorNetworkHidesSendersOldNoncesFromCoSigner(t *testing.T) {
 	k := newBank(t)
 	spent, unspent := k.swap(1, 1), k.swap(1, 1)
 	unspent.Nonce = 5

@@ -8,9 +8,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A receipt is provable from the next block until its block is pruned. The responses distinguish not yet provable,
-// pruned and unknown transactions.
-func TestReceiptProof(t *testing.T) {
+// A receipt's proof is available once the next block is committed, until its block is pruned. A request that is too
+// early, too late or for an unknown transaction gets a distinct response.
+func TestReceiptProofIsAvailableFromNextBlockUntilPruning(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	first, raw := h.rawTx(t, 0, 1)
 	h.result(t, new(wire.Receipt), "ledger_sendRawTransactionSync", raw, 1000)

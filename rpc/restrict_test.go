@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// restrictedBank returns a bank with the options, in which bob's key is edited and alice's key is unbound.
+// restrictedBank is like newBank, but applies edit to Bob's API key, and gives Alice's key access to all accounts.
 func restrictedBank(t *testing.T, o jsonrpc.Options, edit func(*apikey.Key)) *bank {
 	k := newBank(t, func(g *ledger.Genesis) { g.Protocol = ledger.ProtocolAllowances })
 	o.Access = k.options.Access
@@ -97,7 +97,7 @@ func (k *bank) bobsHolds(n int) *ledger.Settle {
 	return &ledger.Settle{Holds: slices.Repeat([]ledger.Hold{hold}, n)}
 }
 
-func TestKeySubmitsOnlyItsOperations(t *testing.T) {
+func TestAPIKeyCanSubmitOnlyItsAllowedOperations(t *testing.T) {
 	for _, binding := range []*apikey.Binding{apikey.Bind(bob), nil} {
 		k := restrictedBank(t, jsonrpc.Options{}, func(key *apikey.Key) {
 			key.Binding, key.Operations = binding, 1<<ledger.KindSettle|1<<ledger.KindGrantAllowance
@@ -121,14 +121,14 @@ func TestKeySubmitsOnlyItsOperations(t *testing.T) {
 	}
 }
 
-func TestLegRate(t *testing.T) {
+func TestAPIKeyRateLimitCountsTransferLegsAndHolds(t *testing.T) {
 	var clock atomic.Int64 // milliseconds
 	k := restrictedBank(t, jsonrpc.Options{Now: func() time.Time { return time.UnixMilli(clock.Load()) }}, func(key *apikey.Key) {
 		key.LegRate = 10
 		key.Operations, _ = apikey.ParseOperations(apikey.CustomerOperations)
 	})
 	large := wire.Bytes(k.sign(k.body(bob, k.bobsHolds(100))).Raw)
-	for range 2 { // resending is free
+	for range 2 { // resending does not count towards the rate limit
 		askFor[crypto.Hash](k, bob, "ledger_sendRawTransaction", large)
 	}
 	k.SetAccess(k.options.Access) // a reload does not reset the limit
@@ -140,7 +140,7 @@ func TestLegRate(t *testing.T) {
 		!strings.Contains(w.Body.String(), "-32005") {
 		t.Errorf("a wallet gets %d %s", w.Code, w.Body)
 	}
-	// The error does not reveal that a stranger's transaction exists.
+	// The error must not reveal that another customer's transaction exists.
 	k.fails("rateLimited", bob, "ledger_sendRawTransaction", wire.Bytes(k.do(k.shop, transferOfLegs(k.leg(k.shop, alice, 1, ""))).Raw))
 	if wait := k.fails("rateLimited", bob, "ledger_sendRawTransaction", next).Data.RetryAfterMs; wait != 9100 {
 		t.Errorf("retry after %d ms", wait)
@@ -149,15 +149,15 @@ func TestLegRate(t *testing.T) {
 	askFor[crypto.Hash](k, bob, "ledger_sendRawTransaction", next)
 }
 
-// eachQuota runs a test in which bob can have three of something: because of his key's limits, or because the
-// server has four. `other` must still be served.
+// eachQuota runs test twice with a quota of three for Bob. In the first run, his API key sets the quota. In the second,
+// it results from a server-wide limit of four. `other` is an account that must still be served.
 func eachQuota(t *testing.T, server jsonrpc.Options, own apikey.Limits, test func(k *bank, other crypto.Address)) {
 	k := restrictedBank(t, jsonrpc.Options{WaitTimeout: server.WaitTimeout}, func(key *apikey.Key) { key.Limits = own })
 	test(k, k.shop)
 	test(restrictedBank(t, server, func(*apikey.Key) {}), alice)
 }
 
-func TestConnectionQuota(t *testing.T) {
+func TestOneAPIKeyCannotUseAllConnections(t *testing.T) {
 	eachQuota(t, jsonrpc.Options{MaxConnections: 4}, apikey.Limits{MaxConnections: 3}, func(k *bank, other crypto.Address) {
 		sockets := []*websocket.Conn{k.socket(bob), k.socket(bob), k.socket(bob)}
 		k.SetAccess(k.options.Access) // a reload does not reset the usage
@@ -170,7 +170,7 @@ func TestConnectionQuota(t *testing.T) {
 	})
 }
 
-func TestSubscriptionQuota(t *testing.T) {
+func TestOneAPIKeyCannotUseAllSubscriptions(t *testing.T) {
 	eachQuota(t, jsonrpc.Options{MaxSubscriptions: 4}, apikey.Limits{MaxSubscriptions: 3}, func(k *bank, other crypto.Address) {
 		call := func(c *websocket.Conn, want, method string, param any) answer {
 			say(t, c, request(method, param))
@@ -191,7 +191,7 @@ func TestSubscriptionQuota(t *testing.T) {
 	})
 }
 
-func TestWaitingQuota(t *testing.T) {
+func TestOneAPIKeyCannotUseAllLongPollSlots(t *testing.T) {
 	eachQuota(t, jsonrpc.Options{MaxWaiting: 4, WaitTimeout: time.Hour}, apikey.Limits{MaxWaiting: 3}, func(k *bank, other crypto.Address) {
 		socket, missing := k.socket(bob), crypto.Hash{1}
 		for _, form := range []string{"%s", "%s", "[%s]"} {
@@ -205,7 +205,7 @@ func TestWaitingQuota(t *testing.T) {
 	})
 }
 
-func TestSuspendedCallsReturnTheirQuota(t *testing.T) {
+func TestTimedOutWebSocketCallsReleaseTheirQuota(t *testing.T) {
 	socket := restrictedBank(t, jsonrpc.Options{}, func(key *apikey.Key) { key.Binding, key.MaxWaiting = nil, 1 }).socket(bob)
 	for range 2 {
 		say(t, socket, request("ledger_waitReceipt", crypto.Hash{1}, 1))

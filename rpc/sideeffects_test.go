@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// afterOverflow sends calls in a batch whose first result leaves `spare` bytes of the batch's limit.
+// afterOverflow sends calls in a batch, after a filler call that uses all but `spare` bytes of the response limit.
 func (w *walletNode) afterOverflow(t *testing.T, key string, spare int, calls ...string) (answers []answer) {
 	t.Helper()
 	filler := func(context.Context, *jsonrpc.Request) (any, error) {
@@ -31,7 +31,7 @@ func (w *walletNode) afterOverflow(t *testing.T, key string, spare int, calls ..
 	return answers
 }
 
-func TestRefusedPollKeepsItsChanges(t *testing.T) {
+func TestFailedFilterPollDoesNotLoseChanges(t *testing.T) {
 	logs := request("eth_newFilter", map[string]any{})
 	for _, c := range [][2]string{
 		{"staff", logs}, {"supplier", logs}, {"supplier", request("eth_newBlockFilter")},
@@ -45,7 +45,7 @@ func TestRefusedPollKeepsItsChanges(t *testing.T) {
 		if e := w.afterOverflow(t, key, 10, poll)[0].Error; e == nil || e.Data.Name != jsonrpc.KindResponse.Name {
 			t.Fatalf("%s: %+v", c, e)
 		}
-		w.as(key, strings.Replace(poll, `"id":1,`, "", 1)) // a notification gets no result either
+		w.as(key, strings.Replace(poll, `"id":1,`, "", 1)) // polling without a request ID must not lose changes either
 		var changes atomic.Int64
 		var polls sync.WaitGroup
 		for range 4 {
@@ -63,7 +63,7 @@ func TestRefusedPollKeepsItsChanges(t *testing.T) {
 	}
 }
 
-func TestFullBatchSkipsReadsAndReportsEffects(t *testing.T) {
+func TestBatchOverResponseLimitSkipsReadsButReportsWrites(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.node.hold = false
 	read := func(context.Context, *jsonrpc.Request) (any, error) {

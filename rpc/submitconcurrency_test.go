@@ -14,7 +14,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// slow is a node that blocks admission until `open` is closed. It records the order and concurrency of admissions.
+// slow is a node that blocks mempool admission until `open` is closed. It records the order of the transactions and the
+// peak number of concurrent calls.
 type slow struct {
 	*memory
 	open      chan struct{} // closed to allow admission
@@ -37,7 +38,7 @@ func (s *slow) Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (nati
 	return s.memory.Admit(ctx, tx, code)
 }
 
-// The limit applies across all transports, and a busy connection cannot starve another.
+// The limit on concurrent mempool admissions is shared by HTTP and WebSocket. A busy connection cannot starve another.
 func TestConcurrentAdmissionsAreBoundedAndFair(t *testing.T) {
 	m := newMemory(t)
 	node := &slow{memory: m, open: make(chan struct{})}
@@ -131,7 +132,7 @@ func (crashing) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict,
 	panic("no verdict")
 }
 
-// The call also gets a response. A leaked slot could be the server's only one.
+// A server may have only one slot for mempool admission, so leaking it could block all submissions.
 func TestAdmissionSlotIsReleasedAfterPanic(t *testing.T) {
 	node := newMemory(t)
 	h := newHarnessOver(t, jsonrpc.Options{}, node, crashing{node})
@@ -142,8 +143,9 @@ func TestAdmissionSlotIsReleasedAfterPanic(t *testing.T) {
 	}
 }
 
-// Waiting could deadlock, because the holders of all call slots may be waiting for admission slots.
-func TestAdmissionDoesNotWaitForCallSlot(t *testing.T) {
+// A submission that holds the Admissions semaphore must not wait for the RunningCalls semaphore. HTTP calls acquire them
+// in the opposite order, so waiting could deadlock.
+func TestWebSocketSubmissionDoesNotDeadlockAtCallLimit(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConcurrent: 1})
 	c := dial(t, h)
 	for range admittedAtOnce() {

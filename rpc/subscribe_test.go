@@ -25,7 +25,7 @@ type listener struct {
 	t      testing.TB
 	socket *websocket.Conn
 	id     string
-	schema *jsonschema.Schema // of a notice; nil for none
+	schema *jsonschema.Schema // validates each notification, if not nil
 }
 
 // noticeSchema is the schema of notices in the OpenRPC document.
@@ -114,7 +114,7 @@ func (l *listener) until(end wire.Cursor) (told []wire.Notice) {
 	}
 }
 
-// block commits a block of bodies by alice.
+// block signs the transaction bodies as Alice, and commits them in one block.
 func (h *harness) block(t testing.TB, bodies ...ledger.Body) {
 	t.Helper()
 	h.node.mu.Lock()
@@ -232,7 +232,7 @@ func cursorsOf(notices []wire.Notice) (out []wire.Cursor) {
 }
 
 // For every cursor and filter, a subscription delivers each matching item after the cursor exactly once, in order.
-func TestSubscriptionsFromEveryCursor(t *testing.T) {
+func TestSubscriptionsResumeCorrectlyFromEveryCursor(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	eventful(t, h)
 	h.native.Progress = 0 // sends a progress notice after every block
@@ -382,7 +382,7 @@ func TestSubscribeWithGethsClient(t *testing.T) {
 	eventually(t, "the subscription ends", func() bool { return h.Subscriptions.InUse() == 0 })
 }
 
-func TestSubscriptionsRefused(t *testing.T) {
+func TestInvalidOrExcessSubscriptionsAreRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConnectionSubscriptions: 2, MaxSubscriptions: 3})
 	h.block(t)
 	c := dial(t, h)
@@ -426,7 +426,7 @@ func TestSubscriptionsRefused(t *testing.T) {
 }
 
 // A subscription without matches periodically reports its cursor, so that resuming does not rescan old blocks.
-func TestProgressOfAQuietSubscription(t *testing.T) {
+func TestSubscriptionWithoutMatchesReportsProgress(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.native.Progress = 0
 	l := listen(t, h, "receipts", wire.SubscribeOptions{Account: &strangerAddress})
@@ -531,8 +531,7 @@ func TestResumeFromOldCursorReadsOnlyMatchingBlocks(t *testing.T) {
 	}
 }
 
-// Each of the subscriptions receives every notice.
-func TestThousandSubscriptionsOfOneWebSocket(t *testing.T) {
+func TestOneWebSocketServesAThousandSubscriptions(t *testing.T) {
 	count, blocks := 1000, uint64(5)
 	if testing.Short() {
 		count = 200
@@ -556,7 +555,7 @@ func TestThousandSubscriptionsOfOneWebSocket(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 2 * count { // an answer and a first notice for each
+	for range 2 * count { // each subscription sends a response and an initial notification
 		if read(); message.Result != "" {
 			seen[message.Result] = 0
 		}

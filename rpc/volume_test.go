@@ -20,7 +20,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Items are limited in size. Each event appears once and in order, whatever the page size.
+// A block's events are split across history items of limited size. Each event appears once and in order, whatever the
+// page size.
 func TestManyBlockLevelEventsAreServedInParts(t *testing.T) {
 	h := newHistory(t)
 	const count = 2*native.HistoryEvents + 3
@@ -99,7 +100,7 @@ func TestHistoryPagesOfLargeReceiptsAreBounded(t *testing.T) {
 }
 
 // An oversized query fails with a suggested range. Following the suggestions returns every log.
-func TestEthLogsInParts(t *testing.T) {
+func TestEthGetLogsSuggestsSmallerRangeForLargeResults(t *testing.T) {
 	for _, c := range []struct {
 		top    ledger.Height
 		logs   int
@@ -148,8 +149,7 @@ func TestEthLogsInParts(t *testing.T) {
 	}
 }
 
-// Each subscriber receives all the notices that match its filter.
-func TestThousandSubscribers(t *testing.T) {
+func TestThousandSubscribersEachReceiveEveryNotification(t *testing.T) {
 	count, blocks := 1000, 20
 	if testing.Short() {
 		count, blocks = 200, 10

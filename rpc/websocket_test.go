@@ -143,7 +143,7 @@ func TestConcurrentWaitsOverOneWebSocket(t *testing.T) {
 	eventually(t, "all places are given back", func() bool { return h.WaitingCalls.InUse() == 0 })
 }
 
-func TestZeroTimeoutOverWebSocket(t *testing.T) {
+func TestZeroTimeoutStillReturnsExistingReceiptOverWebSocket(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	c := dial(t, h)
@@ -161,7 +161,7 @@ func TestZeroTimeoutOverWebSocket(t *testing.T) {
 	}
 }
 
-// This covers the connection's slot and those of its waiting calls.
+// After a disconnect, neither the WebSocket nor its waiting calls may count towards the server's limits.
 func TestWebSocketDisconnectReleasesSlots(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dial(t, h)
@@ -189,7 +189,7 @@ func TestWebSocketsAreBounded(t *testing.T) {
 	}
 }
 
-func TestWebSocketOrigin(t *testing.T) {
+func TestWebSocketHandshakeRejectsDisallowedOrigins(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Access: jsonrpc.Access{AllowedOrigins: []string{"https://app.example"}}})
 	url := "ws" + strings.TrimPrefix(listening(t, h).URL, "http")
 	for origin, admitted := range map[string]bool{"https://app.example": true, "https://evil.example": false, "null": false, "moz-extension://x": true} {
@@ -204,7 +204,7 @@ func TestWebSocketOrigin(t *testing.T) {
 }
 
 // A message far above the size limit closes only its own connection.
-func TestWebSocketMessageFarTooLong(t *testing.T) {
+func TestHugeWebSocketMessageClosesTheConnection(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBodyBytes: 1000})
 	c := dial(t, h)
 	say(t, c, strings.Repeat("1", 1000*jsonrpc.DrainFactor+1))
@@ -215,7 +215,7 @@ func TestWebSocketMessageFarTooLong(t *testing.T) {
 }
 
 // Shutdown answers waiting calls, closes connections cleanly, and rejects new ones.
-func TestShutdownOfWebSockets(t *testing.T) {
+func TestShutdownClosesWebSocketsGracefully(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dial(t, h)
 	say(t, c, request("ledger_waitReceipt", crypto.Hash{1}, hang.Milliseconds()))
@@ -237,7 +237,7 @@ func TestShutdownOfWebSockets(t *testing.T) {
 // A backend that ignores its context cannot block Shutdown indefinitely.
 func TestShutdownTimesOutOnBlockedBackend(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
-	h.node.mu.Lock() // every call of the backend waits for this
+	h.node.mu.Lock() // blocks every backend call
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	hashA = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" // of "test"
-	hashB = "2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" // of "foo"
+	hashA = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08" // SHA-256 of "test"
+	hashB = "2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" // SHA-256 of "foo"
 )
 
-// with returns a file of one key, with a substring replaced.
+// with returns the text of a valid API key file with one entry, in which old is replaced by new.
 func with(old, new string) string {
 	const good = "[[key]]\nname = \"bank-a\"\nscopes = [\"read\", \"submit\"]\nsha256 = \"" + hashA + "\"\nrate = 200\nburst = 400\n"
 	if old != "" && !strings.Contains(good, old) {
@@ -28,7 +28,7 @@ func with(old, new string) string {
 
 const account = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
-// bound returns a file of one key whose accounts field has the given value.
+// bound returns the text of an API key file with one entry, whose accounts field has the given value.
 func bound(accounts string) string { return with("", "") + "accounts = " + accounts + "\n" }
 
 func TestInvalidAPIKeyFilesAreRejected(t *testing.T) {
@@ -103,7 +103,7 @@ func TestInvalidAPIKeyFilesAreRejected(t *testing.T) {
 	}
 }
 
-func TestParse(t *testing.T) {
+func TestParseAcceptsValidAPIKeyFiles(t *testing.T) {
 	for _, empty := range []string{"", "# nobody\n", "key = []\n"} {
 		if keys, err := Parse([]byte(empty)); err != nil || len(keys) != 0 || keys == nil {
 			t.Errorf("%q: %v %v", empty, keys, err)

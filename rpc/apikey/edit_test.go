@@ -31,7 +31,7 @@ func readText(t *testing.T, path string) string {
 	return string(text)
 }
 
-func TestRevokeRemovesOnlyTheEntry(t *testing.T) {
+func TestRevokePreservesOtherKeysAndComments(t *testing.T) {
 	a := customer(0).Entry()
 	b := customer(1).Entry()
 	c := customer(2).Entry()
@@ -72,7 +72,7 @@ func TestFailedRevocationChangesNothing(t *testing.T) {
 	}
 }
 
-func TestRevokeKeepsLinkAndPermissions(t *testing.T) {
+func TestRevokePreservesSymlinkAndFileMode(t *testing.T) {
 	path, link := writeKeys(t, customers(1)), filepath.Join(t.TempDir(), "link.toml")
 	if err := errors.Join(os.Chmod(path, 0o660), os.Symlink(path, link)); err != nil {
 		t.Fatal(err)
@@ -113,7 +113,7 @@ func TestConcurrentEditsLoseNothing(t *testing.T) {
 	}
 }
 
-func TestInterruptedWaitForTheLock(t *testing.T) {
+func TestAddStopsWaitingForFileLockWhenCancelled(t *testing.T) {
 	path := writeKeys(t, "")
 	lock := flock.New(path)
 	if err := lock.Lock(); err != nil {

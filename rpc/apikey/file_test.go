@@ -25,7 +25,7 @@ func customer(n int) Key {
 	}
 }
 
-// customers returns a file with the first n customers.
+// customers returns the text of an API key file with the keys customer(0) to customer(n-1).
 func customers(n int) string {
 	var text strings.Builder
 	for i := range n {
@@ -34,7 +34,7 @@ func customers(n int) string {
 	return text.String()
 }
 
-func TestExpiryIsAnInstant(t *testing.T) {
+func TestKeyExpiryRespectsTimeZoneOffsets(t *testing.T) {
 	want := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 	for _, value := range []string{"2027-01-31T12:00:00Z", "2027-01-31 13:00:00+01:00", `"2027-01-31T07:00:00-05:00"`} {
 		keys, err := Parse([]byte(with("", "") + "expires = " + value))
@@ -47,7 +47,7 @@ func TestExpiryIsAnInstant(t *testing.T) {
 	}
 }
 
-func TestTruncatedEntryIsNeverUnrestricted(t *testing.T) {
+func TestTruncatedKeyEntryCannotDropAccountsOrExpiry(t *testing.T) {
 	want := customer(1)
 	entry := want.Entry()
 	for n := range len(entry) {
@@ -57,7 +57,7 @@ func TestTruncatedEntryIsNeverUnrestricted(t *testing.T) {
 	}
 }
 
-func TestLargeFile(t *testing.T) {
+func TestLargeKeyFileIsParsedWithConciseErrors(t *testing.T) {
 	const n = 4*entriesPerPart + 1
 	text := customers(n)
 	keys, err := Parse([]byte(text))

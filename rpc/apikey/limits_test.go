@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestEveryOperationFitsTheSet(t *testing.T) {
+func TestParseOperationsAcceptsEveryLedgerOperation(t *testing.T) {
 	for _, name := range ledger.KindNames() {
 		if o, err := ParseOperations([]string{name}); err != nil || !slices.Equal(o.Names(), []string{name}) {
 			t.Errorf("%s: %v, %v", name, o.Names(), err)
@@ -19,7 +19,7 @@ func TestEveryOperationFitsTheSet(t *testing.T) {
 	}
 }
 
-func TestTruncatedEntryNeverLosesARestriction(t *testing.T) {
+func TestTruncatedKeyEntryCannotDropOperationsOrLimits(t *testing.T) {
 	key := Key{Name: "a", Scopes: Submit, Operations: 1 << ledger.KindTransfer, Limits: Limits{1, 2, 3, 4}}
 	text := key.Entry()
 	for end := 1; end <= len(text); end++ {
@@ -30,7 +30,7 @@ func TestTruncatedEntryNeverLosesARestriction(t *testing.T) {
 	}
 }
 
-func TestInvalidRestrictions(t *testing.T) {
+func TestInvalidKeyOperationsAndLimitsAreRejected(t *testing.T) {
 	for _, line := range []string{
 		`operations = []`, `operations = [""]`, `operations = ["unknown"]`, `operations = "transfer"`, `operation = ["transfer"]`,
 		`leg_rate = 0`, `max_connections = -1`, `max_subscriptions = 1.5`, `max_waiting = 9999999999`,
@@ -41,7 +41,7 @@ func TestInvalidRestrictions(t *testing.T) {
 	}
 }
 
-func TestUnusableMarkerNeverOpensAServer(t *testing.T) {
+func TestMarkerFileErrorsDoNotDisableAuthentication(t *testing.T) {
 	dir := t.TempDir()
 	var text strings.Builder
 	log := slog.New(slog.NewTextHandler(&text, nil))

@@ -65,8 +65,8 @@ func TestHeaderRootsAndBloomMatchReceipts(t *testing.T) {
 	}
 }
 
-// If a block has only Ethereum envelopes, clients can derive its transaction root from the returned transactions.
-func TestTransactionsRootOfEthereumEnvelopes(t *testing.T) {
+// If a block has only Ethereum-format transactions, clients can recompute its transaction root from the response.
+func TestGoEthereumDerivesTheSameTransactionsRoot(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.block(t,
 		f.envelope(t, "alice", ledger.EnvelopeLegacy, 0, bob, "COIN", 5),
@@ -120,7 +120,7 @@ func TestMismatchedReceiptsAndTransactionsAreRejected(t *testing.T) {
 	}
 }
 
-func TestTranslationIsDeterministic(t *testing.T) {
+func TestConversionToEthereumBlockIsDeterministic(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	one, two := newBlock(t, f.Net, c), newBlock(t, f.Net, c)
@@ -129,8 +129,8 @@ func TestTranslationIsDeterministic(t *testing.T) {
 	}
 }
 
-// Translation must not fail, although no valid block contains such bytes.
-func TestUndecodableTransactionIsTranslated(t *testing.T) {
+// No valid block contains an undecodable transaction, but converting one to Ethereum's format must still succeed.
+func TestEthereumConversionToleratesUndecodableTransaction(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	for _, raw := range [][]byte{{}, {0x54}, {0xff, 1}, {0x02, 0xc0}, {0x03}} {

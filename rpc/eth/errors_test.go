@@ -11,7 +11,7 @@ import (
 
 // If the node does not know which transaction spent a nonce, the error implies
 // neither that the payment was made nor that it failed.
-func TestNonceTooLowWithUnknownSpender(t *testing.T) {
+func TestNonceTooLowErrorSaysPaymentMayHaveBeenMade(t *testing.T) {
 	for _, code := range []ledger.Code{ledger.CodeNonceSpent, ledger.CodeNonceTooLow} {
 		e := sendRefusal(native.Verdict{Hash: crypto.Hash{1}, Code: code}, &ledger.Tx{}, nil, 5000)
 		if !strings.HasPrefix(e.Message, "nonce too low: ") || !strings.Contains(e.Message, "may have been paid") || e.Data.Hash != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// fixture is a chain in memory whose blocks can be translated.
+// fixture is an in-memory chain that produces blocks for conversion to Ethereum's format.
 type fixture struct {
 	*ledgertest.Chain
 	last crypto.Hash
@@ -59,7 +59,7 @@ func bytesOf(n int, b byte) []byte {
 	return out
 }
 
-// native is a transaction signed by the person called name.
+// native returns a native-format transaction, signed by the named test account.
 func (f *fixture) native(t testing.TB, name string, nonce uint64, op ledger.Operation) *ledger.Tx {
 	t.Helper()
 	body := ledger.Body{Sender: ledgertest.Address(name), Nonce: ledger.Nonce(nonce), Op: op}
@@ -70,7 +70,7 @@ func (f *fixture) native(t testing.TB, name string, nonce uint64, op ledger.Oper
 	return tx
 }
 
-// leg is a native transfer of one leg.
+// leg returns a native-format transaction with a single payment from the named test account.
 func (f *fixture) leg(t testing.TB, name string, nonce uint64, to crypto.Address, symbol string, amount uint64) *ledger.Tx {
 	t.Helper()
 	return f.native(t, name, nonce, &ledger.Transfer{Legs: []ledger.Leg{
@@ -78,7 +78,7 @@ func (f *fixture) leg(t testing.TB, name string, nonce uint64, to crypto.Address
 	}})
 }
 
-// envelope is an Ethereum transaction of the person called name.
+// envelope returns an Ethereum-format payment, signed by the named test account.
 func (f *fixture) envelope(t testing.TB, name string, kind ledger.Envelope, nonce uint64, to crypto.Address, symbol string, amount uint64) *ledger.Tx {
 	t.Helper()
 	inner := ledgertest.EthereumInner(f.Net, kind, ledger.Nonce(nonce), to, f.Asset(symbol), ledger.NewAmount(amount))

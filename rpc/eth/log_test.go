@@ -44,7 +44,7 @@ func TestLogsAreInBlockOrderAndMatchReceipts(t *testing.T) {
 	}
 }
 
-// The amount is in the asset's own unit.
+// Issuing an asset produces an ERC-20 Transfer log from the zero address. Its amount is in the asset's base units.
 func TestIssueLogIsFromZeroAddress(t *testing.T) {
 	f, _ := newFixture(t)
 	logs := NewLogs(&f.mixed(t).BlockResults)
@@ -85,7 +85,7 @@ func TestReceiptOfAnotherBlockIsRejected(t *testing.T) {
 	}
 }
 
-func TestTopics(t *testing.T) {
+func TestLogTopicsMatchERC20EventSignatures(t *testing.T) {
 	if TransferTopic != common.HexToHash("0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef") {
 		t.Error(TransferTopic)
 	}
@@ -94,7 +94,7 @@ func TestTopics(t *testing.T) {
 	}
 }
 
-// Wallets compute balances from logs, so a change to this list changes what they show.
+// Wallets compute balances from logs, so changing which events produce logs changes the balances that they show.
 func TestEventsThatAreLogs(t *testing.T) {
 	var got []string
 	for _, kind := range ledger.EventTypes() {
@@ -107,7 +107,7 @@ func TestEventsThatAreLogs(t *testing.T) {
 	}
 }
 
-func TestOnlyRevocationEndsAnAllowanceWithALog(t *testing.T) {
+func TestAllowanceEndProducesNoLogUnlessRevoked(t *testing.T) {
 	for _, cause := range []ledger.AllowanceEnd{ledger.AllowanceExpired, ledger.AllowanceExhausted, ledger.AllowanceRecovered} {
 		if isLog(&ledger.Event{Type: ledger.EventAllowanceEnded, Name: string(ledger.PurposePay), Symbol: string(cause)}) {
 			t.Errorf("the cause %q produces a log", cause)

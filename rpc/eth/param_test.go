@@ -50,7 +50,7 @@ func TestParseBlockID(t *testing.T) {
 	}
 }
 
-// The parser accepts and rejects the same filters as go-ethereum.
+// ParseBlockID accepts and rejects the same block identifiers as go-ethereum.
 func FuzzBlockID(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, seed := range []string{
@@ -120,8 +120,8 @@ func TestParseFilter(t *testing.T) {
 	}
 }
 
-// A filter's parties are the accounts that every matching log must involve.
-func TestFilterParties(t *testing.T) {
+// Filter.Parties returns a list of accounts. Every log that matches the filter involves at least one of them.
+func TestFilterPartiesExtractsAccountsFromTopics(t *testing.T) {
 	for _, c := range []struct {
 		topics [][]common.Hash
 		want   []crypto.Address
@@ -133,7 +133,7 @@ func TestFilterParties(t *testing.T) {
 		{[][]common.Hash{nil, {topicOf(alice), topicOf(bob)}, {topicOf(carol)}}, []crypto.Address{carol}, true},
 		{[][]common.Hash{nil, {{}}}, nil, false},
 		{[][]common.Hash{nil, {{}}, {topicOf(bob)}}, []crypto.Address{bob}, true},
-		{[][]common.Hash{nil, {{1}}}, nil, true}, // no address: nothing can match
+		{[][]common.Hash{nil, {{1}}}, nil, true}, // the topic is not an address, so no log can match
 	} {
 		f := &Filter{Topics: c.topics}
 		got, ok := f.Parties()
@@ -227,7 +227,7 @@ const tokenABI = `[
  {"type":"function","name":"mint","inputs":[{"type":"uint256"}]}]`
 
 // Calls are encoded, and their results decoded, with go-ethereum's ABI package.
-func TestTokenFunctions(t *testing.T) {
+func TestERC20ReadFunctionsReturnABIEncodedResults(t *testing.T) {
 	contract, err := abi.JSON(strings.NewReader(tokenABI))
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ func quantityOf(v uint64) (q [4]uint64) { return [4]uint64{v} }
 
 // A strict Ethereum client can decode a native transaction. The JSON has the native hash and sender, which differ
 // from those that the client computes.
-func TestNativeTransactionsAreAdapted(t *testing.T) {
+func TestNativeTransactionsDecodeAsEthereumTransactions(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	shown, read := shownOf(t, f.Net, c)
@@ -79,7 +79,7 @@ func TestNativeTransactionsAreAdapted(t *testing.T) {
 	}
 }
 
-func TestOtherPayersLegIsNotShownAsSenders(t *testing.T) {
+func TestComplexTransfersAreShownAsContractCalls(t *testing.T) {
 	f, _ := newFixture(t)
 	foreign := f.native(t, "alice", 0, &ledger.Transfer{Legs: []ledger.Leg{
 		{From: bob, To: carol, Asset: f.Net.Settlement, Amount: ledger.NewAmount(1)},
@@ -96,8 +96,7 @@ func TestOtherPayersLegIsNotShownAsSenders(t *testing.T) {
 	}
 }
 
-// A pending transaction has no block or index, but has a recovered sender.
-func TestPendingTransaction(t *testing.T) {
+func TestPendingEthTransactionHasSenderButNoBlock(t *testing.T) {
 	f, _ := newFixture(t)
 	for _, tx := range []*ledger.Tx{
 		f.envelope(t, "alice", ledger.EnvelopeDynamicFee, 4, bob, "COIN", 5), f.leg(t, "alice", 4, bob, "COIN", 5),

@@ -59,7 +59,7 @@ func newestBlock(t *testing.T) {
 	wait.Wait()
 }
 
-// Only a few readers scan old blocks for a member at a time.
+// Subscriptions that filter by consortium member must scan old blocks. Only a few may do so at the same time.
 func TestConcurrentMemberScansAreBounded(t *testing.T) { clocktest.Run(t, fewLook) }
 
 func fewLook(t *testing.T) {

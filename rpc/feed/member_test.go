@@ -41,8 +41,8 @@ func (m moved) Member(height ledger.Height, a crypto.Address) (crypto.Address, e
 	return present, nil
 }
 
-// A member filter matches the member, and the accounts that it sponsored at the time of the block. A cursor
-// therefore keeps its meaning if an account later moves.
+// A filter for a consortium member matches the member and the accounts that it sponsored at each block's height.
+// Replaying old blocks therefore gives the same results after an account changes its sponsor.
 func TestMemberFilterUsesSponsorAtEachBlock(t *testing.T) {
 	f := New(t.Context(), moved{newChain(5)})
 	for _, c := range []struct {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A batch also stops if its caller loses a permission. A caller that has only half-closed the connection learns
-// which calls were executed.
+// Cancelling the request's context skips the remaining calls of a batch. The response still says which calls ran,
+// because a client that has only half-closed its connection can read it.
 func TestBatchStopsWhenCallerDisconnects(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 
 const (
 	secret = "tally_customer"
-	// private is the result that a client must not receive after its grant has ended.
+	// private is a result that a client must not receive after its API key has lost access.
 	private = "private result"
 )
 
@@ -86,7 +86,8 @@ func (s *keyedServer) subscribe(t *testing.T) *websocket.Conn {
 	return c
 }
 
-// subscription returns a method that sends one notification when `notify` is closed. It closes `ended` at its end.
+// subscription returns a method that sends one notification when `notify` is closed. It closes `ended` when the
+// subscription is released.
 func subscription(notify <-chan struct{}, ended chan<- struct{}) *Method {
 	run := func(ctx context.Context, to *Subscriber) error {
 		select {
@@ -114,7 +115,8 @@ var (
 	twoAccounts = apikey.Bind(crypto.Address{1}, crypto.Address{2})
 )
 
-// endings lists the events that end a grant, each with the key's initial binding.
+// endings lists the changes to an API key that invalidate its open connections and running calls. Each case has the
+// accounts to which the key is initially bound.
 var endings = map[string]struct {
 	binding *apikey.Binding
 	happen  func(*keyedServer)
@@ -128,7 +130,7 @@ var endings = map[string]struct {
 	"restricted":       {oneAccount, func(s *keyedServer) { s.key.Operations = 2; s.reload() }},
 }
 
-func TestEndedGrantClosesIdleWebSocket(t *testing.T) {
+func TestKeyChangeOrExpiryClosesIdleWebSocket(t *testing.T) {
 	for name, ending := range endings {
 		t.Run(name, func(t *testing.T) {
 			ended := make(chan struct{})
@@ -141,10 +143,10 @@ func TestEndedGrantClosesIdleWebSocket(t *testing.T) {
 	}
 }
 
-func TestNoNotificationAfterExpiry(t *testing.T) {
+func TestNoNotificationIsSentAfterAPIKeyExpires(t *testing.T) {
 	notify := make(chan struct{})
 	s := newKeyedServer(t, oneAccount, subscription(notify, make(chan struct{})))
-	s.key.Expires = time.Unix(3600, 0) // the next review is a second away
+	s.key.Expires = time.Unix(3600, 0) // delays the periodic expiry check by a second
 	s.reload()
 	c := s.subscribe(t)
 	s.expire()
@@ -163,8 +165,9 @@ func TestUnchangedKeyKeepsItsWebSocket(t *testing.T) {
 	}
 }
 
-// The error must not be a key error, because the call may have submitted a transaction.
-func TestEndedGrantWithholdsResultOfRunningCall(t *testing.T) {
+// The error must be "cancelled". An authentication error would imply that the call did not run, although it may have
+// submitted a transaction.
+func TestKeyChangeOrExpiryWithholdsResultOfRunningCall(t *testing.T) {
 	for name, ending := range endings {
 		var s *keyedServer
 		calls := 0
@@ -183,7 +186,7 @@ func TestEndedGrantWithholdsResultOfRunningCall(t *testing.T) {
 	}
 }
 
-func TestExtendedKeyKeepsItsRunningCall(t *testing.T) {
+func TestRunningCallSucceedsIfKeyExpiryIsExtended(t *testing.T) {
 	var s *keyedServer
 	s = newKeyedServer(t, nil, &Method{Name: "wait", Handle: func(context.Context, *Request) (any, error) {
 		s.expire()
@@ -224,7 +227,7 @@ func TestAuthenticatedResponsesAreNotCached(t *testing.T) {
 	}
 }
 
-func TestDeclarationSelectsTheHandler(t *testing.T) {
+func TestMethodPolicySelectsTheHandlerForBoundKeys(t *testing.T) {
 	for _, c := range []struct {
 		bound Bound
 		want  string
@@ -241,8 +244,9 @@ func TestDeclarationSelectsTheHandler(t *testing.T) {
 	}
 }
 
-// A wallet reports any error as a failed payment, and its user might then pay again.
-func TestEndedGrantKeepsResultOfSubmission(t *testing.T) {
+// A submission returns its result even if the API key loses access during the call. A wallet would report any error as a
+// failed payment, and its user might pay again.
+func TestSubmissionReturnsResultDespiteKeyChangeOrExpiry(t *testing.T) {
 	for name, ending := range endings {
 		var s *keyedServer
 		s = newKeyedServer(t, ending.binding, &Method{
@@ -260,8 +264,8 @@ func TestEndedGrantKeepsResultOfSubmission(t *testing.T) {
 	}
 }
 
-// The rules for 100,000 keys use tens of megabytes, and every reload creates new rules.
-func TestGrantDoesNotRetainReplacedRules(t *testing.T) {
+// The access rules for 100,000 API keys use tens of megabytes, so open connections must not keep old copies alive.
+func TestOldAccessRulesAreGarbageCollectedAfterReload(t *testing.T) {
 	s := newKeyedServer(t, oneAccount)
 	rules := weak.Make(s.access.Load())
 	who, _ := s.access.Load().admit(sender{hash: s.key.Hash, given: true})

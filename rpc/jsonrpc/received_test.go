@@ -42,7 +42,7 @@ func postAs(s *Server, key, body string) string {
 	return w.Body.String()
 }
 
-func TestRequestsInProgressAreBounded(t *testing.T) {
+func TestTotalSizeOfInFlightRequestsIsLimited(t *testing.T) {
 	s, c := serveLimited(t, Options{MaxBodyBytes: 1 << 20}, func(context.Context, *Request) (any, error) { return 1, nil })
 	call := func(n int) string {
 		return ` {"method":"call", "params":[{"id":"` + strings.Repeat(`]\"\\`, n) + `"}],"id":"a }","jsonrpc":"2.0"}`
@@ -86,7 +86,7 @@ func TestRequestsInProgressAreBounded(t *testing.T) {
 	}
 }
 
-func TestRequestOfTheConfiguredSizeIsServedAlone(t *testing.T) {
+func TestMaximumSizeRequestIsServedDespitePerKeyByteLimit(t *testing.T) {
 	const size = keyReceivedBytes + 1<<20
 	s, _ := serveLimited(t, Options{MaxBodyBytes: size}, func(context.Context, *Request) (any, error) { return 1, nil })
 	body := "[" + callOf("call") + "]"
@@ -95,7 +95,7 @@ func TestRequestOfTheConfiguredSizeIsServedAlone(t *testing.T) {
 	}
 }
 
-func TestPipelinedCallsOfALimitedKeyWait(t *testing.T) {
+func TestPipelinedCallsAboveTheKeysLimitAreQueued(t *testing.T) {
 	const calls = 200
 	proceed := make(chan struct{})
 	s, c := serveLimited(t, Options{}, func(context.Context, *Request) (any, error) { return <-proceed, nil })
@@ -119,7 +119,7 @@ func TestPipelinedCallsOfALimitedKeyWait(t *testing.T) {
 	}
 }
 
-func TestAcceptFailsWhileOthersFillTheBuffer(t *testing.T) {
+func TestRequestAcceptFailsWhileResponseBufferIsFull(t *testing.T) {
 	consumed := 0
 	s, _ := serveLimited(t, Options{}, func(ctx context.Context, req *Request) (any, error) {
 		result, err := req.Accept(ctx, strings.Repeat("x", alwaysSentBytes))

@@ -14,7 +14,7 @@ import (
 )
 
 // A message that arrives after a revocation, but before the WebSocket closes, is checked against the new rules.
-func TestMessageAfterRevocation(t *testing.T) {
+func TestMessageIsRejectedAfterAPIKeyRevocation(t *testing.T) {
 	key := apikey.Key{Name: "a", Scopes: apikey.Read, Hash: apikey.HashOf(apikey.NewSecret())}
 	s, err := NewServer(Options{Access: Access{KeysRequired: true, Keys: []apikey.Key{key}}})
 	if err != nil {

@@ -25,7 +25,7 @@ import (
 type suspender struct {
 	*Server
 	client   *websocket.Conn
-	watching atomic.Int64 // watches that have started and not stopped
+	watching atomic.Int64 // the number of calls that are waiting for a result
 }
 
 func newSuspender(t *testing.T, timeout time.Duration, start func(deliver func(any)) error) *suspender {
@@ -204,7 +204,7 @@ func TestSuspendedCallsNeedNoGoroutines(t *testing.T) {
 	s.expectNothingHeld(t)
 }
 
-// parked waits until the connection has parked count calls, and returns it.
+// parked waits until count calls are suspended, and returns the server's side of the WebSocket.
 func (s *suspender) parked(t *testing.T, count int) *webSocket {
 	t.Helper()
 	until(t, "all calls wait", func() bool { return s.watching.Load() == int64(count) })
@@ -217,11 +217,11 @@ func (s *suspender) parked(t *testing.T, count int) *webSocket {
 	return c
 }
 
-func TestClientThatDoesNotReadHoldsNoSlotsOrDecodedResults(t *testing.T) {
+func TestStalledClientRetainsNoCallSlotsOrResults(t *testing.T) {
 	s := newSuspender(t, time.Hour, func(func(any)) error { return nil })
 	s.call(t, 40)
 	c := s.parked(t, 40)
-	c.writeMu.Lock() // as a write to a full socket does
+	c.writeMu.Lock() // simulates a write that is blocked on a full socket
 	var results []weak.Pointer[string]
 	for _, count := range []int{20, 20} { // the second group becomes ready while the first is being written
 		left := s.WaitingCalls.InUse() - count
@@ -245,8 +245,9 @@ func TestClientThatDoesNotReadHoldsNoSlotsOrDecodedResults(t *testing.T) {
 	s.expectNothingHeld(t)
 }
 
-// The connection remains valid, because it was opened before the key gained the scope that it then loses.
-func TestSuspendedCallLosesItsScope(t *testing.T) {
+// The API key gains the submit scope after the WebSocket opens, and loses it during a call. The call fails, but the
+// WebSocket stays open, because the key still has its original scope.
+func TestSuspendedCallFailsIfAPIKeyLosesAScope(t *testing.T) {
 	var d deliveries
 	s := newSuspender(t, time.Hour, d.add)
 	s.allow(apikey.Read | apikey.Submit)

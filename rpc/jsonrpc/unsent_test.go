@@ -101,7 +101,7 @@ func TestPipelinedCallsAreAnsweredWithBackpressure(t *testing.T) {
 		}
 	}
 	call()
-	read() // now the server knows the connection
+	read() // ensures that the server has registered the connection
 	peer := s.connections()[0]
 	full.Store(true)
 	peer.outbox.add(maxOutbox + 1)

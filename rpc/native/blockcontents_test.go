@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A part always has at least one transaction, even if that exceeds the limit.
+// Each page of a block's contents has at least one transaction, even if that transaction exceeds the size limit.
 func TestBlockContentsPartIsLimitedInSize(t *testing.T) {
 	raw, receipts := make([][]byte, 9), make([]*wire.Receipt, 9)
 	for i := range raw {

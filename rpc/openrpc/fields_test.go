@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestOperationTypesFollowTheLedger(t *testing.T) {
+func TestOperationTypesMatchLedgerOperationKinds(t *testing.T) {
 	names := ledger.KindNames()
 	if len(names) != len(operationTypes) {
 		t.Fatalf("%d kinds, %d types", len(names), len(operationTypes))

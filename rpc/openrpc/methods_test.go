@@ -20,7 +20,7 @@ func documentedTable() (table []*jsonrpc.Method) {
 	return table
 }
 
-func TestGenerationFailsIfTheTableAndTheDocumentationDisagree(t *testing.T) {
+func TestOpenRPCGenerationFailsIfMethodsAndDocsDisagree(t *testing.T) {
 	if _, err := Document(documentedTable(), "dev"); err != nil {
 		t.Fatal(err)
 	}

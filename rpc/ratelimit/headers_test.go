@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// endlessConn fills every read.
+// endlessConn is a connection whose Read always reports a full buffer of data.
 type endlessConn struct {
 	net.Conn
 	closed bool
@@ -20,7 +20,7 @@ func (c *endlessConn) Close() error {
 	return nil
 }
 
-func TestLargestHeadersAreEvicted(t *testing.T) {
+func TestConnectionsWithLargestHeadersAreClosedAtMemoryLimit(t *testing.T) {
 	l, buffer := Listener(nil, 100).(*listener), make([]byte, 1<<20)
 	open := func(bytes int, state http.ConnState, pins ...int64) *connection {
 		c := l.add(new(endlessConn))
@@ -33,7 +33,7 @@ func TestLargestHeadersAreEvicted(t *testing.T) {
 		return c
 	}
 	running := open(100, http.StateActive, 1)
-	io.ReadFull(running, buffer) // its body
+	io.ReadFull(running, buffer) // reads the request body, which must not count as headers
 	kept := []*connection{running, open(len(buffer), http.StateIdle), open(100, http.StateNew), open(100, http.StateActive, 1, -1)}
 	evicted := []*connection{open(len(buffer), http.StateNew), open(len(buffer), http.StateActive), open(len(buffer), http.StateActive, 1)}
 	for range maxHeaderBytes/len(buffer) - 1 {

@@ -9,7 +9,7 @@ import (
 )
 
 // The client's address is the connection's remote address, unless that is a trusted proxy.
-func TestAddressOf(t *testing.T) {
+func TestAddressOfUsesForwardedForOnlyFromTrustedProxies(t *testing.T) {
 	networks := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
 	for _, c := range []struct {
 		name, peer string
@@ -47,7 +47,7 @@ func TestAddressOf(t *testing.T) {
 }
 
 // The limiter tracks a bounded number of addresses, and does not reset the usage of those that it keeps.
-func TestAddressesAreBounded(t *testing.T) {
+func TestRateLimiterTracksABoundedNumberOfIPAddresses(t *testing.T) {
 	limits := NewLimits(1, 1)
 	now := time.Unix(1_800_000_000, 0)
 	address := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}) }

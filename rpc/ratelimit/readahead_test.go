@@ -37,7 +37,7 @@ func TestPipelinedHeadersAreCounted(t *testing.T) {
 				if _, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(20 * time.Millisecond) // a wrong count is stable once the server waits for input
+				time.Sleep(20 * time.Millisecond) // lets the server block on input, so that the byte count is final
 				if next != "" {
 					await("the pipelined headers", func(n int) bool { return n >= len(next) })
 					c.Close()

@@ -12,7 +12,7 @@ import (
 
 var me, sender, other, myHold, otherHold = crypto.Address{1}, crypto.Address{2}, crypto.Address{3}, crypto.Address{4}, crypto.Address{5}
 
-func TestBodyKeepsOnlyTheKeysParts(t *testing.T) {
+func TestBodyIsRedactedToTheAPIKeysAccounts(t *testing.T) {
 	mine, theirs := ledger.Leg{From: sender, To: me}, ledger.Leg{From: sender, To: other}
 	paid := []wire.Event{{Event: ledger.Event{Type: ledger.EventTransfer, From: sender, To: me}}}
 	arbitrated := ledger.Hold{From: sender, To: other, Arbiter: me}
@@ -56,10 +56,10 @@ func TestBodyKeepsOnlyTheKeysParts(t *testing.T) {
 	}
 }
 
-func TestStrangerIsNotAParty(t *testing.T) {
+func TestUnrelatedAccountCannotSeeTransaction(t *testing.T) {
 	body := ledger.Body{Sender: sender, Op: &ledger.Redeem{From: other}}
 	events := []wire.Event{{Event: ledger.Event{Type: ledger.EventRedeem, From: other}}}
-	// The unused address fields of an event are zero.
+	// An event's unused address fields are zero. They must not match a key that is bound to the zero address.
 	if stranger := apikey.Bind(me, crypto.Address{}); Party(stranger, &body, events) || Whole(stranger, &body, nil) {
 		t.Error("a stranger sees the transaction")
 	}

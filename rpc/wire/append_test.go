@@ -12,7 +12,7 @@ import (
 )
 
 // Receipts and history items are encoded to exactly the same bytes as with encoding/json.
-func TestAppendReceipt(t *testing.T) {
+func TestReceiptAppendJSONMatchesEncodingJSON(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		hash := func(name string) (h crypto.Hash) {
 			copy(h[:], rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(r, name))

@@ -20,7 +20,7 @@ func TestReferencesAreComparedInUnicodeNormalForm(t *testing.T) {
 	for text, want := range map[string]bool{
 		"": false, "7": true, strings.Repeat("x", 35): true, strings.Repeat("x", 36): false,
 		strings.Repeat("e\u0301", 17): true, strings.Repeat("e\u0301", 18): false, // é has 2 bytes
-		strings.Repeat("\u0958", 11): true, // its normal form is longer
+		strings.Repeat("\u0958", 11): true, // fits the limit as written, but not after Unicode normalisation
 	} {
 		if PossibleReference(text) != want {
 			t.Errorf("%+q: want %v", text, want)

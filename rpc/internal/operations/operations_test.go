@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// A trait widens what customers can submit or learn, so a change must be made deliberately, in two places.
-func TestTraitsAreOnlyThoseIntended(t *testing.T) {
+// An operation's trait flags determine whether customers can submit, see or simulate it. This test repeats the lists, so
+// that nobody widens customers' access by accident.
+func TestOperationAccessFlagsMatchExpectedLists(t *testing.T) {
 	for trait, want := range map[Traits]string{
 		Customer: "transfer setKeys createHold captureHold releaseHold settle " +
 			"grantAllowance revokeAllowance revokeAllAllowances approve transferFrom",
