@@ -62,7 +62,7 @@ func isSelector(node ast.Node, of, name string) bool {
 	return ok && left.Name == of
 }
 
-func TestBareTargets(t *testing.T) {
+func TestFuzzTargetsThatBypassFuzztestAreDetected(t *testing.T) {
 	for code, count := range map[string]int{
 		`func FuzzX(tf *testing.F) { f := fuzztest.New(tf); f.Add(1); f.Fuzz(nil) }`: 0,
 		`func FuzzX(f *testing.F) { fuzzRecord(f, nil) }`:                            0,

@@ -48,7 +48,8 @@ func violation(dir, imported string) string {
 		from.path, to.path, from.why, from.path)
 }
 
-// libraryViolation applies the narrowest entry of libraries.
+// libraryViolation checks an external import against the most specific matching rule in `libraries`. It returns the
+// problem, or "" if the import is allowed.
 func libraryViolation(from pkg, imported string) string {
 	var rule library
 	for _, l := range libraries {
@@ -63,7 +64,7 @@ func libraryViolation(from pkg, imported string) string {
 		from.path, imported, strings.Join(rule.packages, ", "), rule.why)
 }
 
-func TestImportViolation(t *testing.T) {
+func TestForbiddenImportsAreDetected(t *testing.T) {
 	cases := []struct {
 		dir, imported string
 		want          string // a substring of the violation; empty if the import is allowed

@@ -26,7 +26,7 @@ var layers = map[string][][]string{
 	"explorer": {
 		{".", "limit"},
 		{"store"},
-		{"index", "query"}, // writing and reading share only the store
+		{"index", "query"}, // the indexer and the queries must not import each other
 		{"remote", "api", "live"},
 		{"web"},
 		{"server"},
@@ -34,7 +34,7 @@ var layers = map[string][][]string{
 	},
 }
 
-// layerOf returns the part that contains dir, and its row; -1 if it is not listed.
+// layerOf returns the subdirectory of root that contains dir, and its row in `layers`, or -1 if it is not listed.
 func layerOf(root, dir string) (part string, row int) {
 	part = "."
 	if below, ok := strings.CutPrefix(dir, root+"/"); ok {
@@ -59,7 +59,7 @@ func layerViolation(dir, target string) string {
 	return ""
 }
 
-func TestImportsPointDownwards(t *testing.T) {
+func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	for _, s := range sources(t, ".", parser.ImportsOnly) {
 		for _, imported := range s.imports {
 			if problem := layerViolation(path.Dir(s.path), strings.TrimPrefix(imported, module+"/")); problem != "" && !s.test {
@@ -69,7 +69,7 @@ func TestImportsPointDownwards(t *testing.T) {
 	}
 }
 
-func TestLayerViolation(t *testing.T) {
+func TestLayerViolationsAreDetected(t *testing.T) {
 	for _, c := range []struct {
 		dir, target string
 		allowed     bool

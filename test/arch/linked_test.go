@@ -117,7 +117,7 @@ func (c closure) expectNone(t *testing.T, forbidden ...string) {
 	}
 }
 
-// corePackages returns the packages in the first column of the table of the core in docs/ARCHITECTURE.md.
+// corePackages returns the packages that docs/ARCHITECTURE.md lists under "The consensus-critical core".
 func corePackages(t *testing.T) (dirs []string) {
 	t.Helper()
 	_, section, _ := strings.Cut(readText(t, filepath.Join(root, "docs", "ARCHITECTURE.md")), "# The consensus-critical core\n")
@@ -133,20 +133,21 @@ func corePackages(t *testing.T) (dirs []string) {
 	return dirs
 }
 
-// An auditor who reads the packages that the manual lists has read all of our code that they can call.
-func TestCoreImportsOnlyWhatTheManualLists(t *testing.T) {
+// docs/ARCHITECTURE.md lists the consensus-critical packages for auditors. Those packages must not import any other
+// package of this module.
+func TestConsensusCoreImportsOnlyDocumentedPackages(t *testing.T) {
 	listed := corePackages(t)
 	core := closureOf(t, listed...)
 	core.expectExactly(t, listed)
 	core.expectNone(t, append([]string{"rpc", "node/api", "cmd"}, notInANode...)...)
 }
 
-func TestTallyNodeLinksOnlyANode(t *testing.T) {
+func TestNodeBinaryExcludesExplorerWalletAndTools(t *testing.T) {
 	node := closureOf(t, "cmd/tally-node")
 	node.expectNone(t, append([]string{"node/tools", "node/devnet"}, notInANode...)...)
 }
 
-func TestTallySignerLinksNoNode(t *testing.T) {
+func TestSignerBinaryLinksOnlyAllowedPackages(t *testing.T) {
 	signer := closureOf(t, "cmd/tally-signer")
 	signer.expectExactly(t, signerPackages)
 	signer.expectNone(t, "github.com/cockroachdb/pebble")

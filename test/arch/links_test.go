@@ -26,8 +26,8 @@ func TestDocumentationLinks(t *testing.T) {
 	})
 }
 
-// Installed alert rules and the messages of running nodes link to these sections, so they must not move.
-func TestLinksOfReleasesStillWork(t *testing.T) {
+// Alert rules and messages in past releases link to the documentation, so the linked sections must not move.
+func TestDocumentationLinksInPastReleasesStillResolve(t *testing.T) {
 	for _, target := range newLinkChecker(os.DirFS(root)).broken(t, "test/arch/testdata/released-links.txt") {
 		t.Errorf("a release links to %s, which does not exist: keep its heading, or add an anchor", target)
 	}
@@ -37,7 +37,7 @@ func TestLinksOfReleasesStillWork(t *testing.T) {
 func TestIndexListsEveryPage(t *testing.T) {
 	index := readText(t, path.Join(root, "docs/README.md"))
 	for _, name := range pagesIn(t, "docs") {
-		// OPERATIONS.md only forwards the links of released alerts.
+		// OPERATIONS.md exists only to redirect links from the alerts of past releases.
 		if name != "README.md" && name != "OPERATIONS.md" && !strings.Contains(index, "("+name+")") {
 			t.Errorf("docs/README.md does not list %s", name)
 		}

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// SQLite's Go code is generated for one version of libc, and supports no other. Updating any other module can raise it.
-func TestSQLiteHasItsOwnVersionOfLibc(t *testing.T) {
+// modernc.org/sqlite works only with the version of modernc.org/libc for which it was generated. Updating another
+// dependency can raise the libc version by accident.
+func TestLibcVersionMatchesSQLiteRequirement(t *testing.T) {
 	list := func(format, module string) string {
 		out, err := exec.Command("go", "list", "-m", "-f", format, module).Output()
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestLedgerIsPure(t *testing.T) {
+func TestLedgerUsesNoNondeterministicImportsOrSyntax(t *testing.T) {
 	count := 0
 	for _, s := range sources(t, "ledger", parser.SkipObjectResolution) {
 		if s.test || path.Dir(s.path) != "ledger" {
@@ -70,7 +70,7 @@ func impureSyntax(node ast.Node) string {
 	return ""
 }
 
-func TestImpurities(t *testing.T) {
+func TestNondeterministicImportsAndSyntaxAreDetected(t *testing.T) {
 	cases := []struct {
 		code  string
 		count int

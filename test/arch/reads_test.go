@@ -17,7 +17,7 @@ var unlimitedRead = regexp.MustCompile(`^(os\.(ReadFile|Open|OpenFile|OpenInRoot
 	`LoadNodeKey|GenesisDocFromFile|DefaultGenesisDocProviderFunc|DefaultNewNode)$|` +
 	`^(pgx|pgxpool|pgconn)\.(ParseConfig|Connect|New)$`)
 
-// reviewedReads lists the functions that make such a call, and why their memory is bounded.
+// reviewedReads lists the functions that may read without a size limit, each with the reason why that is safe.
 var reviewedReads = map[string]string{
 	"cmd/internal/homeowner.enter":       "lists directories, and reads no file",
 	"cmd/internal/homeowner.walk":        "lists directories, and reads no file",
@@ -99,7 +99,7 @@ func TestEveryFileIsReadWithALimit(t *testing.T) {
 	}
 }
 
-func TestUnlimitedReads(t *testing.T) {
+func TestReadsWithoutASizeLimitAreDetected(t *testing.T) {
 	for code, want := range map[string]int{
 		"os.ReadFile(p)": 1, "use(os.ReadFile)": 1, "os.Open(p)": 1, "os.OpenFile(p, os.O_RDWR, 0)": 1, "io.ReadAll(os.Stdin)": 1,
 		"tls.LoadX509KeyPair(c, k)": 1, "v.ReadInConfig()": 1, "privval.LoadFilePV(k, s)": 1, "types.GenesisDocFromFile(p)": 1,

@@ -17,7 +17,8 @@ func (c *chain) grant(spender string, asset crypto.Address, amount ledger.Amount
 	}
 }
 
-// secretLimit returns a new marker that covers any sum of a few secret amounts.
+// secretLimit returns a random allowance limit, and registers it as a value that must not leak. It is large enough for
+// several payments of secretAmount.
 func (c *chain) secretLimit() ledger.Amount {
 	amount := ledger.NewAmount(1e17 + c.random.Uint64N(1e17))
 	c.markers.addAmount("the limit "+amount.String(), amount)
@@ -29,8 +30,9 @@ func debit(legs ...ledger.Leg) *ledger.TransferFrom { return &ledger.TransferFro
 // moreThanABalance exceeds every balance, but not the employer's allowance for the customer.
 const moreThanABalance = 1 << 61
 
-// allowancesBlock grants and uses allowances, and starts the recovery of the member's admin account. The customer can
-// spend from the employer's account, which strangersAct empties, and from the tenant's, which it freezes.
+// allowancesBlock commits a block that grants and uses allowances, and starts a key recovery for the member's admin
+// account. Afterwards, the customer has allowances from the employer and the tenant. strangersAct later empties the
+// employer's account and freezes the tenant's.
 func (c *chain) allowancesBlock() {
 	limit := c.secretLimit()
 	approve := ledgertest.ApproveCall(address(supplier), limit.Uint256().ToBig())
@@ -55,7 +57,7 @@ func (c *chain) allowancesBlock() {
 	)
 }
 
-// allowanceProbes returns transactions that grant an allowance to the subject, or use the subject's allowances.
+// allowanceProbes returns transactions that grant an allowance to the account of s, or use that account's allowances.
 func (c *chain) allowanceProbes(s subject) []probe {
 	one, account := ledger.NewAmount(1), s.account()
 	list := []probe{{sender: customer, op: &ledger.Approve{Asset: c.bond, Spender: account, Amount: one}, pays: true}}
@@ -77,7 +79,7 @@ func (c *chain) allowanceProbes(s subject) []probe {
 	)
 }
 
-// allowanceIDs returns the IDs of allowances between the subject and the customer or the supplier.
+// allowanceIDs returns the IDs of allowances between the account of s and the customer or the supplier.
 func (c *chain) allowanceIDs(s subject) (ids []any) {
 	for _, other := range []crypto.Address{address(customer), address(supplier)} {
 		ids = append(ids,

@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// The accounts.
+// The names of the test accounts.
 const (
 	customer = "customer" // the customer's key is bound to this account and to savings
 	savings  = "savings"  // also issues the asset POINTS
@@ -28,7 +28,7 @@ const (
 	employer, supplier, tenant = "employer", "supplier", "tenant"
 	issuer, member             = "issuer", "member"
 
-	// These addresses are markers.
+	// The customer must not learn even the addresses of these accounts.
 	rival                      = "rival" // a second customer with a bound key
 	stranger, merchant, frozen = "stranger", "merchant", "frozen"
 	newcomer, latecomer        = "newcomer", "latecomer" // admitted after genesis
@@ -54,7 +54,7 @@ func address(name string) crypto.Address { return privateKey(name).Address() }
 
 func isOwn(a crypto.Address) bool { return a == address(customer) || a == address(savings) }
 
-// chain builds the test's transactions and records their markers.
+// chain builds the test's transactions, and records the values in them that must not leak to the customer.
 type chain struct {
 	*validator
 	markers           *markers
@@ -68,7 +68,8 @@ type chain struct {
 	signatures        map[string]*ledger.Tx // a cache for sign
 
 	exchange *ledger.Tx // the customer co-signed it, and one leg pays a fee to a stranger
-	// The customer's view of these pairs may differ only in the fields that expectations_test.go lists.
+	// Responses about the two batches, or about the two blocks, may differ only in the fields that expectations_test.go
+	// lists.
 	largeBatch, smallBatch *ledger.Tx
 	busyBlock, emptyBlock  ledger.Height
 
@@ -125,14 +126,16 @@ const ownName = "Customer Limited"
 // bookName returns an account's name in the member's address book.
 func bookName(name string) string { return fmt.Sprintf("Müller & %x", address(name).String()[2:8]) }
 
-// secretAmount returns a new marker. Amounts that the customer can see are much smaller.
+// secretAmount returns a random amount, and registers it as a value that must not leak. Amounts that the customer may
+// see are much smaller.
 func (c *chain) secretAmount() ledger.Amount {
 	amount := ledger.NewAmount(1e15 + c.random.Uint64N(4e15))
 	c.markers.addAmount("the amount "+amount.String(), amount)
 	return amount
 }
 
-// secretText returns a new marker, with characters that URLs, HTML and JSON escape.
+// secretText returns a random string, and registers it as a value that must not leak. The string has characters that
+// need escaping in URLs, HTML and JSON.
 func (c *chain) secretText() string {
 	text := fmt.Sprintf("Z%016X <ü&+/?>", c.random.Uint64())
 	c.markers.addText("the text "+text, text)
@@ -206,7 +209,7 @@ func (c *chain) partial(op ledger.Operation, names ...string) *ledger.Tx {
 	return c.partialWithMemo(op, c.secretText(), names...)
 }
 
-// partialWithMemo is like partial, but does not make the memo a marker.
+// partialWithMemo is like partial, but uses a memo that the customer is allowed to see.
 func (c *chain) partialWithMemo(op ledger.Operation, memo string, names ...string) *ledger.Tx {
 	tx := c.next(op, memo, names...)
 	if !slices.Contains(names, customer) { // the body hash could confirm a guess of the other legs
@@ -253,8 +256,8 @@ func (c *chain) failing(tx *ledger.Tx) *ledger.Tx {
 	return tx
 }
 
-// block commits the transactions and checks their results. Other accounts' balances, holds and allowances become
-// markers.
+// block commits the transactions and checks their results. It registers other accounts' balances, hold IDs and remaining
+// allowances as values that must not leak.
 func (c *chain) block(txs ...*ledger.Tx) {
 	c.t.Helper()
 	c.commit(txs...)

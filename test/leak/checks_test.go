@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// problems reports the first problem of each entry.
+// problems reports test failures, at most one for each RPC method or HTTP route.
 type problems struct {
 	t        *testing.T
 	reported map[string]bool
@@ -55,7 +55,7 @@ func (s *survey) checkNoMarkers(t *testing.T, answers []*answer) {
 	}
 }
 
-// byEntry groups answers by entry. A subscription also counts for its method.
+// byEntry groups responses by RPC method or HTTP route. A subscription is listed under both its kind and its method.
 func byEntry(answers []*answer) map[string][]*answer {
 	groups := map[string][]*answer{}
 	for _, a := range answers {
@@ -67,7 +67,8 @@ func byEntry(answers []*answer) map[string][]*answer {
 	return groups
 }
 
-// checkServed shows that the absence of markers is not due to calls that fail anyway.
+// checkServed checks that each permitted endpoint succeeded at least once, and that no denied endpoint did. Otherwise,
+// the leak checks could pass merely because every call failed.
 func (s *survey) checkServed(t *testing.T) {
 	groups := byEntry(s.bound)
 	for _, entry := range slices.Sorted(maps.Keys(s.policies)) {
@@ -103,7 +104,8 @@ func (s *survey) checkCaching(t *testing.T) {
 	}
 }
 
-// checkDetector shows that the test would notice if an entry served the customer as it serves an unbound key.
+// checkDetector checks that the leak detector works: it must find secret values in the responses to an unrestricted API
+// key.
 func (s *survey) checkDetector(t *testing.T) {
 	groups, encodings := byEntry(s.unbound), map[string]bool{}
 	for _, entry := range slices.Sorted(maps.Keys(s.policies)) {

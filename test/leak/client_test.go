@@ -17,18 +17,18 @@ import (
 	"github.com/tallystick/tallystick/explorer/api"
 )
 
-// A call is a request for one entry of the tables.
+// A call is a request to one RPC method or explorer route, which `entry` names.
 type call struct {
 	entry string
 	text  string // a JSON-RPC request, or the explorer's path and query
 	knowledge
 }
 
-// knowledge is what a caller knows or may learn because of its request.
+// knowledge describes what a request entitles the caller to know. Such information does not count as a leak.
 type knowledge struct {
-	implied string // values that it can compute, such as the hash of its transaction
-	pays    bool   // it pays the subject, and may learn whether the subject can receive
-	signed  bool   // it has a transaction about the subject with all necessary signatures
+	implied string // values that the caller can compute, such as its transaction's hash
+	pays    bool   // the request pays an account, so the caller may learn whether that account can receive
+	signed  bool   // the caller holds a fully signed transaction that involves the target account
 }
 
 func (c call) isRPC() bool  { return strings.HasPrefix(c.text, "{") }
@@ -56,7 +56,8 @@ func (a *answer) succeeded() bool {
 	return a.status < http.StatusBadRequest
 }
 
-// client calls the node and its explorer with one key. It uses a session for pages, and the key for all else.
+// client calls the node and its explorer with one API key. It authenticates with a session cookie for HTML pages, and
+// with a bearer token otherwise.
 type client struct {
 	*validator
 	key  string

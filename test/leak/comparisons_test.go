@@ -18,10 +18,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The checks in this file find leaks that contain no marker: whether something exists, a count, or whether a
-// balance is sufficient.
+// The checks in this file find indirect leaks, which a search for secret values would miss. For example, a response
+// could reveal a count, that an account exists, or that a balance is sufficient.
 
-// checkAbsence compares the answers about each stranger with those about identifiers that do not exist.
+// checkAbsence checks that other customers' identifiers get the same responses as identifiers that do not exist.
 func (s *survey) checkAbsence(t *testing.T, answers []*answer) {
 	problems, byText := problemsOf(t), map[string]*answer{}
 	for _, a := range answers {
@@ -85,8 +85,8 @@ func masker(subjects ...subject) func(*answer) string {
 	}
 }
 
-// checkRejections compares the answers to signed transactions that fail for different reasons, none of which
-// concerns the customer.
+// checkRejections submits transactions that fail for different reasons, which are private to other accounts. The
+// customer must get identical errors.
 func (s *survey) checkRejections(t *testing.T) {
 	coSigned := func(payer string, amount uint64) *ledger.Tx {
 		return s.sign(s.body(probe{sender: customer, op: transfer(leg(payer, customer, s.eur, amount))}), customer, payer)
@@ -107,7 +107,8 @@ func (s *survey) checkRejections(t *testing.T) {
 	}
 }
 
-// checkPendingNonce requires the same answer under a pending nonce, whether or not the payment would be applied.
+// checkPendingNonce submits a valid and an invalid payment with the nonce of a pending transaction. Both must fail with
+// duplicateNonce, so that the error reveals nothing about the payee.
 func (s *survey) checkPendingNonce(t *testing.T) {
 	for _, payee := range []string{supplier, frozen} {
 		body := ledger.Body{Sender: address(customer), Nonce: s.ownPending.Nonce, Op: transfer(leg(customer, payee, s.eur, 1))}
@@ -118,8 +119,8 @@ func (s *survey) checkPendingNonce(t *testing.T) {
 	}
 }
 
-// checkHoldAsPayee simulates a payment to the ID of a stranger's hold. It admits that address first, because the
-// network would otherwise refuse the payment before the node looks for a hold.
+// checkHoldAsPayee checks that simulating a payment to the ID of another customer's hold does not reveal the hold. It
+// first creates an account at that address, because the payment would otherwise fail for a different reason.
 func (s *survey) checkHoldAsPayee(t *testing.T) {
 	created := s.secret(new(ledger.CreateHold(s.hold(s.secretLeg(supplier, merchant, s.eur), day))), supplier)
 	l := leg(customer, supplier, s.eur, 1)
@@ -170,7 +171,7 @@ func (s *survey) checkSizes(t *testing.T) {
 	compare(busy, empty, blockFields)
 }
 
-// paidBy returns the subject for a transaction and the customer's payment in it.
+// paidBy returns the identifiers with which to query tx and the customer's payment in it.
 func (s *survey) paidBy(tx *ledger.Tx) subject {
 	paid, receipt := s.own[1], must(s.Backend().Receipt(tx.Hash))
 	event := slices.IndexFunc(receipt.Events, func(e wire.Event) bool { return namesCustomer(e.Event) })
@@ -178,8 +179,8 @@ func (s *survey) paidBy(tx *ledger.Tx) subject {
 	return paid
 }
 
-// checkUnchanged repeats the calls after strangers have emptied their accounts. It omits the pages and exports,
-// which show the same queries as the JSON routes, and the answers that depend on the clock.
+// checkUnchanged repeats the calls after other customers have emptied their accounts, and expects the same responses. It
+// skips responses that depend on the clock. It also skips pages and exports, which share the JSON routes' queries.
 func (s *survey) checkUnchanged(t *testing.T, before []*answer) {
 	before = slices.DeleteFunc(slices.Clone(before), func(a *answer) bool {
 		return a.isPage() || !json.Valid([]byte(a.body)) || createsFilter(a.call) ||
@@ -256,8 +257,7 @@ func fieldsOf(document string) map[string]any {
 	return fields
 }
 
-// checkPartial requires the mark on the answers about a batch and an exchange, and not on those about the
-// customer's own transaction.
+// checkPartial checks that redacted transactions have "partial":true, and that the customer's own transaction does not.
 func (s *survey) checkPartial(t *testing.T) {
 	for tx, want := range map[*ledger.Tx]bool{s.largeBatch: true, s.exchange: true, s.shared[0]: false} {
 		path := api.Prefix + "/transactions/" + tx.Hash.String()
@@ -279,10 +279,10 @@ func (s *survey) checkPartial(t *testing.T) {
 	}
 }
 
-var smallIndex = regexp.MustCompile(`"index":\d{1,9}\b`) // not wire.IndexBlockEnd
+var smallIndex = regexp.MustCompile(`"index":\d{1,9}\b`) // at most 9 digits, to exclude the sentinel wire.IndexBlockEnd
 
-// checkNotices checks what subscriptions could reveal without a marker: how many transactions a block has, and
-// whether a hidden leg of the customer's transaction has a reference.
+// checkNotices checks subscriptions for indirect leaks. Notifications must not reveal a block's transaction count, and a
+// filter on another customer's data must match no receipt.
 func (s *survey) checkNotices(t *testing.T, answers []*answer) {
 	problems := problemsOf(t)
 	for _, a := range answers {

@@ -4,8 +4,8 @@ package leak
 
 import "github.com/tallystick/tallystick/rpc/apikey"
 
-// withoutMarkers pins the policy of each entry that is not allowed, although its unrestricted answers contain no
-// marker. These entries show the consortium's affairs, or counts and totals.
+// withoutMarkers lists the expected access policy of restricted endpoints that never return one of the test's secret
+// values. They return network data, counts or totals, so the search for secrets cannot detect a wrong policy.
 var withoutMarkers = map[string]apikey.Policy{
 	"GET /api/v1/assets":         apikey.Filtered,
 	"GET /api/v1/assets/{asset}": apikey.Filtered,
@@ -43,10 +43,10 @@ var withoutMarkers = map[string]apikey.Policy{
 	"net_peerCount":                              apikey.Denied,
 }
 
-// neverSucceeds lists the entries that a bound key may call, but for which the test has no valid call.
+// neverSucceeds lists the endpoints that the customer may call, but for which the test has no valid request.
 var neverSucceeds = map[string]bool{"/": true, "POST /theme": true, "ledger_unsubscribe": true, "eth_unsubscribe": true}
 
-// showsPayments lists entries that must show the reference of one of the customer's payments.
+// showsPayments lists the endpoints that must show the reference of one of the customer's payments.
 var showsPayments = []string{
 	"ledger_getReceipt", "ledger_getTransaction", "ledger_getHistory", "ledger_listDebits", "ledger_getHold", "ledger_subscribe receipts", liveStream,
 	"GET /api/v1/payments", "GET /api/v1/payments.csv", "GET /api/v1/accounts/{account}/statement.xml", "GET /api/v1/holds",
@@ -54,22 +54,23 @@ var showsPayments = []string{
 	"GET /api/v1/transactions/{hash}/legs.csv", "GET /api/v1/transactions/{hash}/status",
 }
 
-// showsOwnName lists entries that must show the customer's name from the address book.
+// showsOwnName lists the endpoints that must show the customer's name from the address book.
 var showsOwnName = []string{"GET /api/v1/payments.csv", "GET /api/v1/accounts/{account}/statement.xml", "GET /accounts/{account}/statement"}
 
-// dependsOnClock lists the entries that report the node's progress, or sample the time up to the latest block.
+// dependsOnClock lists the endpoints whose responses change with the latest block's height or time.
 var dependsOnClock = map[string]bool{
 	"ledger_status": true, "eth_blockNumber": true, "GET /api/v1/status": true, "GET /api/v1/accounts/{account}/series": true,
 }
 
 // The fields in which two answers may differ.
 var (
-	// Between two batches that pay the customer the same amount.
+	// positionFields may differ between two batch transfers that pay the customer the same amount.
 	positionFields = []string{
 		"hash", "transactionHash", "nonce", "index", "transactionIndex", "logIndex", "id", "order", "cumulativeGasUsed",
 	}
-	// Between a block of strangers' transactions and an empty block.
+	// blockFields may differ between a block of other customers' transactions and an empty block.
 	blockFields = []string{"height", "number", "hash", "parentHash", "time", "timestamp", "appHash"}
-	// Before and after a block of strangers' transactions. The cursor in "next" contains the latest height.
+	// progressFields may change when a block of other customers' transactions is committed. The cursor in "next"
+	// contains the latest height.
 	progressFields = append([]string{"blockHash", "blockTime", "oldestBlock", "waitingMs", "newest", "next"}, blockFields...)
 )

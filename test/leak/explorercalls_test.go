@@ -19,8 +19,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// parametersOfPage returns the query parameters to try on a page. Pages have no document that lists their
-// parameters, and ignore those that they do not use. Links supply the others.
+// parametersOfPage returns the query parameters to try on an HTML page. They are listed by hand, because pages have no
+// OpenAPI description. The test covers further parameters by following the pages' links.
 func parametersOfPage(pattern string, policy apikey.Policy) (params []*huma.Param) {
 	var names []string
 	switch {
@@ -78,7 +78,7 @@ func (c *chain) routeCalls(pattern string, params []*huma.Param, s subject) (cal
 			}
 		}
 	}
-	if strings.HasSuffix(pattern, "/allowances") { // the two filters together select another query
+	if strings.HasSuffix(pattern, "/allowances") { // combining both filters runs a different database query
 		optional = append(optional, fmt.Sprintf("%sowner=%s&spender=%s", targets[0], s.account(), address(supplier)))
 	}
 	for _, target := range append(targets, optional...) {
@@ -87,7 +87,7 @@ func (c *chain) routeCalls(pattern string, params []*huma.Param, s subject) (cal
 	return calls
 }
 
-// identifierTexts returns the values of a parameter that identifies something of the subject, or nil.
+// identifierTexts returns the identifiers in s that suit the named parameter, or nil if it takes no identifier.
 func (c *chain) identifierTexts(name string, s subject) []string {
 	account := s.account().String()
 	switch name {
@@ -105,7 +105,7 @@ func (c *chain) identifierTexts(name string, s subject) []string {
 	return nil
 }
 
-// searchTexts returns what a user could type into the search box to find the subject.
+// searchTexts returns search box inputs for the account, transaction, hold and payment in s.
 func (c *chain) searchTexts(s subject) []string {
 	account, hash := s.account().String(), s.tx.Hash.String()
 	texts := []string{hash, s.tx.BodyHash.String(), s.hold.String(), s.payment, account}

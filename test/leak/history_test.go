@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// buildHistory commits the blocks that exist before the first call. Most blocks mix the customer's transactions
-// with those of strangers.
+// buildHistory commits the initial blocks. Most of them mix the customer's transactions with unrelated ones.
 func (c *chain) buildHistory() {
 	c.openingBlock()
 	c.pendingTransactions()
@@ -29,8 +28,8 @@ func (c *chain) buildHistory() {
 	c.block() // makes the earlier blocks provable
 }
 
-// openingBlock spends nonce 0 of the other accounts in secret transactions, and creates holds and an allowance that
-// expire together in the next block.
+// openingBlock commits the first block, in which other accounts spend nonce 0 on transactions hidden from the customer.
+// It also creates holds and an allowance that all expire in the next block.
 func (c *chain) openingBlock() {
 	const expired = -time.Minute
 	brief := c.grant(merchant, c.eur, c.secretLimit())
@@ -45,7 +44,7 @@ func (c *chain) openingBlock() {
 		c.secret(&ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: address(signer), Weight: 1}}}, employer),
 		c.secret(brief, rival),
 	}
-	// This grant runs before the employer replaces its key, because the customer sees who signed it.
+	// The customer can see who signed this allowance, so it is granted before the employer switches to a secret signer.
 	mandate := c.whole(c.grant(customer, c.eur, ledger.NewAmount(2*moreThanABalance)), employer)
 	c.block(slices.Insert(txs, 1, mandate)...)
 	c.signers[employer] = signer
@@ -60,7 +59,7 @@ func (c *chain) pendingTransactions() {
 		c.ownPending,
 		c.partial(transfer(c.secretLeg(employer, stranger, c.eur), leg(employer, customer, c.eur, 1300)), employer),
 		c.secret(transfer(c.secretLeg(supplier, merchant, c.eur)), supplier),
-		c.secret(transfer(c.secretLeg(supplier, customer, c.eur)), supplier), // a payee is not a party yet
+		c.secret(transfer(c.secretLeg(supplier, customer, c.eur)), supplier), // hidden from its payee while it is pending
 		c.partial(transfer(c.secretLeg(supplier, merchant, c.eur), leg(customer, supplier, c.eur, 1350)), supplier, customer),
 	)
 }
@@ -133,7 +132,7 @@ func (c *chain) holdsBlocks() {
 				c.hold(c.secretLeg(supplier, merchant, c.eur), day), c.hold(leg(supplier, customer, c.bond, 2500), day),
 			},
 		}, supplier),
-		// The only payment in this settlement is a stranger's.
+		// This settlement creates a hold for the customer, but its only payment is between other accounts.
 		c.partial(&ledger.Settle{
 			Legs:  []ledger.Leg{c.secretLeg(supplier, stranger, c.eur)},
 			Holds: []ledger.Hold{c.hold(leg(supplier, customer, c.eur, 2550), day)},
@@ -144,7 +143,7 @@ func (c *chain) holdsBlocks() {
 	)
 }
 
-// controlsBlock has the actions of the issuer and the member.
+// controlsBlock commits a block of administrative operations: issuance, redemption, clawbacks and freezes.
 func (c *chain) controlsBlock() {
 	bond := c.bond
 	own := address(customer)
@@ -165,8 +164,8 @@ func (c *chain) controlsBlock() {
 	)
 }
 
-// strangersAct changes what the customer must not be able to observe. It empties the other accounts that the
-// customer's calls name, so every simulated payment from those accounts that would have succeeded now fails.
+// strangersAct makes changes to other accounts that the customer must not be able to detect. It empties two accounts, so
+// a response that depends on their balances would change.
 func (c *chain) strangersAct() {
 	txs := []*ledger.Tx{
 		c.secret(&ledger.AdmitAccount{Account: address(latecomer)}, member),
@@ -186,8 +185,8 @@ func (c *chain) strangersAct() {
 	c.submit(c.secret(transfer(c.secretLeg(merchant, rival, c.eur)), merchant))
 }
 
-// closingBlocks give the open streams and filters something to report, including a batch that pays the customer
-// in many legs. The last block and the last pending transaction mark the end of the streams.
+// closingBlocks commits two blocks and submits a transaction, so that open subscriptions and filters have data to
+// deliver. Readers of the streams stop when they see the last block or the pending transaction.
 func (c *chain) closingBlocks() (batch, pending *ledger.Tx) {
 	legs := slices.Repeat([]ledger.Leg{leg(supplier, customer, c.eur, 2900)}, batchLegs)
 	batch = c.partial(transfer(append(legs, c.secretLeg(supplier, rival, c.eur))...), supplier)

@@ -53,14 +53,14 @@ func TestBoundKeyRevealsNothingAboutOthers(t *testing.T) {
 	t.Logf("%d entries, %d markers, %d answers to the customer", len(s.policies), len(s.markers.byValue), len(s.bound))
 }
 
-// survey is the chain with the calls that the test makes, and the answers so far.
+// survey holds the state of the leak test: the chain, the clients, the requests to send and the responses so far.
 type survey struct {
 	*tables
 	staff, customer, rival      *client
 	own, hidden, counterparties []subject
-	all                         []call    // for every subject, without duplicates
-	sample                      []call    // for every entry, but only for a stranger and the employer with its batch
-	unbound, bound              []*answer // to the staff's key and to the customer's key
+	all                         []call    // the requests for every set of identifiers, without duplicates
+	sample                      []call    // requests to every endpoint, but about only two accounts
+	unbound, bound              []*answer // the responses to the staff's key and to the customer's key
 }
 
 func newSurvey(t *testing.T) *survey {
@@ -108,8 +108,8 @@ func (s *survey) ask(calls []call) []*answer {
 	return answers
 }
 
-// warmCaches calls with the other keys first, so that any shared cache holds their answers. The cursors that the
-// staff receives are added to the customer's calls.
+// warmCaches sends requests with the other API keys first, so that a shared cache would leak their responses. It also
+// adds the staff's pagination cursors to the customer's requests.
 func (s *survey) warmCaches() {
 	shared := slices.DeleteFunc(slices.Clone(s.all), func(c call) bool {
 		return !strings.Contains(c.entry, "Block") && !strings.HasPrefix(c.text, "/overview")
@@ -148,8 +148,8 @@ func (s *survey) askIndirectly(direct []*answer) []*answer {
 	return answers
 }
 
-// ownSubmissions returns what the customer knows about each transaction that it submitted from its own accounts, by
-// the path of the transaction's page. Its probes pay strangers, and its list of pending transactions links to them.
+// ownSubmissions maps the explorer path of each transaction that the customer submitted to the values in that
+// transaction. These pages may show other accounts' addresses, which is no leak, because the customer supplied them.
 func (s *survey) ownSubmissions() map[string]string {
 	known, own := map[string]string{}, []string{address(customer).String(), address(savings).String()}
 	for _, c := range s.all {

@@ -30,21 +30,21 @@ const decimals = 2
 // A marker is a value that the customer must not learn.
 type marker struct{ what string }
 
-// A trace is a marker in one encoding.
+// A trace is a secret value (a marker) in one encoding, such as hex or base64.
 type trace struct {
 	*marker
 	encoding string
 	text     string // in lower case
 }
 
-// prefixBytes is the length of the shortest trace.
+// prefixBytes is the minimum length of a search string. Search strings are indexed by a prefix of this length.
 const prefixBytes = 8
 
-// markers finds markers in text, in any encoding and in either case.
+// markers is a set of secret values. It finds them in text in several encodings, ignoring case.
 type markers struct {
 	byValue   map[string]*marker
 	byPrefix  map[uint64][]trace
-	hasPrefix [1 << 20]bool // indexed by slot; makes the search fast
+	hasPrefix [1 << 20]bool // a fast pre-check for byPrefix, indexed by slot(prefix)
 	addresses map[crypto.Address]*marker
 }
 
@@ -52,7 +52,7 @@ func prefixOf(text string) uint64 { return binary.LittleEndian.Uint64([]byte(tex
 
 func slot(prefix uint64) uint64 { return prefix * 0x9e3779b97f4a7c15 >> 44 }
 
-// add records a marker's traces, given its bytes and its textual forms by encoding.
+// add registers a secret value, to be searched for in hex, in base64 and in each of the given forms.
 func (m *markers) add(what string, value []byte, forms map[string]string) *marker {
 	if m.byValue == nil {
 		m.byValue = map[string]*marker{}
@@ -83,7 +83,8 @@ func (m *markers) add(what string, value []byte, forms map[string]string) *marke
 	return added
 }
 
-// base64Forms returns the characters that encode only the value, at each alignment and in both alphabets.
+// base64Forms returns the substrings by which value can be recognised inside longer base64 data. It covers all three
+// byte alignments, in the standard and URL alphabets.
 func base64Forms(value []byte) (forms []string) {
 	for offset := range min(3, len(value)) {
 		for _, alphabet := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
@@ -107,8 +108,8 @@ func (m *markers) addAddress(what string, a crypto.Address) {
 
 func abbreviate(text string) string { return text[:6] + "…" + text[len(text)-4:] }
 
-// addAmount searches for the whole units, which also finds the amount with or without a decimal point. It
-// ignores a zero balance.
+// addAmount registers a non-zero amount as secret. Only its integer part is searched for, so it is found with or without
+// a decimal point.
 func (m *markers) addAmount(what string, amount ledger.Amount) {
 	if amount.IsZero() {
 		return
@@ -123,7 +124,7 @@ func (m *markers) addAmount(what string, amount ledger.Amount) {
 	m.add(what, amount.Bytes(), forms)
 }
 
-// addText searches for the text's longest word, which no kind of escaping changes.
+// addText registers a string as secret. Only its longest word is searched for, because escaping does not change it.
 func (m *markers) addText(what, text string) {
 	longest := slices.MaxFunc(strings.Fields(text), func(a, b string) int { return len(a) - len(b) })
 	m.add(what, []byte(longest), map[string]string{"text": longest})
@@ -131,7 +132,7 @@ func (m *markers) addText(what, text string) {
 
 var bloomField = regexp.MustCompile(`"logsbloom":"0x([0-9a-f]{512})"`)
 
-// find returns the traces in the text.
+// find returns the secret values that occur in text, each with its encoding.
 func (m *markers) find(text string) (found []trace) {
 	text = strings.ToLower(text)
 	for i := 0; i+prefixBytes <= len(text); i++ {
@@ -162,7 +163,7 @@ func (m *markers) inBloom(bloom types.Bloom) (found []trace) {
 	return found
 }
 
-// revealed returns the traces in an answer, except those of markers that the caller sent.
+// revealed returns the secret values in a response, except those that the caller supplied in its request.
 func (m *markers) revealed(a *answer) []trace {
 	found := m.find(a.String())
 	if len(found) == 0 {
@@ -176,7 +177,7 @@ func (m *markers) revealed(a *answer) []trace {
 	return slices.DeleteFunc(found, func(t trace) bool { return sent[t.marker] })
 }
 
-func TestMarkersAreFoundInEveryEncoding(t *testing.T) {
+func TestLeakDetectorFindsSecretsInEveryEncoding(t *testing.T) {
 	const text = "Z0123ABCD <ü&+/?>"
 	account := address(stranger)
 	amount := ledger.NewAmount(1234567890123456)

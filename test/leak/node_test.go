@@ -42,7 +42,7 @@ type validator struct {
 func startValidator(t *testing.T, founding genesis.Founding, addressBook string) *validator {
 	files := &layout.Files{Dir: t.TempDir()}
 	home, founder := files.Home(0), must(files.CreateMember(0, "127.0.0.1:26656", founding.NetworkID))
-	founder.Time = ledger.UnixTime(founding.Time.Unix()) // a card cannot be newer than the genesis
+	founder.Time = ledger.UnixTime(founding.Time.Unix()) // a member's signed details must not postdate the genesis
 	founding.Cards = []*card.Card{must(nodehome.SignCard(home, *founder, memberKey))}
 	for path, content := range map[string]string{
 		home.GenesisFile():                       string(must(founding.Document())),
@@ -57,7 +57,7 @@ func startValidator(t *testing.T, founding genesis.Founding, addressBook string)
 	var height int64
 	var txs [][]byte
 	propose := func(r *abci.RequestPrepareProposal) [][]byte {
-		if r.Height > height { // otherwise, a round timed out while this function was waiting
+		if r.Height > height { // if a consensus round timed out, propose the same transactions again
 			height, txs = r.Height, <-v.blocks
 		}
 		return txs

@@ -35,7 +35,7 @@ func request(method string, params ...any) string {
 	return string(must(json.Marshal(object{"jsonrpc": "2.0", "id": 1, "method": method, "params": append([]any{}, params...)})))
 }
 
-// methodCalls returns a call for each combination of the arguments that the subject gives the method's parameters.
+// methodCalls derives candidate values for each of m's parameters from s, and returns a call for every combination.
 func (c *chain) methodCalls(m *jsonrpc.Method, s subject) (calls []call) {
 	combinations := [][]argument{nil}
 	for _, p := range m.Params {
@@ -88,7 +88,7 @@ func (c *chain) argumentsFor(m *jsonrpc.Method, p jsonrpc.Param, s subject) []ar
 	return arguments(values...)
 }
 
-// valuesByName has the parameters whose schema does not determine their meaning.
+// valuesByName returns test values for parameters whose schema is ambiguous, keyed by schema and parameter name.
 func (c *chain) valuesByName(s subject) map[string][]any {
 	return map[string][]any{
 		"Address address":  {s.account()},
@@ -143,7 +143,7 @@ func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 		return []any{
 			s.account(), s.hold, address(member), object{"asset": "EUR"}, object{"asset": c.points}, object{"reference": s.reference},
 		}, true
-	case "StateKey": // a proof of absence contains a neighbour
+	case "StateKey": // a Merkle proof of absence would expose a neighbouring entry
 		return []any{wire.Bytes(ledger.KeyBalance(s.account(), c.eur)), wire.Bytes(ledger.KeyHold(s.hold))}, true
 	case "EthFilter":
 		return append(c.logFilters(s), object{"blockHash": c.blockHash(s.height)}), true

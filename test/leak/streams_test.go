@@ -28,8 +28,8 @@ func read(streams []stream, last *ledger.Tx) (answers []*answer) {
 	return answers
 }
 
-// subscriptionOptions returns the options of a kind of subscription. Those in `complete` match the last
-// block or the last pending transaction.
+// subscriptionOptions returns the options to test for a kind of subscription. Those in `complete` match the test's final
+// block or pending transaction, which tells the reader when to stop. Those in `narrow` may match nothing.
 func (c *chain) subscriptionOptions(entry string, subjects []subject) (complete, narrow []any) {
 	start := object{"height": 0, "index": -2}
 	switch entry {
@@ -91,7 +91,7 @@ func (tb *tables) subscribe(c *client, what call, complete bool) stream {
 		}
 		ends := []string{last.Hash.String(), tb.blockHash(tb.Height()).String()}
 		message := ""
-		if !complete { // any response marks the end
+		if !complete { // no final notification may arrive, so read until an extra call is answered
 			message, ends = s.send(call{text: request("eth_chainId")}).body, []string{`"id":1,`}
 		}
 		for a.body += message; !slices.ContainsFunc(ends, func(end string) bool { return strings.Contains(message, end) }); {

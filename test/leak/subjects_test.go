@@ -12,15 +12,15 @@ import (
 
 // A subject is one set of identifiers from which the test derives the arguments of its calls.
 type subject struct {
-	name      string // of the account
+	name      string // the account's name
 	tx        *ledger.Tx
 	hold      crypto.Address
 	payment   string
 	reference string
 	amount    ledger.Amount
 	height    ledger.Height
-	// thorough adds the calls that are numerous: optional parameters, most probes, and entries that are
-	// allowed or denied whatever their arguments.
+	// thorough enables the full set of requests, which is too large to send for every subject. It adds optional
+	// parameters, more transactions, and the endpoints that are always allowed or always denied.
 	thorough bool
 }
 
@@ -36,8 +36,8 @@ func (c *chain) absent(s subject) subject {
 	return s
 }
 
-// identifiers lists the holds and payments on the chain, either the customer's or all others. Of a large batch,
-// it lists only the first legs and those around the customer's leg.
+// identifiers lists the customer's holds and payments if own is true, and everyone else's otherwise. For a large batch
+// transfer, it lists only the first and last few legs.
 func (c *chain) identifiers(own bool) (holds []crypto.Address, payments []string, moved []ledger.Event) {
 	for _, height := range []ledger.Height{0, 2} { // a genesis balance and an expired hold
 		for n, e := range must(c.Backend().BlockResults(height)).Events {
@@ -69,7 +69,8 @@ func (c *chain) identifiers(own bool) (holds []crypto.Address, payments []string
 	return holds, payments, moved
 }
 
-// subjects returns enough subjects to use each of the names, transactions, holds, payments and heights once.
+// subjects groups the chain's identifiers into sets of request arguments. Every account name, transaction, hold, payment
+// and height appears in at least one set.
 func (c *chain) subjects(own bool, names ...string) []subject {
 	txs := c.hidden
 	if own {

@@ -28,10 +28,10 @@ var subscriptionKinds = map[string]map[string]apikey.Policy{
 	"eth_subscribe":    eth.SubscriptionPolicies(),
 }
 
-// tables is everything that the servers declare.
+// tables lists all RPC methods and explorer routes, with their parameters and access policies.
 type tables struct {
 	*chain
-	// policies is keyed by entry: a method, a method and a subscription kind, or a pattern of a route or page.
+	// policies is keyed by RPC method name, by "method kind" for a subscription, or by HTTP route pattern.
 	policies map[string]apikey.Policy
 	methods  []*jsonrpc.Method
 	routes   map[string][]*huma.Param // by pattern
@@ -66,7 +66,7 @@ func readTables(c *chain) *tables {
 	return tb
 }
 
-// patternOf returns the entry that serves a link.
+// patternOf returns the HTTP route pattern that matches a URL.
 func (tb *tables) patternOf(target string) string {
 	_, pattern := tb.mux.Handler(&http.Request{Method: http.MethodGet, URL: must(url.Parse(target))})
 	return pattern
@@ -75,7 +75,7 @@ func (tb *tables) patternOf(target string) string {
 // restricted reports whether the answer to a bound key depends on the arguments and on the key's accounts.
 func restricted(p apikey.Policy) bool { return p == apikey.Checked || p == apikey.Filtered }
 
-// calls returns the calls about a subject. A thorough subject has calls for every entry except the streams.
+// calls returns requests that use the identifiers in s. If s.thorough is set, they cover every non-streaming endpoint.
 func (tb *tables) calls(s subject) (calls []call) {
 	for _, m := range tb.methods {
 		if subscriptionKinds[m.Name] == nil && (s.thorough || restricted(tb.policies[m.Name])) {

@@ -11,15 +11,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A probe is a transaction with which the customer tries to learn something about a subject.
+// A probe is a transaction that the customer simulates or submits to try to learn about another account.
 type probe struct {
 	sender string
 	op     ledger.Operation
-	pays   bool // the subject's account receives funds or an allowance
+	pays   bool // the target account receives funds or an allowance
 	spent  bool // use nonce 0, which a secret transaction has spent
 }
 
-// probes returns transactions that spend from, pay or act on the subject's account or hold.
+// probes returns transactions that spend from, pay or otherwise act on the account or hold in s.
 func (c *chain) probes(s subject) []probe {
 	if !s.thorough {
 		return append([]probe{
@@ -66,12 +66,13 @@ func (c *chain) probes(s subject) []probe {
 		}
 	}
 	list = append(list, probe{sender: savings, op: &ledger.ReleaseHold{Hold: s.hold}})
-	return slices.DeleteFunc(append(list, c.allowanceProbes(s)...), func(p probe) bool { // such as a hold whose payer is its payee
+	return slices.DeleteFunc(append(list, c.allowanceProbes(s)...), func(p probe) bool { // drops invalid transactions
 		return ledger.CheckBody(c.Network(), new(c.body(p))) != ledger.Applied
 	})
 }
 
-// body returns the probe's transaction. Equal probes get the same nonce, which no block of the test spends.
+// body returns the transaction body for p. Unless p.spent is set, it has an unspent nonce that is the same on every
+// call.
 func (c *chain) body(p probe) ledger.Body {
 	body := ledger.Body{Sender: address(p.sender), ValidUntil: c.after(day), Op: p.op}
 	if !p.spent {
@@ -98,9 +99,8 @@ func (c *chain) bodies(s subject) (list []argument) {
 	return list
 }
 
-// signed returns the arguments for methods that accept a signed transaction, in the given form. The customer
-// signs each probe alone, which is a forgery if the probe needs other signatures. The subject co-signs some
-// probes. The customer also relays the subject's own transactions.
+// signed returns signed transactions, encoded by form, as arguments for the submission methods. Most have only the
+// customer's signature, even if they need more. The rest are signed or co-signed by the account of s.
 func (c *chain) signed(s subject, form func(*ledger.Tx) any) (list []argument) {
 	add := func(tx *ledger.Tx, known knowledge) {
 		known.implied = c.impliedBy(tx)
