@@ -11,7 +11,7 @@ import (
 )
 
 // The ledger must reject each invalid block with the listed code, and accept the same block without the fault.
-func TestLedgerRejectsEachMisdeed(t *testing.T) {
+func TestLedgerRejectsEachKindOfInvalidBlock(t *testing.T) {
 	net, genesis := build(t)
 	const now = 1_800_000_000
 	names := map[string]bool{}
@@ -96,7 +96,7 @@ func verdict(t *testing.T, net *ledger.Network, s ledger.MapState, now ledger.Un
 	return v.Code
 }
 
-// afterBlock is the state after a block.
+// afterBlock applies a block to a copy of the state s, and returns the copy.
 func afterBlock(t *testing.T, net *ledger.Network, s ledger.MapState, now ledger.UnixTime, block [][]byte) ledger.MapState {
 	t.Helper()
 	result, err := ledger.Apply(net, ledger.Block{Height: 1, Time: now, Txs: decode(net, block)}, s)

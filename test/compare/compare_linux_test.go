@@ -12,8 +12,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// If the machine's speed changes between pairs, the ratio of the medians would be wrong.
-func TestRatioIsTheMedianOfThePairs(t *testing.T) {
+// The old and the new build are benchmarked in pairs of runs, and the table shows the median of the pairs' ratios.
+// Dividing one build's median by the other's would be wrong if the machine's speed changed between pairs.
+func TestTableShowsTheMedianRatioOfPairedRuns(t *testing.T) {
 	runs := func(values ...float64) (all [][]figure) {
 		for _, v := range values {
 			all = append(all, []figure{{"Rate", v}})
@@ -46,7 +47,7 @@ cometbft_p2p_message_send_bytes_total{chain_id="a",message_type="consensus_Block
 	}
 }
 
-func TestFlags(t *testing.T) {
+func TestParseFlagsSelectsWorkloadsAndRejectsBadValues(t *testing.T) {
 	for args, want := range map[string]string{
 		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 saturated-16 batches-4 new-payees-1 light-4 down-4 light-16",
 		"--new a --only ten|-16": "saturated-16 light-16 ten-million",
@@ -71,7 +72,7 @@ func TestFlags(t *testing.T) {
 }
 
 // Incoming payments are not credited here, because they may be committed after the outgoing ones.
-func TestTransfersStayAmongHoldersAndNeverOverdraw(t *testing.T) {
+func TestGeneratedTransfersUseFundedAccountsAndNeverOverdraw(t *testing.T) {
 	key, err := funder()
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +113,7 @@ func TestTransfersStayAmongHoldersAndNeverOverdraw(t *testing.T) {
 	}
 }
 
-func TestUsageOfThisProcess(t *testing.T) {
+func TestUsageMeasuresCPUAndMemoryOfAProcess(t *testing.T) {
 	var u usage
 	for u.cpu == 0 {
 		u = usage{}

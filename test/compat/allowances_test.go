@@ -11,8 +11,9 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// A release stored alice's mandate for bob with 40 of 100 cents remaining. Collecting those 40 cents exhausts it.
-func TestAllowanceKeepsItsRemainder(t *testing.T) {
+// In each old release's fixture, alice has granted bob an allowance with 40 of 100 cents remaining. When bob collects 40
+// cents on the current node, the allowance must be used up.
+func TestAllowanceKeepsItsRemainingAmountAfterUpgrade(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.proposeAtRecordedTime()

@@ -18,8 +18,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// The keys in a release's API key file keep their accounts and expiry times.
-func TestBoundKeysKeepTheirLimits(t *testing.T) {
+// API keys that an old release wrote are still restricted to the same accounts, and expire at the same times.
+func TestAPIKeysKeepAccountLimitsAndExpiryAfterUpgrade(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		keys, err := apikey.Load(filepath.Join(n.home, "apikeys.toml"), slog.New(slog.DiscardHandler))

@@ -22,9 +22,9 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// A release's approvals directory keeps its drafts, signatures, withdrawals, form tokens and reserved nonces, and still
-// requires API keys.
-func TestApprovalsResume(t *testing.T) {
+// The current approvals service opens a data directory that an old release wrote. The drafts, signatures, withdrawals,
+// form tokens and reserved nonces must be preserved, and the service must still require API keys.
+func TestApprovalsServiceKeepsItsDraftsAfterUpgrade(t *testing.T) {
 	forEach(t, sinceFourth, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
@@ -51,7 +51,8 @@ func TestApprovalsResume(t *testing.T) {
 		if location, _, err := browser.Visit("/new", drafts.PaidForm); err != nil || location.Path != drafts.Paid {
 			t.Errorf("a repeated form leads to %v, want %s: %v", location, drafts.Paid, err)
 		}
-		// The service does not resume sending from a copied directory, or from that of 0.4.0.
+		// Resend the draft manually. The service does not resend automatically if its directory was copied,
+		// or written by 0.4.0.
 		_, _, err = browser.Visit(drafts.Sent+"/send", url.Values{})
 		check(t, err)
 		waitStatus(t, browser, drafts.Sent, "paid")

@@ -13,9 +13,10 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// Each release indexed at least five captures, all of holds with the reference "order 7". None of them had that
-// reference itself. The number varies, because the recorder repeats one capture until a competing copy fails.
-func TestMigratedCapturesHaveTheirHoldsReference(t *testing.T) {
+// Each release's explorer database has at least five captures of holds. Only the holds have the reference "order 7", but
+// after migration a search for it must find the captures. The exact number of captures varies, because the fixture
+// recorder repeats one capture until a competing copy fails.
+func TestMigratedExplorerFindsCapturesByHoldReference(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		dir := t.TempDir()
 		was, err := homes.Unpack(r.Testdata(homes.File), dir)

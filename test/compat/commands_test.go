@@ -49,7 +49,7 @@ func testCommandsWith020(t *testing.T, old string) {
 		t.Fatal(err)
 	}
 	defer ignored.Wait()
-	defer ignored.Process.Kill() // it would give up after a minute
+	defer ignored.Process.Kill() // otherwise the command waits a minute before it times out
 	m.Until("the 0.2.0 command has placed its request", func() error {
 		_, err := os.Stat(filepath.Join(m.Home(0).CheckpointDir(), "wanted"))
 		return err
@@ -59,8 +59,8 @@ func testCommandsWith020(t *testing.T, old string) {
 	run(0, "Backed up", current, "backup", "--home", home, backup)
 }
 
-// testDowngrade upgrades a release's node. The release must then run on the migrated home, back it up, and
-// restore a backup by the current code.
+// testDowngrade upgrades a node from an old release to the current code, and then downgrades it. The old release must
+// run on the migrated home directory, back it up, and restore a backup that the current code made.
 func testDowngrade(t *testing.T, old string) {
 	current := network.Build(t)
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 1, network.Options{People: []string{payer}})}

@@ -16,19 +16,20 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// expiry makes evidence expire while it is pending. The faulty member delivers each piece during its own turn, and
-// omits it from its block, so that the piece is pending for one block on a machine of any speed.
+// expiry makes double-signing evidence expire while it is in the evidence pools. The faulty validator submits the
+// evidence while it is the proposer, and omits it from its own block. The evidence therefore stays uncommitted for one
+// block, whatever the machine's speed.
 type expiry struct {
 	network    *exposed
 	recipients []*cometrpc.HTTP
-	signers    []types.MockPV      // by node
-	set        *types.ValidatorSet // before any punishment
-	proposed   atomic.Int64        // the latest height at which the faulty member proposed the expired piece
+	signers    []types.MockPV      // indexed by node
+	set        *types.ValidatorSet // the validator set before any penalty for double signing
+	proposed   atomic.Int64        // the latest height at which the faulty validator proposed expired evidence
 
-	recent, expiring types.Evidence // owned by turn, whose calls the attack serialises
+	recent, expiring types.Evidence // used only by the turn method, which is never called concurrently
 
-	read  int64   // the last height that committed has read
-	found []int64 // the heights that `committed` has found
+	read  int64   // the last height that the committed method has read
+	found []int64 // the heights of the blocks with expired evidence, so far
 }
 
 func newExpiry(m *exposed, recipients []*cometrpc.HTTP) *expiry {
@@ -44,11 +45,14 @@ func newExpiry(m *exposed, recipients []*cometrpc.HTTP) *expiry {
 	return e
 }
 
-// turn takes the next step when the faulty member proposes a block.
+// turn is called with each block that the faulty validator proposes. Successive calls submit recent evidence, submit
+// evidence that is about to expire, and then add the expired evidence to the block.
 func (e *expiry) turn(b *cmtproto.Block) (err error) {
 	switch last := b.Header.Height - 1; {
 	case last < evidenceAge:
-	case e.recent == nil: // postpones the pruning of the pools; evidence against the member itself would end its turns
+	case e.recent == nil:
+		// Recent evidence delays the pruning of the evidence pools. It accuses the accomplice, because evidence against
+		// the faulty validator would stop that validator from proposing.
 		e.recent, err = e.deliver(accompliceNode, last-1)
 	case e.expiring == nil:
 		e.expiring, err = e.deliver(faultyNode, last-evidenceAge)

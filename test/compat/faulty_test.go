@@ -44,7 +44,7 @@ func testFaultyWithOldValidators(t *testing.T, old string) {
 		return nil
 	})
 	m.WaitHeight(current, m.Height()+16)
-	m.Kill(faulty) // the others now need the current validator's votes
+	m.Kill(faulty) // without the faulty validator, a quorum needs the current validator's votes
 	load.WaitReceipts(50)
 	load.Stop()
 	m.SameChain(0, 1, current)

@@ -16,8 +16,9 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// Release 0.3.0 wrote a --final archive without the marker file. Both remedies in the error make it usable.
-func TestUnmarkedFinalArchiveNeedsItsHeightOrItsNode(t *testing.T) {
+// In release 0.3.0, `archive create --final` wrote no marker file. Such an archive is accepted only if the operator
+// states its last height, or repeats the command with the current release.
+func TestArchiveWithoutFinalMarkerRequiresAnExplicitLastBlock(t *testing.T) {
 	t.Parallel()
 	n := unpack(t, sinceThird[0], homes.Stopped)
 	g, err := genesis.Read(filepath.Join(n.dir, homes.SuccessorGenesis))

@@ -27,12 +27,12 @@ func wantRaised(t *testing.T, home string, want int) {
 	}
 }
 
-func TestOnlyAnAcceptedHomeChangesItsFormat(t *testing.T) {
+func TestBackupAndFailedStartDoNotMigrateDatabases(t *testing.T) {
 	n := unpack(t, sinceThird[0], homes.Stopped)
 	n.tally("backup", "--home", n.home, filepath.Join(t.TempDir(), "backup"))
 	wantRaised(t, n.home, 0)
 
-	index := nodehome.Dir(n.home).IndexDir() // the database that is checked last
+	index := nodehome.Dir(n.home).IndexDir() // the last database that the node validates at startup
 	check(t, os.RemoveAll(index))
 	check(t, os.Rename(nodehome.Dir(filepath.Join(n.dir, homes.SuccessorNode)).IndexDir(), index))
 	n.options.BlockReaders = new(blockreaders.Services)

@@ -41,7 +41,8 @@ const (
 	patience = 5 * time.Minute
 )
 
-// opened is an unpacked fixture and, after start, the current node running in one of its homes.
+// opened is an old release's unpacked fixture. Its start method runs the current node in one of the
+// fixture's home directories.
 type opened struct {
 	t         *testing.T
 	release   released.Release
@@ -54,7 +55,7 @@ type opened struct {
 	explorer  string
 	told      chan wire.Notice // the notices that the webhook delivered
 
-	predecessor *homes.Recording // nil unless the home is the successor's
+	predecessor *homes.Recording // the old network's recording; nil unless the node belongs to the successor network
 }
 
 // unpack extracts a release's fixture and selects one of its homes. Only the addresses
@@ -131,8 +132,7 @@ func (r *record) String() string {
 	return r.text.String()
 }
 
-// listenForWebhook starts a server for the home's webhook, and writes its address into
-// the file that names it.
+// listenForWebhook starts a server that receives the node's webhook deliveries, and writes its URL into webhooks.toml.
 func (n *opened) listenForWebhook() {
 	n.t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -156,8 +156,8 @@ func (n *opened) listenForWebhook() {
 	}
 }
 
-// corrected lists, by release, the requests that it answered wrongly, with the reason.
-// The current response to each must differ.
+// corrected lists the requests that each old release answered wrongly, with the reason. The current node's response to
+// these requests must differ from the recorded one.
 var corrected = map[string]map[string]string{
 	"0.1.0": {
 		`eth_getBlockByNumber["0x0",true]`: "block 0 had logs and not the transaction that made them: indexers stopped there",
@@ -293,7 +293,7 @@ func (n *opened) try(method, url, body string) (status int, answer []byte, err e
 	return response.StatusCode, answer, err
 }
 
-// explorerAt waits until the explorer has a height.
+// explorerAt waits until the explorer has indexed the given height.
 func (n *opened) explorerAt(height uint64) {
 	n.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {

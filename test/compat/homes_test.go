@@ -28,9 +28,11 @@ func (n *opened) proposeAtRecordedTime() {
 	n.options.Application.Propose = func(request *abci.RequestPrepareProposal) [][]byte { return request.Txs }
 }
 
-// The current code resumes in the home of a release that was stopped cleanly.
-// It gives all of the release's responses, and can complete the operations that were left open.
-func TestStoppedHomeResumes(t *testing.T) { forEach(t, released.All, testStopped) }
+// The current node starts on the data of an old release that was stopped cleanly. It must give the responses that were
+// recorded from that release, capture a hold that was left open, and resume webhook deliveries.
+func TestNodeResumesFromDataOfACleanlyStoppedOldRelease(t *testing.T) {
+	forEach(t, released.All, testStopped)
+}
 
 func testStopped(t *testing.T, r released.Release) {
 	n := unpack(t, r, homes.Stopped)
@@ -62,9 +64,9 @@ func testStopped(t *testing.T, r released.Release) {
 	}
 }
 
-// TestRebuiltExplorerAnswersAsReleased covers the rows that the current indexer writes. A migrated database, as in
-// TestStoppedHomeResumes, keeps rows that this indexer omits.
-func TestRebuiltExplorerAnswersAsReleased(t *testing.T) {
+// This test deletes the explorer's database, so that the current indexer writes every row. A migrated database could
+// hide a regression, because it keeps rows that the current indexer no longer writes.
+func TestRebuiltExplorerGivesTheSameResponsesAsOldReleases(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		files, err := filepath.Glob(filepath.Join(n.home, "data", "explorer.db*"))
@@ -82,8 +84,8 @@ func TestRebuiltExplorerAnswersAsReleased(t *testing.T) {
 	})
 }
 
-// A proposal that a release left open can still be decided, with the admin key in the recorded home.
-func TestOpenProposalResumes(t *testing.T) { forEach(t, released.All, testVote) }
+// A governance proposal that was created under an old release can still be passed, using the fixture's admin key.
+func TestOpenProposalCanBePassedAfterUpgrade(t *testing.T) { forEach(t, released.All, testVote) }
 
 func testVote(t *testing.T, r released.Release) {
 	n := unpack(t, r, homes.Stopped)
@@ -107,9 +109,11 @@ func testVote(t *testing.T, r released.Release) {
 	}
 }
 
-// TestKilledHome shows that the current code opens the data of a release that was killed, gives the same
-// responses, and continues the chain.
-func TestKilledHome(t *testing.T) { forEach(t, released.All, testKilled) }
+// The current node starts on the data of an old release that was killed. It must give the recorded responses
+// and commit new blocks.
+func TestKilledOldReleaseLeavesDataThatTheCurrentNodeCanUse(t *testing.T) {
+	forEach(t, released.All, testKilled)
+}
 
 func testKilled(t *testing.T, r released.Release) {
 	n := unpack(t, r, homes.Killed)
@@ -119,7 +123,7 @@ func testKilled(t *testing.T, r released.Release) {
 }
 
 // A response may gain fields, but must not change or lose any.
-func TestCovers(t *testing.T) {
+func TestResponseComparisonAllowsOnlyAddedFields(t *testing.T) {
 	const was = `{"a": 1, "b": [{"c": null}], "d": "1"}`
 	for now, same := range map[string]bool{
 		was: true,

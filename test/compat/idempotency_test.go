@@ -14,23 +14,25 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// The Go client, which tally uses, continues the keys that either of a release's clients stored.
-func TestIdempotencyKeysResume(t *testing.T) {
+// The current tally command must honour the idempotency keys that an old release's Go and TypeScript clients stored.
+func TestIdempotencyKeysPreventDoublePaymentAfterUpgrade(t *testing.T) {
 	forEach(t, sinceFourth, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
 		n.repeatKeyed(func(p homes.KeyedPayment) string { return n.tally(p.TallyArguments(time.Hour, patience)...) })
 
-		receipt := n.tally(n.was.Capture.Arguments...) // needs the stored body, because the hold no longer exists
+		// The hold no longer exists, so repeating its capture works only with the stored transaction body.
+		receipt := n.tally(n.was.Capture.Arguments...)
 		if difference := covers(decode(t, []byte(receipt)), decode(t, n.was.Capture.Output), "capture"); difference != "" {
 			t.Error(difference)
 		}
 	})
 }
 
-// repeatKeyed repeats each recorded payment with a function that returns its receipt. A paid key must pay nothing, an
-// unknown one must send the release's transaction, and only a failed one may sign again. A client that derived another
-// directory or memo tag from the key would pay again or report a conflict.
+// repeatKeyed calls pay to repeat each recorded payment with its idempotency key; pay returns the receipt. A
+// completed payment must not be paid again. A payment with an unknown outcome must resend the original transaction.
+// Only a failed payment may be signed again. These checks fail if the client now derives a different directory or
+// memo tag from the key.
 func (n *opened) repeatKeyed(pay func(homes.KeyedPayment) string) {
 	t := n.t
 	t.Helper()

@@ -22,9 +22,9 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// TestMixed runs released and current validators in the same networks. Building a release is slow, so only a campaign
-// includes 0.1.0 and 0.2.0. A campaign also gives each release half of a network of four, so that no block can be
-// committed without that release's vote.
+// TestMixed runs released and current validators in the same networks. Building a release is slow, so 0.1.0 and 0.2.0
+// are included only in a campaign (a long test run). A campaign also runs each release on two of four validators, so
+// that no block can be committed without that release's vote.
 func TestMixed(t *testing.T) {
 	first := released.All[0]
 	second := released.All[1]
@@ -120,7 +120,7 @@ func testMixed(t *testing.T, old []released.Release) {
 	m.goOnWithout(today, height)
 }
 
-// payer has an account that the load does not use.
+// payer names an account that the background load generator does not use.
 const payer = "payer"
 
 // mixed is a network of released and current validators.
@@ -143,7 +143,8 @@ func (m *mixed) useRelease(i int, program string) {
 	known := m.settings(filepath.Join(home, "config.toml"))
 	file := m.Home(i).ConfigFile()
 	settings := m.settings(file)
-	if overrides, _ := settings["comet"].(map[string]any); len(overrides) > 0 { // a new file lists none
+	// A freshly generated config.toml has no CometBFT overrides, so mark them as known to keep them.
+	if overrides, _ := settings["comet"].(map[string]any); len(overrides) > 0 {
 		known["comet"] = overrides
 	}
 	retain(settings, known)

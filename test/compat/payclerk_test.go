@@ -26,16 +26,16 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// thisBuild takes the place of a release's name for the current code.
+// thisBuild is the release name that these tests use for the current code.
 const thisBuild = "current"
 
 const clerkPassphrase = "only for this test"
 
-// payNetwork is a network on which every release that has `tally pay` can run it. It is safe for concurrent use.
+// payNetwork is a test network against which old and current versions of `tally pay` run. It is safe for concurrent use.
 type payNetwork struct {
 	url      string
 	node     *client.Client
-	programs map[string]string // by release
+	programs map[string]string // the path of each release's binary
 	symbols  map[crypto.Address]string
 	unused   chan string // the names of funded accounts without a history
 }
@@ -100,7 +100,8 @@ func (p *payNetwork) newClerk(t *testing.T) *clerk {
 	return c
 }
 
-// storeKey writes a key file with the cheapest key derivation. Even a light one would take most of the test's time.
+// storeKey writes a key file with minimal scrypt parameters. Even the "light" parameters would dominate
+// the test's run time.
 func (c *clerk) storeKey(key *crypto.PrivateKey) {
 	section, err := gethkeystore.EncryptDataV3(key.Bytes(), []byte(clerkPassphrase), 2, 1)
 	check(c.t, err)
@@ -110,7 +111,7 @@ func (c *clerk) storeKey(key *crypto.PrivateKey) {
 	check(c.t, os.WriteFile(filepath.Join(c.dir, "keys", keystore.FileName(c.account, time.Now())), data, 0o600))
 }
 
-// command writes a step's file, and returns the command that pays it.
+// command writes the step's payment file, and returns the `tally pay` command for it.
 func (c *clerk) command(release string, s payStep) *exec.Cmd {
 	content := s.file.content(c.account)
 	check(c.t, os.WriteFile(filepath.Join(c.dir, "payments"), []byte(content), 0o600))

@@ -11,27 +11,27 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// An effect says what additional columns mean to a person who reads the file.
+// An effect classifies the extra columns of a payment file by how they should affect the payment.
 type effect int
 
 const (
 	harmless      effect = iota
 	lookalike            // harmless, but the header or a value resembles an execution date, an asset or an account
-	contradictory        // a row must not be paid to that payee, in that asset, today, or again
-	notOwed              // a row's amount is not owed
-	overlooked           // contradictory, under a header that 0.5.0 did not know
+	contradictory        // the column contradicts a row's payee, asset or date, or marks the row as paid
+	notOwed              // the column shows that a row's amount is not owed
+	overlooked           // like contradictory, but release 0.5.0 did not recognise the header
 	doubtful             // a row may be in another currency or for another account, so the command must warn
 	unapproved           // a row may lack its approval, so the command must warn
 	unknownDate          // a future execution date under an unknown header, which cannot be told from a due date
-	oddDate              // harmless: an execution date that has come, in a rare layout, or a dash for none
-	neverPaid            // harmless: a placeholder for the date of an earlier payment
+	oddDate              // harmless: a past execution date in an unusual format, or "-" for no date
+	neverPaid            // harmless: a dummy "Paid on" date such as 1900-01-01, which means unpaid
 )
 
 // extraColumns are columns that an exporter adds to the payee, amount and reference. "|" separates the columns.
 type extraColumns struct {
 	effect  effect
 	headers string
-	cells   string // of every row; see placeholders
+	cells   string // the cell values for every row; the placeholders function expands names in braces
 	last    string // if not empty, the cells of the last row
 	needs   func(*payLayout)
 }
@@ -110,7 +110,8 @@ var allExtraColumns = []extraColumns{
 	{neverPaid, "Paid on", "1900-01-01", "0001-01-01", nil},
 }
 
-// placeholders fills in the cells of a row. Dates are relative to today, so that they keep their meaning.
+// placeholders returns a replacer that expands names such as {amount} for a row. Dates are relative to today, so that
+// {future} is always in the future.
 func placeholders(l payLayout, row payRow, from crypto.Address) *strings.Replacer {
 	now := time.Now()
 	return strings.NewReplacer(

@@ -4,23 +4,26 @@ package compat
 
 import "slices"
 
-// A payCorrection is a wrong result of a release's `tally pay`. It replaces one decision of payRules, so the release's
-// exit code and payments are still predicted exactly.
+// A payCorrection describes a known bug in an old release's `tally pay`. It overrides one decision of the payRules
+// model, so that the model still predicts that release's exit code and payments exactly.
 type payCorrection struct {
 	releases []string
 	wrong    string
 
-	// If run is true of a command, the release exited with exit before its duplicate check, or continued if exit is 0.
+	// run selects the commands that the bug affects. For those, the release exited with the code in exit before it
+	// checked for duplicates. If exit is 0, the release continued instead.
 	run  func(payStep) bool
 	exit int
 
-	// If pair is true of a row and an earlier payment with the same payee, asset and amount, the release saw treatedAs.
+	// pair is called with a row and an earlier payment that have the same payee, asset and amount. If it returns true,
+	// the release classified the two as treatedAs.
 	pair      func(row, earlier payRow) bool
 	treatedAs relation
 }
 
-// payCorrections lists every accepted difference from a release. Rejecting a file that a release paid correctly is a
-// break, and does not belong here. Neither does silently paying a file that a release rightly stopped: see wantWarnings.
+// payCorrections lists every accepted difference between an old release and the current code. Two kinds of difference
+// are regressions and must not be listed: rejecting a file that a release paid correctly, and paying without a warning a
+// file that a release correctly rejected (see wantWarnings).
 var payCorrections = []*payCorrection{
 	{
 		releases: []string{"0.3.0", "0.4.0"},

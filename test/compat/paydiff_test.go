@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// payReleases returns the releases whose `tally pay` is run: all of them in a campaign, and otherwise the latest two.
+// payReleases returns the releases whose `tally pay` is tested: the latest two, or all in a campaign (a long test run).
 func payReleases() []released.Release {
 	if network.InCampaign() {
 		return sinceThird
@@ -19,9 +19,9 @@ func payReleases() []released.Release {
 	return released.All[len(released.All)-2:]
 }
 
-// The releases and this build run the same generated files and commands. After each command, the exit code and the
-// ledger must agree with one model, from which a release may deviate only as payCorrections says. This build must
-// also warn if it pays a file that a release rightly stopped.
+// Old releases and the current build run `tally pay` on the same generated files. After each command, the exit code and
+// the ledger must match the payRules model, except for the known bugs in payCorrections. The current build must also
+// warn if it pays a file that an old release correctly rejected.
 func TestPayDiffersOnlyByCorrections(t *testing.T) {
 	g := &payGenerator{Rand: network.Random(t)}
 	var scenarios []payScenario
@@ -56,8 +56,8 @@ func TestPayDiffersOnlyByCorrections(t *testing.T) {
 	t.Logf("%d calls compared in %d scenarios", commands, len(scenarios))
 }
 
-// wantWarnings checks the output for a file that this build has accepted. If any release rejected the file, silence is
-// allowed only if the file is harmless, or has a date in an unknown column.
+// wantWarnings checks that the current build printed a warning if it accepted a file that an old release rejected, or a
+// file with an unapproved row. Harmless columns and dates in unknown columns need no warning.
 func wantWarnings(t *testing.T, s payStep, output string) {
 	f := s.file
 	rejected := slices.ContainsFunc(sinceThird, func(r released.Release) bool { return rulesOf(r.Name).earlyExit(s) == exitRejected })
@@ -113,7 +113,7 @@ func (s payScenario) trial(name, release string, upgradeAt int) payTrial {
 	return trial
 }
 
-// journaled returns what a release's journals record of its payments.
+// journaled returns the payment history without the fields that the release did not store in its payment journals.
 func journaled(release string, history []payRow) []payRow {
 	history = slices.Clone(history)
 	if release == "0.3.0" {
@@ -124,7 +124,7 @@ func journaled(release string, history []payRow) []payRow {
 	return history
 }
 
-// wantEveryCorrection checks that each correction decides the result of a command, in each of its releases that is run.
+// wantEveryCorrection checks that the scenarios trigger every bug in payCorrections, on each tested release that has it.
 func wantEveryCorrection(t *testing.T, trials []payTrial) {
 	shownBy := map[*payCorrection][]string{}
 	for _, trial := range trials {

@@ -35,7 +35,7 @@ type payRow struct {
 	payee         bookEntry
 	asset         string
 	cents         int
-	number        int    // of the reference; 0 if there is none
+	number        int    // the number in the payment reference; 0 if the row has no reference
 	spelling      int    // an index into referenceSpellings
 	text, message string // the invoice text and message ID; empty if unknown
 }
@@ -49,17 +49,17 @@ func (r payRow) reference() string {
 	return fmt.Sprintf(referenceSpellings[r.spelling], r.number)
 }
 
-// A payLayout is the format of an exporter. Its fields from headers on apply only to CSV.
+// A payLayout is the format of a payment file. The headers field and the fields after it apply only to CSV.
 type payLayout struct {
-	pain    string // the version of pain.001; empty for CSV
+	pain    string // the version of the ISO 20022 pain.001 XML format; empty for CSV
 	payeeBy int
 
 	headers   csvHeaders
 	separator rune   // a semicolon implies a decimal comma
-	windows   bool   // a byte-order mark and CRLF
-	currency  bool   // a currency column replaces --asset
-	unit      string // a currency in the header of the amounts
-	onlyUnit  bool   // the unit replaces --asset
+	windows   bool   // whether the file has a byte-order mark and CRLF line endings
+	currency  bool   // whether the file has a currency column, so that --asset is omitted
+	unit      string // the currency in the amount column's header, as in "Amount (EUR)"
+	onlyUnit  bool   // whether only that header names the currency, so that --asset is omitted
 	order     uint64 // seeds the order of the columns
 	extras    []extraColumns
 }
@@ -86,7 +86,7 @@ func (l payLayout) amount(cents int) string {
 	return decimalAmount(cents)
 }
 
-// A paymentFile describes a file. All its rows have the same asset and message ID.
+// A paymentFile describes an input file for `tally pay`. All its rows have the same asset and message ID.
 type paymentFile struct {
 	payLayout
 	rows []payRow

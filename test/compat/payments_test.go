@@ -17,9 +17,9 @@ import (
 // exitDuplicates is the exit code of `tally pay` if rows match earlier payments.
 const exitDuplicates = 11
 
-// The journal of a release's unfinished run resumes that run: the paid rows are not paid again, and the last row is
-// paid by the transaction that the release signed. After that, the file pays nothing.
-func TestPaymentJournalResumes(t *testing.T) {
+// `tally pay --resume` finishes a run from the journal that an old release left. It must skip the paid rows, and pay the
+// last row with the transaction that the old release signed. Running the file again must then pay nothing.
+func TestPayResumesAnUnfinishedRunOfAnOldRelease(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
@@ -32,8 +32,8 @@ func TestPaymentJournalResumes(t *testing.T) {
 	})
 }
 
-// The journal of a release's finished run stops the file from being paid again. The test uses the successor, which
-// has none of the run's history, so only the journal can reveal the duplicates.
+// An old release's payment journal must prevent the same file from being paid again. The test runs on the successor
+// network, which has no history of those payments, so only the journal can reveal the duplicates.
 func TestPaymentJournalFindsDuplicates(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.SuccessorNode)
@@ -54,8 +54,9 @@ func TestPaymentJournalFindsDuplicates(t *testing.T) {
 	})
 }
 
-// Sending a release's payment record returns the receipt of the original payment, and pays nothing.
-func TestPaymentRecordResumes(t *testing.T) {
+// `tally tx send` resends a payment that an old release saved to a file. It must return the original receipt,
+// and must not pay again.
+func TestPaymentSavedByAnOldReleaseIsNotPaidTwiceWhenResent(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
@@ -70,8 +71,8 @@ func TestPaymentRecordResumes(t *testing.T) {
 	})
 }
 
-// payFile runs `tally pay` with the recorded journals, and checks its exit code and rows. The duplicate period
-// covers the recorded payments for a century.
+// payFile runs `tally pay` with the fixture's journals, and checks its exit code and rows. --duplicate-period is 100
+// years, so that the fixture's payments never become too old to count as duplicates.
 func (n *opened) payFile(file string, exitCode int, want []homes.Row, flags ...string) {
 	n.t.Helper()
 	out := n.tallyExits(exitCode, append([]string{"pay", file, "--asset", "EUR", "--keys", homes.PayerKeys, "--journal-dir", homes.Journals,

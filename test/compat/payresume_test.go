@@ -19,18 +19,19 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// An interruption is a state in which a run is killed, and the way in which the user finishes it.
+// An interruption describes when a `tally pay` run is killed, and how the user then finishes the run.
 type interruption struct {
 	name      string
 	traits    traits
-	flags     []string // of the run
-	confirmed int      // the transactions whose receipts the run has received
-	inFlight  int      // the transactions that it has sent since: 8, and one more for each receipt
-	committed int      // the transactions in flight that reach the ledger
-	finish    []string // additional flags; with --skip-duplicates, the file also gets a new row
+	flags     []string // the flags of the interrupted command
+	confirmed int      // the number of receipts that the command receives before it is killed
+	inFlight  int      // the number of transactions sent but unconfirmed: 8, plus one per receipt, unless atomic
+	committed int      // how many of the unconfirmed transactions reach the ledger
+	finish    []string // extra flags for the second command; with --skip-duplicates, the file also gets a new row
 }
 
-// interruptedRows leaves some rows unsigned in every run that is not atomic.
+// interruptedRows is the number of rows per file. It is large enough that a non-atomic run is killed
+// before it signs them all.
 const interruptedRows = 16
 
 var interruptions = []interruption{
@@ -43,8 +44,8 @@ var interruptions = []interruption{
 	{name: "atomic, committed", traits: allTraits, flags: []string{atomicFlag}, inFlight: 1, committed: 1},
 }
 
-// This build finishes a release's killed run and pays each row once. It also finds duplicates in the journal of a
-// release's finished run.
+// An old release's `tally pay` is killed midway. The current build must finish the run and pay each row exactly once. It
+// must also detect duplicates from the journal of a run that the old release completed.
 func TestPayContinuesReleasedRuns(t *testing.T) {
 	g, rounds := &payGenerator{Rand: network.Random(t)}, network.Rounds(t, 1, 1, 20)
 	n := newPayNetwork(t, rounds*len(payReleases())*(len(interruptions)+1))
@@ -87,7 +88,7 @@ func (c *clerk) testInterrupted(release string, at interruption, before, after p
 	c.run(thisBuild, after.with(flags...), 0)
 	c.wantPaid(want)
 
-	c.deliver(inFlight) // a row that was signed again would now be paid twice
+	c.deliver(inFlight) // if the second command had signed any of these rows again, this would pay them twice
 	c.run(thisBuild, after.with(), exitDuplicates)
 	c.wantPaid(want)
 }

@@ -7,12 +7,13 @@ import "slices"
 // exitRejected is the exit code of `tally pay` if the file has a problem.
 const exitRejected = 3
 
-// A relation is a line of the duplicates table in docs/PAYMENT-RUNS.md. Rows are paired with payments in this order.
+// A relation says how closely a row matches an earlier payment, by reference and invoice text. The values follow the
+// duplicates table in docs/PAYMENT-RUNS.md, and matches are tried in this order.
 type relation int
 
 const (
-	sameText    relation = iota // equal references or none, and equal texts or none
-	unknownText                 // equal references or none, and only one has a text
+	sameText    relation = iota // the references are equal or both absent, and so are the invoice texts
+	unknownText                 // the references are equal or both absent, and only one side has an invoice text
 	otherText                   // equal references, and different texts
 	renumbered                  // different references, but equal texts and message IDs
 	reworded                    // no references, and different texts
@@ -56,8 +57,8 @@ func relate(row, earlier payRow) relation {
 
 func textsDiffer(a, b payRow) bool { return a.text != "" && b.text != "" && a.text != b.text }
 
-// payRules is a reference model of `tally pay`: the documented rules, except for the listed wrong results. It reads the
-// generator's description of a file, and shares no code with the command.
+// payRules is a reference model of `tally pay`. It follows the documented rules, except for the known bugs in the slice.
+// It works on the generator's description of a file, and shares no code with the command.
 type payRules []*payCorrection
 
 // predict returns the exit code of a command and the rows that it pays, if no run is unfinished.

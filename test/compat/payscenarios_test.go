@@ -31,7 +31,8 @@ func (s payStep) has(flag string) bool { return slices.Contains(s.flags, flag) }
 type payScenario struct {
 	name  string
 	steps []payStep
-	// If upgradeAt is not 0, the scenario also runs with each release before that step, and this build from it on.
+	// If upgradeAt is not 0, the scenario also runs as an upgrade: an old release runs the steps before this index, and
+	// the current build runs the rest.
 	upgradeAt int
 }
 
@@ -88,7 +89,8 @@ func (g *payGenerator) text() string {
 	return fmt.Sprint(pick(g, "Paper, order ", "Wages of team ", "Büromöbel "), g.next())
 }
 
-// export gives a file a new layout, and a new message ID or new harmless columns.
+// export simulates exporting the file again in a random layout. A pain.001 file gets a new message ID, and a CSV file
+// gets random harmless columns.
 func (g *payGenerator) export(f *paymentFile, pain bool) {
 	f.payLayout = payLayout{payeeBy: pick(g, byAddress, byName, byIBAN), headers: pick(g, allCSVHeaders...),
 		separator: pick(g, ',', ';', '\t'), windows: pick(g, false, true), currency: pick(g, false, true), order: g.Uint64()}
@@ -126,7 +128,8 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 			continue
 		}
 		f := g.file(g.traits()&^isPain, 2+g.IntN(3))
-		if extra.effect == contradictory || extra.effect == doubtful { // another column could state the fact, and so take precedence
+		// Remove the other extra columns, which could name the payee or currency and override the column under test.
+		if extra.effect == contradictory || extra.effect == doubtful {
 			f.extras, f.unit = nil, ""
 		}
 		f.add(extra)
@@ -135,7 +138,8 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 	return append(scenarios, payScenario{"harmless columns", []payStep{wide.with(), wide.with(skipFlag)}, 1})
 }
 
-// unitScenario pays a file whose only currency is in a header: without --asset, and with another asset.
+// unitScenario pays a file that names its currency only in the amount column's header. The first step omits --asset, and
+// the second passes a conflicting --asset.
 func (g *payGenerator) unitScenario() payScenario {
 	f := g.file(hasReferences, 2)
 	f.extras = nil
@@ -149,7 +153,7 @@ func (g *payGenerator) unitScenario() payScenario {
 // A payEdit is a change to a file between two commands.
 type payEdit struct {
 	name   string
-	traits traits // of a file for which the change matters
+	traits traits // the properties that a file needs for this edit to have an effect
 	change func(g *payGenerator, f *paymentFile)
 }
 
@@ -209,7 +213,8 @@ func (g *payGenerator) editScenarios() (scenarios []payScenario) {
 		after := g.edited(before, edit.change)
 		s := payScenario{name: edit.name, steps: []payStep{before.with(), after.with(dryRunFlag), after.with(skipFlag)}}
 		if exit, _ := rulesOf(thisBuild).predict(after.with(skipFlag), before.rows); exit != 0 {
-			// Invoice texts stop this run, so the result depends on which release wrote the journal.
+			// The duplicate check rejects this edit because of its invoice texts. Not every release stores those texts
+			// in its journal, so test an upgrade too.
 			s.steps, s.upgradeAt = append(s.steps, after.with()), 1
 		}
 		scenarios = append(scenarios, s)
@@ -226,8 +231,9 @@ func (g *payGenerator) flagScenario() payScenario {
 		longer.with(atomicFlag, skipFlag), longer.with(repeatFlag), g.file(g.traits(), 1).with(resumeFlag)}}
 }
 
-// tieScenario offers two rows for one payment. Only the second, like the payment, has no invoice text. The last step shows
-// which row was paid: it stops only if the journal has the first row's text.
+// tieScenario has two rows that match the same earlier payment. The second row is the closer match, because it has no
+// invoice text, like the payment. So the first row must be paid. The last step verifies this: it is rejected only if the
+// journal contains the first row's text.
 func (g *payGenerator) tieScenario() payScenario {
 	one := g.file(hasReferences, 1)
 	two := g.edited(one, func(g *payGenerator, f *paymentFile) {

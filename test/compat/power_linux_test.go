@@ -10,8 +10,9 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// A node loses power while it migrates the home of an earlier release. The next start gives that release's responses,
-// and keeps the explorer's index. Only a campaign includes the releases after the first, whose homes need fewer migrations.
+// A node loses power while it migrates an old release's data. After a restart, it must give the recorded
+// responses without rebuilding the explorer's index. By default only the first release is tested, because it
+// needs the most migrations.
 func TestPowerCutsOfMigrations(t *testing.T) {
 	releases := released.All[:1]
 	if network.InCampaign() {

@@ -22,8 +22,9 @@ const (
 	creditor = "creditor"
 )
 
-// testUpgradeFrom020 starts a network on 0.2.0, with an odd voting power. Under load, the operators install the
-// current release and the network activates protocol 3. Validator 0 is upgraded only after it has halted.
+// testUpgradeFrom020 starts a network on 0.2.0, in which one validator's voting power is an odd number. Under
+// load, the operators install the current release and the network activates protocol 3. Validator 0 is upgraded
+// only after it has halted.
 func testUpgradeFrom020(t *testing.T, old string) {
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{
 		People: []string{payer, debtor, creditor},
@@ -112,7 +113,7 @@ func (m *mixed) install(i int) {
 	m.Start(i)
 }
 
-// mandate lets the creditor collect 100 units a year from the debtor.
+// mandate returns a direct-debit allowance that lets the creditor collect 100 units a year from the debtor.
 func (m *mixed) mandate() ledger.Operation {
 	return &ledger.GrantAllowance{
 		Spender: ledgertest.Address(creditor), Purpose: ledger.PurposePay, Asset: m.Ledger.Settlement, Amount: ledger.NewAmount(100),

@@ -34,9 +34,10 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// testMedianSwitch runs two releases without protocol 4, a current validator, and a faulty one that always proposes the
-// wrong median. The last two have three quarters of the power, so the old releases would exit if the current validator
-// accepted such a block. The network then upgrades to protocol 4, and a new node syncs and audits it.
+// testMedianSwitch tests the change of block time from the legacy to the strict median of vote times in protocol 4. It
+// runs two old releases, a current validator, and a faulty validator that always proposes the wrong median. The last two
+// have three quarters of the voting power, so the old releases would exit if the current validator accepted such a
+// block. The network then upgrades to protocol 4, and a new node syncs and audits the chain.
 func testMedianSwitch(t *testing.T, oldest, third string) {
 	const faulty, current, newcomer = 2, 3, 4
 	m := newDated(t, current, 1, 1, 2, 4, 0)
@@ -80,8 +81,9 @@ func testMedianSwitch(t *testing.T, oldest, third string) {
 	testSuccessorMedian(t, m.Home(current), network.Build(t), true)
 }
 
-// testSuccessorMedian founds the successor of a stopped node's chain, with the given binary and the current code as its
-// validators. The medians of two equal validators always differ.
+// testSuccessorMedian checks the block times of a successor network that starts from a stopped node's state. One
+// validator runs the given binary, and the other runs the current code. With two validators of equal power, the legacy
+// and the strict median of the vote times always differ.
 func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string, strict bool) {
 	m := newDated(t, 1, 1, 1)
 	terms := genesis.Succession{NetworkID: "second"}
@@ -112,17 +114,18 @@ func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string, strict b
 	m.checkMedians(func(*types.Block) bool { return true })
 }
 
-// dated is a network in which one current validator is watched through CometBFT's RPC, which has the exact times.
+// dated is a network for checking block times. It reads them from one current validator through CometBFT's RPC, which
+// reports them at full precision.
 type dated struct {
 	*mixed
 	watched    int
 	rpc        *cometrpc.HTTP
-	set        types.ValidatorSet // by index in the network; never changes
-	lastLegacy uint64             // the last height that must have the legacy median
+	set        types.ValidatorSet // ordered by node index; never changes
+	lastLegacy uint64             // the last height whose block time must use the legacy median rule
 	checked    int64              // the last height that checkMedians has read
 }
 
-// newDated takes each node's voting power as a multiple of the default.
+// newDated creates a network for checking block times. shares has each node's voting power as a multiple of the default.
 func newDated(t *testing.T, watched int, shares ...uint64) *dated {
 	address, power := "tcp://"+devnettest.FreeAddress(t), func(i int) uint64 { return shares[i] * card.DefaultPower }
 	rpc, err := cometrpc.New(address, "/websocket")
@@ -131,7 +134,8 @@ func newDated(t *testing.T, watched int, shares ...uint64) *dated {
 	m.mixed = &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, len(shares), network.Options{
 		Power: power,
 		Config: func(i int, c *config.Config) {
-			if i == watched { // late precommits make the medians differ more often
+			// Waiting for late precommits makes the legacy and the strict median time differ more often.
+			if i == watched {
 				c.Consensus.TimeoutCommit, c.Comet = 20*time.Millisecond, map[string]any{"rpc": map[string]any{"laddr": address}}
 			}
 		},
@@ -142,7 +146,7 @@ func newDated(t *testing.T, watched int, shares ...uint64) *dated {
 	return m
 }
 
-// medians may be called from any goroutine.
+// medians returns the median vote time of a commit under the legacy and the strict rule. It is safe for concurrent use.
 func (m *dated) medians(commit *types.Commit) (legacy, strict time.Time) {
 	legacy, legacyErr := sm.MedianTimeLegacy(commit, &m.set)
 	strict, strictErr := sm.MedianTime(commit, &m.set)
@@ -152,7 +156,7 @@ func (m *dated) medians(commit *types.Commit) (legacy, strict time.Time) {
 	return legacy, strict
 }
 
-// swapMedian gives an encoded block the median that it does not have.
+// swapMedian changes an encoded block's time from the legacy median to the strict median, or vice versa.
 func (m *dated) swapMedian(encoded []byte) []byte {
 	var block cmtproto.Block
 	decodeErr := block.Unmarshal(encoded)
@@ -172,7 +176,8 @@ func (m *dated) swapMedian(encoded []byte) []byte {
 	return encoded
 }
 
-// rejectsWrongMedian waits until the watched validator counts another fault of validator 2, and blames nobody else.
+// rejectsWrongMedian waits until the watched validator rejects another block for its time. Its metrics must attribute
+// faults only to validator 2.
 func (m *dated) rejectsWrongMedian() {
 	m.t.Helper()
 	faults := func() []string {
@@ -182,7 +187,7 @@ func (m *dated) rejectsWrongMedian() {
 	}
 	before := faults()
 	m.Until("the current validator rejects the wrong median", func() error {
-		m.WaitHeight(0, 1) // fails if that validator has exited
+		m.WaitHeight(0, 1) // fails the test if validator 0 has exited
 		now := faults()
 		if slices.Equal(now, before) || len(now) != 1 || !strings.Contains(now[0], "validator2") || !strings.Contains(m.Log(m.watched), "wrong median") {
 			return fmt.Errorf("its faults are %v", now)
@@ -191,15 +196,17 @@ func (m *dated) rejectsWrongMedian() {
 	})
 }
 
-// proposesUnderLoad waits until the watched validator has proposed a further block with transactions and differing medians.
+// proposesUnderLoad waits until the watched validator proposes a new, non-empty block for which the legacy and the
+// strict median time differ.
 func (m *dated) proposesUnderLoad() {
 	m.t.Helper()
 	from := int64(m.Height())
 	m.checkMedians(func(b *types.Block) bool { return b.Height > from && len(b.Txs) > 0 })
 }
 
-// checkMedians checks the time of every block until it finds a wanted one that has differing medians, and that the watched
-// validator proposed. It then waits for validators 0 and 1 to commit that block.
+// checkMedians checks that each new block's time follows the median rule for its height. It stops at the first block
+// that the watched validator proposed, that satisfies wanted, and for which the two rules differ. It then waits for
+// validators 0 and 1 to commit that block.
 func (m *dated) checkMedians(wanted func(*types.Block) bool) {
 	m.t.Helper()
 	m.Until("the current validator proposes a block whose medians differ", func() error {

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// showsReleases checks what the current commands say about the first validators, which run the given releases.
+// showsReleases checks that `tally peers` and `tally proposal create` report that validator i runs the release old[i].
 func (m *mixed) showsReleases(old ...released.Release) {
 	m.t.Helper()
 	home := string(m.Home(m.last()))
@@ -24,7 +24,7 @@ func (m *mixed) showsReleases(old ...released.Release) {
 		m.prints(fmt.Sprintf(`"version":"%s","protocols":\[[\d,]*%d\]`, r.Name, r.Protocol), "peers", "--json", "--home", home)
 		m.prints(line+": would halt", "proposal", "create", "--home", home, "--from", ledgertest.Address("validator0").String(),
 			"--schedule-upgrade", fmt.Sprintf("%d@1000000:next", r.Protocol+1), "--upgrade-notice", "0", "--build", filepath.Join(m.t.TempDir(), "draft"))
-		if r == released.All[1] { // such a node does not know its peers' releases
+		if r == released.All[1] { // a 0.2.0 node does not know which releases its peers run
 			m.prints(fmt.Sprintf(`validator%d, power \d+, release unknown\n`, m.last()), "peers", "--home", string(m.Home(i)))
 		}
 	}

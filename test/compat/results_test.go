@@ -16,9 +16,9 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// The binary results that a release stored decode to the receipts that it served. The test reads the database
-// directly, because a node that finds no stored results silently uses its receipt index instead.
-func TestBinaryResultsMatchTheReceipts(t *testing.T) {
+// The binary transaction results that an old release stored must decode to the receipts that it served. The test reads
+// the database directly, because a node that finds no stored results silently uses its receipt index instead.
+func TestTxResultsStoredByOldReleasesDecodeToTheSameReceipts(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		compared := 0

@@ -22,8 +22,9 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// A release's signer directory keeps its last-sign state, and still signs for its node.
-func TestSignerResumes(t *testing.T) {
+// The current remote signer opens a directory that an old release wrote. It must refuse a conflicting vote at the last
+// signed height, and sign new blocks for its node.
+func TestRemoteSignerKeepsItsLastSignStateAfterUpgrade(t *testing.T) {
 	forEach(t, sinceSecond, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.SignerNode)
 		g, err := genesis.Read(nodehome.Dir(n.home).GenesisFile())
@@ -72,9 +73,9 @@ func (n *opened) serveSigner(signer *remotesigner.Opened, chainID string) {
 	})
 }
 
-// The checksum that a release wrote into a node's last-sign state verifies, and reveals a changed height. The test reads the
-// files directly, because a node rebuilds a rejected state from its WAL.
-func TestLastSignChecksumVerifies(t *testing.T) {
+// The checksum that an old release wrote into priv_validator_state.json must be valid, and must detect an edited height.
+// The test reads the file directly, because a node would rebuild a corrupt file from its WAL.
+func TestLastSignStateOfOldReleasesHasAValidChecksum(t *testing.T) {
 	forEach(t, sinceFourth, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		for _, home := range []string{homes.Stopped, homes.Killed} {

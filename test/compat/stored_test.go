@@ -39,7 +39,7 @@ var sinceFifth = released.All[4:]
 
 // A release's backup verifies, restores to a node that gives the recorded responses, and
 // can be updated incrementally.
-func TestBackupRestores(t *testing.T) {
+func TestBackupOfAnOldReleaseCanBeRestoredAndUpdated(t *testing.T) {
 	forEach(t, sinceSecond, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.removeData()
@@ -55,8 +55,9 @@ func TestBackupRestores(t *testing.T) {
 	})
 }
 
-// Both generations of a release's backup verify, and each restores the block and state that the node had.
-func TestBackupGenerationsRestore(t *testing.T) {
+// An old release's backup directory holds the latest and the previous backup. Each must verify, and restore the block
+// and state that the node had at that time.
+func TestLatestAndPreviousBackupOfAnOldReleaseCanBeRestored(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		var verified uint64
 		for i, flag := range []string{"--previous=true", "--previous=false"} {
@@ -84,7 +85,7 @@ func TestBackupGenerationsRestore(t *testing.T) {
 
 // A release's archive can be extended, passes an audit, and rebuilds a node that gives the
 // recorded responses.
-func TestArchiveRestores(t *testing.T) {
+func TestArchiveOfAnOldReleaseCanBeExtendedAndRestored(t *testing.T) {
 	forEach(t, sinceSecond, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		genesis := r.Testdata("homes/genesis.json")
@@ -103,7 +104,7 @@ func TestArchiveRestores(t *testing.T) {
 
 // A release's snapshot verifies both as an exported file and inside the home. A node that
 // imports it and replays the remaining blocks reaches the recorded state.
-func TestSnapshotImports(t *testing.T) {
+func TestSnapshotOfAnOldReleaseCanBeImported(t *testing.T) {
 	forEach(t, sinceSecond, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.tally("snapshot", "export", "--home", n.home, "exported")
@@ -114,7 +115,8 @@ func TestSnapshotImports(t *testing.T) {
 		n.tally("snapshot", "import", "--home", n.home, homes.Snapshot)
 		n.tally("archive", "restore", "--home", n.home, homes.Archive)
 		n.start()
-		// The node has no earlier history, and lacks the last block, which is empty.
+		// Skip the methods whose responses differ because this node lacks the history before the snapshot and
+		// the final, empty block.
 		differ := []string{"ledger_getHistory", "ledger_findPayment", "ledger_listDebits", "ledger_listValidators", "eth_blockNumber"}
 		n.ask(func(q homes.Question) bool { return isRPC(q) && q.Newest && !slices.Contains(differ, q.Method) })
 	})
@@ -122,7 +124,7 @@ func TestSnapshotImports(t *testing.T) {
 
 // A release's key files, card, genesis document, transaction file and receipt proof can
 // be read.
-func TestFilesAreRead(t *testing.T) {
+func TestFilesWrittenByOldReleasesCanBeRead(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		genesis := r.Testdata("homes/genesis.json")
@@ -140,7 +142,7 @@ func TestFilesAreRead(t *testing.T) {
 }
 
 // A release's full receipt proof verifies against the genesis hash alone.
-func TestFullProofVerifies(t *testing.T) {
+func TestFullReceiptProofOfAnOldReleaseVerifies(t *testing.T) {
 	forEach(t, sinceSecond, func(t *testing.T, r released.Release) {
 		genesis, err := os.ReadFile(r.Testdata("homes/genesis.json"))
 		if err != nil {
@@ -151,8 +153,8 @@ func TestFullProofVerifies(t *testing.T) {
 	})
 }
 
-// A release's key proof verifies, and names the key to which its validator rotated.
-func TestKeyProofVerifies(t *testing.T) {
+// A proof of possession that an old release made for a consensus key rotation must verify, and contain the new key.
+func TestConsensusKeyProofOfAnOldReleaseVerifies(t *testing.T) {
 	forEach(t, sinceFifth, func(t *testing.T, r released.Release) {
 		want, err := nodehome.ReadConsensusKey(filepath.Join(unpack(t, r, homes.Stopped).home, "keys/priv_validator_key.json"))
 		check(t, err)

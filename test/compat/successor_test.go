@@ -42,7 +42,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// newNode creates a home for a successor's node, and signs its card.
+// newNode creates a home directory for a node of the successor network, and signs its member card.
 func (n *opened) newNode(name string, admin *crypto.PrivateKey) (nodehome.Dir, *card.Card) {
 	home := nodehome.Dir(filepath.Join(n.t.TempDir(), "node"))
 	_, err := nodehome.Init(home, config.Default())
@@ -74,7 +74,8 @@ func (n *opened) sources(names ...string) (o successor.Options) {
 	return o
 }
 
-// abandoning is like sources, and consents to the removal of each member whose recovery is pending.
+// abandoning returns the export options for the named sources. The options allow the export to drop every member with a
+// pending admin key recovery.
 func (n *opened) abandoning(names ...string) successor.Options {
 	o := n.sources(names...)
 	check(n.t, store.Inspect(nodehome.Dir(n.home).LedgerDir(), func(state ledger.Reader) error {
@@ -87,7 +88,8 @@ func (n *opened) abandoning(names ...string) successor.Options {
 	return o
 }
 
-// digests hashes the files in a directory that are not empty. An offline command may create an empty lock file.
+// digests hashes the non-empty files in a directory. It skips empty files, because an offline command
+// may create a lock file.
 func digests(t *testing.T, dir string) map[string][32]byte {
 	all := map[string][32]byte{}
 	check(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
@@ -99,8 +101,9 @@ func digests(t *testing.T, dir string) map[string][32]byte {
 	return all
 }
 
-// Each fixture uses its release's newest protocol version. Its killed home is ahead of its stopped home.
-func TestSuccessorOfARelease(t *testing.T) {
+// The successor network must keep the fixture's protocol version, which is the newest that its release supports. The
+// export reads two home directories, and must use the killed node's, which has more blocks.
+func TestSuccessorNetworkStartsFromAnOldReleasesData(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		home, c := n.newNode("Bank A", n.adminKey())
@@ -140,8 +143,9 @@ func TestSuccessorOfARelease(t *testing.T) {
 	})
 }
 
-// The home of a successor that a release founded gives the recorded responses, and continues its chain.
-func TestRecordedSuccessorResumes(t *testing.T) {
+// The current node starts on the data of a successor network that an old release created. It must give the recorded
+// responses and commit new blocks.
+func TestSuccessorNetworkOfAnOldReleaseContinuesAfterUpgrade(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.SuccessorNode)
 		n.start()
@@ -153,7 +157,7 @@ func TestRecordedSuccessorResumes(t *testing.T) {
 
 // A release's successor genesis matches the old chain. A node that has only that genesis and its
 // predecessor.state starts with the accounts and balances that the predecessor reported.
-func TestRecordedSuccessorGenesisHasTheBalances(t *testing.T) {
+func TestGenesisExportedByAnOldReleasePreservesBalances(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		file := filepath.Join(n.dir, homes.SuccessorGenesis)
@@ -187,7 +191,7 @@ func TestRecordedSuccessorGenesisHasTheBalances(t *testing.T) {
 	})
 }
 
-func TestExportRejectsMistakes(t *testing.T) {
+func TestGenesisExportRejectsInvalidOptionsAndSources(t *testing.T) {
 	t.Parallel()
 	n := unpack(t, sinceSecond[0], homes.Stopped)
 	admin := n.adminKey()
@@ -243,7 +247,8 @@ func TestExportRejectsMistakes(t *testing.T) {
 	}
 	check(t, unlock())
 
-	// Of several exports at once, after an interrupted one, exactly one succeeds.
+	// Leave the files of an interrupted export behind, and then run three exports concurrently.
+	// Exactly one must succeed.
 	check(t, os.MkdirAll(filepath.Join(parent, "out.partial", "output", "left over"), 0o700))
 	results := make([]error, 3)
 	var running sync.WaitGroup
@@ -259,7 +264,8 @@ func TestExportRejectsMistakes(t *testing.T) {
 		t.Fatalf("concurrent exports: %v", results)
 	}
 
-	// That export is behind the stopped home, and a document with another state root is not the result of any export.
+	// Verify must reject a genesis that was exported before the source's last block, and a genesis with
+	// a forged state root.
 	text, err := os.ReadFile(filepath.Join(parent, "out", successor.GenesisName))
 	check(t, err)
 	behind, err := genesis.Parse(text)
@@ -273,8 +279,9 @@ func TestExportRejectsMistakes(t *testing.T) {
 	}
 }
 
-// Each of these sources lacks committed blocks, or cannot show that it has them all.
-func TestSuccessorNeverDropsBlocksSilently(t *testing.T) {
+// If a data source lacks committed blocks, or may lack them, Export and Verify must fail until the operator explicitly
+// confirms the last block or accepts the loss.
+func TestGenesisExportNeedsConfirmationIfBlocksMayBeMissing(t *testing.T) {
 	t.Parallel()
 	n := unpack(t, sinceSecond[0], homes.Stopped)
 	_, c := n.newNode("Bank A", n.adminKey())

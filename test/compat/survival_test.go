@@ -26,8 +26,8 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// The nodes of an exposed network. Nodes 0 to 2 are honest and have the same power as faultyNode, and any three of those
-// four are a majority. The other nodes never decide a vote.
+// Node indexes for the tests in this file. Nodes 0 to 2 are honest, and each has the same voting power as faultyNode.
+// Any three of those four form a quorum. The other nodes have too little power to affect a vote.
 const (
 	upgradedNode   = 3 // a validator that always runs the current code
 	faultyNode     = 4
@@ -37,11 +37,12 @@ const (
 
 var exposedShares = []uint64{100, 100, 100, 10, 100, 1, 0}
 
-// evidenceAge is the number of blocks after which evidence expires. The faulty member has several turns in that time.
+// evidenceAge is the number of blocks after which evidence expires. The faulty validator proposes several
+// times in that period.
 const evidenceAge = 20
 
-// testUpgradedNodesSurvive gives a network with validators of 0.4.0 the inputs that stop that release. No upgraded node
-// may exit, and installing the current release must be enough to recover a node that did.
+// testUpgradedNodesSurvive sends blocks that crash release 0.4.0 to a network of 0.4.0 and current validators. No
+// current validator may exit. Installing the current release must be enough to recover a crashed 0.4.0 validator.
 func testUpgradedNodesSurvive(t *testing.T, binary string) {
 	cases := []struct{ old, holders int }{{3, 2}}
 	if network.InCampaign() {
@@ -77,10 +78,12 @@ func testLatestBlockTime(t *testing.T, binary string, old int) {
 	m.finish(nil)
 }
 
-// testExpiredEvidence lets evidence expire in the pools of the upgraded validators, and of the first `holders` old ones.
-// Two holders and the faulty member commit it, and an old validator that does not hold it then exits.
+// testExpiredEvidence lets evidence expire in the evidence pools of the upgraded validators and of the first `holders`
+// old validators. If holders is at least 2, those old validators and the faulty one commit the expired evidence. An old
+// validator that does not have the evidence in its pool then exits.
 func testExpiredEvidence(t *testing.T, binary string, old, holders int) {
-	m := newExposed(t, time.Minute) // the faulty member delivers evidence while the others wait for its proposal
+	// The propose timeout is long, because the faulty validator submits evidence before it sends its proposal.
+	m := newExposed(t, time.Minute)
 	plan := newExpiry(m, slices.Concat(m.rpc[:holders], m.rpc[old:]))
 	m.start(binary, old, plan.turn)
 	var committed []int64
@@ -89,7 +92,7 @@ func testExpiredEvidence(t *testing.T, binary string, old, holders int) {
 			at := plan.proposed.Load()
 			return at > 0 && m.Height() >= uint64(at)
 		})
-		m.install(0) // the evidence is still pending
+		m.install(0) // upgrade validator 0 while the expired evidence is still in its pool
 	} else {
 		m.upgradeUntil("expired evidence is committed", "too old", func() bool {
 			committed = plan.committed()
@@ -102,8 +105,8 @@ func testExpiredEvidence(t *testing.T, binary string, old, holders int) {
 // exposed is a network on protocol 4 with old validators and a faulty member.
 type exposed struct {
 	*mixed
-	old []int            // the nodes that have not been upgraded after an exit
-	rpc []*cometrpc.HTTP // of the honest validators
+	old []int            // the validators that started on the old release and have not crashed yet
+	rpc []*cometrpc.HTTP // CometBFT RPC clients for the honest validators
 }
 
 func newExposed(t *testing.T, timeoutPropose time.Duration) *exposed {
@@ -180,7 +183,7 @@ func (m *exposed) upgradeUntil(what, symptom string, condition func() bool) {
 			m.t.FailNow()
 		}
 		if !condition() {
-			_, err := m.send(upgradedNode, payer, m.payment()) // an idle chain is slow
+			_, err := m.send(upgradedNode, payer, m.payment()) // a payment triggers the next block sooner
 			return errors.Join(errors.New("not yet"), err)
 		}
 		return nil

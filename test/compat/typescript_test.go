@@ -18,7 +18,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// The TypeScript package continues from a release's deposit cursor, and continues the keys that either of its clients stored.
+// The current TypeScript client must resume listing deposits from an old release's cursor. It must also honour the
+// idempotency keys that the release's Go and TypeScript clients stored.
 func TestTypeScriptResumes(t *testing.T) {
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("it needs Node.js 20 and npm")
@@ -37,7 +38,8 @@ func TestTypeScriptResumes(t *testing.T) {
 // cursorHash matches the end of a cursor that has its block's hash. The cursors of release 0.4.0 have only the position.
 var cursorHash = regexp.MustCompile(`(:\d+:-?\d+):[0-9a-f]{16}"`)
 
-// resumeDeposits checks that the first recorded cursor is followed by the other batches, with the same deposit IDs.
+// resumeDeposits lists deposits from the first recorded batch's cursor. It expects the remaining recorded batches, with
+// the same deposit IDs.
 func (n *opened) resumeDeposits() {
 	var batches []struct {
 		Cursor   string

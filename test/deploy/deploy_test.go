@@ -63,7 +63,7 @@ func TestContainersHaveAWritableTmp(t *testing.T) {
 	root := find(t, "Dockerfile", `mkdir -m 1777 (\S+)/tmp$`)[0]
 	find(t, "Dockerfile", `^COPY --from=build `+root+`/ /$`)
 
-	// These two make the root file system read-only.
+	// The Compose file and the Helm chart make the root file system read-only, so both must mount a volume at /tmp.
 	for _, volumes := range find(t, "deploy/compose.yml", `volumes: \[(.*?)\]`) {
 		if !strings.Contains(volumes, `"/tmp"`) {
 			t.Errorf("a service in deploy/compose.yml has no /tmp among %s", volumes)
@@ -80,7 +80,7 @@ func TestImageHasTheBinaryThatTheChartRuns(t *testing.T) {
 }
 
 // scripts/release also takes its Go version from the Dockerfile.
-func TestImageUsesAPatchReleaseOfTheMinimumGo(t *testing.T) {
+func TestDockerfileAndGoModUseTheSameGoMinorVersion(t *testing.T) {
 	minimum := "go" + find(t, "go.mod", `^go (\S+)$`)[0]
 	image := "go" + find(t, "Dockerfile", `^FROM golang:(\d+\.\d+\.\d+)-\w+ AS build$`)[0]
 	if minimum != version.Lang(image)+".0" {
@@ -88,7 +88,7 @@ func TestImageUsesAPatchReleaseOfTheMinimumGo(t *testing.T) {
 	}
 }
 
-func TestChartSetsTheJobLabelOfTheAlerts(t *testing.T) {
+func TestHelmChartSetsTheJobLabelThatAlertsSelect(t *testing.T) {
 	label := find(t, "deploy/helm/templates/node.yaml", `dict "job" "(\w+)"`)[0]
 	for _, job := range find(t, "deploy/alerts.yml", `\bjob="(\w+)"`) {
 		if job != label {

@@ -9,9 +9,9 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// TestApprovals runs the commands of docs/APPROVALS.md in one shell, on other ports. test/e2e/approvals.test.mjs
+// The test runs the commands of docs/APPROVALS.md in one shell, on other ports. test/e2e/approvals.test.mjs
 // follows the steps in the browser.
-func TestApprovals(t *testing.T) {
+func TestApprovalsGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	const guide = "../../docs/APPROVALS.md"
 	address := devnettest.FreeAddress(t)

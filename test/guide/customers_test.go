@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCustomers runs the shell blocks of docs/CUSTOMERS.md in one shell.
-func TestCustomers(t *testing.T) {
+// The test runs the shell blocks of docs/CUSTOMERS.md in one shell.
+func TestCustomersGuideCommandsWork(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/CUSTOMERS.md"), "")
 	out := run(t, freshPorts(t, script))
 	for _, want := range []string{"EUR         100", "paid 12.34 EUR to", "\nexit code 3", "not created: exit code 3"} {

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// history is what useEveryOperation leaves behind.
+// history identifies the ledger objects and transactions that useEveryOperation creates for later checks.
 type history struct {
 	bond    crypto.Address // an asset that validator2 issues
 	hold    crypto.Address // an open hold, whose payee "customer" is sponsored by validator2

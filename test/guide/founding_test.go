@@ -22,9 +22,9 @@ import (
 
 func TestMain(m *testing.M) { network.Main(m) }
 
-// TestFounding runs every command of docs/FOUNDING.md in one shell, with the real binary. It replaces the guide's
+// The test runs every command of docs/FOUNDING.md in one shell, with the real binary. It replaces the guide's
 // ports, which may be in use.
-func TestFounding(t *testing.T) {
+func TestFoundingGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	blocks := commands(t, "../../docs/FOUNDING.md")
 	var script strings.Builder
@@ -38,11 +38,11 @@ func TestFounding(t *testing.T) {
 		times int
 	}{
 		{"is now a node of \"Bank ", 4},
-		{"network     eu-clearing-1 ", 4 + 3}, // create twice, verify, and status on all four
+		{"network     eu-clearing-1 ", 4 + 3}, // printed by status on four nodes, by create twice, and by verify
 		{", up to date", 4},
 		{fmt.Sprintf("protocol    %d", ledger.Protocol), 3},
 		{"applied  setKeys", 1},
-		{"applied  issue", 1}, // by two officers
+		{"applied  issue", 1}, // signed by two of the bank's officers
 		{"applied  transfer", 1},
 		{"12.34", 1},
 		{"bank-e is now a node of eu-clearing-1", 1},

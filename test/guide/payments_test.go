@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// TestPaymentsGuide runs every command of docs/PAYMENTS.md and docs/CLIENT-AUTHORS.md in one shell. It is not parallel,
-// because it uses the same ports as TestWallets.
-func TestPaymentsGuide(t *testing.T) {
+// The test runs every command of docs/PAYMENTS.md and docs/CLIENT-AUTHORS.md in one shell, on unused ports.
+func TestPaymentsGuideCommandsWork(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/PAYMENTS.md"), "")
 	script += strings.Join(commands(t, "../../docs/CLIENT-AUTHORS.md"), "")
 	out := run(t, otherBase(t, script, "8545"))
@@ -20,8 +19,8 @@ func TestPaymentsGuide(t *testing.T) {
 	}
 }
 
-// TestBulkPayments runs every command of docs/BULK-PAYMENTS.md in one shell.
-func TestBulkPayments(t *testing.T) {
+// The test runs every command of docs/BULK-PAYMENTS.md in one shell.
+func TestBulkPaymentsGuideCommandsWork(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/BULK-PAYMENTS.md"), "")
 	out := run(t, otherBase(t, script, "8545"))
 	for _, want := range []string{"1200.00,INV-2026-001,unsent", "exit code 11", "INV-2026-002,skipped", "INV-2026-003,paid", "applied  transfer"} {

@@ -23,7 +23,8 @@ func TestRecovery(t *testing.T) {
 		"/srv/", "srv/", "/mnt/", "mnt/", "NODEID@10.0.0.2:26659", "$NODE@127.0.0.1:26659",
 		"811", "$LAST", "812", "$((LAST + 1))", "0x5f3c…", "$TX",
 		"2027-01-31T18:00:00Z", time.Now().Add(time.Hour).Format(time.RFC3339), "tally start", "exec tally start",
-		"tally signer start", "exec tally signer start", "tally explorer", "exec tally explorer", // so that $! is their PID
+		// exec makes $! the PID of tally instead of a subshell.
+		"tally signer start", "exec tally signer start", "tally explorer", "exec tally explorer",
 	)
 	var script strings.Builder
 	for i, block := range blocks {

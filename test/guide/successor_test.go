@@ -32,9 +32,9 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// TestSuccessor runs every command of docs/SUCCESSOR.md with real processes. Validators 2 and 3 vanish under load.
+// The test runs every command of docs/SUCCESSOR.md with real processes. Validators 2 and 3 vanish under load.
 // Bank A, which runs validator 0, has pruned its blocks and stopped earlier than Bank B.
-func TestSuccessor(t *testing.T) {
+func TestSuccessorGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	old := network.New(t, 4, network.Options{
 		Genesis: func(g *ledger.Genesis) { g.Protocol = ledger.Protocol }, People: []string{"alice", "bob", "carol"},
@@ -62,7 +62,8 @@ func TestSuccessor(t *testing.T) {
 		status, err := old.RPC(0).Status(t.Context())
 		return errors.Join(err, unless(status.EarliestHeight > 1, "it has every block"))
 	})
-	old.Stop(0) // while the network is idle, so that it has no votes for blocks that it has not stored
+	// Stop validator 0 while the network is idle, so that it has not voted for any block that it has not stored.
+	old.Stop(0)
 	load := old.StartLoad(network.LoadOptions{Seed: 1})
 	load.WaitReceipts(40)
 	old.Kill(2, 3)
@@ -118,8 +119,9 @@ func TestSuccessor(t *testing.T) {
 	s.checkReaders(nodes, past.bond)
 }
 
-// checkRecoveryNeedsConsent checks that members whose recovery is proposed or pending are neither dropped silently nor
-// taken over by the recovery's key. It returns the flags that abandon them.
+// checkRecoveryNeedsConsent tests the export of members with an unfinished admin key recovery. The export must fail
+// unless --abandon-member names each of them, and must reject a member card that the proposed new key signed. It returns
+// the required --abandon-member flags.
 func (b *bank) checkRecoveryNeedsConsent() (flags string) {
 	proposed, pending := " --abandon-member "+ledgertest.Address("validator2").String(), " --abandon-member "+ledgertest.Address("validator3").String()
 	key := must(keystore.Store(b.t.TempDir(), ledgertest.Key("officer"), "trial", true))(b.t)
@@ -153,14 +155,14 @@ func must[T any](value T, err error) func(*testing.T) T {
 	}
 }
 
-// succession is the members of the successor, and the runbook that they follow.
+// succession holds the banks that found the successor network, and the commands of docs/SUCCESSOR.md that they run.
 type succession struct {
 	t         *testing.T
 	old       *network.Network
 	functions string // one shell function for each code block of the runbook
 	banks     []*bank
 	start     time.Time
-	last      ledger.Height // of the old chain
+	last      ledger.Height // the last height of the old chain
 }
 
 // bank is a member's machine. Its directory stands for the root of the file system.
@@ -194,7 +196,8 @@ func newSuccession(t *testing.T, old *network.Network) *succession {
 		s.banks = append(s.banks, b)
 		must(0, os.Mkdir(b.dir, 0o700))(t)
 		b.run("mkdir -p srv mnt/offline ../cards; ln -s ../cards cards")
-		if i < 2 { // the test network keeps no admin keys in its homes
+		// The test network does not store admin keys on disk, so write them for the two continuing banks.
+		if i < 2 {
 			must(keystore.Store(old.Home(i).KeysDir(), ledgertest.Key(name), "trial", true))(t)
 			must(0, nodehome.WriteJSON(old.Home(i).MemberFile(), 0o644, nodehome.Organisation{Name: name, Admin: ledgertest.Address(name)}))(t)
 			must(0, os.Symlink(string(old.Home(i)), filepath.Join(b.dir, "srv/tally")))(t)
@@ -225,7 +228,7 @@ func (b *bank) background(script string) {
 	cmd := b.command("exec >>node.log 2>&1; " + script)
 	must(0, cmd.Start())(b.t)
 	b.t.Cleanup(func() {
-		_ = cmd.Wait() // the end of the test's context has killed it
+		_ = cmd.Wait() // cancelling the test's context has already killed the process
 		if b.t.Failed() {
 			b.t.Log(b.name, logs(b.dir))
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// patientCurl makes curl wait until the explorer has indexed the node's latest block. A reader types too slowly to
-// need this.
+// patientCurl makes curl wait until the explorer has indexed the node's latest block. The tutorial omits this wait,
+// because indexing finishes before a person can type the next command.
 const patientCurl = `curl() {
 	latest=$(tally status | awk '$1 == "height" { print $2 + 0 }')
 	until command curl --noproxy '*' -fs "http://127.0.0.1:8845/api/v1/blocks/$latest" > /dev/null; do sleep 0.2; done
@@ -23,9 +23,9 @@ const patientCurl = `curl() {
 }
 `
 
-// TestTutorialAndRecipesPrintWhatTheyShow runs each page's sh blocks in one shell, on other ports. A text block shows
+// TestTutorialCommandsPrintTheDocumentedOutput runs each page's sh blocks in one shell, on other ports. A text block shows
 // some of the lines that the preceding sh block must print.
-func TestTutorialAndRecipesPrintWhatTheyShow(t *testing.T) {
+func TestTutorialCommandsPrintTheDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	const separator = "== next block"
 	for _, page := range []string{"TUTORIAL.md", "ASSETS.md", "HOLDS.md"} {

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// TestWallets runs every command of docs/WALLETS.md in one shell, on other ports.
-func TestWallets(t *testing.T) {
+// The test runs every command of docs/WALLETS.md in one shell, on other ports.
+func TestWalletsGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	var script strings.Builder
 	fmt.Fprintln(&script, "set -eu")
@@ -57,7 +57,7 @@ func TestWalletsGuideHasTheSetupCommands(t *testing.T) {
 	}
 }
 
-// otherBase replaces the guide's base port with that of unused ports for a devnet of four validators.
+// otherBase replaces the guide's base port in a script with the start of a free port range for a four-validator devnet.
 func otherBase(t *testing.T, script, guides string) string {
 	t.Helper()
 	return regexp.MustCompile(`\b`+guides+`\b`).ReplaceAllString(script, strconv.Itoa(devnettest.FreePorts(t, 4)))

@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Validator 3 is 300 ms away, and reaches the others only through validator 2, as through a sentry. Under load, its
-// votes are too late for any commit.
+// Validator 3 has a round-trip time of 300 ms, and connects only to validator 2, which acts like a sentry node. Under
+// load, its votes arrive too late to be included in any commit. It must still get to propose once it is online.
 func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
 	t.Parallel()
 	const far, relay = 3, 2
@@ -30,7 +30,7 @@ func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
 				c.P2P.Peers = nil
 			case relay:
 			default:
-				c.P2P.Peers = c.P2P.Peers[:len(c.P2P.Peers)-1] // the last is the far validator
+				c.P2P.Peers = c.P2P.Peers[:len(c.P2P.Peers)-1] // drop the last peer, which is validator 3
 			}
 		},
 	})
@@ -50,7 +50,7 @@ func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
 	address := n.WaitHeight(far, 1).ValidatorAddress
 	n.WaitCaughtUp(n.All()...)
 	load := n.StartLoad(LoadOptions{To: []int{0, 1, relay}})
-	next := n.WaitHeight(0, 1).Height + 4 // after a turn under load
+	next := n.WaitHeight(0, 1).Height + 4 // skip one full rotation of proposers under load
 	n.Until("the far validator has proposed a block", func() error {
 		for last := n.WaitHeight(0, 1).Height; next <= last; next++ {
 			var b wire.Block

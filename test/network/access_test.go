@@ -41,7 +41,7 @@ func (n *Network) hangUp(i int, said string) {
 
 // A node with TLS serves clients with API keys, and health checks still work. SIGHUP revokes the key of an open
 // WebSocket, loads a new certificate and tolerates invalid files. No secret is logged.
-func TestAccess(t *testing.T) {
+func TestNodeEnforcesTLSAndAPIKeysAndReloadsThemOnSIGHUP(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{Config: func(_ int, c *config.Config) {
 		c.RPC.TLSCert = "cert.pem"

@@ -20,7 +20,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 )
 
-// This file reads the copies of blocks from the disk, without the checks that TestAccidents tests.
+// This file reads blocks directly from databases, backups and archives. It avoids tally's own verification commands,
+// because those are under test.
 
 // blockSet maps the hashes of blocks to their heights.
 type blockSet map[crypto.Hash]int64
@@ -34,8 +35,8 @@ func (set blockSet) top() (top int64) {
 	return top
 }
 
-// audit fails the test if a block has lost its last copy since the previous audit, or if the
-// validator has signed a second block at some height although it could have known better.
+// audit fails the test if the last copy of any block has disappeared since the previous audit. It also fails if two
+// different blocks have the same height, unless mayFork is set.
 func (s *installation) audit(after string) {
 	s.t.Helper()
 	now := s.survey()
@@ -77,10 +78,11 @@ func (s *installation) survey() blockSet {
 	return found
 }
 
-// maxAccidentHeight is more than any installation reaches.
+// maxAccidentHeight is an upper bound on the chain height in these tests.
 const maxAccidentHeight = 1000
 
-// addDatabase adds the blocks in a data directory. Each block of these tests has one part.
+// addDatabase adds the blocks in a data directory. It reads only part 0 of each, because these blocks are
+// too small to be split.
 func (set blockSet) addDatabase(data string) error {
 	return pebbledb.Inspect("blockstore", data, func(db *pebbledb.DB) (problems error) {
 		for height := 1; height < maxAccidentHeight; height++ {
@@ -141,8 +143,8 @@ func readGeneration(dir string) (g *generation) {
 	return g
 }
 
-// unpack copies the stored files with a path prefix into a temporary home, and passes its data
-// directory to use. The error includes missing and modified files.
+// unpack copies the backup's files whose paths start with prefix into a temporary home directory, and calls `use` with
+// its data directory. Missing or modified files are reported in the error.
 func (s *installation) unpack(dir string, g *generation, prefix string, use func(data string) error) (problems error) {
 	home, err := os.MkdirTemp(s.safe, "unpacked")
 	s.check(err)
@@ -162,8 +164,8 @@ func (s *installation) unpack(dir string, g *generation, prefix string, use func
 	return errors.Join(problems, use(filepath.Join(home, "data")))
 }
 
-// inspectBackup returns the last block of a generation. It fails unless every file is unmodified,
-// every database can be read, and the blocks have no gap.
+// inspectBackup returns the last height of the latest or the previous backup in dir. It fails unless every file is
+// unmodified, every database can be read, and the blocks have no gap.
 func (s *installation) inspectBackup(dir string, previous bool) (last int64, err error) {
 	g := readGeneration(dir)
 	if g != nil && previous {

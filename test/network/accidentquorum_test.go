@@ -25,9 +25,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestAccidentsOfFourValidators destroys the data of all validators, and follows docs/RECOVERY.md. No block is
-// committed until the operators resume voting, a last-sign state that shows a lost block is reported, and the
-// runbook ends with a working chain. A campaign cycles through all nine combinations.
+// The test destroys the data of all validators, and follows docs/RECOVERY.md. No block may be committed until the
+// operators resume voting. A validator must report if it has signed a block that is now lost. The chain must work at the
+// end. Long runs cover all nine combinations of the backup's age and the last-sign state's condition.
 func TestAccidentsOfFourValidators(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
@@ -74,12 +74,12 @@ func TestAccidentsOfFourValidators(t *testing.T) {
 // totalLoss is a network whose validators all lose their data.
 type totalLoss struct {
 	*installation
-	copies map[string]chainCopy // by the number of blocks that they lack
+	copies map[string]chainCopy // backups and archives, keyed by how many blocks they lack
 }
 
 // chainCopy is a backup or an archive.
 type chainCopy struct {
-	restore []string // the command
+	restore []string // the tally arguments that restore this copy
 	height  int64
 }
 
@@ -101,8 +101,8 @@ func (s *totalLoss) key(i int) *privval.FilePV {
 	return key
 }
 
-// operate makes payments and copies, and kills the validators. If midRound is set, two of them have voted on a
-// block that is not committed.
+// operate makes payments, backups and an archive, and leaves all validators killed. If midRound is set, two validators
+// have voted on a block that was not committed.
 func (s *totalLoss) operate(midRound bool) {
 	s.StartAll()
 	s.pay(3)
@@ -146,7 +146,8 @@ func (s *totalLoss) lastVote(i int, height int64) *cmtproto.Vote {
 	return last
 }
 
-// setSignState loses validator i's last-sign state, or makes it as old as the block at staleHeight.
+// setSignState deletes validator i's last-sign state if state is "lost", or rewinds it to
+// staleHeight if state is "stale".
 func (s *totalLoss) setSignState(i int, state string, staleHeight int64) {
 	if state != "current" {
 		s.check(os.RemoveAll(s.Home(i).ValidatorLockFile()))
@@ -166,7 +167,8 @@ func (s *totalLoss) setSignState(i int, state string, staleHeight int64) {
 	}
 }
 
-// hasLockedBlock reports whether validator i's lock record has the block of its last height, which is then not lost.
+// hasLockedBlock reports whether validator i's consensus lock record contains the block at its last signed height. If
+// so, the validator can recover that block.
 func (s *totalLoss) hasLockedBlock(i int) bool {
 	var record struct {
 		Request signer.HRS
@@ -187,7 +189,8 @@ func (s *totalLoss) removeData(i int, signStates bool) {
 	}
 }
 
-// restoreAll is step 3 of the runbook. Every validator must pause voting.
+// restoreAll restores and starts every validator, as in step 3 of docs/RECOVERY.md. Each must report
+// that voting is paused.
 func (s *totalLoss) restoreAll(c chainCopy) {
 	for _, i := range s.All() {
 		s.removeData(i, false)
@@ -207,7 +210,8 @@ func (s *totalLoss) restoreAll(c chainCopy) {
 	}
 }
 
-// resumeAll is step 4 of the runbook, up to the restart. It returns false if a validator refuses.
+// resumeAll stops each validator and runs `tally resume-votes`, as in step 4 of docs/RECOVERY.md. It returns false if
+// the command refuses for any validator.
 func (s *totalLoss) resumeAll(next int64) (resumed bool) {
 	resumed = true
 	for _, i := range s.All() {
@@ -233,8 +237,8 @@ func (s *totalLoss) resumeAll(next int64) (resumed bool) {
 	return resumed
 }
 
-// restart starts the resumed validators. If too many report that their lost votes keep them from voting, it stops
-// them again and returns false.
+// restart starts the validators, and waits for block `next`. If two or more report that they cannot vote because their
+// earlier votes were lost, it kills all validators and returns false.
 func (s *totalLoss) restart(next int64) (committed bool) {
 	s.StartAll()
 	s.Until("the chain resumes, or the validators say why it cannot", func() error {
@@ -255,7 +259,8 @@ func (s *totalLoss) restart(next int64) (committed bool) {
 	return committed
 }
 
-// continueWithoutLostBlocks follows that section of the runbook, on stopped validators.
+// continueWithoutLostBlocks follows "Continuing without lost blocks" in docs/RECOVERY.md. The
+// validators must be stopped.
 func (s *totalLoss) continueWithoutLostBlocks(next int64) {
 	s.t.Log("continuing without lost blocks")
 	for _, i := range s.All() {
@@ -275,7 +280,7 @@ func (s *totalLoss) continueWithoutLostBlocks(next int64) {
 		})
 	}
 	if len(paused) < 2 {
-		return // the others commit blocks, which ends the pause
+		return // the other validators have a quorum, and their blocks end the voting pause
 	}
 	for _, i := range paused {
 		s.Stop(i)

@@ -19,8 +19,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// try runs a command, which may fail but must neither crash nor hang. If no node is running, it
-// then audits the copies. It returns the standard output.
+// try runs a tally command, and returns its standard output. The command may fail, but must not crash or hang. If no
+// node is running, try then checks that the command destroyed no block's last copy.
 func (s *installation) try(arguments ...string) (out []byte, ok bool) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), stallTimeout)
@@ -50,8 +50,9 @@ func (s *installation) mustTry(arguments ...string) []byte {
 	return out
 }
 
-// recover follows docs/RECOVERY.md, deciding only by what the commands report. A scheduled job
-// that nobody disabled runs between the steps. It returns false if no usable copy is left.
+// recover follows docs/RECOVERY.md, using only the commands' output to choose each step. The nightly backup and
+// archive jobs randomly run between steps, as if the operator forgot to disable them. It returns false if no usable
+// backup or archive is left.
 func (s *installation) recover() bool {
 	forgottenJob := func() {
 		if s.random.IntN(3) == 0 {
@@ -69,7 +70,7 @@ func (s *installation) recover() bool {
 	if source != nil {
 		restore := append([]string{"restore", "--home", s.home()}, source...)
 		if _, ok := s.try(restore...); !ok {
-			archived = 0 // the archive is damaged or has another history
+			archived = 0 // the archive is damaged, or its blocks conflict with the backup's
 			s.moveDataAside()
 			s.mustTry(append(restore, "--ignore-archive")...)
 		}
@@ -118,8 +119,8 @@ func (s *installation) moveDataAside() {
 	}
 }
 
-// latestBackup checks every backup, and returns the arguments that restore the latest sound one
-// with its last block.
+// latestBackup finds the intact backup with the most blocks. It returns that backup's `tally restore`
+// arguments and last height.
 func (s *installation) latestBackup() (source []string, height int64) {
 	replica := filepath.Join(s.volumes, "replica-copy")
 	s.try("backup", "--home", string(s.Home(readReplica)), replica)
@@ -166,15 +167,16 @@ func (s *installation) useNewArchive() {
 	s.mustTry("archive", "create", "--home", s.home(), s.archive)
 }
 
-// resume starts the restored validator, which must have the blocks up to want and must not vote
-// until the operator says so.
+// resume starts the restored validator, which must have all blocks up to height `want`, and must pause voting. It then
+// stops the validator and runs `tally resume-votes`.
 func (s *installation) resume(want int64) {
 	restored := blockSet{}
 	s.check(restored.addDatabase(s.Home(soleValidator).DataDir()))
 	if restored.top() < want {
 		s.t.Fatalf("restored %d blocks, but a sound copy has %d", restored.top(), want)
 	}
-	// "Continuing without lost blocks": the last-sign state may be beyond the restored blocks.
+	// The last-sign state may be ahead of the restored blocks. Move it aside, as "Continuing without lost blocks" in
+	// docs/RECOVERY.md says.
 	states, err := filepath.Glob(filepath.Join(s.Home(soleValidator).DataDir(), "priv_validator_*.json"))
 	for _, file := range states {
 		err = errors.Join(err, os.Rename(file, filepath.Join(s.safe, filepath.Base(file))))
@@ -197,8 +199,8 @@ func (s *installation) resume(want int64) {
 	s.mustTry("resume-votes", "--home", s.home(), "--height", fmt.Sprint(next))
 }
 
-// reconnect restarts the nodes and the jobs. The validator must pay and be backed up again, even
-// if the replica has abandoned blocks.
+// reconnect restarts both nodes and runs the nightly jobs. Payments and backups must work again on the validator, even
+// if the replica still has blocks that the recovery discarded.
 func (s *installation) reconnect() {
 	s.Start(soleValidator)
 	s.pay(2)

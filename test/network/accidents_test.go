@@ -21,15 +21,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The nodes of an installation.
+// The indexes of the two nodes in this test's network.
 const (
 	soleValidator = iota
 	readReplica
 )
 
-// TestAccidents combines two or three operator accidents. The service manager and the
-// scheduled jobs continue unattended, and then the operator follows docs/RECOVERY.md.
-// Throughout, no command destroys the last copy of a block, and no check passes a damaged copy.
+// The test damages two or three of a validator's data, keys, backup and archive. Automatic restarts and nightly jobs
+// continue for a while, and then the operator follows docs/RECOVERY.md. No command may destroy the last copy of a block,
+// and no verification may accept a damaged backup or archive.
 func TestAccidents(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
@@ -60,13 +60,13 @@ type installation struct {
 	*Network
 	random          *rand.Rand
 	volumes         string // contains every backup, archive and unmounted volume
-	safe            string // the operator's copy of the keys, and the stale copies that accidents put back
-	backup, archive string // the directories of the scheduled jobs
+	safe            string // a directory with spare keys, and with old copies of the data, backup and archive
+	backup, archive string // the directories that the nightly jobs write to
 	commands        int
-	nonce           ledger.Nonce // of the next payment
+	nonce           ledger.Nonce // the next payment's nonce
 
 	blocks  blockSet // all blocks of which an intact copy exists
-	mayFork bool     // nothing that the validator can see shows that it has lost blocks
+	mayFork bool     // a fork is tolerated, because blocks were lost undetectably or discarded on purpose
 }
 
 func newInstallation(t *testing.T, random *rand.Rand) *installation {
@@ -147,14 +147,14 @@ func (s *installation) pay(count int) {
 	}
 }
 
-// operateNormally runs three days of payments and nightly jobs. It keeps the first day's data,
-// backup and archive as stale copies, and the replica goes offline on a random day.
+// operateNormally simulates three days of payments with nightly backup and archive jobs. It saves copies of the first
+// day's data, backup and archive, for later use as stale versions. The replica goes offline on a random day.
 func (s *installation) operateNormally() {
 	s.Start(soleValidator)
 	s.WaitHeight(soleValidator, 1)
 	s.admitReplica()
 	s.Start(readReplica)
-	s.WaitHeight(readReplica, 1) // before the validator can prune
+	s.WaitHeight(readReplica, 1) // the replica must sync block 1 before the validator prunes it
 	for day, replicaStops := 0, s.random.IntN(3); day < 3; day++ {
 		s.pay(3 + s.random.IntN(5))
 		if day == replicaStops {
@@ -162,7 +162,9 @@ func (s *installation) operateNormally() {
 		}
 		s.mustTry("archive", "create", "--home", s.home(), s.archive)
 		s.pay(s.random.IntN(3))
-		if _, ok := s.try("backup", "--home", s.home(), s.backup); !ok { // pruning has passed the backup's last block
+		// Updating the backup fails if the node has pruned past the backup's last block. In that
+		// case, start a new backup.
+		if _, ok := s.try("backup", "--home", s.home(), s.backup); !ok {
 			s.backup += "+"
 			s.mustTry("backup", "--home", s.home(), s.backup)
 		}
@@ -191,8 +193,8 @@ func (s *installation) places() map[string]string {
 	return map[string]string{"data": s.Home(soleValidator).DataDir(), "backup": s.backup, "archive": s.archive}
 }
 
-// accidents lists what can go wrong with each place. Losing the data is the usual start of a
-// recovery, so it is the most frequent.
+// accidents lists the possible kinds of damage for each directory. "lost" appears twice for the data directory, because
+// that is the most common reason for a recovery.
 var accidents = map[string][]string{
 	"data":    {"lost", "lost", "stale", "corrupt", "corrupt blocks", "lacks a file"},
 	"backup":  {"lost", "stale", "corrupt", "lacks a file", "unmounted"},
@@ -200,7 +202,7 @@ var accidents = map[string][]string{
 	"keys":    {"lost", "stale", "truncated"},
 }
 
-// sufferAccidents damages two or three places.
+// sufferAccidents damages two or three of the data, backup, archive and keys directories.
 func (s *installation) sufferAccidents() {
 	places := []string{"backup", "archive", "keys"}
 	s.random.Shuffle(len(places), func(i, j int) { places[i], places[j] = places[j], places[i] })
@@ -224,7 +226,7 @@ func (s *installation) damage(place, accident string) {
 	switch {
 	case accident == "lost":
 		s.check(os.RemoveAll(dir))
-	case accident == "stale" && place == "keys": // a consensus key that the chain does not know
+	case accident == "stale" && place == "keys": // install a consensus key that is not in the validator set
 		s.replaceFile(key, filepath.Join(stale, filepath.Base(key)))
 	case accident == "stale":
 		s.check(os.RemoveAll(dir))
@@ -248,7 +250,7 @@ func (s *installation) damage(place, accident string) {
 	}
 }
 
-// unmounted is appended to the path of a volume's content while it is not mounted.
+// unmounted is the suffix with which a directory is renamed to simulate an unmounted volume.
 const unmounted = ".unmounted"
 
 func (s *installation) replaceFile(path, from string) {
@@ -257,8 +259,8 @@ func (s *installation) replaceFile(path, from string) {
 	write(s.t, path, string(data))
 }
 
-// runUnattended is the time before anyone notices. The node is restarted automatically, the
-// replica may return, and the nightly jobs run while the node runs and after it has stopped.
+// runUnattended simulates the period before an operator notices the damage. The validator restarts, and the replica may
+// come back online. The nightly jobs run twice: once with the validator started, and once after it is killed.
 func (s *installation) runUnattended() {
 	s.Start(soleValidator)
 	if s.random.IntN(2) == 0 {

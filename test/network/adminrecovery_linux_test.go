@@ -21,15 +21,16 @@ import (
 )
 
 const (
-	// lost is the member that loses its admin key. It and member 0 run the two validators. Members 2 and 3
-	// only vote, because the default threshold needs three votes besides the lost one.
+	// lost is the index of the member that loses its admin key. It and member 0 run the two validators. Members 2 and 3
+	// only vote on proposals, because a recovery needs three votes from other members.
 	lost = 1
 
 	recoveryDelay = ledger.RecoveryDelay * time.Second
-	// clockStep is the longest step of the clocks that the ledger does not mistake for a halt. The margin is
-	// for the real time that passes until the next block.
+	// clockStep is the largest clock jump that the ledger does not treat as a chain halt. It leaves a margin for the
+	// real time that passes until the next block.
 	clockStep = ledger.RecoveryHaltTime*time.Second - 2*stallTimeout
-	// checkMargin covers the time between two checks of a recovery, and the real time that a restart takes.
+	// checkMargin is how late a key recovery may take effect. It allows for the ledger's check
+	// interval and for a restart.
 	checkMargin = ledger.RecoveryCheckInterval*time.Second + 2*stallTimeout
 )
 
@@ -38,14 +39,14 @@ type recoveryDrill struct {
 	*Network
 	book    *runbook
 	clock   *sharedClock
-	admin   crypto.Address // of the member that loses its key
+	admin   crypto.Address // the admin account of the member that loses its key
 	keys    []string       // the directory with each member's original admin key
 	newKeys string         // the directory with the new keys
-	nonce   ledger.Nonce   // of the next payment that produces a block
+	nonce   ledger.Nonce   // the nonce of the next payment that is sent to trigger a block
 }
 
-// TestAdminRecoveryRunbook runs every command of docs/ADMIN-RECOVERY.md, on validators whose clocks advance by weeks.
-func TestAdminRecoveryRunbook(t *testing.T) {
+// The test runs every command of docs/ADMIN-RECOVERY.md, on validators whose clocks advance by weeks.
+func TestAdminRecoveryRunbookReplacesALostAdminKey(t *testing.T) {
 	t.Parallel()
 	d := newRecoveryDrill(t)
 	d.grantAllowance()
@@ -102,7 +103,7 @@ func newRecoveryDrill(t *testing.T) *recoveryDrill {
 	return d
 }
 
-// generateKeys generates the three new keys, and returns the authority that the runbook proposes.
+// generateKeys generates three new admin keys, and returns them as the 2-of-3 key set that the runbook proposes.
 func (d *recoveryDrill) generateKeys() ledger.Authority {
 	authority := ledger.Authority{Threshold: 2}
 	for i := range 3 {
@@ -138,8 +139,8 @@ func (d *recoveryDrill) vote() output {
 	return d.book.run(d.keys[3], "4. Vote", 0)
 }
 
-// runThroughDelay runs the chain for seven days, with a longer halt in the middle, and checks that the recovery stays
-// pending until the end.
+// runThroughDelay simulates the seven-day recovery delay, with a ten-day chain halt in the middle. The halt must not
+// count towards the delay, and the old keys must stay in place until the delay ends.
 func (d *recoveryDrill) runThroughDelay(started time.Time, oldKeys ledger.Authority) {
 	d.watch(started.Add(recoveryDelay))
 	d.runUntil(started.Add(recoveryDelay / 2))
@@ -160,7 +161,7 @@ func (d *recoveryDrill) runThroughDelay(started time.Time, oldKeys ledger.Author
 // watch checks that the member's operator can see the recovery, and the allowance that it will revoke.
 func (d *recoveryDrill) watch(effect time.Time) {
 	d.t.Helper()
-	const doctorFindings = 10 // the exit code
+	const doctorFindings = 10 // the exit code of `tally doctor` when it finds problems
 	d.WaitHeight(lost, d.Height())
 	report := d.book.run(d.keys[lost], "5. Watch the recovery", 0)
 	report.wants(doctorFindings, "keys change at "+describe.UTC(uint64(effect.Unix())))
@@ -169,7 +170,8 @@ func (d *recoveryDrill) watch(effect time.Time) {
 	d.book.run(d.keys[lost], "5. Watch the recovery", 1).wants(0, address(0).String())
 }
 
-// useKeys checks that the old key is rejected, and that the new keys govern, issue and manage customers.
+// useKeys checks that the old admin key is rejected, and that the new keys can create a proposal, issue an asset and
+// freeze a customer's account.
 func (d *recoveryDrill) useKeys() {
 	d.t.Helper()
 	const step, rejected = "6. Use the new keys", 7
@@ -188,7 +190,8 @@ func (d *recoveryDrill) useKeys() {
 // runUntil advances the clocks to the given time in steps, and waits for a block after each step.
 func (d *recoveryDrill) runUntil(end time.Time) {
 	d.t.Helper()
-	// Each step starts from the previous step's time, so that slow blocks cannot add up to a halt.
+	// Compute each step from the previous target time, not from the current time. Otherwise, a slow block could widen
+	// the gap between block times until the ledger treats it as a chain halt.
 	for at := d.clock.now(); at.Before(end); {
 		at = at.Add(min(clockStep, end.Sub(at)))
 		d.clock.advanceTo(at)
@@ -207,7 +210,8 @@ func (d *recoveryDrill) haltFor(length time.Duration) {
 	d.WaitCaughtUp(0, lost)
 }
 
-// waitBlockTime waits for a block with at least the given time. It pays, because an idle chain is slow.
+// waitBlockTime waits for a block with at least the given time. It sends payments, because an idle chain
+// produces blocks slowly.
 func (d *recoveryDrill) waitBlockTime(at time.Time) {
 	d.t.Helper()
 	d.Until("the block time reaches "+at.String(), func() error {
@@ -219,7 +223,7 @@ func (d *recoveryDrill) waitBlockTime(at time.Time) {
 	})
 }
 
-// grantAllowance lets load account 0 pay from the admin account for a year.
+// grantAllowance grants test account 0 a one-year allowance to spend from the admin account.
 func (d *recoveryDrill) grantAllowance() {
 	d.t.Helper()
 	d.book.shell(d.keys[lost], "tally allowance grant --spender "+address(0).String()+" --asset "+Settlement+

@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// One validator is killed while it archives under load. Another loses its disk, is restored from that archive
-// despite repeated kills, and votes again.
-func TestArchiveOfANetwork(t *testing.T) {
+// Under load, an archive is created from a killed validator and extended from running ones. The validator then loses its
+// data and is restored from the archive. It must vote again, although the restore is killed several times.
+func TestValidatorRestoredFromAnArchiveVotesAgain(t *testing.T) {
 	t.Parallel()
 	const lost = 3
 	n := New(t, 4, Options{})

@@ -83,7 +83,7 @@ func TestAuditFlips(t *testing.T) {
 	t.Logf("%d flips harmless, %d found", harmless, found)
 }
 
-// said returns a report without its duration.
+// said returns an audit report as JSON, with its duration zeroed so that reports can be compared.
 func said(t *testing.T, r *audit.Report) string {
 	t.Helper()
 	if r != nil {

@@ -45,8 +45,9 @@ func (n *Network) killBackup(i int, dir string) {
 	})
 }
 
-// A validator is backed up under load, also after a killed backup. It loses its home and is restored, after which
-// the chain survives another validator's stop. Finally, all validators roll back one block and continue.
+// A validator is backed up repeatedly under load, and some backup commands are killed. The validator then loses its
+// data and is restored. Stopping another validator proves that the restored one votes. Finally, all validators roll
+// back one block and continue.
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	const lost = 3
@@ -63,8 +64,9 @@ func TestBackup(t *testing.T) {
 	}
 	n.Kill(lost)
 	n.backUp(lost, dir)
-	// Every run converts the databases' write-ahead logs into new tables and copies those. Their share of so
-	// small a node varies. The tests of node/storage/backup check the exact number of bytes.
+	// Even if nothing has changed, a backup converts the databases' write-ahead logs into new tables and copies them. On
+	// such a small node, those can be much of the data, so the limit is loose. The tests of node/storage/backup check
+	// the exact number of bytes.
 	if all, copied := n.backUp(lost, dir); copied > all*3/4 {
 		t.Errorf("nothing has changed, and %d of %d bytes are copied", copied, all)
 	}

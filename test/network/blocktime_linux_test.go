@@ -25,7 +25,7 @@ func TestBlockTimeAfterHalt(t *testing.T) {
 		{"lost quorum", 2, stop, start},
 	}
 	if !InCampaign() {
-		cases = cases[:1] // package app tests the policy without waiting
+		cases = cases[:1] // each case takes seconds, and package app has fast tests of the same rule
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -36,7 +36,8 @@ func TestBlockTimeAfterHalt(t *testing.T) {
 			n.WaitHeight(last, n.payAndWait(last, 0).Height+1)
 			c.halt(n)
 			halted := time.Now()
-			// The outage exceeds the heartbeat, the proposer's 2 s margin and rounding to seconds.
+			// Stay halted for longer than the heartbeat interval plus the proposer's 2 s margin, with 1
+			// s extra for rounding.
 			time.Sleep(heartbeat + 3*time.Second)
 			c.resume(n)
 			if r := n.payAndWait(last, 1); int64(r.BlockTime) <= halted.Unix() {

@@ -22,7 +22,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// turn is one proposal in the faulty validator's record file.
+// turn describes one invalid block proposal, as the Byzantine validator logs it in its --record file.
 type turn struct {
 	Height  int64         `json:"height"`
 	Misdeed string        `json:"misdeed"`
@@ -36,7 +36,7 @@ const misdeedCount, shortCount = 25, 6
 
 // The honest validators reject every kind of invalid block for the right reason, and continue. None of the invalid
 // transactions has any effect.
-func TestByzantineProposer(t *testing.T) {
+func TestValidatorsRejectInvalidBlocksOfAByzantineProposer(t *testing.T) {
 	t.Parallel()
 	const liar = 3
 	self, err := os.Executable()
@@ -127,8 +127,8 @@ type rejection struct {
 	Name     string `json:"name"`
 }
 
-// refused returns nil once every honest validator has rejected each misdeed for the right reason at least once. Late
-// blocks are rejected without validation, so not every proposal counts.
+// refused returns nil once every honest validator has rejected each kind of invalid block with the expected code. One
+// rejection per kind is enough, because a block that arrives late is rejected without validation.
 func (n *Network) refused(turns []turn, liar int, honest []int) error {
 	n.t.Helper()
 	done := map[string]int{}

@@ -47,7 +47,7 @@ func TestCallFailsOnErrorOrMalformedResponse(t *testing.T) {
 	for name, c := range map[string]struct {
 		status int
 		answer string
-		code   int // of the RPC error, 0 for another error
+		code   int // the expected JSON-RPC error code; 0 for any other kind of error
 	}{
 		"refusal":        {200, `{"id":0,"error":{"code":-32001,"message":"no"}}`, -32001},
 		"status":         {500, `{"id":0,"result":1}`, 0},
@@ -81,8 +81,7 @@ func TestCallAllFailsOnInvalidBatchResponse(t *testing.T) {
 	}
 }
 
-// CallAll splits its calls into batches, and accepts responses in any order.
-func TestCallAll(t *testing.T) {
+func TestCallAllBatchesRequestsAndOrdersResponses(t *testing.T) {
 	batches := 0
 	client := serve(t, func(body string) (int, string) {
 		batches++
@@ -126,7 +125,7 @@ func loadOf(t *testing.T, respond func(string) (int, string)) *Load {
 	return &Load{n: n, answers: map[string]answer{}}
 }
 
-func TestKeepFindsChangedAnswer(t *testing.T) {
+func TestLoadGeneratorDetectsConflictingResponsesToOneRequest(t *testing.T) {
 	for name, c := range map[string]struct {
 		second string
 		bad    bool
@@ -149,7 +148,7 @@ func TestKeepFindsChangedAnswer(t *testing.T) {
 	}
 }
 
-func TestCompareFindsChangedAnswer(t *testing.T) {
+func TestLoadGeneratorDetectsAChangedResponseOnRecheck(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer       string
 		wrong, fails bool
@@ -170,7 +169,7 @@ func TestCompareFindsChangedAnswer(t *testing.T) {
 	}
 }
 
-func TestLoadToleratesOnlyTransientErrors(t *testing.T) {
+func TestLoadGeneratorToleratesOnlyTransientErrors(t *testing.T) {
 	for name, c := range map[string]struct {
 		err error
 		bad bool
@@ -189,7 +188,7 @@ func TestLoadToleratesOnlyTransientErrors(t *testing.T) {
 	}
 }
 
-func TestRounds(t *testing.T) {
+func TestRoundCountFollowsShortModeAndCampaignPercent(t *testing.T) {
 	if testing.Short() {
 		if got := Rounds(t, 3, 5, 100); got != 3 {
 			t.Errorf("short: %d", got)
@@ -211,7 +210,7 @@ func TestRandomIsReproducibleFromSeed(t *testing.T) {
 	}
 }
 
-func TestLastLines(t *testing.T) {
+func TestLastLinesReturnsTheEndOfAText(t *testing.T) {
 	for _, c := range []struct {
 		text  string
 		count int

@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// scenarioClient is one of the three clients. Each call starts it afresh.
+// scenarioClient is the Go, command-line or TypeScript client. Each method call uses a new client instance.
 type scenarioClient interface {
 	name() string
 	pay(*testing.T, clientCall) clientAnswer
@@ -44,14 +44,15 @@ type clientCall struct {
 	timeout    time.Duration
 }
 
-// The results of a call that returns a receipt.
+// The results of a successful payment call. "adopted" means that the client found an existing payment with the same
+// idempotency key on the network, and returned its receipt.
 const (
 	resultPaid    = "paid"
 	resultAdopted = "adopted"
 )
 
 type clientAnswer struct {
-	result  string // paid, adopted, the error's outcome or, if it has none, its name
+	result  string // resultPaid or resultAdopted; after an error, its Outcome, or its Name if Outcome is empty
 	hash    crypto.Hash
 	details string
 }

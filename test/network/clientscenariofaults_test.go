@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// gateway returns the URL of a gateway that gives each call to the scripts in turn, until one answers it.
+// gateway starts a proxy for the node, and returns its URL. Each call gets the first non-nil reply from the scripts, or
+// is forwarded to the node.
 func (s *scenario) gateway(scripts ...gatewayScript) string {
 	return newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
 		for _, script := range scripts {
@@ -23,7 +24,7 @@ func (s *scenario) gateway(scripts ...gatewayScript) string {
 	})
 }
 
-// replyTo answers the methods that have the prefix.
+// replyTo returns a gateway script that gives a fixed reply to every RPC method whose name starts with prefix.
 func replyTo(prefix string, reply *response) gatewayScript {
 	return func(call gatewayCall) *response {
 		if strings.HasPrefix(call.Method, prefix) {
@@ -33,7 +34,7 @@ func replyTo(prefix string, reply *response) gatewayScript {
 	}
 }
 
-// retaining makes the node appear to have joined at a height, or to have pruned the blocks before it.
+// retaining returns a gateway script that makes the node appear to have no blocks below the height `from`.
 func (s *scenario) retaining(from uint64) gatewayScript {
 	return func(call gatewayCall) *response {
 		switch call.Method {
@@ -73,7 +74,9 @@ func (s *scenario) neverSent(call gatewayCall) *response {
 var noFunds = replyTo("ledger_simulate", resultReply(wire.Simulation{Status: "refused",
 	Code: uint32(ledger.CodeInsufficientBalance), Authorisers: []wire.Authority{}, Events: []wire.Event{}}))
 
-// payWithLostStore calls through gateways with noFunds, so that it can start again if a stall has hidden a node's optional answer.
+// payWithLostStore deletes the idempotency store and repeats the payment. On a slow machine, the client may time out on
+// the node that knows the earlier payment. The gateways must use noFunds, so that the client then fails instead of
+// paying twice, and this function can retry.
 func (s *scenario) payWithLostStore(nodes func() []string) (answer clientAnswer) {
 	for range triesForOptionalAnswer {
 		s.loseStore()
@@ -85,7 +88,8 @@ func (s *scenario) payWithLostStore(nodes func() []string) (answer clientAnswer)
 	return answer
 }
 
-// failEachCall plays once for each call that the client makes. The function newFault returns a script that fails that call.
+// failEachCall runs `play` repeatedly, failing the client's first RPC call, then its second, and so on until no call is
+// left. newFault returns the gateway script that injects the current failure.
 func (s *scenario) failEachCall(play func(newFault func() gatewayScript)) {
 	for turn := int64(1); ; turn++ {
 		var reached atomic.Bool

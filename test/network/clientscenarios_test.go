@@ -18,11 +18,12 @@ import (
 
 const findPayment = "ledger_findPayment"
 
-// clientScenarios states what every client does with an idempotency key. Each scenario has its own payer, payee and store.
-// The method `elsewhere` pays with the Go client and another store, so the other clients also adopt Go's transactions.
+// clientScenarios specifies how every client handles idempotency keys. Each scenario has its own payer, payee and
+// idempotency store. The method `elsewhere` always pays with the Go client, so the scenarios also check that the other
+// clients recognise the Go client's payments.
 var clientScenarios = []struct {
 	name     string
-	payments uint64 // on the ledger afterwards
+	payments uint64 // the number of payments that the ledger must have afterwards
 	play     func(s *scenario)
 }{
 	{"a repeat returns the first receipt, with or without the store", 1, func(s *scenario) {

@@ -20,7 +20,7 @@ import (
 
 const scenarioAmount = 1234
 
-// scenario is one row of clientScenarios, played by one client.
+// scenario is the state of one entry of clientScenarios while it runs with one client.
 type scenario struct {
 	t         *testing.T
 	client    scenarioClient
@@ -40,7 +40,7 @@ func (s *scenario) expect(result string, call clientCall) clientAnswer {
 	return answer
 }
 
-// expectSame makes the scenario's call, and expects the receipt of an earlier answer.
+// expectSame makes the scenario's payment, and expects the given result with the same transaction hash as `earlier`.
 func (s *scenario) expectSame(result string, earlier clientAnswer) {
 	s.t.Helper()
 	if answer := s.expect(result, s.call); answer.hash != earlier.hash {
@@ -48,7 +48,8 @@ func (s *scenario) expectSame(result string, earlier clientAnswer) {
 	}
 }
 
-// Clients wait only a few seconds for a node's optional answer, so a stalled machine can make a call miss that answer.
+// triesForOptionalAnswer limits the retries of checks that depend on a client's best-effort requests. Those requests
+// time out after a few seconds, which can happen on a slow machine.
 const triesForOptionalAnswer = 5
 
 func (s *scenario) expectHistoryChanged() {
@@ -90,7 +91,7 @@ func (s *scenario) expectPayments(want uint64) {
 	}
 }
 
-// elsewhere makes a payment with the Go client and a separate store.
+// elsewhere makes a payment with the Go client and a new, empty idempotency store, as another machine would.
 func (s *scenario) elsewhere(call clientCall) clientAnswer {
 	s.t.Helper()
 	call.nodes, call.store = []string{s.node.URL()}, client.DirectoryStore(s.t.TempDir())
@@ -101,7 +102,7 @@ func (s *scenario) elsewhere(call clientCall) clientAnswer {
 	return answer
 }
 
-// sign returns an attempt of the scenario's payment, without sending it.
+// sign returns a signed transaction for the scenario's payment, without sending it.
 func (s *scenario) sign(nonce ledger.Nonce, validFor time.Duration) *ledger.Tx {
 	s.t.Helper()
 	memo, err := client.TagMemo("", s.call.key)
@@ -117,7 +118,7 @@ func (s *scenario) sign(nonce ledger.Nonce, validFor time.Duration) *ledger.Tx {
 	return tx
 }
 
-// record stores a record in the format of release 0.4.0.
+// record writes an entry for the transaction to the idempotency store, in the format of release 0.4.0.
 func (s *scenario) record(version int, tx *ledger.Tx, outcome string, receipt *wire.Receipt) {
 	s.t.Helper()
 	record := map[string]any{"format": "tallystick-idempotency-record-1", "key": s.call.key,
@@ -130,7 +131,8 @@ func (s *scenario) record(version int, tx *ledger.Tx, outcome string, receipt *w
 	}
 }
 
-// recordLostPayment stores the payment as paid, in a block that this chain does not have.
+// recordLostPayment marks the payment as paid in the idempotency store, with a receipt from a block that
+// is not on the chain.
 func (s *scenario) recordLostPayment(height uint64) clientAnswer {
 	s.t.Helper()
 	tx := s.sign(0, time.Hour)
@@ -140,12 +142,13 @@ func (s *scenario) recordLostPayment(height uint64) clientAnswer {
 	return clientAnswer{hash: tx.Hash}
 }
 
-// intercept puts a gateway in front of the node, which answers one method itself.
+// intercept routes the client through a proxy that gives a fixed reply to one RPC method.
 func (s *scenario) intercept(method string, reply *response) {
 	s.call.nodes = []string{s.gateway(replyTo(method, reply))}
 }
 
-// expectUnknownAfter answers every lookup with the reply. The client must neither fail nor sign.
+// expectUnknownAfter answers every ledger_findPayment call with the given reply. The client must report an unknown
+// outcome, and must not store or send a transaction.
 func (s *scenario) expectUnknownAfter(reply *response) {
 	var lookups atomic.Int64
 	s.call.nodes = []string{newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
@@ -158,7 +161,8 @@ func (s *scenario) expectUnknownAfter(reply *response) {
 		}
 		return nil
 	})}
-	// A client may retry until its timeout, which must be long enough for one lookup.
+	// The client may retry until it times out. Start with a short timeout, and double it until the client has made a
+	// request to ledger_findPayment.
 	for s.call.timeout = time.Second / 2; lookups.Load() == 0 && s.call.timeout < stallTimeout; s.call.timeout *= 2 {
 		s.expect(wire.OutcomeUnknown, s.call)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // Every validator, including the affected one, warns about a wrong clock. No correct clock is reported.
-func TestWrongClock(t *testing.T) {
+func TestAllValidatorsWarnAboutOneValidatorsWrongClock(t *testing.T) {
 	t.Parallel()
 	const wrong = 2
 	n := New(t, 4, Options{Program: map[int][]string{wrong: {buildWrongClock(t), "start"}}})
@@ -24,8 +24,9 @@ func TestWrongClock(t *testing.T) {
 	n.onlyClocksNamed(wrong)
 }
 
-// All clocks were wrong, so that blocks are further in the future than validators tolerate. Each validator reports
-// when the chain resumes, or exits because it lacks such a block. One restart at that time is then enough.
+// All clocks run ahead and are then corrected, which leaves the latest blocks too far in the future. Validators that
+// have those blocks must report when the chain will resume. A validator that lacks them exits, and must catch up after a
+// single restart at the reported time.
 func TestClocksWereAhead(t *testing.T) {
 	if !InCampaign() {
 		t.Skip("the chain waits for minutes: only a campaign (scripts/campaign) does")
@@ -64,7 +65,7 @@ func TestClocksWereAhead(t *testing.T) {
 		if n.Height() > last && time.Now().Before(resumes) {
 			t.Fatalf("the chain resumed %s before the reported time", time.Until(resumes))
 		}
-		if left := time.Until(resumes.Add(time.Second)); left > 0 { // the report omits fractions of a second
+		if left := time.Until(resumes.Add(time.Second)); left > 0 { // the reported time is rounded down to a second
 			return fmt.Errorf("%s remain", left)
 		}
 		return nil

@@ -63,7 +63,9 @@ func TestCopiesKilled(t *testing.T) {
 		},
 	}
 	const few, kills = 5, 200
-	rounds := Rounds(t, few, few, kills) / len(deeds) * len(deeds) // the last one must be a restore, which pauses voting
+	// Run whole cycles, so that the last operation is a restore. The check below expects the voting pause
+	// that a restore causes.
+	rounds := Rounds(t, few, few, kills) / len(deeds) * len(deeds)
 	for round := range rounds {
 		deeds[round%len(deeds)]()
 		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond) // picks a random point in the operation

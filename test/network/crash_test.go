@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// crashPoints is the number of CometBFT's crash points per block: at the validator's two votes, and around saving
-// the block, the WAL's end marker, the results, the application's commit and the state. Block sync passes only
-// fetchPoints of them.
+// crashPoints is the number of places per block at which FAIL_TEST_INDEX can crash CometBFT. They are at the
+// validator's two votes, and around each write that commits the block. fetchPoints is the number of those places
+// that block sync reaches.
 const crashPoints, fetchPoints = 11, 4
 
 // crashAt starts validator i so that it dies at a crash point, and waits until
@@ -39,9 +39,9 @@ func TestCrashPoints(t *testing.T) {
 	n.forgotNothing()
 }
 
-// crashInConsensus stops one of the four validators, so that every block needs the votes of the validator that
-// crashes. That validator crashes in the first block after a start, and again in the second block while it
-// recovers. A campaign tries every point in both blocks. Otherwise, each point is tried in one of them.
+// crashInConsensus stops one of the four validators, so that every block needs the votes of validator 0. It then crashes
+// validator 0 in the first block after a start, and in the second block after the next start. A campaign (a long test
+// run) tries every crash point in both blocks. A normal run tries each point in only one.
 func (n *Network) crashInConsensus(t *testing.T, load *Load) {
 	t.Helper()
 	const away, crashes = 3, 0

@@ -31,14 +31,14 @@ type gethWallet struct {
 	n       *Network
 	ctx     context.Context
 	http    *ethclient.Client
-	socket  *ethclient.Client // connected to the other validator
+	socket  *ethclient.Client // a WebSocket client for validator 1; http uses validator 0
 	key     *ecdsa.PrivateKey
 	address common.Address
 	euro    common.Address
 }
 
 // All wallet operations work with go-ethereum's unmodified ethclient.
-func TestEthclient(t *testing.T) {
+func TestGoEthereumClientWorksAgainstValidators(t *testing.T) {
 	t.Parallel()
 	n := New(t, 2, Options{People: []string{"alice"}})
 	n.StartAll()
@@ -106,7 +106,7 @@ func (w *gethWallet) network(t *testing.T) {
 	}
 }
 
-// send signs a transaction of either type and waits for its receipt.
+// send signs and sends a legacy or dynamic-fee Ethereum transaction, and waits for its receipt.
 func (w *gethWallet) send(t *testing.T, to common.Address, value *big.Int, data []byte, dynamic bool) (*types.Transaction, *types.Receipt) {
 	t.Helper()
 	nonce, err := w.http.PendingNonceAt(w.ctx, w.address)
@@ -267,8 +267,8 @@ func (w *gethWallet) refusals(t *testing.T) {
 	}
 }
 
-// native puts a natively signed transaction into the chain, which strict clients
-// must be able to read.
+// native commits a transaction in Tallystick's own format, and checks that go-ethereum's client can
+// read it and its receipt.
 func (w *gethWallet) native(t *testing.T) {
 	bob := ledgertest.Address(person(1))
 	body := &ledger.Body{Sender: bob, Nonce: 0, Op: &ledger.Transfer{Legs: []ledger.Leg{{

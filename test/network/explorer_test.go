@@ -16,7 +16,7 @@ import (
 // A standalone explorer follows four validators under load, and serves its pages and API. It reports an unreachable
 // node and its lag, reconnects automatically, resumes after kill -9, starts from a given height, and fails over to
 // another node. Its final tables must equal those of an undisturbed explorer.
-func TestStandaloneExplorer(t *testing.T) {
+func TestStandaloneExplorerSurvivesKillsAndNodeOutages(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	n.StartAll()

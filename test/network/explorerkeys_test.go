@@ -9,14 +9,15 @@ import (
 	"testing"
 )
 
-func TestStandaloneExplorerRemembersThatItRequiredKeys(t *testing.T) {
+func TestExplorerThatUsedAPIKeysNeedsAFlagToServeWithoutThem(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.StartAll()
 	keys := filepath.Join(t.TempDir(), "keys.toml")
 	write(t, keys, "")
 	e := n.NewExplorer("")
-	e.env = []string{"TALLY_EXPLORER_KEYS_FILE="} // the flag overrides it, so it is not consent
+	// --keys-file overrides this empty variable, so the variable must not count as permission to serve without API keys.
+	e.env = []string{"TALLY_EXPLORER_KEYS_FILE="}
 	expect := func(status int, flags ...string) {
 		t.Helper()
 		e.Start([]string{"http://" + n.validators[0].rpc}, flags...)

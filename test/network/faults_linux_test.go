@@ -59,8 +59,8 @@ var faults = []fault{
 // meanwhile is the number of transfers that must be committed during a fault that leaves a quorum connected.
 const meanwhile = 50
 
-// underWay is the number of blocks that messages sent before a fault may still commit. late is a looser limit, for a
-// validator that was slow to report its blocks. A running chain would soon exceed both.
+// underWay is how many blocks may still be committed after a fault starts, from messages already in flight. late is a
+// looser limit that also allows for a validator reporting its height late. A running chain soon exceeds both.
 const underWay, late = 3, 20
 
 // Under load, hosts are partitioned, lose packets and connections, change address and pause. After each fault the
@@ -74,7 +74,7 @@ func TestFaults(t *testing.T) {
 	faults := faults
 	if InCampaign() {
 		faults = slices.Concat(faults, machineFaults)
-		buildWrongClock(t) // built before the networks compete for the CPU
+		buildWrongClock(t) // build it now, before the parallel subtests compete for the CPU
 	}
 	var sum totals
 	t.Run("networks", func(t *testing.T) {
@@ -155,7 +155,7 @@ func (s *totals) log(t *testing.T) {
 		s.networks, count, s.transfers, s.blocks, s.payments, s.reads, s.votes)
 }
 
-// stands waits for a time, and checks on one validator that the chain is halted.
+// stands sleeps for d, and checks that the chain stayed halted according to the validator `witness`.
 func (n *Network) stands(witness int, d time.Duration) {
 	n.t.Helper()
 	before := n.WaitHeight(witness, 1).Height

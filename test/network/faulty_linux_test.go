@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/test/byzantine"
 )
 
-// The nodes of a run. Nodes 0 to 2 are honest validators.
+// Node indexes in the test network. Nodes 0 to 2 are honest validators.
 const (
 	faultyNode  = 3
 	syncingNode = 4 // a replica that starts from the genesis
@@ -37,7 +37,8 @@ const (
 	leanHeap = "GOGC=25"
 )
 
-// faultyRole is the faulty member's part in a run.
+// faultyRole configures the Byzantine member: its voting power, its number of node instances, and
+// whether it double signs.
 type faultyRole struct {
 	name        string
 	power       uint64
@@ -52,8 +53,9 @@ var faultyRoles = []faultyRole{
 	{name: "equivocating validator", power: card.DefaultPower, copies: 1, equivocates: true},
 }
 
-// One member attacks the others through the peer protocol. They must keep committing the same blocks within the
-// memory bound, blame no one else, and be able to restart, sync, join and audit while the attack continues.
+// One member attacks the others through the peer protocol. The honest nodes must keep committing the same blocks, stay
+// within the memory limit, and attribute faults only to the attacker. Restarts, block sync and joining from a snapshot
+// must work during the attack, and the chain must pass an audit.
 func TestFaultyMember(t *testing.T) {
 	t.Parallel()
 	random, runs := Random(t), Rounds(t, 1, len(faultyRoles), 300)
@@ -68,8 +70,9 @@ func TestFaultyMember(t *testing.T) {
 	}
 }
 
-// The faulty node starts although its signer misses CometBFT's deadline once, and the signer returns after a disconnection.
-func TestFaultyNodeOutlastsALateSigner(t *testing.T) {
+// This tests the harness. StartFaulty must retry if CometBFT times out waiting for the Byzantine node's remote signer.
+// The signer must also reconnect after the node is killed.
+func TestHarnessRestartsAByzantineNodeIfItsSignerIsLate(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.Corrupt(0, 1, byzantine.Member{}, 1)
@@ -77,7 +80,7 @@ func TestFaultyNodeOutlastsALateSigner(t *testing.T) {
 	c, err := config.Load(file)
 	n.must(err)
 	n.must(os.Rename(file, file+".next"))
-	c.Comet["priv_validator_laddr"] = "tcp://127.0.0.1:0" // the first start waits in vain
+	c.Comet["priv_validator_laddr"] = "tcp://127.0.0.1:0" // the signer never dials this port, so the first start times out
 	n.must(config.Write(file, c))
 	n.Replace(0, "sh", "-c", `[ -e "$0.next" ] || exec "$@"; "$@"; mv "$0.next" "$0"`, file, Build(t), "start")
 	n.StartFaulty(0)
@@ -160,21 +163,23 @@ func runFaultyMember(t *testing.T, role faultyRole, seed uint64) (deeds map[byza
 	return relay.Deeds(), extra
 }
 
-// partitionTwins repeatedly splits the honest validators between the two copies of the faulty one. The side with two of them
-// has a quorum. Finally it connects the honest nodes again, and leaves the other copy to the node that syncs.
+// partitionTwins repeatedly splits the honest validators between the two instances of the faulty validator. The side
+// with two honest validators has a quorum. Finally, it reconnects all honest nodes. The joining node then sees one
+// faulty instance, and the syncing node sees the other.
 func (n *Network) partitionTwins(relay *Relay, honest []int, random *rand.Rand) {
 	for range 4 {
 		order, first := slices.Clone(honest), random.IntN(2)
 		random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 		relay.Partition([]int{order[0], order[1], relay.Copies[first]}, []int{order[2], relay.Copies[1-first]})
-		time.Sleep(time.Second + time.Duration(random.Int64N(int64(2*time.Second)))) // the faulty side may never commit
+		// Sleep instead of waiting for a block, because the quorum depends on the faulty validator and may never commit.
+		time.Sleep(time.Second + time.Duration(random.Int64N(int64(2*time.Second))))
 	}
 	relay.Partition([]int{0, 1, 2, syncingNode, joiningNode}, []int{0, 1, joiningNode, relay.Copies[0]}, []int{2, syncingNode, relay.Copies[1]})
 }
 
 var peakResident = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
 
-// peakMemory returns the most resident bytes that the running node i has had.
+// peakMemory returns the peak resident memory of the running node i, in bytes.
 func (n *Network) peakMemory(i int) int64 {
 	n.t.Helper()
 	n.mustRun(i, "its memory is measured")
@@ -187,7 +192,7 @@ func (n *Network) peakMemory(i int) int64 {
 
 var blamedMember = regexp.MustCompile(screen.Metric + `\{member="([^"]*)"`)
 
-// blamesOnly checks that node i has counted no faults of other members than one.
+// blamesOnly checks that node i's metrics attribute faults only to the member `faulty`.
 func (n *Network) blamesOnly(i, faulty int) {
 	n.t.Helper()
 	metrics, err := n.Monitor(i, "/metrics")
@@ -200,7 +205,7 @@ func (n *Network) blamesOnly(i, faulty int) {
 	}
 }
 
-// attackTotals sums the runs that have finished.
+// attackTotals accumulates statistics over the finished test runs.
 type attackTotals struct {
 	mu    sync.Mutex
 	runs  int
@@ -219,7 +224,8 @@ func (a *attackTotals) add(deeds map[byzantine.Deed]int, extra int64) {
 	}
 }
 
-// report logs the totals. After many runs, it checks that the attack has reached every channel.
+// report logs the totals. After at least 100 runs, it also checks that every kind of attack was
+// tried on every P2P channel.
 func (a *attackTotals) report(t *testing.T) {
 	const manyRuns = 100
 	sum := 0

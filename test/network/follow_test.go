@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// told holds the notices that a follower has received, in cursor order.
+// told holds the notifications that a subscriber has received, in cursor order.
 type told struct {
 	mu      sync.Mutex // guards the fields below
 	notices []wire.Notice
@@ -53,7 +53,8 @@ func (s *told) all() []wire.Notice {
 	return slices.Clone(s.notices)
 }
 
-// mortal follows the chain until ctx ends. Every few notices, it restarts from its last cursor.
+// mortal subscribes to the chain until ctx ends. It simulates client restarts: after a random number of notifications,
+// it reconnects and resumes from its last cursor.
 func (s *told) mortal(ctx context.Context, t testing.TB, urls []string, kind string, options wire.SubscribeOptions, random *rand.Rand) {
 	for ctx.Err() == nil {
 		c, err := client.Dial(ctx, urls...)
@@ -122,7 +123,7 @@ func (s *told) hooked(t testing.TB, n *Network, i int) {
 // followers holds all the subscribers of a network.
 type followers struct {
 	posted, everything, some, blocks told
-	account                          crypto.Address // the account that the follower `some` filters by
+	account                          crypto.Address // the account filter of the subscriber named `some`
 	stop                             func()
 }
 

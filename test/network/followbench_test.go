@@ -65,7 +65,7 @@ func (n *Network) follow(b *testing.B, count int, bytes *atomic.Int64) (stop fun
 			b.Fatal(err)
 		}
 		go func() {
-			told, _ := io.Copy(io.Discard, c.NetConn()) // until it is closed
+			told, _ := io.Copy(io.Discard, c.NetConn()) // returns when the connection is closed
 			bytes.Add(told)
 		}()
 	}

@@ -44,8 +44,8 @@ const (
 	corruptReply
 	emptyResult
 	repeatResult
-	staleRejection // the reply of a retry on a node that does not know that it is lagging
-	keyRejection   // the reply of a retry on a node that lacks the API key
+	staleRejection // reject an already forwarded request, as a lagging node would reject a retry
+	keyRejection   // reject an already forwarded request, as a node without the API key would reject a retry
 	faultKinds
 )
 
@@ -68,8 +68,8 @@ type gatewayCall struct {
 	Params []any
 }
 
-// chooseFault returns the fault for a call, or -1. A third of the calls that decide an
-// outcome fail. Other calls fail less often, so that most senders get as far as sending.
+// chooseFault returns the fault to inject into a call, or -1 for none. It fails a third of the calls that submit a
+// transaction or query its outcome. Other calls fail less often, so that most senders reach the submission.
 func (g *faultyGateway) chooseFault(call *gatewayCall) int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -78,7 +78,8 @@ func (g *faultyGateway) chooseFault(call *gatewayCall) int {
 	case strings.HasPrefix(call.Method, "ledger_sendRaw"):
 		g.submitted[call.Params[0].(string)] = true
 	case call.Method != "ledger_getOutcome" && call.Method != "ledger_getTransaction":
-		oneIn, kinds = 12, corruptReply // clients must trust well-formed asset details
+		// Skip the faults that falsify a reply, because a client cannot detect wrong data such as an asset's details.
+		oneIn, kinds = 12, corruptReply
 	}
 	if g.random.IntN(oneIn) != 0 {
 		return -1
@@ -132,7 +133,9 @@ func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":%d,"message":"unknown key","data":{"name":"keyUnknown"}}}`,
 			call.ID, wire.CodeInvalidInput)
 	case repeatResult:
-		if call.Method != findPayment || !bytes.Contains(previous, []byte(`"status":"none"`)) { // that would be a lagging node
+		// Never replay a "payment not found" result. It would simulate a lagging node, which the client
+		// cannot guard against.
+		if call.Method != findPayment || !bytes.Contains(previous, []byte(`"status":"none"`)) {
 			reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":%s}`, call.ID, previous)
 		}
 	}
@@ -142,8 +145,8 @@ func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 var blockFields = regexp.MustCompile(`"height":\d+|"blockHash":"\w+"`)
 
-// namesBlock reports whether a byte of a reply belongs to a block's height or hash. Clients must trust those in a receipt,
-// and would later report a changed history.
+// namesBlock reports whether the byte at an offset in a reply is part of a block height or hash. The gateway does not
+// corrupt those: a client would store the wrong value, and later report that the chain's history has changed.
 func namesBlock(reply []byte, at int) bool {
 	return slices.ContainsFunc(blockFields.FindAllIndex(reply, -1), func(field []int) bool { return field[0] <= at && at < field[1] })
 }

@@ -25,8 +25,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// One customer abuses its key while its member runs a payroll. Another member's customer uses the same node.
-func TestGreedyCustomerHarmsNobodyElse(t *testing.T) {
+// One customer floods the node with oversized requests, while its bank submits a large payroll. Payments by another
+// bank's customer on the same node must still be committed within three blocks.
+func TestAbusiveAPIClientDoesNotDelayOtherCustomers(t *testing.T) {
 	t.Parallel()
 	n, clients := customerNetwork(t)
 	ask := func(who string, result any, method string, params ...any) {
@@ -59,7 +60,7 @@ func TestGreedyCustomerHarmsNobodyElse(t *testing.T) {
 		ask("ordinary", &receipt, "ledger_waitReceipt", hash)
 		payments, longest = payments+1, max(longest, int(receipt.Height)-height)
 	}
-	pay() // activates pacing
+	pay() // recent traffic from this member makes the node throttle the other member's payroll
 	var payroll []Question
 	for nonce := range 30 {
 		payroll = append(payroll, Ask("ledger_sendRawTransaction", transfer("staff", nonce, 1000)))
@@ -89,8 +90,9 @@ func (n *Network) consensusHeight(i int) (height int) {
 	return height
 }
 
-// customerNetwork starts the only validator of two members with 2 GiB, so that an accepted transaction has reached every
-// proposer. It returns clients for the staff, and for two customers with the limits of docs/CUSTOMERS.md.
+// customerNetwork starts a network with two members and a single validator, which is limited to 2 GiB of memory. With
+// one validator, gossip cannot delay a transaction. It returns a client with an unrestricted staff API key, and two
+// customer clients with the limits of docs/CUSTOMERS.md.
 func customerNetwork(t *testing.T) (*Network, map[string]*Client) {
 	people := []string{"staff", "greedy", "ordinary"}
 	n := New(t, 2, Options{
@@ -124,8 +126,8 @@ func customerNetwork(t *testing.T) (*Network, map[string]*Client) {
 	return n, clients
 }
 
-// sendGreedily uses all of a key's connections for long lists and large batches, and for large results that it never
-// reads. The returned function reports whether every HTTP request has ended.
+// sendGreedily opens as many connections as the API key allows. It sends huge JSON arrays and batches, and requests
+// large results over WebSockets that it never reads. The returned function reports whether all HTTP requests have ended.
 func (n *Network) sendGreedily(url string, large crypto.Hash) (done func() bool) {
 	const sockets, posts = 8, 24
 	call := func(method, param string) string {

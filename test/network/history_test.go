@@ -8,8 +8,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// The model accepts consistent histories and rejects inconsistent ones. One response decides each case.
-func TestLedgerModel(t *testing.T) {
+func TestLinearizabilityModelAcceptsOnlyConsistentHistories(t *testing.T) {
 	t.Parallel()
 	const here, there = 0, 1
 	call := func(validator int, input, output any, began, ended int64) porcupine.Operation {

@@ -13,8 +13,9 @@ import (
 	"time"
 )
 
-// TCP delivers the dropped data once the fault ends. Other traffic is unaffected.
-func TestHostFaultsDropPacketsSilently(t *testing.T) {
+// The simulated network faults must drop packets without closing connections. After a partition or packet loss ends, TCP
+// retransmits the data. After a firewall reset or an address change, only new connections work.
+func TestSimulatedNetworkFaultsDropPacketsSilently(t *testing.T) {
 	t.Parallel()
 	n := New(t, 2, Options{Hosts: true})
 	const here, there = 0, 1
@@ -182,7 +183,7 @@ func (l *line) answers() {
 	l.answer()
 }
 
-// silence checks that nothing comes back, not even that the connection is closed.
+// silence checks that a read times out: no data arrives, and the connection stays open.
 func (l *line) silence(why string) {
 	l.t.Helper()
 	if err := l.SetReadDeadline(time.Now().Add(shortly)); err != nil {

@@ -14,8 +14,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// An idle network makes only heartbeat blocks, also after load and after a pending transaction has expired.
-func TestIdleBlockRate(t *testing.T) {
+// An idle network must produce at most one empty block per heartbeat interval, even after load or an
+// expired transaction.
+func TestIdleNetworkProducesOnlyHeartbeatBlocks(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{})
 	n.StartAll()

@@ -20,11 +20,12 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// keyedCall makes one call with an intent's idempotency key. Its answer is final if the
-// payment is paid, and then has a receipt, or if it has failed.
+// keyedCall makes one payment attempt with the intent's idempotency key. final is true if the payment was made or has
+// definitely failed. r is the receipt if it was made.
 type keyedCall func(*intent, context.Context) (r *wire.Receipt, final bool, err error)
 
-// clientsOnThisMachine returns the calls of the three clients, or omits TypeScript's if npm is missing.
+// clientsOnThisMachine returns a payment function for the Go client, the command line and, if npm is
+// installed, TypeScript.
 func clientsOnThisMachine(t *testing.T) []keyedCall {
 	calls := []keyedCall{(*intent).keyInGo, (*intent).keyByCommand}
 	if buildTypeScript(t) {
@@ -37,7 +38,7 @@ const typeScriptSender = "../../client/typescript/test/sender.mjs"
 
 var buildTypeScriptOnce = sync.OnceValues(exec.Command("../../scripts/build-typescript").CombinedOutput)
 
-// buildTypeScript builds the package. Outside CI, it returns false if npm is missing.
+// buildTypeScript builds the TypeScript client. Outside CI, it returns false if npm is missing.
 func buildTypeScript(t *testing.T) bool {
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
 		t.Log("npm is missing, so the TypeScript client is not tested")
@@ -49,8 +50,9 @@ func buildTypeScript(t *testing.T) bool {
 	return true
 }
 
-// useKey makes the intent pay with an idempotency key, in a store of its own. One time in
-// three, a second machine shares the store and repeats the payment concurrently, unless the store can be lost.
+// useKey makes the intent pay with an idempotency key and a dedicated idempotency store. If that store is never
+// deleted or rolled back, there is a one in three chance that a second machine shares it and makes the same
+// payment concurrently.
 func (in *intent) useKey(store string, call keyedCall, other *machine) {
 	in.store = client.DirectoryStore(store)
 	machines := []*machine{in.machine}
@@ -73,7 +75,7 @@ func (in *intent) useKey(store string, call keyedCall, other *machine) {
 	}
 }
 
-// repeat is all that a sender with a key does: it repeats its call until it has an answer.
+// repeat retries a payment with the same idempotency key until it has been paid or has definitely failed.
 func (in *intent) repeat(ctx context.Context, call keyedCall) (*wire.Receipt, error) {
 	var problem error
 	r, err := untilFinal(ctx, func() (r *wire.Receipt, final bool) {
@@ -88,8 +90,8 @@ func (in *intent) repeat(ctx context.Context, call keyedCall) (*wire.Receipt, er
 	return r, cmp.Or(problem, err)
 }
 
-// checkAnswers returns the receipt that every successful caller and a later repeat got. If
-// all callers failed, it checks that the stored transaction cannot be paid.
+// checkAnswers checks that all successful callers and one further retry got the same receipt, and returns it. If all
+// callers failed, it checks that the stored transaction can never be committed.
 func (in *intent) checkAnswers(ctx context.Context, call keyedCall, receipts []*wire.Receipt) (*wire.Receipt, error) {
 	first := cmp.Or(receipts...)
 	if first == nil {
@@ -116,7 +118,7 @@ func (in *intent) checkAnswers(ctx context.Context, call keyedCall, receipts []*
 
 func (in *intent) idempotencyKey() string { return fmt.Sprint("intent ", in.id) }
 
-// deterministicSigner signs as Ethereum wallets do.
+// deterministicSigner always produces the same signature for a digest, as Ethereum wallets do.
 type deterministicSigner struct{ *crypto.PrivateKey }
 
 func (s deterministicSigner) SignDigest(_ context.Context, digest crypto.Hash) (crypto.Signature, error) {
@@ -160,8 +162,8 @@ func (in *intent) keyInTypeScript(ctx context.Context) (*wire.Receipt, bool, err
 	return r, code == exitPaid || code == exitFailed, nil
 }
 
-// sharedKeyIntents returns one intent for each client, which pays it. The other clients then
-// repeat it from the same store, and must return the same receipt.
+// sharedKeyIntents returns one payment for each client. After that client has paid, every client repeats the payment
+// with the same idempotency key and store, and must get the same receipt.
 func sharedKeyIntents(t *testing.T, template intent, keyedCalls []keyedCall) (intents []*intent) {
 	for i, first := range keyedCalls {
 		in := template
@@ -170,7 +172,7 @@ func sharedKeyIntents(t *testing.T, template intent, keyedCalls []keyedCall) (in
 		in.random = rand.New(rand.NewPCG(template.random.Uint64(), 0))
 		in.send = func(in *intent, ctx context.Context) (*wire.Receipt, error) {
 			r, err := in.repeat(ctx, first)
-			for r == nil && err == nil { // the transaction expired, and a failed key may try again
+			for r == nil && err == nil { // the transaction expired, so retry with the same idempotency key
 				r, err = in.repeat(ctx, first)
 			}
 			for _, other := range keyedCalls {

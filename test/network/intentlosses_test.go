@@ -21,12 +21,13 @@ import (
 type storeLosses struct {
 	network  *ledger.Network
 	node     *client.Client
-	machines []*machine // their faulty gateway leads only to that node
+	machines []*machine // the senders' machines, whose faulty gateway forwards only to `node`
 
 	deleted, rolledBack atomic.Int64
 }
 
-// strike deletes a random number of the key's latest records, or does nothing.
+// strike simulates a lost or rolled-back idempotency store, by deleting some or all of the newest records for the
+// intent's key. One time in three, it does nothing.
 func (l *storeLosses) strike(ctx context.Context, in *intent) error {
 	data, latest, err := in.store.Load(ctx, in.idempotencyKey())
 	if err != nil || latest == 0 || in.random.IntN(3) == 0 {
@@ -53,8 +54,8 @@ func (l *storeLosses) strike(ctx context.Context, in *intent) error {
 	return nil
 }
 
-// deliver waits until the node has accepted a transaction, or never can. The transaction is then not pending elsewhere,
-// although the gateway may still hold a copy.
+// deliver resubmits a transaction until the node accepts it or it becomes permanently invalid. This ensures that a copy
+// delayed in the gateway cannot surprise a client that has lost its idempotency store.
 func (l *storeLosses) deliver(ctx context.Context, raw []byte) error {
 	tx, code := ledger.Decode(l.network, raw)
 	if code != ledger.Applied {

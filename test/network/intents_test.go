@@ -27,7 +27,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The nodes of TestIntents.
+// The indexes of the three nodes in this test's network.
 const (
 	fullNode = iota
 	prunedNode
@@ -35,14 +35,14 @@ const (
 )
 
 const (
-	intentAccounts = 4 // the last one runs out of money
+	intentAccounts = 4 // the number of paying accounts; the last account runs out of money
 	intentSenders  = 40
-	keyedSenders   = 12 // most of them start processes, which would starve each other on a small machine
-	intentGroup    = 8  // identical payments
+	keyedSenders   = 12 // concurrent senders with idempotency keys; few, because most start a process
+	intentGroup    = 8  // the number of identical payments in a group
 )
 
-// Every payment that a sender reports as paid is on the ledger exactly once, and no other
-// payment is, whatever happens to the senders, their requests and their idempotency stores.
+// Senders are killed, their requests are disrupted, and their idempotency stores are lost. Even so, each payment that a
+// sender reports as paid must be on the ledger exactly once, and the ledger must have no other payments.
 func TestIntents(t *testing.T) {
 	t.Parallel()
 	keyedCalls := clientsOnThisMachine(t)
@@ -69,13 +69,14 @@ func TestIntents(t *testing.T) {
 	intents := planIntents(random, Rounds(t, 60, 280, 10_000)+keyed, asset.Asset, machines)
 	losses := &storeLosses{network: n.Ledger, node: direct, machines: n.newMachines(direct, &kills, fullServer.URL)}
 	assignKeys(t, random, intents, keyed, machines, keyedCalls, losses)
-	// These intents bypass the gateway, because a client may reject a receipt that another client stored with a flipped bit.
+	// Payments whose idempotency store is shared between clients bypass the faulty gateway. Otherwise, one client could
+	// store a corrupted receipt that another client then rejects.
 	shared := *intents[0]
 	shared.machine, shared.validFor = n.newMachines(direct, &kills, url(fullNode))[0], time.Minute
 	intents = append(intents, sharedKeyIntents(t, shared, keyedCalls)...)
 	n.runIntents(intents)
 
-	// A failure must be permanent: deliver every transaction that was ever sent once more.
+	// Resend every transaction that the gateways saw. Those that were reported as failed must still not be paid.
 	server.Close()
 	fullServer.Close()
 	maps.Copy(gateway.submitted, fullGateway.submitted)
@@ -101,8 +102,8 @@ func TestIntents(t *testing.T) {
 	}
 }
 
-// newIntentNetwork starts three nodes, of which the full one has a quorum alone, and
-// waits until the pruned one has lost its first blocks.
+// newIntentNetwork starts three validators, and waits until prunedNode has pruned its first blocks. fullNode has enough
+// voting power to commit blocks alone.
 func newIntentNetwork(t *testing.T) *Network {
 	n := New(t, 3, Options{
 		Power: func(i int) uint64 { return []uint64{100, 1, 1}[i] * card.DefaultPower },
@@ -143,11 +144,11 @@ func (n *Network) newMachines(direct *client.Client, kills *atomic.Int64, urls .
 	return machines
 }
 
-// checkUnpayable verifies a reported failure at once, before expiry can make it true: the
-// ledger must reject the transaction for a reason that no deposit or new key can remove.
+// checkUnpayable checks that a transaction reported as failed can never be paid: it must have expired, or its nonce must
+// be unusable. Call it immediately, because every transaction eventually expires, which would hide a wrong report.
 func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
 	tx, _ := ledger.Decode(n.Ledger, raw)
-	var known uint64 // the sender's proof may come from a node that is ahead of the full one
+	var known uint64 // the greatest height of any node; the sender may have used one that is ahead of fullNode
 	for _, i := range n.All() {
 		if s, err := n.RPC(i).Status(n.t.Context()); err == nil {
 			known = max(known, s.Height)
@@ -161,14 +162,14 @@ func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
 		switch code := ledger.Code(s.Code); {
 		case neverPayable(code):
 			return
-		case s.Height > known+4: // admission can be a few blocks ahead of a node's status
+		case s.Height > known+4: // a node's mempool checks can be a few blocks ahead of its reported height
 			n.t.Errorf("%s was reported as failed, but can still be paid (%s)", tx.Hash, code)
 			return
 		}
 	}
 }
 
-// neverPayable reports whether a simulation's result is permanent.
+// neverPayable reports whether a result code means that the transaction can never be applied.
 func neverPayable(code ledger.Code) bool {
 	return code == ledger.CodeNonceSpent || code == ledger.CodeNonceTooLow || code == ledger.CodeExpired
 }
@@ -184,7 +185,8 @@ func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []
 		if in.account == intentAccounts-1 {
 			in.leg.Amount, in.tries = ledger.NewAmount(funds/uint64(count/6)), 1
 		}
-		// Identical drafts are separate payments only if they share nonce reservations.
+		// Two machines could build the same unsigned transaction with the same nonce, which would count as one payment.
+		// Drafts therefore get a different reference for each machine and client.
 		switch kind := random.IntN(30); {
 		case kind < 4:
 			in.send = (*intent).payByCommand
@@ -200,8 +202,8 @@ func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []
 	return intents
 }
 
-// assignKeys gives idempotency keys to count intents, in whole groups chosen at random.
-// The intents of a group are identical, but have separate stores. Half of each client's stores can be lost.
+// assignKeys gives idempotency keys to `count` intents, choosing whole groups of identical payments at random. Each
+// intent gets a separate idempotency store. For each client, half of the stores may be deleted or rolled back.
 func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, machines []*machine, keyedCalls []keyedCall, losses *storeLosses) {
 	stores, groups := t.TempDir(), random.Perm(len(intents)/intentGroup)
 	for i := range count {
@@ -244,7 +246,8 @@ func (n *Network) runIntents(intents []*intent) {
 			ctx, cancel := context.WithTimeout(n.t.Context(), stallTimeout)
 			defer cancel()
 			var err error
-			for try := 0; try < in.tries && in.receipt == nil && err == nil; try++ { // a failure permits a new payment
+			// After a definite failure, it is safe to sign and send the payment again.
+			for try := 0; try < in.tries && in.receipt == nil && err == nil; try++ {
 				in.receipt, err = in.send(in, ctx)
 				in.validFor *= 2
 			}

@@ -22,22 +22,22 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// intent is one payment that somebody wants to make. Its senders follow the retry rule
-// of docs/CLIENT-AUTHORS.md, and return the receipt if it was paid and nil if it failed.
+// intent is one payment that a user wants to make, over any number of attempts. Its send function follows the retry rule
+// in docs/CLIENT-AUTHORS.md, and returns the receipt, or nil if the payment failed.
 type intent struct {
 	id       int
 	account  int
 	leg      ledger.Leg
 	validFor time.Duration
-	tries    int // how often it may fail before the sender gives up
+	tries    int // the number of failed attempts after which the sender gives up
 	machine  *machine
 	random   *rand.Rand
 	send     func(*intent, context.Context) (*wire.Receipt, error)
 	store    client.DirectoryStore // empty if the intent has no idempotency key
-	losses   *storeLosses          // nil if the store is never lost
+	losses   *storeLosses          // nil if the test never deletes or rolls back the idempotency store
 
-	signed  []byte        // the latest transaction of a Go sender
-	receipt *wire.Receipt // what the sender was finally told
+	signed  []byte        // the latest transaction that the Go client signed
+	receipt *wire.Receipt // the receipt that the sender got; nil if the payment failed
 }
 
 // machine is a sender's computer. Machines share only the signing keys, and some idempotency stores.
@@ -56,7 +56,7 @@ func (in *intent) lifetime(ctx context.Context) (context.Context, context.Cancel
 	return context.WithCancel(ctx)
 }
 
-// call runs a Go sender once. A killed sender loses its result.
+// call runs one Go client call. If the context ends early, it discards the result to simulate a killed process.
 func (in *intent) call(ctx context.Context, f func(context.Context) (*wire.Receipt, error)) (r *wire.Receipt, final bool) {
 	ctx, cancel := in.lifetime(ctx)
 	defer cancel()
@@ -153,7 +153,7 @@ func (in *intent) execute(ctx context.Context, stderr io.Writer, program string,
 		return nil, code
 	}
 	var receipt struct{ Hash crypto.Hash }
-	_ = json.Unmarshal(out, &receipt) // the final check rejects a zero hash
+	_ = json.Unmarshal(out, &receipt) // on error the hash stays zero, which checkIntents reports
 	return &wire.Receipt{Hash: receipt.Hash}, code
 }
 

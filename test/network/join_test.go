@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// A validator that lost its disk recovers with `tally join`, although it is killed at each step and all genesis keys
-// have been rotated. The chain then survives another validator's stop.
+// A validator that lost its disk recovers with `tally join`. The command is killed at each step, and every consensus key
+// has been rotated since the genesis. Stopping another validator then proves that the recovered one votes.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	const lost = 3

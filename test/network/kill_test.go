@@ -80,8 +80,8 @@ func TestKilled(t *testing.T) {
 	t.Logf("%d transfers in %d blocks", load.Receipts()+int(pay.receipts.Load())+count*len(storms), height)
 }
 
-// stopsUnderLoad stops validator i while clients are waiting for receipts. One client has sent half a request, whose
-// read timeout exceeds the test's timeout.
+// stopsUnderLoad checks that validator i shuts down cleanly while clients wait for receipts. One client has sent only
+// half a request, and the shutdown must not wait for the rest.
 func (n *Network) stopsUnderLoad(i int) {
 	n.t.Helper()
 	n.Until(n.validators[i].name()+" stops clean", func() error {

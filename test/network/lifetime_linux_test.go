@@ -18,9 +18,10 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// TestLifetime takes a network from one or four founders to five validators, under payments, through the manual's procedures. The
-// operators wait only for the checks that the manual names. The chain must halt only while a third of the voting power
-// is missing, lose no receipt, and pass the audit. Only a redeployed sole founder may fork it, and must detect that.
+// TestLifetime grows a network from one or four validators to five, and runs the documented operator procedures while
+// payments continue. It waits only for the checks that the documentation prescribes. The chain may halt only while a
+// third of the voting power is missing. It must lose no receipt and pass an audit. A fork is allowed only if the
+// network's sole founder is redeployed with old data, and that node must detect the fork.
 //
 // To repeat lifetime 17 of a campaign and keep its nodes' logs:
 //
@@ -51,7 +52,7 @@ func TestLifetime(t *testing.T) {
 	}
 }
 
-// lifetime is a network together with what its operators and clients know.
+// lifetime is the state of one test run: the network, its members and backups, and the blocks and receipts seen so far.
 type lifetime struct {
 	*Network
 	dir       string // for homes, cards, backups and the genesis document
@@ -65,7 +66,7 @@ type lifetime struct {
 	done      []procedure
 
 	hashes   map[uint64]crypto.Hash // every block hash that any node has reported
-	recorded uint64                 // hashes has no gaps up to this height
+	recorded uint64                 // the `hashes` map has every block up to this height
 }
 
 // newLifetime reserves the organisations' addresses. Their home directories do not exist yet.
@@ -113,9 +114,9 @@ func (l *lifetime) carryOut(s step) {
 	l.done = append(l.done, s.procedure)
 }
 
-// lifetimeTotals counts what the lifetimes that passed have done.
+// lifetimeTotals counts the blocks, receipts and operator procedures of the test runs that passed.
 type lifetimeTotals struct {
-	mu                       sync.Mutex // guards the fields below while lifetimes run
+	mu                       sync.Mutex // guards the fields below
 	passed, blocks, receipts int
 	procedures               map[procedure]int
 }

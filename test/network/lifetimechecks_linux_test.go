@@ -17,7 +17,7 @@ import (
 // operatorPoll is the pause before an operator repeats a check.
 const operatorPoll = 150 * time.Millisecond
 
-// await is Until at a pace that leaves the CPU to other lifetimes.
+// await is like Until, but polls less often to leave CPU time for parallel subtests.
 func (l *lifetime) await(what string, condition func() error) {
 	l.t.Helper()
 	l.Until(what, func() error {
@@ -29,7 +29,8 @@ func (l *lifetime) await(what string, condition func() error) {
 	})
 }
 
-// voting makes the request of `tally health --voting` without starting a process. It also checks the node's latest block.
+// voting returns nil if the validator is voting. It queries /votingz, as `tally health --voting` does. It also checks
+// that the node's latest block matches the other nodes' block at that height.
 func (l *lifetime) voting(who int) error {
 	for _, i := range l.members {
 		l.mustRun(i, l.validators[who].name()+" is voting")
@@ -55,7 +56,7 @@ func (l *lifetime) waitVoting(validators ...int) {
 // needsEveryVote reports whether each validator has a third of the voting power or more.
 func (l *lifetime) needsEveryVote() bool { return len(l.members) <= 3 }
 
-// checkProgress is called while one validator is down. Payments must continue, unless the manual predicts a halt.
+// checkProgress checks that payments continue while one validator is down, unless the quorum needs every validator.
 func (l *lifetime) checkProgress() {
 	l.t.Helper()
 	if !l.needsEveryVote() {
@@ -82,7 +83,7 @@ func (l *lifetime) recordBlock(who int, height uint64, hash crypto.Hash) {
 	l.hashes[height] = hash
 }
 
-// recordChainOf records the blocks since its previous call, from one of the members.
+// recordChainOf fetches the blocks committed since the previous call from one of the members, and records their hashes.
 func (l *lifetime) recordChainOf(members []int) {
 	who := l.completeNode(members)
 	for _, raw := range l.Blocks(who, l.recorded+1, l.WaitHeight(who, 1).Height) {
@@ -104,7 +105,7 @@ func (l *lifetime) checkNoConflicts(who int) {
 	}
 }
 
-// verify ends a lifetime, and checks every member's blocks, receipts and votes.
+// verify stops the payments and the nodes at the end of a run, and checks every member's blocks, receipts and votes.
 func (l *lifetime) verify() {
 	l.waitVoting(l.members...)
 	last := max(l.Height(), l.upgradeAt)

@@ -22,13 +22,14 @@ import (
 
 const (
 	lifetimeNetwork = "lifetime-1"
-	// retainedBlocks is what a pruning node keeps.
+	// retainedBlocks is the number of blocks that a node keeps when pruning is enabled.
 	retainedBlocks = "10"
 	// upgradeNotice is the number of blocks from the proposal of an upgrade to its height.
 	upgradeNotice = 30
 )
 
-// evidenceBlocks matches the limit in a genesis document that keeps a chain of under 1,000 blocks from being pruned.
+// evidenceBlocks matches the maximum evidence age in genesis.json. The test lowers it, because the default prevents
+// pruning of the latest 1,000 blocks.
 var evidenceBlocks = regexp.MustCompile(`("max_age_num_blocks": )"\d+"`)
 
 // run runs a command for an organisation's home directory, and returns its output.
@@ -76,7 +77,7 @@ func (l *lifetime) createNode(who int) {
 	write(l.t, l.cardFile(who), l.run(who, "member", "card", "--network-id", lifetimeNetwork))
 }
 
-// found follows FOUNDING.md.
+// found creates and starts the network, following docs/FOUNDING.md.
 func (l *lifetime) found(protocol uint64) {
 	l.t.Logf("founding with protocol %d", protocol)
 	var cards []string
@@ -163,7 +164,7 @@ func (l *lifetime) admit(s step) {
 	l.addBackup(s.who)
 }
 
-// startNode starts a node with its usual command, or this once with tally join.
+// startNode starts a node. If join is true, it uses `tally join` for this start only.
 func (l *lifetime) startNode(who int, join bool) {
 	if join {
 		defer l.Replace(who, l.validators[who].program...)
@@ -172,7 +173,7 @@ func (l *lifetime) startNode(who int, join bool) {
 	l.Start(who)
 }
 
-// stopNode stops a validator as soon as the manual allows it.
+// stopNode stops a validator once all other validators are voting, as the documentation requires.
 func (l *lifetime) stopNode(who int) {
 	l.waitVoting(allBut(l.members, who)...)
 	l.Stop(who)
@@ -242,8 +243,8 @@ func (l *lifetime) replaceBinary(who int) {
 	l.waitVoting(who)
 }
 
-// scheduleUpgrade follows "Protocol upgrades" in UPGRADES.md. The upgrade takes effect during later procedures. If the
-// vote ends too late for its height, the members vote again.
+// scheduleUpgrade follows "Protocol upgrades" in UPGRADES.md. It does not wait for the upgrade to take effect. If the
+// chain reaches the upgrade height before the vote ends, it proposes a later height.
 func (l *lifetime) scheduleUpgrade(who int) {
 	for notice := uint64(upgradeNotice); ; notice *= 2 {
 		l.upgradeAt = l.Height() + notice

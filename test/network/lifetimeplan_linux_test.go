@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// procedure names a procedure of the manual.
+// procedure names an operator procedure from the documentation.
 type procedure string
 
 const (
@@ -28,7 +28,7 @@ const (
 	redeployHome    procedure = "old home"
 	newNodeKey      procedure = "new node key"
 
-	// These are never planned, but a recovery may need them.
+	// The planner never schedules these procedures. They only occur as part of a recovery.
 	resumeVoting procedure = "resume-votes"
 	discardVotes procedure = "discarded last-sign state"
 	detectedFork procedure = "detected fork"
@@ -36,9 +36,9 @@ const (
 
 const (
 	founder = 0
-	// grownSize is the final number of validators, which is also the greatest.
+	// grownSize is the maximum number of validators, and the number at the end of a random plan.
 	grownSize = 5
-	// organisations includes the member that is removed.
+	// organisations is the total number of members in a run, including the one that is removed.
 	organisations = grownSize + 1
 )
 
@@ -50,9 +50,9 @@ type step struct {
 	several   []int         // the validators that lose their volumes together
 	early     bool          // an admitted node starts before the vote
 	snapshot  bool          // an admitted node starts with tally join
-	backup    int           // the index of the organisation's backup to restore; 0 is from its first day
+	backup    int           // the index of the backup to restore; 0 is the organisation's oldest
 	newVolume bool          // a recovering node has lost its home directory, including the last-sign state
-	late      time.Duration // how long a recovering node's peers are silent
+	late      time.Duration // how long the peers stay paused after the recovering node starts
 }
 
 func (s step) String() string {
@@ -73,8 +73,8 @@ func (s step) String() string {
 	return text
 }
 
-// shortLifetime is the plan outside campaigns. The founder twice returns to a state in which it commits alone, and
-// validators are then recovered one after another while the chain needs all the others.
+// shortLifetime is the fixed plan for normal test runs. It twice resets the founder to data in which the founder is the
+// only validator. It also recovers validators back to back, while the quorum needs all the other validators.
 var shortLifetime = []step{
 	{procedure: admitMember, who: 1},
 	{procedure: emptyVolume, who: founder, newVolume: true, late: 3 * time.Second},
@@ -108,7 +108,7 @@ func planLifetime(random *rand.Rand, founders int) (steps []step) {
 	return steps
 }
 
-// planner models a network, so that a plan depends only on its seed.
+// planner tracks the expected state of the network without running it, so that a plan depends only on the random seed.
 type planner struct {
 	random  *rand.Rand
 	members []int
@@ -117,11 +117,12 @@ type planner struct {
 
 type plannedNode struct {
 	rotated, prunes bool
-	complete        bool   // it certainly has every block
-	backups         []bool // whether each is complete
+	complete        bool   // whether the node is certain to have every block
+	backups         []bool // for each backup, whether it has every block
 }
 
-// draw chooses the details of a procedure. It prefers the oldest member, whose past differs most from the present.
+// draw chooses random parameters for a procedure. For restores and redeployments it favours the oldest member, whose
+// early data has the most outdated validator set.
 func (p *planner) draw(what procedure) step {
 	oneIn := func(n int) bool { return p.random.IntN(n) == 0 }
 	if what == admitMember {
@@ -131,7 +132,7 @@ func (p *planner) draw(what procedure) step {
 	if (what == emptyVolume || what == restoreBackup || what == redeployHome) && oneIn(2) {
 		s.who = p.members[0]
 	}
-	if what == severalVolumes { // s.who keeps its data
+	if what == severalVolumes { // validators other than s.who lose their volumes
 		s.several = slices.DeleteFunc(allBut(p.members, s.who), func(int) bool { return oneIn(5) })
 	}
 	s.backup = p.random.IntN(len(p.nodes[s.who].backups))
@@ -147,13 +148,13 @@ func (p *planner) allows(s step) bool {
 	case admitMember:
 		return len(p.members) < grownSize
 	case rotateConsensus:
-		return !p.nodes[s.who].rotated // keyRotationCooldown is a day
+		return !p.nodes[s.who].rotated // a member can rotate its key only once a day (keyRotationCooldown)
 	case severalVolumes:
 		return len(s.several) > 1 && p.nodes[s.who].complete
 	case installRelease, upgradeProtocol, createBackup, newNodeKey:
 		return true
 	}
-	// The other procedures destroy blocks.
+	// The remaining procedures delete blocks, so another member must have the whole chain.
 	return slices.ContainsFunc(p.members, func(i int) bool { return i != s.who && p.nodes[i].complete })
 }
 

@@ -68,8 +68,8 @@ func (l *lifetime) stopRedundant(validators ...int) {
 	}
 }
 
-// peerHasEveryBlock reports whether the data of a stopped validator is redundant. It is not if the validator committed
-// a block without sending a precommit that the others need.
+// peerHasEveryBlock reports whether a running peer has all the blocks of a stopped validator. The peer can lack the last
+// block if the validator committed it, but stopped before sending its own precommit.
 func (l *lifetime) peerHasEveryBlock(who int) bool {
 	stored := l.storedHeight(who)
 	peer := l.completeNode(l.members)
@@ -96,7 +96,7 @@ func (l *lifetime) storedHeight(who int) uint64 {
 	return uint64(blocks.Height)
 }
 
-// keepOnly deletes everything else in a directory.
+// keepOnly deletes every entry of dir except the paths in kept.
 func (l *lifetime) keepOnly(dir string, kept ...string) {
 	entries, err := os.ReadDir(dir)
 	l.must(err)
@@ -107,10 +107,12 @@ func (l *lifetime) keepOnly(dir string, kept ...string) {
 	}
 }
 
-// recovering is what an operator knows about a validator that has lost data.
+// recovering tracks a validator's recovery: whether `tally resume-votes` has been run, and whether the
+// last-sign state survived.
 type recovering struct{ resumed, hasLastSignState bool }
 
-// waitRecovered waits until validators vote again. The operators intervene only if the chain needs those votes.
+// waitRecovered waits until the validators vote again. It applies manual recovery steps only if there is no
+// quorum without them.
 func (l *lifetime) waitRecovered(hasLastSignState bool, validators ...int) {
 	known := slices.Repeat([]recovering{{hasLastSignState: hasLastSignState}}, organisations)
 	l.await(fmt.Sprint("validators ", validators, " have recovered"), func() (problems error) {
@@ -130,10 +132,11 @@ func (l *lifetime) waitRecovered(hasLastSignState bool, validators ...int) {
 	l.run(validators[0], "health", "--voting")
 }
 
-// followAdvice does what /readyz advises. Advice that has not helped is not followed twice.
+// followAdvice applies the remedy that the node's /readyz response suggests: resuming voting, or discarding the
+// last-sign state. It does not repeat a remedy that had no effect.
 func (l *lifetime) followAdvice(who int, r *recovering) {
 	pending := l.WaitHeight(who, 0).Height + 1
-	report, _ := l.Monitor(who, "/readyz") // it fails during a pause
+	report, _ := l.Monitor(who, "/readyz") // /readyz returns an error status while voting is paused
 	says := func(text string) bool { return strings.Contains(string(report), text) && l.allAt(pending-1) }
 	switch {
 	case !r.resumed && says(fmt.Sprintf("voting is paused at height %d until", pending)) && l.stopBefore(who, pending):
@@ -149,8 +152,8 @@ func (l *lifetime) allAt(height uint64) bool {
 	return !slices.ContainsFunc(l.members, func(i int) bool { return l.WaitHeight(i, 0).Height != height })
 }
 
-// stopBefore stops a node, and reports whether it still lacks the pending block. Votes from before the loss can commit that
-// block at any moment. The operator then starts the node again, as `tally resume-votes` advises.
+// stopBefore stops a node, and returns true if it has not committed the block at height `pending`. Votes sent before the
+// data loss can commit that block at any moment. If that has happened, stopBefore restarts the node and returns false.
 func (l *lifetime) stopBefore(who int, pending uint64) bool {
 	if l.Stop(who); l.storedHeight(who) < pending {
 		return true
@@ -163,7 +166,8 @@ func (l *lifetime) stopBefore(who int, pending uint64) bool {
 func (l *lifetime) resumeVotes(who int, pending uint64) {
 	l.t.Logf("resuming voting at height %d", pending)
 	l.run(who, "resume-votes", "--height", fmt.Sprint(pending))
-	// A vote that never left the lost disk may now be contradicted. All others are read again from the peers' WALs.
+	// Forget the recorded votes at this height, because the validator may now contradict a vote that it signed but never
+	// sent. The votes that it did send are read again from its peers' WALs.
 	maps.DeleteFunc(l.votes, func(b ballot, _ []byte) bool { return b.height == int64(pending) })
 	l.Start(who)
 	l.done = append(l.done, resumeVoting)

@@ -18,18 +18,19 @@ import (
 
 func (l *lifetime) imageDir(who int) string { return string(l.Home(who)) + "-image" }
 
-// takeImage copies the data of a stopped node, as an image of its machine would.
+// takeImage copies a stopped node's data directory, to simulate a machine image.
 func (l *lifetime) takeImage(who int) {
 	l.must(os.CopyFS(l.imageDir(who), os.DirFS(l.Home(who).DataDir())))
 }
 
-// replaceVolume leaves a stopped node only its keys, settings and genesis document.
+// replaceVolume deletes everything in a stopped node's home directory except its keys, settings and genesis document.
 func (l *lifetime) replaceVolume(who int) {
 	home := l.Home(who)
 	l.keepOnly(string(home), home.KeysDir(), home.ConfigFile(), home.GenesisFile())
 }
 
-// whileSilent calls `start`, and keeps the peers silent for a further time, if that is not 0.
+// whileSilent pauses the peers, calls `start`, and resumes the peers after the delay `late`. If late is 0,
+// it only calls `start`.
 func (l *lifetime) whileSilent(peers []int, late time.Duration, start func()) {
 	if late > 0 {
 		l.Pause(peers...)
@@ -58,8 +59,8 @@ func (l *lifetime) emptyVolumes(s step) {
 	l.waitRecovered(false, s.several...)
 }
 
-// redeploy starts a validator with the data of its first day. "When a validator signs" in STARTUP.md says that only a
-// sole founder can then fork the chain, and that it detects this.
+// redeploy restarts a validator from the machine image that was taken when it was set up. Only a validator that founded
+// the network alone can then fork the chain, and it must detect the fork (see "When a validator signs" in STARTUP.md).
 func (l *lifetime) redeploy(s step) {
 	l.stopRedundant(s.who)
 	l.replaceVolume(s.who)
@@ -81,8 +82,9 @@ func (l *lifetime) redeploy(s step) {
 	l.waitRecovered(!forked, founder)
 }
 
-// redeploySoleFounder runs the founder until it has caught up or stored evidence of its fork, and reports whether it has
-// forked. Clients cannot reach it meanwhile, because the receipts of a fork are void.
+// redeploySoleFounder runs the founding validator on old data until it catches up or detects that it has
+// forked. It reports whether the validator forked. The RPC address is changed meanwhile, so that clients get
+// no receipts from a fork.
 func (l *lifetime) redeploySoleFounder(late time.Duration) (forked bool) {
 	address := devnettest.FreeAddress(l.t)
 	operator := newClient(address, nil)
@@ -90,7 +92,9 @@ func (l *lifetime) redeploySoleFounder(late time.Duration) (forked bool) {
 	defer l.configure(founder, func(c *config.Config) { c.RPC.Listen = l.validators[founder].rpc })
 	top, image := l.Height(), l.storedHeight(founder)
 	l.whileSilent(allBut(l.members, founder), late, func() {
-		if l.Start(founder); late == 0 || l.rotated[founder] { // a new key has no power in the old data
+		// A founder that has rotated its consensus key cannot commit alone, because the old data does
+		// not list the new key.
+		if l.Start(founder); late == 0 || l.rotated[founder] {
 			return
 		}
 		l.await("the founder has stopped waiting for its late peers", func() error {

@@ -16,7 +16,7 @@ import (
 // wrongClock names the fault that must cause a clock warning.
 const wrongClock = "one clock wrong by 10 to 50 s"
 
-// machineFaults affect one validator's machine. They run only in a campaign.
+// machineFaults are clock and disk faults of one validator. Only the long runs of scripts/campaign include them.
 var machineFaults = []fault{
 	{wrongClock, func(n *Network, load *Load, who []int, long time.Duration) {
 		ahead := 10*time.Second + long
@@ -66,7 +66,7 @@ func fillDisk(n *Network, load *Load, who []int, long time.Duration) {
 	run(fmt.Sprint("mkdir $disk; mount -t tmpfs -o size=", diskSize, " disk $disk; cp -a $data/. $disk; mount --bind $disk $data"))
 	n.Start(v.index)
 	n.WaitCaughtUp(v.index)
-	left := int64(diskSize / 20 * max(0, long.Seconds()/20-1)) // zero in half of the runs
+	left := int64(diskSize / 20 * max(0, long.Seconds()/20-1)) // the free bytes to leave; zero in half of the runs
 	n.Until(fmt.Sprintf("%s stops with %d bytes left on its disk", v.name(), left), func() error {
 		if err := v.host.do(func() error { return leaveFree(disk, left) }); err != nil {
 			n.t.Fatal(err)

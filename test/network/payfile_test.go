@@ -73,8 +73,8 @@ func (b *backOffice) journalBytes() (size int64) {
 	return size
 }
 
-// runAndKill kills the command at a random point, and returns its exit code, which is -1 if it was killed. One in
-// five kills falls into the start-up or the checks, and the others follow a write to the journal.
+// runAndKill kills the command at a random point, and returns its exit code, which is -1 if it was killed. One kill in
+// five happens during start-up or validation. The others happen just after a write to the payment journal.
 func (b *backOffice) runAndKill(cmd *exec.Cmd, random *rand.Rand) int {
 	threshold, delay := b.journalBytes()+1+random.Int64N(20_000), time.Duration(random.Int64N(int64(10*time.Millisecond)))
 	if random.IntN(5) == 0 {
@@ -124,8 +124,8 @@ func (b *backOffice) check(url string) (payments int) {
 	return payments
 }
 
-// A run that is killed at random points and restarted pays each row exactly once. In a campaign, the requests also
-// pass through a faulty gateway, and transactions expire between restarts.
+// `tally pay` is killed at random points and restarted, and must pay each row exactly once. In a campaign (a long test
+// run), the requests also pass through a faulty gateway, and transactions expire between restarts.
 func TestPayFileKilled(t *testing.T) {
 	t.Parallel()
 	n, random := New(t, 1, Options{}), Random(t)
@@ -151,7 +151,7 @@ func TestPayFileKilled(t *testing.T) {
 			switch {
 			case code == -1:
 				kills++
-			case code == 11: // the previous process was killed after it had finished the run
+			case code == 11: // duplicates found: the previous process paid every row before it was killed
 				code = 0
 			case code != 0:
 				if failures++; !InCampaign() || failures > 2000 {
@@ -160,7 +160,8 @@ func TestPayFileKilled(t *testing.T) {
 			}
 		}
 	}
-	for raw := range gateway.submitted { // a replaced transaction must never be paid
+	// Resend every transaction. Any that `tally pay` replaced with a newly signed one must not be paid as well.
+	for raw := range gateway.submitted {
 		_, _ = n.RPC(0).Call(t.Context(), Ask("ledger_sendRawTransactionSync", raw))
 	}
 	t.Logf("%d transfers in runs with %d kills and %d gateway faults", b.check(direct), kills, gateway.faults)

@@ -23,13 +23,14 @@ import (
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// Approximate numbers of disk changes and syncs, within which the tests choose the moment of a cut.
+// Approximate numbers of disk writes and syncs in each phase. The tests cut the power at a random
+// operation within that number.
 const (
-	blockOperations   = 60  // a validator commits a few blocks
-	startupOperations = 300 // a node opens its stores and catches up
+	blockOperations   = 60  // while a validator commits a few blocks
+	startupOperations = 300 // while a node opens its stores and catches up
 )
 
-// grid is a network in which each validator has its own Disk.
+// grid is a network in which each validator has a simulated disk that can lose power.
 type grid struct {
 	*Network
 	random *rand.Rand
@@ -42,7 +43,8 @@ func newGrid(n *Network, random *rand.Rand) *grid {
 	for _, i := range n.All() {
 		g.disks = append(g.disks, NewDisk(n.t, string(n.Home(i)), random))
 	}
-	n.t.Cleanup(func() { // before the disks are unmounted, so that the logs end with the real failure
+	// Stop the nodes before their disks are unmounted. Otherwise, I/O errors would bury a real failure in the logs.
+	n.t.Cleanup(func() {
 		for i, v := range n.validators {
 			if p := v.process.Load(); p != nil {
 				g.disks[i].cut(p)
@@ -62,8 +64,9 @@ func busyStorage(t *testing.T) func(int, *config.Config) {
 	}
 }
 
-// cut cuts the power of running validators, within a number of the first validator's disk operations. Only that
-// validator's writes can be reordered, because reordering may pause voting (docs/decisions/0027).
+// cut cuts the power of running validators after the first of them has made a random number of disk operations, below
+// `within`. Only the first validator's writes can be reordered, because reordering may pause voting
+// (docs/decisions/0027).
 func (g *grid) cut(within int, loss Loss, validators ...int) {
 	g.t.Helper()
 	first := validators[0]
@@ -101,8 +104,8 @@ func (g *grid) outage(loss Loss, validators ...int) {
 	}
 }
 
-// checkLastSignState checks that the last-sign state in a home covers every vote of validator i that ReadVotes has
-// found. The WAL would otherwise hide a missing sync.
+// checkLastSignState checks that the last-sign state on disk is at least as recent as every known vote of validator i.
+// It runs before the restart, because recovery from the WAL would hide a missing fsync.
 func (n *Network) checkLastSignState(i int, home nodehome.Dir, mayBeTorn bool) {
 	n.t.Helper()
 	key := ed25519.PubKey(n.Identity(i).ConsensusKey)
@@ -125,8 +128,9 @@ func (n *Network) checkLastSignState(i int, home nodehome.Dir, mayBeTorn bool) {
 	}
 }
 
-// checkLedgerHeight checks that the stopped validator i has stored the state of a height. Replaying blocks would
-// otherwise hide a missing sync. It opens a copy, so that the node itself must recover the original.
+// checkLedgerHeight checks that the stopped validator i has the ledger state for the height `reported` on disk. It runs
+// before the restart, because block replay would hide a missing fsync. It opens a copy of the store, so that the node
+// still has to recover the original.
 func (n *Network) checkLedgerHeight(i int, reported uint64) {
 	n.t.Helper()
 	dir := n.t.TempDir()
@@ -142,7 +146,7 @@ func (n *Network) checkLedgerHeight(i int, reported uint64) {
 	}
 }
 
-// waitVoting waits until all validators have caught up, and no pause remains.
+// waitVoting waits until all validators have caught up, and none has voting paused.
 func (g *grid) waitVoting() {
 	g.t.Helper()
 	g.WaitCaughtUp(g.All()...)
@@ -156,7 +160,8 @@ func (g *grid) waitVoting() {
 	}
 }
 
-// One, two and all validators and a remote signer lose power under load, also while they recover from a cut.
+// Under load, the test cuts the power of all validators, of two, of one, and of a remote signer. The single validator
+// loses power a second time during its restart. No receipt may be lost, and no validator may double sign.
 func TestPowerCuts(t *testing.T) {
 	t.Parallel()
 	const remote = 3
@@ -209,8 +214,9 @@ func (n *Network) pauses() (counts []int) {
 	return counts
 }
 
-// A network's only validator has no peer that could return lost blocks or end a pause. It also loses power during its
-// first start, and while it recovers from a kill, which leaves unsynced data that looks durable.
+// A sole validator must recover from power cuts without peers to supply lost blocks or end a voting pause. The
+// test also cuts the power during the first start, and during a restart after a kill, when the node can read
+// data that was never synced.
 func TestPowerCutsOfTheOnlyValidator(t *testing.T) {
 	t.Parallel()
 	n, random := New(t, 1, Options{Config: busyStorage(t)}), Random(t)
@@ -237,8 +243,8 @@ func TestPowerCutsOfTheOnlyValidator(t *testing.T) {
 	t.Logf("%d power cuts, %d transfers in %d blocks", g.cuts, load.Receipts(), n.Height())
 }
 
-// CometBFT does not sync the WAL's directory when it starts a new file.
-func TestPowerCutAfterWALRotation(t *testing.T) {
+// CometBFT does not fsync the WAL's directory when it creates a new WAL file. That file must still survive a power cut.
+func TestPowerCutAfterWALRotationKeepsSyncedRecords(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	g, head := newGrid(n, Random(t)), n.Home(0).ConsensusLogFile()

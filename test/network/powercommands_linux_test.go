@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// atExit is a limit for Disk.Run that lets the command finish.
+// atExit is a disk operation limit so high that Disk.Run cuts the power only after the command exits.
 const atExit = math.MaxInt32
 
 // readTree returns the content of all non-empty files below dir, by path.
@@ -37,8 +37,8 @@ func readTree(t testing.TB, dir string) map[string][]byte {
 	return files
 }
 
-// Every file that a successful command has written survives a power cut, also in a new directory.
-func TestPowerCutAfterCommands(t *testing.T) {
+// Every file that a successful command wrote must survive a power cut, even if the command also created its directory.
+func TestPowerCutAfterACommandKeepsTheFilesItWrote(t *testing.T) {
 	t.Parallel()
 	n, dir := New(t, 1, Options{Config: busyStorage(t)}), t.TempDir()
 	d, home := NewDisk(t, dir, Random(t)), string(n.Home(0))
@@ -88,7 +88,7 @@ func TestPowerCutsOfPay(t *testing.T) {
 			limit += 1 + random.IntN(30)
 			cmd := b.command(file)
 			p, _ := d.run(limit, []Loss{Discarded, Torn}[cuts%2], cmd.Env, cmd.Args)
-			if code = p.code; code > 0 && code != 11 { // with 11, the previous process had finished the run
+			if code = p.code; code > 0 && code != 11 { // 11 (duplicates) means that the previous process paid every row
 				t.Fatalf("exit code %d: %s", code, p.output())
 			}
 			checked = n.checkJournals(b, checked)
@@ -97,8 +97,9 @@ func TestPowerCutsOfPay(t *testing.T) {
 	t.Logf("%d power cuts, %d transfers in %d runs", cuts, b.check(b.url), len(files))
 }
 
-// checkJournals checks that every committed payment from a nonce onwards is in a journal, and returns the next
-// nonce. The duplicate check would otherwise hide a missing sync.
+// checkJournals checks that the payment journals contain every committed payment with a nonce of at least `from`,
+// and returns the next nonce. Counting payments would not reveal a missing fsync, because `tally pay` also finds
+// duplicates on the ledger.
 func (n *Network) checkJournals(b *backOffice, from uint64) (next uint64) {
 	n.t.Helper()
 	var journals []byte

@@ -13,7 +13,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// copied is the validator whose data a copyCuts replaces with copies from validator 0. The chain continues without its vote.
+// copied is the index of the validator that is wiped, and then restored from validator 0's backup or snapshot. The chain
+// has a quorum without it.
 const copied = 1
 
 // copyCuts cuts the power while a validator's data is copied or restored. Each method starts and ends with the
@@ -22,11 +23,11 @@ type copyCuts struct {
 	*grid
 	home, backup, archive string
 	volume                *Disk          // contains the backup and the archive
-	operations            map[string]int // the disk operations of each command's latest complete run
+	operations            map[string]int // the number of disk operations in each command's latest complete run
 }
 
-// A validator that prunes and archives its blocks loses power during a snapshot, a join and a restore. The volume
-// with its copies loses power during a backup and an archive. Repeating the command is always enough.
+// A validator loses power during a snapshot, a join and a restore. The backup volume loses power while a backup or an
+// archive is written. In each case, running the command again must be enough to recover.
 func TestPowerCutsOfCopies(t *testing.T) {
 	t.Parallel()
 	n := New(t, 2, Options{Power: func(i int) uint64 { return []uint64{10_000_000, 1_000_000}[i] }, Config: func(i int, c *config.Config) {

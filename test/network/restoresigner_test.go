@@ -16,8 +16,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A restore pauses a sole validator even if CometBFT connects to the signer itself.
-func TestRestorePausesExternalSigner(t *testing.T) {
+// After a restore, a sole validator must pause voting even if its signer is configured through CometBFT's
+// priv_validator_laddr.
+func TestRestorePausesVotingWithAnExternalSigner(t *testing.T) {
 	t.Parallel()
 	s := totalLoss{installation: &installation{Network: New(t, 1, Options{})}}
 	s.StartAll()

@@ -27,7 +27,7 @@ import (
 
 // A member rotates its consensus key, following `tally member rotate-key --help`. The validator set changes two
 // blocks after the transaction. From then on, only the new key proposes and signs.
-func TestRotateKey(t *testing.T) {
+func TestConsensusKeyRotationTakesEffectAfterTwoBlocks(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	n.StartAll()
@@ -101,7 +101,7 @@ func (n *Network) announceKey(old, fresh []byte, keys string, key ...string) (re
 	return receipt
 }
 
-// waitNewKey waits until a key that was announced proposes and signs blocks.
+// waitNewKey waits until a newly registered consensus key has proposed and signed a block.
 func (n *Network) waitNewKey(fresh []byte, announced wire.Receipt) {
 	n.t.Helper()
 	n.Until("the new key proposes and signs blocks", func() error {
@@ -185,7 +185,7 @@ func (n *Network) handedOver(i int, from, to uint64, before, after []byte) {
 		}
 		validators = meta.Header.ValidatorsHash
 		signers := [][]byte{meta.Header.ProposerAddress}
-		if height < to { // the commit for a block comes with the next one
+		if height < to { // a block's commit is stored only with the next block
 			var commit cmtproto.Commit
 			n.stored(db, fmt.Sprint("C:", height), &commit)
 			for _, s := range commit.Signatures {
@@ -204,7 +204,7 @@ func (n *Network) handedOver(i int, from, to uint64, before, after []byte) {
 	}
 }
 
-// stored reads one of a block store's messages.
+// stored decodes the protobuf value of a key in CometBFT's block store into m.
 func (n *Network) stored(db cosmosdb.DB, key string, m proto.Message) {
 	n.t.Helper()
 	raw, err := db.Get([]byte(key))

@@ -15,7 +15,7 @@ import (
 // runbook runs the shell blocks of a page in docs.
 type runbook struct {
 	t        testing.TB
-	blocks   map[string][]string // by heading
+	blocks   map[string][]string // the page's shell code blocks, by section heading
 	notRun   map[blockID]bool
 	examples *strings.Replacer // replaces the page's example paths
 	dir      string            // the working directory of all commands

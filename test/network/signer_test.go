@@ -54,7 +54,8 @@ func (n *Network) readSigner(out []byte) (made signerIdentity) {
 // signerHome returns the home directory of validator i's signer.
 func (n *Network) signerHome(i int) string { return string(n.Home(i)) + "-signer" }
 
-// keyApart pairs the stopped validator i with the signer in a home directory.
+// keyApart configures the stopped validator i to use the remote signer in the directory `home`. It does
+// not start the signer.
 func (n *Network) keyApart(i int, home string, made signerIdentity, program []string, env []string) *apart {
 	n.t.Helper()
 	v := n.validators[i]
@@ -124,7 +125,7 @@ func (s *apart) waitSigned(times int) {
 	s.n.t.Helper()
 	last := s.signed()
 	deadline := time.Now().Add(stallTimeout)
-	for times > 0 { // Until polls too slowly, and would miss signatures
+	for times > 0 { // poll here, because Network.Until polls too slowly to see every signature
 		if now := s.signed(); !bytes.Equal(now.Signature, last.Signature) {
 			last = now
 			times--
@@ -226,7 +227,7 @@ func (n *Network) softHSM(who int) *apart {
 
 // The test moves a key from a node to a remote signer, and checks how the node reports a wrong or unreachable
 // signer.
-func TestSigner(t *testing.T) {
+func TestValidatorVotesOnlyWhileItsRemoteSignerIsConnected(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	const who = 3
@@ -249,7 +250,8 @@ func TestSigner(t *testing.T) {
 		t.Errorf("the key of a node that runs: %s", out)
 	}
 	n.Kill(who)
-	write(t, n.Home(who).ValidatorStateFile(), "{") // torn by a power cut, so the command must rebuild it from the WAL
+	// Truncate the last-sign state, as a power cut could. `tally signer send` must rebuild it from the WAL.
+	write(t, n.Home(who).ValidatorStateFile(), "{")
 	sealed := filepath.Join(t.TempDir(), "key.json")
 	write(t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(who)), "--to", made.Invitation))
 	n.Start(who)
@@ -293,7 +295,7 @@ func TestSigner(t *testing.T) {
 	n.Start(2)
 	n.WaitCaughtUp(n.All()...)
 
-	// A second node with the same signer.
+	// The signer must reject a second node that tries to use it.
 	twin := n.Twin(who)
 	n.Connect(twin, 0)
 	n.validators[twin].program = n.validators[who].program
@@ -309,7 +311,7 @@ func TestSigner(t *testing.T) {
 }
 
 // Both the old and the new key are in remote signers. The test follows `tally member rotate-key --help`.
-func TestSignerRotation(t *testing.T) {
+func TestConsensusKeyCanBeRotatedBetweenRemoteSigners(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	const who = 2
@@ -351,7 +353,7 @@ func addressOf(t *testing.T, key string) []byte {
 	return ed25519.PubKey(public).Address()
 }
 
-// listensToo connects a second node to the same signer, which it restarts.
+// listensToo configures the node `twin` to use this signer too, and restarts the signer with both nodes' addresses.
 func (s *apart) listensToo(twin int) (undo func()) {
 	n := s.n
 	n.t.Helper()
@@ -371,9 +373,9 @@ func (s *apart) listensToo(twin int) (undo func()) {
 	return func() { s.command = before }
 }
 
-// CometBFT's signer stands in for signers such as tmkms. It connects through signer.listen, and through CometBFT's
-// own setting, which bypasses the node's signing guards.
-func TestCometBFTSigners(t *testing.T) {
+// CometBFT's signer server stands in for third-party signers such as tmkms. One validator uses it through signer.listen.
+// Another uses CometBFT's priv_validator_laddr, which bypasses the node's own signing checks.
+func TestValidatorsWorkWithStandardCometBFTRemoteSigners(t *testing.T) {
 	t.Parallel()
 	const raw, ours = 2, 3
 	n := New(t, 4, Options{Config: slowBlocks})

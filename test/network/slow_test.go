@@ -14,10 +14,10 @@ import (
 )
 
 // Clients that send half a request or nothing, and never read, must time out without delaying other clients.
-func TestSlowClients(t *testing.T) {
+func TestSlowClientsTimeOutWithoutBlockingOthers(t *testing.T) {
 	t.Parallel()
-	// The patient node's read timeout exceeds the test's timeout, so any blocked client fails the test. The strict
-	// node times out quickly.
+	// Node `patient` never times out a read during the test, so it shows whether slow clients block other clients. Node
+	// `strict` has a short read timeout, and must disconnect the slow clients.
 	const patient, strict = 0, 1
 	n := New(t, 2, Options{Config: func(i int, c *config.Config) {
 		if i == strict {

@@ -133,7 +133,7 @@ func appendTo(t *testing.T, path, text string) {
 
 // A misconfigured or damaged validator or explorer exits with a reason and an exit code, and leaves its directory
 // unchanged. The validator starts once the damage is repaired.
-func TestRefusesToStart(t *testing.T) {
+func TestNodeRefusesToStartWithInvalidConfigGenesisOrKeys(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.StartAll()
@@ -227,7 +227,7 @@ func changed(before, after map[string]string) (paths []string) {
 	return paths
 }
 
-// secondProcess checks that the home's lock rejects a second process, and that the first keeps running.
+// secondProcess checks that a second node process cannot start in a home directory that is already in use.
 func secondProcess(t *testing.T, n *Network) {
 	second, err := launch(starts, filepath.Join(t.TempDir(), "second.log"), []string{Build(t), "start", "--home", string(n.Home(0))}, nil)
 	if err != nil {
@@ -243,7 +243,8 @@ func secondProcess(t *testing.T, n *Network) {
 	}
 }
 
-// The validator exits with a reason and an exit code, and resumes once the cause is removed.
+// A validator that cannot write its last-sign state must exit with an error, and must resume once the
+// file is writable again.
 func TestConsensusFailureEndsProcess(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})

@@ -158,8 +158,8 @@ func (s *storm) handOver(ctx context.Context, conn *rpc.Client, method string, t
 	return err == nil
 }
 
-// isThere reports whether an Ethereum method's error means that the same transaction is already pending or
-// committed. go-ethereum's clients expect an error in that case.
+// isThere reports whether an eth_sendRawTransaction error only means that this transaction is already pending or
+// committed. The node returns an error in that case because go-ethereum's clients expect one.
 func (t *stormTx) isThere(no rpc.Error) bool {
 	with, ok := no.(rpc.DataError)
 	if !ok {
@@ -173,7 +173,7 @@ func (t *stormTx) isThere(no rpc.Error) bool {
 	return *data.Hash == t.hash && (data.Name == "alreadyKnown" || data.Name == ledger.CodeNonceSpent.String())
 }
 
-// wrong records the first problem.
+// wrong stores err, unless an earlier error is already stored.
 func (s *storm) wrong(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -191,7 +191,7 @@ func (s *storm) check() {
 	}
 }
 
-// waitSent waits for the given number of additional submissions, or for the storm's end.
+// waitSent waits for the given number of additional submissions, or until all transactions have been sent.
 func (s *storm) waitSent(more int64) {
 	s.n.t.Helper()
 	want := min(s.sent.Load()+more, s.total())
@@ -276,7 +276,7 @@ func (s *storm) sameReceipts(v int, want [][]byte) {
 	}
 }
 
-// onceInBlocks counts the transactions in all blocks of validator v.
+// onceInBlocks checks that each transaction appears exactly once in validator v's blocks.
 func (s *storm) onceInBlocks(v int, top uint64) {
 	s.n.t.Helper()
 	count := map[crypto.Hash]int{}
@@ -296,8 +296,7 @@ func (s *storm) onceInBlocks(v int, top uint64) {
 	}
 }
 
-// settledBalances checks every account's balance and nonce on every validator, given the amounts that the storms
-// transferred.
+// settledBalances checks on every validator that each account's balance and nonce match the transfers that were sent.
 func (n *Network) settledBalances(nonces [accounts]ledger.Nonce, storms ...*storm) {
 	n.t.Helper()
 	var want [accounts]int64

@@ -21,9 +21,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// BenchmarkSuccessor exports a million accounts, each with a balance, and runs the successor until it has applied a
-// payment. The old node has no snapshot, so the export re-executes the whole chain. The memory figures are the peak
-// resident sizes of the processes.
+// BenchmarkSuccessor exports a million funded accounts into the genesis of a successor network, and runs that network
+// until it has applied a payment. The old node has no snapshot, so the export re-executes the whole chain. The memory
+// figures are the peak resident sizes of the processes.
 func BenchmarkSuccessor(b *testing.B) {
 	const count = 1_000_000
 	defaults := func(_ int, c *config.Config) { c.State, c.Snapshot.Interval = config.Default().State, 0 }

@@ -13,13 +13,15 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// TestTallyNode covers what is specific to tally-node. The other tests run it on every second validator.
-func TestTallyNode(t *testing.T) {
+// This test covers behaviour specific to the tally-node binary. The other network tests also use it, for
+// every second validator.
+func TestTallyNodeBinaryInteroperatesWithTally(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{Config: slowBlocks, Program: map[int][]string{0: {BuildNode(t), "start"}}})
 	home := string(n.Home(0))
 
-	// It rejects a missing service before it writes anything, with the exit code that systemd does not retry.
+	// tally-node has no explorer or webhooks. If either is configured, it must exit before it creates a database, with
+	// exit code 3 so that systemd does not restart it.
 	for variable, setting := range map[string]string{
 		"TALLY_EXPLORER_LISTEN=127.0.0.1:0": "explorer.listen", "TALLY_WEBHOOKS_FILE=hooks.toml": "webhooks.file",
 	} {
@@ -32,7 +34,7 @@ func TestTallyNode(t *testing.T) {
 		}
 	}
 
-	// tally operates the running node.
+	// The tally administration commands work against a running tally-node.
 	n.StartAll()
 	load := n.StartLoad(LoadOptions{})
 	load.WaitReceipts(10)
@@ -44,7 +46,7 @@ func TestTallyNode(t *testing.T) {
 	n.backUp(0, filepath.Join(dir, "backup"))
 	n.tallyWith(nil, 0, "The backup is intact", "restore", "--check", filepath.Join(dir, "backup"))
 
-	// A reload rejects a setting that would stop the next start.
+	// A configuration reload must reject explorer.listen, because tally-node could not restart with it.
 	settings, err := config.Load(n.Home(0).ConfigFile())
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +66,7 @@ func TestTallyNode(t *testing.T) {
 	rewrite(withExplorer)
 	n.hangUp(0, "explorer.listen is set")
 
-	// Either binary continues the other's data.
+	// tally and tally-node can each run on the data directory that the other wrote.
 	for _, next := range []struct {
 		program  string
 		settings config.Config
@@ -79,7 +81,7 @@ func TestTallyNode(t *testing.T) {
 	load.Verify(0)
 }
 
-func TestTallyNodeCommandLine(t *testing.T) {
+func TestTallyNodeReportsUsageErrorsAndItsVersion(t *testing.T) {
 	t.Parallel()
 	missing := filepath.Join(t.TempDir(), "missing")
 	for _, c := range []struct {

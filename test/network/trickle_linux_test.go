@@ -15,22 +15,22 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The pause after a payment is random, up to trickleRest times the payment's duration within these bounds. A busy
-// machine therefore gets fewer blocks, which every recovering node must execute again.
+// The pause after each payment is random. Its maximum is trickleRest times the payment's duration, clamped to the two
+// bounds below. A slow machine therefore produces fewer blocks, so recovering nodes have less to replay.
 const (
 	trickleRest                      = 20
 	minTricklePause, maxTricklePause = 600 * time.Millisecond, 4 * time.Second
 )
 
-// trickle makes one payment at a time through random nodes, whether or not they are ready, and keeps the receipts.
-// Unlike a Load, it uses little CPU, and allows for nodes that lack old blocks.
+// trickle is a light load generator. It sends one payment at a time to a random node, ready or not, and keeps the
+// receipts. Unlike Load, it uses little CPU and tolerates nodes that lack old blocks.
 type trickle struct {
 	n    *Network
-	stop func() // abandons the payment in flight
+	stop func() // stops sending, without waiting for the current payment's receipt
 
 	mu       sync.Mutex // guards the fields below until stop returns
 	receipts []keptReceipt
-	failure  error // of the latest attempt
+	failure  error // the error of the latest payment attempt, if any
 }
 
 type keptReceipt struct {
@@ -84,7 +84,7 @@ func (p *trickle) send(ctx context.Context, to int, nonce ledger.Nonce) bool {
 	return true
 }
 
-// paidAbove returns an error until a payment has a receipt above a height.
+// paidAbove returns nil if a payment has been committed in a block above the given height.
 func (p *trickle) paidAbove(height uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,14 +94,15 @@ func (p *trickle) paidAbove(height uint64) error {
 	return nil
 }
 
-// verify checks that a node repeats every receipt from its earliest block onwards. Call it after stop.
+// verify checks that a node still returns each recorded receipt, except for blocks that it does not
+// store. Call it after stop.
 func (p *trickle) verify(who int) {
 	var questions []Question
 	for _, r := range p.receipts {
 		questions = append(questions, Ask("ledger_getReceipt", r.parsed.Hash))
 	}
 	answers := p.n.Answers(who, questions...)
-	earliest := p.n.WaitHeight(who, 0).EarliestHeight // read last, because pruning continues
+	earliest := p.n.WaitHeight(who, 0).EarliestHeight // read after the receipts, because the node may prune meanwhile
 	for i, r := range p.receipts {
 		if r.parsed.Height >= earliest && !bytes.Equal(answers[i], r.raw) {
 			p.n.t.Fatalf("a client has the receipt\n%s\nbut %s returns\n%s", r.raw, p.n.validators[who].name(), answers[i])

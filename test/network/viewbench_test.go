@@ -136,7 +136,7 @@ func (n *Network) processor(b *testing.B, i int) float64 {
 	}
 	const ticks = 100 // clock ticks per second on Linux
 	_, rest, _ := strings.Cut(string(text), ") ")
-	fields := strings.Fields(rest) // starts at field 3
+	fields := strings.Fields(rest) // fields[0] is field 3 of /proc/PID/stat
 	user, err := strconv.ParseFloat(fields[11], 64)
 	if err != nil {
 		b.Fatal(err)

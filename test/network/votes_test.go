@@ -16,12 +16,12 @@ import (
 
 // Whatever happens to its directory, a validator never votes for two blocks at one height, round and step. The
 // network recovers automatically.
-func TestNeverDoubleSigns(t *testing.T) {
+func TestValidatorWithStaleOrClonedDataNeverDoubleSigns(t *testing.T) {
 	t.Parallel()
 	const copied = 3
 	n := New(t, 4, Options{Config: slowBlocks, Power: func(i int) uint64 {
-		// The others barely have a quorum without this validator. CometBFT still considers it necessary, and so lets
-		// it vote without block sync.
+		// With these powers, the other three validators have just enough for a quorum. CometBFT still considers the
+		// fourth essential, so it skips block sync and lets that validator vote immediately.
 		if i == copied {
 			return 1_500_001
 		}
@@ -77,7 +77,8 @@ func TestNeverDoubleSigns(t *testing.T) {
 	n.WaitCaughtUp(n.All()...)
 	n.VotedOnce()
 
-	// Run two copies of one home. The second copy must detect the first.
+	// Run two nodes from copies of one validator's home directory. The second must detect that its key
+	// is in use, and exit.
 	n.Kill(n.All()...)
 	twin := n.Twin(copied)
 	n.Connect(0, 1, 2, copied)
@@ -85,13 +86,13 @@ func TestNeverDoubleSigns(t *testing.T) {
 	n.Connect(2, 0, 1, twin)
 	n.Connect(copied, 0)
 	n.Connect(twin, 1, 2)
-	// Detection is certain only if the first copy has voted already, and keeps appearing in commits. Without
-	// validator 2, every new commit contains its vote.
+	// The duplicate node reliably detects the original only if the original's votes keep appearing in commits. Leave
+	// validator 2 stopped, so that every commit needs the original's vote.
 	for _, i := range []int{0, 1, copied} {
 		n.Start(i)
 	}
 	n.WaitCaughtUp(0, 1, copied)
-	n.WaitHeight(1, n.Height()+2) // the earlier blocks may have been signed before the kill
+	n.WaitHeight(1, n.Height()+2) // wait for a block that was certainly signed after the restart
 	n.Start(twin)
 	if code, log := n.WaitExit(twin); code <= 0 || !strings.Contains(log, "another machine is signing with this validator's key") {
 		t.Errorf("the second of two machines ends with exit code %d:\n%s", code, lastLines(log, shownLines))
@@ -152,13 +153,13 @@ func (n *Network) unready(i int) []string {
 
 // If the quorum needs validators that have lost their last-sign state, the chain halts and they report why. It
 // continues once their operators resume voting.
-func TestResumeVotes(t *testing.T) {
+func TestResumeVotesCommandRestartsAHaltedChain(t *testing.T) {
 	t.Parallel()
 	n := New(t, 3, Options{Config: slowBlocks})
 	n.StartAll()
 	load := n.StartLoad(LoadOptions{})
 	copied, copies := []int{1, 2}, map[int]string{}
-	for _, i := range copied { // at different times
+	for _, i := range copied { // copy each validator's data at a different height
 		load.WaitReceipts(20)
 		n.Kill(i)
 		copies[i] = n.CopyData(i)

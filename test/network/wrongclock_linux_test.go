@@ -20,10 +20,11 @@ import (
 // seconds. Durations are unaffected.
 func clockAhead(d time.Duration) string { return "WRONG_CLOCK_AHEAD=" + d.String() }
 
-// sharedClock is a wrong clock that several running programs of buildWrongClock read, and that the test can advance.
+// sharedClock is a fake clock that the test can advance. It is shared by processes that run the binary
+// from buildWrongClock.
 type sharedClock struct {
 	file  string
-	ahead *atomic.Int64 // in seconds; the file's content, which every process maps into its memory
+	ahead *atomic.Int64 // the clock's offset in seconds, stored in a file that every process memory-maps
 }
 
 // newSharedClock returns a clock that shows the right time until it is advanced.

@@ -15,7 +15,7 @@ import (
 
 const root = "../.."
 
-// mutation is an entry of testdata/mutations.toml, which describes the fields.
+// mutation is a deliberate bug that the tests must detect. testdata/mutations.toml lists them, and documents the fields.
 type mutation struct {
 	Name              string
 	Failure, Scenario string
@@ -25,8 +25,8 @@ type mutation struct {
 
 type edit struct{ File, Old, New string }
 
-// lessPatience shortens the timeouts for each mutation that a test must detect, because many tests fail by timing
-// out.
+// lessPatience is a source edit that shortens the test timeout. It is added to mutations that name a test, because many
+// tests detect a bug only by timing out.
 var lessPatience = edit{"node/devnet/devnettest/devnettest.go", "Patience = 5 * time.Minute", "Patience = time.Minute"}
 
 func readFile(t *testing.T, path string) []byte {
@@ -64,7 +64,7 @@ func (m mutation) apply(t *testing.T) map[string]string {
 	return texts
 }
 
-func TestMutationsMatchTheCode(t *testing.T) {
+func TestEveryMutationStillAppliesToTheSource(t *testing.T) {
 	for _, m := range readMutations(t) {
 		t.Run(m.Name, func(t *testing.T) {
 			if len(m.apply(t)) == 0 || (m.Failure == "") == (m.Test == "") {

@@ -38,11 +38,12 @@ var (
 const (
 	sampleEpisodes     = 300
 	episodesPerNetwork = 50
-	// mutationEpisodes is the number of episodes within which the simulator must notice a mutation.
+	// mutationEpisodes is the number of simulated fault scenarios (episodes) within which an injected
+	// bug must be detected.
 	mutationEpisodes = 2000
-	// hangTimeout ends a network whose virtual time has stopped. A network normally needs some seconds.
+	// hangTimeout is the real time after which a stuck simulator process is killed. A run normally takes a few seconds.
 	hangTimeout = 20 * time.Minute
-	// shownLines is the part of a trace that is also in the test's log, because CI keeps no files.
+	// shownLines is how many final lines of a failure's trace are copied to the test log, because CI keeps no files.
 	shownLines = 150
 )
 
@@ -137,7 +138,8 @@ func goCommand(t *testing.T, verb string, args ...string) ([]byte, error) {
 	return cmd.CombinedOutput()
 }
 
-// buildSimulator shares its compiled packages with every other build, because only the linker needs a flag.
+// buildSimulator builds the simulator, and returns its path. Its special flags affect only the linker, so it
+// reuses the build cache.
 func buildSimulator(t *testing.T, flags ...string) string {
 	binary := filepath.Join(t.TempDir(), "simulator")
 	if output, err := goCommand(t, "build", append(flags, "-ldflags=-s -checklinkname=0", "-o", binary, "./test/simulation/simulator")...); err != nil {
@@ -146,7 +148,7 @@ func buildSimulator(t *testing.T, flags ...string) string {
 	return binary
 }
 
-// search runs networks until it has enough episodes or failures.
+// search runs simulated networks until it reaches the requested number of episodes (fault scenarios) or failures.
 type search struct {
 	binary, scenario      string
 	kinds                 string // the comma-separated kinds of failure that count; empty for all
@@ -154,7 +156,7 @@ type search struct {
 
 	mu                sync.Mutex // guards the fields below
 	networks          uint64
-	running, finished int // episodes
+	running, finished int // the numbers of episodes in progress and completed
 	cpu               time.Duration
 	counts            map[string]int
 	failed            map[uint64]report.Report // by seed
@@ -175,7 +177,8 @@ func (s *search) run(t *testing.T) {
 	workers.Wait()
 }
 
-// next reserves the episodes of a network. It returns no episodes once the search is complete.
+// next returns the seed and the number of episodes for the next simulator run. It returns 0 episodes once
+// the search is complete.
 func (s *search) next() (seed uint64, episodes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -188,7 +191,7 @@ func (s *search) next() (seed uint64, episodes int) {
 	return seed, episodes
 }
 
-// simulate runs one network, in memory if the system allows it.
+// simulate runs one simulator process, with its files in /dev/shm if there is enough space.
 func (s *search) simulate(t *testing.T, seed uint64, episodes int) error {
 	dir, err := os.MkdirTemp(memoryDir(), "simulation")
 	if err != nil {

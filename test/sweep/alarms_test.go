@@ -17,16 +17,17 @@ import (
 
 var (
 	fatalLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*(the node must stop|CONSENSUS FAILURE)).{0,400}`)
-	// accusation matches the log messages that attribute a fault to a peer or member. lostConnection matches the reasons
-	// that a slow machine or a stopped node can cause.
+	// accusation matches log messages that blame a peer or member for a fault. lostConnection matches the harmless
+	// disconnections that a slow machine or a stopped node can cause.
 	accusation     = regexp.MustCompile(`(?i)faulty|invalid|different history|stopping peer for error|too many`)
 	lostConnection = regexp.MustCompile(`no data from peer|EOF|connection reset|broken pipe|closed network connection`)
-	// ownClockWrong matches an offset of at least 10 s. The alarm itself would follow only after ten checks.
+	// ownClockWrong matches the clock offset metric if it is at least 10 s. The test reads the metric, because the node
+	// logs a warning only after ten clock checks.
 	ownClockWrong = regexp.MustCompile(`(?m)^tallystick_node_clock_offset_seconds -?(\d\d|\S+e\+).*`)
 )
 
-// checkValidators returns an error if a validator has raised a false alarm or blamed an honest member. The doctor is
-// slower than the other checks, so it examines the validators in turn.
+// checkValidators returns an error if a validator has raised a false alarm or blamed an honest member. The `tally
+// doctor` checks are slow, so each call runs them on only one validator.
 func (n *testnet) checkValidators(ctx context.Context) (err error) {
 	for _, i := range honest {
 		err = errors.Join(err, n.checkRecords(i))
@@ -34,7 +35,7 @@ func (n *testnet) checkValidators(ctx context.Context) (err error) {
 	if n.checks++; err != nil {
 		return err
 	}
-	// A slow machine causes true findings, which pass.
+	// Retry, because a slow machine can cause real but temporary warnings.
 	for tries := 0; ; tries++ {
 		if err = errors.Join(n.checkClock(0), n.examine(ctx, honest[n.checks%len(honest)])); err == nil || tries == 60 || !awake.Sleep(ctx, timeoutPropose) {
 			return err
@@ -49,7 +50,7 @@ func (n *testnet) checkRunning(i int) error {
 	return fmt.Errorf("%s has exited: %s", memberName(i), fatalLine.FindString(n.Log(i)))
 }
 
-// checkRecords checks what a node has logged and stored about its peers.
+// checkRecords returns an error if node i has recorded a fork, logged a fatal error or blamed an honest peer.
 func (n *testnet) checkRecords(i int) error {
 	if conflicts, err := fork.ReadConflicts(n.Home(i).ConflictsDir()); err != nil || len(conflicts) > 0 {
 		return errors.Join(fmt.Errorf("%s reports a fork: %v", memberName(i), conflicts), err)
@@ -79,7 +80,8 @@ func (n *testnet) checkClock(i int) error {
 	return err
 }
 
-// examine accepts only warnings about the faulty member, and findings about the machine.
+// examine runs the `tally doctor` checks on node i. It returns an error for any finding that is not about the faulty
+// member, a peer's diverging history or the disk.
 func (n *testnet) examine(ctx context.Context, i int) error {
 	report, err := doctor.Examine(ctx, n.Home(i), doctor.Options{})
 	if err != nil {
@@ -87,7 +89,8 @@ func (n *testnet) examine(ctx context.Context, i int) error {
 	}
 	for _, f := range report.Findings {
 		deserved := f.Severity == doctor.Warning && strings.Contains(f.Problem, memberName(faulty)) && !n.namesHonest(f.Problem)
-		diverged := f.Severity == doctor.Warning && f.Check == "history" // names no peer; checkRecords finds an honest one in the log
+		// A history warning does not name the peer. If the peer is honest, checkRecords detects that in the log.
+		diverged := f.Severity == doctor.Warning && f.Check == "history"
 		if !deserved && !diverged && f.Check != "disk" {
 			return fmt.Errorf("the doctor finds at %s: %s", memberName(i), f.Problem)
 		}

@@ -22,7 +22,7 @@ func TestCasesHaveDistinctNames(t *testing.T) {
 	t.Log(len(seen), "cases:", counts)
 }
 
-func TestNewChannelLeavesGaps(t *testing.T) {
+func TestCoverageCheckReportsAnUntestedPeerChannel(t *testing.T) {
 	gaps := Gaps([]*p2p.ChannelDescriptor{{ID: 0x7f, MessageType: &tmp2p.Message{}}})
 	for _, want := range []string{
 		"channel 0x7f has no subject",

@@ -14,7 +14,8 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
-// newcomer implements Newcomer with the replica.
+// newcomer implements the Newcomer interface. It uses the replica as the new node that syncs or joins
+// from the faulty peer.
 type newcomer struct{ *testnet }
 
 func (n newcomer) StartSyncing() string {
@@ -100,7 +101,7 @@ func (n newcomer) run(command string, peers ...string) (address string) {
 
 func (n *testnet) peer(i int) string { return n.Identity(i).NodeID + "@" + n.configs[i].P2P.Listen }
 
-// withChain opens the blocks of a stopped node.
+// withChain opens the block and state databases of the stopped node i, and passes them to `use`.
 func (n *testnet) withChain(i int, use func(chaindb.Chain) error) error {
 	dbs := &chaindb.Databases{Dir: n.Home(i).DataDir(), BufferBytes: n.configs[i].State.BufferBytes}
 	chain, err := dbs.Chain()

@@ -25,15 +25,16 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// affected names the committed cases on which each height, or its proof, depends.
+// affected maps a height to the names of the test cases whose altered data is in that block or in its proof.
 type affected map[int64][]string
 
-// checkReaders passes a chain that has committed cases to everything that reads blocks.
+// checkReaders runs if any test case's altered data was committed to the chain. It checks that the APIs, proofs, new
+// nodes, audits, archives and backups can all handle those blocks.
 func (n *testnet) checkReaders() {
 	if len(n.member.Committed) == 0 {
 		return
 	}
-	n.behave(2) // commits any pending evidence
+	n.behave(2) // let the faulty member act honestly for a while, so that pending evidence is committed
 	heights := affected{}
 	for _, name := range slices.Sorted(maps.Keys(n.member.Committed)) {
 		shown := n.member.Committed[name]
@@ -86,7 +87,8 @@ func (n *testnet) checkAPIs(heights affected) {
 	}
 }
 
-// checkReceiptProofs asks the validators in turn, because each may have stored another commit for a block.
+// checkReceiptProofs verifies a receipt proof for each affected block. It spreads the requests over the validators,
+// because each may have stored different commit signatures for a block.
 func (n *testnet) checkReceiptProofs(heights affected) {
 	proofs := map[string]string{}
 	for height, cases := range heights {
@@ -115,7 +117,8 @@ func (n *testnet) checkReceiptProofs(heights affected) {
 	}
 }
 
-// checkNewNodes syncs a node from the genesis, and joins one from a snapshot whose proof covers the cases.
+// checkNewNodes checks that a new node can sync from the genesis, and can join from a snapshot taken
+// after the altered blocks.
 func (n *testnet) checkNewNodes() {
 	node := newcomer{n}
 	node.erase()
@@ -152,7 +155,7 @@ func (n *testnet) checkCopies() {
 	}
 }
 
-// checkSnapshotProofs shows that a snapshot could have been taken at each height.
+// checkSnapshotProofs checks that the proof for a snapshot can be built at each affected height.
 func (n *testnet) checkSnapshotProofs(heights affected) {
 	n.must(n.withChain(0, func(chain chaindb.Chain) error {
 		for height, cases := range heights {

@@ -23,19 +23,22 @@ var (
 	program  = flag.String("tally", "", "test this binary, instead of one that is built from the source")
 )
 
-// Networks often wait for a timeout, so more of them run at a time than there are processors.
+// TestMain runs four subtests in parallel even on fewer CPUs, because the test networks spend much
+// of their time waiting.
 func TestMain(m *testing.M) {
 	must(0, flag.Set("test.parallel", "4"))
 	network.Main(m)
 }
 
-// shares gives each route a name, the number of cases for one network, and the size of the sample of each subject.
+// shares configures each Route (a way of delivering test cases to a node): its subtest name, the maximum number of cases
+// per test network, and how many cases to sample per message type.
 var shares = map[Route]struct {
 	name             string
 	network, sampled int
 }{Turn: {"turn", 360, 3}, Peer: {"peer", 1200, 5}, Syncing: {"syncing", 600, 4}, Backfilling: {"backfilling", 600, 14}, Joining: {"joining", 560, 1}}
 
-// No value of any field stops an honest node, raises a false alarm, blames an honest member or spoils the chain.
+// A faulty member sends peer messages with extreme values in each field. No such message may crash an honest node, raise
+// a false alarm, get an honest member blamed, or make the chain unreadable.
 func TestSweep(t *testing.T) {
 	cases := selectCases(t)
 	var sum totals
@@ -68,7 +71,7 @@ func selectCases(t *testing.T) []Case {
 	return cases
 }
 
-// sample returns each subject's control and a few of its other cases.
+// sample selects, for each message type, the control case (the unmodified message) and a few random other cases.
 func sample(random *rand.Rand) []Case {
 	all, taken := Cases(), map[string]int{}
 	random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -83,8 +86,8 @@ func sample(random *rand.Rand) []Case {
 
 type totals struct{ delivered, filtered, committed atomic.Int64 }
 
-// sweep delivers the batches. After a failure, it continues on a new network, where it first repeats the failed batch's
-// cases one at a time to find the cause.
+// sweep sends batches of test cases to a test network. If a batch fails, it starts a new network and retries that
+// batch's cases one at a time to find the cause, before it continues.
 func (sum *totals) sweep(t *testing.T, batches [][]Case) {
 	for before := 0; len(batches) > 0 && len(batches) != before; {
 		before = len(batches)

@@ -31,7 +31,8 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// Nodes 0 to 2 are honest validators. The faulty member's node never runs, and the replica is the newcomer.
+// Node indexes. Nodes 0 to 2 are honest validators. The faulty node has no process, because the test sends its messages.
+// The replica is the new node in the sync and join tests.
 const (
 	faulty  = 3
 	replica = 4
@@ -41,7 +42,7 @@ var honest = []int{0, 1, 2}
 
 const timeoutPropose = 500 * time.Millisecond
 
-// oneProcessor saves the time that idle threads spend looking for work.
+// oneProcessor limits a node to one CPU, so that idle Go scheduler threads do not waste time spinning.
 const oneProcessor = "GOMAXPROCS=1"
 
 func memberName(i int) string { return fmt.Sprint("validator", i) }
@@ -116,7 +117,8 @@ func (n *testnet) must(err error) {
 	}
 }
 
-// listNodes gives the faulty member as many nodes as it may list. A card has only one, so the genesis document loses its cards.
+// listNodes registers the maximum number of node IDs for the faulty member in the genesis document, and returns their
+// keys. It removes the signed member cards from the document, because a card can list only one node ID.
 func (n *testnet) listNodes() (keys []crypto.PrivKey) {
 	var ids []string
 	for range ledger.MaxNodes {
@@ -135,7 +137,7 @@ func (n *testnet) listNodes() (keys []crypto.PrivKey) {
 	return keys
 }
 
-// watch runs an action of the member, and ends it if a validator exits or nothing happens for long.
+// watch runs an action of the faulty member, and cancels it if an honest validator exits or the timeout expires.
 func (n *testnet) watch(action func(context.Context) error) error {
 	ctx, cancel := awake.WithTimeout(n.t.Context(), devnettest.Patience)
 	defer cancel()
@@ -215,7 +217,7 @@ func (n *testnet) reinstate() {
 	}
 }
 
-// act commits an operation of a member's admin account.
+// act signs an operation with member i's admin key, and waits until it is applied.
 func (n *testnet) act(i int, op ledger.Operation) {
 	key := ledgertest.Key(memberName(i))
 	var account wire.Account

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// strictly lists the components in which released clients reject unknown fields, as client/proof does. Objects that
-// the OpenRPC document closes are also strict.
+// strictly lists the schema components in which released clients reject unknown fields, as client/proof does. OpenRPC
+// objects with additionalProperties: false are treated the same way.
 var strictly = []string{"ReceiptProof", "FullReceiptProof"}
 
 // The current API is compatible with each release's OpenRPC document.
@@ -25,7 +25,7 @@ func TestJSONRPCStays(t *testing.T) {
 	}
 	checkReleases(t, JSONRPC, func(r released.Release) []string {
 		path := "rpc/openrpc.json"
-		if slices.Contains(released.All[:3], r) { // up to 0.3.0
+		if slices.Contains(released.All[:3], r) { // releases up to 0.3.0 kept the file in testdata
 			path = "rpc/testdata/openrpc.json"
 		}
 		return compareOpenRPC(decode(t, string(Source(t, r, path))), decode(t, string(now)))
@@ -126,8 +126,8 @@ func TestRESTStays(t *testing.T) {
 }
 
 func compareOpenAPI(old, now object) []string {
-	// The documents up to 0.5.0 close every object, but readers of the API
-	// have to pass over fields that they do not know (docs/COMPATIBILITY.md).
+	// Up to 0.5.0, the OpenAPI documents set additionalProperties: false on every object. New fields are still
+	// compatible, because REST clients must ignore unknown fields (docs/COMPATIBILITY.md).
 	c := &comparison{old: old, now: now, strict: strictly, found: map[string][]string{}}
 	var changes []string
 	for _, path := range slices.Sorted(maps.Keys(in(old, "paths"))) {

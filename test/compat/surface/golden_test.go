@@ -28,7 +28,7 @@ func changedGoldenFiles(t *testing.T, r released.Release) []string {
 	var changes []string
 	card := "node/setup/card/testdata/card.json"
 	if _, err := fs.Stat(openSource(t, r), card); err != nil {
-		card = "node/card/testdata/card.json" // its path up to 0.2.0
+		card = "node/card/testdata/card.json" // the file's path in releases up to 0.2.0
 	}
 	for _, name := range append(names, card) {
 		current := strings.Replace(name, "node/card/", "node/setup/card/", 1)
@@ -61,7 +61,7 @@ func lostLines(name string, old, now []byte) []string {
 	return slices.DeleteFunc(lines(old), func(line string) bool { return slices.Contains(there, line) })
 }
 
-func TestLostLines(t *testing.T) {
+func TestLostLinesReportsChangedButNotAddedLines(t *testing.T) {
 	for _, c := range []struct {
 		name, old, now string
 		lost           int

@@ -34,8 +34,8 @@ var promised = []string{
 	"crypto", "crypto/keystore", "crypto/mnemonic", "crypto/pasted", "crypto/smt",
 }
 
-// The promise covers crypto/..., so the list must have each such package, whether current or released.
-func TestEveryCryptoPackageIsPromised(t *testing.T) {
+// The compatibility guarantee covers crypto/..., so `promised` must list every current or released package under crypto.
+func TestCompatibilityGuaranteeListsEveryCryptoPackage(t *testing.T) {
 	trees := map[string]fs.FS{"the working tree": os.DirFS(moduleRoot)}
 	for _, r := range released.All {
 		trees["release "+r.Name] = openSource(t, r)
@@ -49,7 +49,7 @@ func TestEveryCryptoPackageIsPromised(t *testing.T) {
 	}
 }
 
-func TestPromisedPackagesAreDocumented(t *testing.T) {
+func TestCompatibilityPageListsEveryStableGoPackage(t *testing.T) {
 	page, err := os.ReadFile(path.Join(moduleRoot, "docs/COMPATIBILITY.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func changedPackages(t *testing.T, before *sourceImporter, today map[string]*typ
 	recorded := cryptoPackages(t, before.archive)
 	for _, name := range promised {
 		if strings.HasPrefix(name, "crypto/") && !slices.Contains(recorded, name) {
-			continue // source.zip has all of crypto/..., so the package is newer than the release
+			continue // the package did not exist in this release
 		}
 		old, err := before.Import(module + name)
 		if err != nil {
@@ -218,7 +218,7 @@ func (r *sourceImporter) parse(dir string) ([]*ast.File, error) {
 	return files, nil
 }
 
-// needs lists the promised packages, and what the released ones import.
+// needs returns the import paths to load: the packages in `promised`, and the external imports of the released source.
 func (r *sourceImporter) needs(t *testing.T) []string {
 	t.Helper()
 	var paths []string

@@ -110,7 +110,7 @@ func delivery(t *testing.T) object {
 	}
 }
 
-// compared is an index whose status reports a given number of differences from its node.
+// compared wraps an explorer index, so that the test can set how many reconciliation differences its status reports.
 type compared struct {
 	*query.Reader
 	differences atomic.Uint64
@@ -141,7 +141,7 @@ func events(t *testing.T) object {
 	defer func() { stop(); <-ran }()
 	seen := object{}
 	for len(seen) < 3 && ctx.Err() == nil {
-		// A viewer that is far behind is disconnected, and reconnects.
+		// The server disconnects a client that is far behind, so the loop reconnects.
 		view(t, ctx, server.URL+"?after=1", seen, func() {
 			index.differences.Add(1)
 			chain.Block()
@@ -151,8 +151,8 @@ func events(t *testing.T) object {
 	return seen
 }
 
-// view reads a stream until it ends or has had three kinds of event. It calls `block` for each block event, which
-// always follows the hub's first status.
+// view reads a server-sent event stream until it ends or three kinds of event have been seen. It calls `block` for each
+// block event. By then, the hub has always read its initial status.
 func view(t *testing.T, ctx context.Context, address string, seen object, block func()) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -253,7 +253,7 @@ func missing(place string, old, now any) []string {
 	return []string{place + ": it was " + written(old) + ", and is " + written(now)}
 }
 
-func TestMissingListsRemovedJSONValues(t *testing.T) {
+func TestSampleComparisonReportsRemovedOrChangedJSONValues(t *testing.T) {
 	for _, c := range []struct{ old, now, want string }{
 		{`{"a":1}`, `{"a":1,"b":2}`, ""},
 		{`{"a":{"b":1,"c":2}}`, `{"a":{"b":1}}`, "/a/c: it is gone"},

@@ -23,10 +23,10 @@ const (
 
 // comparison compares the JSON Schemas of two documents. TestBreakingSchemaChangesAreDetected has its rules.
 type comparison struct {
-	old, now object // the documents, for references
+	old, now object // the complete documents, for resolving $ref
 	// strict lists the components in which released clients reject unknown fields, at any depth.
 	strict []string
-	// closed also treats objects with additionalProperties false as strict.
+	// If closed is true, clients are also assumed to reject unknown fields in objects with additionalProperties: false.
 	closed bool
 	found  map[string][]string // the changes of each component
 }
@@ -49,7 +49,7 @@ func (c *comparison) compare(place string, old, now any, d direction, strict boo
 	return c.found[key]
 }
 
-// resolve follows references, and names the last component.
+// resolve follows $ref links, and returns the final component's name and schema.
 func resolve(document object, schema any) (name string, resolved object) {
 	resolved, _ = schema.(object) // the schema `true` accepts any value, like {}
 	for {
@@ -146,7 +146,7 @@ func (c *comparison) choices(place string, was, is []any, d direction, strict bo
 	return changes
 }
 
-// label names an alternative.
+// label returns a schema's component name, or its JSON if it has no name, for use in messages.
 func label(document object, schema any) string {
 	name, resolved := resolve(document, schema)
 	if name != "" {
@@ -156,14 +156,14 @@ func label(document object, schema any) string {
 	return string(text)
 }
 
-// plain compares schemas that give no alternatives.
+// plain compares schemas that have no anyOf, oneOf or list of types.
 func (c *comparison) plain(place string, old, now object, d direction, strict bool) []string {
 	strict = strict || c.closed && old["additionalProperties"] == false
 	var changes []string
 	say := func(format string, values ...any) {
 		changes = append(changes, place+": "+fmt.Sprintf(format, values...))
 	}
-	// narrow is the schema that must accept no more than wide does.
+	// For compatibility, every value that is valid under narrow must also be valid under wide.
 	narrow, wide := old, now
 	if d == received {
 		narrow, wide = now, old

@@ -22,7 +22,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// This covers a complete file, the defaults and environment variables.
+// Each old release's settings must load to the same values, whether they come from a file, the
+// defaults or the environment.
 func TestReleasedSettingsKeepTheirMeaning(t *testing.T) {
 	checkReleases(t, Settings, func(r released.Release) (changes []string) {
 		// A subtest, so that one release's environment variables are unset before the next.
@@ -32,7 +33,7 @@ func TestReleasedSettingsKeepTheirMeaning(t *testing.T) {
 }
 
 func changedSettings(t *testing.T, r released.Release) []string {
-	// The release wrote both files, with every key.
+	// The old release generated both TOML files, and each lists every setting.
 	standard, full := flat(t, Source(t, r, "config/testdata/default.toml")), flat(t, Source(t, r, "config/testdata/full.toml"))
 	const noKeys = "# all defaults\n"
 	var changes []string
@@ -49,7 +50,7 @@ func changedSettings(t *testing.T, r released.Release) []string {
 	}
 	for key, value := range full {
 		if strings.HasPrefix(key, "comet.") {
-			delete(full, key) // not read from the environment
+			delete(full, key) // comet.* settings cannot be set through environment variables
 			continue
 		}
 		text := fmt.Sprint(value)

@@ -11,8 +11,9 @@ import (
 	"testing"
 )
 
-// Each case replaces a durable file in some steps, and lists every content that the file can have after a power cut.
-func TestOutcomesOfReplacingAFile(t *testing.T) {
+// Each case replaces an already synced file using the given operations, and lists the file's possible
+// contents after a power cut.
+func TestSimulatedPowerCutLosesOnlyUnsyncedChanges(t *testing.T) {
 	for _, c := range []struct {
 		steps string
 		kind  loss

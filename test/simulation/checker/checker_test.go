@@ -10,8 +10,9 @@ import (
 
 var values = map[string]Value{"nil": {}, "x": {"x", "p", 1}, "y": {"y", "q", 1}, "x-variant": {"x", "q", 1}, "x-longer": {"x", "p", 2}}
 
-// play applies events of the form "SIGNERS STEP HEIGHT/ROUND VALUE" to validator A, which signs its own messages and
-// receives the others. Only the last event may fail.
+// play feeds consensus messages to a new checker, and returns the kind of violation found, if any. Each event has the
+// form "SIGNERS STEP HEIGHT/ROUND VALUE". Messages from A count as signed by A, and all others as received by A. Only
+// the last event may cause a violation.
 func play(t *testing.T, events string, powers Powers) (kind report.Kind) {
 	c := New()
 	for event := range strings.SplitSeq(events, "; ") {
@@ -35,7 +36,7 @@ func play(t *testing.T, events string, powers Powers) (kind report.Kind) {
 	return kind
 }
 
-func TestSignaturesFollowTheRules(t *testing.T) {
+func TestCheckerDetectsVotesThatViolateConsensusRules(t *testing.T) {
 	const locked = "ABC prevote 1/1 x; A precommit 1/1 x; "
 	for _, c := range []struct {
 		name, events string
