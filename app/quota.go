@@ -36,7 +36,7 @@ var (
 // transaction uses 1,400 bytes.
 //
 // The result depends only on the length, so new kinds of operation are covered without
-// a change here. TestPendingBytes measures the actual usage.
+// a change here. TestPendingBytesIsAnUpperBoundOnMemoryUse measures the actual usage.
 func PendingBytes(length int) int64 {
 	const fixed, times = 1280, 4
 	return fixed + times*int64(length)

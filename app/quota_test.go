@@ -186,7 +186,7 @@ func TestDefaultQuotasDeriveFromMempoolLimits(t *testing.T) {
 
 // The memory estimate for pending transactions is an upper bound, and is close for small transactions. The test
 // measures the heap, so it must not run in parallel.
-func TestPendingBytes(t *testing.T) {
+func TestPendingBytesIsAnUpperBoundOnMemoryUse(t *testing.T) {
 	if testing.Short() {
 		t.Skip("has thousands of transactions signed")
 	}

@@ -34,7 +34,7 @@ func walletDigest(t rapid.TB, document []byte) crypto.Hash {
 
 // For any body, go-ethereum computes the same EIP-712 digest as the ledger. The body can also be parsed back from
 // the typed data, so no two bodies look the same in a wallet.
-func TestTypedDataAsWalletsHashIt(t *testing.T) {
+func TestTypedDataDigestMatchesGoEthereum(t *testing.T) {
 	net := goldenNet(t)
 	kinds := map[ledger.Kind]int{}
 	rapid.Check(t, func(rt *rapid.T) {

@@ -37,7 +37,7 @@ func TestEveryResultCodeIsCoveredByATest(t *testing.T) {
 	for _, code := range slices.Concat(blockLimitCodes, holdCodes, growthCodes) {
 		produced[code.String()] = true
 	}
-	// Only nodes return this code; see TestKeylessRecipients in package node.
+	// Only nodes return this code; see TestPaymentsToAddressesWithoutAKeyAreRejected in package node.
 	produced[ledger.CodeKeylessRecipient.String()] = true
 	for _, code := range registrarCodes {
 		produced[code.String()] = true

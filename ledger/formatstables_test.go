@@ -40,7 +40,7 @@ func tableOf(t *testing.T, heading string) (rows [][]string) {
 }
 
 // The tables in FORMATS.md list every operation, action and event by number and name, and each event's fields.
-func TestFormatsNumbers(t *testing.T) {
+func TestDocumentedOperationActionAndEventNumbersMatchTheCode(t *testing.T) {
 	var kinds, actions, events []string
 	for _, k := range ledger.Kinds() {
 		kinds = append(kinds, strconv.Itoa(int(k))+" "+k.String())
@@ -121,7 +121,7 @@ func TestDocumentedStateKeysMatchTheCode(t *testing.T) {
 }
 
 // FORMATS.md lists exactly the EIP-712 types that wallets sign, ignoring white space.
-func TestFormatsTypedData(t *testing.T) {
+func TestDocumentedEIP712TypesMatchTheCode(t *testing.T) {
 	text, err := os.ReadFile(formatsPath)
 	if err != nil {
 		t.Fatal(err)

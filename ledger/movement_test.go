@@ -10,7 +10,7 @@ import (
 
 // An event type must declare a Movement of funds if and only if it has an amount and a payer or recipient. It must also
 // have every field that its Movement refers to.
-func TestMovementsMatchEventFields(t *testing.T) {
+func TestEventFundMovementsAreConsistentWithEventFields(t *testing.T) {
 	for _, spec := range eventSpecs {
 		has := func(key string) bool {
 			return slices.ContainsFunc(spec.fields, func(f field) bool { return f.key == key })
@@ -64,7 +64,7 @@ func TestBalanceAfterRejectsImpossibleChanges(t *testing.T) {
 
 // Every operation that moves funds needs a steps method. The ledger uses that method to find which leg caused a
 // refusal, and to detect recipient addresses that no key controls.
-func TestOperationsThatMoveFundsHaveSteps(t *testing.T) {
+func TestOperationsThatMoveFundsImplementTheStepsMethod(t *testing.T) {
 	for _, spec := range kindSpecs {
 		_, has := spec.empty().(interface{ steps(crypto.Address) []step })
 		setsLimit := spec.kind == KindFreezeBalance || spec.kind == KindGrantAllowance || spec.kind == KindApprove

@@ -162,7 +162,7 @@ func TestDoubleSigningIsPunishedAfterKeyRotationOrSuspension(t *testing.T) {
 }
 
 // The last validator with power is not punished, so that the chain can continue.
-func TestEvidenceAgainstAll(t *testing.T) {
+func TestLastValidatorKeepsItsPowerIfAllValidatorsDoubleSign(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		var keys []ledger.ConsensusKey
 		for _, name := range c.Members {

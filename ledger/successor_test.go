@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestEveryTableIsCarriedOverOrDropped(t *testing.T) {
+func TestEveryStateTableHasARuleForSuccessorNetworks(t *testing.T) {
 	for _, table := range newTables().all() {
 		prefix := reflect.ValueOf(table).Elem().FieldByName("kind").FieldByName("prefix").String()
 		if _, listed := carriedOver[prefix]; !listed {

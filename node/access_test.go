@@ -239,7 +239,7 @@ const (
 )
 
 // A running node reloads its API keys, limits, certificate and log level. If any is invalid, it applies none.
-func TestReload(t *testing.T) {
+func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
 	home := string(s.home)
@@ -340,7 +340,7 @@ func TestReload(t *testing.T) {
 }
 
 // The server offers only HTTP/1.1, which WebSockets need. It rejects plaintext and versions below TLS 1.2.
-func TestTLS(t *testing.T) {
+func TestRPCServerRequiresTLS12AndHTTP1(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
 	dial := func(c *tls.Config) (*tls.Conn, error) {

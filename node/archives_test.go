@@ -106,7 +106,7 @@ func TestBackupAndArchiveRejectPathInDataDir(t *testing.T) {
 }
 
 // A validator that lost its disk is restored from other nodes' archives, with full history, and votes again.
-func TestRebuild(t *testing.T) {
+func TestValidatorIsRestoredFromArchivesAndVotes(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
 	net.startAll()

@@ -58,7 +58,7 @@ func (n *testnet) sound(top ledger.Height) {
 
 // A running node can be audited over JSON-RPC. A stopped node can also be audited from a snapshot, and its archive
 // gives the same result.
-func TestAuditOfANode(t *testing.T) {
+func TestAuditWorksFromRPCSnapshotAndArchive(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.lively()

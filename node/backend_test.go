@@ -12,13 +12,13 @@ import (
 )
 
 // Resubmitting a committed transaction succeeds even if the mempool is full.
-func TestSubmitAgainToAFullPool(t *testing.T) {
+func TestResubmissionSucceedsWhenMempoolIsFull(t *testing.T) {
 	t.Parallel()
 	testSubmitAgain(t, native.ErrPoolFull, func(c *config.Config) { c.Mempool.MaxTxs = 1 })
 }
 
 // Resubmitting a committed transaction succeeds even if the account's quota is exhausted.
-func TestSubmitAgainAboveAQuota(t *testing.T) {
+func TestResubmissionSucceedsWhenQuotaIsExhausted(t *testing.T) {
 	t.Parallel()
 	testSubmitAgain(t, native.ErrAccountQuota, func(c *config.Config) { c.Mempool.AccountTxs = 1 })
 }

@@ -40,7 +40,7 @@ func copyOfDir(t *testing.T, dir string) string {
 	return to
 }
 
-func TestBackupFaults(t *testing.T) {
+func TestBackupHandlesCorruptStaleAndPrunedSources(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	f := &backupFixture{home: nodehome.Dir(net.files.Home(0)), archive: t.TempDir(), options: recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}}

@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-func TestControlRequests(t *testing.T) {
+func TestNodeHandlesOverlappingControlRequests(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	home, silent := net.files.Home(0), control.Reporter{Progress: quietly, Notify: quietly}

@@ -176,7 +176,7 @@ func (n *testnet) stranger() (i int) {
 
 // At the upgrade height, binaries that support the new protocol version continue. An outdated binary halts, still
 // serves reads, names the release it needs and refuses to restart. Its node catches up once the binary is replaced.
-func TestUpgrade(t *testing.T) {
+func TestProtocolUpgradeHaltsOnlyOutdatedNodes(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	old, oldRules := 3, app.Options{Protocols: []uint64{ledger.FirstProtocol}}
@@ -239,7 +239,7 @@ func TestUpgrade(t *testing.T) {
 
 // Sixteen members reach consensus and pass a vote. The test is not parallel, because so many validators use much CPU
 // even when idle.
-func TestSixteenValidators(t *testing.T) {
+func TestSixteenValidatorsReachConsensus(t *testing.T) {
 	if testing.Short() {
 		t.Skip("sixteen nodes in one process")
 	}

@@ -77,7 +77,7 @@ func sameBlock(a, b *ledger.ExecutedBlock) bool {
 
 // A node with inconsistent databases refuses to start, and its error explains how to recover. That procedure deletes the
 // WAL, so the node must first save the WAL's latest vote in its last-sign state.
-func TestChainThatDoesNotFitTogetherIsRefusedWithAdvice(t *testing.T) {
+func TestInconsistentDatabasesFailStartupWithRepairHint(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

@@ -24,7 +24,7 @@ import (
 
 // go-ethereum's client reads a real chain. Block hashes are consistent, parent hashes link back to the genesis, and the
 // logs add up to the balances.
-func TestChainWithGoEthereum(t *testing.T) {
+func TestGoEthereumClientReadsConsistentBlocksAndLogs(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	net.startAll()

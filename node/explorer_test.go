@@ -21,7 +21,7 @@ import (
 )
 
 // Embedded and standalone explorers receive identical blocks, and the explorer's index agrees with the node's proofs.
-func TestExplorerSource(t *testing.T) {
+func TestEmbeddedAndStandaloneExplorersGetTheSameBlocks(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	net.startAll()

@@ -118,7 +118,7 @@ func (f *faultnet) follows() {
 
 // A database that rejects writes stops only the explorer's indexing. The node continues, pages show the old data with
 // the error and the lag, and indexing resumes automatically.
-func TestExplorerFullDisk(t *testing.T) {
+func TestExplorerResumesIndexingAfterAFullDisk(t *testing.T) {
 	t.Parallel()
 	f := newFaultnet(t, "")
 	f.startAll()
@@ -155,7 +155,7 @@ func TestExplorerFullDisk(t *testing.T) {
 
 // If the explorer's database cannot be opened, the node still runs and reports the problem at the explorer's address.
 // It serves the explorer once the database opens.
-func TestExplorerWithoutDatabase(t *testing.T) {
+func TestNodeRunsWhileExplorerDatabaseIsUnavailable(t *testing.T) {
 	t.Parallel()
 	place := filepath.Join(t.TempDir(), "disk")
 	if err := os.WriteFile(place, []byte("no directory"), 0o600); err != nil {

@@ -17,7 +17,7 @@ import (
 
 // Node 0 has the proposed block but lacks the deciding precommit. Node 1 receives that precommit but lacks the block.
 // Both are already in the next round, and must exchange what they have to commit the block.
-func TestDecisionReachesPeersInLaterRounds(t *testing.T) {
+func TestPeersCommitBlockOfAnEarlierRound(t *testing.T) {
 	for _, signsTwice := range []bool{false, true} {
 		t.Run(fmt.Sprint("signs twice: ", signsTwice), func(t *testing.T) {
 			n := newEvidenceNet(t, ledger.Protocol, 100)

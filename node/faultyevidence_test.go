@@ -79,7 +79,7 @@ func (n *evidenceNet) accepts(node int, e types.Evidence) bool {
 	return n.poll(n.proposal(b, -1), b)[node]
 }
 
-func TestEvidenceThatExpiresWhilePending(t *testing.T) {
+func TestExpiredEvidenceIsNotProposed(t *testing.T) {
 	n := newEvidenceNet(t, ledger.Protocol, 4)
 	recent, old := n.doubleVote(n.played[0], 6), n.doubleVote(n.played[1], 3)
 	n.tellEvidence(n.running(), recent) // CometBFT next prunes its evidence pool when this evidence expires

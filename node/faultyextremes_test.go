@@ -66,7 +66,7 @@ func TestExtremeTimesDoNotMoveBlockTime(t *testing.T) {
 
 // A proposal contains forged light client evidence with unusual key types and voting powers. The node must reject it
 // without a panic, which would stop the consensus goroutine.
-func TestLightClientEvidenceOfAMinorityIsRejected(t *testing.T) {
+func TestForgedLightClientEvidenceIsRejected(t *testing.T) {
 	f := newFaultyPeer(t)
 	for range 3 {
 		f.commitValidBlock()

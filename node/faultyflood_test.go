@@ -15,7 +15,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-func TestFloodOfBlockPartsIsPaced(t *testing.T) {
+func TestBlockPartsAreRateLimited(t *testing.T) {
 	f := newFaultyPeer(t)
 	part, err := types.NewPartSetFromData(bytes.Repeat([]byte{1}, 1<<20), types.BlockPartSizeBytes).GetPart(0).ToProto()
 	f.must(err)

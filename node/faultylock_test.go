@@ -61,7 +61,7 @@ func TestLaterQuorumForAnotherBlockReleasesConsensusLock(t *testing.T) {
 
 // If the node locks on the same block twice, its proposal must give the later round as POLRound. The earlier round would
 // not unlock a validator that locked on another block in between.
-func TestProposalCitesTheRoundOfTheLatestLock(t *testing.T) {
+func TestProposalPOLRoundIsLatestLockedRound(t *testing.T) {
 	f := newFaultyPeer(t)
 	b := f.lockBeforeTwoTurns()
 	f.failRound()

@@ -192,7 +192,7 @@ func (f *faultyPeer) proposeLate(variant encodedBlock) {
 
 // A faulty proposer sends the node one encoding of a block, while the other validators commit another with the same hash.
 // The node must fetch and store the committed encoding.
-func TestVariantOfTheCommittedBlockIsReplaced(t *testing.T) {
+func TestNodeStoresTheCommittedBlockEncoding(t *testing.T) {
 	locks := func(f *faultyPeer, b encodedBlock) {
 		f.propose(b)
 		f.vote(cmtproto.PrevoteType, b.id)

@@ -58,7 +58,7 @@ func (f *faultyPeer) anotherValidBlock(than encodedBlock) encodedBlock {
 	return b
 }
 
-func TestLockSurvivesAFullWAL(t *testing.T) {
+func TestConsensusLockSurvivesWALOverflow(t *testing.T) {
 	for name, hasRecord := range map[string]bool{"with the record": true, "after an upgrade, without the block": false} {
 		t.Run(name, func(t *testing.T) {
 			f := newFaultyPeer(t)
@@ -173,7 +173,7 @@ func TestRestartAfterAPrevoteContinuesTheRound(t *testing.T) {
 	f.awaitPrecommit(rs.Round + 1)
 }
 
-func TestNodeSkipsRoundsAsOftenAsItFallsBehind(t *testing.T) {
+func TestNodeCanSkipToLaterRoundsRepeatedly(t *testing.T) {
 	f := newFaultyPeer(t)
 	for _, round := range []int32{10, 20, 30, 40} {
 		for range 2 { // real peers also send these votes repeatedly
@@ -202,7 +202,7 @@ func TestReturningValidatorSkipsToTheCurrentRound(t *testing.T) {
 
 // The node's databases are reset by one block, but its WAL and last-sign state are kept. After it commits that block
 // again, it must restore its round, votes and locked block at the next height.
-func TestNodeResumesWhenItReachesTheHeightOfItsRecord(t *testing.T) {
+func TestNodeRestoresItsVotesAfterRefetchingLostBlock(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	f.takeTurn()

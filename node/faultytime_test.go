@@ -17,7 +17,7 @@ var latestTime = time.Date(9999, 12, 31, 23, 59, 59, 999_999_999, time.UTC)
 
 // CometBFT timestamps a vote later than the proposed block. A proposal with a forged future time must not affect the
 // node's vote, whether it comes from a peer or from the WAL.
-func TestBlockTimeOutOfRange(t *testing.T) {
+func TestForgedBlockTimeDoesNotAffectVoteTime(t *testing.T) {
 	f := newFaultyPeer(t)
 	dated := func(at time.Time) encodedBlock {
 		block := f.validBlock()

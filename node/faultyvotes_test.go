@@ -27,7 +27,7 @@ func (f *faultyPeer) awaitPrecommit(round int32) {
 	})
 }
 
-func TestLockThatNeedsAConflictingVoteSurvivesARestart(t *testing.T) {
+func TestConsensusLockBasedOnDoubleVoteSurvivesRestart(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.takeTurn()
 	rs := f.round()
@@ -53,7 +53,7 @@ func TestLockThatNeedsAConflictingVoteSurvivesARestart(t *testing.T) {
 
 // The node has a precommit quorum and is waiting for the block. Votes from later rounds must not make it leave the commit
 // step.
-func TestDecisionSurvivesVotesOfLaterRounds(t *testing.T) {
+func TestLaterRoundVotesDoNotAbortACommit(t *testing.T) {
 	f := newFaultyPeer(t)
 	for _, kind := range []cmtproto.SignedMsgType{cmtproto.PrevoteType, cmtproto.PrecommitType} {
 		for _, ahead := range []int32{1, 3} {

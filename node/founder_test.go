@@ -56,7 +56,7 @@ func (n *testnet) resume(t *testing.T, i int) {
 // The only genesis validator admits a second validator, and then loses its data. It must not sign a conflicting chain
 // while its peer is offline. It must then catch up from that peer, although its own state does not list the peer as a
 // member.
-func TestGrownFounderCatchesUp(t *testing.T) {
+func TestGenesisValidatorCatchesUpAfterDataLoss(t *testing.T) {
 	t.Parallel()
 	const resumedInError = "voting resumed while the peer was offline"
 	restore := func(t *testing.T, home nodehome.Dir, backup string) {
@@ -187,7 +187,7 @@ func TestUnlistedPeerGetsNoBlocks(t *testing.T) {
 
 // Validators can be rebuilt one at a time without halting the chain, if each reports that it is voting before the next
 // stops. A node that is not a validator fails the /votingz check.
-func TestVotingCheckAllowsTheNextStop(t *testing.T) {
+func TestRollingRebuildKeepsChainLive(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	n.startAll()

@@ -116,7 +116,7 @@ func TestHealthOfARunningNode(t *testing.T) {
 }
 
 // The peer metrics count only configured peers. They exclude the node's own address and unconfigured inbound peers.
-func TestPeersMissing(t *testing.T) {
+func TestPeerMetricsCountOnlyConfiguredPeers(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	net.o.Configure = func(i int, c *config.Config) {
@@ -149,7 +149,7 @@ func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 		"tallystick_backup_last_success_timestamp_seconds":   true, // only after a backup
 		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingRecoveryIsReported
 
-		// These need protocol 4; see TestGrowingMemberIsNamed.
+		// These need protocol 4; see TestStateGrowthNamesTheMember.
 		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
 		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
 	}
@@ -213,7 +213,7 @@ func TestHealthReportsFailureReasons(t *testing.T) {
 }
 
 // If a port is in use, the error names the setting, and the node releases its resources.
-func TestPortTaken(t *testing.T) {
+func TestStartNamesTheSettingWhosePortIsInUse(t *testing.T) {
 	t.Parallel()
 	for ports, setting := range map[int]string{0: "rpc.listen", layout.PeerPorts: "p2p.listen", layout.MetricsPorts: "metrics.listen"} {
 		testnet := newTestnet(t, 1)

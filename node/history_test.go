@@ -56,7 +56,7 @@ type historyPage struct {
 }
 
 // A node serves an account's history back to the genesis, also after it has rebuilt an index of an earlier format.
-func TestHistoryOnANode(t *testing.T) {
+func TestAccountHistorySurvivesAnIndexRebuild(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
 	n.startAll()

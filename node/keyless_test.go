@@ -115,7 +115,7 @@ func (s *rpcSender) wantKeylessEthereum(to crypto.Address) {
 	s.wantError(fmt.Sprintf("%s (legs[0], recipient %s)", reason, to), "eth_sendRawTransaction", wire.Bytes(raw))
 }
 
-func TestKeylessRecipients(t *testing.T) {
+func TestPaymentsToAddressesWithoutAKeyAreRejected(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

@@ -133,7 +133,7 @@ func TestNetworkFoundedAtProtocol4UsesTheStrictMedian(t *testing.T) {
 	f.wantMedian(strictMedian, legacyMedian)
 }
 
-func TestLegacyProposalsAcrossRoundsAndARestart(t *testing.T) {
+func TestNodeProposesValidBlocksWithLegacyTime(t *testing.T) {
 	f := newMedianPeer(t, ledger.ProtocolAllowances)
 	f.ownBlock()
 	f.commitUnanimously(2 * time.Hour)

@@ -117,7 +117,7 @@ func TestIdleNetworkMakesOneBlockPerHeartbeat(t *testing.T) {
 }
 
 // A node whose storage fails exits with the reason, and can still be stopped.
-func TestFailureEndsTheNode(t *testing.T) {
+func TestStorageFailureStopsTheNode(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name   string

@@ -24,7 +24,7 @@ import (
 )
 
 // New explains why a home is invalid and leaves it unchanged, so the node starts once the problem is fixed.
-func TestNewRefuses(t *testing.T) {
+func TestNewRejectsInvalidConfigGenesisOrKeys(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -72,7 +72,7 @@ func TestNewRefuses(t *testing.T) {
 	net.startAll()
 }
 
-func TestHomeIsLocked(t *testing.T) {
+func TestSecondNodeCannotOpenTheSameHomeDirectory(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -102,7 +102,7 @@ func TestStopWithoutStart(t *testing.T) {
 }
 
 // Run returns nil whenever its context is cancelled.
-func TestRunStops(t *testing.T) {
+func TestRunReturnsNilWhenItsContextEnds(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	c, home := net.o.Configuration(0, net.files.Identities), string(net.files.Home(0))

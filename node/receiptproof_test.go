@@ -89,7 +89,7 @@ func (n *testnet) overspend(network *ledger.Network) []*ledger.Tx {
 
 // Receipt proofs of applied and refused transactions verify against the genesis document alone. Every validator serves
 // them from the next block onwards, and the explorer's source returns the same proof.
-func TestReceiptProofOnANode(t *testing.T) {
+func TestReceiptProofsVerifyAgainstTheGenesis(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
 	net.startAll()

@@ -36,7 +36,7 @@ func (s prunedSource) Block(ctx context.Context, height ledger.Height) (*explore
 
 // Archives give an explorer the same blocks as a node with full history. Archives that end too early or belong to
 // another network cause a clear error.
-func TestExplorerFromArchives(t *testing.T) {
+func TestExplorerReadsPrunedBlocksFromArchives(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	net.startAll()
@@ -99,7 +99,7 @@ func TestExplorerFromArchives(t *testing.T) {
 
 // The explorer of a node that joined from a snapshot reports its missing blocks once. With an archive, it indexes every
 // block.
-func TestExplorerOfJoined(t *testing.T) {
+func TestExplorerNeedsAnArchiveAfterSnapshotJoin(t *testing.T) {
 	t.Parallel()
 	f := &faultnet{testnet: newTestnet(t, 4), log: &notebook{}}
 	f.testnet.log = slog.New(slog.NewTextHandler(f.log, nil))

@@ -26,7 +26,7 @@ import (
 
 // A faulty release computes a wrong state on half of the validators, and the chain halts. All roll back the block,
 // replay it, agree and continue.
-func TestRollBack(t *testing.T) {
+func TestRollBackRecoversValidatorsWithDivergedState(t *testing.T) {
 	t.Parallel()
 	net := newTestnetAt(t, 4, ledger.Protocol)
 	net.calm()

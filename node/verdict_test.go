@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	verdictSeed = flag.Uint64("verdict.seed", 0, "the first seed of TestVerdictDependsOnlyOnTheChain")
+	verdictSeed = flag.Uint64("verdict.seed", 0, "the first seed of TestAllNodesAgreeOnEvidenceValidity")
 	verdictRuns = flag.Uint64("verdict.runs", 1, "the number of seeds that it tries")
 )
 
@@ -51,7 +51,7 @@ const (
 //   - A node that has the blocks since the offence prevotes for evidence if and only if it is valid.
 //   - Every node follows the majority, and none blames a member or disconnects a peer.
 //   - The chain passes an audit, which reports the blocks with invalid evidence, and a restore from an archive.
-func TestVerdictDependsOnlyOnTheChain(t *testing.T) {
+func TestAllNodesAgreeOnEvidenceValidity(t *testing.T) {
 	t.Parallel()
 	for seed := *verdictSeed; seed < *verdictSeed+*verdictRuns; seed++ {
 		protocol := ledger.Protocol - seed%2

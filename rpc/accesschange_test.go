@@ -166,7 +166,7 @@ func TestCORSPreflightSucceedsOnlyForAllowedOrigins(t *testing.T) {
 	}
 }
 
-func TestAccessChangesUnderLoad(t *testing.T) {
+func TestCallsSucceedWhileAccessRulesChange(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate = 1_000_000
 	h := newHarness(t, jsonrpc.Options{Access: access})

@@ -122,7 +122,7 @@ func TestEthPendingTransactionCountStopsAtNonceGap(t *testing.T) {
 
 // If a block is committed between reading the mempool and reading the chain, its nonces must still appear spent, and
 // its transactions must still be found.
-func TestEthPendingStateDuringACommit(t *testing.T) {
+func TestEthPendingQueriesStayCorrectDuringACommit(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.node.hold = true
 	raw := rawOf(t, h.ethTx(t, ledger.EnvelopeLegacy, 0, 1))

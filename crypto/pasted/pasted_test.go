@@ -80,7 +80,7 @@ func TestErrorsDoNotEchoAPastedPrivateKey(t *testing.T) {
 }
 
 // Find extracts a single address or hash from a search query, and reports false for other text.
-func TestFind(t *testing.T) {
+func TestFindExtractsASingleAddressOrHash(t *testing.T) {
 	for text, want := range map[string]string{
 		"https://explorer.example/tx/" + hash: hash,
 		address + ",":                         address,

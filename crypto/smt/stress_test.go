@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestReadersDuringCommits proves keys at all retained versions while other versions are staged, discarded,
+// TestProofsStayValidDuringConcurrentCommits proves keys at all retained versions while other versions are staged, discarded,
 // committed and pruned. Run it with the race detector.
-func TestReadersDuringCommits(t *testing.T) {
+func TestProofsStayValidDuringConcurrentCommits(t *testing.T) {
 	h, versions := history{keys: 9000}, uint64(30)
 	if testing.Short() {
 		h.keys, versions = 7000, 12

@@ -106,7 +106,7 @@ func TestBacklogIsCommittedInPartsThatFitOnTheDisk(t *testing.T) {
 	}
 }
 
-func TestBacklogOfSingleTransfersIsCommittedTogether(t *testing.T) {
+func TestBacklogOfSingleTransfersIsIndexedInOneCommit(t *testing.T) {
 	const backlog = 22
 	chain := newFinished(t, 10, backlog*1000, 1000)
 	clocktest.Run(t, func(t *testing.T) {

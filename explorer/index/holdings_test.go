@@ -107,7 +107,7 @@ func (l lateBlock) Block(ctx context.Context, h ledger.Height) (*explorer.Block,
 
 // The index treats an account's first few assets specially (see store.MainAssets). The resulting rows must be the same
 // after a rollback or a schema migration as after indexing in one pass.
-func TestHoldingsOfManyAssets(t *testing.T) {
+func TestHoldingsAreIdenticalAfterRollbackAndMigration(t *testing.T) {
 	chain := explorertest.ManyAssets(t, 1, 24)
 	want := single(t, chain)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

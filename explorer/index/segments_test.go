@@ -10,7 +10,7 @@ import (
 
 // The transaction hash table is partitioned into segments of SegmentSize rows. After a restart, the indexer fills the
 // last segment before it starts a new one.
-func TestHashSegmentsContinueAfterARestart(t *testing.T) {
+func TestIndexerFillsTheLastHashSegmentAfterARestart(t *testing.T) {
 	chain := newFinished(t, 10, 3, 3)
 	db := explorertest.SQLite(t).Open(t)
 	run(t, db, until{chain, 0}, 0, Options{})

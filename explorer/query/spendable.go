@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// This file repeats the ledger's checks of a payer. TestSpendableIsWhatTheLedgerAccepts compares the two.
+// This file repeats the ledger's checks of a payer. TestSpendableBalanceEqualsTheLargestAcceptedTransfer compares the two.
 
 // Restriction is a reason why an account cannot spend all of its available balance.
 type Restriction struct {

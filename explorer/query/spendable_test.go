@@ -19,7 +19,7 @@ func reasonsOf(list []Restriction) string {
 	return strings.Join(reasons, " ")
 }
 
-func TestSpendableIsWhatTheLedgerAccepts(t *testing.T) {
+func TestSpendableBalanceEqualsTheLargestAcceptedTransfer(t *testing.T) {
 	chain := explorertest.New(t, 78)
 	alice, sponsor := ledgertest.Address("alice"), ledgertest.Address("m0")
 	bond, want := chain.AssetOf("BOND"), map[ledger.Height]string{0: ""}

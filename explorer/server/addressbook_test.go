@@ -38,7 +38,7 @@ func withBook(t *testing.T) Options {
 	}
 }
 
-func TestNamesReachOnlyViewers(t *testing.T) {
+func TestAddressBookNamesAreShownOnlyToAllowedClients(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		o := withBook(t)
 		writeBook(t, o.AddressBook, alice+",Zebra <b>,"+iban+"\n")

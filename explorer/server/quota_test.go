@@ -19,7 +19,7 @@ func TestUnauthorisedResponsesCloseTheConnection(t *testing.T) {
 	}
 }
 
-func TestCustomersLeaveCapacityForStaff(t *testing.T) {
+func TestCustomerKeysCannotUseCapacityReservedForStaff(t *testing.T) {
 	for name, tc := range map[string]struct {
 		path   string
 		server Limits

@@ -84,7 +84,7 @@ func openRanker(t *testing.T, db *store.Store, limits store.RankLimits) (*store.
 
 // The holder ranking must match the model after any sequence of commits, background updates and crashes, even while a
 // write transaction is open. The number of pending changes must stay below its limit.
-func TestRankingIsAlwaysExact(t *testing.T) {
+func TestHolderRankingMatchesTheModelAfterCommitsAndCrashes(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		ctx := t.Context()
 		db := d.Open(t)
@@ -147,7 +147,7 @@ func TestCorruptRankChangesAreReported(t *testing.T) {
 
 // The holders of a newly distributed asset exist only in the table rank_changes. Reading the top 25 holders must not
 // load all of them.
-func TestPageOfPendingRanksNeedsLittleMemory(t *testing.T) {
+func TestTopRanksUsesLittleMemoryWithManyPendingChanges(t *testing.T) {
 	const holders = 50_000
 	ctx, db := t.Context(), explorertest.SQLite(t).Open(t)
 	w, k := openRanker(t, db, store.DefaultRankLimits)

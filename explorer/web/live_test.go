@@ -25,7 +25,7 @@ var (
 
 // A live page is rendered from one snapshot. Live updates must resume after the newest block on the page, even if
 // a block arrives during rendering.
-func TestLivePageShowsASingleCommit(t *testing.T) {
+func TestHomePageIsRenderedFromOneDatabaseSnapshot(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		const blocks = 40
 		chain, db := explorertest.New(t, 71), d.Open(t)

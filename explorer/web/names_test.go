@@ -25,7 +25,7 @@ func (s *slowMembers) Members(context.Context) ([]query.Member, error) {
 }
 
 // While one page waits for the members' names, other pages use the cached names.
-func TestNamesDoNotHoldUpPages(t *testing.T) {
+func TestSlowMemberNameRefreshDoesNotBlockOtherPages(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		s := &slowMembers{asked: make(chan struct{}), answer: make(chan struct{})}
 		n, done := &names{q: s}, make(chan struct{})

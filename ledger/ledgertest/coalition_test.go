@@ -73,7 +73,7 @@ func coalitionPlay(rt *rapid.T, t *testing.T, p *governPlay, coalition int) {
 
 // A group of members with too few votes to pass setPower or setRoles must be unable to change any member's status,
 // roles or voting power. This holds even if the group can pass other kinds of proposals.
-func TestBelowTheThresholdNothingMoves(t *testing.T) {
+func TestCoalitionBelowTheThresholdCannotChangeVotingPower(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"passed"}, func(rt *rapid.T) {
 		p := &governPlay{Council: NewCouncilOf(t, drawCouncil(rt, 3, 9))}

@@ -17,7 +17,7 @@ import (
 
 // EthereumLeg converts an unsigned Ethereum call to a transfer leg. The leg must equal the one that Decode returns for
 // the signed transaction.
-func TestEthereumLegIsWhatDecodeFinds(t *testing.T) {
+func TestEthereumLegMatchesTheDecodedTransaction(t *testing.T) {
 	c := NewChain(t, Genesis(ledger.PolicyOpen, "alice", "bob"))
 	gold, alice := c.Asset("GOLD"), Address("alice")
 	seen := map[ledger.Code]int{}

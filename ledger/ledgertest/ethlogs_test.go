@@ -118,7 +118,7 @@ func watchLogs(t *testing.T, g *ledger.Genesis, c *Chain) {
 }
 
 // At every height, the sum of an asset's logs since the genesis equals each holder's available plus held balance.
-func TestLogsAddUp(t *testing.T) {
+func TestTransferLogsSumToAccountBalances(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	checkUntilSeen(t, seen, []ledger.Code{ledger.Applied, ledger.CodeInsufficientBalance}, func(rt *rapid.T) {
 		g := playGenesis(rt)
@@ -132,7 +132,7 @@ func TestLogsAddUp(t *testing.T) {
 }
 
 // Logs also sum to the balances when assets are clawed back, issued and redeemed.
-func TestLogsOfRegulatedAssetsAddUp(t *testing.T) {
+func TestTransferLogsSumToBalancesOfRegulatedAssets(t *testing.T) {
 	ends := map[ledger.EventType]int{}
 	wanted := []ledger.EventType{ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventClawback}
 	checkUntilSeen(t, ends, wanted, func(rt *rapid.T) {
@@ -153,7 +153,7 @@ func TestLogsOfRegulatedAssetsAddUp(t *testing.T) {
 }
 
 // Logs also sum to the balances when holds are created, partly captured and released.
-func TestLogsOfHoldsAddUp(t *testing.T) {
+func TestTransferLogsSumToBalancesWithHolds(t *testing.T) {
 	ends := map[ledger.EventType]int{}
 	wanted := []ledger.EventType{ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased}
 	checkUntilSeen(t, ends, wanted, func(rt *rapid.T) {

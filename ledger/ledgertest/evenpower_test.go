@@ -15,7 +15,7 @@ import (
 // The test tracks the validator set from each block's updates, as CometBFT does. Random blocks change voting powers,
 // admit, suspend and punish validators, and upgrade the protocol. From protocol 3, every voting power must be even. In
 // the end, every validator must reach its target power.
-func TestPowersStayEvenAndSettle(t *testing.T) {
+func TestVotingPowersRemainEvenAndReachTheirTargets(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{"rounded while moving", "validatorPunished", "memberAdmitted", "memberSuspended", ledger.CodeOddPower}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {

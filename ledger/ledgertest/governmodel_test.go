@@ -14,7 +14,7 @@ import (
 
 // The test applies random governance blocks to the ledger and to the reference model. Both must have the same result
 // codes, members, voting powers, proposals, statuses and parameters.
-func TestGovernModelAgrees(t *testing.T) {
+func TestLedgerMatchesModelOnRandomGovernanceBlocks(t *testing.T) {
 	seen := map[any]int{} // counts the statuses, result codes and executed actions that occur
 	wanted := []any{
 		"open", "waiting", "executed", "failed", "rejected", "expired", "vetoed", "withdrawn",

@@ -98,7 +98,7 @@ func (p *governPlay) statusChange(rt *rapid.T) []ledger.Action {
 
 // The test compares the ledger with the reference model while admin key recoveries are randomly started, cancelled,
 // postponed and completed. Each network first admits a member, and upgrades to protocol 3 if necessary.
-func TestGovernModelAgreesOnRecoveries(t *testing.T) {
+func TestLedgerMatchesModelOnAdminKeyRecoveries(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
 		ledger.CodeMalformed, ledger.CodeUnknownMember, ledger.CodeMemberNotActive, ledger.CodeMemberUnconfirmed, ledger.CodeRecoveryPending,

@@ -149,7 +149,7 @@ func TestLedgerMatchesModelOnTheDailyProposalLimit(t *testing.T) {
 
 // The test compares the ledger with the reference model while a validator is repeatedly punished for double-signing and
 // restored by vote. The evidence has random heights, and the network upgrades to protocol 4 midway.
-func TestGovernModelAgreesOnPunishments(t *testing.T) {
+func TestLedgerMatchesModelOnDoubleSignPunishments(t *testing.T) {
 	seen := map[any]int{}
 	checkUntilSeen(t, seen, []any{"validatorPunished", "ignored"}, func(rt *rapid.T) {
 		g := CouncilGenesis(4*ledger.MinFoundingPower, ledger.MinFoundingPower)

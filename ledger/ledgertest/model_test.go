@@ -56,7 +56,7 @@ func drawProtocol(rt *rapid.T) uint64 {
 
 // The test applies random blocks to the ledger and to the reference model. Both must have the same result codes,
 // accounts, assets and balances, and the ledger's invariants must hold.
-func TestModelAgrees(t *testing.T) {
+func TestLedgerMatchesModelOnRandomBlocks(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
 		ledger.Applied, ledger.CodeNonceSpent, ledger.CodeExpired, ledger.CodeUnauthorized, ledger.CodeLifetimeRequired,

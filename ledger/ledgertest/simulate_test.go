@@ -21,7 +21,7 @@ var overSignatures = []ledger.Code{
 
 // In random blocks, simulating an unsigned body gives the same result as the signed transaction, both standalone and
 // as the first transaction of a block.
-func TestSimulateBodyAgrees(t *testing.T) {
+func TestSimulateBodyMatchesTheSignedTransactionsResult(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
 		ledger.Applied, ledger.CodeNonceSpent, ledger.CodeExpired, ledger.CodeUnauthorized, ledger.CodeInsufficientBalance,

@@ -19,7 +19,7 @@ import (
 // The test applies one random transaction per block, and compares balances, supplies and accounts before and after it.
 // Anything that the sender does on behalf of another account must be covered by an allowance from that account. To stay
 // independent of the implementation, the check reads neither events nor allowance records.
-func TestSpenderCannotExceedItsTerms(t *testing.T) {
+func TestSpenderCannotExceedItsAllowance(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
 		ledger.PurposePay, ledger.PurposeIssue, ledger.PurposeAdmit, "a whole limit", "a later period", "a later month", "a listed payee",

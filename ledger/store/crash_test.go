@@ -128,7 +128,7 @@ func runUntilKilled(t *testing.T, dir string, lines int) (said ledger.Height) {
 
 // A power loss can truncate pebble's log anywhere within a commit. The store must open at the previous height, or at
 // the new height if the write is complete, and accept further commits.
-func TestLogCutAnywhereInACommit(t *testing.T) {
+func TestStoreRecoversFromAWriteAheadLogTruncatedMidCommit(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
 	commit := func(s *Store) {

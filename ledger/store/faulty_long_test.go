@@ -14,7 +14,7 @@ var batchOps = len(lastChanges) + 5
 
 // A failure is injected at each step of a commit. The store either remains usable at the old height, or is unusable
 // until it is reopened at the old or new height. Committing must then succeed.
-func TestCommitFailsAtEveryStep(t *testing.T) {
+func TestStoreRecoversFromAFailureAtEachCommitStep(t *testing.T) {
 	type step struct {
 		name, op string
 		n        int

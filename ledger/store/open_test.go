@@ -85,7 +85,7 @@ func refused(t *testing.T, dir string, want ...string) {
 }
 
 // Open must reject a database with a damaged or missing record, with an error that describes the damage.
-func TestOpenRefusesDamage(t *testing.T) {
+func TestOpenRejectsAStoreWithDamagedRecords(t *testing.T) {
 	root3, undo3 := heightKey(diskRoot, 3), heightKey(diskUndo, 3)
 	head := func(change func(raw []byte) []byte) func(dbm.DB) error {
 		return func(db dbm.DB) error {
@@ -209,7 +209,7 @@ func TestDecodeHeadDetectsCorruptionOfAnyByte(t *testing.T) {
 
 // After a byte in pebble's files is flipped, the store either fails to open, or opens at a committed height with the
 // correct content. A damaged batch at the end of the log is treated as unwritten.
-func TestFlippedBytesInFiles(t *testing.T) {
+func TestBitFlipsInDatabaseFilesNeverYieldWrongState(t *testing.T) {
 	dir, contents := small(t)
 	r := newRand(t)
 	var files []string

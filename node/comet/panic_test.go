@@ -24,7 +24,7 @@ var (
 	testFunc    = regexp.MustCompile(`(?m)^func ((Test|Fuzz)\w+)\(`)
 )
 
-func TestEveryPanicHasAVerdict(t *testing.T) {
+func TestEveryPanicCallIsListedInTheInventory(t *testing.T) {
 	module, err := exec.Command("go", "list", "-m", "-f", "{{.Version}} {{.Dir}}", "github.com/cometbft/cometbft").Output()
 	must(t, err)
 	version, dir, _ := strings.Cut(strings.TrimSpace(string(module)), " ")

@@ -95,7 +95,7 @@ func TestLogTopicsMatchERC20EventSignatures(t *testing.T) {
 }
 
 // Wallets compute balances from logs, so changing which events produce logs changes the balances that they show.
-func TestEventsThatAreLogs(t *testing.T) {
+func TestOnlyExpectedEventTypesProduceEthereumLogs(t *testing.T) {
 	var got []string
 	for _, kind := range ledger.EventTypes() {
 		if isLog(&ledger.Event{Type: kind, Name: string(ledger.PurposePay), Symbol: string(ledger.AllowanceRevoked)}) {

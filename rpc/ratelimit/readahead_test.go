@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-func TestPipelinedHeadersAreCounted(t *testing.T) {
+func TestPipelinedHeadersCountTowardsMemoryLimit(t *testing.T) {
 	const post = "POST / HTTP/1.1\r\nHost: node\r\nContent-Length: 2\r\n"
 	headers := post + strings.Repeat("A: b\r\n", 500)
 	for name, next := range map[string]string{"idle": "", "unfinished": headers, "without its body": headers + "\r\n"} {

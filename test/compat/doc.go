@@ -18,15 +18,15 @@
 //
 // # Mixed networks
 //
-// TestMixed runs released and current validators in one network. It builds the releases
+// TestMixedReleasesRunInOneNetwork runs released and current validators in one network. It builds the releases
 // from Git history:
 //
-//	go test -tags long ./test/compat -run TestMixed
+//	go test -tags long ./test/compat -run TestMixedReleasesRunInOneNetwork
 //
 // # Payment files
 //
-// TestPayDiffersOnlyByCorrections runs `tally pay` of the releases and of the current code
+// TestPayDiffersFromOldReleasesOnlyByListedBugFixes runs `tally pay` of the releases and of the current code
 // over generated files and sequences of commands, and compares exit codes and the transfers
-// on the ledger. payCorrections lists the accepted differences. TestPayContinuesReleasedRuns
+// on the ledger. payCorrections lists the accepted differences. TestPayContinuesRunsStartedByOldReleases
 // kills the releases' runs, and finishes them with the current code.
 package compat

@@ -22,10 +22,10 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// TestMixed runs released and current validators in the same networks. Building a release is slow, so 0.1.0 and 0.2.0
+// TestMixedReleasesRunInOneNetwork runs released and current validators in the same networks. Building a release is slow, so 0.1.0 and 0.2.0
 // are included only in a campaign (a long test run). A campaign also runs each release on two of four validators, so
 // that no block can be committed without that release's vote.
-func TestMixed(t *testing.T) {
+func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	first := released.All[0]
 	second := released.All[1]
 	third := released.All[2]

@@ -13,7 +13,7 @@ import (
 // A node loses power while it migrates an old release's data. After a restart, it must give the recorded
 // responses without rebuilding the explorer's index. By default only the first release is tested, because it
 // needs the most migrations.
-func TestPowerCutsOfMigrations(t *testing.T) {
+func TestPowerCutsDuringMigrationLoseNoData(t *testing.T) {
 	releases := released.All[:1]
 	if network.InCampaign() {
 		releases = released.All

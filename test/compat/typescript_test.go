@@ -20,7 +20,7 @@ import (
 
 // The current TypeScript client must resume listing deposits from an old release's cursor. It must also honour the
 // idempotency keys that the release's Go and TypeScript clients stored.
-func TestTypeScriptResumes(t *testing.T) {
+func TestTypeScriptClientAcceptsOldCursorsAndIdempotencyKeys(t *testing.T) {
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("it needs Node.js 20 and npm")
 	}

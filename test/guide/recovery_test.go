@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// TestRecovery runs every command of docs/RECOVERY.md and docs/STARTUP.md with the real program. Their code
+// TestRecoveryGuideCommandsWork runs every command of docs/RECOVERY.md and docs/STARTUP.md with the real program. Their code
 // blocks become the shell functions of the scenario in testdata/recovery.sh.
-func TestRecovery(t *testing.T) {
+func TestRecoveryGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	names := []string{"find_latest", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer", "consent", "start_over"}
 	blocks := append(commands(t, "../../docs/RECOVERY.md"), commands(t, "../../docs/STARTUP.md")...)

@@ -28,7 +28,7 @@ import (
 // The test destroys the data of all validators, and follows docs/RECOVERY.md. No block may be committed until the
 // operators resume voting. A validator must report if it has signed a block that is now lost. The chain must work at the
 // end. Long runs cover all nine combinations of the backup's age and the last-sign state's condition.
-func TestAccidentsOfFourValidators(t *testing.T) {
+func TestNetworkRecoversAfterAllValidatorsLoseTheirData(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
 	for run := range Rounds(t, 1, 4, 90) {

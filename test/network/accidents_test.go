@@ -30,7 +30,7 @@ const (
 // The test damages two or three of a validator's data, keys, backup and archive. Automatic restarts and nightly jobs
 // continue for a while, and then the operator follows docs/RECOVERY.md. No command may destroy the last copy of a block,
 // and no verification may accept a damaged backup or archive.
-func TestAccidents(t *testing.T) {
+func TestRecoveryFromOperatorMistakesNeverDestroysBlocks(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
 	var ran, recovered, commands atomic.Int64

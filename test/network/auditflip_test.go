@@ -21,7 +21,7 @@ import (
 
 // The test flips a bit in a stopped node's blocks or state, or in an archive. The audit must locate the damage, or
 // produce an unchanged report.
-func TestAuditFlips(t *testing.T) {
+func TestAuditDetectsHarmfulBitFlips(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if _, err := homes.Unpack("../compat/testdata/b3fdabc/homes.tar.zst", dir); err != nil {

@@ -21,7 +21,7 @@ import (
 // The test flips a bit in each store of a stopped validator. The validator must then either exit with a reason or
 // work normally, and must never give a wrong response. priv_validator_state.json is excluded, because it is a text
 // file that operators may edit.
-func TestBitFlips(t *testing.T) {
+func TestBitFlipsOnDiskNeverCauseWrongResponses(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.StartAll()

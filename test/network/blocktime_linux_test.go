@@ -12,7 +12,7 @@ import (
 )
 
 // A payment signed after a halt is not included in a block dated before the halt.
-func TestBlockTimeAfterHalt(t *testing.T) {
+func TestPaymentAfterAChainHaltGetsAFreshBlockTime(t *testing.T) {
 	t.Parallel()
 	stop, start := func(n *Network) { n.Kill(0) }, func(n *Network) { n.Start(0) }
 	cases := []struct {

@@ -228,7 +228,7 @@ var clientScenarios = []struct {
 }
 
 // The Go client, the command line and the TypeScript package behave alike in every scenario.
-func TestClientScenarios(t *testing.T) {
+func TestAllClientsHandleIdempotencyKeysAlike(t *testing.T) {
 	t.Parallel()
 	clients := []scenarioClient{goClient{}, commandClient{Build(t)}}
 	if buildTypeScript(t) {

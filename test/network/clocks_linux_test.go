@@ -27,7 +27,7 @@ func TestAllValidatorsWarnAboutOneValidatorsWrongClock(t *testing.T) {
 // All clocks run ahead and are then corrected, which leaves the latest blocks too far in the future. Validators that
 // have those blocks must report when the chain will resume. A validator that lacks them exits, and must catch up after a
 // single restart at the reported time.
-func TestClocksWereAhead(t *testing.T) {
+func TestChainResumesAfterFastClocksAreCorrected(t *testing.T) {
 	if !InCampaign() {
 		t.Skip("the chain waits for minutes: only a campaign (scripts/campaign) does")
 	}

@@ -18,7 +18,7 @@ import (
 
 // A pruning validator is killed at random points of a snapshot, an archive, a backup, a join and a restore. It must
 // recover each time, never double sign, and finally vote again.
-func TestCopiesKilled(t *testing.T) {
+func TestValidatorRecoversFromKillsDuringBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	const who = 3
 	n := New(t, 4, Options{Config: func(i int, c *config.Config) {

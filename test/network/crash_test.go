@@ -25,7 +25,7 @@ func (n *Network) crashAt(i, point int) {
 }
 
 // A validator recovers from a crash at every crash point without losing data.
-func TestCrashPoints(t *testing.T) {
+func TestValidatorRecoversFromEveryCometBFTCrashPoint(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	n.StartAll()

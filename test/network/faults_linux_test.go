@@ -68,7 +68,7 @@ const underWay, late = 3, 20
 //
 // The test logs the recovery times. A campaign runs many networks, some concurrently, varies the order of the
 // faults, and adds machine faults.
-func TestFaults(t *testing.T) {
+func TestChainRecoversFromNetworkAndMachineFaults(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
 	faults := faults

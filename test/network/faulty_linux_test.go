@@ -56,7 +56,7 @@ var faultyRoles = []faultyRole{
 // One member attacks the others through the peer protocol. The honest nodes must keep committing the same blocks, stay
 // within the memory limit, and attribute faults only to the attacker. Restarts, block sync and joining from a snapshot
 // must work during the attack, and the chain must pass an audit.
-func TestFaultyMember(t *testing.T) {
+func TestHonestNodesWithstandAByzantinePeer(t *testing.T) {
 	t.Parallel()
 	random, runs := Random(t), Rounds(t, 1, len(faultyRoles), 300)
 	var total attackTotals

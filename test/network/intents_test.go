@@ -43,7 +43,7 @@ const (
 
 // Senders are killed, their requests are disrupted, and their idempotency stores are lost. Even so, each payment that a
 // sender reports as paid must be on the ledger exactly once, and the ledger must have no other payments.
-func TestIntents(t *testing.T) {
+func TestPaymentsApplyExactlyOnceDespiteClientAndGatewayFaults(t *testing.T) {
 	t.Parallel()
 	keyedCalls := clientsOnThisMachine(t)
 	n, random := newIntentNetwork(t), Random(t)

@@ -229,7 +229,7 @@ func (l *lifetime) rotate(who int) {
 	l.waitVoting(who)
 }
 
-// replaceBinary follows "Installing a release" in UPGRADES.md, exchanging tally and tally-node. TestMixed in
+// replaceBinary follows "Installing a release" in UPGRADES.md, exchanging tally and tally-node. TestMixedReleasesRunInOneNetwork in
 // test/compat covers earlier releases.
 func (l *lifetime) replaceBinary(who int) {
 	l.addBackup(who)

@@ -126,7 +126,7 @@ func (b *backOffice) check(url string) (payments int) {
 
 // `tally pay` is killed at random points and restarted, and must pay each row exactly once. In a campaign (a long test
 // run), the requests also pass through a faulty gateway, and transactions expire between restarts.
-func TestPayFileKilled(t *testing.T) {
+func TestPayCommandPaysEachRowOnceDespiteKills(t *testing.T) {
 	t.Parallel()
 	n, random := New(t, 1, Options{}), Random(t)
 	n.StartAll()

@@ -162,7 +162,7 @@ func (g *grid) waitVoting() {
 
 // Under load, the test cuts the power of all validators, of two, of one, and of a remote signer. The single validator
 // loses power a second time during its restart. No receipt may be lost, and no validator may double sign.
-func TestPowerCuts(t *testing.T) {
+func TestPowerCutsCauseNoDataLossOrDoubleSigning(t *testing.T) {
 	t.Parallel()
 	const remote = 3
 	n, random := New(t, 4, Options{Config: busyStorage(t)}), Random(t)
@@ -217,7 +217,7 @@ func (n *Network) pauses() (counts []int) {
 // A sole validator must recover from power cuts without peers to supply lost blocks or end a voting pause. The
 // test also cuts the power during the first start, and during a restart after a kill, when the node can read
 // data that was never synced.
-func TestPowerCutsOfTheOnlyValidator(t *testing.T) {
+func TestPowerCutsOfASoleValidatorLoseNoData(t *testing.T) {
 	t.Parallel()
 	n, random := New(t, 1, Options{Config: busyStorage(t)}), Random(t)
 	g := newGrid(n, random)

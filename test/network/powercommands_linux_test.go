@@ -71,7 +71,7 @@ func TestPowerCutAfterACommandKeepsTheFilesItWrote(t *testing.T) {
 }
 
 // A payment run loses power at random points, and pays each row exactly once.
-func TestPowerCutsOfPay(t *testing.T) {
+func TestPowerCutsDuringPayCommandStillPayEachRowOnce(t *testing.T) {
 	t.Parallel()
 	n, random := New(t, 1, Options{}), Random(t)
 	b := newBackOffice(t, "http://"+n.validators[0].rpc)

@@ -28,7 +28,7 @@ type copyCuts struct {
 
 // A validator loses power during a snapshot, a join and a restore. The backup volume loses power while a backup or an
 // archive is written. In each case, running the command again must be enough to recover.
-func TestPowerCutsOfCopies(t *testing.T) {
+func TestPowerCutsDuringBackupAndRestoreAreRecoverable(t *testing.T) {
 	t.Parallel()
 	n := New(t, 2, Options{Power: func(i int) uint64 { return []uint64{10_000_000, 1_000_000}[i] }, Config: func(i int, c *config.Config) {
 		c.Snapshot.Interval, c.Consensus.TimeoutCommit = 2*time.Second, 100*time.Millisecond

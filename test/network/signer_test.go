@@ -138,7 +138,7 @@ func (s *apart) waitSigned(times int) {
 }
 
 // A validator whose key is in SoftHSM never double signs, however often its signer and node are killed.
-func TestSignerKilled(t *testing.T) {
+func TestRemoteSignerNeverDoubleSignsDespiteKills(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	const who = 3

@@ -32,7 +32,7 @@ var (
 	findFlag      = flag.String("find", "", "report only these comma-separated kinds of failure")
 	failuresFlag  = flag.Int("failures", 1, "start no further network after this many failures")
 	tracesFlag    = flag.String("traces", os.TempDir(), "the directory for the traces of failures")
-	mutationsFlag = flag.String("mutations", "", "make TestMutationsAreNoticed run the mutations that match this pattern")
+	mutationsFlag = flag.String("mutations", "", "make TestInjectedConsensusBugsAreNoticed run the mutations that match this pattern")
 )
 
 const (
@@ -74,7 +74,7 @@ func TestSimulation(t *testing.T) {
 		s.finished, len(s.failed), s.counts["signatures checked"], s.cpu.Seconds()/float64(s.finished))
 }
 
-func TestMutationsAreNoticed(t *testing.T) {
+func TestInjectedConsensusBugsAreNoticed(t *testing.T) {
 	if *mutationsFlag == "" {
 		t.Skip("each mutation needs a build; use -mutations PATTERN")
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/presence"
 )
 
-func TestOnlyTheWaitsOfAnAbsentProposersRoundAreSkipped(t *testing.T) {
+func TestTimeoutsAreSkippedOnlyIfTheProposerIsOffline(t *testing.T) {
 	const propose, precommit = cstypes.RoundStepPropose, cstypes.RoundStepPrecommitWait
 	for name, c := range map[string]struct {
 		validators     int

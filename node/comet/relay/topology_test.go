@@ -117,7 +117,7 @@ func (nodes topology) gossipFor(d time.Duration) {
 	}
 }
 
-func TestEachValidatorOfALateMeshReceivesABlockOnce(t *testing.T) {
+func TestFullyConnectedValidatorsReceiveALateBlockOnce(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		var nodes topology
 		for i := range 15 {

@@ -60,7 +60,7 @@ func testFounding(t *testing.T) Founding {
 }
 
 // The same member cards produce the same genesis document, in whatever order they are given.
-func TestFounding(t *testing.T) {
+func TestGenesisDocumentDoesNotDependOnCardOrder(t *testing.T) {
 	f := testFounding(t)
 	document, err := f.Document()
 	if err != nil {

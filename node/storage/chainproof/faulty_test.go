@@ -77,7 +77,7 @@ func TestValidatorChangeIsProvableIfTheNextBlockIsFaulty(t *testing.T) {
 
 // An Ed25519 key of small order has a signature that is valid for every message. isVotedOn must not accept that signature
 // as proof of a commit's round.
-func TestSmallOrderKeyDoesNotProveRound(t *testing.T) {
+func TestWrongCommitRoundIsRejectedDespiteASmallOrderKey(t *testing.T) {
 	t.Parallel()
 	c := faultyChain(t, chaintest.Fault{}, faultyHeight)
 	set, commit := c.Founders.Copy(), c.LoadBlockCommit(1).Clone()

@@ -31,7 +31,7 @@ func newChain(t *testing.T, r *rand.Rand, height int64) *chain {
 }
 
 // Several clients concurrently request the first proof after a validator set change.
-func TestConcurrentRequestsForNewLinks(t *testing.T) {
+func TestValidatorChangeProofsCanBeBuiltConcurrently(t *testing.T) {
 	c := newChain(t, rand.New(rand.NewPCG(5, 5)), 60)
 	for range 20 {
 		links, clients := Links(t.TempDir()), sync.WaitGroup{}

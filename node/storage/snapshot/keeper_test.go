@@ -74,7 +74,7 @@ func TestTakeNowReportsEachFailure(t *testing.T) {
 
 // A snapshot needs two later blocks for its proof, so TakeNow cannot finish on a halted chain. It must not repeat a
 // progress message, because each message resets the client's timeout.
-func TestTakeNowOnHaltedChain(t *testing.T) {
+func TestTakeNowDoesNotRepeatProgressOnAHaltedChain(t *testing.T) {
 	k := runKeeper(t, Options{CheckSpace: func() error { return nil }, Prove: func(ctx context.Context, _ ledger.Height) (*chainproof.Proof, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()

@@ -70,7 +70,7 @@ func write(t *testing.T, n int, proof string) *Snapshot {
 }
 
 // A snapshot reads back unchanged across chunk boundaries, also after export and extraction.
-func TestRoundTrip(t *testing.T) {
+func TestSnapshotRoundTripsThroughExportAndExtract(t *testing.T) {
 	const n = 20_000 // enough for several chunks
 	proof := strings.Repeat("proof", ChunkBytes/4)
 	s := write(t, n, proof)

@@ -1,4 +1,4 @@
-# One validator with a remote signer, and one replica. TestRecovery defines a function for
+# One validator with a remote signer, and one replica. TestRecoveryGuideCommandsWork defines a function for
 # each code block of docs/RECOVERY.md and docs/STARTUP.md.
 set -eu
 export TALLY_PASSPHRASE=trial TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1s TALLY_RPC=http://127.0.0.1:8545
