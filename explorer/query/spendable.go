@@ -52,7 +52,11 @@ func (q *reading) restrictionsOf(account ledger.AccountStatus, member ledger.Mem
 }
 
 // restrictionsBefore is like restrictionsOf, with the status that the account's member had before a position.
+// As in JSON-RPC, a bound key does not learn a past status.
 func (q *reading) restrictionsBefore(account *store.AccountRecord, end int64) []Restriction {
+	if q.binding() != nil && uint64(store.Position(max(end-1, 0)).Height()) < q.newest().Height {
+		return q.restrictionsOf(account.Status, 0)
+	}
 	member := recordBefore[store.MemberRecord](q, store.KindMember, account.Member[:], end)
 	return q.restrictionsOf(account.Status, member.Status)
 }

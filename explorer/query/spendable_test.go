@@ -98,3 +98,20 @@ func TestSponsorSuspensionIsHiddenFromAFrozenCustomer(t *testing.T) {
 		}
 	}
 }
+
+func TestCustomerSeesOnlyTheCurrentStatusOfItsSponsor(t *testing.T) {
+	chain := explorertest.New(t, 78)
+	alice, sponsor := ledgertest.Address("alice"), ledgertest.Address("m0")
+	suspended := chain.Decide(&ledger.SuspendMemberAction{Member: sponsor}).Height
+	chain.Decide(&ledger.RemoveMemberAction{Member: sponsor})
+	r, _ := indexed(t, explorertest.SQLite(t), chain)
+	ctx := boundTo(t, "alice")
+	for at, want := range map[Moment]string{{}: "memberRemoved", {Height: &suspended}: ""} {
+		if a, err := r.Account(ctx, alice, at); err != nil || reasonsOf(a.Restrictions) != want {
+			t.Errorf("the account: got %+v, %v, want %q", a, err, want)
+		}
+		if list, err := r.Balances(ctx, alice, at, Page{}); err != nil || reasonsOf(list.Items[0].Restrictions) != want {
+			t.Errorf("the balances: got %+v, %v, want %q", list, err, want)
+		}
+	}
+}
