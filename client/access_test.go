@@ -63,7 +63,7 @@ func newKeyed(t *testing.T, secure bool) (*fakeNode, *testca.Authority) {
 	return n, a
 }
 
-func TestKeyIsSent(t *testing.T) {
+func TestClientSendsItsAPIKeyOverHTTPAndWebSocket(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		n, a := newKeyed(t, secure)
 		socket := "ws" + strings.TrimPrefix(n.URL, "http")
@@ -127,7 +127,7 @@ func TestErrorsNeverContainTheAPIKey(t *testing.T) {
 	}
 }
 
-func TestWithoutSecrets(t *testing.T) {
+func TestWithoutSecretsRedactsCredentialsInURLs(t *testing.T) {
 	for address, want := range map[string]string{
 		"http://a.example:8545/":          "http://a.example:8545/",
 		"ws://a.example/rpc?x=1":          "ws://a.example/rpc?x=1",
@@ -143,7 +143,7 @@ func TestWithoutSecrets(t *testing.T) {
 	}
 }
 
-func TestSplitKey(t *testing.T) {
+func TestSplitKeyExtractsTheAPIKeyFromAURL(t *testing.T) {
 	for address, want := range map[string][2]string{
 		"http://a.example":                  {"http://a.example", ""},
 		"http://a.example/":                 {"http://a.example/", ""},

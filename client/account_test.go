@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// A gateway's list of methods may predate ledger_getAccountInfo.
+// A gateway's allowlist of RPC methods may be older than ledger_getAccountInfo, and reject that method.
 func TestAccountInfoWorksThroughAnOlderGateway(t *testing.T) {
 	for _, refusal := range []struct{ status, code int }{{200, -32601}, {200, -32001}, {403, -32601}, {404, -32000}} {
 		gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

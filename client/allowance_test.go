@@ -54,7 +54,7 @@ func TestOnlyNullMeansThatAnAllowanceIsMissing(t *testing.T) {
 	}
 }
 
-func TestSponsoredAddsUpTheParts(t *testing.T) {
+func TestSponsoredSumsAccountsAndAssetsAcrossPages(t *testing.T) {
 	n := newFake(t, "net-a")
 	c, assets := dial(t, n), []crypto.Address{{1}, {2}}
 	n.pages("ledger_getSponsored", map[string]any{
@@ -72,8 +72,9 @@ func TestSponsoredAddsUpTheParts(t *testing.T) {
 	}
 }
 
-// A node below protocol 3 calls a debit malformed, but the same bytes become valid after an upgrade.
-func TestDebitThatNeedsAnUpgradeHasNotFailed(t *testing.T) {
+// Before protocol version 3, a node rejects TransferFrom as malformed. The same transaction becomes valid after an
+// upgrade, so the rejection is not final.
+func TestDebitRejectedBeforeAnUpgradeHasAnUnknownOutcome(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	key, _ := crypto.GenerateKey()

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestADenialIsNotRetriedAndLeavesTheOutcomeUnknown(t *testing.T) {
+func TestPermissionErrorIsNotRetriedAndLeavesTheOutcomeUnknown(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)
@@ -30,7 +30,7 @@ func TestADenialIsNotRetriedAndLeavesTheOutcomeUnknown(t *testing.T) {
 	}
 }
 
-func TestADeniedCallTriesTheNextNodeWhichMayHaveAnotherKey(t *testing.T) {
+func TestReadFailsOverAfterAPermissionError(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	a.fails("ledger_getAccount", wire.CodeInvalidInput, wire.ErrorData{Name: NameNotPermitted})
 	b.returns("ledger_getAccount", wire.Account{NextNonce: 7})
@@ -39,7 +39,7 @@ func TestADeniedCallTriesTheNextNodeWhichMayHaveAnotherKey(t *testing.T) {
 	}
 }
 
-func TestAPartialTwinIsPaidOnlyIfTheBodyIdentifiesThePayment(t *testing.T) {
+func TestRedactedTransactionCountsAsPaidOnlyWhenMatchingByBody(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)

@@ -79,7 +79,7 @@ func TestDialRejectsUnusableNodes(t *testing.T) {
 	}
 }
 
-func TestDialNeedsOneNode(t *testing.T) {
+func TestDialSucceedsIfOneNodeIsReachable(t *testing.T) {
 	n := newFake(t, "net-a")
 	c, err := Dial(t.Context(), closedPort(t), n.URL)
 	if err != nil {
@@ -159,7 +159,7 @@ func TestAllAssetsRejectsARepeatedCursor(t *testing.T) {
 	wants(t, err, NameAnswer)
 }
 
-func TestAllAssetsPages(t *testing.T) {
+func TestAllAssetsReadsEveryPage(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.on("ledger_listAssets", func(params []json.RawMessage) (any, *fakeError) {
 		var page wire.Page

@@ -13,7 +13,7 @@ import (
 
 func quiet() *log.Logger { return log.New(io.Discard, "", 0) }
 
-func TestParseDecimal(t *testing.T) {
+func TestParseDecimalConvertsToSmallestUnits(t *testing.T) {
 	for _, c := range []struct {
 		text     string
 		decimals uint8

@@ -50,7 +50,7 @@ func Example() {
 		{From: signer.Address(), To: to, Asset: usd.Asset, Amount: amount, Reference: "invoice-17"},
 	}}, options, signer)
 	if err != nil {
-		panic(err) // its Outcome says whether the payment failed or must be resumed
+		panic(err) // the error's Outcome field says whether the payment failed or must be resumed
 	}
 	fmt.Println(receipt.Status, receipt.Kind)
 

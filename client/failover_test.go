@@ -172,7 +172,8 @@ func TestSubmissionFailsOverFromAnUnresponsiveNode(t *testing.T) {
 	b.gives(ledger.Applied)
 	c.current.Store(0)
 	failoverWait, answerSlack = 100*time.Millisecond, 100*time.Millisecond
-	if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != tx.Hash { // may take several rounds
+	// The client may retry several times.
+	if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != tx.Hash {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

@@ -35,8 +35,9 @@ func TestReadsSwitchAwayFromALaggingNode(t *testing.T) {
 	}
 }
 
-// Each payment's simulation is rate limited more often than a read retries.
-func TestRateLimitedPaymentsShareTheStatusAndRepeatNoOtherCall(t *testing.T) {
+// The node rate-limits each payment's simulation for longer than an ordinary read would keep retrying. Pay must still
+// succeed, without repeating its status, lookup or account calls.
+func TestPayRetriesOnlyTheRateLimitedCall(t *testing.T) {
 	setStatusLifetime(t, time.Hour)
 	const payments = 20
 	l := newNonceLedger(t)

@@ -38,7 +38,7 @@ func historyNode(t *testing.T, seen *[]string) *fakeNode {
 }
 
 // The history is read page by page, until it ends or the caller stops.
-func TestWholeHistory(t *testing.T) {
+func TestWholeHistoryReadsPagesUntilTheCallerStops(t *testing.T) {
 	var asked []string
 	c := dial(t, historyNode(t, &asked))
 	account := crypto.Address{19: 9}
@@ -90,7 +90,7 @@ func TestWholeHistoryStopsOnAnErrorOrEndlessPaging(t *testing.T) {
 	}
 }
 
-func TestPendingAndPeers(t *testing.T) {
+func TestClientListsPendingTransactionsAndPeers(t *testing.T) {
 	n := newFake(t, "net-a")
 	var asked string
 	n.on("ledger_pending", func(params []json.RawMessage) (any, *fakeError) {

@@ -28,7 +28,7 @@ type nonceLedger struct {
 	lock   sync.Mutex // guards the fields below
 	spent  map[ledger.Nonce]*wire.Receipt
 	paid   int
-	refuse int // how many of the next transactions a block refuses
+	refuse int // the number of upcoming transactions that will get a refused receipt
 }
 
 func newNonceLedger(t *testing.T) *nonceLedger {
@@ -85,7 +85,7 @@ func (s walletSigner) SignDigest(_ context.Context, digest crypto.Hash) (crypto.
 	return s.key.Sign(digest), nil
 }
 
-// keyedPayment is a call of Pay that a test can repeat and vary.
+// keyedPayment holds the arguments of a Pay call with an idempotency key, so that tests can repeat or vary the call.
 type keyedPayment struct {
 	sender  crypto.Address
 	op      ledger.Operation
@@ -130,7 +130,7 @@ func (p keyedPayment) hooked(create func(version int, write func() (bool, error)
 	return p
 }
 
-func TestARepeatReturnsTheFirstReceiptWithoutANode(t *testing.T) {
+func TestRepeatedPayReturnsTheStoredReceipt(t *testing.T) {
 	p := newKeyedPayment(t)
 	first := p.mustPay(t, dial(t, newNonceLedger(t).fakeNode))
 	p.options.ValidFor, p.signers = 0, nil
@@ -139,7 +139,7 @@ func TestARepeatReturnsTheFirstReceiptWithoutANode(t *testing.T) {
 	}
 }
 
-func TestConcurrentRepeatsPayOnce(t *testing.T) {
+func TestConcurrentCallsWithOneIdempotencyKeyPayOnce(t *testing.T) {
 	for refusals := range 3 {
 		l, p := newNonceLedger(t), newKeyedPayment(t)
 		l.refuse = refusals
@@ -177,7 +177,7 @@ func TestDifferentKeysAreSeparatePaymentsDespiteADeterministicSigner(t *testing.
 	}
 }
 
-func TestAKeyBelongsToOnePayment(t *testing.T) {
+func TestIdempotencyKeyCannotBeReusedForADifferentPayment(t *testing.T) {
 	for _, refusals := range []int{0, 1} {
 		l, first := newNonceLedger(t), newKeyedPayment(t)
 		l.refuse = refusals
@@ -208,7 +208,7 @@ func TestAKeyBelongsToOnePayment(t *testing.T) {
 	}
 }
 
-func TestARepeatMayComputeALaterExpiry(t *testing.T) {
+func TestRetryWithALaterExpiryCountsAsTheSamePayment(t *testing.T) {
 	payee, amount := crypto.Address{19: 9}, ledger.NewAmount(5)
 	for _, op := range []func(ledger.UnixTime) ledger.Operation{
 		func(at ledger.UnixTime) ledger.Operation {
@@ -255,7 +255,8 @@ func TestInvalidKeysAndOptionsSendNothing(t *testing.T) {
 	wants(t, err, NameIdempotencyStore)
 }
 
-// The first attempt loses its nonce, so the payment makes four writes: attempt, failure, attempt, receipt.
+// Another transaction has spent the first attempt's nonce. Pay therefore writes to the idempotency store four times: the
+// first attempt, its failure, the second attempt and the receipt. The test makes each write fail in turn.
 func TestAFailureOfAnyWriteNeverPaysTwice(t *testing.T) {
 	for failing := 1; failing <= 4; failing++ {
 		for _, persisted := range []bool{false, true} {
@@ -270,7 +271,7 @@ func TestAFailureOfAnyWriteNeverPaysTwice(t *testing.T) {
 				}
 				return false, errors.New("disk full")
 			}).pay(t, dial(t, l.fakeNode))
-			// Pay continues if it finds its attempt in the store after all, or if only the receipt is lost.
+			// Pay succeeds if the failed write stored the attempt anyway, or if only the write of the receipt failed.
 			if continues := failing == 4 || persisted && failing != 2; continues != (err == nil) {
 				t.Errorf("write %d: %v", failing, err)
 			} else if !continues {
@@ -300,7 +301,7 @@ func TestAnUnknownOutcomeIsResumedWithoutSigning(t *testing.T) {
 	}
 }
 
-func TestAStoredAttemptIsUnknownEvenIfItReachedNoNode(t *testing.T) {
+func TestStoredButUnsentPaymentHasAnUnknownOutcome(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	p = p.hooked(func(_ int, write func() (bool, error)) (bool, error) { cancel(); return write() })
@@ -327,7 +328,7 @@ func TestOnlyOneOfTwoRetriesAfterAFailureIsSent(t *testing.T) {
 	}
 }
 
-func TestARejectionCausedByAConcurrentRepeatIsNotAFailure(t *testing.T) {
+func TestPaySucceedsIfAConcurrentCallHasAlreadyPaid(t *testing.T) {
 	slow := newNonceLedger(t)
 	fast := newNonceLedger(t)
 	p := newKeyedPayment(t)

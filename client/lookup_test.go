@@ -13,7 +13,7 @@ import (
 
 const findPayment = "ledger_findPayment"
 
-// paidElsewhere makes a payment with another store, and returns the node's answer about it.
+// paidElsewhere makes a payment using a separate idempotency store, and returns its ledger_findPayment result.
 func paidElsewhere(t *testing.T, l *nonceLedger, change func(*keyedPayment)) wire.FoundPayment {
 	p := newKeyedPayment(t)
 	p.options.SkipLookup, p.options.ValidUntil = true, 1<<40
@@ -31,7 +31,7 @@ func (p keyedPayment) record(t *testing.T) keyRecord {
 	return r
 }
 
-func TestALostStoreAdoptsThePayment(t *testing.T) {
+func TestPayFindsTheEarlierPaymentAfterItsStoreIsLost(t *testing.T) {
 	for _, status := range []string{wire.PaymentApplied, wire.PaymentPending} {
 		l, p := newNonceLedger(t), newKeyedPayment(t)
 		found := paidElsewhere(t, l, func(*keyedPayment) {})
@@ -48,7 +48,7 @@ func TestALostStoreAdoptsThePayment(t *testing.T) {
 	}
 }
 
-func TestARestoredStoreAdoptsTheRetryThatPaid(t *testing.T) {
+func TestPayDoesNotPayAgainAfterItsStoreIsRestoredFromBackup(t *testing.T) {
 	for _, keepsFailure := range []bool{false, true} {
 		l, p := newNonceLedger(t), newKeyedPayment(t)
 		l.refuse = 1
@@ -64,7 +64,7 @@ func TestARestoredStoreAdoptsTheRetryThatPaid(t *testing.T) {
 	}
 }
 
-func TestAFailedAttemptThatIsStillPendingIsNotAdopted(t *testing.T) {
+func TestPayIgnoresAFailedAttemptThatANodeListsAsPending(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	l.refuse = 1
 	c := dial(t, l.fakeNode)
@@ -95,7 +95,7 @@ func TestAFailedLookupLeavesTheOutcomeUnknown(t *testing.T) {
 	}
 }
 
-func TestOnlyAnotherBlockHashVoidsAStoredReceipt(t *testing.T) {
+func TestStoredReceiptIsRejectedOnlyIfItsBlockHashChanged(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	found := paidElsewhere(t, l, func(*keyedPayment) {})
 	found.Receipt.Height, found.Receipt.BlockHash = 3, crypto.Hash{1}
@@ -137,7 +137,7 @@ func TestACheckpointDetectsAReplacedBlock(t *testing.T) {
 	}
 }
 
-func TestARejectedKeyDoesNotSkipACheckpoint(t *testing.T) {
+func TestCheckpointVerificationFailsIfTheAPIKeyIsRejected(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.fails("ledger_getBlock", wire.CodeInvalidInput, wire.ErrorData{Name: "keyUnknown"})
 	f := &follower{passed: Checkpoint{3, crypto.Hash{3}}}

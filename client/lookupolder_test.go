@@ -14,7 +14,7 @@ func setOptionalWait(t *testing.T, wait time.Duration) {
 	t.Cleanup(func() { maxOptionalWait = before })
 }
 
-// ledgerFrom returns a node that retains the blocks from a height, and finds no payment.
+// ledgerFrom returns a fake node whose oldest block has the given height. Its payment lookups find nothing.
 func ledgerFrom(t *testing.T, earliest uint64) *nonceLedger {
 	l := newNonceLedger(t)
 	l.returns("ledger_status", wire.Status{NetworkID: "net-a", ChainID: 7077, SettlementAsset: settlement, EarliestHeight: earliest})
@@ -22,7 +22,7 @@ func ledgerFrom(t *testing.T, earliest uint64) *nonceLedger {
 	return l
 }
 
-func TestOnlyANodeThatMayHaveMoreHistoryIsAlsoAsked(t *testing.T) {
+func TestLookupQueriesASecondNodeOnlyIfItMayHaveOlderBlocks(t *testing.T) {
 	setOptionalWait(t, time.Hour)
 	for earliest, lookups := range map[[2]uint64]int{{1, 1}: 0, {1, 0}: 0, {5, 5}: 0, {5, 6}: 0, {5, 4}: 1, {5, 0}: 1, {0, 5}: 1} {
 		first, second := ledgerFrom(t, earliest[0]), ledgerFrom(t, earliest[1])
@@ -33,7 +33,7 @@ func TestOnlyANodeThatMayHaveMoreHistoryIsAlsoAsked(t *testing.T) {
 	}
 }
 
-func TestASilentNodeWithMoreHistoryDoesNotStopAPayment(t *testing.T) {
+func TestPayProceedsIfTheLookupInOlderBlocksHangs(t *testing.T) {
 	setOptionalWait(t, 10*time.Millisecond)
 	joined, full := ledgerFrom(t, 5), ledgerFrom(t, 1)
 	full.hangs(t, findPayment, func() {})

@@ -59,7 +59,8 @@ func TestRepliesThatProveNothingLeaveTheOutcomeUnknown(t *testing.T) {
 			if e, is := errors.AsType[*Error](err); !is || e.Outcome != wire.OutcomeUnknown || !e.Pending || *e.Submitted != tx.Hash || e.Hint != resendHint {
 				t.Fatalf("%#v", err)
 			}
-			// The second node, of an older release, has the body under other signatures.
+			// The second node has committed the same transaction body with different signatures. Like older releases, it
+			// lacks ledger_getOutcome.
 			key, _ := crypto.GenerateKey()
 			paid, _ := ledger.Sign(c.network, tx.Body, ledger.SchemeBodyHash, key)
 			b.returns("ledger_getReceiptByNonce", receiptOf(paid, ledger.Applied))
@@ -95,7 +96,7 @@ func TestOutcomeRejectsInconsistentReplies(t *testing.T) {
 	}
 }
 
-func TestATwinIsAnotherPaymentUnlessItSharesASignature(t *testing.T) {
+func TestPaymentOutcomeDistinguishesIdenticalBodiesBySignature(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	body := signed(t, c).Body
@@ -136,7 +137,7 @@ func TestReceiptAsksEveryNode(t *testing.T) {
 	}
 }
 
-func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
+func TestPayDoesNotSignAgainWhileTheOutcomeIsUnknown(t *testing.T) {
 	key, _ := crypto.PrivateKeyFromBytes(append(make([]byte, 31), 1))
 	for _, reply := range []*fakeError{
 		rejection(ledger.CodeDuplicateNonce), rejection(ledger.CodeNonceTooLow), rejection(ledger.CodeNonceSpent),
@@ -221,7 +222,7 @@ func TestTransactionTooLargeForOneNodeMayBePendingElsewhere(t *testing.T) {
 	}
 }
 
-func TestEthereumTwinHasAnUnknownOutcome(t *testing.T) {
+func TestOutcomeIsUnknownIfACommittedTransactionDiffersOnlyInGas(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	key, _ := gethcrypto.ToECDSA(append(make([]byte, 31), 1))

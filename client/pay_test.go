@@ -49,7 +49,7 @@ func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
 			t.Fatalf("%s: the payee has %s, want %d", name, got, total)
 		}
 	}
-	// Without an expiry, bodies with the same nonce are identical.
+	// Without an expiry time, two payments that pick the same nonce have identical transaction bodies.
 	concurrently("clients that share only the key", len(clients), func(i int) (*wire.Receipt, error) {
 		return clients[i].Pay(ctx, leg.From, op, client.PayOptions{ValidFor: -1}, signer)
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// succeed replaces the node's network with a successor, at the same URL.
+// succeed makes the fake node serve a new network that has replaced the network old. The URL stays the same.
 func (n *fakeNode) succeed(old *ledger.Network) {
 	n.returns("ledger_status", wire.Status{NetworkID: "successor", ChainID: 7078, Height: 5, SettlementAsset: settlement, Predecessor: &ledger.Predecessor{
 		NetworkIDs: ledger.NetworkIDs{NetworkID: old.ID, ChainID: old.ChainID}, Settlement: settlement, SettlementDecimals: 18,
@@ -19,7 +19,7 @@ func (n *fakeNode) succeed(old *ledger.Network) {
 	n.fails("ledger_getOutcome", wire.CodeUnavailable, wire.ErrorData{Name: "busy"})
 }
 
-func TestPredecessorsPaymentIsUnknownAndNotResent(t *testing.T) {
+func TestPaymentForAPredecessorNetworkHasAnUnknownOutcome(t *testing.T) {
 	n := newFake(t, "old")
 	running := dial(t, n)
 	tx := signed(t, running)

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// hangs makes a method answer only after the test. It calls arrived first.
+// hangs makes calls of an RPC method block until the test ends. Each call runs arrived before it blocks.
 func (n *fakeNode) hangs(t *testing.T, method string, arrived func()) {
 	n.on(method, func([]json.RawMessage) (any, *fakeError) {
 		arrived()
@@ -18,7 +18,8 @@ func (n *fakeNode) hangs(t *testing.T, method string, arrived func()) {
 	})
 }
 
-// leaveUnknown stores an attempt that the ledger has not applied.
+// leaveUnknown makes the node reject one Pay call. This leaves a signed transaction with an unknown outcome in the
+// idempotency store.
 func (p keyedPayment) leaveUnknown(t *testing.T, l *nonceLedger) {
 	l.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, rejection(ledger.CodeInsufficientBalance) })
 	_, err := p.pay(t, dial(t, l.fakeNode))
@@ -26,7 +27,7 @@ func (p keyedPayment) leaveUnknown(t *testing.T, l *nonceLedger) {
 	l.on(sync_, l.commit)
 }
 
-func TestAnAttemptWaitsForAnotherPendingOneUntilThatFails(t *testing.T) {
+func TestPayDoesNotResendWhileAnotherAttemptIsPending(t *testing.T) {
 	setOptionalWait(t, time.Hour)
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	p.leaveUnknown(t, l)
@@ -47,7 +48,7 @@ func TestAnAttemptWaitsForAnotherPendingOneUntilThatFails(t *testing.T) {
 	}
 }
 
-func TestASilentLookupDoesNotHideAnAttemptsReceipt(t *testing.T) {
+func TestPayReturnsTheReceiptEvenIfThePaymentLookupHangs(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	p.leaveUnknown(t, l)
 	c := dial(t, l.fakeNode)

@@ -80,7 +80,7 @@ func payment(key *crypto.PrivateKey) ledger.Body {
 }
 
 // Every kind of signer produces the same transaction as an in-memory key.
-func TestSignersAgree(t *testing.T) {
+func TestAllSignerTypesProduceTheSameTransaction(t *testing.T) {
 	c, key := dial(t, newFake(t, "net-a")), testKey(t, 1)
 	module := &hsm{key: key}
 	path, err := keystore.Store(t.TempDir(), key, "open sesame", true)
@@ -113,7 +113,7 @@ func TestSignersAgree(t *testing.T) {
 }
 
 // Several signers may be of different kinds, and come in any order.
-func TestSignersOfSeveralKinds(t *testing.T) {
+func TestSignAcceptsMixedSignerTypesInAnyOrder(t *testing.T) {
 	c := dial(t, newFake(t, "net-a"))
 	one := testKey(t, 1)
 	two := testKey(t, 2)
@@ -241,7 +241,7 @@ func TestSignValidatesBeforeCallingSigners(t *testing.T) {
 	wants(t, err, ledger.CodeSignatureOrder.String())
 }
 
-func TestKeystoreSigner(t *testing.T) {
+func TestKeystoreSignerAsksForThePassphraseOnlyWhileLocked(t *testing.T) {
 	key := testKey(t, 1)
 	path, err := keystore.Store(t.TempDir(), key, "open sesame", true)
 	if err != nil {
@@ -284,7 +284,7 @@ func TestKeystoreSigner(t *testing.T) {
 	}
 }
 
-func TestOpenKeystoreErrors(t *testing.T) {
+func TestOpenKeystoreRejectsBadFilesAndWrongAddresses(t *testing.T) {
 	dir, ask := t.TempDir(), func(context.Context, crypto.Address) (string, error) { return "x", nil }
 	path, err := keystore.Store(dir, testKey(t, 1), "x", true)
 	if err != nil {

@@ -27,7 +27,7 @@ func (n *fakeNode) gives(code ledger.Code) {
 	})
 }
 
-func TestSubmitAndWait(t *testing.T) {
+func TestSubmitAndWaitReturnsTheReceiptOfARefusedTransaction(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.gives(ledger.CodeInsufficientBalance)
 	c := dial(t, n)
@@ -93,7 +93,8 @@ func TestSubmitAndWaitReportsARefusal(t *testing.T) {
 	}
 }
 
-// A rejection can follow an attempt with an unknown outcome because that attempt was committed.
+// The first node times out and the second rejects the transaction. The first node may have committed it, so the client
+// must look up the outcome.
 func TestSubmitAndWaitLooksUpAnUncertainAttempt(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
@@ -171,7 +172,7 @@ func TestSubmitAndWaitRejectsANullResult(t *testing.T) {
 	}
 }
 
-func TestSubmit(t *testing.T) {
+func TestSubmitFailsOverAndReportsRejections(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	c.current.Store(0)

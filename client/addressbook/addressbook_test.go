@@ -25,7 +25,7 @@ func load(t *testing.T, lines ...string) (*Book, error) {
 	return Load(path)
 }
 
-func TestResolve(t *testing.T) {
+func TestResolveFindsAPayeeByNameIBANOrAddress(t *testing.T) {
 	book, err := load(t, "Name;IBAN;Account",
 		"Müller  GmbH;DE89 3704 0044 0532 0130 00;"+alice, "müller gmbh;GB82WEST12345698765432;"+strings.ToLower(alice),
 		"Jo Smith;;"+bob, "Jo Smith;;"+carol, "AB12 Holdings Limited;;"+dave)

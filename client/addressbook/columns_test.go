@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/config/csvfile"
 )
 
-func TestABookOfPayeesHasOneAddressInEachRow(t *testing.T) {
+func TestLoadPayeesRejectsAmbiguousAddressColumns(t *testing.T) {
 	old, current := "0x"+strings.Repeat("1", 40), "0x"+strings.Repeat("2", 40)
 	path := filepath.Join(t.TempDir(), "book.csv")
 	if err := os.WriteFile(path, []byte("Name,Address,Wallet,New wallet\nAnn,1 Mill Road,"+old+","+current+"\n"), 0o600); err != nil {
@@ -28,7 +28,7 @@ func TestABookOfPayeesHasOneAddressInEachRow(t *testing.T) {
 	}
 }
 
-func TestOtherPeoplesAddressesDoNotInvalidateABook(t *testing.T) {
+func TestLoadPayeesIgnoresApproverAndOldWalletColumns(t *testing.T) {
 	own, other := "0x"+strings.Repeat("1", 40), "0x"+strings.Repeat("2", 40)
 	path := filepath.Join(t.TempDir(), "book.csv")
 	if err := os.WriteFile(path, []byte("Name,Address,Approved by,Old wallet\nAnn,"+own+","+other+","+other+"\n"), 0o600); err != nil {

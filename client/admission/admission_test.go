@@ -29,7 +29,7 @@ func statuses(l *List) string {
 	return strings.Join(words, " ")
 }
 
-func TestParse(t *testing.T) {
+func TestParseReadsAccountListsAndMarksInvalidRows(t *testing.T) {
 	fill := strings.NewReplacer("ONE", address(1).String(), "TWO", address(2).String(), "ZERO", address(0).String())
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(fill.Replace("ONE\r\nTWO\r\n"), ""), "\x00") + "\x00"
 	for name, test := range map[string]struct{ file, want string }{
@@ -94,7 +94,7 @@ func listOf(count int) *List {
 
 func ignoreProgress(int, int) {}
 
-func TestCheckNeverGuesses(t *testing.T) {
+func TestCheckRejectsAccountsWhoseStateItCannotConfirm(t *testing.T) {
 	node := &fakeNode{accounts: map[crypto.Address]*wire.AccountInfo{address(1): {Status: "active"}}}
 	r, l := Registrar{Node: node, Sender: admin, Timeout: time.Hour}, listOf(1)
 	if err := r.Check(t.Context(), l, ignoreProgress); err != nil || statuses(l) != "1:invalid" {
@@ -110,7 +110,7 @@ func TestCheckNeverGuesses(t *testing.T) {
 }
 
 // Between Check and Admit, an interrupted run's pending transaction or another member can admit an account.
-func TestAccountsThatAppearAfterTheCheckDoNotStopTheRun(t *testing.T) {
+func TestAdmitContinuesIfAnAccountWasCreatedConcurrently(t *testing.T) {
 	node := &fakeNode{accounts: map[crypto.Address]*wire.AccountInfo{
 		address(1): {Status: "active", Member: &admin}, address(2): {Status: "active", Member: &otherMember},
 	}}

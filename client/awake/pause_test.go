@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-func TestPausedTimeDoesNotCount(t *testing.T) {
+func TestPausedTimeDoesNotCountTowardsTheTimeout(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		root := Pausable(t.Context())
 		ctx, cancel := WithTimeout(root, 10*time.Second)

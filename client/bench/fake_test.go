@@ -108,7 +108,7 @@ type fakeNode struct {
 	url    string
 
 	mu    sync.Mutex
-	sent  int // transactions that arrived
+	sent  int // the number of transactions received
 	conns []net.Conn
 	// hook, if set, is called before the n-th transaction (counting from 1) is committed. Its error is returned to the
 	// client, and its code goes into the receipt.

@@ -22,7 +22,7 @@ func response(t testing.TB, id uint64, r wire.Receipt) []byte {
 	return fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%d,"result":%s}`, id, body)
 }
 
-// tricky returns a receipt whose strings resemble the JSON fields that the scanner searches for.
+// tricky returns a receipt whose strings resemble the JSON fields that scanReceipt searches for.
 func tricky() wire.Receipt {
 	transfer := ledger.Event{Type: ledger.EventTransfer, Reference: `,"code":9,"height":9,"events":`}
 	return wire.Receipt{
@@ -47,14 +47,14 @@ func TestRequestIsJSON(t *testing.T) {
 	}
 }
 
-func TestUsualReceiptIsScanned(t *testing.T) {
+func TestScanReceiptExtractsIDHeightAndCode(t *testing.T) {
 	a, ok := scanReceipt(response(t, 42, tricky()))
 	if want := (answer{id: 42, height: 123456, code: 109}); !ok || a != want {
 		t.Errorf("%+v, %v; want %+v", a, ok, want)
 	}
 }
 
-func TestParseAnswer(t *testing.T) {
+func TestParseAnswerDecodesReceiptsAndRPCErrors(t *testing.T) {
 	for text, want := range map[string]answer{
 		`{"id":3,"jsonrpc":"2.0","result":{"code":0,"height":4,"hash":"0x"}}`: {id: 3, height: 4},
 		`{"jsonrpc":"2.0","id":3,"error":{"code":-32002,"message":"m","data":{"name":"busy"}}}`: {

@@ -59,7 +59,7 @@ func TestPlannedTransactionsDecodeCorrectly(t *testing.T) {
 
 // No two transactions share a sender and a nonce. An account's nonces have no gaps, so that many in-flight transactions
 // fit in the ledger's nonce window.
-func TestPlanNoncesAreDense(t *testing.T) {
+func TestPlannedNoncesHaveNoGapsOrRepeats(t *testing.T) {
 	p := testPlan(t, 7, 1, SchemeBodyHash)
 	seen := map[crypto.Address]ledger.Nonce{}
 	for i := range uint64(700) {

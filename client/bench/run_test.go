@@ -43,7 +43,7 @@ func run(t *testing.T, cfg Config) *Result {
 	return r
 }
 
-func TestRunEverySchemeAndShape(t *testing.T) {
+func TestRunCommitsAllTransactionsInEachConfiguration(t *testing.T) {
 	for name, change := range map[string]func(*Config){
 		"typed data":   func(*Config) {},
 		"body hash":    func(c *Config) { c.Scheme = SchemeBodyHash },
@@ -71,7 +71,7 @@ func TestRunEverySchemeAndShape(t *testing.T) {
 	}
 }
 
-func TestRunInFlight(t *testing.T) {
+func TestRunRespectsTheInFlightLimit(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, _, nodes := small(t)
 		cfg.Rate = 0
@@ -242,7 +242,7 @@ func TestUnacceptedTransactionsAreNotCountedAsLost(t *testing.T) {
 }
 
 // Latency includes the time that a scheduled transaction waits while no node is reachable.
-func TestLatencyRunsFromTheDueTime(t *testing.T) {
+func TestLatencyIsMeasuredFromTheScheduledSendTime(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		const away = time.Second
 		cfg, l, _ := small(t)
@@ -378,7 +378,7 @@ func TestRunRejectsAnInvalidSetup(t *testing.T) {
 	}
 }
 
-func TestResultJSON(t *testing.T) {
+func TestBenchResultMarshalsToTheExpectedJSON(t *testing.T) {
 	text, err := json.Marshal(Result{
 		Submitted:          4,
 		Committed:          2,

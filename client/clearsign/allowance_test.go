@@ -22,7 +22,7 @@ func TestEveryAllowanceTermIsDescribedForEveryPurpose(t *testing.T) {
 	}
 }
 
-func TestMaxPeriods(t *testing.T) {
+func TestMaxPeriodsCountsAllowancePeriodsUntilExpiry(t *testing.T) {
 	const day = 24 * 3600
 	now := time.Date(2027, 1, 31, 23, 0, 0, 0, time.UTC).In(time.FixedZone("already February", 2*3600))
 	start := ledger.UnixTime(now.Unix())
@@ -44,7 +44,7 @@ func TestMaxPeriods(t *testing.T) {
 	}
 }
 
-func TestStatementsOfAllowancesAndRecoveries(t *testing.T) {
+func TestStatementDescribesAllowancesAndAdminRecoveries(t *testing.T) {
 	network, err := ledger.NewNetwork("bank-net", 7077, usd, 2)
 	if err != nil {
 		t.Fatal(err)

@@ -166,7 +166,7 @@ func another(v reflect.Value) {
 }
 
 // Checks the complete text that a user reads before signing.
-func TestStatement(t *testing.T) {
+func TestStatementShowsEveryDetailOfATransfer(t *testing.T) {
 	network, err := ledger.NewNetwork("bank-net", 7077, usd, 2)
 	if err != nil {
 		t.Fatal(err)
@@ -228,7 +228,7 @@ func TestHoldsAndProposalsAreDescribed(t *testing.T) {
 	}
 }
 
-func TestExpiryText(t *testing.T) {
+func TestExpiryTextShowsTheDeadlineAndTimeRemaining(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0).UTC()
 	for until, want := range map[ledger.UnixTime]string{
 		0:                                      "no expiry: the transaction can be included at any time until its nonce is spent",
@@ -372,7 +372,7 @@ func TestEveryKindHasADescription(t *testing.T) {
 }
 
 // Amounts use the asset's decimals if they are known, and only a failed proposal mentions a failure.
-func TestDescriberEvent(t *testing.T) {
+func TestDescriberFormatsEventsAsSentences(t *testing.T) {
 	usd := crypto.Address{19: 1}
 	knows := Describer{findAsset: func(a crypto.Address) *wire.Asset {
 		if a != usd {

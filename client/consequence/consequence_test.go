@@ -23,10 +23,11 @@ var (
 	euro  = crypto.Address{3}
 )
 
-// answers maps a method, without its prefix, to its result.
+// answers maps an RPC method name, without the "ledger_" prefix, to the result that a fake node returns.
 type answers map[string]any
 
-// dial returns a client of a node that fails every other method with the named error, and a count of the calls.
+// dial starts a fake node that serves a, and returns its client and a counter of calls to a's methods. Methods that are
+// missing from a fail with the error name in otherwise.
 func (a answers) dial(t *testing.T, otherwise string) (*client.Client, *atomic.Int64) {
 	var calls atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -57,7 +58,7 @@ func (a answers) dial(t *testing.T, otherwise string) (*client.Client, *atomic.I
 	return node, &calls
 }
 
-// simulated returns Alice's transaction, whose payees can all act.
+// simulated returns a transaction from Alice, with a simulation result that lists no inactive payees.
 func simulated(op ledger.Operation, validFor time.Duration) Transaction {
 	body := &ledger.Body{Sender: alice, Op: op}
 	if validFor > 0 {
@@ -74,7 +75,8 @@ func expect(t *testing.T, got Warnings, want string) {
 	}
 }
 
-// expect also requires that a failure is reported, and that a denial is not.
+// expect checks the warning for op on a node that serves a. It also checks that a failing or missing node causes a
+// warning, and that a permission error does not.
 func (a answers) expect(t *testing.T, op ledger.Operation, want string) {
 	t.Helper()
 	tx := simulated(op, time.Hour)
@@ -91,7 +93,7 @@ func (a answers) expect(t *testing.T, op ledger.Operation, want string) {
 	expect(t, tx.Check(t.Context(), bound), "")
 }
 
-func TestClosingAnIssuerNamesItsAssets(t *testing.T) {
+func TestClosingAnIssuerAccountWarnsAboutItsAssets(t *testing.T) {
 	closing := &ledger.CloseAccount{Account: bob}
 	issues := func(status string, supply uint64, n int) answers {
 		asset := wire.Asset{Symbol: "EUR", Decimals: 2, Issuer: bob, Status: status, Supply: ledger.NewAmount(supply)}
@@ -109,7 +111,7 @@ func TestClosingAnIssuerNamesItsAssets(t *testing.T) {
 	answers{"listAssets": wire.AssetPage{Next: new("more")}}.expect(t, closing, "only the first")
 }
 
-func TestHeldFundsEscapeAFreezeAndAClawback(t *testing.T) {
+func TestFreezeAndClawbackWarnThatHeldFundsAreExcluded(t *testing.T) {
 	five := ledger.NewAmount(5)
 	holds := func(held uint64, frozen bool) answers {
 		return answers{"getBalance": wire.Balance{Available: five, Held: ledger.NewAmount(held)}, "getHolder": wire.Holder{Frozen: frozen}}
@@ -123,7 +125,7 @@ func TestHeldFundsEscapeAFreezeAndAClawback(t *testing.T) {
 	holds(0, true).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "")
 }
 
-func TestSpendingCanUseUpANewAllowance(t *testing.T) {
+func TestGrantWarnsIfEarlierSpendingExhaustsTheAllowance(t *testing.T) {
 	grant := func(amount uint64, monthly bool) ledger.Operation {
 		return &ledger.GrantAllowance{Spender: bob, Purpose: ledger.PurposePay, Asset: euro, Amount: ledger.NewAmount(amount), Monthly: monthly}
 	}
@@ -135,7 +137,7 @@ func TestSpendingCanUseUpANewAllowance(t *testing.T) {
 	answers{"getAllowance": nil}.expect(t, grant(40, false), "")
 }
 
-func TestHandoverNamesOnlyAllowancesToIssueTheAsset(t *testing.T) {
+func TestChangeIssuerWarnsOnlyAboutAllowancesToIssueThatAsset(t *testing.T) {
 	granted := func(purpose ledger.Purpose, asset crypto.Address) answers {
 		return answers{"listAllowances": wire.AllowancePage{Items: []wire.Allowance{{Purpose: purpose, Asset: &asset}}}}
 	}
@@ -145,7 +147,7 @@ func TestHandoverNamesOnlyAllowancesToIssueTheAsset(t *testing.T) {
 	granted(ledger.PurposePay, euro).expect(t, handover, "")
 }
 
-// council has members with the given statuses, and a threshold of 2/3.
+// council returns RPC results for a network whose members have the given statuses. The voting threshold is 2/3.
 func council(statuses string) answers {
 	var members wire.MemberPage
 	for i, status := range strings.Fields(statuses) {
@@ -155,7 +157,7 @@ func council(statuses string) answers {
 	return answers{"listMembers": members, "getParams": wire.Params{Thresholds: thresholds}}
 }
 
-func TestThresholdThatLetsAMemberBlockItsSuspension(t *testing.T) {
+func TestThresholdChangeWarnsIfItWouldRequireUnanimousVotes(t *testing.T) {
 	percent := func(n uint64) ledger.Action {
 		return &ledger.SetThresholdAction{Action: "resolution", Numerator: n, Denominator: 100}
 	}
@@ -166,7 +168,8 @@ func TestThresholdThatLetsAMemberBlockItsSuspension(t *testing.T) {
 	four.expect(t, propose(percent(75), percent(74)), "")
 	four.expect(t, propose(percent(75), &ledger.ReinstateMemberAction{}), "")
 	four.expect(t, propose(percent(74), &ledger.RemoveMemberAction{Member: bob}), "all 3 active members")
-	council("active active active").expect(t, propose(percent(75)), "") // every vote is needed already
+	// No warning: the old threshold already needs all three votes.
+	council("active active active").expect(t, propose(percent(75)), "")
 	four["getProposal"] = wire.Proposal{Status: "open", Actions: ledger.ActionList{percent(75)}, DryRun: &wire.ProposalDryRun{}}
 	four.expect(t, &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}, "all 4 active members")
 }
@@ -202,7 +205,7 @@ func TestCoSignerIsWarnedOfALongLifetime(t *testing.T) {
 	}
 }
 
-func TestPayeesNeedACallOnlyOnAnOlderNode(t *testing.T) {
+func TestInactivePayeeCheckMakesAnExtraRPCOnlyOnOlderNodes(t *testing.T) {
 	node, calls := council("active removed").dial(t, "internal")
 	tx := simulated(&ledger.Transfer{}, 0)
 	expect(t, tx.Check(t.Context(), node), "")

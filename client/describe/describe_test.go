@@ -58,7 +58,7 @@ func TestEveryKindHasADescription(t *testing.T) {
 	}
 }
 
-func TestSentences(t *testing.T) {
+func TestEventsAreDescribedWithAccountAndAssetNames(t *testing.T) {
 	describer := Describer{known{}}
 	bank := crypto.Address{19: 2}
 	other := crypto.Address{19: 3}
@@ -122,14 +122,14 @@ func TestUserTextIsSeparateFromSentenceText(t *testing.T) {
 	}
 }
 
-func TestLongTransferIsBounded(t *testing.T) {
+func TestDescriptionOfALongTransferIsTruncated(t *testing.T) {
 	list, more := Describer{known{}}.Operation(crypto.Address{}, &ledger.Transfer{Legs: make([]ledger.Leg, ledger.MaxLegs)})
 	if len(list) != MaxSentences || more != ledger.MaxLegs-MaxSentences {
 		t.Errorf("%d sentences and %d more", len(list), more)
 	}
 }
 
-func TestDecimal(t *testing.T) {
+func TestDecimalFormatsAmountsWithThousandsSeparators(t *testing.T) {
 	for _, c := range []struct {
 		amount   uint64
 		decimals uint8

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestOverview(t *testing.T) {
+func TestOverviewShowsTotalsLargestPaymentsAndUnknownPayees(t *testing.T) {
 	usd, bank := crypto.Address{19: 1}, crypto.Address{19: 2}
 	op := &ledger.Settle{Captures: make([]ledger.Capture, 1)}
 	for i := range 30 {

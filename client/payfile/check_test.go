@@ -10,7 +10,8 @@ import (
 
 const usdAddress = "0x0200000000000000000000000000000000000000"
 
-// withColumn returns a file that pays Bob by name, with one more column. Its values are separated by semicolons.
+// withColumn returns a CSV file that pays Bob and has an extra column. The file has one row for each of the
+// semicolon-separated values.
 func withColumn(header, values string) string {
 	return "name|amount|" + header + "\nBob|1|" + strings.ReplaceAll(values, ";", "\nBob|1|") + "\n"
 }
@@ -25,7 +26,7 @@ func inEuros(t testing.TB) Options {
 
 var override = regexp.MustCompile(`--column (\S+=ignore)$`)
 
-// overridden adds the flag with which the rejection of text ends.
+// overridden expects the file to be rejected with a suggested --column flag, and returns o with that flag applied.
 func overridden(t *testing.T, text string, o Options) Options {
 	t.Helper()
 	got := outcome(text, o)
@@ -35,7 +36,8 @@ func overridden(t *testing.T, text string, o Options) Options {
 	return o
 }
 
-// expectStop checks that only the row with the bad value is rejected, that advice is the first hint, and that the override works.
+// expectStop reads a file with one good row and one bad row. It checks that the bad row is rejected with a message
+// containing advice, and that the suggested --column flag makes the file valid.
 func expectStop(t *testing.T, o Options, header, good, bad, advice string) {
 	t.Helper()
 	text := withColumn(header, good+";"+bad)
@@ -45,7 +47,7 @@ func expectStop(t *testing.T, o Options, header, good, bad, advice string) {
 	expect(t, text, overridden(t, text, o), paysBob+", Bob 100 EUR")
 }
 
-func TestCheckedColumns(t *testing.T) {
+func TestExtraColumnsThatContradictAPaymentRejectItsRow(t *testing.T) {
 	o := inEuros(t)
 	const wise = "amountCurrency|sourceCurrency|targetCurrency"
 	for _, c := range []struct{ header, values, want string }{
@@ -103,7 +105,7 @@ func TestCheckedColumns(t *testing.T) {
 	expect(t, "name,amount\nBob,-1\n", o, deductCredit)
 }
 
-func TestWeakEvidenceOnlyWarns(t *testing.T) {
+func TestAmbiguousValuesInExtraColumnsOnlyCauseAWarning(t *testing.T) {
 	o := inEuros(t)
 	for _, text := range []string{
 		withColumn("Notes", "new wallet "+alice), withColumn("x", alice[:41]), withColumn("Method", "CASH"), withColumn("Status", "Draft"),
@@ -128,7 +130,7 @@ func TestWeakEvidenceOnlyWarns(t *testing.T) {
 	}
 }
 
-func TestOrdinaryValuesNeitherStopNorWarn(t *testing.T) {
+func TestOrdinaryCellValuesCauseNoErrorOrWarning(t *testing.T) {
 	texts := []string{
 		withColumn("Status", "Pending"), withColumn("Approval Status", "Approved"), withColumn("Payment date", "31/Dec/2025"),
 		withColumn("Billed in|Currency", "€|EUR;"+usdAddress+"|USD"), withColumn("Team|Currency", "ALL|EUR;Sales|EUR"),
@@ -151,13 +153,13 @@ func TestOrdinaryValuesNeitherStopNorWarn(t *testing.T) {
 	expect(t, "Payment date:|2026-03-11\n"+withColumn("Payment date", "-"), o, "in the future")
 }
 
-func TestAnIBANCannotContradictABookWithoutIBANs(t *testing.T) {
+func TestIBANColumnIsAcceptedIfTheAddressBookHasNoIBANs(t *testing.T) {
 	o := inEuros(t)
 	o.Book, _ = addressbook.Load(write(t, "address,name\n"+bob+",Bob\n"))
 	expect(t, withColumn("IBAN number|Bank details", bobIBAN+"|"+bobIBAN), o, paysBob)
 }
 
-func TestTheSpendersAddressIsHarmless(t *testing.T) {
+func TestSpenderAddressInAnExtraColumnIsAccepted(t *testing.T) {
 	o := inEuros(t)
 	o.Spender, _ = o.Book.Resolve(alice)
 	expect(t, withColumn("Operator", alice), o, paysBob)
@@ -188,7 +190,7 @@ func TestLinesAboveTheHeaderAreCheckedLikeColumns(t *testing.T) {
 	expect(t, "Currency,USD\nto,amount,currency\nBob,1,EUR\n", o, paysBob)
 }
 
-func TestAChosenAmountColumnKeepsItsCurrency(t *testing.T) {
+func TestCurrencyInAMappedAmountHeaderIsChecked(t *testing.T) {
 	for header, want := range map[string]string{
 		"JPY amount": "the amount is in JPY", "amountJPY": "the amount is in JPY", "net_jpy": "the amount is in JPY",
 		"Amount Cash": "--asset is EUR, but", "Net": paysBob, "top up": paysBob,
@@ -199,7 +201,7 @@ func TestAChosenAmountColumnKeepsItsCurrency(t *testing.T) {
 	}
 }
 
-func TestUnreadTextIsNotSentToTheNode(t *testing.T) {
+func TestTextInUnusedColumnsIsNotSentToTheNode(t *testing.T) {
 	o := options(t)
 	o.Asset = func(name string) (Asset, error) {
 		if name != "EUR" {
@@ -211,7 +213,7 @@ func TestUnreadTextIsNotSentToTheNode(t *testing.T) {
 	outcome(withColumn("Contact", "Carol;carol;12345;SMITH"), o)
 }
 
-func TestResultsAreNotPaidAgain(t *testing.T) {
+func TestPaidRowsOfAResultsFileAreRejectedAsInput(t *testing.T) {
 	const header = "line,to,asset,amount,reference,status,hash,reason\n"
 	for _, status := range []string{"paid", "skipped", "duplicate", "unknown"} {
 		expect(t, header+"2,"+bob+",EUR,1,A,"+status+",,\n", options(t), `line 2: "status" is "`+status)

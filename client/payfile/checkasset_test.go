@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// An issuer can push any symbol off the list by creating assets.
-func TestUnlistedSymbolsChangeNoVerdict(t *testing.T) {
+// The client's list of asset symbols can be incomplete if the network has many assets. A file must give the same result
+// whether or not its symbols are listed.
+func TestIncompleteAssetListDoesNotChangeValidationResults(t *testing.T) {
 	cells := []string{"EUR", "USD", "usd", "CASH", "EURC", "Smith", "12345"}
 	for _, header := range []string{"extra", "payment currency"} {
 		for i := range len(cells) * len(cells) {
@@ -36,7 +37,7 @@ func TestUnlistedSymbolsChangeNoVerdict(t *testing.T) {
 	}
 }
 
-func TestPossibleSymbolCausesAWarning(t *testing.T) {
+func TestCellThatResemblesAnAssetSymbolCausesAWarning(t *testing.T) {
 	o := options(t)
 	o.DefaultAsset, o.IsSymbol = "EUR", func(string) (is, known bool) { return false, false }
 	got, err := readText(fmt.Sprintf("to,amount,extra\n%s,1,BOND175\n", alice), o)

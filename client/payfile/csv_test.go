@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestAmounts(t *testing.T) {
+func TestCSVAmountsAreParsedInCommonNumberFormats(t *testing.T) {
 	o := options(t)
 	o.DefaultAsset = "EUR"
 	for amount, want := range map[string]string{
@@ -55,7 +55,7 @@ func TestNumberFormatAppliesToTheWholeFile(t *testing.T) {
 	}
 }
 
-func TestPayees(t *testing.T) {
+func TestCSVPayeeColumnsMustIdentifyOneAccount(t *testing.T) {
 	o := options(t)
 	o.DefaultAsset = "EUR"
 	for text, want := range map[string]string{
@@ -87,7 +87,7 @@ func TestPayees(t *testing.T) {
 	}
 }
 
-func TestAssets(t *testing.T) {
+func TestCSVAssetIsTakenFromTheFileOrTheAssetFlag(t *testing.T) {
 	o := options(t)
 	for _, c := range []struct{ flag, text, want string }{
 		{"", "amount,asset\n1,eur\n2,0x0200000000000000000000000000000000000000", "pays Bob 100 EUR, Bob 200 USD"},
@@ -119,7 +119,7 @@ func TestAssets(t *testing.T) {
 	}
 }
 
-func TestReferencesAndDates(t *testing.T) {
+func TestCSVReferencesAndDatesAreValidated(t *testing.T) {
 	o := options(t)
 	o.DefaultAsset = "EUR"
 	for text, want := range map[string]string{

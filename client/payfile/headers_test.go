@@ -15,7 +15,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the tables in docs/PAYMENT-FILES.md")
 
-func TestTheDocumentedTablesAreTheOnesInUse(t *testing.T) {
+func TestDocumentedCSVHeadersAndValuesMatchTheCode(t *testing.T) {
 	headers := "| Column | Synonyms that are read | Synonyms that are only checked |\n| --- | --- | --- |\n"
 	for _, m := range meanings[:columnUnknown] {
 		headers += fmt.Sprintf("| `%s` | %s | %s |\n", m.name, m.read, m.checked)
@@ -53,7 +53,7 @@ func TestTheDocumentedTablesAreTheOnesInUse(t *testing.T) {
 	}
 }
 
-func TestTheHeadersThatAreReadNeverChange(t *testing.T) {
+func TestSetOfPaymentDataHeadersIsUnchanged(t *testing.T) {
 	var all []string
 	for _, c := range columns {
 		all = append(append(all, c.Name), c.Synonyms...)
@@ -63,7 +63,7 @@ func TestTheHeadersThatAreReadNeverChange(t *testing.T) {
 	}
 }
 
-func TestNoCheckedHeaderIsHiddenByAnother(t *testing.T) {
+func TestEachHeaderSynonymMapsToItsOwnColumnType(t *testing.T) {
 	for i, m := range meanings[:columnUnknown] {
 		for _, header := range append(split(m.checked), m.name) {
 			if got := meaningByHeader[csvfile.Fold(header)]; got != i {
@@ -73,7 +73,7 @@ func TestNoCheckedHeaderIsHiddenByAnother(t *testing.T) {
 	}
 }
 
-func TestInvoiceTextHeadersMatchExistingJournals(t *testing.T) {
+func TestInvoiceTextHeadersAreTheSameAsInEarlierReleases(t *testing.T) {
 	// Release 0.4.0 used this pattern.
 	stored := regexp.MustCompile(`^((payment|invoice)?(description|memo|text|purpose|narrative|details)|remittance\w*|(invoice|bill)(no|number|id)?|` +
 		`rechnung(snummer|snr)?|verwendungszweck|libelle|communication|concepto|causale|omschrijving)$`)

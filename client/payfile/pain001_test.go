@@ -57,7 +57,7 @@ func edit(t *testing.T, pairs ...string) string {
 	return text
 }
 
-func TestPain001Variants(t *testing.T) {
+func TestPain001IsReadInDifferentVersionsAndEncodings(t *testing.T) {
 	const namespace = "urn:iso:std:iso:20022:tech:xsd:pain.001.001.03"
 	wide, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(edit(t, "UTF-8", "UTF-16"))
 	o := options(t)
@@ -82,7 +82,7 @@ func TestPain001Variants(t *testing.T) {
 	}
 }
 
-func TestPain001Rejections(t *testing.T) {
+func TestInvalidPain001FilesAreRejectedWithAReason(t *testing.T) {
 	o := options(t)
 	for want, text := range map[string]string{
 		`the group header: NbOfTxs is "3", but the number of payments is 2`:  edit(t, "Txs>2", "Txs>3"),
@@ -132,7 +132,7 @@ func TestPain001Rejections(t *testing.T) {
 
 func other(number int) string { return fmt.Sprintf("<Othr><Id>%d</Id></Othr>", number) }
 
-func TestPain001CurrencyAndAssetFlag(t *testing.T) {
+func TestPain001CurrencyMustNotContradictTheAssetFlag(t *testing.T) {
 	o := options(t)
 	for _, c := range []struct{ currency, flag, want string }{
 		{"EUR", "EURC", strings.ReplaceAll(paysBoth, "EUR", "EURC")},
@@ -145,7 +145,7 @@ func TestPain001CurrencyAndAssetFlag(t *testing.T) {
 	}
 }
 
-func TestPain001Notes(t *testing.T) {
+func TestPain001ReportsUnknownDebtorAndUnsentRemittanceText(t *testing.T) {
 	f, err := readText(edit(t, payerIBAN, otherIBAN, payerIBAN, otherIBAN, "Creditor", "Alice", aliceAccount, other(1)),
 		options(t))
 	if want := []string{

@@ -88,7 +88,8 @@ func outcome(text string, o Options) string {
 	return "pays " + strings.Join(parts, ", ")
 }
 
-// expect checks the outcome. If want starts with "pays", it must match exactly. Otherwise it is part of a rejection.
+// expect reads text as a payment file. If want starts with "pays", the result must equal want. Otherwise the file must
+// be rejected with a message that contains want.
 func expect(t *testing.T, text string, o Options, want string) {
 	t.Helper()
 	got := outcome(text, o)
@@ -124,7 +125,7 @@ func TestReadRejectsUnusableInput(t *testing.T) {
 	expect(t, version03, o, "must be point or comma")
 }
 
-func TestAssetLookups(t *testing.T) {
+func TestAssetLookupsAreCachedAndTheirErrorsReported(t *testing.T) {
 	o, calls := options(t), 0
 	o.Asset = func(name string) (Asset, error) { calls++; return findAsset(name) }
 	expect(t, "to,amount,asset\nAlice,1,EUR\nBob,2,eur\nBob,3,X\nBob,4,X\n", o, "line 5: the network has no asset")

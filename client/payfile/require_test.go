@@ -32,9 +32,9 @@ func TestEveryRowMustMatchEveryRequiredHeader(t *testing.T) {
 		{"Stage", "", "stage=A", violation},
 		{"Stage", "", "stage=", paysBob},
 		{"Stage", "A", "stage=", violation},
-		{"Stage|Side", "A", "stage=A;side=out", violation}, // the row is short
+		{"Stage|Side", "A", "stage=A;side=out", violation}, // the row has no cell for Side
 		{"Stage|stage", "A|B", "stage=A", violation},
-		{"Currency", "EUR;USD", "currency=EUR", violation}, // the column is read
+		{"Currency", "EUR;USD", "currency=EUR", violation}, // --require also applies to columns of payment data
 		{"Stage", "A", "stage=A;side=", `has no header "side"`},
 		{"Stage|Side", "A|out", "stage=A", `"Side" is unknown`},
 		{"Status", "Paid", "status=Paid", "already paid"},
@@ -44,7 +44,7 @@ func TestEveryRowMustMatchEveryRequiredHeader(t *testing.T) {
 	}
 }
 
-func TestARequirementIsNeverIgnored(t *testing.T) {
+func TestRequireFlagIsNeverSilentlyIgnored(t *testing.T) {
 	o := requiring(t, "stage=A")
 	if f, err := readText(withColumn("Stage", "A"), o); err != nil || strings.Contains(fmt.Sprint(f.Notes), "ignored") {
 		t.Errorf("%+v, %v", f, err)

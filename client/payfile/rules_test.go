@@ -10,10 +10,10 @@ import (
 	"github.com/tallystick/tallystick/config/csvfile"
 )
 
-// A generator produces random test cases for a rule.
+// A generator produces random CSV headers and cell values.
 type generator struct{ *rand.Rand }
 
-// forSeeds tests a rule with --asset EUR, and prints the first seed that fails.
+// forSeeds runs test with 100 random seeds and the default asset EUR. It reports the first seed that fails.
 func forSeeds(t *testing.T, test func(g generator, o Options)) {
 	o := inEuros(t)
 	for seed := range uint64(100) {
@@ -31,7 +31,7 @@ func (g generator) respell(text string) string {
 
 func (g generator) word(w words) string { return g.respell(g.pick(split(w.list)...)) }
 
-// header returns a header that has one of the given meanings, but whose column is not read as payment data.
+// header returns a random CSV header for one of the given column types. It avoids headers that supply payment data.
 func (g generator) header(among ...int) string {
 	for {
 		m := meanings[among[g.IntN(len(among))]]
@@ -58,7 +58,7 @@ func (g generator) anything() string {
 	return g.pick(g.coincidence(), alice, aliceIBAN, otherIBAN, "USD", "JPY", "EUR", usdAddress, "0", "-1", "yes", "source", "Credit note")
 }
 
-func TestCoincidencesNeverStopARun(t *testing.T) {
+func TestTextThatOnlyResemblesPaymentDataIsAccepted(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		header := g.pick(g.unknownHeader(), g.header(columnInvoiceText))
 		expect(t, withColumn(header, g.coincidence()), o, paysBob)
@@ -67,20 +67,20 @@ func TestCoincidencesNeverStopARun(t *testing.T) {
 	})
 }
 
-func TestPayersApproversAndDueDatesNeverStopARun(t *testing.T) {
+func TestInformationalColumnsAcceptAnyValue(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		expect(t, withColumn(g.header(columnFrom, columnInformation), g.anything()), o, paysBob)
 	})
 }
 
-func TestAnUnknownColumnCannotContradictAKnownOne(t *testing.T) {
+func TestUnknownColumnIsAcceptedIfPayeeAndCurrencyAreExplicit(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		layout := g.pick("%s|to|amount|currency\n%s|%s|1|EUR\n", "%s|to|amount (EUR)\n%s|%s|1\n", "%s|IBAN number|name|amount|WKZ\n%s|%s|Bob|1|EUR\n")
 		expect(t, fmt.Sprintf(layout, g.unknownHeader(), g.anything(), g.pick(bob, bobIBAN)), o, paysBob)
 	})
 }
 
-func TestContradictionsStopARun(t *testing.T) {
+func TestRowWithAConflictingAccountCurrencyOrDateIsRejected(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		expectStop(t, o, g.pick(g.unknownHeader(), g.header(columnAddress, columnIBAN, columnPayee)), g.pick(bob, bobIBAN, ""),
 			g.pick(alice, strings.ToLower(alice), aliceIBAN, otherIBAN, "BE68 5390 0754 7034"), "confirm the payee's account")
@@ -92,7 +92,7 @@ func TestContradictionsStopARun(t *testing.T) {
 	})
 }
 
-func TestRowsThatMustNotBePaidStopARun(t *testing.T) {
+func TestPaidHeldAndCreditNoteRowsAreRejected(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		status, open := g.header(columnStatus, columnPaymentStatus), g.word(payableWords)
 		expectStop(t, o, status, open, g.pick(g.word(settledWords), g.word(withheldWords))+g.pick("", " 1/2/2026", " (cheque)", " - see mail"), deleteRow)
@@ -139,7 +139,7 @@ func TestLineItemsPayNoMoreThanTheirBillsOpenBalance(t *testing.T) {
 	})
 }
 
-func TestACheckedColumnNeverChangesOrDropsAPayment(t *testing.T) {
+func TestValidationOnlyColumnsNeverChangeOrDropAPayment(t *testing.T) {
 	var checked []int
 	for i := range columnUnknown {
 		if meanings[i].checked != "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestCompareUsesDraftsHistoryAndEarlierLegs(t *testing.T) {
+func TestCompareFindsDuplicatesInDraftsHistoryAndTheSameTransfer(t *testing.T) {
 	o := newOffice(t)
 	bodyOf := func(references ...string) *ledger.Body {
 		p := o.plan(references...)
@@ -59,16 +59,17 @@ func TestCompareTreatsAnOrganisationsAccountsAsOnePayer(t *testing.T) {
 	}
 }
 
-// balanced is a load balancer whose history comes from a pruned node, and whose status comes from a complete one.
+// balanced simulates a load balancer that sends history queries to a pruned node and status queries to an unpruned node.
 type balanced struct{ *office }
 
 func (b balanced) Status(ctx context.Context) (*wire.Status, error) { return b.Client.Status(ctx) }
 
-func TestAnotherNodesStatusDoesNotHideMissingHistory(t *testing.T) {
+func TestCompareDetectsPrunedHistoryBehindALoadBalancer(t *testing.T) {
 	o := newOffice(t)
 	o.prunedAt = 1
 	p := o.plan("INV-1")
-	options := CompareOptions{Period: -time.Hour, Checks: func(crypto.Address) bool { return true }} // begins after block 1
+	// A negative period makes the search start after block 1.
+	options := CompareOptions{Period: -time.Hour, Checks: func(crypto.Address) bool { return true }}
 	_, err := Compare(t.Context(), balanced{o}, &ledger.Body{Sender: p.Payer, Op: p.Transfer(p.AllRows())}, options)
 	if err == nil || !strings.Contains(err.Error(), "pruned") {
 		t.Errorf("got %v, want an incomplete check", err)

@@ -24,7 +24,8 @@ func compareOn(t *testing.T, node Node) error {
 	return err
 }
 
-// unevenNodes answers the search for each asset from a node with its own earliest block.
+// unevenNodes simulates nodes that are pruned to different heights. The history query for each asset reaches a different
+// node.
 type unevenNodes struct {
 	*office
 	from [2]ledger.Height
@@ -34,8 +35,8 @@ func (n unevenNodes) Debits(_ context.Context, _, asset crypto.Address, _ ledger
 	return nil, &client.Error{Name: "notKept", Message: (&native.NotKeptError{From: n.from[asset[0]]}).Error()}
 }
 
-func TestTheShortestHistoryLimitsTheCheck(t *testing.T) {
-	o := &office{Client: devnetNode, prunedAt: 1} // the status has block 2, from before the period
+func TestDuplicateCheckIsIncompleteIfAnyNodeLacksHistory(t *testing.T) {
+	o := &office{Client: devnetNode, prunedAt: 1} // the node reports that its oldest block, 2, predates the searched period
 	for from, complete := range map[[2]ledger.Height]bool{{2, 2}: true, {2, 90}: false, {90, 2}: false} {
 		if err := compareOn(t, unevenNodes{o, from}); (err == nil) != complete {
 			t.Errorf("with the blocks from %v: %v", from, err)
@@ -43,7 +44,7 @@ func TestTheShortestHistoryLimitsTheCheck(t *testing.T) {
 	}
 }
 
-// vanishing lists a pending transaction that no working node has.
+// vanishing is a node that lists a pending transaction which cannot then be fetched.
 type vanishing struct{ *client.Client }
 
 func (vanishing) Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error) {
@@ -54,7 +55,7 @@ func (vanishing) Debits(context.Context, crypto.Address, crypto.Address, ledger.
 	return &wire.HistoryPage{}, nil
 }
 
-func TestAPendingTransactionIsNotDroppedBecauseItsNodeFails(t *testing.T) {
+func TestDuplicateCheckFailsIfAPendingTransactionIsUnreadable(t *testing.T) {
 	if err := compareOn(t, vanishing{devnetNode}); err != nil {
 		t.Errorf("a dropped transaction: %v", err)
 	}

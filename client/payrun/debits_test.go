@@ -46,11 +46,11 @@ func (o *office) debits(since uint64, limit int) (hashes []crypto.Hash, calls in
 	return hashes, calls
 }
 
-func TestDebitsAreTheTransfersInTheHistory(t *testing.T) {
+func TestDebitsMatchTheOutgoingTransfersInTheHistory(t *testing.T) {
 	o, seed := newOffice(t), rand.Uint64()
 	payer, coin := o.signer.Address(), o.Network().Settlement
 	o.mixedHistory(seed, coin)
-	last := transfer(o.signer, payer, 1, "").BlockTime // changes no balance
+	last := transfer(o.signer, payer, 1, "").BlockTime // a transfer to the payer itself, which changes no balance
 	history := must(o.History(t.Context(), wire.Subject{Account: &payer}, wire.Page{})).Items
 	for _, since := range []uint64{0, last, last + 1} {
 		var want []crypto.Hash
@@ -68,7 +68,7 @@ func TestDebitsAreTheTransfersInTheHistory(t *testing.T) {
 		}
 	}
 
-	// With a limit of 1, the calls count the receipts that the node reads.
+	// With a page limit of 1, the number of calls equals the number of receipts that the node reads.
 	_, before := o.debits(0, 1)
 	o.sendLeg(treasury, ledger.Leg{To: payer, Asset: coin, Amount: ledger.NewAmount(1)})
 	for range 3 {
@@ -86,7 +86,7 @@ func (olderNode) Debits(context.Context, crypto.Address, crypto.Address, ledger.
 	return nil, &client.Error{Code: -32601, Name: "methodNotFound"}
 }
 
-func TestDuplicatesOfEveryAssetAreFoundOnEveryRelease(t *testing.T) {
+func TestDuplicatesAreFoundWithAndWithoutTheDebitsRPC(t *testing.T) {
 	o := newOffice(t)
 	plan, coin := o.plan("A", "B", "C"), o.Network().Settlement
 	plan.Rows[1].Asset.Address = coin

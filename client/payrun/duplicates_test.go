@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestDuplicatesAreFoundByCount(t *testing.T) {
+func TestEachEarlierPaymentMatchesAtMostOneRow(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.plan("a", "b", "b", "c", "\u00e9"), Stop, map[Status]int{Paid: 5})
 	transfer(o.signer, supplier, 1, "by hand")
@@ -32,7 +32,7 @@ func TestDuplicatesAreFoundByCount(t *testing.T) {
 		{"paid with another tool", o.plan("by hand"), 1},
 		{"other payments", o.plan("d", "", "another payer"), 0},
 	} {
-		for _, o.dir = range []string{journals, t.TempDir()} { // the ledger suffices, and journals count nothing twice
+		for _, o.dir = range []string{journals, t.TempDir()} { // the result must be the same with and without the journals
 			run, review := o.review(c.plan, Stop)
 			if run.Close(); review.Matches != c.matches || run.Count()[Duplicate] != c.matches {
 				t.Errorf("%s: %d matches and %v, want %d", c.name, review.Matches, run.Count(), c.matches)
@@ -44,7 +44,7 @@ func TestDuplicatesAreFoundByCount(t *testing.T) {
 	o.spent(10)
 }
 
-func TestASuspectIsReportedAndNeverSkipped(t *testing.T) {
+func TestPossibleDuplicateIsReportedButStillPaid(t *testing.T) {
 	o := newOffice(t)
 	earlier := transfer(o.signer, supplier, 1, "week 1")
 	run, review := o.review(o.plan("week 2", ""), Skip)
@@ -80,7 +80,7 @@ func TestJournalsRecogniseAnInvoiceUnderAnotherReference(t *testing.T) {
 	o.spent(2)
 }
 
-func TestAnUnfinishedRunOfOtherInvoicesIsRecognised(t *testing.T) {
+func TestResumedRunDetectsChangedInvoiceTexts(t *testing.T) {
 	o := newOffice(t)
 	o.paidJournal(o.export("", ":a"))
 	for text, other := range map[string]bool{":a": false, ":": false, ":b": true} {
@@ -91,7 +91,7 @@ func TestAnUnfinishedRunOfOtherInvoicesIsRecognised(t *testing.T) {
 	}
 }
 
-func TestPaymentsBeforeThePeriodAreNotDuplicates(t *testing.T) {
+func TestPaymentsOlderThanTheLookbackPeriodAreNotDuplicates(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("salary")
 	first := o.pay(plan, Stop, map[Status]int{Paid: 1})
@@ -103,7 +103,7 @@ func TestPaymentsBeforeThePeriodAreNotDuplicates(t *testing.T) {
 	}
 }
 
-func TestASkippedRowUsesUpItsDuplicate(t *testing.T) {
+func TestResumedRunDoesNotSkipTwoRowsForOneEarlierPayment(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 1, "a")
 	plan := o.plan("a", "a")
@@ -135,7 +135,7 @@ func TestAPendingDuplicateIsSkippedOnlyOnceItIsPaid(t *testing.T) {
 	o.spent(2)
 }
 
-func TestAnEditedFileSeesTheUnsentTransactionsOfAnInterruptedRun(t *testing.T) {
+func TestUnresolvedPaymentsOfAnInterruptedRunCountAsDuplicates(t *testing.T) {
 	o := newOffice(t)
 	original, edited := o.plan("a", "b"), o.plan("b", "c")
 	o.send = loseRequest
@@ -162,7 +162,7 @@ func TestAResumedRunDoesNotResendWhatWasPaidMeanwhile(t *testing.T) {
 	o.spent(2)
 }
 
-func TestJournalsCoverWhatTheNodeHasPruned(t *testing.T) {
+func TestDuplicatesAreFoundInJournalsIfTheNodeIsPruned(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.plan("a"), Stop, map[Status]int{Paid: 1})
 	for earliest, limited := range map[uint64]bool{1: false, uint64(time.Now().Unix()): true} {
@@ -191,7 +191,7 @@ func TestADraftIsADuplicateUntilItIsReplaced(t *testing.T) {
 	o.pay(o.plan("a", "a"), Skip, map[Status]int{Skipped: 1, Paid: 1})
 }
 
-func TestTransactionsFromBeforeThePeriodArePendingWhileTheyCanBePaid(t *testing.T) {
+func TestOldTransactionsCountAsDuplicatesWhileStillPayable(t *testing.T) {
 	o := newOffice(t)
 	o.send = loseRequest
 	run := o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
@@ -206,7 +206,8 @@ func TestTransactionsFromBeforeThePeriodArePendingWhileTheyCanBePaid(t *testing.
 	plan := o.plan("a", "b", "c")
 	o.pay(plan, Stop, map[Status]int{Duplicate: 2, Unsent: 1})
 
-	// An outcome that has been pruned must not make every later month's file a duplicate.
+	// If the node has pruned an old draft's outcome, the draft must not count as a duplicate. Otherwise it would block
+	// the same recurring payment every month.
 	run = must(Open(prunedOutcomes{o}, o.dir, plan))
 	defer run.Close()
 	if review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Progress: func(string) {}})); review.Matches != 1 {

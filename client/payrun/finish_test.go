@@ -31,7 +31,8 @@ var errRefused = &client.Error{Message: "refused", Outcome: wire.OutcomeFailed}
 
 var journalTime = regexp.MustCompile(`"time":\d+`)
 
-// age makes the journals and their payments a year older than the period. The node's history is hidden, as it would be.
+// age backdates the journals and their payments by at least a year, so that they are outside the duplicate-check period.
+// It also hides the node's history, which still has the real dates.
 func (o *office) age() {
 	o.prunedAt = 1
 	long := time.Now().AddDate(-1, 0, 0)
@@ -55,7 +56,7 @@ func (o *office) wantMatches(plan Plan, want int) {
 	}
 }
 
-func TestAnUnfinishedRunCountsUntilAPeriodAfterItsCompletion(t *testing.T) {
+func TestDuplicateWindowStartsOnlyWhenARunIsCompleted(t *testing.T) {
 	for name, complete := range map[string]func(*office){
 		"the same file":      func(o *office) { o.pay(o.plan("a", "b", "late"), Stop, map[Status]int{Paid: 3}) },
 		"a replaced row":     func(o *office) { o.pay(o.plan("b", "c", "a"), Skip, map[Status]int{Skipped: 2, Paid: 1}) },
@@ -77,7 +78,7 @@ func TestAnUnfinishedRunCountsUntilAPeriodAfterItsCompletion(t *testing.T) {
 	}
 }
 
-func TestTheSkippedRowsOfAnUnfinishedRunCountAtAnyAge(t *testing.T) {
+func TestSkippedRowsOfAnOldUnfinishedRunAreStillDuplicates(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 1, "a")
 	o.interrupt(o.plan("a", "late"), Skip, map[Status]int{Skipped: 1, Failed: 1})
@@ -86,7 +87,7 @@ func TestTheSkippedRowsOfAnUnfinishedRunCountAtAnyAge(t *testing.T) {
 	o.wantMatches(o.plan("a", "a"), 1)
 }
 
-func TestAPaymentWhoseOutcomeWasNotJournaledCountsAtAnyAge(t *testing.T) {
+func TestOldPaymentWithNoRecordedOutcomeIsStillADuplicate(t *testing.T) {
 	o := newOffice(t)
 	o.send = loseReply
 	run := o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
@@ -98,7 +99,7 @@ func TestAPaymentWhoseOutcomeWasNotJournaledCountsAtAnyAge(t *testing.T) {
 	}
 }
 
-func TestAbandoningEndsOnlyTheRunsThatOverlap(t *testing.T) {
+func TestAbandonClosesOnlyRunsThatShareRowsWithTheFile(t *testing.T) {
 	o := newOffice(t)
 	unrelated := o.plan("x", "late")
 	o.interrupt(unrelated, Stop, map[Status]int{Paid: 1, Failed: 1})
@@ -124,7 +125,7 @@ func (o *office) repeatAndInterrupt() Plan {
 	return plan
 }
 
-func TestContinuingARepeatedRunSkipsOnlyItsOwnPayments(t *testing.T) {
+func TestContinueModeSkipsOnlyRowsPaidByTheInterruptedRun(t *testing.T) {
 	o := newOffice(t)
 	o.repeatAndInterrupt()
 	edited := o.plan("a", "late")
@@ -141,7 +142,7 @@ func TestContinuingARepeatedRunSkipsOnlyItsOwnPayments(t *testing.T) {
 	o.spent(5)
 }
 
-func TestARunRepeatsNoPaymentThatWasMadeAfterItBegan(t *testing.T) {
+func TestRepeatModeDoesNotRepeatPaymentsMadeAfterTheRunBegan(t *testing.T) {
 	o := newOffice(t)
 	plan := o.repeatAndInterrupt()
 	passTime(must(o.Status(t.Context())).BlockTime)
@@ -151,7 +152,7 @@ func TestARunRepeatsNoPaymentThatWasMadeAfterItBegan(t *testing.T) {
 	o.spent(6)
 }
 
-func TestAChangedAmountOfAPaidRowIsASuspect(t *testing.T) {
+func TestPaidRowWithAnEditedAmountIsAPossibleDuplicate(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "late")
 	o.interrupt(plan, Stop, map[Status]int{Paid: 1, Failed: 1})
@@ -162,7 +163,7 @@ func TestAChangedAmountOfAPaidRowIsASuspect(t *testing.T) {
 	}
 }
 
-func TestAnOldUnfinishedRunOfAnEarlierReleaseNeedsADecision(t *testing.T) {
+func TestOldUnfinishedJournalInLegacyFormatNeedsAUserDecision(t *testing.T) {
 	o := newOffice(t)
 	path, data := o.paidJournal(o.plan("a"))
 	must(0, os.WriteFile(path, regexp.MustCompile(`,"rows":\[\{.*\]`).ReplaceAll(data, nil), 0o600))
@@ -175,7 +176,7 @@ func TestAnOldUnfinishedRunOfAnEarlierReleaseNeedsADecision(t *testing.T) {
 	}
 }
 
-func TestADraftAbandonsARun(t *testing.T) {
+func TestRecordDraftAfterRestartClosesTheUnfinishedJournal(t *testing.T) {
 	o := newOffice(t)
 	path, _ := o.paidJournal(o.plan("a"))
 	run := must(Open(o, o.dir, o.plan("a")))
@@ -187,7 +188,7 @@ func TestADraftAbandonsARun(t *testing.T) {
 	}
 }
 
-func TestAPaymentThatAFinishedRunSkippedStillBelongsToItsUnfinishedRun(t *testing.T) {
+func TestPaymentIsAttributedToTheRunThatPaidIt(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "b", "late")
 	for plan.id() < "a" { // the journal's name must sort after those of finished runs

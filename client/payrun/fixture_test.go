@@ -63,7 +63,8 @@ func TestMain(m *testing.M) {
 	<-done
 }
 
-// office is a payer with a journal directory. It is also the Node of its runs, so that tests can inject faults.
+// office is a test fixture with a paying account and a journal directory. It implements Node by wrapping the devnet
+// client, so that tests can inject faults.
 type office struct {
 	*client.Client
 	t      *testing.T
@@ -75,7 +76,7 @@ type office struct {
 	// prunedAt, if not 0, hides the history and is reported as the time of the earliest block.
 	prunedAt uint64
 	halted   string
-	// predecessor, if set, is reported in the status.
+	// predecessor, if set, is reported by Status as the network that this network replaced.
 	predecessor *ledger.Predecessor
 	pending     []*ledger.Tx
 	// noOutcomes makes outcome queries fail.
@@ -120,7 +121,7 @@ func numbered(n int) (references []string) {
 	return references
 }
 
-// review opens and reviews a run. The caller closes it.
+// review opens a payment run and calls its Review method. The caller must close the run.
 func (o *office) review(p Plan, on OnDuplicate) (*Run, *Review) {
 	o.t.Helper()
 	run, err := Open(o, o.dir, p)
@@ -138,7 +139,7 @@ func (o *office) options() PayOptions {
 	return PayOptions{Signers: []client.Signer{o.signer}, ValidFor: o.validFor, Timeout: 5 * time.Minute, Progress: func(int) {}}
 }
 
-// pay does what the command does, and checks the number of rows in each state.
+// pay reviews and pays a plan as `tally pay` does, and checks the number of rows with each status.
 func (o *office) pay(p Plan, on OnDuplicate, want map[Status]int) *Run {
 	o.t.Helper()
 	run, review := o.review(p, on)

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestOneRunOfAPayerAtATime(t *testing.T) {
+func TestSecondConcurrentRunForAPayerIsRejected(t *testing.T) {
 	o := newOffice(t)
 	first := must(Open(o, o.dir, o.plan("a")))
 	if _, err := Open(o, o.dir, o.plan("b")); !errors.Is(err, ErrLocked) {
@@ -25,7 +25,7 @@ func TestOneRunOfAPayerAtATime(t *testing.T) {
 	must(Open(o, o.dir, o.plan("b"))).Close()
 }
 
-// paidJournal pays a plan without finishing the run.
+// paidJournal pays a plan but does not call Finish. It returns the path and content of the run's journal.
 func (o *office) paidJournal(plan Plan) (path string, data []byte) {
 	run, _ := o.review(plan, Stop)
 	defer run.Close()
@@ -35,7 +35,7 @@ func (o *office) paidJournal(plan Plan) (path string, data []byte) {
 	return run.JournalPath(), must(os.ReadFile(run.JournalPath()))
 }
 
-// Only the end of a journal can be lost in a crash. Here synced entries are lost too, as if an old copy were restored.
+// A crash can lose only a journal's unsynced tail. This test also cuts off synced entries, as restoring a backup would.
 func TestATruncatedJournalPaysNothingTwice(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "a", "b")
@@ -65,7 +65,7 @@ func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
 	data := must(os.ReadFile(run.JournalPath()))
 	file := must(os.OpenFile(run.JournalPath(), os.O_WRONLY, 0))
 	defer file.Close()
-	for at := range len(data) - 1 { // without its final line feed, the last entry counts as never synced
+	for at := range len(data) - 1 { // skip the final newline: without it, the last entry is discarded as incomplete
 		must(file.WriteAt([]byte{data[at] ^ 1}, int64(at)))
 		r := &Run{Plan: plan, node: o, dir: run.dir}
 		r.reset()
@@ -79,8 +79,9 @@ func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
 	}
 }
 
-// The ID names the journal, so a change would hide the unfinished runs of an earlier release.
-func TestOnlyARunUnderAnAllowanceHasItsSpenderInItsID(t *testing.T) {
+// The plan ID is the journal's file name. If the ID changed, runs left unfinished by an earlier release would not be
+// found.
+func TestPlanIDIncludesTheSpenderOnlyIfOneIsSet(t *testing.T) {
 	row := payfile.Row{To: supplier, Asset: payfile.Asset{Address: crypto.Address{19: 2}}, Amount: ledger.NewAmount(1), Reference: "A"}
 	id := func(payer, spender byte) string {
 		return Plan{Payer: crypto.Address{payer}, Spender: crypto.Address{spender}, Rows: []payfile.Row{row}}.id()

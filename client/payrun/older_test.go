@@ -35,7 +35,7 @@ func (o *office) wantOlder(p Plan, options ReviewOptions, want ...int) *Review {
 
 const century = 100 * 365 * 24 * time.Hour
 
-func TestSkippingWarnsOfEqualPaymentsBeforeThePeriod(t *testing.T) {
+func TestSkipModeWarnsOfDuplicatesOlderThanTheLookbackPeriod(t *testing.T) {
 	o, skip := newOffice(t), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}
 	transfer(o.signer, supplier, 1, "by hand")
 	o.pay(o.plan("INV-1", "", "by hand", "1-12"), Skip, map[Status]int{Paid: 3, Skipped: 1})
@@ -48,7 +48,7 @@ func TestSkippingWarnsOfEqualPaymentsBeforeThePeriod(t *testing.T) {
 		t.Errorf("a longer period does not skip the rows: %+v", review)
 	}
 
-	// A damaged journal of that age is reported, but stops nothing.
+	// A corrupt journal from before the duplicate-check period is reported, but does not stop the run.
 	journals := must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix)))
 	must(0, os.WriteFile(journals[0], []byte("damaged\n"), 0o600))
 	o.age()
@@ -57,7 +57,7 @@ func TestSkippingWarnsOfEqualPaymentsBeforeThePeriod(t *testing.T) {
 	}
 }
 
-func TestSkippingWarnsOfADraftThatWasPaidBeforeThePeriod(t *testing.T) {
+func TestSkipModeWarnsOfADraftPaidBeforeTheLookbackPeriod(t *testing.T) {
 	o := newOffice(t)
 	run := must(Open(o, o.dir, o.plan("sent", "replaced")))
 	body := ledger.Body{Sender: run.Payer, Op: run.Transfer([]int{0})}
@@ -68,7 +68,7 @@ func TestSkippingWarnsOfADraftThatWasPaidBeforeThePeriod(t *testing.T) {
 	o.wantOlder(run.Plan, ReviewOptions{Period: -time.Hour, OnDuplicate: Skip}, 0)
 }
 
-func TestAStaleMatchStopsUntilTheUserDecides(t *testing.T) {
+func TestDuplicateFromAnOldInterruptedRunNeedsAUserDecision(t *testing.T) {
 	for _, name := range []string{"unfinished", "completed late"} {
 		t.Run(name, func(t *testing.T) {
 			o := newOffice(t)
@@ -90,7 +90,8 @@ func TestAStaleMatchStopsUntilTheUserDecides(t *testing.T) {
 				t.Errorf("with a longer period: %+v", review)
 			}
 
-			// The new run is interrupted, and resumes without the decision.
+			// Abandon the old run and interrupt the new one. Resuming the new run must not need the Abandon option
+			// again.
 			run, _ = o.reviewWith(june, restart)
 			must(0, run.begin())
 			run.Close()

@@ -8,11 +8,11 @@ import (
 	"github.com/tallystick/tallystick/client/payfile"
 )
 
-func TestEvidenceOfADuplicate(t *testing.T) {
+func TestDuplicatesAreClassifiedByReferenceAndInvoiceText(t *testing.T) {
 	o := &office{signer: treasury}
 	const none = evidence(-1)
 	for _, c := range []struct {
-		earlier, rows string // a message ID, and then rows for office.export
+		earlier, rows string // "MESSAGE-ID|ROW|ROW...", where each row is "REFERENCE:INVOICE-TEXT"
 		want          []evidence
 	}{
 		{"|INV-001", "|inv 1|INV-001", []evidence{none, sameReference}},

@@ -105,12 +105,12 @@ func TestARowThatLosesItsNonceIsSignedAgain(t *testing.T) {
 }
 
 // A rejection at admission is not proof of failure: the transaction becomes valid when the account is funded.
-func TestARejectedRowKeepsItsTransaction(t *testing.T) {
+func TestRejectedPaymentIsResentWithoutSigningAgain(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a")
 	run, _ := o.review(plan, Stop)
 	options := o.options()
-	options.Reserved = nonces.Reservations{0: 0} // for the transfer below
+	options.Reserved = nonces.Reservations{0: 0} // leave nonce 0 for the transfer below
 	transfer(o.signer, treasury.Address(), openingBalance, "")
 	if err := run.Pay(t.Context(), options); err == nil || run.Results[0].Status != Unknown {
 		t.Fatalf("%v, %v", err, run.Results)
@@ -123,7 +123,7 @@ func TestARejectedRowKeepsItsTransaction(t *testing.T) {
 	}
 }
 
-func TestDraftsKeepTheirNonces(t *testing.T) {
+func TestPaymentRunSkipsReservedNonces(t *testing.T) {
 	o := newOffice(t)
 	run, _ := o.review(o.plan("a", "b"), Stop)
 	defer run.Close()
@@ -134,7 +134,7 @@ func TestDraftsKeepTheirNonces(t *testing.T) {
 	}
 }
 
-func TestDraftsKeepTheirNoncesWhenAResentRowIsSignedAgain(t *testing.T) {
+func TestResumedRunSkipsReservedNoncesWhenSigningAgain(t *testing.T) {
 	o := newOffice(t)
 	o.send = loseRequest
 	o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
@@ -182,7 +182,7 @@ func TestSigningWaitsForTheOldestUnresolvedRow(t *testing.T) {
 	}
 }
 
-func TestAnInterruptCollectsTheOutcomesInFlight(t *testing.T) {
+func TestInterruptedRunWaitsForInFlightPayments(t *testing.T) {
 	o := newOffice(t)
 	run, _ := o.review(o.plan(numbered(20)...), Stop)
 	defer run.Close()
@@ -211,7 +211,7 @@ func TestAStalledRunEnds(t *testing.T) {
 func TestAnAtomicRunIsOneTransaction(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan(numbered(ledger.MaxLegs)...)
-	for i := range plan.Rows { // the largest transaction that a file can need
+	for i := range plan.Rows { // use maximum-length references, to make the transaction as large as possible
 		plan.Rows[i].Reference += strings.Repeat("x", ledger.MaxReferenceBytes-len(plan.Rows[i].Reference))
 	}
 	plan.Atomic, o.send = true, loseRequest
@@ -248,7 +248,7 @@ func TestEveryBadRowIsReportedAndNothingIsPaid(t *testing.T) {
 
 func TestALaggingNodeIsRejected(t *testing.T) {
 	o := newOffice(t)
-	o.send = func(context.Context, *ledger.Tx) (*wire.Receipt, error) { // as if another node had committed it
+	o.send = func(context.Context, *ledger.Tx) (*wire.Receipt, error) { // report a payment that this node has not seen
 		return &wire.Receipt{BlockTime: uint64(time.Now().Unix())}, nil
 	}
 	o.pay(o.plan("a"), Stop, map[Status]int{Paid: 1})
@@ -259,7 +259,8 @@ func TestALaggingNodeIsRejected(t *testing.T) {
 	}
 }
 
-// The other nodes can continue without a halted node, and would accept the rows that it does not know to be paid.
+// A halted node may not know of payments that the other nodes have committed since, so its duplicate check is
+// unreliable.
 func TestAHaltedNodeIsRejected(t *testing.T) {
 	o := newOffice(t)
 	o.halted = "install the next release"

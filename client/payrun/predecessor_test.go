@@ -12,14 +12,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// interruptOnPredecessor makes the node report a predecessor, and writes the journal of an unfinished run on it. The
-// plan's first row is paid, its second was paid in the exported block's second, its third is signed, and the rest are
-// unsent.
+// interruptOnPredecessor writes the journal of an unfinished run on a predecessor network, which the node's network has
+// replaced. Row 0 was paid before the predecessor's last block, and row 1 at that block's timestamp. Row 2 is signed
+// with an unknown outcome, and the other rows are unsent.
 func (o *office) interruptOnPredecessor(plan Plan) (path string) {
 	return o.interruptBeforeOutage(plan, 0)
 }
 
-// interruptBeforeOutage is like interruptOnPredecessor, with an outage that is longer by the given time.
+// interruptBeforeOutage is like interruptOnPredecessor, but extends the downtime between the two networks by longer.
 func (o *office) interruptBeforeOutage(plan Plan, longer time.Duration) (path string) {
 	stopped := time.Now().Add(-longer)
 	now := uint64(stopped.Unix())
@@ -53,7 +53,7 @@ func statuses(r *Run) (list []Status) {
 	return list
 }
 
-func TestARunOfThePredecessorIsNeverResumed(t *testing.T) {
+func TestRunFromAPredecessorNetworkIsNeverResumed(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan(numbered(4)...)
 	path := o.interruptOnPredecessor(plan)
@@ -75,7 +75,7 @@ func TestARunOfThePredecessorIsNeverResumed(t *testing.T) {
 	o.spent(0)
 }
 
-func TestThePredecessorsJournalsCountAsDuplicates(t *testing.T) {
+func TestPaymentsOnAPredecessorNetworkCountAsDuplicates(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan(numbered(4)...)
 	path := o.interruptOnPredecessor(plan)
@@ -95,7 +95,7 @@ func TestThePredecessorsJournalsCountAsDuplicates(t *testing.T) {
 	o.spent(1)
 }
 
-func TestAnOutageDoesNotUseUpTheDuplicatePeriod(t *testing.T) {
+func TestDuplicateLookbackPeriodExcludesNetworkDowntime(t *testing.T) {
 	o := newOffice(t)
 	path := o.interruptBeforeOutage(o.plan(numbered(4)...), 20*24*time.Hour)
 	edited, review := o.review(o.plan(numbered(5)...), Stop)

@@ -12,10 +12,11 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The expected results come from the manual's table.
-func TestEveryCellOfTheDuplicateTable(t *testing.T) {
+// The expected results are read from the table of duplicate rules in docs/PAYMENT-RUNS.md.
+func TestDuplicateHandlingMatchesTheDocumentedTable(t *testing.T) {
 	manual := string(must(os.ReadFile("../../docs/PAYMENT-RUNS.md")))
-	for conditions, examples := range map[string][]string{ // each side is a message ID, a reference and an invoice text
+	// Each example is two payments, written MESSAGE-ID:REFERENCE:INVOICE.
+	for conditions, examples := range map[string][]string{
 		"Equal, or both empty | Equal, or one is unknown": {"m:1:a m:01:a", "m:1:a n:1:", ":1: :1:a", "::a ::a", "::a ::", ":: ::"},
 		"Equal | Different":                             {"m:1:a m:1:b", ":INV-1:a :inv01:b"},
 		"Both empty | Different":                        {"::a ::b", "m::a m::b"},
@@ -49,7 +50,8 @@ func TestEveryCellOfTheDuplicateTable(t *testing.T) {
 	}
 }
 
-// equalReferences is the definition that pair and RepeatedRows implement with maps.
+// equalReferences reports whether two payment references match. It is a simple model of the comparison in the functions
+// pair and RepeatedRows.
 func equalReferences(a, b string) bool {
 	return words(a) == words(b) || compact(a) == compact(b) && !(isGrouped(a) && isGrouped(b))
 }
@@ -72,7 +74,8 @@ func paidCandidates(earlier Plan) (candidates []*candidate) {
 	return candidates
 }
 
-// tableEvidence applies the table to one row and one payment of the same payee, asset and amount.
+// tableEvidence applies the duplicate rules in docs/PAYMENT-RUNS.md to a row and an earlier payment that have the same
+// payee, asset and amount.
 func tableEvidence(row, earlier payment, on OnDuplicate) evidence {
 	switch equal := equalReferences(row.Reference, earlier.Reference); {
 	case equal && (row.invoice == earlier.invoice || row.invoice == "" || earlier.invoice == ""):
@@ -85,8 +88,9 @@ func tableEvidence(row, earlier payment, on OnDuplicate) evidence {
 	return sameAmount
 }
 
-// Each duplicate has a separate payment. Every other row gets the strictest result among the payments that remain.
-func TestFilesFollowTheTable(t *testing.T) {
+// Each duplicate row must be matched to a different earlier payment. Every other row must be matched to the remaining
+// payment that it resembles most.
+func TestRandomFilesFollowTheDocumentedDuplicateRules(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		free, plan := paidCandidates(drawPlan(t)), drawPlan(t)
 		on := rapid.SampledFrom([]OnDuplicate{Stop, Skip}).Draw(t, "flag")
@@ -115,7 +119,8 @@ func TestFilesFollowTheTable(t *testing.T) {
 	})
 }
 
-// All invoices have one payee and amount. A second export renumbers or rewords some paid ones, and adds new ones.
+// All invoices have the same payee and amount. A second payment file changes the reference or text of some paid
+// invoices, and adds new invoices.
 func TestResolvingConflictsPaysExactlyTheNewInvoices(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		reference := rapid.SampledFrom([]string{"", "1", "2", "3"})
@@ -162,7 +167,7 @@ func TestRepeatedRowsIgnoresInvoiceTexts(t *testing.T) {
 	})
 }
 
-// Editing a signed row could pay it twice, so the user is never asked to.
+// A conflict asks the user to edit the row. If the row is already signed, editing it could cause a double payment.
 func TestASignedRowIsWithheldInsteadOfReportedAsAConflict(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.export("", ":a"), Stop, map[Status]int{Paid: 1})
@@ -174,13 +179,13 @@ func TestASignedRowIsWithheldInsteadOfReportedAsAConflict(t *testing.T) {
 	}
 }
 
-func TestARewordedRowOfAnUnfinishedRunStopsWithoutAFlag(t *testing.T) {
+func TestRewordedRowOfAnUnfinishedRunIsReportedAsADuplicate(t *testing.T) {
 	o := newOffice(t)
 	o.paidJournal(o.export("", ":a"))
 	o.pay(o.export("", ":b", "2:c"), Stop, map[Status]int{Duplicate: 1, Unsent: 1})
 }
 
-func TestAPaidReferenceWithAnotherAmountIsASuspect(t *testing.T) {
+func TestSameReferenceWithAnotherAmountIsAPossibleDuplicate(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 2, "B-7")
 	transfer(o.signer, supplier, 2, "")

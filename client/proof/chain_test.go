@@ -35,7 +35,7 @@ type chain struct {
 	oddly   bool // include unusual votes that only a dishonest validator would cast
 	txs     [][]byte
 	results []ledger.TxResult
-	height  int64 // of the first block
+	height  int64 // the height of the first block
 }
 
 var payer = func() *crypto.PrivateKey {

@@ -9,7 +9,7 @@ import (
 )
 
 // Changing any byte of a full proof's file makes it invalid.
-func TestNoChangedByteVerifies(t *testing.T) {
+func TestChangingAnyByteInvalidatesAFullProof(t *testing.T) {
 	h := newHistory(t, 4, 2)
 	data := append(mustJSON(t, h.full(t, 0)), '\n')
 	hash := h.hash()

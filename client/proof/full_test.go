@@ -36,9 +36,9 @@ var update = flag.Bool("update", false, "write the vectors anew")
 type history struct {
 	*chain
 	genesis string
-	all     []wire.ProofLink // the last block of each set of validators
-	links   []wire.ProofLink // the links and votes that chainproof.Shorten keeps
-	whole   []wire.ProofLink // the same links with all their votes
+	all     []wire.ProofLink // the signed header of each validator set's last block
+	links   []wire.ProofLink // the subset of those headers and votes that chainproof.Shorten keeps
+	whole   []wire.ProofLink // the same headers as in links, but with all their votes
 }
 
 func (h *history) hash() [32]byte { return sha256.Sum256([]byte(h.genesis)) }
@@ -277,7 +277,7 @@ func (c *chain) ethereumValue(t testing.TB, at int) {
 
 // The proofs in testdata match the generated ones, and are accepted or rejected as vectors.json specifies. Other
 // implementations use them too.
-func TestVectors(t *testing.T) {
+func TestFullProofVectorsAreUpToDateAndVerifyAsSpecified(t *testing.T) {
 	const dir = "testdata/full"
 	list, proofs := vectors(t)
 	files := map[string][]byte{}
@@ -316,7 +316,7 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// Changing a value, removing a link or reordering the links makes a full proof invalid.
+// A full proof becomes invalid if a signed header in its Links field is changed, removed or moved.
 func TestEveryChangeOfAFullProofIsRefused(t *testing.T) {
 	h := newHistory(t, 3, 2)
 	p, hash := h.full(t, 0), h.hash()
@@ -353,7 +353,7 @@ func TestReadAndReadFullRejectEachOthersFormat(t *testing.T) {
 }
 
 // A full proof stays below 200 kB after a set of 16 validators has been completely replaced ten times.
-func TestFullProofSizeAfterTenValidatorSets(t *testing.T) {
+func TestFullProofIsSmallAfterTenValidatorSetReplacements(t *testing.T) {
 	h := newHistory(t, 16, 160)
 	data := mustJSON(t, h.full(t, 0))
 	p, err := proof.ReadFull(data)

@@ -20,7 +20,7 @@ import (
 )
 
 // For each small block size, every transaction has a valid proof that shows exactly its outcome.
-func TestVerify(t *testing.T) {
+func TestVerifyAcceptsTheProofOfEveryTransactionInABlock(t *testing.T) {
 	for size := 1; size <= 17; size++ {
 		c := newChain(t, size)
 		for at := range size {
@@ -104,8 +104,8 @@ func changes(v reflect.Value, path string, try func(path string)) {
 }
 
 // Changing any value makes a proof invalid, whichever validators are trusted.
-func TestEveryChangeIsRefused(t *testing.T) {
-	for _, at := range []int{1, 2} { // applied, and refused
+func TestChangingAnyFieldInvalidatesAReceiptProof(t *testing.T) {
+	for _, at := range []int{1, 2} { // transaction 1 was applied, and transaction 2 was refused
 		c := newChain(t, 6)
 		c.missing, c.power = 1, 3
 		p := c.prove(t, at)
@@ -229,7 +229,7 @@ func TestEthereumValueProofNeedsTheSettlementAsset(t *testing.T) {
 }
 
 // A block can contain bytes that do not decode as a transaction. Their proof shows that they had no effect.
-func TestProofOfAnUndecodableTransaction(t *testing.T) {
+func TestUndecodableTransactionHasAValidProof(t *testing.T) {
 	c := newChain(t, 2)
 	c.txs[1], c.results[1] = []byte{0x99}, ledger.TxResult{Code: ledger.CodeMalformed}
 	p := c.prove(t, 1)

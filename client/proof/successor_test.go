@@ -13,7 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// successorOf returns a network that continues h from a height. Its genesis refers to a state file that does not exist.
+// successorOf returns a new network that replaces h's network at the given height. The state file that its genesis
+// refers to is not created.
 func successorOf(t *testing.T, h *history, height uint64) *history {
 	g := ledgertest.Genesis(ledger.PolicyOpen, "alice")
 	g.NetworkID = "proof-test-2"
@@ -62,7 +63,7 @@ func TestProofsVerifyOnlyAgainstTheirOwnNetworksGenesis(t *testing.T) {
 	}
 }
 
-func TestRefusalNamesAProofFromAfterTheExportedBlock(t *testing.T) {
+func TestCheckLineageReportsAProofNewerThanTheExportedState(t *testing.T) {
 	old := newHistory(t, 4, 0)
 	for exported, lost := range map[int64]bool{old.height: false, old.height - 1: true} {
 		trust, err := proof.Genesis([]byte(successorOf(t, old, uint64(exported)).genesis))
@@ -76,7 +77,7 @@ func TestRefusalNamesAProofFromAfterTheExportedBlock(t *testing.T) {
 	}
 }
 
-func TestOnlyATrustedGenesisProvesAssets(t *testing.T) {
+func TestProofYieldsAssetDetailsOnlyWithATrustedGenesis(t *testing.T) {
 	old := newHistory(t, 4, 1)
 	for h, want := range map[*history]int{old: len(ledgertest.Genesis(ledger.PolicyOpen, "alice").Assets), successorOf(t, old, uint64(old.height)): 1} {
 		full := h.full(t, 0)

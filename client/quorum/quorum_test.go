@@ -64,7 +64,8 @@ func (n network) validators(t *testing.T) *wire.Validators {
 	return v
 }
 
-// halted reports whether neither the connected validators nor a disconnected one can commit a block.
+// halted reports whether the chain cannot commit blocks. A commit needs over 2/3 of the voting power, held either by the
+// connected validators or by a single isolated validator.
 func (n network) halted(t *testing.T) bool {
 	var connected, alone, total uint64
 	for _, m := range n.members(t) {
@@ -78,7 +79,7 @@ func (n network) halted(t *testing.T) bool {
 	return max(connected, alone) <= total*2/3
 }
 
-// randomChange returns an operation of m0, and its kind or that of its only action.
+// randomChange returns a random validator change for member m0 to send, and a label for the kind of change.
 func (n network) randomChange(r *rand.Rand) (ledger.Operation, string) {
 	switch r.IntN(10) {
 	case 0:
@@ -124,8 +125,9 @@ func (n network) execute(t *testing.T, op ledger.Operation) (applied, halts bool
 	return true, true
 }
 
-// Every halt is predicted. A false alarm needs several actions, whose worst point may fall within a block.
-func TestPredictionMatchesTheLedger(t *testing.T) {
+// Assess must predict every chain halt. False alarms are allowed only for proposals with several actions, because these
+// can lose and regain the quorum within one block.
+func TestAssessPredictsEveryChainHalt(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(1000) {
 		r := rand.New(rand.NewPCG(seed, 0))

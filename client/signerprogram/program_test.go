@@ -136,7 +136,7 @@ func TestTheProgramGetsLiteralArgumentsAndTheTypedData(t *testing.T) {
 	}
 }
 
-func TestAFailureIsNamedAndEndsTheProgram(t *testing.T) {
+func TestSignerProgramFailureIsReportedAndPermanent(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"crash":                      "ended without an answer (exit status 7)",
 		"flood":                      "printed a line of more than 4096 bytes",
@@ -172,7 +172,7 @@ func TestAProgramThatHangsIsKilled(t *testing.T) {
 	}
 }
 
-func TestAnInterruptEndsTheWait(t *testing.T) {
+func TestSignDigestReturnsWhenItsContextIsCancelled(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

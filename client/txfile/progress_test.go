@@ -22,7 +22,7 @@ func anyOf(threshold uint64, keys ...crypto.Address) AccountProgress {
 	return a
 }
 
-func TestSurplusPrefersEarlySignersAndTheSendersKeys(t *testing.T) {
+func TestDroppingExtraSignaturesKeepsEarlySignersAndSenderKeys(t *testing.T) {
 	a := crypto.Address{1}
 	b := crypto.Address{2}
 	c := crypto.Address{3}
@@ -41,7 +41,8 @@ func TestSurplusPrefersEarlySignersAndTheSendersKeys(t *testing.T) {
 	}
 }
 
-// ledgerRule reports whether signers reach every threshold, and whether the ledger also finds each of them needed.
+// ledgerRule applies the ledger's signature rules. reached is true if the signers meet every account's threshold.
+// accepted is true if, in addition, no signer is redundant.
 func ledgerRule(accounts []AccountProgress, signers []crypto.Address) (reached, accepted bool) {
 	var needed []crypto.Address
 	for _, a := range accounts {
@@ -54,7 +55,7 @@ func ledgerRule(accounts []AccountProgress, signers []crypto.Address) (reached, 
 	return true, !slices.ContainsFunc(signers, func(s crypto.Address) bool { return !slices.Contains(needed, s) })
 }
 
-func TestTheLedgerAcceptsWhatRemainsAfterSurplus(t *testing.T) {
+func TestDroppingExtraSignaturesLeavesAValidSignerSet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pool := []crypto.Address{{1}, {2}, {3}, {4}, {5}, {6}}
 		p := &Progress{}
@@ -79,7 +80,7 @@ func TestTheLedgerAcceptsWhatRemainsAfterSurplus(t *testing.T) {
 	})
 }
 
-func TestARecordWithASurplusSignatureIsNotComplete(t *testing.T) {
+func TestPaymentRecordWithAnExtraSignatureIsNotComplete(t *testing.T) {
 	record := signedBy(t, "alice", "bob")
 	record.IsRecord = true
 	p, err := record.Progress(t.Context(), func(context.Context, crypto.Address) (*wire.Authority, error) {

@@ -71,7 +71,7 @@ func signedFile(t testing.TB) ([]byte, *File) {
 }
 
 // Releases 0.1.0 and 0.2.0 both wrote unsigned.json and signed.json with these bytes.
-func TestGoldenFiles(t *testing.T) {
+func TestGoldenTransactionFilesRoundTrip(t *testing.T) {
 	record := signedBy(t, "alice")
 	record.IsRecord = true
 	for name, f := range map[string]*File{"unsigned.json": signedBy(t), "signed.json": signedBy(t, "alice"), "record.json": record} {
@@ -103,7 +103,7 @@ func TestAWalletSignatureIsNormalised(t *testing.T) {
 	}
 }
 
-func TestMerge(t *testing.T) {
+func TestMergeCombinesSignaturesOnlyForTheSameTransaction(t *testing.T) {
 	f, other := signedBy(t, "alice"), signedBy(t, "carol")
 	other.Body.Nonce++
 	if f.Merge(other) || !f.Merge(signedBy(t, "bob", "alice")) || !bytes.Equal(marshal(t, f), marshal(t, signedBy(t, "alice", "bob"))) {
@@ -111,7 +111,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-func TestProgress(t *testing.T) {
+func TestProgressReportsMissingAndSuperfluousSignatures(t *testing.T) {
 	keys := []ledger.Key{
 		{Address: ledgertest.Address("one"), Weight: 1},
 		{Address: ledgertest.Address("two"), Weight: 2},
@@ -149,7 +149,7 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-func TestAMissingAccountIsNeverComplete(t *testing.T) {
+func TestSigningIsNeverCompleteIfTheAccountDoesNotExist(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	p, err := signedBy(t, "alice").Progress(t.Context(), func(context.Context, crypto.Address) (*wire.Authority, error) {
 		return nil, &client.Error{Name: client.NameNotFound}
@@ -159,7 +159,7 @@ func TestAMissingAccountIsNeverComplete(t *testing.T) {
 	}
 }
 
-func TestARecordBelongsToOneWriter(t *testing.T) {
+func TestPaymentRecordFileRejectsASecondWriter(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "record.json")
 	first, second := &RecordWriter{Path: path}, &RecordWriter{Path: path}
 	attempts := []*File{signedBy(t, "alice"), signedBy(t, "bob")}
@@ -176,7 +176,7 @@ func TestARecordBelongsToOneWriter(t *testing.T) {
 		t.Errorf("a second writer wrote the record: %v", err)
 	}
 	first.Close()
-	for i, want := range []bool{true, false} { // the first attempt has been replaced
+	for i, want := range []bool{true, false} { // attempt 0 counts as in use, because attempt 1 overwrote its file
 		if inUse, err := attempts[i].InUse(path); inUse != want || err != nil {
 			t.Errorf("after Close, attempt %d: in use %t, %v", i, inUse, err)
 		}

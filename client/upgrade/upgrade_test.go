@@ -60,17 +60,17 @@ func TestReadChainNeedsNoOldBlocks(t *testing.T) {
 	}
 }
 
-// The minimum height is accepted, and the error for a lower one states it.
-func TestCheckNotice(t *testing.T) {
+// CheckNotice accepts the earliest allowed upgrade height. For a lower height, its error states the minimum.
+func TestCheckNoticeEnforcesTheMinimumUpgradeHeight(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, c := range []struct {
 		notice, settled, every time.Duration
-		least                  uint64 // of a chain at height 1000
+		least                  uint64 // the minimum upgrade height if the chain is at height 1000
 	}{
 		{day, 0, 10 * time.Second, 1000 + 8640},
 		{day, 7 * day, 10 * time.Second, 1000 + 8*8640},
 		{day, 7 * day, 50 * time.Millisecond, 1000 + 8*1_728_000},
-		{time.Second, 0, time.Hour, 1003}, // the ledger's own bound, for the next block
+		{time.Second, 0, time.Hour, 1003}, // the ledger requires two blocks' notice after the next block
 		{0, 90 * day, time.Millisecond, 1003},
 	} {
 		ahead := func(height uint64) error {
