@@ -17,14 +17,14 @@ import (
 )
 
 func TestPageCostIsIndependentOfOtherUsersRecords(t *testing.T) {
-	f := newSerialFixture(t) // other tests make proposals
+	f := newSerialFixture(t) // not parallel, because other tests' proposals would change the cost
 	draft := f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusSeeOther, "").url
 	form := "/new?form=" + f.openForm()
 	if len(must(node.AllAssets(t.Context()))) <= maxAssetChoices { // false if the test is repeated
 		f.expect(f.request("GET", form, ""), http.StatusOK, ">USD</option>")
 	}
 
-	// A copy of the service has no background work that the meter would count.
+	// Use a copy of the service without background tasks, so that only the pages' RPC traffic is measured.
 	meter, s := devnettest.NewMeter(t, chain.RPC[0]), *f.service
 	s.Node = must(client.Dial(t.Context(), meter.URL))
 	measure := func(path string, show handler) devnettest.Traffic {
@@ -43,7 +43,8 @@ func TestPageCostIsIndependentOfOtherUsersRecords(t *testing.T) {
 		}
 		for path, show := range map[string]handler{"/": s.showList, draft: s.showDraft, "/proposals": s.showProposals, form: s.paymentForm} {
 			cost := measure(path, show)
-			if (round == 2 || round == 1 && path != form) && cost.Exceeds(before[path]) { // round 1 fills the form's one page
+			// The form's asset list grows in round 1.
+			if (round == 2 || round == 1 && path != form) && cost.Exceeds(before[path]) {
 				t.Errorf("%s: the cost grew from %+v to %+v", path, before[path], cost)
 			}
 			before[path] = cost

@@ -56,7 +56,7 @@ func TestNoncesNeverCollide(t *testing.T) {
 	}
 }
 
-func TestFormMakesOneDraft(t *testing.T) {
+func TestResubmittingAFormCreatesOnlyOneDraft(t *testing.T) {
 	f := newFixture(t)
 	token := f.openForm()
 	var clicks sync.WaitGroup
@@ -85,7 +85,7 @@ func TestFormOfADeletedDraftMakesNoSecondDraft(t *testing.T) {
 	f.sign(paid, f.keys[:2]...)
 	f.waitFor(paid, inState("paid"))
 	st.mu.Lock()
-	for i := range maxFinished { // only the last one is written, which deletes the paid draft
+	for i := range maxFinished { // writing the last of these drafts evicts the paid draft
 		d := draft{
 			ID:    crypto.Keccak256([]byte(strconv.Itoa(i))),
 			File:  f.draftFile(ledger.Nonce(100+i), "1"),
@@ -131,7 +131,7 @@ func TestInvalidFormsCreateNothing(t *testing.T) {
 	}
 }
 
-func TestImport(t *testing.T) {
+func TestImportValidatesFilesAndMergesTheirSignatures(t *testing.T) {
 	f := newFixture(t)
 	file := f.draftFile(f.reserve(), "100")
 	file.Body.Op.(*ledger.Transfer).Legs = append(transfer(f.account, f.payee, "100").Legs, transfer(f.account, f.payee, "23").Legs...)
@@ -168,7 +168,7 @@ func TestImport(t *testing.T) {
 		t.Fatalf("%d drafts", n)
 	}
 
-	// Signatures arrive in files too, and a surplus one does not stop the payment.
+	// Signatures can also be submitted in transaction files. An extra signature does not prevent the payment.
 	f.expect(f.submit(signed(file, f.keys[0])), http.StatusOK, "")
 	f.expect(f.submit(signed(file, f.keys[1:]...)), http.StatusOK, "")
 	f.waitFor(pathOf(file), inState("paid"))
@@ -178,7 +178,7 @@ func TestImport(t *testing.T) {
 	}
 }
 
-func TestRemovedKeyNeitherCountsNorBlocksAFile(t *testing.T) {
+func TestEarlierSignatureOfARemovedKeyIsIgnored(t *testing.T) {
 	f := newFixture(t)
 	file := signed(f.draftFile(9, "100"), f.keys[0])
 	f.expect(f.submit(file), http.StatusOK, "")
@@ -193,7 +193,7 @@ func TestRemovedKeyNeitherCountsNorBlocksAFile(t *testing.T) {
 	f.waitFor(pathOf(file), inState("paid"))
 }
 
-func TestNonceSpentOutsideTheService(t *testing.T) {
+func TestDraftFailsIfItsNonceIsSpentOutsideTheService(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.sign(draft, f.keys[0])
@@ -210,9 +210,9 @@ func TestExpiredDraftFailsAndFreesItsNonce(t *testing.T) {
 	f := newFixture(t)
 	file := f.draftFile(1, "1")
 	file.Body.ValidUntil = ledger.UnixTime(time.Now().Unix() + 1)
-	must(f.service.add(t.Context(), draft{File: file}, nil)) // an import would fail on a slow machine
+	must(f.service.add(t.Context(), draft{File: file}, nil)) // add it directly: it could expire before an HTTP import
 	eventually(t, "the draft expires", func() bool {
-		f.fund("1") // makes a block
+		f.fund("1") // commit a block, to advance block time
 		return strings.Contains(f.request("GET", pathOf(file), "").text, inState("failed"))
 	})
 	f.expect(f.submit(f.draftFile(1, "2")), http.StatusOK, "")
@@ -224,7 +224,7 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 	f.expect(f.request("POST", withdrawn+"/withdraw", ""), http.StatusSeeOther, "")
 	st := f.service.store
 	st.mu.Lock()
-	for i := range maxOpen - 1 + maxFinished { // in memory only, and never due
+	for i := range maxOpen - 1 + maxFinished { // fill the in-memory store with drafts that the service will not process
 		d := draft{ID: crypto.Keccak256([]byte(strconv.Itoa(i))), File: f.draftFile(ledger.Nonce(100+i), "1"), due: time.Now().Add(time.Hour)}
 		if i < maxFinished {
 			d.Outcome, d.Finished = "failed", time.Unix(int64(i), 0)
@@ -239,7 +239,7 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 
 	cancellation := f.expect(f.request("POST", withdrawn+"/cancel", ""), http.StatusSeeOther, "").url
 	st.mu.Lock()
-	delete(st.drafts, crypto.Keccak256([]byte("1"))) // leaves room for one of the two drafts that now finish
+	delete(st.drafts, crypto.Keccak256([]byte("1"))) // the next two drafts to finish will exceed maxFinished by one
 	st.mu.Unlock()
 	f.sign(cancellation, f.keys[:2]...)
 	f.waitFor(cancellation, inState("applied"))

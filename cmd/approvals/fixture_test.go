@@ -103,13 +103,13 @@ type fixture struct {
 	site, apiKey    string
 	service         *Service
 	stop            func() error
-	offline, holds  atomic.Bool            // the proxy fails every call, or every submission
+	offline, holds  atomic.Bool            // offline makes the proxy fail every call; holds, only submissions
 	pruned          atomic.Bool            // the node no longer has the blocks that could prove an outcome
 	noHistory       atomic.Bool            // the node answers ledger_listDebits with an error
 	heldTransaction atomic.Pointer[[]byte] // the latest submission that the proxy did not forward
 	failing         atomic.Pointer[string] // the proxy fails the calls that contain this text
 	submissions     atomic.Int64           // counts the attempts to send a transaction
-	manual          bool                   // the service starts without its sender, so that the test decides when each draft is advanced
+	manual          bool                   // disables background sending; the test calls advance itself
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -166,7 +166,7 @@ func (f *fixture) startProxy() string {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}
-		if f.noHistory.Load() { // the other method rejects the parameters
+		if f.noHistory.Load() { // cause an error by calling a method that rejects these parameters
 			body = bytes.ReplaceAll(body, []byte("ledger_listDebits"), []byte("ledger_status"))
 			r.ContentLength = int64(len(body))
 		}
@@ -185,7 +185,7 @@ func (f *fixture) startProxy() string {
 	return proxy.URL
 }
 
-// start runs a new service on the directory. If it cannot start, the previous one stays the fixture's service.
+// start runs a new service on the fixture's directory. If that fails, f.service is unchanged.
 func (f *fixture) start() error {
 	if f.manual {
 		return f.startWithoutSender()
@@ -223,7 +223,7 @@ func (f *fixture) startWithoutSender() error {
 func (f *fixture) copyDir(dir string) string {
 	copied := f.TempDir()
 	began := must(changeTime(copied))
-	eventually(f.T, "the file system's clock ticks", func() bool { // as it does before any real restore
+	eventually(f.T, "the file system's clock ticks", func() bool { // so that the copies get a later ctime
 		check(f.T, os.Chtimes(copied, time.Time{}, time.Now()))
 		return !must(changeTime(copied)).Equal(began)
 	})
@@ -240,7 +240,7 @@ func (f *fixture) restart() {
 	check(f.T, f.start())
 }
 
-// reply is a response. text has no HTML escapes.
+// reply is an HTTP response. raw is its body, and text is the body with HTML entities decoded.
 type reply struct {
 	status         int
 	raw, text, url string

@@ -17,8 +17,9 @@ func (f *fixture) payOutside(file *txfile.File) {
 	must(node.SubmitAndWait(f.Context(), must(signed(file, f.keys[:2]...).Raw(node.Network()))))
 }
 
-// The backup is taken during a send, and only the state file is restored, as rsync would do.
-func TestRestoredDraftWaitsForSend(t *testing.T) {
+// The test backs up a draft's state file while the draft is being sent, withdraws the draft, and restores the file. The
+// service must not resume sending until it is asked to.
+func TestDraftRestoredFromBackupIsNotSentAutomatically(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.holds.Store(true)
@@ -34,7 +35,7 @@ func TestRestoredDraftWaitsForSend(t *testing.T) {
 	f.expect(f.request("GET", "/", ""), http.StatusOK, "waits for someone to press Send")
 	f.expect(f.submit(f.file(draft).Without(f.file(draft).Signers())), http.StatusOK, "waits for the Send button")
 
-	f.expect(f.submit(f.file(draft)), http.StatusOK, "") // a program asks again
+	f.expect(f.submit(f.file(draft)), http.StatusOK, "") // submitting the fully signed file sends the draft
 	f.waitFor(draft, inState("paid"))
 	f.expect(f.request("POST", draft+"/send", ""), http.StatusSeeOther, "")
 	f.expect(f.request("POST", f.create("1")+"/send", ""), http.StatusConflict, "needs more signatures")
@@ -61,13 +62,13 @@ func TestDeclineNeedsAReason(t *testing.T) {
 	f.waitFor(draft, inState("paid"))
 }
 
-func TestExpiredDraftShowsTheCopyThatPaidIt(t *testing.T) {
+func TestExpiredDraftShowsThatAnotherTransactionPaidIt(t *testing.T) {
 	f := newFixture(t)
 	file := f.draftFile(1, "1")
 	file.Body.ValidUntil = ledger.UnixTime(time.Now().Unix())
 	must(f.service.add(t.Context(), draft{File: file}, nil))
 	eventually(t, "the draft expires", func() bool {
-		f.fund("1") // makes a block
+		f.fund("1") // commit a block, to advance block time
 		return strings.Contains(f.request("GET", pathOf(file), "").text, inState("failed"))
 	})
 	f.payOutside(f.draftFile(1, "1"))
@@ -88,7 +89,7 @@ func TestCorrectionReplacesAWithdrawnDraft(t *testing.T) {
 	f.expect(f.request("GET", pathOf(wrong), ""), http.StatusOK, "0.90 USD")
 }
 
-func TestUnreadableNonceSpenderCausesAWarning(t *testing.T) {
+func TestPageWarnsIfTheConflictingTransactionCannotBeFetched(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.payOutside(f.draftFile(f.file(draft).Body.Nonce, "7"))
@@ -111,7 +112,7 @@ func TestDraftCanHaveALongerValidity(t *testing.T) {
 	f.expect(f.submit(file), http.StatusOK, "--nonce 9 --valid-for 7d")
 }
 
-func TestWalletAccepts(t *testing.T) {
+func TestWalletAcceptsOnlyHTTPSOrLoopbackURLs(t *testing.T) {
 	for nodeURL, want := range map[string]bool{
 		"https://node.example/rpc": true, "http://127.0.0.1:8545": true, "http://localhost": true,
 		"http://node.example": false, "wss://node.example": false, "https://": false, "node.example": false, "%": false,

@@ -29,7 +29,7 @@ func TestRepeatedSignatureDoesNotSendAnOldDraft(t *testing.T) {
 	}
 }
 
-func TestDeclineStopsSendingEvenIfItsReasonDoesNotFit(t *testing.T) {
+func TestDeclineStopsSendingEvenIfTheListOfReasonsIsFull(t *testing.T) {
 	f := newFixture(t)
 	f.holds.Store(true)
 	draft := f.create("1")

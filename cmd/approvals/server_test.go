@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-func TestOtherSitesCannotUseAKeylessService(t *testing.T) {
+func TestServiceWithoutAPIKeysRejectsCrossSiteRequests(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	posts := []string{
@@ -70,7 +70,7 @@ func TestKeysAreRequiredOffLoopback(t *testing.T) {
 	}
 }
 
-func TestKeysAndScopes(t *testing.T) {
+func TestApprovalsServiceEnforcesAPIKeysAndScopes(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.template.KeysFile = filepath.Join(t.TempDir(), "keys.toml")
@@ -119,7 +119,7 @@ func TestKeysAndScopes(t *testing.T) {
 	check(t, f.start())
 }
 
-func TestMalformedSignatures(t *testing.T) {
+func TestMalformedSignaturesAndVotesAreRejected(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	for _, text := range []string{"", "0x", "0xzz", "0x" + strings.Repeat("00", 65), "0x" + strings.Repeat("ff", 65), "0x" + strings.Repeat("11", 64)} {
@@ -145,7 +145,7 @@ func TestApprovalPagesEscapeUserText(t *testing.T) {
 	f.expect(f.request("GET", "/", ""), http.StatusOK, `<b>ref</b>\u3164`)
 }
 
-func TestHandoversHaveAWarning(t *testing.T) {
+func TestDraftsThatGiveAwayControlShowAWarning(t *testing.T) {
 	f := newFixture(t)
 	one, expiry := must(ledger.ParseAmount("1")), ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	for i, op := range []ledger.Operation{

@@ -31,7 +31,7 @@ func TestSendingResumesAfterARestart(t *testing.T) {
 	check(t, f.start())
 	eventually(t, "the payee is paid without a request", func() bool { return f.received() == "100" })
 
-	// This is a crash after the block, before the outcome is stored.
+	// Simulate a crash after the transaction was committed but before the service stored its outcome.
 	check(t, f.stop())
 	check(t, os.WriteFile(f.path(draft, stateSuffix), state, 0o600))
 	check(t, f.start())
@@ -41,7 +41,7 @@ func TestSendingResumesAfterARestart(t *testing.T) {
 	}
 }
 
-func TestRejectionIsNotAFailure(t *testing.T) {
+func TestDraftRejectedByTheNodeIsRetriedUntilPaid(t *testing.T) {
 	f := newFixture(t)
 	file := signed(f.draftFile(1, "15000"), f.keys[:2]...)
 	f.expect(f.submit(file), http.StatusOK, "")
@@ -63,7 +63,7 @@ func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
 	}
 	withdraw(f.create("1"), "Nobody signed it here")
 
-	// An approver kept a copy, and finishes it outside the service.
+	// An approver keeps a copy of the withdrawn draft, adds the last signature, and submits it directly to a node.
 	copied := f.create("2")
 	f.sign(copied, f.keys[0])
 	withdraw(copied, "It can still be paid. Its signatures stay valid")
@@ -96,7 +96,7 @@ func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
 	}
 }
 
-// The sender has read a complete draft just before a clerk withdraws it.
+// A user withdraws a fully signed draft just after the background sender has loaded it. The draft must not be sent.
 func TestWithdrawalStopsAnAttemptThatHasNotBegun(t *testing.T) {
 	f := newFixture(t)
 	page := f.create("1")
@@ -110,7 +110,7 @@ func TestWithdrawalStopsAnAttemptThatHasNotBegun(t *testing.T) {
 	}
 }
 
-func TestUnreachableNodeDecidesNothing(t *testing.T) {
+func TestUnreachableNodeBlocksSigningButNotWithdrawal(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.offline.Store(true)
@@ -124,7 +124,7 @@ func TestUnreachableNodeDecidesNothing(t *testing.T) {
 	f.expect(f.request("POST", draft+"/withdraw", ""), http.StatusSeeOther, "")
 }
 
-// Either draft may have been paid from a copy, in a block that the node has pruned.
+// Someone may have submitted either draft outside the service, in a block that the node has since pruned.
 func TestPrunedNodeLeavesTheOutcomeUnknown(t *testing.T) {
 	f := newFixture(t)
 	drafts := []string{f.create("1"), f.create("2")}
@@ -152,7 +152,7 @@ func TestOneServicePerDirectory(t *testing.T) {
 	f.restart()
 }
 
-func TestDamagedDirectory(t *testing.T) {
+func TestServiceRefusesToStartWithCorruptDraftFiles(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	check(t, f.stop())
@@ -170,7 +170,8 @@ func TestDamagedDirectory(t *testing.T) {
 		}
 		check(t, os.WriteFile(name, intact, 0o600))
 	}
-	// The error's advice leaves only the state file, as a crash during creation does.
+	// The service starts once the transaction file is removed. A crash while creating a draft also leaves only the state
+	// file.
 	check(t, os.Remove(f.path(draft, fileSuffix)))
 	check(t, f.start())
 	f.expect(f.request("GET", draft, ""), http.StatusNotFound, "no such draft")

@@ -67,7 +67,7 @@ func TestStalePageKeepsTheSignatureButDoesNotSend(t *testing.T) {
 	}
 }
 
-func TestFailedRecheckIsAnErrorOnAPrunedNodeToo(t *testing.T) {
+func TestFailedDuplicateCheckIsAnErrorEvenOnAPrunedNode(t *testing.T) {
 	f := newManualFixture(t)
 	f.create("1")
 	f.noHistory.Store(true)
@@ -77,7 +77,7 @@ func TestFailedRecheckIsAnErrorOnAPrunedNodeToo(t *testing.T) {
 	}
 }
 
-func TestSurplusSignatureSendsOnlyInAFullySignedFile(t *testing.T) {
+func TestExtraSignatureResendsADraftOnlyIfItsFileIsFullySigned(t *testing.T) {
 	for name, add := range map[string]func(f *fixture, file *txfile.File){
 		"page":         func(f *fixture, file *txfile.File) { f.sign(pathOf(file), f.keys[2]) },
 		"file":         func(f *fixture, file *txfile.File) { f.submit(signed(file, f.keys[2])) },
@@ -100,7 +100,7 @@ func TestSurplusSignatureSendsOnlyInAFullySignedFile(t *testing.T) {
 	}
 }
 
-func TestDuplicateOutlastsThePeriodWhileItsDraftWaits(t *testing.T) {
+func TestDuplicateWarningDoesNotExpireWhileADraftIsOpen(t *testing.T) {
 	f := newManualFixture(t)
 	waiting := f.create("1")
 	f.create("1")
@@ -143,7 +143,7 @@ func TestPagesSayWhetherACancellationCameInTime(t *testing.T) {
 			if c.winner == "copy" {
 				return
 			}
-			// Earlier releases did not store this field, which is the last one.
+			// Remove the final "replaced" field, to simulate a state file from an earlier release.
 			state, _, _ := bytes.Cut(must(os.ReadFile(f.path(loser, stateSuffix))), []byte(`,"replaced"`))
 			check(t, os.WriteFile(f.path(loser, stateSuffix), append(state, '}'), 0o600))
 			f.restart()

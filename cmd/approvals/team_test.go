@@ -26,9 +26,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// TestRandomTeam plays a clerk and three approvers of two accounts in random order, with key changes, restarts, restores,
-// an unreachable node, lapsed sign-ins and pages that were left open. After each move, it compares the service with
-// a model of the package's three rules.
+// This test simulates a clerk and three approvers who act on two accounts in random order. It mixes in key changes,
+// restarts, restores, node outages, expired sessions and stale pages. After each step, it compares the service with a
+// model of the package's three rules: see checkReview, checkSending and checkOutcome.
 func TestRandomTeam(t *testing.T) {
 	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("CAMPAIGN_SEED"), "1"), 10, 64))
 	teams := max(1, must(strconv.Atoi(cmp.Or(os.Getenv("CAMPAIGN_PERCENT"), "0"))))
@@ -38,21 +38,22 @@ func TestRandomTeam(t *testing.T) {
 	}
 }
 
-// modelDraft is what the team has done to a draft.
+// modelDraft is the expected state of a draft after the simulated users' actions.
 type modelDraft struct {
-	file                      *txfile.File // with the signatures that the service has accepted
+	file                      *txfile.File // includes the signatures that the service has accepted
 	asked, rejected, declined bool
 	withdrawn                 bool
 	tab                       openPage // the page that an approver has left open, if any
 }
 
-// openPage is the form of a draft's page, and what the model knew when the page was loaded.
+// openPage is a draft page left open in a browser. It holds the page's form fields, and the duplicate payments that
+// existed when it was loaded.
 type openPage struct {
 	form string
 	duplicates
 }
 
-// duplicates has the sorted paths of the other transactions that pay a draft's invoice.
+// duplicates lists the other transactions that pay the same invoice as a draft, as sorted URL paths.
 type duplicates struct{ paid, open []string }
 
 func (d duplicates) exist() bool { return len(d.paid)+len(d.open) > 0 }
@@ -77,7 +78,7 @@ type team struct {
 	backedUp       []modelDraft
 	history        []string
 	nextInvoice    int
-	reached        map[string]int // counts the rare situations
+	reached        map[string]int // how often each rare scenario occurred
 }
 
 func newTeam(t *testing.T, random *rand.Rand) *team {
@@ -109,7 +110,8 @@ func (g *team) play(moves int) {
 		switch n := g.random.IntN(10); {
 		case len(open) == 0 || n < 2 && len(open) < 4:
 			g.enter()
-		case n < 4 && slices.ContainsFunc(open, func(d *modelDraft) bool { return d.asked && d.rejected }): // a rare state
+		// Restart while a rejected draft is being retried.
+		case n < 4 && slices.ContainsFunc(open, func(d *modelDraft) bool { return d.asked && d.rejected }):
 			g.restartService()
 		case n < 7:
 			onDrafts[g.random.IntN(len(onDrafts))](open[g.random.IntN(len(open))])
@@ -155,7 +157,7 @@ func sameInvoice(a, b *txfile.File) bool {
 	return isPayment && reflect.DeepEqual(a.Body.Op, paidFrom(a.Body.Sender, b))
 }
 
-// paidFrom returns the payment of a file with another payer.
+// paidFrom returns the file's transfer with its payer replaced by account.
 func paidFrom(account crypto.Address, file *txfile.File) ledger.Operation {
 	leg := file.Body.Op.(*ledger.Transfer).Legs[0]
 	leg.From = account
@@ -168,12 +170,12 @@ func (g *team) signIn(next string) reply {
 	return r
 }
 
-// visit reads a page with the API key, which leaves the browser's sign-in as it is.
+// visit fetches a page using the API key, so the simulated browser session is unaffected.
 func (g *team) visit(page string) string {
 	return g.expect(g.request("GET", page, "", "Authorization", "Bearer "+g.secret), http.StatusOK, "</html>").text
 }
 
-// withKey runs a step of the command line.
+// withKey runs step with requests authenticated by the API key, as the CLI's requests are.
 func (g *team) withKey(step func()) {
 	g.apiKey = g.secret
 	step()
@@ -182,8 +184,8 @@ func (g *team) withKey(step func()) {
 
 var nextField = regexp.MustCompile(`name="next" value="([^"]*)"`)
 
-// press posts a form from the browser, and returns the draft that it leads to. If the sign-in has lapsed, it checks
-// that both of the following pages say so (rule 3), and returns "".
+// press posts a form with the session cookie, and returns the redirect target. If the session has expired, it signs in
+// again and returns "". The pages before and after that sign-in must both say that the action was not performed.
 func (g *team) press(page, target, body string) string {
 	r := g.request("POST", target, body, "Cookie", g.cookie)
 	if r.status != http.StatusUnauthorized {
@@ -200,7 +202,8 @@ func (g *team) press(page, target, body string) string {
 	return ""
 }
 
-// invoice returns a recent invoice or a new one. Some exceed the balance, and some pay an unlisted payee.
+// invoice returns the payment for a recent or new invoice. Some payments exceed the balance, and some go to a payee who
+// is not in the address book.
 func (g *team) invoice() ledger.Leg {
 	g.nextInvoice += g.random.IntN(2)
 	n := g.nextInvoice + g.random.IntN(2)
@@ -267,8 +270,8 @@ func (g *team) importFile(file *txfile.File) {
 	})
 }
 
-// usePage chooses between the open page and a reload, and reports whether the chosen page lacks a duplicate. A page shows
-// one duplicate for each row, so usePage reloads if the answer depends on which one that is.
+// usePage randomly keeps or reloads the draft's open page, and reports whether the page is missing a duplicate warning.
+// A page shows only one duplicate per row, so usePage always reloads if the result depends on which duplicate was shown.
 func (g *team) usePage(d *modelDraft) (stale bool) {
 	now, shown := g.duplicatesOf(d), d.tab.duplicates
 	stale = now.exist() && !shown.exist() || len(now.paid) > 0 && len(shown.paid) == 0
@@ -281,7 +284,8 @@ func (g *team) usePage(d *modelDraft) (stale bool) {
 	return stale
 }
 
-// approve adds a signature. A surplus one comes from a page that was opened before the draft was complete.
+// approve signs a draft with a random key. The draft may already have enough signatures, as happens if an approver signs
+// from an outdated page.
 func (g *team) approve(d *modelDraft) {
 	key := g.keys[g.random.IntN(len(g.keys))]
 	if d.withdrawn || d.asked || d.file.SignedBy(key.Address()) {
@@ -332,7 +336,8 @@ func (g *team) withdraw(d *modelDraft) {
 	}
 }
 
-// replace submits another file with a draft's nonce, which must succeed exactly if the nonce's drafts are withdrawn.
+// replace submits a different transaction with d's nonce. The service must accept it if and only if all drafts with that
+// nonce are withdrawn.
 func (g *team) replace(d *modelDraft) {
 	g.account = d.file.Body.Sender
 	file := g.newFile(d.file.Body.Nonce, &ledger.Transfer{Legs: []ledger.Leg{g.invoice()}})
@@ -343,7 +348,8 @@ func (g *team) replace(d *modelDraft) {
 	g.withKey(func() { g.expect(g.submit(file), http.StatusConflict, "withdraw it and submit this file again") })
 }
 
-// payCopy spends a draft's nonce outside the service, with a rebuilt copy if the account can afford one.
+// payCopy spends d's nonce outside the service. It sends d's operation if that would succeed, and otherwise a small
+// transfer.
 func (g *team) payCopy(d *modelDraft) {
 	g.note("pay outside", d)
 	g.account = d.file.Body.Sender
@@ -425,7 +431,7 @@ func (g *team) restore() {
 	}
 }
 
-// wait lets a day pass for the requests.
+// wait advances the service's clock by a day, so that all requests to send a draft expire.
 func (g *team) wait() {
 	g.note("wait", nil)
 	g.template.clockOffset += 24 * time.Hour
@@ -463,7 +469,8 @@ func (g *team) duplicatesOf(d *modelDraft) (found duplicates) {
 	return found
 }
 
-// checkReview checks rule 1: each warning precedes the Sign or Send button exactly if it applies. The page stays open.
+// checkReview loads a draft's page, and checks that exactly the expected warnings appear above the Sign or Send button.
+// It saves the page in d.tab.
 func (g *team) checkReview(d *modelDraft) {
 	button := `id="sign"`
 	if g.complete(d) {
@@ -498,8 +505,8 @@ func (g *team) checkReview(d *modelDraft) {
 	}
 }
 
-// checkSending checks rule 2: the sender submits a draft exactly if someone has just asked for it.
-// The sender also learns the outcome of a finished draft that a restore has reopened.
+// checkSending checks that the service submits a draft if and only if a user has recently asked it to. It also processes
+// finished drafts, because restoring a backup can erase their outcomes.
 func (g *team) checkSending() {
 	for i := range g.drafts {
 		d := &g.drafts[i]
@@ -521,7 +528,8 @@ func (g *team) checkSending() {
 	}
 }
 
-// checkOutcome checks rule 3: a page says what spent its draft's nonce, and never says Failed of a paid invoice.
+// checkOutcome checks that a draft's page shows which transaction spent its nonce. If another transaction paid the same
+// invoice, the page must warn against paying again.
 func (g *team) checkOutcome(d *modelDraft) {
 	spender := g.spent[slotOf(d.file)]
 	if spender == nil {

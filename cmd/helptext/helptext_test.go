@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestWrap(t *testing.T) {
+func TestWrapBreaksLinesAtTheColumnLimit(t *testing.T) {
 	word := func(n int) string { return strings.Repeat("é", n) }
 	for _, c := range [][3]string{
 		{"", "", ""},

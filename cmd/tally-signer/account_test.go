@@ -18,13 +18,13 @@ func (k *token) keyCommand(verb string) (code int, out, problems string) {
 	return k.run(append([]string{"key", verb}, k.module()...)...)
 }
 
-// objects returns the files of the token's keys. SoftHSM stores each half of a key in a separate file.
+// objects returns the paths of the token's key files. SoftHSM stores public and private keys in separate files.
 func (k *token) objects() []string {
-	files, _ := filepath.Glob(filepath.Join(k.dir, "tokens", "*", "*-*.object")) // the pattern is valid
+	files, _ := filepath.Glob(filepath.Join(k.dir, "tokens", "*", "*-*.object")) // Glob fails only on a malformed pattern
 	return files
 }
 
-// newAccountKey generates a key on a token that has none, and returns its address and the files of its halves.
+// newAccountKey generates a key pair on an empty token, and returns its address and its private and public key files.
 func (k *token) newAccountKey() (address, private, public string) {
 	k.t.Helper()
 	code, address, problems := k.keyCommand("new")
@@ -36,13 +36,13 @@ func (k *token) newAccountKey() (address, private, public string) {
 	if err != nil {
 		k.t.Fatal(err)
 	}
-	if bytes.Contains(data, []byte("account")) { // the label of a private key is encrypted
+	if bytes.Contains(data, []byte("account")) { // only the public key's file has the label in plain text
 		slices.Reverse(files)
 	}
 	return address, files[0], files[1]
 }
 
-func TestKeyShowRejectsHalvesOfDifferentKeys(t *testing.T) {
+func TestKeyShowRejectsAMismatchedKeyPair(t *testing.T) {
 	k := newToken(t)
 	address, private, public := k.newAccountKey()
 	if code, out, problems := k.keyCommand("show"); code != 0 || out != address {
@@ -61,7 +61,7 @@ func TestKeyShowRejectsHalvesOfDifferentKeys(t *testing.T) {
 	}
 }
 
-func TestKeyNewRefusesIfEitherHalfExists(t *testing.T) {
+func TestKeyNewFailsIfThePublicOrPrivateKeyExists(t *testing.T) {
 	for lost, showSays := range map[string]string{"private": "no secp256k1 key", "public": "find the public half"} {
 		t.Run(lost, func(t *testing.T) {
 			k := newToken(t)

@@ -108,7 +108,7 @@ func (k *token) init(home string) (public ed25519.PublicKey) {
 }
 
 // If the HSM is misconfigured or unavailable, the error names the problem and nothing is signed.
-func TestMisconfiguredHSM(t *testing.T) {
+func TestMisconfiguredHSMIsReportedWithItsCause(t *testing.T) {
 	k := newToken(t)
 	wrong, noLibrary := filepath.Join(k.dir, "wrong"), filepath.Join(k.dir, "library.so")
 	if err := errors.Join(os.WriteFile(wrong, []byte("4321"), 0o600), os.WriteFile(noLibrary, []byte("text"), 0o600)); err != nil {
@@ -138,10 +138,10 @@ func TestMisconfiguredHSM(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(k.dir, "tokens")); err != nil {
 		t.Fatal(err)
 	}
-	refused("a module that is gone", 1, "HSM "+library, start...) // the HSM may return without an operator's help
+	refused("a module that is gone", 1, "HSM "+library, start...) // not a configuration error: the outage may be temporary
 }
 
-func TestProveKeyInHSM(t *testing.T) {
+func TestProveCommandProvesPossessionOfAnHSMKey(t *testing.T) {
 	k := newToken(t)
 	home := filepath.Join(k.dir, "home")
 	public := k.init(home)

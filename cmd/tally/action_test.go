@@ -13,9 +13,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A member card and the equivalent JSON fields give the same action. A card that was altered or is for another network
-// is rejected.
-func TestParseAdmission(t *testing.T) {
+// A member card (a signed membership application) is parsed into an AdmitMemberAction with the same values. A card that
+// was altered or is for another network is rejected.
+func TestParseAdmissionAcceptsOnlyValidMemberCards(t *testing.T) {
 	home, network := nodehome.Dir(t.TempDir()+"/node"), &ledger.Network{ID: "clearing"}
 	if _, err := nodehome.Init(home, config.Default()); err != nil {
 		t.Fatal(err)

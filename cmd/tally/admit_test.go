@@ -26,7 +26,7 @@ func TestAdmitRejectsFlagsThatDoNotApply(t *testing.T) {
 	}
 }
 
-func TestAdmitExitCodes(t *testing.T) {
+func TestAdmitExitCodeReflectsTheRowStatus(t *testing.T) {
 	offline := &client.Error{Name: client.NameUnreachable, Message: "offline"}
 	for _, test := range []struct {
 		status  admission.Status

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestAllowanceFlagsNeverWidenARight(t *testing.T) {
+func TestEmptyOrAmbiguousAllowanceFlagsAreRejected(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv(apiKeyVariable, "invalid key") // if validation wrongly passes, the command still fails before it connects
 	const grant = "allowance grant --spender ADDRESS MONEY --expires-in 1d "

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestExpiresInFirstPeriod(t *testing.T) {
+func TestAllowanceExpiringInItsFirstPeriodIsDetected(t *testing.T) {
 	const day = 24 * 3600
 	now := time.Date(2026, 12, 30, 0, 0, 0, 0, time.UTC)
 	for _, c := range []struct {

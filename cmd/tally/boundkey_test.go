@@ -82,15 +82,15 @@ func capture(ts *testscript.TestScript, neg bool, arguments []string) {
 	ts.Setenv(arguments[0], match[1])
 }
 
-// startKeyChanger starts a gateway that calls the node with the key before, until the first submission. It loses
-// that submission's receipt, and uses the key after from then on.
+// startKeyChanger starts a proxy that simulates an API key change during a payment. It forwards calls with the key
+// `before` up to the first submission, whose response it drops. Later calls use the key `after`.
 func startKeyChanger(t *testing.T, url, before, after string) string {
 	var mu sync.Mutex // guards key
 	key := before
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		body, _ := io.ReadAll(r.Body) // the node rejects an incomplete call
+		body, _ := io.ReadAll(r.Body) // ignore the error: the node rejects a truncated request
 		request, _ := http.NewRequest(http.MethodPost, url, bytes.NewReader(body))
 		request.Header = client.Header(key)
 		request.Header.Set("Content-Type", "application/json")

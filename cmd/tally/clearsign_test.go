@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// All transaction signing goes through the code that first shows the transaction. Other source files may sign only
-// member cards and consensus key proofs.
+// Only clearsign.go may call the signing methods, because it shows each transaction to the user before signing.
 func TestOnlyWhatWasShownIsSigned(t *testing.T) {
 	signs := regexp.MustCompile(`\.(Pay|Sign|SignRandomized|SignDigest|SignHash|SignTypedData)\(`)
 	files, err := filepath.Glob("*.go")

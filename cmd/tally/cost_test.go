@@ -22,7 +22,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// flooder is Bank A of twoMembers, which creates records that involve a victim.
+// flooder creates many assets, holds and other ledger objects, to try to make the victim account's commands expensive.
+// It signs as Bank A of the twoMembers genesis.
 type flooder struct {
 	t      *testing.T
 	node   *client.Client
@@ -52,7 +53,7 @@ func (f *flooder) apply(n int, op func(i int) ledger.Operation) []wire.Event {
 	return events
 }
 
-// flood creates n assets, and fewer records of every other kind.
+// flood creates n assets, and a fixed number of balances, allowances, holds, accounts and proposals.
 func (f *flooder) flood(n int) {
 	own, one := f.signer.Address(), ledger.NewAmount(1)
 	created := f.apply(n, func(i int) ledger.Operation {
@@ -121,7 +122,8 @@ func TestCommandsCostTheSameWhateverOthersCreate(t *testing.T) {
 	f := newFlooder(t)
 	url := f.node.URLs()[0]
 	meter := devnettest.NewMeter(t, url)
-	// A command that reads one page of a list reaches its limit in round 1.
+	// fixedFrom maps each command to the round after which its RPC traffic must stop growing. The value is 1 for
+	// commands that read one page of a list, because round 1 fills that page.
 	fixedFrom := map[string]int{
 		"transfer --to FLOODER --asset COIN --amount 1 --build FILE": 0,
 		"proposal vote 1 yes --build FILE":                           0,
@@ -157,7 +159,8 @@ func TestCommandsCostTheSameWhateverOthersCreate(t *testing.T) {
 	}
 }
 
-// checkRemovalWarnings checks that a sample is never presented as the total, and follows the warning's advice.
+// checkRemovalWarnings checks that the warning about removing a member marks its partial counts with "at least". It then
+// checks that the suggested command, `tally member sponsored`, prints the exact totals.
 func (f *flooder) checkRemovalWarnings() {
 	for member, want := range map[crypto.Address]struct {
 		named int
@@ -173,7 +176,8 @@ func (f *flooder) checkRemovalWarnings() {
 	}
 }
 
-// checkBalancePages checks that pages add up to the whole account. Height 0 is served by the receipt index.
+// checkBalancePages checks that `tally account show` lists the same balances with and without paging, at the latest
+// height and at height 0.
 func (f *flooder) checkBalancePages(url string) {
 	show := func(flags ...string) (d accountDocument) {
 		out := runs(f.t, exitOK, append([]string{"account", "show", "--json", "--rpc", url}, flags...)...)

@@ -65,7 +65,7 @@ func TestNamedCommandsExist(t *testing.T) {
 	}
 }
 
-// A devnet without --protocol starts with a security warning.
+// Help text must suggest --protocol latest, because a devnet started without --protocol prints a security warning.
 func TestHelpSuggestsDevnetsWithTheLatestProtocol(t *testing.T) {
 	root := newRoot()
 	check := func(c *cobra.Command) {
@@ -94,7 +94,7 @@ func TestHelpSaysWhereTheManualIsInstalled(t *testing.T) {
 	}
 }
 
-// eachCommand visits the commands that have none beneath them.
+// eachCommand calls visit for every leaf command under c.
 func eachCommand(c *cobra.Command, visit func(*cobra.Command)) {
 	if !c.HasSubCommands() {
 		visit(c)

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// schema7Index returns the index of a short chain, with the tables of release 0.4.0.
+// schema7Index returns an explorer database for a short chain, downgraded to schema version 7 (release 0.4.0).
 func schema7Index(t *testing.T) (explorertest.Database, *store.Store) {
 	t.Helper()
 	d, chain := explorertest.SQLite(t), explorertest.New(t, 1)
@@ -35,7 +35,7 @@ func schema7Index(t *testing.T) (explorertest.Database, *store.Store) {
 }
 
 func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // the command lowers the limit
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // restore the memory limit, which the command lowers
 	d, db := schema7Index(t)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/offline" {
@@ -55,7 +55,7 @@ func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
 		{[]string{"--rpc", node.URL, "--from", "0"}, `belongs to network "other"`, false},
 		{[]string{"--rpc", node.URL + "/offline"}, "no node is reachable; serving", true},
 	} {
-		// The address is in use, so the command ends if it gets as far as serving.
+		// The --listen address is already in use, so the command exits instead of serving forever.
 		var out bytes.Buffer
 		execute(t.Context(), append([]string{
 			"explorer", "--db", d.Where, "--timeout", "10m", "--listen", node.Listener.Addr().String(),
@@ -70,7 +70,7 @@ func TestExplorerChecksTheNetworkBeforeMigrating(t *testing.T) {
 	}
 }
 
-// cancelOnStep is an output that cancels a command when it logs a step of a migration.
+// cancelOnStep is an io.Writer that cancels the command as soon as the command logs a finished migration step.
 type cancelOnStep struct {
 	bytes.Buffer
 	cancel context.CancelFunc
@@ -84,11 +84,11 @@ func (c *cancelOnStep) Write(text []byte) (int, error) {
 }
 
 func TestInterruptedExplorerMigrationContinuesOnTheNextStart(t *testing.T) {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // the command lowers the limit
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1)) // restore the memory limit, which the command lowers
 	d, _ := schema7Index(t)
 	offline := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer offline.Close()
-	// The address is in use, so the command ends if it gets as far as serving.
+	// The --listen address is already in use, so the command exits instead of serving forever.
 	args := []string{"explorer", "--db", d.Where, "--rpc", offline.URL, "--timeout", "10m", "--listen", offline.Listener.Addr().String(), "--from", "2"}
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -33,7 +33,7 @@ func startGateway(t *testing.T, node string) string {
 		submission := strings.HasPrefix(call.Method, "ledger_send")
 		switch {
 		case r.URL.Path == "/blind" && (submission || call.Method == "ledger_getOutcome"):
-			fmt.Fprintf(w, failure, call.ID, `{"name":"upstream"}`) // a named error is not retried
+			fmt.Fprintf(w, failure, call.ID, `{"name":"upstream"}`) // the client does not retry an error that has a name
 		case submission:
 			fmt.Fprintf(w, failure, call.ID, "null")
 		default:

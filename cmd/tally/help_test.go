@@ -62,7 +62,7 @@ func TestFlagsShowAPlaceholder(t *testing.T) {
 
 var lineBreakInParagraph = regexp.MustCompile(`(?m)^\S.*\n\S`)
 
-func TestHelpIsWrappedOnce(t *testing.T) {
+func TestHelpFitsTheTerminalWithoutManualLineBreaks(t *testing.T) {
 	eachHelpPage(t, func(c *cobra.Command) {
 		if lineBreakInParagraph.MatchString(c.Long) {
 			t.Errorf("%s: write each paragraph as one line", c.CommandPath())

@@ -12,7 +12,7 @@ import (
 
 // A node's hints that mention RPC methods are replaced with hints that mention commands. Commands never receive eth_*
 // errors.
-func TestHintsNameCommands(t *testing.T) {
+func TestCLIErrorHintsDoNotMentionRPCMethods(t *testing.T) {
 	data, err := os.ReadFile("../../docs/RPC.md")
 	if err != nil {
 		t.Fatal(err)

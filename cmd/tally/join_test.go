@@ -17,7 +17,7 @@ import (
 )
 
 // Like any setting, the peers can come from the environment.
-func TestJoinPeersInEnvironment(t *testing.T) {
+func TestJoinReadsPeersFromTheEnvironment(t *testing.T) {
 	const peer = "0123456789012345678901234567890123456789@127.0.0.1:1"
 	t.Setenv(peersVariable, peer)
 	settings, err := prepareJoin(nodehome.Dir(t.TempDir()), documentWithoutCards(t), nil)
@@ -85,7 +85,7 @@ func TestRejectedJoinLeavesNoHome(t *testing.T) {
 	}
 }
 
-func TestJoinPrintsACommandForEachSide(t *testing.T) {
+func TestJoinSuggestsACommandForEachGroupOfConflictingPeers(t *testing.T) {
 	conflict := &statesync.ConflictError{Sides: []statesync.Side{{Peers: []p2p.ID{"b", "c"}}, {Peers: []p2p.ID{"a"}}}}
 	text := chooseSideText(conflict, []string{"a@[::1]:1", "b@[::1]:2", "c@[::1]:3", "d@[::1]:4"}, "Bank A")
 	for _, peers := range []string{"'b@[::1]:2,c@[::1]:3'", "'a@[::1]:1'"} {

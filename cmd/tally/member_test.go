@@ -128,7 +128,7 @@ func awaitBlock(t *testing.T, url string) {
 }
 
 // The scripts run against the validator of a member-governed network. Each script uses separate accounts.
-func TestScriptsAgainstAMember(t *testing.T) {
+func TestScriptsPassOnAMemberGovernedNetwork(t *testing.T) {
 	runMemberScripts(t, "testdata/member", startMembers(t))
 }
 
@@ -155,7 +155,7 @@ func runMemberScripts(t *testing.T, dir, url string) {
 // withoutMethod returns the address of a proxy that behaves like a node whose release lacks a method.
 func withoutMethod(t *testing.T, url, method string) string {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		request, _ := io.ReadAll(r.Body) // the node rejects a truncated request
+		request, _ := io.ReadAll(r.Body) // ignore the error: the node rejects a truncated request
 		response, err := http.Post(url, "application/json", bytes.NewReader(bytes.ReplaceAll(request, []byte(method), []byte("ledger_unknown"))))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadGateway)
@@ -182,8 +182,8 @@ func TestGrowthLimitCommands(t *testing.T) {
 	runBoundScripts(t, "testdata/growth", "--protocol", "latest")
 }
 
-// The script has a separate network, because it changes a member's keys and removes the other member.
-func TestAdmitFile(t *testing.T) {
+// This script needs its own network, because it changes one member's keys and removes the other member.
+func TestAdmitCommandAdmitsAccountsFromAFile(t *testing.T) {
 	url := startMembers(t)
 	var customers strings.Builder
 	for i := range 200 {

@@ -20,7 +20,7 @@ func TestEveryOperationHasACommand(t *testing.T) {
 		"createHold": "hold create", "captureHold": "hold capture", "releaseHold": "hold release", "settle": "hold settle",
 		"propose": "proposal create", "castVote": "proposal vote", "withdrawProposal": "proposal withdraw",
 		"rotateValidatorKey": "member rotate-key", "setNodes": "member nodes set",
-		"grantAllowance": "allowance grant", "approve": "allowance grant", // a grant can express every approval
+		"grantAllowance": "allowance grant", "approve": "allowance grant", // approve is a special case of grantAllowance
 		"revokeAllowance": "allowance revoke", "revokeAllAllowances": "allowance revoke",
 		"transferFrom": "transfer", "issueFor": "asset issue", "admitFor": "account admit",
 		"proposeRecovery": "proposal create", "cancelRecovery": "member cancel-recovery",

@@ -47,10 +47,12 @@ func TestAnOldUnfinishedRunIsNotResumedSilently(t *testing.T) {
 		resumed, refused bool
 	}{
 		{age: 24 * time.Hour, resumed: true},
-		{age: 24 * time.Hour, flags: payFlags{restart: true}, resumed: true}, // so that a command with --restart is resumable
+		{age: 24 * time.Hour, flags: payFlags{restart: true}, resumed: true}, // --restart still resumes a recent run
 		{age: 7 * 24 * time.Hour, resumed: true, refused: true},
-		{age: -7 * 24 * time.Hour, resumed: true, refused: true},                                                  // the clock was wrong
-		{age: 24 * time.Hour, flags: payFlags{period: secondsFlag(12 * time.Hour)}, resumed: true, refused: true}, // a daily job
+		// Started in the future: the clock was wrong.
+		{age: -7 * 24 * time.Hour, resumed: true, refused: true},
+		// A short period, as for a daily job.
+		{age: 24 * time.Hour, flags: payFlags{period: secondsFlag(12 * time.Hour)}, resumed: true, refused: true},
 		{age: 7 * 24 * time.Hour, flags: payFlags{resume: true}, resumed: true},
 		{age: 7 * 24 * time.Hour, flags: payFlags{restart: true}},
 	} {
@@ -95,7 +97,7 @@ func TestAnIncompleteDuplicateCheckIsNotSummarisedAsNone(t *testing.T) {
 	}
 }
 
-func TestAFailedAssetListHidesNoContradiction(t *testing.T) {
+func TestPayDetectsAssetMismatchesEvenIfListingAssetsFails(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var call struct {
 			ID     json.RawMessage

@@ -30,9 +30,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// A clerk pays invoices of one dollar, each to another payee. The file is exported and edited in different ways, and runs
-// are interrupted and left until they are older than the duplicate period. The clerk only ever follows the hints.
-// RAPID_SEED chooses other cases.
+// This test simulates a clerk who pays one-dollar invoices to different payees with `tally pay`. The payment file is
+// edited at random, and runs are interrupted, sometimes for longer than the duplicate-check period. After an error, the
+// clerk does only what the error's hint says. Set RAPID_SEED to generate other cases.
 func TestFollowingTheAdviceNeverPaysTwice(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "x")
 	t.Setenv("HOME", t.TempDir())
@@ -64,19 +64,19 @@ type clerk struct {
 	node   *client.Client
 	url    string
 	proxy  string
-	// interrupt is called when the command sends a transaction, if it is not nil.
+	// interrupt, if set, is called when the command sends a transaction.
 	interrupt atomic.Pointer[context.CancelFunc]
 
 	invoices []invoice
-	settled  []invoice // those that the clerk has deleted because they were paid
+	settled  []invoice // paid invoices that the clerk has deleted from the file
 	issued   int       // the number of invoices so far
 	message  string    // the message ID of a pain.001 file; empty for CSV
-	results  string    // if not empty, the clerk pays these results instead of the invoices
+	results  string    // if set, an earlier run's CSV output, used as the payment file
 	flags    []string
 	period   string
-	repeated int  // the number of invoices that are due twice
+	repeated int  // the number of invoices that are deliberately paid twice
 	frozen   int  // the invoice whose payee is frozen, or 0
-	disguise bool // the references and the message ID have changed, so only a warning is possible
+	disguise bool // references and message ID have changed, so duplicates cause only a warning
 	warned   bool
 }
 
@@ -130,7 +130,7 @@ func (c *clerk) work(freezes, ages, interruptsTwice, edits bool) {
 		c.repeated, c.flags = c.issued, []string{"--repeat-duplicates"}
 	}
 	c.pay(true)
-	if freezes { // the first transactions in flight cannot have reached this payee
+	if freezes { // freeze the last payee, whom the interrupted run has not paid yet
 		c.frozen = c.issued
 		account("freeze")
 	}
@@ -163,7 +163,7 @@ func (c *clerk) addInvoice() {
 	c.invoices = append(c.invoices, invoice{c.issued, fmt.Sprintf("+++000/%04d/89002+++", c.issued)})
 }
 
-// change alters the file as exporters, spreadsheets and people do.
+// change randomly edits the payment file: it adds an invoice, reorders the rows or rewrites their references.
 func (c *clerk) change() {
 	if c.sometimes() {
 		c.addInvoice()
@@ -185,7 +185,7 @@ func (c *clerk) change() {
 	}
 }
 
-// renumber gives the rows references by position, or random ones.
+// renumber replaces all payment references with either sequential or random values.
 func (c *clerk) renumber() {
 	random := c.sometimes()
 	for i := range c.invoices {
@@ -195,7 +195,7 @@ func (c *clerk) renumber() {
 	}
 }
 
-// age shortens the period to a second, and commits blocks until every payment is older than that.
+// age sets the duplicate-check period to one second, and commits blocks until every payment is older than that.
 func (c *clerk) age() {
 	c.period = "1s"
 	for until := uint64(time.Now().Unix()) + 2; ; time.Sleep(300 * time.Millisecond) {
@@ -225,7 +225,8 @@ func (c *clerk) file() string {
 	return cmp.Or(c.results, text)
 }
 
-// lostOutput fails after an interruption, so that the run is unfinished even if it has paid every row.
+// lostOutput is a writer that fails once ctx is cancelled. An interrupted run then cannot print its results, so it stays
+// unfinished even if it has paid every row.
 type lostOutput struct {
 	ctx context.Context
 	bytes.Buffer
@@ -238,7 +239,8 @@ func (o *lostOutput) Write(data []byte) (int, error) {
 	return o.Buffer.Write(data)
 }
 
-// pay runs the command and follows its hints until it succeeds or is interrupted. It returns the results.
+// pay runs `tally pay` until it succeeds or is interrupted, following the hint after each error. It returns standard
+// output.
 func (c *clerk) pay(interrupted bool) string {
 	for range 8 {
 		ctx, cancel := context.WithCancel(c.t.Context())
@@ -267,7 +269,7 @@ func (c *clerk) pay(interrupted bool) string {
 
 var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+) with (--skip-duplicates)`)
 
-// follow applies the first advice of a hint.
+// follow edits the payment file or the flags as the command's error message suggests.
 func (c *clerk) follow(output, hint string) {
 	followed := false
 	if strings.Contains(hint, "delete each invalid row") {
@@ -297,7 +299,8 @@ func (c *clerk) follow(output, hint string) {
 	}
 }
 
-// resolveConflicts deletes the rows with a conflict that have been paid. The lines of the pain.001 file are positions.
+// resolveConflicts deletes each invoice that the output reports as a conflict and that is already paid. The pain.001
+// file is a single line, so "line N" in the output means the Nth payment.
 func (c *clerk) resolveConflicts(output string) {
 	var kept []invoice
 	for at, i := range c.invoices {

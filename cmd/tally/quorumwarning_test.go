@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestQuorumWarningDescribesThisNetwork(t *testing.T) {
+func TestQuorumWarningSaysWhetherTheChainWouldHalt(t *testing.T) {
 	key := ledgertest.ConsensusKey("new")
 	proven := validatorChange{op: &ledger.RotateValidatorKey{ConsensusKey: key}}
 	bare := validatorChange{op: proven.op, bare: []ledger.ConsensusKey{key}}

@@ -11,7 +11,7 @@ import (
 
 // Anyone can remove a vote from a proof, so the output must not claim that a validator did not sign. It also must not
 // suggest --validators if that flag was given.
-func TestProvenTextClaimsOnlyWhatIsProven(t *testing.T) {
+func TestProofSummaryClaimsOnlyWhatTheProofShows(t *testing.T) {
 	p := &proof.Proven{Power: 4, Signed: 3, Signers: []proof.Signer{{Power: 3, Vote: "signed"}, {Power: 1, Vote: "missing"}}}
 	trust := &proof.Trust{Network: &ledger.Network{ID: "n"}}
 	text := provenText(p, trust)
@@ -26,7 +26,7 @@ func TestProvenTextClaimsOnlyWhatIsProven(t *testing.T) {
 }
 
 // If a proof does not include an asset's decimals, the output explains that amounts are in smallest units.
-func TestProvenTextExplainsSmallestUnits(t *testing.T) {
+func TestProofSummaryExplainsAmountsWithUnknownDecimals(t *testing.T) {
 	const hint = "with 2 decimals, 250 units are 2.50"
 	paid := &proof.Proven{Events: []ledger.Event{{Type: ledger.EventIssue, Amount: ledger.NewAmount(250)}}}
 	if text := provenText(paid, &proof.Trust{}); strings.Count(text, hint) != 1 {

@@ -62,7 +62,7 @@ func TestErrorsDoNotEchoMisplacedSecrets(t *testing.T) {
 }
 
 // A flag is suggested only if it is similar to the mistyped one.
-func TestNearestFlag(t *testing.T) {
+func TestMistypedFlagSuggestsASimilarFlag(t *testing.T) {
 	for line, want := range map[string]string{
 		"tx build --from x":           "",
 		"transfer --ammount 1":        "did you mean --amount?",

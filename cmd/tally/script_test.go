@@ -22,7 +22,9 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"tally": main})
 }
 
-func TestCommandsReadReleasedFiles(t *testing.T) { runScripts(t, "testdata/released.txtar") }
+func TestCommandsReadFilesFromAnEarlierRelease(t *testing.T) {
+	runScripts(t, "testdata/released.txtar")
+}
 
 // runScripts runs the scripts that match a pattern. They drive the program as a user does, and need no node.
 func runScripts(t *testing.T, pattern string) {

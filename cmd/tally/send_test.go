@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestAFailureIsUnknownIfAConcurrentCommandHasTheRecord(t *testing.T) {
+func TestOutcomeIsUnknownIfAnotherCommandCreatedTheRecordFile(t *testing.T) {
 	f := sendFlags{record: filepath.Join(t.TempDir(), "record.json")}
 	err := f.send(&cobra.Command{}, nil, func(o *operationBuilder) ledger.Operation {
 		o.fail(os.WriteFile(f.record, nil, 0o600))
@@ -26,7 +26,7 @@ func TestAFailureIsUnknownIfAConcurrentCommandHasTheRecord(t *testing.T) {
 	}
 }
 
-func TestARecordInUseHasAnUnknownOutcome(t *testing.T) {
+func TestOutcomeIsUnknownWhileThePaymentRecordFileIsLocked(t *testing.T) {
 	record, w := sampleTx(t), &txfile.RecordWriter{Path: filepath.Join(t.TempDir(), "record.json")}
 	record.IsRecord = true
 	if err := w.Write(record); err != nil {

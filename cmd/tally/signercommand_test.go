@@ -30,7 +30,8 @@ func init() {
 	os.Exit(0)
 }
 
-// serveTestKey signs a number of requests correctly, and then shows its fault.
+// serveTestKey acts as a signer program. It signs the first `healthy` requests correctly, and then misbehaves as fault
+// specifies.
 func serveTestKey(index uint32, fault string, healthy int) {
 	key, _ := mnemonic.Derive(layout.Mnemonic, "", index)
 	fmt.Fprintln(os.Stderr, "test signer started")
@@ -56,7 +57,7 @@ func serveTestKey(index uint32, fault string, healthy int) {
 
 func TestSignerPrograms(t *testing.T) { runMemberScripts(t, "testdata/signer", startMembers(t)) }
 
-// The guide's commands set up the token and give its key control of an account.
+// The test runs the commands from docs/SIGNERS.md to set up a SoftHSM token and give its key control of an account.
 func TestSoftHSMPaysAndVotes(t *testing.T) {
 	if _, err := exec.LookPath("softhsm2-util"); err != nil {
 		t.Skip("it needs SoftHSM: apt-get install softhsm2")

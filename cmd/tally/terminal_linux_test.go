@@ -84,7 +84,7 @@ func onTerminal(t *testing.T, dir, answer string, redirect bool, arguments ...st
 
 // At a terminal, a transaction is signed only after it has been shown and the user has typed yes. Any other answer
 // declines.
-func TestConfirmationAtATerminal(t *testing.T) {
+func TestSigningAtATerminalRequiresConfirmation(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {
 		if err := os.WriteFile(dir+"/"+name, []byte(text), 0o600); err != nil {

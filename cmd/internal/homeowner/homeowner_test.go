@@ -26,7 +26,7 @@ func create(t *testing.T, paths ...string) {
 	}
 }
 
-// setUp changes to a directory in which the service owns home and disk.
+// setUp changes to a temporary directory, and creates the directories "home" and "disk", owned by the service user.
 func setUp(t *testing.T) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -38,7 +38,7 @@ func setUp(t *testing.T) {
 	}
 }
 
-// link creates a symbolic link that belongs to the service.
+// link creates a symbolic link that is owned by the service user.
 func link(t *testing.T, target, path string) {
 	t.Helper()
 	target, err := filepath.Abs(target)
@@ -69,7 +69,8 @@ func TestOnlyNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
 
 	given := []string{"home/new", "home/keys/new", "home/data/ledger/db/LOCK", "disk/db/LOCK"}
 	create(t, given...)
-	must(t, os.Chtimes("home/new", time.Time{}, time.Now().Add(-time.Hour))) // as a restore does
+	// A new file with an old mtime, as after a restore.
+	must(t, os.Chtimes("home/new", time.Time{}, time.Now().Add(-time.Hour)))
 	create(t, "home/config.toml", "home/private/new")
 	must(t, os.Rename("home/secret", "home/data/moved"), os.Link("etc/linked", "home/data/linked"))
 	link(t, "etc/named", "home/data/file")
