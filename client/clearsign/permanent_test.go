@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestEverythingIsPermanentOrCanBeUndone(t *testing.T) {
+func TestOnlyIrreversibleOperationsAreDescribedAsPermanent(t *testing.T) {
 	reversible := strings.Fields(`pauseAsset resumeAsset freezeAccount unfreezeAccount setMetadata approveHolder revokeHolder
 		freezeHolder unfreezeHolder freezeBalance setNodes grantAllowance revokeAllowance revokeAllAllowances approve
 		suspendMember reinstateMember setRoles setPower setParameter setThreshold cancelUpgrade`)

@@ -29,7 +29,7 @@ import (
 // This test simulates a clerk and three approvers who act on two accounts in random order. It mixes in key changes,
 // restarts, restores, node outages, expired sessions and stale pages. After each step, it compares the service with a
 // model of the package's three rules: see checkReview, checkSending and checkOutcome.
-func TestRandomTeam(t *testing.T) {
+func TestServiceMatchesAModelUnderRandomUserActions(t *testing.T) {
 	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("CAMPAIGN_SEED"), "1"), 10, 64))
 	teams := max(1, must(strconv.Atoi(cmp.Or(os.Getenv("CAMPAIGN_PERCENT"), "0"))))
 	t.Logf("CAMPAIGN_SEED=%d", seed)

@@ -118,7 +118,7 @@ func newFlooder(t *testing.T) *flooder {
 	return f
 }
 
-func TestCommandsCostTheSameWhateverOthersCreate(t *testing.T) {
+func TestCommandRPCTrafficDoesNotGrowWithOtherUsersData(t *testing.T) {
 	f := newFlooder(t)
 	url := f.node.URLs()[0]
 	meter := devnettest.NewMeter(t, url)

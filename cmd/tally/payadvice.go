@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client/payrun"
 )
 
-// Users and scripts follow the hints in this file literally, so TestFollowingTheAdviceNeverPaysTwice does too.
+// Users and scripts follow the hints in this file literally, so TestFollowingErrorHintsNeverPaysAnInvoiceTwice does too.
 
 const sentNothing = ", so this command sent nothing"
 

@@ -33,7 +33,7 @@ import (
 // This test simulates a clerk who pays one-dollar invoices to different payees with `tally pay`. The payment file is
 // edited at random, and runs are interrupted, sometimes for longer than the duplicate-check period. After an error, the
 // clerk does only what the error's hint says. Set RAPID_SEED to generate other cases.
-func TestFollowingTheAdviceNeverPaysTwice(t *testing.T) {
+func TestFollowingErrorHintsNeverPaysAnInvoiceTwice(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "x")
 	t.Setenv("HOME", t.TempDir())
 	node, words := startDevnet(t, filepath.Join(t.TempDir(), "devnet")), filepath.Join(t.TempDir(), "words")

@@ -55,10 +55,12 @@ func serveTestKey(index uint32, fault string, healthy int) {
 	}
 }
 
-func TestSignerPrograms(t *testing.T) { runMemberScripts(t, "testdata/signer", startMembers(t)) }
+func TestCommandsSignWithExternalSignerPrograms(t *testing.T) {
+	runMemberScripts(t, "testdata/signer", startMembers(t))
+}
 
 // The test runs the commands from docs/SIGNERS.md to set up a SoftHSM token and give its key control of an account.
-func TestSoftHSMPaysAndVotes(t *testing.T) {
+func TestSoftHSMKeySignsPaymentsAndVotes(t *testing.T) {
 	if _, err := exec.LookPath("softhsm2-util"); err != nil {
 		t.Skip("it needs SoftHSM: apt-get install softhsm2")
 	}
