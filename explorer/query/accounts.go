@@ -34,7 +34,7 @@ type Account struct {
 	IsMember   bool            `json:"isMember"` // the account is a member's admin account
 	Issues     uint64          `json:"issues"`   // number of assets that the account currently issues
 
-	Restrictions []Restriction `json:"restrictions" doc:"Why the account cannot pay, even if its status is active; empty if it can"`
+	Restrictions []Restriction `json:"restrictions" doc:"Why the account cannot pay, even if its status is active. Bound keys get no past member status"`
 }
 
 // AccountChange is an account's record after a block that changed it.

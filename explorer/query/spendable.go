@@ -1,6 +1,7 @@
 package query
 
 import (
+	"math"
 	"slices"
 
 	"github.com/tallystick/tallystick/client/describe"
@@ -75,7 +76,11 @@ const assetColumn = "coalesce((SELECT v.record FROM versions v WHERE v.kind = ? 
 
 // addSpendable completes an account's balances before a position, given the records that their assets had then.
 func (q *reading) addSpendable(account crypto.Address, balances []Balance, assets map[crypto.Address]store.AssetRecord, end int64) {
-	general := q.restrictionsBefore(recordBefore[store.AccountRecord](q, store.KindAccount, account[:], end), end)
+	statusEnd := end
+	if q.binding() != nil && end == q.end() { // a cursor can pin any past block, so later pages use the current status
+		statusEnd = math.MaxInt64
+	}
+	general := q.restrictionsBefore(recordBefore[store.AccountRecord](q, store.KindAccount, account[:], statusEnd), statusEnd)
 	for i := range balances {
 		b := &balances[i]
 		asset, holder := assets[b.Asset], new(store.HolderRecord)

@@ -115,3 +115,23 @@ func TestCustomerSeesOnlyTheCurrentStatusOfItsSponsor(t *testing.T) {
 		}
 	}
 }
+
+func TestOldCursorDoesNotRevealASponsorsPastStatus(t *testing.T) {
+	chain := explorertest.New(t, 78)
+	alice, sponsor := ledgertest.Address("alice"), ledgertest.Address("m0")
+	ctx := boundTo(t, "alice")
+	chain.Decide(&ledger.SuspendMemberAction{Member: sponsor})
+	earlier, _ := indexed(t, explorertest.SQLite(t), chain)
+	first, err := earlier.Balances(ctx, alice, Moment{}, Page{Limit: 1})
+	if err != nil || first.Next == nil {
+		t.Fatal(first, err)
+	}
+	chain.Decide(&ledger.RemoveMemberAction{Member: sponsor})
+	later, _ := indexed(t, explorertest.SQLite(t), chain)
+	for want, ctx := range map[string]context.Context{"memberSuspended": t.Context(), "memberRemoved": ctx} {
+		next, err := later.Balances(ctx, alice, Moment{}, Page{Cursor: *first.Next})
+		if err != nil || reasonsOf(next.Items[0].Restrictions) != want || !next.Items[0].Spendable.IsZero() {
+			t.Errorf("got %+v, %v, want %q", next, err, want)
+		}
+	}
+}
