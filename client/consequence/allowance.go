@@ -52,7 +52,7 @@ func (c *checker) allowancesToIssue(owner, asset crypto.Address, effect string) 
 	}
 	if len(spenders) > 0 {
 		c.warn("%s has granted %s to issue this asset, which %s:\n%s\n"+
-			"That account should revoke each with `tally allowance revoke --purpose issue`.",
+			"That account should revoke each with `tally allowance revoke --purpose issue --asset ASSET --spender ADDRESS`.",
 			owner, describe.Count(uint64(len(spenders)), "allowance", "allowances"), effect, firstLines(spenders))
 	}
 	return err

@@ -77,7 +77,9 @@ func (c *checker) clawback(op *ledger.Clawback) error {
 	balance, err := c.node.Balance(c.ctx, op.From, op.Asset, nil)
 	if err == nil && !balance.Held.IsZero() && op.Amount.Cmp(balance.Available) >= 0 {
 		c.warn("a clawback cannot take the %s that the account has on hold. First end each hold with `tally hold release`.\n"+
-			"The explorer lists them at /api/v1/accounts/%s/holds?status=open", c.money(balance.Held, op.Asset), op.From)
+			"The explorer lists them at /api/v1/holds?account=%s&asset=%s&status=open\n"+
+			"That list also has holds that are payable to the account. Do not release those.",
+			c.money(balance.Held, op.Asset), op.From, op.Asset)
 	}
 	return err
 }

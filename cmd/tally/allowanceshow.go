@@ -104,7 +104,7 @@ func allowanceText(d clearsign.Describer, book *addressbook.Book, found *wire.Al
 	line("purpose", string(a.Purpose))
 	if found.Dormant {
 		line("state", "dormant: the owner is no longer the issuer. It is usable again if the asset is handed back,")
-		line("", "so the owner should end it with `tally allowance revoke --purpose issue`")
+		line("", "so the owner should end it with `tally allowance revoke --purpose issue --asset ASSET --spender ADDRESS`")
 	}
 	line("limit", d.Quantity(a.Amount, a.Asset)+" "+describe.Renewal(&a.AllowanceTerms))
 	line("spent", d.Quantity(a.Spent, a.Asset))

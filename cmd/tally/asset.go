@@ -305,7 +305,8 @@ func newAssetClawback() *cobra.Command {
 		Long: "Move an amount from a holder's account to another account, even if the holder or the amount is frozen. " +
 			"The asset must have the clawback flag.\n\n" +
 			"Held funds cannot be clawed back, so first end each hold with `tally hold release`. " +
-			"The explorer lists them at /api/v1/accounts/ADDRESS/holds?status=open.",
+			"The explorer lists them at /api/v1/holds?account=ADDRESS&asset=ASSET&status=open. " +
+			"Do not release those that are payable to the holder.",
 		Example: "  tally asset clawback --asset GOLD --amount 5 --holder 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --reason 3 --reference 'order 17'",
 	}
 	m := addMoneyFlags(c)

@@ -16,8 +16,12 @@ import (
 // nothing for a program.
 func warnOfConsequences(ctx context.Context, c *cobra.Command, node *client.Client, t consequence.Transaction) {
 	if yes, _ := c.Flags().GetBool("yes"); !yes || !asJSON(c) {
-		fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.Check(ctx, node).Text()))
+		printConsequences(ctx, c, node, t)
 	}
+}
+
+func printConsequences(ctx context.Context, c *cobra.Command, node *client.Client, t consequence.Transaction) {
+	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.Check(ctx, node).Text()))
 }
 
 // warnOfDraft prints the warnings for a transaction that is written to a file unsigned.

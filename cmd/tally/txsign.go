@@ -151,7 +151,8 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 		warnOfRejection(c, status.rejection)
 	}
 	status.simulated.SenderOnly = status.progress.SenderOnly(key)
-	warnOfConsequences(ctx, c, node, status.simulated)
+	// These are also printed with --json. On its own, a predicted rejection would falsely reassure a co-signer.
+	printConsequences(ctx, c, node, status.simulated)
 	return nil
 }
 
