@@ -45,11 +45,13 @@ func (a *API) delay(ctx context.Context, req *jsonrpc.Request) {
 		return
 	}
 	defer a.waiters.Release()
-	select {
-	case <-time.After(time.Until(req.Began().Add(ReceiptDelay))):
-	case <-ctx.Done():
-	case <-a.native.Stopping.Done():
-	}
+	req.Idle(func() {
+		select {
+		case <-time.After(time.Until(req.Began().Add(ReceiptDelay))):
+		case <-ctx.Done():
+		case <-a.native.Stopping.Done():
+		}
+	})
 }
 
 // receipt returns a transaction's receipt, or nil if it is not in the chain.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"runtime"
 	"strings"
 	"time"
 
@@ -54,8 +55,9 @@ type keyHolder struct {
 	running *Semaphore // nil: no connection limit
 }
 
-// minKeyCalls is the number of calls that a key can run concurrently, however low its connection limit is.
-const minKeyCalls = 16
+// keyCalls returns the number of ordinary calls that a key with a connection limit can run at once. More calls would not
+// finish sooner, and each step of consensus would wait for a processor behind all of them.
+func keyCalls() int { return max(runtime.GOMAXPROCS(0), 2) }
 
 // SetAccess replaces the access rules, starting with the next call. If a client has lost a permission or its
 // key's accounts or operations have changed, its WebSockets are closed (status 1008) and its running calls return no result.
@@ -91,7 +93,7 @@ func newHolder(k apikey.Key, before *access) *keyHolder {
 	if k.MaxConnections == was.MaxConnections {
 		h.running = was.running
 	} else if k.MaxConnections > 0 {
-		h.running = new(NewSemaphore(max(k.MaxConnections, minKeyCalls)))
+		h.running = new(NewSemaphore(keyCalls()))
 	}
 	return h
 }

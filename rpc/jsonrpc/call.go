@@ -223,6 +223,16 @@ func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e 
 	}, nil
 }
 
+// Idle runs wait, and lets the key run another call meanwhile. Use it for a wait that needs no processor. The method must
+// be an ordinary read: it must not be heavy, submit transactions or be marked as waiting.
+func (req *Request) Idle(wait func()) {
+	if own := req.message.grant.running; own != nil {
+		own.Release()
+		defer own.Acquire(context.Background()) // the call must have a slot to release, even if it was cancelled
+	}
+	wait()
+}
+
 // acquireSlot acquires a slot of a pool within the key's quota. `full` is the error message if the pool stays full.
 func acquireSlot(
 	ctx context.Context, pool Semaphore, wait time.Duration, quota *apikey.Quota, key *apikey.Key, limit int, full string,

@@ -108,7 +108,7 @@ func TestPipelinedCallsAboveTheKeysLimitAreQueued(t *testing.T) {
 	for s.RunningCalls.InUse()+own.Waiting() < limitedKey.MaxWaiting+keyBacklog {
 		runtime.Gosched()
 	}
-	if read, _ := s.Backlog(); read != limitedKey.MaxWaiting+keyBacklog || s.RunningCalls.InUse() > limitedKey.MaxConnections {
+	if read, _ := s.Backlog(); read != limitedKey.MaxWaiting+keyBacklog || s.RunningCalls.InUse() > keyCalls() {
 		t.Errorf("%d calls were read, and %d are running", read, s.RunningCalls.InUse())
 	}
 	close(proceed)
@@ -134,5 +134,32 @@ func TestRequestAcceptFailsWhileResponseBufferIsFull(t *testing.T) {
 			t.Errorf("%d results were consumed for %.200s", consumed, got)
 		}
 		s.unsent.Store(0)
+	}
+}
+
+func TestIdleCallsDoNotBlockOtherCallsOfTheSameKey(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	calls := 4 * keyCalls()
+	idle, proceed := make(chan struct{}), make(chan struct{})
+	s, _ := serveLimited(t, Options{}, func(_ context.Context, req *Request) (any, error) {
+		req.Idle(func() {
+			idle <- struct{}{}
+			<-proceed
+		})
+		return 1, nil
+	})
+	responses := make(chan string)
+	for range calls {
+		go func() { responses <- postAs(s, "alice", callOf("call")) }()
+		<-idle
+	}
+	close(proceed)
+	for range calls {
+		if got := <-responses; !strings.Contains(got, `"result"`) {
+			t.Error(got)
+		}
+	}
+	if used := s.access.Load().keys[limitedKey.Hash].running.InUse(); used != 0 {
+		t.Errorf("%d of the key's slots are still in use", used)
 	}
 }

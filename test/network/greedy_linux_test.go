@@ -108,6 +108,8 @@ func customerNetwork(t *testing.T) (*Network, map[string]*Client) {
 			c.State, c.Admission = config.Default().State, config.Default().Admission
 			c.RPC.KeysFile, c.P2P.Peers = "keys.toml", nil
 			c.Consensus.TimeoutCommit = 250 * time.Millisecond
+			// If a block takes longer than the heartbeat, as on a slow machine, empty blocks follow to update the block time.
+			c.Consensus.HeartbeatInterval = time.Minute
 		},
 	})
 	clients, entries := map[string]*Client{}, ""
