@@ -52,12 +52,21 @@ type keyHolder struct {
 	limit *rate.Limiter // nil: calls count against the address's limit
 	legs  *rate.Limiter // nil: no leg rate
 
-	running *Semaphore // nil: no connection limit
+	running *keySlots // nil: no connection limit
 }
 
-// keyCalls returns the number of ordinary calls that a key with a connection limit can run at once. More calls would not
-// finish sooner, and each step of consensus would wait for a processor behind all of them.
-func keyCalls() int { return max(runtime.GOMAXPROCS(0), 2) }
+// keySlots limits the ordinary calls of a key that has a connection limit.
+type keySlots struct {
+	started Semaphore // the calls that may hold a slot of Server.RunningCalls
+	active  Semaphore // those of them that may use a processor
+}
+
+// minKeyCalls is the number of calls that a key can start concurrently, however low its connection limit is.
+const minKeyCalls = 16
+
+// activeKeyCalls returns the size of keySlots.active. More calls would not finish sooner, and each step of consensus would
+// wait for a processor behind all of them.
+func activeKeyCalls() int { return max(runtime.GOMAXPROCS(0), 2) }
 
 // SetAccess replaces the access rules, starting with the next call. If a client has lost a permission or its
 // key's accounts or operations have changed, its WebSockets are closed (status 1008) and its running calls return no result.
@@ -93,7 +102,7 @@ func newHolder(k apikey.Key, before *access) *keyHolder {
 	if k.MaxConnections == was.MaxConnections {
 		h.running = was.running
 	} else if k.MaxConnections > 0 {
-		h.running = new(NewSemaphore(keyCalls()))
+		h.running = &keySlots{started: NewSemaphore(max(k.MaxConnections, minKeyCalls)), active: NewSemaphore(activeKeyCalls())}
 	}
 	return h
 }

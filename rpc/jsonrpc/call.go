@@ -206,7 +206,7 @@ func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave
 // WebSocket can carry many calls, so the calls of a key with a connection limit first wait for that key's slots.
 func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e *Error) {
 	own := g.running
-	if own != nil && !own.Acquire(ctx) {
+	if own != nil && !own.started.Acquire(ctx) {
 		return nil, KindCancelled.Plain()
 	}
 	release, e := acquireSlot(ctx, s.RunningCalls, s.options.Timeouts.Queue, s.runningQuota, g.key, 0, KindBusy.Meaning)
@@ -214,12 +214,17 @@ func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e 
 	case own == nil:
 		return release, e
 	case e != nil:
-		own.Release()
+		own.started.Release()
 		return nil, e
+	case !own.active.Acquire(ctx): // last, because Idle reacquires it while holding the other slots
+		release()
+		own.started.Release()
+		return nil, KindCancelled.Plain()
 	}
 	return func() {
+		own.active.Release()
 		release()
-		own.Release()
+		own.started.Release()
 	}, nil
 }
 
@@ -227,8 +232,8 @@ func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e 
 // be an ordinary read: it must not be heavy, submit transactions or be marked as waiting.
 func (req *Request) Idle(wait func()) {
 	if own := req.message.grant.running; own != nil {
-		own.Release()
-		defer own.Acquire(context.Background()) // the call must have a slot to release, even if it was cancelled
+		own.active.Release()
+		defer own.active.Acquire(context.Background()) // the call must have a slot to release, even if it was cancelled
 	}
 	wait()
 }

@@ -16,7 +16,7 @@ type grant struct {
 	peer    sender
 	key     *apikey.Key   // noKey if the server requires none
 	legs    *rate.Limiter // nil if the key has no leg rate
-	running *Semaphore    // the key's ordinary calls; nil if the key has no connection limit
+	running *keySlots     // the key's ordinary calls; nil if the key has no connection limit
 	version uint64        // of the rules that admitted peer
 }
 

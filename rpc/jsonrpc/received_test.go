@@ -105,11 +105,17 @@ func TestPipelinedCallsAboveTheKeysLimitAreQueued(t *testing.T) {
 		}
 	}
 	own := s.access.Load().keys[limitedKey.Hash].running
-	for s.RunningCalls.InUse()+own.Waiting() < limitedKey.MaxWaiting+keyBacklog {
+	for s.RunningCalls.InUse()+own.started.Waiting() < limitedKey.MaxWaiting+keyBacklog {
 		runtime.Gosched()
 	}
-	if read, _ := s.Backlog(); read != limitedKey.MaxWaiting+keyBacklog || s.RunningCalls.InUse() > keyCalls() {
+	if read, _ := s.Backlog(); read != limitedKey.MaxWaiting+keyBacklog || s.RunningCalls.InUse() > limitedKey.MaxConnections {
 		t.Errorf("%d calls were read, and %d are running", read, s.RunningCalls.InUse())
+	}
+	for own.active.InUse()+own.active.Waiting() < limitedKey.MaxConnections {
+		runtime.Gosched()
+	}
+	if active := own.active.InUse(); active > activeKeyCalls() {
+		t.Errorf("%d calls are using processors", active)
 	}
 	close(proceed)
 	for range calls {
@@ -139,7 +145,7 @@ func TestRequestAcceptFailsWhileResponseBufferIsFull(t *testing.T) {
 
 func TestIdleCallsDoNotBlockOtherCallsOfTheSameKey(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
-	calls := 4 * keyCalls()
+	calls := 4 * activeKeyCalls()
 	idle, proceed := make(chan struct{}), make(chan struct{})
 	s, _ := serveLimited(t, Options{}, func(_ context.Context, req *Request) (any, error) {
 		req.Idle(func() {
@@ -159,7 +165,7 @@ func TestIdleCallsDoNotBlockOtherCallsOfTheSameKey(t *testing.T) {
 			t.Error(got)
 		}
 	}
-	if used := s.access.Load().keys[limitedKey.Hash].running.InUse(); used != 0 {
+	if used := s.access.Load().keys[limitedKey.Hash].running.active.InUse(); used != 0 {
 		t.Errorf("%d of the key's slots are still in use", used)
 	}
 }
