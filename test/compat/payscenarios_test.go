@@ -128,8 +128,8 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 			continue
 		}
 		f := g.file(g.traits()&^isPain, 2+g.IntN(3))
-		// Remove the other extra columns, which could name the payee or currency and override the column under test.
-		if extra.effect == contradictory || extra.effect == doubtful {
+		// Remove the other extra columns, which could state the payee, currency or open balance, and override the column under test.
+		if extra.effect == contradictory || extra.effect == doubtful || extra.effect == neverPaid {
 			f.extras, f.unit = nil, ""
 		}
 		f.add(extra)
