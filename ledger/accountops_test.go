@@ -124,7 +124,7 @@ func TestNetworkCanFreezeAnyExistingAccount(t *testing.T) {
 
 // If an operation that admits, freezes, unfreezes or closes an account fails several checks, the first failed check
 // determines the result code.
-func TestRegistrarOperationsReturnTheFirstFailedCheck(t *testing.T) {
+func TestRegistrarOperationsReportTheFirstCheckThatFails(t *testing.T) {
 	bad := func(change func(*Account)) func(*Account) {
 		return func(a *Account) { a.Balances, a.Holds = 1, 1; change(a) }
 	}
@@ -198,7 +198,7 @@ func TestAccountCanChangeSponsorOnlyIfItsSponsorWasRemoved(t *testing.T) {
 }
 
 // A failed state read returns an error, not a result code.
-func TestRegistrarReadFailuresAreErrors(t *testing.T) {
+func TestRegistrarOperationsReturnAnErrorIfAStateReadFails(t *testing.T) {
 	records := registryState(t, func(a *Account) { a.Member = deskAddress })
 	operations := []Operation{
 		&AdmitAccount{aliceAddress},
@@ -228,7 +228,7 @@ func TestRegistrarReadFailuresAreErrors(t *testing.T) {
 	}
 }
 
-func TestKeyAndNodeListsInEventsParseOnlyInCanonicalForm(t *testing.T) {
+func TestListsOfKeysAndNodesInEventsMustBeInCanonicalForm(t *testing.T) {
 	const a, b = "0x00000000000000000000000000000000000000aa", "0x00000000000000000000000000000000000000ab"
 	many := ""
 	for i := range MaxAuthorityKeys + 1 {

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestAllowanceLimitsTheSumOfAllLegs(t *testing.T) {
+func TestAllowanceLimitAppliesToTheTotalOfABatchTransfer(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	s.want(ledger.CodeExceedsAllowance, "bob", debiting(60, 41))
@@ -26,7 +26,7 @@ func TestAllowanceLimitsTheSumOfAllLegs(t *testing.T) {
 	}
 }
 
-func TestAllowanceLimitsTheSumWithinABlock(t *testing.T) {
+func TestAllowanceLimitAppliesAcrossTransactionsInOneBlock(t *testing.T) {
 	s := newScene(t)
 	debit := ledgertest.Sent{By: "bob", Op: debiting(40)}
 	got := s.Block(t, ledgertest.Sent{By: "alice", Op: granting(100)}, debit, debit, debit, ledgertest.Sent{By: "alice", Op: revoking()}, debit)
@@ -36,7 +36,7 @@ func TestAllowanceLimitsTheSumWithinABlock(t *testing.T) {
 	}
 }
 
-func TestDebitOfSeveralOwnersIsAtomic(t *testing.T) {
+func TestTransferThatUsesSeveralAllowancesIsAtomic(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	both := &ledger.TransferFrom{Legs: []ledger.Leg{goldLeg("alice", "bob", 10), goldLeg("dave", "bob", 20)}}
@@ -47,7 +47,7 @@ func TestDebitOfSeveralOwnersIsAtomic(t *testing.T) {
 	s.wantRemaining(90)
 }
 
-func TestUnusedAmountsDoNotCarryOver(t *testing.T) {
+func TestUnusedAllowanceDoesNotCarryOverToTheNextPeriod(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100, every(600)))
 	start := s.Time
@@ -61,7 +61,7 @@ func TestUnusedAmountsDoNotCarryOver(t *testing.T) {
 	}
 }
 
-func TestMonthlyAllowanceRenewsOnTheFirst(t *testing.T) {
+func TestMonthlyAllowanceRenewsOnTheFirstDayOfTheMonth(t *testing.T) {
 	// Unix times of the first of each month in 2027.
 	const february, march, april = 1_801_440_000, 1_803_859_200, 1_806_537_600
 	s := newScene(t)
@@ -108,7 +108,7 @@ func TestChangingAnAllowanceRecomputesRemainingAmountAndRenewal(t *testing.T) {
 	}
 }
 
-func TestAllowanceEndsIfChangedToAOneOffAmountAlreadySpent(t *testing.T) {
+func TestAllowanceEndsIfItsNewTotalLimitHasAlreadyBeenSpent(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100, monthly))
 	s.do("bob", debiting(60))
@@ -151,7 +151,7 @@ func TestAllowanceGrantsNoOtherRights(t *testing.T) {
 	}
 }
 
-func TestMissingAllowanceGivesTheSameCodeForAnyOwnerState(t *testing.T) {
+func TestMissingAllowanceErrorRevealsNothingAboutTheOwner(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	s.do("m0", &ledger.FreezeAccount{Account: addr("dave")})
@@ -174,7 +174,7 @@ func TestMissingAllowanceGivesTheSameCodeForAnyOwnerState(t *testing.T) {
 	}
 }
 
-func TestSpenderCanIssueAndAdmitAccountsOnBehalfOfTheOwner(t *testing.T) {
+func TestAllowancesCanDelegateIssuanceAndAccountAdmission(t *testing.T) {
 	s := newScene(t)
 	s.do("issuer", granting(10, toIssue, ofBond))
 	events := s.do("bob", &ledger.IssueFor{Owner: addr("issuer"), Asset: bondAsset, To: addr("carol"), Amount: units(10)})
@@ -194,7 +194,7 @@ func TestSpenderCanIssueAndAdmitAccountsOnBehalfOfTheOwner(t *testing.T) {
 	s.wantEvents(s.do("bob", admit("frank")), "allowanceUsed accountCreated accountAdmitted allowanceEnded:exhausted")
 }
 
-func TestRevocationIsAlwaysPossible(t *testing.T) {
+func TestAllowanceCanBeRevokedDespitePausesAndFreezes(t *testing.T) {
 	for name, obstacle := range map[string]func(*scene){
 		"paused by the issuer":  send("issuer", &ledger.PauseAsset{Asset: bondAsset}),
 		"paused by the members": vote(&ledger.PauseAssetAction{Asset: bondAsset}),
@@ -219,7 +219,7 @@ func TestRevocationIsAlwaysPossible(t *testing.T) {
 	}
 }
 
-func TestRevokeAllEndsOnlyTheSendersGrants(t *testing.T) {
+func TestRevokingAllAllowancesAffectsOnlyThoseTheSenderGranted(t *testing.T) {
 	s := newScene(t)
 	s.fillAllowances("alice")
 	s.do("dave", granting(1, spentBy("alice")))
@@ -230,7 +230,7 @@ func TestRevokeAllEndsOnlyTheSendersGrants(t *testing.T) {
 	s.wantRecords("allowance/", 1)
 }
 
-func TestAllowancesSurviveSetKeys(t *testing.T) {
+func TestAllowancesRemainValidAfterAKeyChange(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100))
 	s.do("alice", &ledger.SetKeys{Threshold: 1, Keys: recovering("alice").Keys})
@@ -299,7 +299,7 @@ func TestExpiredAllowanceIsUnusableBeforeItIsDeleted(t *testing.T) {
 	s.wantRecords("due/", 1)
 }
 
-func TestApproveSetsTheRemainingAmount(t *testing.T) {
+func TestERC20ApproveSetsTheRemainingAllowance(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(100, expiring(chainStart+day)))
 	s.do("bob", debiting(60))
@@ -307,13 +307,13 @@ func TestApproveSetsTheRemainingAmount(t *testing.T) {
 	if a := s.wantRemaining(70); a.Expiry != s.Time+366*day || a.Periodic() || !a.AnyPayee {
 		t.Errorf("the allowance is %+v at time %d", a, s.Time)
 	}
-	for range 2 { // ERC-20 requires success and a log even if there is no allowance
+	for range 2 { // the second revocation finds no allowance, but ERC-20 still requires success and an event
 		s.wantEvents(s.do("alice", approving(0)), "allowanceEnded:revoked")
 		s.wantRecords("allowance", 0)
 	}
 }
 
-func TestApproveCannotRemovePeriodOrPayeeRestrictions(t *testing.T) {
+func TestERC20ApproveCannotRemoveAnAllowancesRestrictions(t *testing.T) {
 	for _, bound := range []term{monthly, every(60), onlyTo("carol")} {
 		s := newScene(t)
 		s.do("alice", granting(100, bound))
@@ -324,7 +324,7 @@ func TestApproveCannotRemovePeriodOrPayeeRestrictions(t *testing.T) {
 	}
 }
 
-func TestDeadlineBetweenDetectsAllowanceExpiry(t *testing.T) {
+func TestAllowanceExpiryIsDetectedBetweenTwoTimestamps(t *testing.T) {
 	const expiry = chainStart + 100
 	s := newScene(t)
 	s.do("dave", granting(9))
@@ -346,7 +346,7 @@ func TestDeadlineBetweenDetectsAllowanceExpiry(t *testing.T) {
 
 // DeadlineBetween must report the end of an allowance's period. Otherwise, a block with a stale timestamp could charge
 // a debit to the previous period.
-func TestDeadlineBetweenDetectsTheEndOfAnAllowancePeriod(t *testing.T) {
+func TestEndOfAnAllowancePeriodIsDetectedBetweenTwoTimestamps(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(9, every(600)))
 	body := &ledger.Body{Sender: addr("bob"), Op: debiting(1)}
@@ -359,7 +359,7 @@ func TestDeadlineBetweenDetectsTheEndOfAnAllowancePeriod(t *testing.T) {
 	}
 }
 
-func TestLocateFindsTheFailingLegOfATransferFrom(t *testing.T) {
+func TestFailingLegOfAnAllowanceDebitIsIdentified(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", granting(20_000, onlyTo("carol", "nobody")))
 	s.do("alice", granting(9, ofBond))
@@ -412,7 +412,7 @@ func TestAllowanceOperationsCountTowardsTheBlockLegLimit(t *testing.T) {
 	}
 }
 
-func TestCheckRecipientsRejectsKeylessAddressesInAllowanceOperations(t *testing.T) {
+func TestKeylessRecipientsAreDetectedInAllowanceOperations(t *testing.T) {
 	s := newScene(t)
 	keyless := s.Net.VerifyingContract()
 	for _, op := range []ledger.Operation{

@@ -22,7 +22,7 @@ const (
 	gExpiry
 )
 
-// changes maps positions in a payload to new values.
+// changes maps the index of an RLP payload field to its replacement value.
 type changes = map[int]any
 
 // changed replaces the given fields of a valid payload. It returns a function that puts the resulting operation into a

@@ -60,7 +60,7 @@ func sceneAt(t testing.TB, protocol uint64, powers ...uint64) *scene {
 	return &scene{ledgertest.NewCouncilOf(t, sceneGenesis(protocol, powers...)), t}
 }
 
-// want sends an operation in a separate block, checks its code, and returns its events.
+// want applies op in its own block, sent by the named account. It checks the result code and returns the events.
 func (s *scene) want(want ledger.Code, by string, op ledger.Operation) []ledger.Event {
 	s.t.Helper()
 	return s.wantAt(s.Time+1, want, by, op)
@@ -75,7 +75,7 @@ func (s *scene) wantAt(time ledger.UnixTime, want ledger.Code, by string, op led
 	return result.Events
 }
 
-// do sends an operation that must be applied.
+// do applies an operation, and fails the test if the ledger refuses it.
 func (s *scene) do(by string, op ledger.Operation) []ledger.Event {
 	s.t.Helper()
 	return s.want(ledger.Applied, by, op)
@@ -94,7 +94,7 @@ func (s *scene) sendSigned(want ledger.Code, body ledger.Body, signers ...string
 	}
 }
 
-// try returns the code that an operation would get in the next block.
+// try returns the result code that an operation would get in the next block, without changing the state.
 func (s *scene) try(by string, op ledger.Operation) ledger.Code {
 	s.t.Helper()
 	account, _ := s.Account(s.t, addr(by))

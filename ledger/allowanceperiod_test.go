@@ -6,7 +6,7 @@ import (
 )
 
 // The test covers three 400-year Gregorian cycles, and the last years before the largest supported timestamp.
-func TestNextMonthAgreesWithPackageTime(t *testing.T) {
+func TestStartOfNextMonthMatchesTheStandardLibrary(t *testing.T) {
 	last := time.Unix(int64(MaxJSONInteger), 0).UTC().Year()
 	for _, years := range [][2]int{{1970, 3200}, {last - 8, last}} {
 		for month := time.Date(years[0], 1, 1, 0, 0, 0, 0, time.UTC); month.Year() < years[1]; month = month.AddDate(0, 1, 0) {
@@ -20,7 +20,7 @@ func TestNextMonthAgreesWithPackageTime(t *testing.T) {
 	}
 }
 
-func TestFixedPeriodsDoNotDrift(t *testing.T) {
+func TestFixedLengthAllowancePeriodsDoNotDrift(t *testing.T) {
 	a := Allowance{AllowanceTerms: AllowanceTerms{Amount: NewAmount(9), Period: 60, Expiry: 2000}, Spent: NewAmount(4), Renews: 1000}
 	for at, renews := range map[UnixTime]UnixTime{940: 1000, 999: 1000, 1000: 1060, 1059: 1060, 1060: 1120, 1999: 2020} {
 		got, ok := a.At(at)

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// Block limits count every transfer leg equally. The bytes written by a leg that uses up an allowance must therefore
-// not grow with the number of allowances that the owner has.
+// Block limits assume that all transfer legs cost about the same. Deleting an exhausted allowance must therefore not
+// write more bytes if its owner has many other allowances.
 func TestUsingUpAnAllowanceWritesABoundedNumberOfBytes(t *testing.T) {
 	names := make([]string, ledger.MaxAllowances)
 	for i := range names {

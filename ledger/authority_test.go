@@ -31,7 +31,7 @@ func firmChain(t testing.TB, weights []uint32, threshold uint64) *ledgertest.Cha
 	return ledgertest.NewChain(t, g)
 }
 
-// firmVerdict returns the result code of a transfer from the firm, signed by the keys in the bit mask set.
+// firmVerdict returns the result code of a transfer from the account "firm". Key i signs if bit i of set is 1.
 func firmVerdict(t testing.TB, c *ledgertest.Chain, set uint, scheme ledger.Scheme) ledger.Code {
 	t.Helper()
 	firm := ledgertest.Address("firm")
@@ -90,7 +90,7 @@ func TestSignersMustMeetTheThresholdWithoutRedundantKeys(t *testing.T) {
 	})
 }
 
-func TestSixteenKeysOfMaximumWeightAreAllRequired(t *testing.T) {
+func TestMultisigCanRequireAllSixteenKeysAtMaximumWeight(t *testing.T) {
 	weights := slices.Repeat([]uint32{1<<32 - 1}, ledger.MaxAuthorityKeys)
 	c := firmChain(t, weights, uint64(len(weights))*(1<<32-1))
 	all := uint(1<<len(weights) - 1)

@@ -189,8 +189,7 @@ func TestBlockCheckEnforcesTheNewAccountLimit(t *testing.T) {
 	}
 }
 
-// In a valid block, a transaction fails with newAccountLimit only if it exceeds the limit on its own.
-func TestNewAccountLimitFailsOnlyTransactionsThatExceedItAlone(t *testing.T) {
+func TestOnlyTransactionsThatAloneExceedTheNewAccountLimitFail(t *testing.T) {
 	people := []string{"alice", "bob", "carol"}
 	rapid.Check(t, func(rt *rapid.T) {
 		g := ledgertest.Genesis(ledger.PolicyOpen, people...)
@@ -234,7 +233,7 @@ func TestNewAccountLimitFailsOnlyTransactionsThatExceedItAlone(t *testing.T) {
 
 // A block limits its total number of transfer legs. Each action in a proposal counts as one leg, so the same limit
 // bounds the cost of proposals.
-func TestEachProposalActionCountsAsOneLeg(t *testing.T) {
+func TestEachProposalActionCountsTowardsTheBlockLegLimit(t *testing.T) {
 	g := ledgertest.CouncilGenesis(million)
 	g.Params.MaxBlockLegs = ledger.MaxLegs
 	c := ledgertest.NewCouncilOf(t, g)

@@ -65,7 +65,7 @@ var cannotCome = map[string][]string{
 	"action setPower":        {"189"},
 	// approve has a fixed purpose and expiry, so their checks cannot fail.
 	"approve": {"101", "121", "122", "165", "225"},
-	// admitFor never takes over an existing account, and involves no asset.
+	// admitFor cannot change an existing account's sponsor and uses no asset, so those checks cannot fail.
 	"admitFor": {"128", "223"},
 }
 
@@ -182,7 +182,7 @@ func (r *ladderReader) read(node ast.Node, names map[types.Object]given) {
 				r.result(result, names)
 			}
 		case *ast.FuncLit:
-			return false // analysed at its call site
+			return false // a function literal is analysed where it is called, not where it is defined
 		}
 		return true
 	})
@@ -236,7 +236,7 @@ func (r *ladderReader) returnsCode(fn *ast.FuncDecl) bool {
 	})
 }
 
-// result records a returned expression if it is a code, or a parameter bound to a code.
+// result adds the returned expression e to r.codes if it is a result code constant, or a parameter that holds one.
 func (r *ladderReader) result(e ast.Expr, names map[types.Object]given) {
 	for {
 		g, ok := names[r.object(e)]

@@ -106,7 +106,7 @@ type corruption struct {
 	do     func(f list) list
 }
 
-// set returns a modification that replaces one field of the envelope.
+// set returns a function that replaces one top-level RLP field of a transaction.
 func set(at int, v any) func(list) list {
 	return func(f list) list { f[at] = v; return f }
 }
@@ -128,7 +128,7 @@ func setSignature(s any) func(list) list {
 	return func(f list) list { f[fSignatures] = list{list{uint64(1), s}}; return f }
 }
 
-// edit changes the bytes of the signature.
+// edit returns a function that applies change to a transaction's signature bytes.
 func edit(change func(s []byte)) func(list) list {
 	return func(f list) list {
 		s := slices.Clone(f[fSignatures].(list)[0].(list)[1].([]byte))
@@ -263,7 +263,7 @@ func malformations() []corruption {
 	}
 }
 
-// invalidities returns corruptions that are well encoded but have invalid field values.
+// invalidities returns test cases in which a transaction is correctly encoded but has an invalid field value.
 func invalidities() []corruption {
 	limit := ledger.CodeLimitExceeded
 	invalid := ledger.CodeInvalidField
@@ -378,7 +378,7 @@ func invalidities() []corruption {
 	}
 }
 
-// forgeries returns corruptions of the signatures and of the signed data.
+// forgeries returns test cases that tamper with a transaction's signatures or with its signed fields.
 func forgeries() []corruption {
 	bad, not := ledger.CodeInvalidSignature, ledger.CodeUnauthorized
 	order := bytes.Repeat([]byte{0xff}, 32)

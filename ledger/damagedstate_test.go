@@ -29,7 +29,7 @@ func TestApplyFailsOnCorruptAllowanceOrRecoveryRecords(t *testing.T) {
 	}
 }
 
-func TestDamagedProposalStopsTheUpgrade(t *testing.T) {
+func TestUpgradeBlockFailsIfAStoredProposalIsCorrupt(t *testing.T) {
 	s := sceneAt(t, 2, equal(4)...)
 	s.scheduleUpgrade()
 	s.State.Write([]ledger.Change{{Key: ledger.KeyProposal(1), Value: []byte{0xc0}}})

@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-func TestDeadlineBetweenDetectsProposalExpiry(t *testing.T) {
+func TestProposalExpiryIsDetectedBetweenTwoTimestamps(t *testing.T) {
 	var w encoder
 	member := crypto.Address{1}
 	writeRecord(&w, &Proposal{Proposer: member, Actions: ActionList{&SuspendMemberAction{Member: member}}, Status: ProposalOpen, Due: 100})

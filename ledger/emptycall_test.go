@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// From protocol 2, a transfer call may have a zero amount, as ERC-20 requires. Protocol 1 must still return
-// zeroAmount, whether or not the signer has been recovered.
+// From protocol 2, an ERC-20 transfer may have a zero amount, as the standard requires. Protocol 1 must still reject it
+// with CodeZeroAmount, both before and after signature recovery.
 func TestZeroAmountTransferCallNeedsProtocol2(t *testing.T) {
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	for _, symbol := range []string{"GOLD", "COIN"} { // COIN is the settlement asset

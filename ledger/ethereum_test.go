@@ -107,7 +107,7 @@ func ethereumCallCorruptions() []ethereumCase {
 	}
 }
 
-// ethereumEnvelopeCorruptions returns corruptions of the envelope rather than of the call data.
+// ethereumEnvelopeCorruptions returns test cases that corrupt an Ethereum transaction outside its call data.
 func ethereumEnvelopeCorruptions() []ethereumCase {
 	call2 := ledger.CodeUnsupportedCall
 	return []ethereumCase{
@@ -172,7 +172,6 @@ func ethereumCorruptions() []ethereumCase {
 	return slices.Concat(ethereumCallCorruptions(), ethereumEnvelopeCorruptions())
 }
 
-// The test checks the result code of each corrupted Ethereum transaction.
 func TestInvalidEthereumTransactionsGetTheExpectedCodes(t *testing.T) {
 	for _, one := range ethereumCorruptions() {
 		t.Run(one.name, func(t *testing.T) {
@@ -209,7 +208,8 @@ func TestDynamicFeeTransactionWithInvalidYParityIsRejected(t *testing.T) {
 	}
 }
 
-// An Ethereum transaction has one signature, and acts for the account at the signing key's address.
+// An Ethereum transaction has only one signature. If the sender is a multisig account, that key alone must meet the
+// threshold.
 func TestEthereumSignerMustMeetTheThresholdAlone(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	key := func(name string, weight uint32) ledger.Key {

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// watchPowers checks every later block. All voting powers must be even, and no block may change a third or more of the
-// total voting power.
+// watchPowers adds a check to every later block. Each voting power must be an even number, and a block must change less
+// than a third of the total voting power.
 func (s *scene) watchPowers() {
 	s.Observe = func(before *ledgertest.State, block ledger.Block, _ *ledger.BlockResult) {
 		var total, moved uint64
@@ -90,7 +90,7 @@ func TestProposalForOddVotingPowerFailsAfterTheUpgrade(t *testing.T) {
 	}
 }
 
-func TestSkippedUpgradeMigratesNothing(t *testing.T) {
+func TestSkippedUpgradeDoesNotMigrateTheState(t *testing.T) {
 	s := sceneAt(t, 2, million+1, million, million, million)
 	s.Pass(t, admitting("stranger"))
 	s.scheduleUpgrade()

@@ -10,8 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Every result code must be produced by some test. The ledgertest scenarios count, because that package verifies
-// their outputs.
+// Every result code must be produced by some test. Codes in the expected output of ledgertest's scenario files count too.
 func TestEveryResultCodeIsCoveredByATest(t *testing.T) {
 	produced := map[string]bool{}
 	for _, cases := range [][]corruption{malformations(), invalidities(), forgeries(), allowanceCorruptions()} {

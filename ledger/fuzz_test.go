@@ -120,7 +120,7 @@ func FuzzReadNetwork(f *testing.F) {
 	fuzzRecord(f, "state", read, func(w *encoder, n **Network) { writeRecord(w, *n) })
 }
 
-// oneValue is a state with the same value under every key.
+// oneValue is a fake state reader that returns the same value for every key.
 type oneValue []byte
 
 func (v oneValue) Get([]byte) ([]byte, error) { return v, nil }

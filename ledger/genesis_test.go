@@ -126,7 +126,6 @@ func TestGenesisJSONIsParsedStrictly(t *testing.T) {
 	}
 }
 
-// ReadNetwork returns the network that the genesis stored, with the same signing domain.
 func TestReadNetworkReturnsTheNetworkStoredByGenesis(t *testing.T) {
 	built, err := goldenGenesis().Build()
 	if err != nil {

@@ -99,7 +99,7 @@ type goldenBody struct {
 	signers []string
 }
 
-// goldenBodies returns bodies of every kind, with typical values and with fields at their limits.
+// goldenBodies returns example transaction bodies for each kind of operation, with typical and extreme field values.
 func goldenBodies(net *ledger.Network) []goldenBody {
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")
@@ -343,7 +343,8 @@ func (g *golden) addOutcome(name string, r ledger.TxResult) {
 	g.hex(name+": digest", digest[:])
 }
 
-// addEvent adds an event's attributes, and the outcome of a transaction that emits only that event.
+// addEvent adds two entries to the golden file: the event's attributes, and the encoded result of a transaction that
+// emits it.
 func (g *golden) addEvent(name string, bodyHash crypto.Hash, e ledger.Event) {
 	var attributes []string
 	for _, a := range e.Attributes() {

@@ -112,7 +112,7 @@ func goldenCouncil(t testing.TB, tell func([]ledger.Event)) *ledgertest.Council 
 	decide(7, &ledger.CancelUpgradeAction{Version: 2}, &ledger.ScheduleUpgradeAction{Version: 3, Height: 12, Name: "v3.0"})
 	block(ledger.Block{})
 	block(ledger.Block{})
-	block(ledger.Block{}) // version 3 begins
+	block(ledger.Block{}) // the upgrade to protocol 3 takes effect
 	decide(7, &ledger.ScheduleUpgradeAction{Version: 4, Height: 1000, Name: "v4.0"})
 	block(ledger.Block{Evidence: []ledger.ConsensusAddress{ledgertest.ConsensusKey("m1").Address()}})
 	block(ledger.Block{Txs: c.Txs(t,

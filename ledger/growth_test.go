@@ -71,7 +71,7 @@ func (s *scene) upgradeTo4() *ledger.BlockResult {
 	return s.Wait(s.t, 1)
 }
 
-func TestNewRecordsCountAgainstTheSendersMemberUntilMidnight(t *testing.T) {
+func TestNewRecordsCountTowardsTheSponsoringMembersDailyLimit(t *testing.T) {
 	s := limitedScene(t, 2)
 	s.do("alice", payingGold("alice", "bob", 5))
 	s.do("dave", payingGold("dave", "m1", 5))
@@ -100,7 +100,7 @@ func TestRefillingAnEmptiedBalanceDoesNotCountAsStateGrowth(t *testing.T) {
 	}
 	s.wantUsed("m0", 1)
 	s.wantUsed("m1", 0)
-	// The placeholder record of bob's emptied balance does not prevent closing.
+	// Bob's zero balance still has a state record, which must not prevent closing his account.
 	s.do("m1", &ledger.CloseAccount{Account: addr("bob")})
 }
 
@@ -114,7 +114,7 @@ func TestUnsponsoredAccountsShareOneStateGrowthLimit(t *testing.T) {
 
 // The daily limit on new state records is lowered far below current usage, as it might be during an incident. Payments
 // between existing balances, hold captures, freezes, key changes and votes must still work.
-func TestExemptOperationsSucceedAtTheStateGrowthLimit(t *testing.T) {
+func TestEssentialOperationsStillSucceedAtTheStateGrowthLimit(t *testing.T) {
 	s := limitedScene(t, 20)
 	captured, released := s.holdGold("alice", "alice", "carol"), s.holdGold("alice", "alice", "carol")
 	s.do("alice", granting(5))
@@ -144,10 +144,10 @@ func TestExemptionsFromTheStateGrowthLimitAreBounded(t *testing.T) {
 	s := newScene(t)
 	capture := &ledger.CaptureHold{Hold: s.holdGold("alice", "alice", "bob"), Amount: units(1)}
 	s.upgradeTo4()
-	s.Pass(t, limiting(11)) // freezes may add 2 more records: a tenth of the limit, rounded up
+	s.Pass(t, limiting(11)) // freezes may exceed this limit by 10%, which rounds up to 2 records
 	s.exhaust("m1")
 	s.exhaust("m2")
-	s.do("bob", capture) // allowed at the limit, although this pre-upgrade hold did not prepay bob's new balance record
+	s.do("bob", capture) // a hold from before the upgrade can be captured at the limit, although that adds a record
 	s.want(ledger.CodeGrowthLimit, "bob", payingGold("bob", "carol", 1))
 	for _, name := range []string{"m0", "m1"} {
 		s.do("issuer", &ledger.FreezeBalance{Asset: bondAsset, Account: addr(name), Amount: units(1)})
@@ -194,7 +194,7 @@ func TestEndedHoldsAndAllowancesNoLongerCountAsStateGrowth(t *testing.T) {
 	refunded()
 }
 
-func TestDefaultLimitCoversAMillionCustomersAndOpenHolds(t *testing.T) {
+func TestDefaultGrowthLimitAllowsAMillionNewCustomersPerDay(t *testing.T) {
 	s := sceneAt(t, ledger.ProtocolGrowthLimit, equal(4)...)
 	s.do("m2", &ledger.AdmitAccount{Account: addr("erin")})
 	s.do("issuer", &ledger.ApproveHolder{Asset: bondAsset, Account: addr("erin")})
@@ -207,7 +207,7 @@ func TestDefaultLimitCoversAMillionCustomersAndOpenHolds(t *testing.T) {
 	}
 }
 
-func TestGrowthIsReportedOnEveryProtocolVersion(t *testing.T) {
+func TestBlockResultsReportStateGrowthUnderEveryProtocolVersion(t *testing.T) {
 	for _, protocol := range ledger.Protocols() {
 		s, total := sceneAt(t, protocol, equal(4)...), map[crypto.Address]int64{}
 		s.Observe = func(_ *ledgertest.State, _ ledger.Block, result *ledger.BlockResult) {
@@ -229,7 +229,7 @@ func TestGrowthIsReportedOnEveryProtocolVersion(t *testing.T) {
 
 // Before protocol 4, a proposal to set maxNewRecords must be rejected exactly like a proposal to set an unknown
 // parameter.
-func TestMaxNewRecordsNeedsProtocol4(t *testing.T) {
+func TestStateGrowthLimitCannotBeSetBeforeProtocol4(t *testing.T) {
 	s := newScene(t)
 	for _, name := range []string{"maxNewRecords", "maxNewRecordz"} {
 		tx := s.Sign(t, "m3", proposalOf(limiting(5)))

@@ -112,7 +112,7 @@ func withFlags(t *testing.T, s *ledgertest.State, asset crypto.Address, flags by
 
 // The issuer of a clawback asset can release its holds, even if the asset is paused and the payer is frozen. Other
 // issuers cannot.
-func TestOnlyClawbackIssuerCanReleaseHolds(t *testing.T) {
+func TestIssuerCanReleaseHoldsOnlyIfTheAssetAllowsClawback(t *testing.T) {
 	c := newHoldChain(t)
 	id := c.create(c.terms(7, 100))
 	release := &ledger.ReleaseHold{Hold: id}
@@ -197,7 +197,7 @@ func TestMassHoldExpiryIsSpreadOverSeveralBlocks(t *testing.T) {
 		return cmp.Or(cmp.Compare(a.Until, b.Until), a.Other.Compare(b.Other))
 	})
 	for i := range due {
-		due[i].Until = 0 // the event omits the expiry
+		due[i].Until = 0 // the actual event does not include the expiry time
 	}
 	last := due[count-1].Other
 	for handled := 0; handled < count; handled += perBlock {
@@ -242,7 +242,7 @@ func recordedEvents(s *ledgertest.State) (crypto.Hash, ledger.Height, error) {
 
 // The test deletes or damages one of the state records that a hold depends on. Expiring the hold must then return a Go
 // error, not a transaction result code.
-func TestInconsistentHoldRecordsAreErrors(t *testing.T) {
+func TestInconsistentHoldRecordsMakeBlockExecutionFail(t *testing.T) {
 	c := newHoldChain(t)
 	h := c.terms(7, 100)
 	id := c.create(h)

@@ -73,7 +73,7 @@ func TestHoldOperationJSONIsParsedStrictly(t *testing.T) {
 	}
 }
 
-func TestSettleTypedDataDeclaresTypesOfEmptyLists(t *testing.T) {
+func TestEIP712DataOfASettlementDeclaresTypesEvenForEmptyLists(t *testing.T) {
 	net := fuzzNet(t)
 	leg := Leg{From: crypto.Address{1}, To: crypto.Address{2}, Asset: crypto.Address{3}, Amount: NewAmount(5)}
 	full := &Settle{

@@ -9,14 +9,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The last operation and action of the first protocol version. These never change.
+// The highest-numbered operation and governance action in protocol 1. Higher numbers need a later protocol version.
 const (
 	lastFirstKind   = ledger.KindSetNodes
 	lastFirstAction = ledger.ActionResolution
 )
 
-// An older release cannot decode a newer operation or action, so its result is
-// CodeMalformed without a body hash. Until the upgrade, every release must agree.
+// Older releases cannot decode newer operations or governance actions, and return CodeMalformed without a body hash.
+// Until the protocol upgrade, this release must return the same result, or the chain would fork.
 func TestNewOperationsNeedAnUpgrade(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyOpen, "alice"))
 	rapid.Check(t, func(rt *rapid.T) {

@@ -31,11 +31,11 @@ func TestMemberWithCurrentOrPendingVotingPowerMustListANode(t *testing.T) {
 	send(ledger.CodeNoNodes)
 	send(ledger.Applied, ledger.NodeID{4})
 	c.Punish(t, ledgertest.ConsensusKey("m3"))
-	send(ledger.Applied) // the punishment zeroed both power and target
+	send(ledger.Applied) // allowed, because double-signing removed all of m3's voting power
 }
 
 // A proposal that was valid when proposed fails if the member has since removed its last node.
-func TestSetPowerProposalFailsIfTheMemberRemovedItsLastNode(t *testing.T) {
+func TestProposalToGrantVotingPowerFailsIfTheMemberHasNoNodeLeft(t *testing.T) {
 	c := ledgertest.NewCouncil(t, million, million, million, 0)
 	rotated("m3", "m3")(t, c)
 	id := c.Propose(t, "m0", powering("m3", million))
@@ -50,7 +50,7 @@ func TestSetPowerProposalFailsIfTheMemberRemovedItsLastNode(t *testing.T) {
 	wantPower(t, c, "m3", 0)
 }
 
-// Granting the validator role does not require a node, because losing the role also reset the member's target power.
+// A member that loses the validator role and regains it has no voting power. It therefore does not need to list a node.
 func TestRestoringTheValidatorRoleGivesNoPower(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	m3 := ledgertest.Address("m3")

@@ -26,7 +26,8 @@ func (n *naiveWindow) usable(nonce Nonce) Code {
 	return Applied
 }
 
-// check compares the window with the naive one near each boundary, and checks that its encoding round-trips.
+// check compares w with the reference implementation for nonces near the window's bounds. It also checks that w survives
+// encoding and decoding.
 func (n *naiveWindow) check(t rapid.TB, w Window) {
 	t.Helper()
 	if w.Next != n.next || !w.valid() {
@@ -49,8 +50,9 @@ func (n *naiveWindow) check(t rapid.TB, w Window) {
 	}
 }
 
-// Nonces are spent in random order, with jumps up to the maximum. The windows are compared after each one.
-func TestWindowAgreesWithASetOfSpentNonces(t *testing.T) {
+// Nonces are spent in random order, with gaps up to the maximum. After each one, the window must match the reference
+// implementation.
+func TestNonceWindowBehavesLikeAPlainSetOfSpentNonces(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		naive := naiveWindow{spent: map[Nonce]bool{}}
 		var w Window
@@ -85,7 +87,6 @@ func TestWindowAgreesWithASetOfSpentNonces(t *testing.T) {
 	})
 }
 
-// The test checks the nonces at the window's lower and upper bounds.
 func TestNonceWindowEnforcesItsLowerAndUpperBounds(t *testing.T) {
 	var w Window
 	for _, n := range []Nonce{1023, 2046, 3069, 4092, 5000} {
@@ -123,7 +124,7 @@ func TestNonceWindowEnforcesItsLowerAndUpperBounds(t *testing.T) {
 	}
 }
 
-func TestImpossibleNonceWindowsAreInvalid(t *testing.T) {
+func TestInconsistentNonceWindowsAreRejected(t *testing.T) {
 	full := bytes.Repeat([]byte{0xff}, WindowBelow/8)
 	full[len(full)-1] = 0xfe
 	for _, one := range []struct {

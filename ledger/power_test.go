@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// sizes lists the voting powers of the test networks. After every block, the chain checks that less than a third of
-// the power has changed, that some power remains, and that the validator updates match the changes.
+// sizes lists the validators' voting powers for each test network. After every block, the test chain checks that less
+// than a third of the total power changed, that the total is positive, and that the validator updates are correct.
 var sizes = map[string][]uint64{
 	"three":         equal(3),
 	"four":          equal(4),
@@ -94,7 +94,8 @@ func TestVotingPowerFollowsMembership(t *testing.T) {
 	})
 }
 
-// Rotation moves all power to the new consensus key in one block. The cooldown is enforced to the second.
+// Rotating a consensus key moves all voting power to the new key in one block. Another rotation is rejected until the
+// exact second at which the cooldown ends.
 func TestKeyRotationMovesPowerImmediately(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		power := c.Member(t, "m1").Power
@@ -125,7 +126,7 @@ func TestNewValidatorSetsItsOwnFirstConsensusKey(t *testing.T) {
 
 // Double-signing evidence sets a member's current and target voting power to zero, even for the largest validator. Only
 // a governance vote can restore the power.
-func TestEvidenceRemovesPowerImmediately(t *testing.T) {
+func TestDoubleSigningEvidenceRemovesVotingPowerImmediately(t *testing.T) {
 	forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 		result := c.Punish(t, ledgertest.ConsensusKey("m0"))
 		if want := []ledger.ValidatorUpdate{{Key: ledgertest.ConsensusKey("m0")}}; !slices.Equal(result.Validators, want) {
@@ -157,7 +158,7 @@ func TestDoubleSigningIsPunishedAfterKeyRotationOrSuspension(t *testing.T) {
 		wantPower(t, c, "m2", 0)
 		c.Pass(t, reinstating("m2"))
 		c.Settle(t)
-		wantPower(t, c, "m2", 0) // the punishment also zeroed its target
+		wantPower(t, c, "m2", 0) // m2 does not regain its voting power
 	})
 }
 
@@ -183,8 +184,9 @@ func TestLastValidatorKeepsItsPowerIfAllValidatorsDoubleSign(t *testing.T) {
 	})
 }
 
-// Evidence against both validators during a handover of power must leave enough power for the chain to continue.
-func TestPunishmentDuringAHandoverLeavesSomeVotingPower(t *testing.T) {
+// Voting power is moving from m0 to m1 when both are caught double-signing. Enough power must remain for the chain to
+// continue.
+func TestSomeVotingPowerRemainsIfOldAndNewValidatorsBothDoubleSign(t *testing.T) {
 	g := ledgertest.CouncilGenesis(million, 0, 0)
 	g.Members[1].ConsensusKey = ledgertest.ConsensusKey("m1")
 	c := ledgertest.NewCouncilOf(t, g)
@@ -292,8 +294,8 @@ func TestLastOfAHundredVotesDecidesAProposal(t *testing.T) {
 	wantPower(t, c, "m1", 5*million)
 }
 
-// With 256 members and 64 open proposals, several proposals are one vote short of passing. One more vote decides
-// them all.
+// The network has 256 members and 64 open proposals, four of which need one more vote. The first passes and suspends two
+// members, so the other three then have enough votes too.
 func TestVotingWorksWithTheMaximumMembersAndOpenProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(ledger.MaxMembers)...)
 	var sent []ledgertest.Sent
@@ -326,7 +328,7 @@ func TestVotingWorksWithTheMaximumMembersAndOpenProposals(t *testing.T) {
 
 // The CLI rejects consensus keys that have small order or are not on the curve. The ledger must still accept them,
 // because committed blocks may contain such keys and must replay with the same result.
-func TestRotationToAnInvalidKeyIsApplied(t *testing.T) {
+func TestLedgerAcceptsRotationToAnInvalidConsensusKey(t *testing.T) {
 	for _, key := range []ledger.ConsensusKey{{1}, {2}} {
 		forSizes(t, func(t *testing.T, c *ledgertest.Council) {
 			if code := c.Send(t, "m1", &ledger.RotateValidatorKey{ConsensusKey: key}); code != ledger.Applied {

@@ -18,7 +18,7 @@ func councilMembers(t *testing.T, c *ledgertest.Council) map[crypto.Address]ledg
 	return members
 }
 
-func TestPreviewPowersMatchesTheChain(t *testing.T) {
+func TestPreviewOfVotingPowersMatchesTheActualOutcome(t *testing.T) {
 	for name, actions := range map[string][]ledger.Action{
 		"remove three": {removing("m6"), resolving("unrelated"), removing("m7"), removing("m8")},
 		"up and down":  {powering("m1", 100*million), powering("m2", 0), powering("m3", 50*million)},
@@ -53,7 +53,7 @@ func TestPreviewPowersMatchesTheChain(t *testing.T) {
 	}
 }
 
-func TestPreviewPowersIsEmptyIfNoVotingPowerChanges(t *testing.T) {
+func TestPreviewOfVotingPowersIsEmptyIfNoneWouldChange(t *testing.T) {
 	members := councilMembers(t, ledgertest.NewCouncil(t, million, million, 0))
 	for name, actions := range map[string][]ledger.Action{
 		"unrelated action":     {resolving("unrelated")},

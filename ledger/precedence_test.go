@@ -38,7 +38,7 @@ func freezingAccount(name string) func(*scene) {
 
 // The test makes an operation's checks fail one by one, from the last check to the first, without undoing earlier
 // changes. The earliest failing check must always determine the result code.
-func TestProtocol3OperationsReturnTheFirstFailedCheck(t *testing.T) {
+func TestProtocol3OperationsReportTheFirstCheckThatFails(t *testing.T) {
 	for _, l := range protocol3Ladders() {
 		t.Run(l.name, func(t *testing.T) {
 			s := newScene(t)

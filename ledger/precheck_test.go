@@ -45,8 +45,8 @@ func noise(n int) []ledger.Signature {
 	return make([]ledger.Signature, n)
 }
 
-// If the signature count or the sender's missing signature is enough to reject a transaction, the other payers'
-// accounts are not read.
+// A transaction with many payers can be rejected early if it has the wrong number of signatures or lacks the sender's.
+// The ledger must then not read the other payers' accounts.
 func TestBadSignaturesAreRejectedWithFewAccountReads(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob", "other 0", "other 1"))
 	net := c.Net

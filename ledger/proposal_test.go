@@ -45,7 +45,7 @@ func TestProposalPassesWithTheFirstVoteAboveItsThreshold(t *testing.T) {
 
 // A proposal needs the highest threshold among its actions. Changing the set of voters needs the highest threshold
 // of any action kind.
-func TestMixedActionsNeedTheStrictestThreshold(t *testing.T) {
+func TestProposalNeedsTheHighestThresholdAmongItsActions(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(10)...)
 	id := c.Propose(t, "m0", resolving("We agree."), setting("maxNewAccounts", 7))
 	c.Vote(t, id, ledger.ChoiceYes, c.Members[1:6]...)
@@ -190,7 +190,7 @@ func TestSuspendingMembersCanMakeOtherOpenProposalsPass(t *testing.T) {
 
 // One vote passes a proposal that suspends a member. Two other proposals then have enough votes, and must execute in ID
 // order.
-func TestOneVotePassesAChainOfProposals(t *testing.T) {
+func TestOneVoteCanCauseSeveralProposalsToPass(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
 	third := c.Propose(t, "m0", setting("maxNewAccounts", 7))   // gets 4 of 6 votes, one too few
 	second := c.Propose(t, "m0", needing("setParameter", 3, 5)) // also gets 4 of 6 votes
@@ -214,8 +214,8 @@ func TestOneVotePassesAChainOfProposals(t *testing.T) {
 	}
 }
 
-// Two proposals are due in the same block. Executing the first would let the second pass, but the second has
-// expired.
+// One proposal suspends a member in the block in which another proposal expires. The expired proposal must not pass,
+// although its votes are enough among the remaining members.
 func TestRecountDoesNotPassAnExpiredProposal(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(6)...)
 	first := &ledger.Propose{Actions: ledger.ActionList{suspending("m5")}, VotingPeriod: 3600, Delay: 60}
@@ -234,7 +234,7 @@ func TestRecountDoesNotPassAnExpiredProposal(t *testing.T) {
 	wantStatus(t, c, 2, ledger.ProposalExpired)
 }
 
-func TestWithdrawingAProposalFreesItsSlot(t *testing.T) {
+func TestWithdrawnProposalDoesNotCountTowardsTheOpenProposalLimit(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	proposed("m0", ledger.MaxOwnProposals, 0)(t, c)
 	if got := c.Send(t, "m0", &ledger.WithdrawProposal{Proposal: 2}); got != ledger.Applied {
@@ -289,8 +289,8 @@ func TestParameterChangesApplyWithinTheSameBlock(t *testing.T) {
 	}
 }
 
-// Here setPower needs more than three quarters of the votes, and other actions more than half. Six of eight members
-// cannot lower that threshold, change the set of voters, or raise another threshold beyond their own share.
+// Here setPower needs more than 3/4 of the votes, and other actions more than 1/2. Six of eight members (exactly 3/4)
+// must be unable to lower the setPower threshold, change the membership, or set a threshold that they could not meet.
 func TestHighestThresholdCannotBeBypassed(t *testing.T) {
 	g := ledgertest.CouncilGenesis(equal(8)...)
 	for _, kind := range ledger.ActionKinds() {
@@ -322,7 +322,8 @@ func TestHighestThresholdCannotBeBypassed(t *testing.T) {
 	}
 }
 
-// The minimum delay applies when a proposal passes, even if it was proposed earlier. A longer delay is kept.
+// The minimum execution delay also applies to proposals that were already open when it was set. A proposal that asks for
+// a longer delay keeps that delay.
 func TestMinimumDelayAppliesToOpenProposals(t *testing.T) {
 	c := ledgertest.NewCouncil(t, equal(4)...)
 	early := c.Propose(t, "m0", setting("maxNewAccounts", 7))

@@ -72,7 +72,7 @@ func TestEarlierProtocolsRejectNewOperationsAsMalformed(t *testing.T) {
 	}
 }
 
-func TestEarlierProtocolsRejectNewCallsAsUnsupported(t *testing.T) {
+func TestEarlierProtocolsRejectNewERC20CallsAsUnsupported(t *testing.T) {
 	for protocol := ledger.FirstProtocol; protocol < ledger.ProtocolAllowances; protocol++ {
 		c, _ := validAt(t, protocol)
 		other := *c.Net
@@ -97,7 +97,7 @@ func TestEarlierProtocolsRejectNewCallsAsUnsupported(t *testing.T) {
 	}
 }
 
-func TestAllowanceCallsCannotSendValue(t *testing.T) {
+func TestERC20AllowanceCallsWithANonZeroValueAreRejected(t *testing.T) {
 	c, _ := validAt(t, ledger.ProtocolAllowances)
 	for _, call := range allowanceCalls() {
 		inner := ledgertest.EthereumCall(c.Net, ledger.EnvelopeLegacy, 0, goldAsset, call.data).(*types.LegacyTx)
@@ -106,7 +106,7 @@ func TestAllowanceCallsCannotSendValue(t *testing.T) {
 	}
 }
 
-func TestNewOperationsStartAtTheUpgradeHeight(t *testing.T) {
+func TestNewOperationsAreAcceptedFromTheUpgradeHeight(t *testing.T) {
 	s := sceneAt(t, ledger.FirstProtocol, equal(4)...)
 	if got := s.try("alice", granting(0)); got != ledger.CodeMalformed {
 		t.Errorf("SimulateBody before the upgrade: %s", got)

@@ -27,14 +27,14 @@ func (s *scene) restorePower() {
 	s.Settle(s.t)
 }
 
-func TestOffenceIsPunishedOnce(t *testing.T) {
+func TestDoubleSigningOffenceIsPunishedOnlyOnce(t *testing.T) {
 	s := sceneAt(t, ledger.ProtocolGrowthLimit, equal(4)...)
 	s.Wait(t, 1)
 	s.accuse(1, "validatorPunished")
 	punished := s.Height
 	s.restorePower()
 	s.accuse(1, "")
-	s.accuse(punished+1, "") // the last height at which the validator still had power
+	s.accuse(punished+1, "") // also ignored: this offence occurred just before the punishment took effect
 	s.accuse(s.Height, "validatorPunished")
 	s.restorePower()
 	s.accuse(punished+2, "")
@@ -45,7 +45,7 @@ func TestOffencePunishedBeforeTheUpgradeIsNotPunishedAgain(t *testing.T) {
 	s.Wait(t, 1)
 	s.accuse(1, "validatorPunished")
 	s.restorePower()
-	s.accuse(1, "validatorPunished") // protocol 3 punishes the same offence twice, and must keep doing so for replay
+	s.accuse(1, "validatorPunished") // protocol 3 punishes an offence twice; old blocks must still replay that way
 	s.upgradeTo4()
 	s.wantRecords("punishment/", 1)
 	s.restorePower()

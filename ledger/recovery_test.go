@@ -12,7 +12,7 @@ import (
 
 const completion = "authorityChanged recoveryEnded:completed"
 
-func TestRecoveryReplacesOnlyTheKeysAfterSevenDays(t *testing.T) {
+func TestKeyRecoveryTakesSevenDaysAndChangesOnlyTheKeys(t *testing.T) {
 	s := newScene(t)
 	s.do("alice", &ledger.Transfer{Legs: []ledger.Leg{goldLeg("alice", "m3", 50)}})
 	s.do("m3", &ledger.AdmitAccount{Account: addr("customer")})
@@ -39,7 +39,7 @@ func TestRecoveryReplacesOnlyTheKeysAfterSevenDays(t *testing.T) {
 	}
 }
 
-func TestRecoveryNeedsTheHighestThreshold(t *testing.T) {
+func TestKeyRecoveryNeedsTheHighestVotingThreshold(t *testing.T) {
 	s := newScene(t)
 	s.do("m0", recovering("m3"))
 	s.wantEvents(s.do("m1", casting(1, ledger.ChoiceYes)), "voteCast")
@@ -50,7 +50,7 @@ func TestRecoveryNeedsTheHighestThreshold(t *testing.T) {
 	s.wantEvents(s.do("m3", casting(s.lastProposal(), ledger.ChoiceYes)), "voteCast recoveryStarted proposalEnded")
 }
 
-func TestOnlyMembersProposeOrCancelARecovery(t *testing.T) {
+func TestOnlyMembersCanProposeOrCancelAKeyRecovery(t *testing.T) {
 	s := newScene(t)
 	s.want(ledger.CodeNotMember, "alice", recovering("m3"))
 	s.startRecovery()
@@ -79,7 +79,7 @@ func TestRecoveryWaitingPeriodStartsAfterTheProposalDelay(t *testing.T) {
 	}
 }
 
-func TestRecoveryEndsOnCancellationKeyChangeSuspensionOrRemoval(t *testing.T) {
+func TestKeyRecoveryEndsIfCancelledOrIfTheMembersKeysOrStatusChange(t *testing.T) {
 	for name, tc := range map[string]struct {
 		cancel func(*scene)
 		cause  ledger.RecoveryEnd
@@ -117,16 +117,16 @@ func allEvents(result *ledger.BlockResult) []ledger.Event {
 	return events
 }
 
-func TestRecoveryIsNotCancelledByUnappliedChanges(t *testing.T) {
+func TestKeyRecoverySurvivesAFailedKeyChangeOrAProposedSuspension(t *testing.T) {
 	s := newScene(t)
 	s.startRecovery()
 	s.want(ledger.CodeAuthorityUnchanged, "m3", new(ledger.SetKeys))
-	s.do("m0", proposing(suspending("m3"))) // proposing only dry-runs the suspension
+	s.do("m0", proposing(suspending("m3"))) // the suspension is proposed, but not passed
 	s.Pass(t, suspending("m2"))
 	s.wantRecords("recovery/", 1)
 }
 
-func TestNewRecoveryWaitsSevenDaysAfterALastSecondCancellation(t *testing.T) {
+func TestKeyRecoveryRestartedAfterCancellationWaitsAFullSevenDays(t *testing.T) {
 	s := newScene(t)
 	s.startRecovery()
 	s.runUntil(s.Time + 7*day - 2)
@@ -160,7 +160,7 @@ func TestChainHaltPostponesAPendingKeyRecovery(t *testing.T) {
 }
 
 // An idle network may produce only one block per hour. That gap must not count as a chain halt, which would postpone a
-// key recovery. The measured gap is longest if the previous block came just before the recovery's periodic check.
+// key recovery. The test covers the worst case: a block just before the ledger's periodic check for halts.
 func TestHourlyBlocksDoNotPostponeAKeyRecovery(t *testing.T) {
 	const heartbeat = 3600 + 60 // one hour, plus a minute to commit the block
 	s := newScene(t)
@@ -183,9 +183,9 @@ func TestPendingRecoveryChangesStateOnlyOncePerCheckInterval(t *testing.T) {
 	}
 }
 
-// An allowance expires, or the member is suspended, in the block that completes a key recovery. offset is the number of
-// seconds by which that event is due after the recovery.
-func TestRecoveryExpiryAndSuspensionInOneBlockRunInTimeOrder(t *testing.T) {
+// One block completes a key recovery, and also expires the member's allowance or suspends the member. The expiry or
+// suspension is scheduled offset seconds after the recovery.
+func TestKeyRecoveryAndOtherEventsDueInOneBlockRunInTimeOrder(t *testing.T) {
 	expire := func(s *scene, at ledger.UnixTime) { s.do("m3", granting(9, expiring(at))) }
 	suspend := func(s *scene, at ledger.UnixTime) {
 		id := s.ProposeLater(s.t, "m0", uint64(at-s.Time-2), suspending("m3"))
@@ -269,7 +269,7 @@ func TestNewMembersKeysCannotBeRecoveredUntilItConfirmsMembership(t *testing.T) 
 	}
 }
 
-func TestUpgradeFlagsMembersThatNeverConfirmedTheirMembership(t *testing.T) {
+func TestUpgradeMarksMembersThatNeverConfirmedTheirMembership(t *testing.T) {
 	routes := confirmations()
 	routes["none"] = (*scene).doEverythingButConsent
 	for name, confirm := range routes {
@@ -313,7 +313,7 @@ func TestOrdinaryProposalCannotContainAKeyRecoveryAction(t *testing.T) {
 	}
 }
 
-func TestRecoveryActionDecodesFromEventJSONAndState(t *testing.T) {
+func TestKeyRecoveryActionCanBeDecodedFromEventsAndFromState(t *testing.T) {
 	s := newScene(t)
 	want := ledger.ActionList{recovering("m3").Action()}
 	fromEvent, err := ledger.ParseActions(s.do("m0", recovering("m3"))[0].Reference)

@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// world is the state for testing one operation. It has one asset with all flags set. The payer has 100 units, and
-// both payer and payee are approved holders.
+// world is a ledger state fixture for testing one operation. Its only asset has an allowlist, freezing and clawback
+// enabled. The payer has 100 units, and both payer and payee are approved holders.
 type world struct {
 	net                  *Network
 	issuer, payer, payee *crypto.PrivateKey
@@ -249,7 +249,7 @@ func ladders() map[string]struct {
 		},
 		"approveHolder": {
 			func(w *world) Operation {
-				if w.metadata.IsZero() { // the CodeHolderApproved case sets the metadata as a signal to skip this step
+				if w.metadata.IsZero() { // only the CodeHolderApproved case sets metadata; it needs the payee to stay approved
 					w.say(w.payee, func(h *Holder) { h.Approved = false })
 				}
 				return &ApproveHolder{Asset: w.at, Account: w.payee.Address()}
@@ -325,7 +325,7 @@ func resumable(s AssetStatus) AssetStatus {
 
 // The test makes all of an operation's checks fail, and then fixes them one by one in order. The first failing check
 // must determine the result code. Once all are fixed, the operation must succeed.
-func TestAssetOperationsReturnTheFirstFailedCheck(t *testing.T) {
+func TestAssetOperationsReportTheFirstCheckThatFails(t *testing.T) {
 	for name, one := range ladders() {
 		for i := 0; i <= len(one.faults); i++ {
 			w := newWorld(t)

@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// The issuer's and the network's pauses are independent, and retirement is permanent. Every status is reachable and
-// can be stored.
+// An asset can be paused independently by its issuer and by a governance vote. Retiring it is permanent. The test also
+// checks that every status can be reached and stored.
 func TestAssetStatusAllowsOnlyValidTransitions(t *testing.T) {
 	events := []EventType{EventAssetPaused, EventAssetResumed, EventAssetRetired, EventAssetPausedByNetwork, EventAssetResumedByNetwork}
 	type parts struct{ issuer, network, retired bool }
@@ -149,7 +149,7 @@ func TestIssuingRequiresTheIssuerRoleUnlessTheNetworkIsOpen(t *testing.T) {
 	}
 }
 
-func TestFreezeAndClawbackEdgeCases(t *testing.T) {
+func TestFreezeAllowlistAndClawbackRulesAreEnforcedInEdgeCases(t *testing.T) {
 	amount := func(n uint64) Amount { return NewAmount(n) }
 	clawback := func(w *world, n uint64) Operation {
 		return &Clawback{Asset: w.at, From: w.payer.Address(), To: w.payee.Address(), Amount: amount(n), Reason: 1}
@@ -263,7 +263,7 @@ func TestTransferOfAnUnregulatedAssetReadsNoHolderRecords(t *testing.T) {
 }
 
 // An unreadable or corrupt record causes an error, not a result code.
-func TestRegulatedAssetReadFailuresAreErrors(t *testing.T) {
+func TestAssetOperationsReturnAnErrorIfAStateReadFails(t *testing.T) {
 	w := newWorld(t)
 	w.metadata = Metadata{URI: "u"}
 	state := w.state()

@@ -2,7 +2,7 @@ package ledger
 
 import "testing"
 
-func TestNextAndPreviousChainPositionsCrossBlockBoundaries(t *testing.T) {
+func TestPositionInTheChainCanStepAcrossBlockBoundaries(t *testing.T) {
 	order := []Place{FirstPlace(3), {3, 0}, {3, 1}}
 	for _, p := range append(order, Place{3, 7}, LastPlace(3)) {
 		next := p.Next()

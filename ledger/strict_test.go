@@ -79,7 +79,7 @@ func TestInvalidTransactionBodyJSONIsRejected(t *testing.T) {
 	}
 }
 
-func TestBuildReturnsTheFirstValidationFailure(t *testing.T) {
+func TestBuildingATransactionReportsTheFirstValidationFailure(t *testing.T) {
 	net := fuzzNet(t)
 	key, err := crypto.PrivateKeyFromBytes(keyBytes("a key"))
 	if err != nil {

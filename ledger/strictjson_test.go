@@ -41,7 +41,8 @@ const wholeGenesis = `{"networkId":"a","chainId":1337,"settlement":"A",
 	"accounts":[{"address":` + oneAddress + `}],
 	"balances":[{"account":` + oneAddress + `,"symbol":"A","amount":"1"}]}`
 
-// spoil omits, nulls and misspells each field of a JSON value in turn, and calls do after each change.
+// spoil corrupts each field of a JSON value in three ways: it removes the field, sets it to null, and misspells its name.
+// It calls do after each change.
 func spoil(t *testing.T, value any, do func(name string)) {
 	t.Helper()
 	switch v := value.(type) {
@@ -206,7 +207,7 @@ func TestGoldenGenesisPassesStrictParsing(t *testing.T) {
 	}
 }
 
-func TestOperationsWithoutFieldsNeedAnEmptyObject(t *testing.T) {
+func TestOperationWithoutFieldsMustBeAnEmptyJSONObject(t *testing.T) {
 	for _, kind := range []Kind{KindRevokeAllAllowances, KindCancelRecovery} {
 		head := bodyHead + `"` + kind.String() + `":`
 		var b Body

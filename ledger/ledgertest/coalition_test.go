@@ -39,8 +39,8 @@ func least(p *ledger.Params, n int, kinds ...ledger.ActionKind) int {
 	}
 }
 
-// coalitionPlay applies 30 random blocks. The first coalition members send up to four random operations per block, and
-// usually vote yes together. The other members never propose anything or vote yes.
+// coalitionPlay applies 30 random blocks in which a group of members colludes; coalition is the group's size. The group
+// sends up to four random operations per block, and usually votes yes together. Other members never propose or vote yes.
 func coalitionPlay(rt *rapid.T, t *testing.T, p *governPlay, coalition int) {
 	yes := []ledger.Choice{ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceYes, ledger.ChoiceVeto}
 	no := []ledger.Choice{ledger.ChoiceNo}

@@ -17,7 +17,7 @@ import (
 
 // EthereumLeg converts an unsigned Ethereum call to a transfer leg. The leg must equal the one that Decode returns for
 // the signed transaction.
-func TestEthereumLegMatchesTheDecodedTransaction(t *testing.T) {
+func TestUnsignedAndSignedEthereumCallsDecodeToTheSameTransfer(t *testing.T) {
 	c := NewChain(t, Genesis(ledger.PolicyOpen, "alice", "bob"))
 	gold, alice := c.Asset("GOLD"), Address("alice")
 	seen := map[ledger.Code]int{}
@@ -45,7 +45,7 @@ func TestEthereumLegMatchesTheDecodedTransaction(t *testing.T) {
 			return
 		}
 		if decoded == ledger.CodeZeroAmount || decoded == ledger.CodeInvalidField {
-			return // these codes come from body validation, which SimulateBody also runs
+			return // EthereumLeg does not check for these errors; SimulateBody does so later
 		}
 		if got := tx.Op.(*ledger.Transfer).Legs[0]; decoded != ledger.Applied || got.To != leg.To || got.Asset != leg.Asset || got.Amount != leg.Amount {
 			rt.Fatalf("%+v, decoded %s %+v", leg, decoded, got)

@@ -94,7 +94,7 @@ func contentOf(block ledger.Block, result *ledger.BlockResult) *feed.BlockResult
 	return c
 }
 
-// watchLogs sums the chain's logs from the genesis, and compares the sums with the state after each block.
+// watchLogs computes balances from the chain's ERC-20 Transfer logs, and compares them with the state after each block.
 func watchLogs(t *testing.T, g *ledger.Genesis, c *Chain) {
 	t.Helper()
 	built, err := g.Build()
@@ -117,7 +117,7 @@ func watchLogs(t *testing.T, g *ledger.Genesis, c *Chain) {
 	}
 }
 
-// At every height, the sum of an asset's logs since the genesis equals each holder's available plus held balance.
+// At every height, a holder's balance computed from ERC-20 Transfer logs must equal its available plus held balance.
 func TestTransferLogsSumToAccountBalances(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	checkUntilSeen(t, seen, []ledger.Code{ledger.Applied, ledger.CodeInsufficientBalance}, func(rt *rapid.T) {
@@ -131,7 +131,7 @@ func TestTransferLogsSumToAccountBalances(t *testing.T) {
 	})
 }
 
-// Logs also sum to the balances when assets are clawed back, issued and redeemed.
+// The test covers clawbacks, issuance and redemption.
 func TestTransferLogsSumToBalancesOfRegulatedAssets(t *testing.T) {
 	ends := map[ledger.EventType]int{}
 	wanted := []ledger.EventType{ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventClawback}
@@ -152,7 +152,7 @@ func TestTransferLogsSumToBalancesOfRegulatedAssets(t *testing.T) {
 	})
 }
 
-// Logs also sum to the balances when holds are created, partly captured and released.
+// The test covers holds that are created, partly captured and released.
 func TestTransferLogsSumToBalancesWithHolds(t *testing.T) {
 	ends := map[ledger.EventType]int{}
 	wanted := []ledger.EventType{ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased}
@@ -178,7 +178,7 @@ func TestTransferLogsSumToBalancesWithHolds(t *testing.T) {
 	})
 }
 
-// count extends the chain's observer to count events by type.
+// count makes the chain count the events of every later block in ends, by event type.
 func count(c *Chain, ends map[ledger.EventType]int) {
 	observe := c.Observe
 	c.Observe = func(before *State, block ledger.Block, result *ledger.BlockResult) {

@@ -107,9 +107,9 @@ func (p *powerPlay) targets() map[ledger.ConsensusKey]uint64 {
 	return keyPowers(members)
 }
 
-// Two validators are punished, leaving one whose voting power has only just started to rise. A block may change less
-// than a third of the total power, which can now be below the smallest even step of 2. The validator must still reach
-// its target power.
+// Two validators lose their voting power for double-signing, and the last one has almost none. Power changes in multiples
+// of 2, and by less than a third of the total per block. These rules must not leave the last validator stuck below its
+// target power.
 func TestLastValidatorWithTinyVotingPowerReachesItsTarget(t *testing.T) {
 	const founding, budget = 9_000_001, 3_000_000 // the initial total voting power, and the most that one block can change
 	for rest := uint64(4); rest <= 8; rest++ {

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestFullGames runs each randomised test with its full number of cases, and requires it to cover all its expected
-// outcomes. See checkUntilSeen.
-func TestFullGames(t *testing.T) {
+// This test reruns each randomised test with its full number of cases, and fails if an expected outcome never occurs. See
+// checkUntilSeen.
+func TestRandomisedTestsReachAllExpectedOutcomes(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(games())) {
 		t.Run(name, games()[name])
 	}

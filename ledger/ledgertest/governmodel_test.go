@@ -75,7 +75,7 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 		}
 	}
 	if oneIn(rt, 4, "all agree") {
-		sent = append(p.unanimous(rt), sent...) // first, so that the proposal's ID is predictable
+		sent = append(p.unanimous(rt), sent...) // send this proposal first, so that its ID is predictable
 	}
 	block := ledger.Block{Time: p.seconds(rt), WithoutUpgrade: rapid.Bool().Draw(rt, "without an upgrade")}
 	var keys []ledger.ConsensusKey

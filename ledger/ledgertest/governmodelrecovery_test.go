@@ -35,7 +35,7 @@ func (p *governPlay) subject(rt *rapid.T) string {
 	return pick(rt, "subject", "m0", "puppet0", "m0", "puppet0", p.Members[len(p.Members)-1], "stranger")
 }
 
-// recovery draws a proposal to recover the named account with the given keys.
+// recovery generates a proposal to replace the named member's admin keys with the given keys.
 func (p *governPlay) recovery(rt *rapid.T, name string, keys *ledger.SetKeys) ledger.Operation {
 	return &ledger.ProposeRecovery{Member: Address(name), Threshold: keys.Threshold, Keys: keys.Keys, VotingPeriod: 3600, Delay: p.delay(rt)}
 }
@@ -77,7 +77,7 @@ func (p *governPlay) pass(rt *rapid.T, delay uint64, actions ...ledger.Action) [
 	return p.withVotes(rt, &ledger.Propose{Actions: actions, VotingPeriod: 3600, Delay: delay})
 }
 
-// admitPuppet returns the action that admits puppet0 as a validator without power.
+// admitPuppet returns a governance action that admits a new member, "puppet0", as a validator with no voting power.
 func admitPuppet() ledger.Action {
 	return &ledger.AdmitMemberAction{
 		Admin:   Address("puppet0"),

@@ -16,7 +16,7 @@ import (
 // The test applies random operations under a small daily limit on new state records, and compares the ledger with the
 // reference model. It also counts the state's keys directly. In one day, each sending member may add at most the limit,
 // plus the 10% reserved for freezes. In half of the runs, only one member's accounts send transactions.
-func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
+func TestRandomOperationsNeverExceedTheStateGrowthLimit(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{"a capture at the limit", "the reserve for freezes", "a hold of another member", "a refund to another member", "a new day"}
 	for _, kind := range []ledger.Kind{
@@ -56,7 +56,7 @@ func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
 	})
 }
 
-// userRecords counts all keys except the ledger's bookkeeping, whose size does not depend on the transactions.
+// userRecords counts the state's records, excluding the ledger's internal bookkeeping records.
 func userRecords(s *State) int {
 	return s.Len() - len(s.Under("growth/")) - len(s.Under("dueFrom")) - len(s.Under("events"))
 }
@@ -128,7 +128,7 @@ func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Op
 	return &ledger.CaptureHold{Hold: p.hold(rt, func(h *modelHold) bool { return h.captor() == from }), Amount: one}
 }
 
-// A member can make 256 proposals a day, however quickly it withdraws them.
+// A member can make at most 256 proposals a day. Withdrawn proposals count too.
 func TestLedgerMatchesModelOnTheDailyProposalLimit(t *testing.T) {
 	g := CouncilGenesis(ledger.MinFoundingPower, 0)
 	g.Protocol = ledger.ProtocolGrowthLimit

@@ -17,7 +17,7 @@ var (
 	people    = []string{"alice", "bob", "carol", "issuer"}
 	strangers = []string{"dave", "erin", "frank"}
 	signers   = append(slices.Clone(people), "dave")
-	// The members, if the network has any. "watch" is not a registrar.
+	// The names of the genesis members, for networks that have members. All except "watch" have the registrar role.
 	members = []string{"bank", "desk", "watch"}
 	cast    = slices.Concat(people, strangers, members, []string{"duo", "trio"})
 )
@@ -156,7 +156,7 @@ func (p *play) transaction(rt *rapid.T, now ledger.UnixTime) (Request, *ledger.T
 	return r, tx
 }
 
-// signedBy draws the signers: usually the required ones, and sometimes arbitrary ones.
+// signedBy picks the names of the keys that sign op: usually the required keys, and sometimes random ones.
 func (p *play) signedBy(rt *rapid.T, sender string, op ledger.Operation) []string {
 	if oneIn(rt, 5, "signed wrongly") {
 		return rapid.SliceOfN(rapid.SampledFrom(signers), 0, 4).Draw(rt, "signers")
@@ -251,7 +251,7 @@ func (p *play) ethereum(rt *rapid.T, sender string, nonce ledger.Nonce) (Request
 	return Request{Envelope: envelope, Body: b, Signers: []crypto.Address{Address(sender)}}, tx
 }
 
-// Model implements every operation except those that GovernModel implements.
+// Each ledger operation must be implemented by a reference model: GovernModel for governance, and Model for the rest.
 func TestModelHasEveryOperation(t *testing.T) {
 	governance := []ledger.Kind{
 		ledger.KindPropose, ledger.KindCastVote, ledger.KindWithdrawProposal, ledger.KindRotateValidatorKey, ledger.KindSetNodes,

@@ -12,9 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestModelAgreesOnAccounts compares the ledger with the model on blocks that mostly contain registrar operations
-// and key changes.
-func TestModelAgreesOnAccounts(t *testing.T) {
+// The random blocks mostly admit, freeze and close accounts, and change their keys.
+func TestLedgerMatchesModelOnRandomAccountOperations(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
 		ledger.Applied, ledger.CodeAuthorityUnchanged, ledger.CodeNotMember, ledger.CodeMissingRole, ledger.CodeUnknownAccount,
@@ -67,7 +66,7 @@ func (p *play) vote(rt *rapid.T, t *testing.T) {
 	}
 }
 
-// enough draws a minimal set of keys that meets the account's threshold as of the previous block.
+// enough picks a random minimal set of keys that can sign for account a, according to the state after the previous block.
 func (p *play) enough(rt *rapid.T, a crypto.Address) (keys []crypto.Address) {
 	account := p.model.world.accounts[a]
 	if account == nil {
@@ -103,8 +102,8 @@ func (p *play) setKeys(rt *rapid.T, sender string) ledger.Operation {
 	return SetKeys(weights, func(sum uint64) uint64 { return rapid.Uint64Range(1, sum).Draw(rt, "threshold") })
 }
 
-// registrar draws a registrar operation. It usually targets an account that the sender sponsors, which may already
-// be frozen.
+// registrar generates a random operation that admits, freezes, unfreezes or closes an account. It usually targets an
+// account that the sender sponsors.
 func (p *play) registrar(rt *rapid.T, sender crypto.Address) ledger.Operation {
 	account := p.recipient(rt)
 	var own, frozen []crypto.Address

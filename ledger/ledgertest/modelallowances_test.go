@@ -14,7 +14,7 @@ import (
 
 // The test compares the ledger with the reference model on random blocks that grant, change, use and end allowances.
 // Each network starts at a random protocol version and upgrades to the latest.
-func TestModelAgreesOnAllowances(t *testing.T) {
+func TestLedgerMatchesModelOnRandomAllowanceOperations(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
 		ledger.CodeMalformed, ledger.CodeUnsupportedCall, ledger.CodeUnknownAllowance, ledger.CodePayeeNotPermitted,
@@ -84,7 +84,7 @@ func countEvents(seen map[any]int, result *ledger.BlockResult) {
 
 // An account with the maximum number of allowances can still change them. It can grant a new allowance after one is
 // revoked or expires.
-func TestModelAgreesOnTheAllowanceLimit(t *testing.T) {
+func TestLedgerMatchesModelAtTheMaximumNumberOfAllowances(t *testing.T) {
 	g := Genesis(ledger.PolicyAdmitted, "alice")
 	g.Protocol = ledger.ProtocolAllowances
 	spender := func(i int) crypto.Address { return crypto.Address{1, byte(i)} }

@@ -24,9 +24,9 @@ func regulate(t *rapid.T, g *ledger.Genesis) {
 	}
 }
 
-// TestModelAgreesOnRegulatedAssets runs random issuer and holder operations on a regulated asset. Signatures and
-// nonces are valid, so that most transactions reach the asset's rules.
-func TestModelAgreesOnRegulatedAssets(t *testing.T) {
+// The test runs random issuer and holder operations on a regulated asset. Signatures and nonces are valid, so that most
+// transactions exercise the asset's restrictions.
+func TestLedgerMatchesModelOnRegulatedAssets(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
 		ledger.CodeAssetRetired, ledger.CodeNotFreezable, ledger.CodeNotClawback, ledger.CodeNotRestricted, ledger.CodeUnknownHolder,
@@ -102,7 +102,7 @@ func (p *play) proper(rt *rapid.T, nonces map[crypto.Address]ledger.Nonce) (Requ
 	return r, tx
 }
 
-// regulated draws an operation of an issuer, most often on SHARE.
+// regulated generates a random issuer operation, usually for the asset SHARE.
 func (p *play) regulated(rt *rapid.T, sender crypto.Address) ledger.Operation {
 	asset := p.chain.Asset("SHARE")
 	if oneIn(rt, 6, "another asset") {

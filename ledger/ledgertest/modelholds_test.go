@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// holdOperation draws an operation on holds, most often one that can succeed.
+// holdOperation generates a random hold (escrow) operation, usually a valid one.
 func (p *play) holdOperation(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Operation {
 	from := Address(sender)
 	kinds := []string{"create", "create", "capture", "capture", "capture", "release", "settle", "settle"}
@@ -62,7 +62,7 @@ func (p *play) settlement(rt *rapid.T, sender crypto.Address, nonce ledger.Nonce
 	return op
 }
 
-// terms draws a hold that passes stateless validation.
+// terms generates a random, well-formed hold with the given payer.
 func (p *play) terms(rt *rapid.T, from crypto.Address) ledger.Hold {
 	const most = ledger.MaxHoldTime
 	ahead := rapid.SampledFrom([]int64{30, 60, 100, 200, 400, most - 50, most}).Draw(rt, "expiry")
@@ -85,7 +85,7 @@ func (p *play) terms(rt *rapid.T, from crypto.Address) ledger.Hold {
 	return h
 }
 
-// holdAsset draws an asset, usually one in which the test accounts have balances.
+// holdAsset picks a random asset for a hold, usually one that the test accounts own.
 func (p *play) holdAsset(rt *rapid.T) crypto.Address {
 	if oneIn(rt, 10, "any asset") {
 		return p.asset(rt)
@@ -93,7 +93,7 @@ func (p *play) holdAsset(rt *rapid.T) crypto.Address {
 	return p.chain.Asset(rapid.SampledFrom([]string{"GOLD", "COIN"}).Draw(rt, "held asset"))
 }
 
-// payer draws a payer, usually the sender.
+// payer picks a random account to pay for a hold, usually the sender.
 func (p *play) payer(rt *rapid.T, sender crypto.Address) crypto.Address {
 	if oneIn(rt, 4, "another pays") {
 		return Address(rapid.SampledFrom(slices.Concat(people, []string{"duo", "trio", "dave"})).Draw(rt, "from"))
@@ -101,8 +101,8 @@ func (p *play) payer(rt *rapid.T, sender crypto.Address) crypto.Address {
 	return sender
 }
 
-// hold draws a hold ID. It usually picks an existing hold that satisfies fits, and otherwise any hold that the test
-// has tried to create.
+// hold picks a random hold ID, usually of an existing hold for which fits returns true. Otherwise, it picks any hold that
+// the test has tried to create.
 func (p *play) hold(rt *rapid.T, fits func(*modelHold) bool) crypto.Address {
 	var fitting []crypto.Address
 	for id, h := range maps.All(p.model.world.holds) {
@@ -127,9 +127,9 @@ func (p *play) part(rt *rapid.T, id crypto.Address) ledger.Amount {
 	return ledger.NewAmount(rapid.SampledFrom([]uint64{left, left, max(left/2, 1), left + 1}).Draw(rt, "part"))
 }
 
-// TestModelAgreesOnHolds runs random hold operations with valid nonces and signatures. It covers partial captures,
-// expiries, paused assets and frozen parties.
-func TestModelAgreesOnHolds(t *testing.T) {
+// The test runs random hold operations with valid nonces and signatures. It covers partial captures, expiries, paused
+// assets and frozen accounts.
+func TestLedgerMatchesModelOnRandomHoldOperations(t *testing.T) {
 	seen := map[any]int{} // counts the result codes, and the captured, released and expired holds
 	wanted := []any{
 		"holdCaptured", "released", "expired",
@@ -182,7 +182,7 @@ func countEnds(counts map[any]int, events []ledger.Event) {
 	}
 }
 
-// holdTransaction draws a correctly signed transaction, usually with a hold operation.
+// holdTransaction generates a random, correctly signed transaction, usually with a hold operation.
 func (p *play) holdTransaction(rt *rapid.T, sender string, nonce ledger.Nonce) (Request, *ledger.Tx) {
 	b := ledger.Body{Sender: Address(sender), Nonce: nonce, ValidUntil: p.now + 50}
 	switch rapid.SampledFrom([]int{2, 2, 2, 2, 2, 2, 2, 2, 1, 0}).Draw(rt, "what") {

@@ -23,7 +23,7 @@ type allowancePlay struct {
 	*Chain
 	now    ledger.UnixTime // the time of the next block
 	nonces map[string]ledger.Nonce
-	past   []ledger.Allowance // every allowance that has existed, as first seen
+	past   []ledger.Allowance // all allowances seen so far, including those that have ended
 }
 
 // newAllowancePlay creates a generator on a random network. The chain's time starts 100 seconds before the end of a
@@ -46,7 +46,7 @@ func pick[T any](rt *rapid.T, label string, from ...T) T {
 	return rapid.SampledFrom(from).Draw(rt, label)
 }
 
-// advance draws the time of the next block, which is often within a second of a renewal or an expiry.
+// advance picks a random time for the next block, often within a second of an allowance's renewal or expiry.
 func (p *allowancePlay) advance(rt *rapid.T, t *testing.T) {
 	p.now = p.Time + pick[ledger.UnixTime](rt, "seconds", 1, 0, 1, 5, 1, 30, 60, 200, 1, day, 1, 45*day)
 	for _, a := range allowancesOf(t, p.State) {
@@ -84,7 +84,7 @@ func nameOf(a crypto.Address) string {
 	return cast[slices.IndexFunc(cast, func(name string) bool { return Address(name) == a })]
 }
 
-// next draws an operation and its sender.
+// next generates a random operation and its sender.
 func (p *allowancePlay) next(rt *rapid.T) Sent {
 	a, exists := p.existing(rt)
 	what := pick(rt, "what", "use", "new", "use", "change", "use", "control", "use", "overreach", "use", "control", "change", "use")
@@ -103,7 +103,7 @@ func (p *allowancePlay) next(rt *rapid.T) Sent {
 	return p.control(rt, a)
 }
 
-// operation draws an operation of the sender without regard to the existing allowances. Most are grants.
+// operation generates a random operation for the sender, usually an allowance grant. It ignores existing allowances.
 func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 	a := ledger.Allowance{Owner: Address(sender)}
 	a.Spender, a.Amount = Address(pick(rt, "spender", "carol", "issuer", "bank")), ledger.NewAmount(10)
@@ -135,8 +135,8 @@ func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 	return p.grant(rt, a)
 }
 
-// grant generates a GrantAllowance operation that replaces a with a random amount, expiry and payee list. It often
-// keeps the renewal period.
+// grant generates a GrantAllowance operation that gives the allowance a random new amount, expiry and payee list. It
+// often keeps the renewal period.
 func (p *allowancePlay) grant(rt *rapid.T, a ledger.Allowance) *ledger.GrantAllowance {
 	op := &ledger.GrantAllowance{Spender: a.Spender, Purpose: a.Purpose, Asset: a.Asset, Period: a.Period, Monthly: a.Monthly}
 	op.Amount = ledger.NewAmount(pick[uint64](rt, "limit", 10, 100, 2, 30_000, 1))
@@ -159,7 +159,7 @@ func (p *allowancePlay) grant(rt *rapid.T, a ledger.Allowance) *ledger.GrantAllo
 	return op
 }
 
-// change draws an operation with which the owner changes or ends an allowance.
+// change generates a random operation in which the owner changes or revokes the allowance.
 func (p *allowancePlay) change(rt *rapid.T, a ledger.Allowance) ledger.Operation {
 	switch what := pick(rt, "change", "grant", "approve", "grant", "approve", "revoke", "grant", "revoke all"); {
 	case what == "approve" && a.Purpose == ledger.PurposePay:
@@ -172,7 +172,7 @@ func (p *allowancePlay) change(rt *rapid.T, a ledger.Allowance) ledger.Operation
 	return p.grant(rt, a)
 }
 
-// payee draws an account that is most often one of the allowance's payees, or a suitable one for its purpose.
+// payee picks a random recipient, usually one that is valid for the allowance.
 func (p *allowancePlay) payee(rt *rapid.T, a ledger.Allowance) crypto.Address {
 	switch {
 	case len(a.Payees) > 0 && !oneIn(rt, 4, "another payee"):

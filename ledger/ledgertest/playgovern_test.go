@@ -144,7 +144,7 @@ func (p *governPlay) action(rt *rapid.T) ledger.Action {
 	return p.networkAction(rt)
 }
 
-// account draws an account, usually one that the members can freeze.
+// account picks a random account, usually one that a governance vote can freeze.
 func (p *governPlay) account(rt *rapid.T) crypto.Address {
 	if oneIn(rt, 8, "an admin's account") {
 		return Address(rapid.SampledFrom(p.candidates()).Draw(rt, "whose account"))
@@ -159,7 +159,7 @@ func (p *governPlay) asset(rt *rapid.T) crypto.Address {
 	return p.Asset(rapid.SampledFrom([]string{"COIN", "GOLD", "GOLD"}).Draw(rt, "asset"))
 }
 
-// freezing draws a freeze or unfreeze action, usually the one that is valid for the account's status.
+// freezing generates a governance action that freezes or unfreezes an account. The action is usually valid.
 func (p *governPlay) freezing(rt *rapid.T) ledger.Action {
 	address := p.account(rt)
 	value, _ := p.State.Get(ledger.KeyAccount(address))
@@ -171,7 +171,7 @@ func (p *governPlay) freezing(rt *rapid.T) ledger.Action {
 	return &ledger.FreezeAccountAction{Account: address}
 }
 
-// pausing draws a pause or resume action, usually the one that is valid for the asset's status.
+// pausing generates a governance action that pauses or resumes an asset. The action is usually valid.
 func (p *governPlay) pausing(rt *rapid.T) ledger.Action {
 	address := p.asset(rt)
 	value, _ := p.State.Get(ledger.KeyAsset(address))
@@ -185,7 +185,8 @@ func (p *governPlay) pausing(rt *rapid.T) ledger.Action {
 	return &ledger.PauseAssetAction{Asset: address}
 }
 
-// byRegistrar draws a registrar's operation on an account that the network may also freeze.
+// byRegistrar generates a random registrar operation. It targets the same accounts as governance freezes, so that the two
+// interact.
 func (p *governPlay) byRegistrar(rt *rapid.T) ledger.Operation {
 	switch oneOf(rt, 9, "of a registrar") {
 	case 0:
@@ -196,7 +197,8 @@ func (p *governPlay) byRegistrar(rt *rapid.T) ledger.Operation {
 	return &ledger.FreezeAccount{Account: p.account(rt)}
 }
 
-// byIssuer draws an issuer's operation on an asset that the network may also pause.
+// byIssuer generates a random issuer operation. It targets the same assets as governance pauses, so that the two
+// interact.
 func (p *governPlay) byIssuer(rt *rapid.T) ledger.Operation {
 	switch oneOf(rt, 9, "of an issuer") {
 	case 0, 8:
@@ -239,7 +241,7 @@ func (p *governPlay) proposal(rt *rapid.T) *ledger.Propose {
 	return op
 }
 
-// number draws a proposal ID, usually of a proposal that has not ended.
+// number picks a random proposal ID, usually of a proposal that has not ended.
 func (p *governPlay) number(rt *rapid.T) uint64 {
 	open, last := p.open(rt)
 	if len(open) == 0 || oneIn(rt, 8, "any number") {

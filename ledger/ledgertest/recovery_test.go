@@ -19,7 +19,7 @@ import (
 // and did not cancel.
 //
 // To stay independent of the implementation, the check reads neither events nor recovery records.
-func TestRecoveryNeedsSevenUncontestedDays(t *testing.T) {
+func TestKeyRecoveryCompletesOnlyAfterSevenDaysWithoutObjection(t *testing.T) {
 	seen := map[any]int{}
 	wanted := []any{
 		"founder recovered", "admitted member recovered", "recovered after a halt", "objected", "inactive",
@@ -51,7 +51,7 @@ func TestRecoveryNeedsSevenUncontestedDays(t *testing.T) {
 // claim is the test's own record of an admin key recovery that was approved by vote and has not been cancelled.
 type claim struct {
 	keys    ledger.Authority
-	running ledger.UnixTime // seconds since the vote took effect, without halts
+	running ledger.UnixTime // seconds since the recovery started, excluding chain halts
 	halted  bool
 }
 
@@ -90,7 +90,8 @@ func (o *recoveryOracle) step() {
 	}
 }
 
-// memberActs sends an operation of the named account, which may confirm its membership or object to a recovery.
+// memberActs sends a random operation from the named member. The operation may confirm its membership or cancel a
+// recovery of its keys.
 func (o *recoveryOracle) memberActs(name string) {
 	o.send(Sent{name, pick[ledger.Operation](o.rt, "of the member",
 		drawSingleKey(o.rt, name), &ledger.CancelRecovery{}, &ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID("another")}},
@@ -145,7 +146,7 @@ func (o *recoveryOracle) block(seconds ledger.UnixTime, tx *ledger.Tx) {
 
 func (o *recoveryOracle) authorities() map[crypto.Address]ledger.Authority {
 	all := map[crypto.Address]ledger.Authority{}
-	// These are all the accounts that the subject method can return.
+	// Check every account that a random key recovery can target.
 	for _, name := range []string{"m0", "m3", "puppet0", "stranger"} {
 		account, _ := o.Account(o.t, Address(name))
 		all[Address(name)] = account.Authority

@@ -13,41 +13,42 @@ import (
 	"pgregory.net/rapid"
 )
 
-// maxRounds limits the rounds of checkUntilSeen. If one round misses an outcome with probability 0.4, all 20 rounds
-// miss it with probability about 1e-8.
+// maxRounds limits how often checkUntilSeen repeats a randomised test. If one run misses an expected outcome with
+// probability 0.4, all 20 runs miss it with probability about 1e-8.
 const maxRounds = 20
 
-// games lists the tests that call checkUntilSeen, by name. TestFullGames runs their long variants.
+// games lists the randomised tests that TestRandomisedTestsReachAllExpectedOutcomes reruns with more cases. It must
+// include every test that calls checkUntilSeen.
 func games() map[string]func(*testing.T) {
 	return map[string]func(*testing.T){
-		"TestCoalitionBelowTheThresholdCannotChangeVotingPower": TestCoalitionBelowTheThresholdCannotChangeVotingPower,
-		"TestCoalitionAtTheThresholdCanChangePower":             TestCoalitionAtTheThresholdCanChangePower,
-		"TestEthereumLegMatchesTheDecodedTransaction":           TestEthereumLegMatchesTheDecodedTransaction,
-		"TestTransferLogsSumToAccountBalances":                  TestTransferLogsSumToAccountBalances,
-		"TestTransferLogsSumToBalancesOfRegulatedAssets":        TestTransferLogsSumToBalancesOfRegulatedAssets,
-		"TestTransferLogsSumToBalancesWithHolds":                TestTransferLogsSumToBalancesWithHolds,
-		"TestVotingPowersRemainEvenAndReachTheirTargets":        TestVotingPowersRemainEvenAndReachTheirTargets,
-		"TestLedgerMatchesModelOnRandomGovernanceBlocks":        TestLedgerMatchesModelOnRandomGovernanceBlocks,
-		"TestLedgerMatchesModelOnAdminKeyRecoveries":            TestLedgerMatchesModelOnAdminKeyRecoveries,
-		"TestLedgerMatchesModelOnDoubleSignPunishments":         TestLedgerMatchesModelOnDoubleSignPunishments,
-		"TestNoSequenceExceedsTheGrowthLimit":                   TestNoSequenceExceedsTheGrowthLimit,
-		"TestLedgerMatchesModelOnRandomBlocks":                  TestLedgerMatchesModelOnRandomBlocks,
-		"TestModelAgreesOnAccounts":                             TestModelAgreesOnAccounts,
-		"TestModelAgreesOnAllowances":                           TestModelAgreesOnAllowances,
-		"TestModelAgreesOnRegulatedAssets":                      TestModelAgreesOnRegulatedAssets,
-		"TestModelAgreesOnHolds":                                TestModelAgreesOnHolds,
-		"TestRecoveryNeedsSevenUncontestedDays":                 TestRecoveryNeedsSevenUncontestedDays,
-		"TestSimulateBodyMatchesTheSignedTransactionsResult":    TestSimulateBodyMatchesTheSignedTransactionsResult,
-		"TestSpenderCannotExceedItsAllowance":                   TestSpenderCannotExceedItsAllowance,
+		"TestCoalitionBelowTheThresholdCannotChangeVotingPower":          TestCoalitionBelowTheThresholdCannotChangeVotingPower,
+		"TestCoalitionAtTheThresholdCanChangePower":                      TestCoalitionAtTheThresholdCanChangePower,
+		"TestUnsignedAndSignedEthereumCallsDecodeToTheSameTransfer":      TestUnsignedAndSignedEthereumCallsDecodeToTheSameTransfer,
+		"TestTransferLogsSumToAccountBalances":                           TestTransferLogsSumToAccountBalances,
+		"TestTransferLogsSumToBalancesOfRegulatedAssets":                 TestTransferLogsSumToBalancesOfRegulatedAssets,
+		"TestTransferLogsSumToBalancesWithHolds":                         TestTransferLogsSumToBalancesWithHolds,
+		"TestVotingPowersRemainEvenAndReachTheirTargets":                 TestVotingPowersRemainEvenAndReachTheirTargets,
+		"TestLedgerMatchesModelOnRandomGovernanceBlocks":                 TestLedgerMatchesModelOnRandomGovernanceBlocks,
+		"TestLedgerMatchesModelOnAdminKeyRecoveries":                     TestLedgerMatchesModelOnAdminKeyRecoveries,
+		"TestLedgerMatchesModelOnDoubleSignPunishments":                  TestLedgerMatchesModelOnDoubleSignPunishments,
+		"TestRandomOperationsNeverExceedTheStateGrowthLimit":             TestRandomOperationsNeverExceedTheStateGrowthLimit,
+		"TestLedgerMatchesModelOnRandomBlocks":                           TestLedgerMatchesModelOnRandomBlocks,
+		"TestLedgerMatchesModelOnRandomAccountOperations":                TestLedgerMatchesModelOnRandomAccountOperations,
+		"TestLedgerMatchesModelOnRandomAllowanceOperations":              TestLedgerMatchesModelOnRandomAllowanceOperations,
+		"TestLedgerMatchesModelOnRegulatedAssets":                        TestLedgerMatchesModelOnRegulatedAssets,
+		"TestLedgerMatchesModelOnRandomHoldOperations":                   TestLedgerMatchesModelOnRandomHoldOperations,
+		"TestKeyRecoveryCompletesOnlyAfterSevenDaysWithoutObjection":     TestKeyRecoveryCompletesOnlyAfterSevenDaysWithoutObjection,
+		"TestUnsignedSimulationGivesTheSameResultAsTheSignedTransaction": TestUnsignedSimulationGivesTheSameResultAsTheSignedTransaction,
+		"TestSpenderCannotExceedItsAllowance":                            TestSpenderCannotExceedItsAllowance,
 	}
 }
 
 // checkUntilSeen wraps rapid.Check for a randomised test that counts its outcomes in seen. Normally it runs a fifth of
-// rapid's cases. Under TestFullGames it runs all cases, and repeats until every outcome in wanted has occurred. This
-// ensures that the random inputs reach the behaviour under test.
+// rapid's cases. Under TestRandomisedTestsReachAllExpectedOutcomes it runs all cases, and repeats until every outcome in
+// wanted has occurred. This ensures that the random inputs reach the behaviour under test.
 func checkUntilSeen[K comparable](t *testing.T, seen map[K]int, wanted []K, play func(*rapid.T)) {
 	t.Helper()
-	if !strings.HasPrefix(t.Name(), "TestFullGames/") {
+	if !strings.HasPrefix(t.Name(), "TestRandomisedTestsReachAllExpectedOutcomes/") {
 		checkBriefly(t, play)
 		return
 	}

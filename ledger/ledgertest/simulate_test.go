@@ -19,9 +19,9 @@ var overSignatures = []ledger.Code{
 	ledger.CodeSuperfluous, ledger.CodeLifetimeRequired, ledger.CodeLifetimeTooLong,
 }
 
-// In random blocks, simulating an unsigned body gives the same result as the signed transaction, both standalone and
-// as the first transaction of a block.
-func TestSimulateBodyMatchesTheSignedTransactionsResult(t *testing.T) {
+// Simulating a random transaction without signatures must give the same result as simulating it with signatures, and as
+// executing it first in a block.
+func TestUnsignedSimulationGivesTheSameResultAsTheSignedTransaction(t *testing.T) {
 	seen := map[ledger.Code]int{}
 	wanted := []ledger.Code{
 		ledger.Applied, ledger.CodeNonceSpent, ledger.CodeExpired, ledger.CodeUnauthorized, ledger.CodeInsufficientBalance,

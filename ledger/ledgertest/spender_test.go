@@ -98,7 +98,7 @@ type spendingOracle struct {
 // noteTerms updates the expected allowances if the transaction grants or revokes any. A revocation counts even if it
 // failed during execution, because revoking must always be possible.
 func (o *spendingOracle) noteTerms(code ledger.Code) {
-	var terms ledger.GrantAllowance // a revocation has the zero amount
+	var terms ledger.GrantAllowance // stays zero for a revocation
 	switch op := o.body.Op.(type) {
 	case *ledger.GrantAllowance:
 		terms = *op
@@ -135,7 +135,7 @@ func (o *spendingOracle) noteTerms(code ledger.Code) {
 	}
 }
 
-// take checks that the owner allowed the sender to take the amount now, and logs it.
+// take checks that an allowance from owner lets the sender spend amount, and records the amount as spent.
 func (o *spendingOracle) take(owner crypto.Address, purpose ledger.Purpose, asset crypto.Address, amount *big.Int) {
 	m := o.mandates[ledger.AllowanceID{Owner: owner, Spender: o.body.Sender, Purpose: purpose, Asset: asset}]
 	if m == nil || m.Expiry <= o.now {

@@ -48,8 +48,8 @@ func successorGenesis(t testing.TB, c *Chain, outage uint64) *ledger.Genesis {
 	}
 }
 
-// succeed builds a successor network from the state of old. It checks that the new network's genesis events alone
-// account for its state.
+// succeed builds a successor network: a new chain that starts from the state of old. It checks that the new state can be
+// reconstructed from the genesis events.
 func succeed(t testing.TB, old *Chain, g *ledger.Genesis) *Chain {
 	t.Helper()
 	text, err := json.Marshal(g)

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// applyUnchecked applies a block without checking the chain's invariants, which cannot be checked afterwards either.
-// Tests that do their own checking use it for speed, and to show that their checks alone detect bugs.
+// applyUnchecked applies a block without the usual invariant checks, which then no longer work on this chain. It is
+// faster, and shows that a test's own assertions detect bugs without help from those checks.
 func (c *Chain) applyUnchecked(t testing.TB, block ledger.Block) *ledger.BlockResult {
 	c.Height, c.Time = c.Height+1, block.Time
 	block.Height = c.Height
@@ -29,7 +29,7 @@ func spareKeys(name string) []*crypto.PrivateKey {
 	return []*crypto.PrivateKey{Key(name + "'s first spare"), Key(name + "'s second spare"), Key(name + "'s third spare")}
 }
 
-// drawSingleKey draws the operation that makes a spare key the account's only key.
+// drawSingleKey generates a SetKeys operation that replaces the account's keys with one random key from spareKeys.
 func drawSingleKey(rt *rapid.T, name string) *ledger.SetKeys {
 	key := spareKeys(name)[oneOf(rt, 3, "spare key")]
 	return &ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: key.Address(), Weight: 1}}}

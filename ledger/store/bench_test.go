@@ -80,8 +80,8 @@ func forEach(n int, do func(i int)) {
 	wg.Wait()
 }
 
-// block returns the transactions of the block that follows `before` earlier blocks. It reuses signed transactions
-// with new nonces, which works because their signers are already recovered and their bytes are not read again.
+// block returns the transactions for block number before+1. To avoid signing again, it reuses transactions and changes
+// only their nonces. This works because the ledger does not recheck their signatures.
 func (b *benchNetwork) block(before int) []*ledger.Tx {
 	out := make([]*ledger.Tx, benchBlockTxs)
 	for i := range out {
@@ -103,7 +103,7 @@ func (b *benchNetwork) open(tb testing.TB) *Store {
 	return s
 }
 
-// apply runs a block and digests every result, as FinalizeBlock does.
+// apply executes a block and hashes each transaction result, as FinalizeBlock does.
 func (b *benchNetwork) apply(tb testing.TB, s *Store, txs []*ledger.Tx) *ledger.BlockResult {
 	result, err := ledger.Apply(b.genesis.Network, ledger.Block{Height: s.Height() + 1, Time: 1_800_000_000, Txs: txs}, s.Latest())
 	if err != nil {

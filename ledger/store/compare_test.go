@@ -12,7 +12,7 @@ import (
 
 // Compare reports each kind of difference between a store and a copy, and nothing for an identical copy. It does not
 // modify the copy.
-func TestCompareDetectsADifferentCopyWithoutModifyingIt(t *testing.T) {
+func TestComparingStoresDetectsDifferencesWithoutModifyingTheCopy(t *testing.T) {
 	common := []ledger.Change{set("a", "1"), set("b", "2"), set("c", "3")}
 	s := openTemp(t, Options{})
 	commitNext(t, s, common)
@@ -22,7 +22,7 @@ func TestCompareDetectsADifferentCopyWithoutModifyingIt(t *testing.T) {
 		want          string
 	}{
 		{common, []ledger.Change{set("b", "20")}, ""},
-		{common[:2], []ledger.Change{set("b", "20")}, "record"}, // the head record has a different root
+		{common[:2], []ledger.Change{set("b", "20")}, "record"}, // key "c" is missing, so the recorded state roots differ
 		{common, []ledger.Change{set("b", "21")}, "record"},
 	} {
 		dir := t.TempDir()

@@ -17,7 +17,8 @@ const (
 	expirePayees   = 2_000
 )
 
-// expireNetwork is a genesis with one payer per ledger.MaxLegs holds, and the settlements that create the holds.
+// expireNetwork holds a genesis and the transactions that create the benchmark's holds. Each payer funds ledger.MaxLegs
+// holds.
 type expireNetwork struct {
 	genesis *ledger.GenesisState
 	blocks  [][]*ledger.Tx

@@ -179,7 +179,7 @@ func fill(tb testing.TB, s *Store) (contents []content) {
 	return contents
 }
 
-// lastChanges is the batch that the failure tests commit after fill.
+// lastChanges is a sample batch of writes and deletions, which tests commit on top of the history that fill creates.
 var lastChanges = []ledger.Change{set("a", "last"), del("m000"), set("new", "1"), del("u")}
 
 // A failed disk read must return an error, and never look like a missing key.

@@ -75,7 +75,7 @@ func del(key string) ledger.Change { return ledger.Change{Key: []byte(key)} }
 // content is the expected state at one height. It is never modified.
 type content map[string]string
 
-// with returns the content after changes.
+// with returns a copy of the expected state with the changes applied.
 func (c content) with(changes []ledger.Change) content {
 	out := maps.Clone(c)
 	if out == nil {
@@ -215,7 +215,7 @@ func compareAll(tb tester, s *Store, contents []content) {
 	}
 }
 
-// newRand returns a source whose seed the test prints when it fails.
+// newRand returns a random number generator, and logs its seed so that a failure can be reproduced.
 func newRand(tb testing.TB) *rand.Rand {
 	seed := rand.Uint64()
 	tb.Logf("seed %d", seed)

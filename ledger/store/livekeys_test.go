@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// noIterators fails the test if the database is scanned, because that cost depends on the deleted keys.
+// noIterators is a database wrapper that fails the test on any scan. Scans become slow when many keys have been deleted.
 type noIterators struct {
 	dbm.DB
 	t *testing.T
@@ -20,7 +20,7 @@ func (d noIterators) Iterator(start, end []byte) (dbm.Iterator, error) {
 	return d.DB.Iterator(start, end)
 }
 
-func TestBlocksAndAllowanceListsDoNotScanTheDatabase(t *testing.T) {
+func TestExecutingBlocksAndListingAllowancesNeedNoDatabaseScan(t *testing.T) {
 	issuer := crypto.Address{1}
 	g, err := (&ledger.Genesis{
 		NetworkID: "scans", ChainID: ledger.DeriveChainID("scans"), Settlement: "CASH", Params: ledger.NewGenesisParams(ledger.DefaultParams()),

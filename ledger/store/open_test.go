@@ -272,7 +272,7 @@ func TestSecondOpenOfAStoreFails(t *testing.T) {
 	mustOpen(t, dir, Options{})
 }
 
-// A directory that is not a store is refused before anything is put into it.
+// Open must fail without writing anything to the directory.
 func TestOpenRejectsDirectoriesThatAreNotAStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		files []string

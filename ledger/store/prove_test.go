@@ -98,7 +98,7 @@ func TestProofsRemainAvailableForTheConfiguredPeriod(t *testing.T) {
 		want  int
 	}{
 		{10, time.Second, 10},
-		{50, time.Second, 32}, // the latest height and the 31 superseded within the last 30 s
+		{50, time.Second, 32}, // proofs exist for the latest height, and for the 31 that were current in the last 30 s
 		{30, 10 * time.Second, DefaultProvableHeights},
 		{HistoryHeights * 2, time.Millisecond, HistoryHeights},
 		{1, time.Hour, DefaultProvableHeights},

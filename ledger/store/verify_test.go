@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/smt"
 )
 
-func TestVerifyAgreesWithOpen(t *testing.T) {
+func TestVerifyingAStoreReturnsTheSameHeightAndRootAsOpeningIt(t *testing.T) {
 	filled, _ := small(t)
 	for _, dir := range []string{filled, t.TempDir()} {
 		height, root, err := Verify(dir, Options{}, t.TempDir())

@@ -14,7 +14,7 @@ import (
 )
 
 // After random commits, every retained height matches the naive model, both before and after reopening.
-func TestViewsMatchModel(t *testing.T) {
+func TestHistoricalViewsMatchAReferenceModelAfterRandomCommits(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		o := onMemory()
 		o.CacheBytes = int64(rapid.SampledFrom([]int{1, 64 << 10, 1 << 20}).Draw(rt, "cache bytes"))
@@ -226,8 +226,7 @@ func TestEmptyStoreHasHeightZeroAndNoKeys(t *testing.T) {
 	}
 }
 
-// A view of the empty state stays empty after the first commit.
-func TestEmptyViewStaysEmpty(t *testing.T) {
+func TestViewOfAnEmptyStoreStaysEmptyAfterTheFirstCommit(t *testing.T) {
 	s := openTemp(t, Options{})
 	v := s.Latest()
 	commitNext(t, s, []ledger.Change{set("a", "1")})

@@ -52,7 +52,7 @@ func openFiltered(name, dir string, bufferBytes int64) (*DB, error) {
 }
 
 // After an upgrade or downgrade, one database can contain SSTables both with and without Bloom filters.
-func TestHasPrefixesIsCorrectWithAndWithoutBloomFilters(t *testing.T) {
+func TestPrefixLookupsAreCorrectWithAndWithoutBloomFilters(t *testing.T) {
 	dir, random := t.TempDir(), rand.New(rand.NewPCG(1, 1))
 	prefixes, want := make([][]byte, 5000), make([]bool, 5000)
 	for i, n := range random.Perm(len(prefixes)) {

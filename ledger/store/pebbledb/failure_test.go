@@ -47,7 +47,7 @@ func wantCorrupt(t *testing.T, what string, err error, table string) {
 	}
 }
 
-func TestFailedCompactionFailsWrites(t *testing.T) {
+func TestWritesReturnAnErrorAfterACompactionFails(t *testing.T) {
 	dir := t.TempDir()
 	table := corruptDatabase(t, dir)
 	db, err := Open("x", dir, 64<<10)
@@ -94,7 +94,7 @@ func TestDatabaseFailureUnblocksAStalledWriteAndClose(t *testing.T) {
 	}
 }
 
-func TestCloseReportsUnnoticedFailure(t *testing.T) {
+func TestCloseReturnsACompactionErrorThatWasNotYetReported(t *testing.T) {
 	dir := t.TempDir()
 	table := corruptDatabase(t, dir)
 	db, err := Open("x", dir, 0)
@@ -110,7 +110,7 @@ func TestCloseReportsUnnoticedFailure(t *testing.T) {
 	wantCorrupt(t, "Close", db.Close(), table)
 }
 
-func TestReadOfCorruptTableNamesItAndFailsWrites(t *testing.T) {
+func TestReadingACorruptSSTableReportsItsPathAndDisablesWrites(t *testing.T) {
 	for name, read := range map[string]func(*DB) error{
 		"Get": func(db *DB) error {
 			_, err := db.Get([]byte("a"))
@@ -140,7 +140,7 @@ func TestReadOfCorruptTableNamesItAndFailsWrites(t *testing.T) {
 	}
 }
 
-func TestUnreadableTableFailsTheDatabase(t *testing.T) {
+func TestReadErrorsDisableTheDatabaseUnlessTheyAreTemporary(t *testing.T) {
 	for cause, fails := range map[error]bool{io.EOF: true, syscall.EIO: true, syscall.EMFILE: false} {
 		f := watchForFailure("x", options(DefaultBufferBytes))
 		if _, failed := errors.AsType[*FailedError](f.checkRead(cause)); failed != fails || f.failed() != fails {

@@ -132,7 +132,7 @@ func (d cuttingDir) Sync() error {
 
 // At each step of RaiseFormat, the test copies the database twice. One copy has all files, as after a process crash.
 // The other lacks newly created, unsynced files, as after a power loss. Both copies must open.
-func TestRaiseFormatSurvivesPowerLossAtEveryStep(t *testing.T) {
+func TestDatabaseFormatUpgradeSurvivesPowerLossAtEveryStep(t *testing.T) {
 	dir := oldDatabase(t)
 	var images []string
 	capture := func(lost []string) {

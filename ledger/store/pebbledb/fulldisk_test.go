@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/vfs"
 )
 
-// fullDisk is a file system on which writes fail once the flag is set.
+// fullDisk is a file system that can simulate a full disk by failing writes.
 type fullDisk struct {
 	vfs.FS
 	full *atomic.Bool
@@ -34,7 +34,7 @@ func (f fullFile) Write(data []byte) (int, error) {
 }
 
 // A failed write to the write-ahead log must return an error. By default, pebble would exit the process.
-func TestFailedLogWriteFailsTheDatabase(t *testing.T) {
+func TestFailedWALWriteReturnsAnErrorInsteadOfExiting(t *testing.T) {
 	o, disk := options(1<<20), fullDisk{vfs.NewMem(), new(atomic.Bool)}
 	o.FS = disk
 	db, err := open("test", t.TempDir(), o)
