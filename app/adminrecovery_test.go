@@ -7,7 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// recovering returns a chain whose members have just voted to give alice's account to erin's key.
+// recovering returns a chain with a pending admin key recovery: the members have voted to replace alice's key with
+// erin's.
 func recovering(t *testing.T) (*chain, ledger.Recovery) {
 	t.Helper()
 	const million = ledger.MinFoundingPower
@@ -28,7 +29,7 @@ func recovering(t *testing.T) (*chain, ledger.Recovery) {
 
 // CometBFT produces an extra block whenever the state root changes. A pending admin key recovery must therefore change
 // the root only once per RecoveryCheckInterval.
-func TestPendingRecoveryLeavesAnIdleChainIdle(t *testing.T) {
+func TestPendingKeyRecoveryDoesNotCauseExtraBlocksOnAnIdleChain(t *testing.T) {
 	c, r := recovering(t)
 	root, changes := c.block().AppHash, 0
 	for c.time < int64(r.Started)+2*ledger.RecoveryCheckInterval+120 {
@@ -42,7 +43,7 @@ func TestPendingRecoveryLeavesAnIdleChainIdle(t *testing.T) {
 	}
 }
 
-func TestCompletedRecoveryDropsTransactionsOfTheOldKey(t *testing.T) {
+func TestKeyRecoveryDropsPendingTransactionsSignedByTheOldKey(t *testing.T) {
 	c, r := recovering(t)
 	for c.time+ledger.RecoveryHaltTime/2 < int64(r.Effect) {
 		c.time += ledger.RecoveryHaltTime/2 - 2

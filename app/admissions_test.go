@@ -14,9 +14,9 @@ func numbered(n uint64) (h crypto.Hash) {
 	return h
 }
 
-// A reader gets the hash of each admitted transaction once and in order. If it falls too far behind, it continues at the
-// oldest retained hash.
-func TestAdmissionsAreReadInOrder(t *testing.T) {
+// The admissions log lists the hashes of transactions that entered the mempool. A reader gets each hash once, in order. A
+// reader that falls too far behind resumes at the oldest hash still in the log.
+func TestHashesOfAdmittedTransactionsAreReadOnceAndInOrder(t *testing.T) {
 	var a admissions
 	if hashes, upTo := a.after(0, 10); len(hashes) != 0 || upTo != 0 {
 		t.Errorf("of none: %v %d", hashes, upTo)
@@ -47,7 +47,7 @@ func TestAdmissionsAreReadInOrder(t *testing.T) {
 	}
 }
 
-func TestAdmissionsWaitReturnsOnNewEntryOrCancellation(t *testing.T) {
+func TestWaitingForAnAdmissionEndsOnANewTransactionOrCancellation(t *testing.T) {
 	var a admissions
 	over, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -35,7 +35,7 @@ func TestAdmitAcceptsValidTransactions(t *testing.T) {
 	wantCode(t, "committed before", c.check(raw), ledger.CodeNonceSpent)
 }
 
-func TestAdmitDecodedDoesNotDecodeAgain(t *testing.T) {
+func TestAlreadyDecodedTransactionIsAdmittedWithoutDecodingAgain(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	raw := c.pay("alice", 0, "bob", 5)
 	for want, raw := range map[ledger.Code][]byte{ledger.Applied: raw, ledger.CodeMalformed: raw[:len(raw)-1]} {
@@ -89,7 +89,8 @@ func TestAdmitRejectsInvalidTransactions(t *testing.T) {
 	wantCode(t, "the good one", c.check(good), ledger.Applied)
 }
 
-// A node holds at most one transaction per sender and nonce, and the rejection of a second one names the first.
+// The mempool holds at most one transaction per sender and nonce. A conflicting transaction is rejected, and the result
+// identifies the pending one.
 func TestAdmitRejectsSecondTransactionWithSameNonce(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -110,7 +111,7 @@ func TestAdmitRejectsSecondTransactionWithSameNonce(t *testing.T) {
 }
 
 // Many goroutines admit transactions and query the state while blocks are committed. Most useful with -race.
-func TestParallelAdmissionWhileCommitting(t *testing.T) {
+func TestMempoolAdmissionIsSafeDuringConcurrentCommits(t *testing.T) {
 	senders := 8
 	each := 40
 	blocks := 12
@@ -187,7 +188,7 @@ func TestAdmitDoesNotWaitForConsensus(t *testing.T) {
 	c := newChain(t, Options{Workers: 1}, nil)
 	c.block()
 	raw := c.pay("alice", 0, "bob", 1)
-	c.mu.Lock() // as in the middle of FinalizeBlock
+	c.mu.Lock() // simulates a running FinalizeBlock, which holds this mutex
 	defer c.mu.Unlock()
 	done := make(chan Admission, 1)
 	go func() {
@@ -205,8 +206,9 @@ func TestAdmitDoesNotWaitForConsensus(t *testing.T) {
 	}
 }
 
-// Member attributes a peer's transaction to a member without checking signatures, and ignores malformed bytes.
-func TestMemberReturnsTheMemberOfATransactionsSender(t *testing.T) {
+// The Member method returns the member that sponsors a raw transaction's sender, without checking signatures. It returns
+// the zero address for malformed input.
+func TestRawTransactionIsAttributedToTheMemberThatSponsorsItsSender(t *testing.T) {
 	c := newBanks(t, Options{}, "alice 0", "free 0")
 	forged := c.sign(c.transfer("alice 0", 0, "bob", 1), ledger.SchemeBodyHash, "free 0")
 	paid := c.pay("alice 0", 0, "bob", 1)

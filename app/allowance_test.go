@@ -25,7 +25,7 @@ func (c *chain) collect(spender string, nonce uint64) []byte {
 	}})
 }
 
-// approve is alice's ERC-20 approval of bob. The amount is a 32-byte word.
+// approve returns a signed ERC-20 approve call in which alice lets bob spend amount, given as 32 big-endian bytes.
 func (c *chain) approve(nonce ledger.Nonce, amount []byte) []byte {
 	net, bob := c.Network(), address("bob")
 	data := slices.Concat([]byte{0x09, 0x5e, 0xa7, 0xb3}, make([]byte, 12), bob[:], amount)
@@ -34,7 +34,7 @@ func (c *chain) approve(nonce ledger.Nonce, amount []byte) []byte {
 
 // Before the protocol upgrade, allowance operations are rejected with the same codes as in older releases, which cannot
 // decode them. After the upgrade, the same transactions are validated normally.
-func TestAdmissionFollowsTheActiveProtocol(t *testing.T) {
+func TestMempoolAcceptsAllowanceOperationsOnlyAfterTheUpgrade(t *testing.T) {
 	const million = ledger.MinFoundingPower
 	c := newChain(t, Options{}, membersOf(million, million, million, million))
 	c.pass(&ledger.ScheduleUpgradeAction{Version: ledger.ProtocolAllowances, Height: 3, Name: "v3"})
@@ -51,7 +51,7 @@ func TestAdmissionFollowsTheActiveProtocol(t *testing.T) {
 		if c.accepts(c.proposal(tc.raw)) {
 			t.Errorf("%s is accepted in the block that applies the upgrade", name)
 		}
-		c.Prefetch([][]byte{tc.raw}) // caches a transaction that decodes
+		c.Prefetch([][]byte{tc.raw}) // a cached transaction must be rejected too
 		for _, v := range []Admission{c.check(tc.raw), c.offer(tc.raw)} {
 			if v.Code != tc.before || !v.NeedsUpgrade {
 				t.Errorf("%s before the upgrade: %+v, want %s", name, v, tc.before)
@@ -69,8 +69,8 @@ func TestAdmissionFollowsTheActiveProtocol(t *testing.T) {
 	}
 }
 
-// A debit uses the spender's quota and does not depend on the owner's keys. If the allowance is revoked, the debit
-// stays pending, so that the spender gets a receipt.
+// Bob uses an allowance to debit alice. The debit counts towards bob's mempool quota, not alice's. If alice revokes the
+// allowance, the debit is still included in a block, so that bob gets a receipt for the failure.
 func TestAllowanceDebitUsesTheSpendersMempoolQuota(t *testing.T) {
 	c := newChain(t, Options{AccountTxs: 1}, atLatest)
 	c.block(c.grant(0, "bob", genesisTime+3600))

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// benchAccounts is the size of the ledger that benchmarks work on.
+// benchAccounts is the number of accounts in the benchmarks' ledger.
 const benchAccounts = 100_000
 
 // scaled reduces a fixture's size under -short, which only checks that the benchmarks work.
@@ -22,8 +22,8 @@ func scaled(n int) int {
 	return n
 }
 
-// benchChain returns a ledger of benchAccounts funded accounts, senders first, with limits that fit the benchmarks'
-// blocks.
+// benchChain returns a chain with benchAccounts funded accounts, and the keys of those that send transactions. Its block
+// limits are large enough for the benchmarks.
 func benchChain(b *testing.B, senders int, o Options) (*chain, []*crypto.PrivateKey) {
 	b.Helper()
 	o.SignerCacheBytes = 2 << 30
@@ -142,7 +142,7 @@ func stepSeconds(b *testing.B, r *prometheus.Registry) map[string]float64 {
 	return seconds
 }
 
-// BenchmarkPrepareProposal picks a block out of 5,000 waiting transfers.
+// BenchmarkPrepareProposal measures building a block from a mempool of 5,000 transfers.
 func BenchmarkPrepareProposal(b *testing.B) {
 	size := scaled(5000)
 	c, keys := benchChain(b, 1000, Options{})

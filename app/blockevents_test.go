@@ -67,7 +67,7 @@ func TestAHoldExpiresInAnEmptyBlock(t *testing.T) {
 	}
 }
 
-// checkExpired checks that events has only the release of the expired hold, and that the state stores their digest.
+// checkExpired checks that the only event is the expiry of the given hold, and that the state stores the events' digest.
 func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height ledger.Height) {
 	c.t.Helper()
 	want := ledger.Event{
@@ -87,7 +87,6 @@ func (c *chain) checkExpired(events []ledger.Event, id crypto.Address, height le
 	}
 }
 
-// Only events in the form that FinalizeBlock writes are accepted.
 func TestEventsFromABCIRejectsCorruptedEvents(t *testing.T) {
 	good := func() []abci.Event {
 		return appendEvents(nil, []ledger.Event{

@@ -14,19 +14,19 @@ const ms = time.Millisecond
 // mean returns the latency statistics of count transactions that waited for d on average.
 func mean(d time.Duration, count int) waits { return waits{time.Duration(count) * d, count} }
 
-// smallBlock returns a small block whose transactions all waited for d.
+// smallBlock returns the latency statistics of a small block whose transactions each spent d in the mempool.
 func smallBlock(d time.Duration) blockLatency {
 	return blockLatency{weight: smallWeight, all: mean(d, 3)}
 }
 
-// flooded returns a busy block in which the transactions of a low-traffic member waited for d.
+// flooded returns the latency statistics of a busy block. A low-traffic member's transactions spent d in the mempool.
 func flooded(weight uint64, d time.Duration) blockLatency {
 	return blockLatency{weight: weight, all: mean(time.Second, 1000), light: mean(d, 3)}
 }
 
 // The pacer learns the baseline transaction latency from small blocks. Large blocks can lower the baseline but cannot
 // raise it, because overload delays all transactions.
-func TestPacerLearnsTheUsualLatency(t *testing.T) {
+func TestBlockPacerLearnsBaselineLatencyFromSmallBlocks(t *testing.T) {
 	p := newBlockPacer(150)
 	for range 200 {
 		p.committed(smallBlock(50 * ms))
@@ -60,8 +60,8 @@ func TestPacerLearnsTheUsualLatency(t *testing.T) {
 
 // From any starting value, the pacer adjusts the block weight limit until low-traffic members get the target latency. The
 // limit stays between its minimum and maximum.
-func TestPacerLimitConverges(t *testing.T) {
-	for _, per := range []float64{0.5, 2, 8} { // milliseconds per 10,000 units of weight
+func TestBlockPacerAdjustsBlockSizeUntilLatencyMeetsTheTarget(t *testing.T) {
+	for _, per := range []float64{0.5, 2, 8} { // simulated latency, in milliseconds per 10,000 units of block weight
 		for _, begin := range []uint64{minPacedWeight, firstPacedWeight, maxPacedWeight} {
 			p := newBlockPacer(150)
 			p.committed(smallBlock(50 * ms))
@@ -106,9 +106,9 @@ func TestPacerLimitConverges(t *testing.T) {
 	}
 }
 
-// If the network slows down under overload, the pacer sees no small blocks from which to learn the new baseline latency.
-// It must still raise the block weight limit from its minimum, because smaller blocks would only cut throughput.
-func TestPacerAdaptsToASlowerNetwork(t *testing.T) {
+// The pacer shrinks blocks to reduce latency. If latency is high because the network itself has become slower, small
+// blocks only cost throughput. The pacer must then raise its limit again, even while the overload continues.
+func TestBlockPacerDoesNotKeepBlocksSmallOnASlowerNetwork(t *testing.T) {
 	p := newBlockPacer(125)
 	p.committed(smallBlock(50 * ms))
 	p.limit = minPacedWeight
@@ -130,8 +130,8 @@ func TestPacerAdaptsToASlowerNetwork(t *testing.T) {
 	}
 }
 
-// The pacer limits block weight only for pacingPeriod after a transaction from a low-traffic member. A transaction from a
-// member with a large backlog does not start that period.
+// The pacer keeps blocks small for pacingPeriod after a low-traffic member submits a transaction. A transaction from a
+// member with a large backlog does not have that effect.
 func TestPacerLimitsBlocksOnlyWhileALowTrafficMemberIsActive(t *testing.T) {
 	bank, other := crypto.Address{1}, crypto.Address{2}
 	now := time.Unix(1_800_000_000, 0)
@@ -162,7 +162,7 @@ func TestPacerLimitsBlocksOnlyWhileALowTrafficMemberIsActive(t *testing.T) {
 
 // While one member floods the mempool, block weight is unrestricted until a low-traffic member submits a transaction. The
 // next block is then kept small, and includes that transaction.
-func TestBlocksShrinkUnderFloodWhenAnotherMemberSubmits(t *testing.T) {
+func TestBlocksShrinkDuringAFloodToServeALowTrafficMember(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0")
 	c.initChain(banks(nil, names...))
@@ -198,7 +198,7 @@ func TestBlocksShrinkUnderFloodWhenAnotherMemberSubmits(t *testing.T) {
 
 // A transaction that is larger than the pacer's block weight limit is still included within a few blocks, and so is
 // another member's small transaction.
-func TestTransactionAbovePacerLimitIsStillProposed(t *testing.T) {
+func TestTransactionLargerThanTheReducedBlockSizeIsStillProposed(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0", "carol 0")
 	c.initChain(banks(nil, names...))

@@ -14,13 +14,13 @@ func TestProposerBuildsEmptyBlocksWhileBlockTimeIsStale(t *testing.T) {
 		limit, day            = time.Hour, 24 * time.Hour
 		self, other, noCommit = "self", "other", ""
 	)
-	// turn is a proposal by this node, repeated count times.
+	// turn is one step of a test case: this node proposes a block count times under the given conditions.
 	type turn struct {
 		count    int
 		age      time.Duration // how far the block's timestamp is behind this node's wall clock
 		paused   time.Duration // time since the last block, on the monotonic clock
 		includes bool
-		winner   string // proposer of the block that is then decided
+		winner   string // whose block is committed: self, other or noCommit
 	}
 	fresh, halted := turn{1, 0, 0, true, self}, turn{1, day, 0, false, self}
 	for name, turns := range map[string][]turn{

@@ -8,7 +8,7 @@ import (
 )
 
 // The cache stays within its limit, keeps recently used entries and evicts the rest.
-func TestCacheIsBounded(t *testing.T) {
+func TestTransactionCacheEvictsOldEntriesToStayWithinItsLimit(t *testing.T) {
 	numbered := func(i int) *ledger.Tx { return &ledger.Tx{Hash: crypto.Hash{byte(i >> 8), byte(i)}} }
 	size := footprint(numbered(0))
 	const room = 20
@@ -37,7 +37,7 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-// Decode reuses pending and validated transactions, but does not add to the cache.
+// Decode returns the cached object for a transaction that has already been validated. Decoding alone caches nothing.
 func TestDecodeReusesValidatedTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	good := c.pay("alice", 0, "bob", 1)

@@ -43,7 +43,7 @@ func newPooled(t testing.TB, o Options, people ...string) *pooled {
 	return p
 }
 
-// Raise implements Signal.
+// Raise implements Signal. It adds the placeholder transaction to CometBFT's mempool, which triggers a block.
 func (p *pooled) Raise() {
 	p.wg.Go(func() {
 		if err := p.pool.CheckTx(Token, nil, mempool.TxInfo{}); err != nil {
@@ -52,10 +52,10 @@ func (p *pooled) Raise() {
 	})
 }
 
-// Lower implements Signal.
+// Lower implements Signal. It removes the placeholder transaction from CometBFT's mempool.
 func (p *pooled) Lower() { _ = p.pool.RemoveTxByKey(types.Tx(Token).Key()) }
 
-// next makes, decides and commits a block as CometBFT's executor does.
+// next proposes, finalizes and commits one block, as CometBFT does.
 func (p *pooled) next() *abci.ResponseFinalizeBlock {
 	p.t.Helper()
 	offered := p.pool.ReapMaxBytesMaxGas(-1, -1).ToSliceOfBytes()
@@ -76,7 +76,7 @@ func (p *pooled) next() *abci.ResponseFinalizeBlock {
 	return res
 }
 
-// rests waits until CometBFT's mempool is empty if empty is true, and otherwise until it is not empty.
+// rests waits for CometBFT's mempool to become empty or non-empty, as requested.
 func (p *pooled) rests(empty bool) {
 	p.t.Helper()
 	for end := time.Now().Add(hang); (p.pool.Size() == 0) != empty; time.Sleep(time.Millisecond) {
@@ -86,8 +86,8 @@ func (p *pooled) rests(empty bool) {
 	}
 }
 
-// An expired transaction must be dropped automatically. CometBFT produces blocks while any transaction is pending, so
-// an idle network would spin.
+// CometBFT produces blocks while any transaction is pending. If an expired transaction stayed in the mempool, an idle
+// network would produce empty blocks forever.
 func TestExpiredTransactionIsDroppedFromTheMempool(t *testing.T) {
 	p := newPooled(t, Options{})
 	p.next()
@@ -172,7 +172,7 @@ func TestConcurrentlySubmittedTransactionsAreAppliedOnce(t *testing.T) {
 	}
 }
 
-func TestClientAnswersUnusedABCIMethods(t *testing.T) {
+func TestUnusedABCIMethodsReturnHarmlessResponses(t *testing.T) {
 	p := newPooled(t, Options{Version: "v1.2.3"})
 	if res, err := p.conns.Query().Echo(ctx, "hello"); err != nil || res.Message != "hello" {
 		t.Errorf("echo %v, %v", res, err)

@@ -9,7 +9,7 @@ const blockMost = 4 << 20
 
 // The network can transfer only 100 kB per consensus round. The block size limit must fall until blocks are committed
 // again, even with a large backlog.
-func TestCongestionLimitAdaptsToLinkCapacity(t *testing.T) {
+func TestBlockSizeLimitAdaptsToNetworkBandwidth(t *testing.T) {
 	const line, round = 100_000, time.Second
 	var c congestion
 	now := time.Unix(1_800_000_000, 0)
@@ -41,7 +41,7 @@ func TestCongestionLimitAdaptsToLinkCapacity(t *testing.T) {
 	}
 }
 
-func TestCongestionLimitFallsAfterLateBlocksAndRecovers(t *testing.T) {
+func TestBlockSizeLimitFallsWhenBlocksAreLateAndThenRecovers(t *testing.T) {
 	start := time.Unix(1_800_000_000, 0)
 	var c congestion
 	c.committed(start, 1<<20, 0, blockMost)
@@ -49,7 +49,7 @@ func TestCongestionLimitFallsAfterLateBlocksAndRecovers(t *testing.T) {
 		name string
 		late time.Duration // time since the last block
 		came time.Duration // time between the last block and the arrival of the oldest transaction
-		want uint64        // 0 means the protocol's limit
+		want uint64        // expected block weight limit; 0 means that blocks are not reduced
 	}{
 		{"in time", lateBlockThreshold - 1, 0, 0},
 		{"late", lateBlockThreshold, 0, 1 << 20},

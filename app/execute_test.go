@@ -12,13 +12,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// executions returns the number of block executions of the given kind.
+// executions reads the metric that counts block executions. kind is its label: "joined", "late" or "dropped".
 func executions(t testing.TB, r *prometheus.Registry, kind string) float64 {
 	t.Helper()
 	return counter(t, r, "tallystick_app_executions_total", kind)
 }
 
-// counter reads a counter with one label.
+// counter returns the value of the Prometheus counter with the given name and label value.
 func counter(t testing.TB, r *prometheus.Registry, name, label string) float64 {
 	t.Helper()
 	families, err := r.Gather()
@@ -141,9 +141,8 @@ func TestNewProposalOrCloseCancelsBlockExecution(t *testing.T) {
 	}
 }
 
-// A crash between FinalizeBlock and Commit loses nothing: the same block gives
-// the same answer.
-func TestReplayAfterCrashBeforeCommit(t *testing.T) {
+// The node crashes between FinalizeBlock and Commit. After the restart, FinalizeBlock must return the same response.
+func TestBlockGivesTheSameResultWhenReplayedAfterACrash(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block(c.pay("alice", 0, "bob", 5))
 	p := c.proposal(c.pay("alice", 1, "newcomer", 5), c.pay("bob", 0, "alice", 2*funds))
@@ -230,7 +229,7 @@ func TestStorageFailureStopsTheApplication(t *testing.T) {
 	}
 }
 
-// A storage failure during admission or a query is reported. Query cannot return an error, which would stop CometBFT.
+// Admit reports a storage failure as an error. Query reports it as CodeInternal, because an error would stop CometBFT.
 func TestStorageFailureInAReadIsReported(t *testing.T) {
 	for name, call := range map[string]func(*chain) (uint32, error){
 		"Admit": func(c *chain) (uint32, error) {
@@ -275,7 +274,8 @@ func TestFinalizeBlockRejectsAnOutOfOrderHeight(t *testing.T) {
 	}
 }
 
-// Two applications with different settings, one restarted repeatedly, agree on every byte of a long chain.
+// Two applications with different options execute the same blocks, and one is restarted repeatedly. Their responses must
+// be identical.
 func TestExecutionIsDeterministicAcrossOptionsAndRestarts(t *testing.T) {
 	blocks := uint64(25)
 	if testing.Short() {

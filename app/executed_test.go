@@ -8,8 +8,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Executed returns only the last eight committed blocks. A block is already available when its Committed callback runs.
-func TestExecutedRemembersTheLastBlocks(t *testing.T) {
+// The Executed method returns the results of the last eight committed blocks. A block's results must already be available
+// when the Committed callback runs.
+func TestResultsOfTheLastEightBlocksAreKeptInMemory(t *testing.T) {
 	var c *chain
 	c = newChain(t, Options{Committed: func(h ledger.Height) {
 		if _, ok := c.Executed(h); !ok {
@@ -18,7 +19,7 @@ func TestExecutedRemembersTheLastBlocks(t *testing.T) {
 	}}, nil)
 	for h := ledger.Height(1); h <= recentBlocks+3; h++ {
 		p := c.proposal(c.pay("alice", uint64(h-1), "bob", 1), c.pay("bob", 5000, "bob", 1))
-		if h%2 == 0 { // even heights use ProcessProposal, which would reject the second transaction
+		if h%2 == 0 { // also cover ProcessProposal, using a block without the invalid transaction
 			p = c.proposal(c.pay("alice", uint64(h-1), "bob", 1))
 			if !c.accepts(p) {
 				t.Fatal("refused")
@@ -53,7 +54,7 @@ func TestExecutedRemembersTheLastBlocks(t *testing.T) {
 	}
 }
 
-func TestRecentBlocksAreBounded(t *testing.T) {
+func TestCacheOfRecentBlocksIsLimitedByCountAndBytes(t *testing.T) {
 	large := func(h ledger.Height, size int) ledger.ExecutedBlock {
 		return ledger.ExecutedBlock{Height: h, Txs: []*ledger.Tx{{Raw: make([]byte, size)}}}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The first block after a halt is dated at the start of the halt. Transactions that have expired since are not
-// proposed, although the ledger would accept them.
+// The first block after a chain halt has an old timestamp, from when the halt began. The ledger would therefore accept
+// transactions that expired during the halt, so the proposer must leave them out.
 func TestTransactionExpiredDuringAHaltIsNotProposed(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	now := ledger.UnixTime(time.Now().Unix())

@@ -154,7 +154,7 @@ func TestBlockSpaceIsSplitAmongMembersByTransactionWeight(t *testing.T) {
 	}
 }
 
-// Within a member, an account with larger transactions gets fewer of them included.
+// Accounts with the same sponsoring member share block space by size, not by number of transactions.
 func TestAccountWithLargerTransactionsGetsFewerIncluded(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
@@ -174,8 +174,7 @@ func TestAccountWithLargerTransactionsGetsFewerIncluded(t *testing.T) {
 	}
 }
 
-// Given enough capacity, each pending transaction is listed once. Listing does not change the table.
-func TestCandidatesListEveryPendingTransaction(t *testing.T) {
+func TestEveryPendingTransactionIsSelectedIfTheBlockIsLargeEnough(t *testing.T) {
 	p := newPendingTable(roomy(1000), newBlockPacer(0))
 	params := ledger.DefaultParams()
 	for n := range uint64(50) {
@@ -194,8 +193,8 @@ func TestCandidatesListEveryPendingTransaction(t *testing.T) {
 	}
 }
 
-// BenchmarkChoose prepares a full block while one member floods and three others
-// have 50 transactions waiting each. The cost must not depend on the flood.
+// BenchmarkChoose measures selecting a full block of transactions. One member floods the mempool, and three others have
+// 50 pending transactions each. The time must not grow with the size of the flood.
 func BenchmarkChoose(b *testing.B) {
 	floods := []int{40_000, 100_000}
 	if testing.Short() {

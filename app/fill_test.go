@@ -10,9 +10,9 @@ import (
 func TestProposerWaitsWhileTransactionsArriveOrCPUsAreBusy(t *testing.T) {
 	for name, c := range map[string]struct {
 		pending  int
-		arrivals []int // transactions that arrive in each pause; the deadline passes after the last entry
-		busy     int   // number of initial pauses for which the CPUs are reported as busy
-		want     int   // expected number of pauses
+		arrivals []int // number of transactions that arrive during each of the proposer's sleeps, until its deadline
+		busy     int   // the CPUs are busy during this many initial sleeps
+		want     int   // how many times the proposer must sleep
 	}{
 		"a backlog":                           {filledTxs, []int{100, 100}, 0, 0},
 		"slow arrivals":                       {100, []int{minArrivals - 1, 100}, 0, 1},

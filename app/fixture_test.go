@@ -123,13 +123,13 @@ func openChain(t testing.TB, dir string, o Options) *chain {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.pacer.period, a.congestion.threshold = hang, hang // so that the size of blocks does not depend on the machine's speed
+	a.pacer.period, a.congestion.threshold = hang, hang // long timeouts keep block sizes independent of the machine's speed
 	c := &chain{Application: a, t: t, store: s, dir: dir, time: max(int64(s.Time()), genesisTime)}
 	t.Cleanup(c.stop)
 	return c
 }
 
-// in returns the same chain, reporting failures to t.
+// in returns a copy of the fixture that reports failures to t, for use in subtests.
 func (c *chain) in(t testing.TB) *chain {
 	other := *c
 	other.t = t
@@ -141,7 +141,7 @@ func (c *chain) stop() {
 	c.store.Close()
 }
 
-// reopen stops the application and opens it again over what is on disk.
+// reopen simulates a restart: it closes the application and opens it again from the same directory.
 func (c *chain) reopen() *chain {
 	c.t.Helper()
 	c.stop()

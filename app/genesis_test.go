@@ -125,8 +125,7 @@ func TestInitChainRejectsInvalidGenesis(t *testing.T) {
 	c.initChain(genesisDoc(everybody, nil))
 }
 
-// If the genesis document omits the version, the application sets it.
-func TestInitChainSetsTheVersion(t *testing.T) {
+func TestInitChainDefaultsToTheFirstProtocolVersion(t *testing.T) {
 	for _, version := range []*cmtproto.VersionParams{nil, {}} {
 		c := openChain(t, t.TempDir(), Options{})
 		req := initRequest(genesisDoc(everybody, nil))
@@ -141,12 +140,12 @@ func TestInitChainSetsTheVersion(t *testing.T) {
 	}
 }
 
-// atLatest starts a network with the latest protocol version.
+// atLatest sets a genesis to the latest protocol version.
 func atLatest(g *ledger.Genesis) { g.Protocol = ledger.Protocol }
 
 // CometBFT normally gets the initial protocol version from InitChain. After a crash that follows the commit of block 1,
 // it calls Info instead, so both must report the version.
-func TestGenesisVersionIsReportedAfterEveryCrash(t *testing.T) {
+func TestInitialProtocolVersionIsReportedToCometBFTAfterARestart(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{})
 	for range 2 {
 		c = c.reopen()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// After a block that changed the state, a proposer briefly waits for up to two transactions. After other blocks it does
-// not wait.
+// After a block that changed the state, the proposer waits briefly until two transactions are pending, so that they share
+// a block. It does not wait after an empty block, or under steady traffic.
 func TestProposerWaitsForTransactionsAfterANonEmptyBlock(t *testing.T) {
 	c := newChain(t, Options{Linger: time.Hour}, nil)
 	c.block(c.pay("bob", 0, "alice", 1))
@@ -29,7 +29,8 @@ func TestProposerWaitsForTransactionsAfterANonEmptyBlock(t *testing.T) {
 	wantTxs(t, "after an empty block", c.prepare())
 }
 
-// A proposer soon stops waiting if a second transaction never arrives, and resumes waiting once one does.
+// A proposer with one pending transaction waits briefly for a second. If these waits keep timing out, it skips most of
+// them. Once a wait succeeds, it waits every time again.
 func TestProposerWaitsLessOftenIfNoSecondTransactionArrives(t *testing.T) {
 	waits := func(p *lingerPolicy, proposals int, came bool) (n int) {
 		for range proposals {

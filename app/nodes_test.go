@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// membersOf makes each person a member with a node and a validator of the given power.
+// membersOf returns a genesis option that adds one validator member for each given voting power.
 func membersOf(powers ...uint64) func(*ledger.Genesis) {
 	return func(g *ledger.Genesis) {
 		for i, power := range powers {
@@ -27,7 +27,7 @@ func (c *chain) govern(by string, nonce uint64, op ledger.Operation) []byte {
 	return c.sign(ledger.Body{Sender: address(by), Nonce: ledger.Nonce(nonce), Op: op}, ledger.SchemeBodyHash, by)
 }
 
-// pass has bob submit the actions as proposal 1, and carol and dave approve it.
+// pass passes a governance proposal with the given actions: bob proposes it, and carol and dave vote yes.
 func (c *chain) pass(actions ...ledger.Action) {
 	c.t.Helper()
 	vote := &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}
@@ -43,7 +43,7 @@ func (c *chain) pass(actions ...ledger.Action) {
 
 // A suspended or removed member's node stays an allowed peer until one block after its voting power reaches zero. Its
 // votes count until then, so disconnecting it earlier could halt the chain.
-func TestDepartingMemberStaysConnectedWhileItVotes(t *testing.T) {
+func TestRemovedMemberStaysAPeerUntilItsVotingPowerIsGone(t *testing.T) {
 	alice := address("alice")
 	for name, c := range map[string]struct {
 		leave    ledger.Action
@@ -87,7 +87,7 @@ func TestDepartingMemberStaysConnectedWhileItVotes(t *testing.T) {
 	}
 }
 
-// accuse commits a block, which has evidence against the validator if guilty is set.
+// accuse commits a block. If guilty is true, the block contains evidence that key double-signed at the previous height.
 func (c *chain) accuse(guilty bool, key ledger.ConsensusKey) {
 	c.t.Helper()
 	p, validator := c.proposal(), key.Address()

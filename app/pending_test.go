@@ -22,7 +22,7 @@ func (c *chain) pendingNow() (raws [][]byte) {
 
 // A commit drops pending transactions that have expired or whose nonce is spent. A transaction that merely lacks funds
 // stays pending, so that its sender gets a receipt for the failure.
-func TestCommitDropsOnlyUnincludableTransactions(t *testing.T) {
+func TestCommitDropsExpiredAndSpentButNotUnfundedTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	short := c.transfer("bob", 0, "carol", 5)
@@ -45,8 +45,7 @@ func TestCommitDropsOnlyUnincludableTransactions(t *testing.T) {
 	wantCode(t, "the nonce of the expired one", c.check(c.pay("bob", 0, "carol", 7)), ledger.Applied)
 }
 
-// A transaction that failed in a block because its nonce was too high can be submitted again later.
-func TestUnincludableTransactionCanBeResubmitted(t *testing.T) {
+func TestTransactionRejectedForAHighNonceCanBeResubmittedLater(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	raw := c.pay("alice", 1500, "bob", 1)
@@ -75,9 +74,9 @@ func TestCommitDropsTransactionsBelowTheNonceWindow(t *testing.T) {
 	wantTxs(t, "both fell out", c.pendingNow())
 }
 
-// A change to an account's permissions rechecks its transactions and those that need co-signers. A parameter change
-// rechecks all transactions, and a plain payment rechecks none.
-func TestStateChangesSelectTransactionsToRecheck(t *testing.T) {
+// If an account's keys or status change, the mempool rechecks that account's transactions and all co-signed transactions.
+// If a network parameter changes, it rechecks everything. A balance change causes no recheck.
+func TestMempoolRechecksOnlyTransactionsThatAStateChangeMayAffect(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	delivery := c.sign(c.delivery(0), ledger.SchemeBodyHash, "alice", "bob")
@@ -150,7 +149,6 @@ func TestTransactionSkippedByAProposalIsRechecked(t *testing.T) {
 	}
 }
 
-// The count and byte limits both apply, and removed transactions free capacity.
 func TestMempoolEnforcesCountAndByteLimits(t *testing.T) {
 	for name, o := range map[string]Options{"number": {PendingTxs: 2}, "bytes": {PendingBytes: 5000}} {
 		c := newChain(t, o, nil)
@@ -175,7 +173,7 @@ func TestMempoolEnforcesCountAndByteLimits(t *testing.T) {
 	wantCode(t, "one too large", c.check(c.pay("alice", 0, "bob", 1)), ledger.CodeTooLarge)
 }
 
-// A transaction is not added if a commit has replaced the state on which it was validated.
+// A block is committed after a transaction is validated, but before it is added to the mempool.
 func TestMempoolRejectsTransactionValidatedOnStaleState(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -187,7 +185,7 @@ func TestMempoolRejectsTransactionValidatedOnStaleState(t *testing.T) {
 	}
 }
 
-// roomy returns limits without account or member quotas.
+// roomy returns mempool limits without per-account or per-member quotas.
 func roomy(txs int) pendingLimits {
 	all := bound{txs, 16 << 20}
 	return pendingLimits{all, all, all}
@@ -201,8 +199,9 @@ func numberedTx(sender byte, nonce uint64, until uint64) *ledger.Tx {
 	}
 }
 
-// The table matches a plain list under random operations, and keeps no trace of removed transactions.
-func TestPendingTableMatchesAListModel(t *testing.T) {
+// Random operations are applied to the mempool and to a plain list, which must stay equal. Removed transactions must
+// leave no entries behind.
+func TestMempoolMatchesAPlainListUnderRandomOperations(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		p := newPendingTable(roomy(1000), newBlockPacer(0))
 		var list []*ledger.Tx
@@ -217,7 +216,7 @@ func TestPendingTableMatchesAListModel(t *testing.T) {
 		}
 		draw := func(r *rapid.T) *ledger.Tx {
 			tx := numberedTx(byte(rapid.IntRange(1, 3).Draw(r, "sender")), rapid.Uint64Range(0, 5).Draw(r, "nonce"), rapid.Uint64Range(0, 4).Draw(r, "until"))
-			tx.Op = &ledger.ChangeIssuer{To: crypto.Address{9}} // needs a second signer, so it is in p.shared
+			tx.Op = &ledger.ChangeIssuer{To: crypto.Address{9}} // exercises the index of co-signed transactions
 			return tx
 		}
 		r.Repeat(map[string]func(*rapid.T){
@@ -279,7 +278,7 @@ func (p *pendingTable) has(tx *ledger.Tx, list []*ledger.Tx) bool {
 }
 
 // A reader that resumes from its cursor sees each pending transaction once, however many were removed in between.
-func TestPendingCursorSurvivesRemovals(t *testing.T) {
+func TestMempoolCursorStaysValidWhenTransactionsAreRemoved(t *testing.T) {
 	p := newPendingTable(roomy(10_000), newBlockPacer(0))
 	var seq uint64
 	seen := 0

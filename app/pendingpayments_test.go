@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/contenthash"
 )
 
-func TestPendingPaymentReturnsLatestRetryWithIdempotencyTag(t *testing.T) {
+func TestMempoolFindsTheLatestAttemptOfAnIdempotentPayment(t *testing.T) {
 	c, random := newChain(t, Options{}, nil), rand.New(rand.NewPCG(1, 0))
 	var payments []ledger.Body
 	for i := range 6 {

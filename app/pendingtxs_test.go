@@ -19,7 +19,7 @@ func (c *chain) waiting(sender *crypto.Address) []PendingTx {
 	return list
 }
 
-// prospectsOf counts the transactions by wait reason.
+// prospectsOf counts the transactions by their reason for still being pending.
 func prospectsOf(list []PendingTx) map[WaitReason]int {
 	count := map[WaitReason]int{}
 	for _, o := range list {
@@ -28,7 +28,7 @@ func prospectsOf(list []PendingTx) map[WaitReason]int {
 	return count
 }
 
-// forgetReasons discards the cached wait reasons.
+// forgetReasons clears the cache of reasons why transactions are pending.
 func (c *chain) forgetReasons() {
 	c.pending.mu.Lock()
 	c.pending.reasons = nil
@@ -37,7 +37,7 @@ func (c *chain) forgetReasons() {
 
 // If all pending transactions fit into one block, each has the reason WaitsForNextBlock. A query by sender lists only
 // that sender's transactions, in order of arrival.
-func TestPendingTxsReportsNextBlockIfAllTransactionsFit(t *testing.T) {
+func TestAllPendingTransactionsAreReportedAsNextIfTheyFitInABlock(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	if list, all, err := c.PendingTxs(nil, 0, 10); len(list) != 0 || all != 0 || err != nil {
 		t.Errorf("before anything waits: %v, %d, %v", list, all, err)
@@ -71,7 +71,7 @@ func TestPendingTxsReportsNextBlockIfAllTransactionsFit(t *testing.T) {
 }
 
 // With a backlog, the next proposal contains exactly the transactions whose reason was WaitsForNextBlock.
-func TestWaitReasonsPredictTheNextBlock(t *testing.T) {
+func TestMempoolPredictsWhichTransactionsTheNextBlockContains(t *testing.T) {
 	c := small(t, append(customers("alice", 4), "bob 0", "carol 0")...)
 	c.flood("alice", 4, 0, 40)
 	late := c.pay("bob 0", 0, "bob", 1)
@@ -100,7 +100,7 @@ func TestWaitReasonsPredictTheNextBlock(t *testing.T) {
 
 // The reasons why transactions are pending are cached. A transaction that is newer than the cache is reported as
 // WaitsNew.
-func TestWaitReasonsAreCached(t *testing.T) {
+func TestReasonsWhyTransactionsArePendingAreCached(t *testing.T) {
 	c := small(t, append(customers("alice", 4), "bob 0")...)
 	c.flood("alice", 4, 0, 40)
 	c.waiting(nil)
@@ -141,7 +141,7 @@ func TestSkippedTransactionIsReportedAsAwaitingRecheck(t *testing.T) {
 }
 
 // A transaction is reported as WaitsForShortBlocks if only the pacer's weight limit keeps it out of the next block.
-func TestWaitReasonShowsDelayByReducedBlockSize(t *testing.T) {
+func TestMempoolReportsTransactionsDelayedByAReducedBlockSize(t *testing.T) {
 	params := ledger.DefaultParams()
 	params.MaxBlockBytes = 64_000
 	params.MaxBlockSignatures = 64
@@ -165,7 +165,7 @@ func TestWaitReasonShowsDelayByReducedBlockSize(t *testing.T) {
 	}
 }
 
-func TestWaitReasonsMatchProposalWhenBlockSizeIsReduced(t *testing.T) {
+func TestMempoolPredictsTheNextBlockWhenBlockSizeIsReduced(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	c.initChain(banks(nil, append(customers("alice", 40), "bob 0")...))
 	c.block()

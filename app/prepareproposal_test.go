@@ -22,7 +22,8 @@ func wantTxs(t testing.TB, what string, got [][]byte, want ...[]byte) {
 	}
 }
 
-// Each sender's transactions are sorted by nonce, within the block positions that their arrival order gave them.
+// Arrival order decides which positions in the block each sender gets. The sender's transactions fill them in nonce
+// order.
 func TestPrepareProposalSortsEachSenderByNonce(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -97,7 +98,6 @@ func TestPrepareProposalRespectsTheNewAccountLimit(t *testing.T) {
 	}
 }
 
-// A mempool far larger than a block fills the block in order.
 func TestPrepareProposalDrainsALargeMempoolInOrder(t *testing.T) {
 	c := newChain(t, Options{}, func(g *ledger.Genesis) { g.Params.MaxBlockSignatures = ledger.MaxSignatures })
 	c.block()
@@ -112,8 +112,7 @@ func TestPrepareProposalDrainsALargeMempoolInOrder(t *testing.T) {
 	wantTxs(t, "the next", c.prepare(), pool[len(got):2*len(got)]...)
 }
 
-// For any mempool contents, both the proposer and a fresh node accept the proposal, and all its transactions are
-// includable.
+// Whatever the mempool contains, PrepareProposal must build a block that both the proposer and another node accept.
 func TestPreparedProposalIsAlwaysAccepted(t *testing.T) {
 	mine := newChain(t, Options{}, func(g *ledger.Genesis) {
 		g.Params.MaxBlockSignatures, g.Params.MaxNewAccounts = ledger.MaxSignatures, 3

@@ -31,8 +31,8 @@ func signed(net *ledger.Network, body ledger.Body, name string) ledger.Signature
 	return ledger.Signature{Scheme: ledger.SchemeBodyHash, Signature: key(name).Sign(net.Digest(&body, ledger.SchemeBodyHash))}
 }
 
-// hostile lists transactions that a dishonest proposer might put into a block,
-// each with the reason that the log must name.
+// hostile lists invalid transactions that a dishonest proposer might put into a block, with the expected reason for each
+// rejection.
 func hostile(c *chain) []struct {
 	name, reason string
 	txs          [][]byte
@@ -122,7 +122,7 @@ func TestProcessProposalRejectsInvalidTransactions(t *testing.T) {
 	}
 }
 
-// If a hostile block is decided anyway, its invalid transactions change no state and spend no nonce.
+// If consensus commits a block with invalid transactions, they must change no state and spend no nonce.
 func TestFinalizeBlockSurvivesHostileTransactions(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block(c.pay("dave", 0, "bob", 1))
@@ -255,8 +255,9 @@ func TestProcessProposalEnforcesTheNewAccountLimit(t *testing.T) {
 	}
 }
 
-// With the Propose option, a node proposes and accepts arbitrary blocks, but validates other nodes' blocks normally.
-func TestProposeOptionSkipsValidationOnlyForOwnBlocks(t *testing.T) {
+// Options.Propose lets a test simulate a dishonest proposer. The node accepts its own invalid blocks, but still rejects
+// those of other nodes.
+func TestSimulatedDishonestProposerAcceptsOnlyItsOwnInvalidBlocks(t *testing.T) {
 	mine := crypto.Keccak256([]byte("my address"))
 	bad := [][]byte{{1, 2, 3}}
 	var offered [][]byte

@@ -72,7 +72,7 @@ func verifyICS23(root, key, value []byte, proof *ics23.CommitmentProof) bool {
 	return ics23.VerifyMembership(ics23.SmtSpec, root, proof, key, value)
 }
 
-// A query can name a key in three ways, and height 0 selects the latest available height.
+// The state key can be given in Data, or in the path as hex or raw bytes. Height 0 selects the latest available height.
 func TestQueryAcceptsAllKeyFormatsAndDefaultsToLatestHeight(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
@@ -103,7 +103,7 @@ func TestQueryAcceptsAllKeyFormatsAndDefaultsToLatestHeight(t *testing.T) {
 	if res := c.ask(&abci.RequestQuery{Path: "/store/symbol/EUR", Prove: true}); res.Height != 2 {
 		t.Errorf("latest with a proof is height %d: header %d does not exist yet", res.Height, res.Height+1)
 	}
-	c = c.reopen() // now only the latest height is provable
+	c = c.reopen() // after a restart, proofs are available only for the latest height
 	if res := c.ask(&abci.RequestQuery{Path: "/store/symbol/EUR", Prove: true}); res.Code != 0 || res.Height != 3 || res.ProofOps == nil {
 		t.Errorf("after a restart: %+v", res)
 	}

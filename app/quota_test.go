@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// banks returns a genesis document with the members alice, bob and carol. A customer named "alice 0" belongs to alice.
-// A customer that is not named after a member has no member.
+// banks returns a genesis document with the members alice, bob and carol, and the given customer accounts. A customer's
+// name selects its sponsoring member: alice sponsors "alice 0", and nobody sponsors "free 0".
 func banks(change func(*ledger.Genesis), customers ...string) []byte {
 	return genesisDoc(append(append([]string{}, everybody...), customers...), func(g *ledger.Genesis) {
 		founded(g)
@@ -32,7 +32,7 @@ func banks(change func(*ledger.Genesis), customers ...string) []byte {
 	})
 }
 
-// newBanks returns a chain with the genesis of banks, after block 1.
+// newBanks returns a chain at height 1 with the members alice, bob and carol, and the given customer accounts.
 func newBanks(t testing.TB, o Options, customers ...string) *chain {
 	t.Helper()
 	c := openChain(t, t.TempDir(), o)
@@ -79,7 +79,7 @@ func TestAccountQuotaLimitsPendingTransactions(t *testing.T) {
 	}
 }
 
-// A member's accounts share one quota. On a network with members, the accounts without a member share one too.
+// All accounts that a member sponsors share one mempool quota. All unsponsored accounts share another.
 func TestAccountsOfOneMemberShareAMempoolQuota(t *testing.T) {
 	for name, o := range map[string]Options{"number": {MemberTxs: 2}, "bytes": {MemberBytes: 5000, MaxTxBytes: 400}} {
 		c := newBanks(t, o, "alice 0", "alice 1", "bob 0", "free 0", "free 1", "free 2")
@@ -99,7 +99,7 @@ func TestAccountsOfOneMemberShareAMempoolQuota(t *testing.T) {
 	}
 }
 
-// A transaction's quota is released however it leaves the mempool.
+// The test covers three ways to leave the mempool: expiry, a spent nonce and a failed recheck.
 func TestRemovedTransactionsReleaseTheirQuota(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	c := newBanks(t, Options{MemberTxs: 3, Metrics: registry}, "alice 0", "alice 1")
@@ -127,7 +127,7 @@ func TestRemovedTransactionsReleaseTheirQuota(t *testing.T) {
 	}
 }
 
-// However many members and accounts flood the mempool, capacity remains for another.
+// Even if many members and accounts flood the mempool, a new sender can still add a transaction.
 func TestFloodsCannotFillTheMempool(t *testing.T) {
 	p := newPendingTable((&Options{PendingTxs: 9000, PendingBytes: 1 << 30, AccountTxs: 9000}).limits(), newBlockPacer(0))
 	fill := func(member, account byte) (n int) {
@@ -235,7 +235,7 @@ func TestPendingBytesIsAnUpperBoundOnMemoryUse(t *testing.T) {
 	}
 }
 
-// waits adds pending transactions of alice's customers, and returns their actual and estimated memory.
+// waits adds the transactions to a new mempool. It returns the heap bytes that they use, and the mempool's own estimate.
 func (c *chain) waits(limits pendingLimits, raws [][]byte) (used, counted int64) {
 	c.t.Helper()
 	p := newPendingTable(limits, newBlockPacer(0))
@@ -284,8 +284,9 @@ func TestQuotaUsageFollowsAnAccountToItsNewMember(t *testing.T) {
 	c.wantQuota("of the member, too much", c.pay("carol", 1, "bob", 1), ErrMemberQuota)
 }
 
-// QuotaReleases increases when usage falls to half of a quota, but only if that quota had rejected a transaction.
-func TestQuotaReleaseIsCountedOnlyAfterARejection(t *testing.T) {
+// The QuotaReleases counter signals that rejected transactions can be retried. It increases when a sender that exceeded
+// its mempool quota drops to half of that quota.
+func TestFreedQuotaIsSignalledOnlyIfTheQuotaHadBeenExceeded(t *testing.T) {
 	c := newBanks(t, Options{AccountTxs: 4, MemberTxs: 7}, "alice 0", "alice 1")
 	pay := func(from string, nonce uint64) []byte { return c.pay(from, nonce, "bob", 1) }
 	for n := range uint64(4) {
@@ -310,7 +311,7 @@ func TestQuotaReleaseIsCountedOnlyAfterARejection(t *testing.T) {
 	}
 }
 
-// The counters stay correct under random additions, removals and changes of member.
+// The test randomly adds and removes transactions, and moves accounts between members.
 func TestQuotaCountersMatchPendingTransactions(t *testing.T) {
 	each := PendingBytes(10) // the size of a numberedTx
 	rapid.Check(t, func(r *rapid.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// recovered reads how many signatures had their signers recovered.
+// recovered returns the number of ECDSA public key recoveries so far, read from the metrics.
 func recovered(t *testing.T, r *prometheus.Registry) float64 {
 	t.Helper()
 	families, err := r.Gather()
@@ -34,7 +34,7 @@ func stuffed(c *chain, sender string, n uint64) [][]byte {
 }
 
 // A block that is invalid regardless of its signatures is rejected before any signer is recovered.
-func TestInvalidProposalsCostNoSignerRecovery(t *testing.T) {
+func TestInvalidBlocksAreRejectedBeforeSignaturesAreChecked(t *testing.T) {
 	for _, caps := range []uint64{ledger.DefaultParams().MaxBlockSignatures, 1_000_000} {
 		registry := prometheus.NewRegistry()
 		c := newChain(t, Options{Metrics: registry}, func(g *ledger.Genesis) { g.Params.MaxBlockSignatures = caps })
@@ -90,8 +90,8 @@ func TestSignersAreRecoveredOnce(t *testing.T) {
 	}
 }
 
-// Unincludable transactions are not cached, because they would evict useful entries.
-func TestOnlyIncludableTransactionsAreCached(t *testing.T) {
+// Caching invalid transactions would evict useful entries.
+func TestInvalidTransactionsAreNotCached(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	c.block()
 	hopeless := c.sign(c.transfer("alice", 0, "bob", 1), ledger.SchemeBodyHash, "bob")

@@ -39,8 +39,7 @@ func variety(c *chain) [][]byte {
 	}
 }
 
-// Every ABCI result decodes, and encodes back to the same value.
-func TestResultFromABCI(t *testing.T) {
+func TestABCIResultsAreUnchangedByDecodingAndReencoding(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	txs := variety(c)
 	res := c.block(txs...)
@@ -200,8 +199,7 @@ func upper(s string) string { return string(bytes.ToUpper([]byte(s))) }
 
 func last(r *abci.ExecTxResult) *abci.Event { return &r.Events[len(r.Events)-1] }
 
-// Every result is unchanged by conversion to ABCI and back.
-func TestResultRoundTrip(t *testing.T) {
+func TestLedgerResultsAreUnchangedByConversionToABCIAndBack(t *testing.T) {
 	text := rapid.StringMatching(`[ -~äß№]{0,12}`)
 	rapid.Check(t, func(t *rapid.T) {
 		r := ledger.TxResult{BodyHash: crypto.Keccak256(rapid.SliceOf(rapid.Byte()).Draw(t, "body"))}
@@ -227,7 +225,7 @@ func TestResultRoundTrip(t *testing.T) {
 
 // A client can verify a receipt against a block header. It recomputes the result's digest from the events, and checks the
 // Merkle proof against the header's LastResultsHash.
-func TestReceiptIsProvable(t *testing.T) {
+func TestReceiptCanBeVerifiedAgainstABlockHeader(t *testing.T) {
 	c := newChain(t, Options{}, nil)
 	res := c.block(variety(c)...)
 	lastResultsHash := state.TxResultsHash(res.TxResults) // the LastResultsHash of the next block's header

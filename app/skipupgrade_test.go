@@ -9,12 +9,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// skipAt3 is the setting that skips the upgrade which `upgrading` schedules.
+// skipAt3 is a value for Options.SkipUpgrades. The chains in these tests have an upgrade scheduled at height 3.
 var skipAt3 = []ledger.Height{3}
 
 // A node with SkipUpgrades proposes a block that skips the upgrade, and keeps its protocol version. All other nodes
 // execute that block identically, whatever their settings and supported versions.
-func TestUpgradeIsSkipped(t *testing.T) {
+func TestBlockThatSkipsAnUpgradeKeepsTheProtocolVersionOnAllNodes(t *testing.T) {
 	both := []uint64{ledger.FirstProtocol, ledger.Protocol + 1}
 	told := upgrading(t, Options{SkipUpgrades: skipAt3})
 	others := map[string]*chain{
@@ -60,16 +60,16 @@ func TestUpgradeIsSkipped(t *testing.T) {
 	told.reopen()
 }
 
-// The skip marker's bytes are part of the chain, so FORMATS.md must specify them.
-func TestSkipMarkIsDocumented(t *testing.T) {
+// SkipMark is the special transaction that skips an upgrade. It is stored in blocks, so FORMATS.md must specify its
+// bytes.
+func TestTransactionThatSkipsAnUpgradeIsDocumented(t *testing.T) {
 	formats, err := os.ReadFile("../docs/FORMATS.md")
 	if err != nil || !strings.Contains(string(formats), "\n    "+string(SkipMark)+"\n") || len(SkipMark) != 49 {
 		t.Errorf("docs/FORMATS.md has not the %d bytes of %q (%v)", len(SkipMark), SkipMark, err)
 	}
 }
 
-// Nodes that skip an upgrade and nodes that apply it reject each other's proposals.
-func TestSkippingAndUpgradingNodesRejectEachOther(t *testing.T) {
+func TestProposalIsRejectedIfNodesDisagreeOnSkippingAnUpgrade(t *testing.T) {
 	both := []uint64{ledger.FirstProtocol, ledger.Protocol + 1}
 	for _, v := range []struct {
 		who             string
@@ -100,7 +100,7 @@ func TestSkippingAndUpgradingNodesRejectEachOther(t *testing.T) {
 
 // This node is configured to skip an upgrade that it does not support. If the other validators apply the upgrade anyway,
 // FinalizeBlock returns an OutdatedError.
-func TestSkippingNodeHaltsIfTheOthersUpgrade(t *testing.T) {
+func TestNodeConfiguredToSkipAnUpgradeHaltsIfOthersApplyIt(t *testing.T) {
 	c := upgrading(t, Options{SkipUpgrades: skipAt3})
 	c.block()
 	if err := c.Outdated(); err != nil {

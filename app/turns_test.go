@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// payroll returns a signed transfer with many legs. 300 legs exceed minPacedWeight.
+// payroll returns a signed batch transfer. With 300 legs, it exceeds the lowest block weight limit, minPacedWeight.
 func (c *chain) payroll(from string, nonce uint64, legs int) []byte {
 	body := c.transfer(from, nonce, "bob", 1)
 	body.Op = &ledger.Transfer{Legs: slices.Repeat(body.Op.(*ledger.Transfer).Legs, legs)}
@@ -53,8 +53,8 @@ func TestLargeBatchTransfersDoNotDelaySmallPayments(t *testing.T) {
 	}
 }
 
-// Members are served round-robin even when the proposer changes. Each node has different pending transactions from member
-// alice, so only the committed blocks tell it that she has been served.
+// Members get block space in round-robin order, even when the proposer changes. The nodes have different mempools, so
+// each must learn from committed blocks which members were served last.
 func TestRoundRobinOverMembersContinuesAcrossProposers(t *testing.T) {
 	var nodes []*chain
 	for _, own := range customers("alice", 4) {

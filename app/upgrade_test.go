@@ -98,8 +98,7 @@ func TestOutdatedBinaryHaltsAtTheUpgrade(t *testing.T) {
 	}
 }
 
-// The error tells the operator the cause and the remedy.
-func TestOutdatedErrorText(t *testing.T) {
+func TestUnsupportedProtocolErrorStatesTheCauseAndTheRemedy(t *testing.T) {
 	next := ledger.Upgrade{Version: 2, Height: 1200, Name: "v2.0.0"}
 	const without = "; if no such release exists, the operators can agree to skip the upgrade: each sets consensus.skip_upgrades = [1200] and restarts the node"
 	for want, e := range map[string]OutdatedError{
@@ -126,8 +125,8 @@ func TestOutdatedErrorText(t *testing.T) {
 	}
 }
 
-// A binary that lacks a scheduled protocol version warns once at the approval and once at startup. One that supports
-// the version does not warn.
+// If a scheduled upgrade needs a protocol version that the binary does not support, the node logs a warning when the vote
+// passes and again at startup. A supported upgrade causes no warning.
 func TestUnsupportedUpgradeLogsAWarning(t *testing.T) {
 	for _, knows := range []bool{false, true} {
 		var out strings.Builder
@@ -156,8 +155,8 @@ func TestUnsupportedUpgradeLogsAWarning(t *testing.T) {
 	}
 }
 
-// During block sync, FinalizeBlock blocks on an unsupported protocol version until the node stops, and then ends its
-// goroutine. Returning an error would make CometBFT panic.
+// If block sync reaches an unsupported protocol version, FinalizeBlock must not return an error, because CometBFT would
+// panic. Instead, it waits until the node stops and then exits its goroutine.
 func TestOutdatedBinaryDoesNotPanicInBlockSync(t *testing.T) {
 	c := upgrading(t, Options{CatchingUp: func() bool { return true }})
 	c.block()

@@ -6,8 +6,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Double-signing evidence from before a member's punishment must not punish it again after its voting power is restored.
-// Evidence of a later offence must.
+// A member loses its voting power for double-signing, and regains it by vote. Evidence of an earlier offence must then be
+// ignored, but a new offence must be punished.
 func TestOldEvidenceDoesNotPunishARestoredMember(t *testing.T) {
 	const million = ledger.MinFoundingPower
 	c := newChain(t, Options{}, func(g *ledger.Genesis) {
@@ -24,7 +24,7 @@ func TestOldEvidenceDoesNotPunishARestoredMember(t *testing.T) {
 	c.accuse(true, ledger.ConsensusKey{1})
 	wantTarget(0)
 	c.pass(&ledger.SetPowerAction{Member: address("alice"), Power: million})
-	c.accuse(true, ledger.ConsensusKey{1}) // this offence predates the effect of the first punishment
+	c.accuse(true, ledger.ConsensusKey{1}) // ignored: this offence occurred before alice's power was removed
 	wantTarget(million)
 	c.block()
 	c.accuse(true, ledger.ConsensusKey{1})
