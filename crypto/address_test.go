@@ -70,7 +70,7 @@ func TestAddressChecksumDetectsEveryCaseFlip(t *testing.T) {
 	}
 }
 
-func TestAddressAgainstGoEthereum(t *testing.T) {
+func TestAddressFormattingMatchesGoEthereum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a := Address(rapid.SliceOfN(rapid.Byte(), AddressSize, AddressSize).Draw(t, "address"))
 		if want := gethcommon.Address(a).Hex(); a.String() != want {
@@ -125,7 +125,7 @@ func swapCase(s string) string {
 	}, s)
 }
 
-func TestAddressCompareAndIsZero(t *testing.T) {
+func TestAddressesCompareBytewiseAndTheZeroAddressIsDetected(t *testing.T) {
 	low, high := Address{19: 1}, Address{0: 1}
 	if low.Compare(high) != -1 || high.Compare(low) != 1 || low.Compare(low) != 0 {
 		t.Error("addresses are not ordered by their bytes")
@@ -135,7 +135,7 @@ func TestAddressCompareAndIsZero(t *testing.T) {
 	}
 }
 
-func TestAddressJSON(t *testing.T) {
+func TestAddressRoundTripsThroughJSON(t *testing.T) {
 	text, err := json.Marshal(map[string]Address{"to": mustAddress(t, eip55[5])})
 	if err != nil {
 		t.Fatal(err)
@@ -152,7 +152,7 @@ func TestAddressJSON(t *testing.T) {
 	}
 }
 
-func TestAddressFromPublicKey(t *testing.T) {
+func TestAddressIsDerivedOnlyFromAValidUncompressedPublicKey(t *testing.T) {
 	key := mustKey(t, "0000000000000000000000000000000000000000000000000000000000000001")
 	public := key.PublicKey()
 	a, err := AddressFromPublicKey(public)

@@ -52,7 +52,7 @@ func TestTypedDataMatchesTheEIP712MailExample(t *testing.T) {
 
 // The digest must match go-ethereum's for a struct with random values. The struct has one member for each Encode
 // function, and an array of structs.
-func TestTypedDataAgainstGoEthereum(t *testing.T) {
+func TestEIP712EncodingOfEveryFieldTypeMatchesGoEthereum(t *testing.T) {
 	const item = "Item(address to,uint64 amount)"
 	const order = "Order(address from,uint64 nonce,bytes32 key,string memo,bytes payload,bool final,Item[] items)" + item
 	draw20 := rapid.SliceOfN(rapid.Byte(), AddressSize, AddressSize)

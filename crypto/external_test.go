@@ -27,7 +27,7 @@ func partsOf(s Signature) (r, half *big.Int) {
 
 // SignatureFromDER reconstructs the canonical signature from r and s, for both high and low s and for either
 // recovery ID.
-func TestSignatureFromDER(t *testing.T) {
+func TestDERSignatureIsConvertedToCanonicalForm(t *testing.T) {
 	key := mustKey(t, strings.Repeat("07", 32))
 	sawV := map[byte]bool{}
 	for i := range 32 {
@@ -94,7 +94,7 @@ func TestSignatureFromDERRejectsInvalidSignatures(t *testing.T) {
 }
 
 // The input is the public key of private key 1, in the PKIX encoding that a key management service returns.
-func TestAddressFromPKIX(t *testing.T) {
+func TestAddressIsDerivedFromAPKIXEncodedPublicKey(t *testing.T) {
 	key := mustKey(t, strings.Repeat("0", 63)+"1")
 	head, err := hex.DecodeString("3056301006072a8648ce3d020106052b8104000a034200")
 	if err != nil {
@@ -104,7 +104,7 @@ func TestAddressFromPKIX(t *testing.T) {
 	if got, err := AddressFromPKIX(der); err != nil || got != key.Address() {
 		t.Errorf("%s, %v, want %s", got, err, key.Address())
 	}
-	p256 := strings.Replace(hex.EncodeToString(der), "06052b8104000a", "06052b81040022", 1) // the OID of P-384
+	p256 := strings.Replace(hex.EncodeToString(der), "06052b8104000a", "06052b81040022", 1) // changes the curve to P-384
 	curve, err := hex.DecodeString(p256)
 	if err != nil {
 		t.Fatal(err)

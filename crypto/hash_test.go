@@ -21,7 +21,7 @@ func mustHash(t testing.TB, text string) Hash {
 }
 
 // The expected values are the original Keccak-256 hashes of "" and "abc", which differ from SHA3-256.
-func TestKeccak256Vectors(t *testing.T) {
+func TestKeccak256MatchesKnownVectors(t *testing.T) {
 	vectors := []struct {
 		parts []string
 		want  string
@@ -43,7 +43,7 @@ func TestKeccak256Vectors(t *testing.T) {
 }
 
 // The hash of the parts equals go-ethereum's hash of their concatenation, wherever the input is split.
-func TestKeccak256AgainstGoEthereum(t *testing.T) {
+func TestKeccak256MatchesGoEthereum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		length := rapid.OneOf(rapid.IntRange(0, 300), rapid.IntRange(0, 2000)).Draw(t, "length")
 		data := bytes.Repeat([]byte{rapid.Byte().Draw(t, "fill")}, length)
@@ -70,7 +70,7 @@ func TestKeccak256AllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestParseHash(t *testing.T) {
+func TestHashParsesOnlyFrom64HexDigitsWithAPrefix(t *testing.T) {
 	digits := strings.Repeat("0aB9", 16)
 	h := mustHash(t, "0x"+digits)
 	if want := "0x" + strings.ToLower(digits); h.String() != want {
@@ -111,7 +111,7 @@ func TestParseHash(t *testing.T) {
 	}
 }
 
-func TestHashJSON(t *testing.T) {
+func TestHashRoundTripsThroughJSON(t *testing.T) {
 	h := Keccak256([]byte("round trip"))
 	text, err := json.Marshal(map[Hash]Hash{h: h})
 	if err != nil {

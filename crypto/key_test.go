@@ -23,7 +23,7 @@ func mustKey(t testing.TB, digits string) *PrivateKey {
 
 // These RFC 6979 test vectors for secp256k1 come from Bitcoin libraries. Messages are hashed with SHA-256, and
 // signatures are in low-s form.
-func TestSignRFC6979(t *testing.T) {
+func TestSignaturesMatchRFC6979Vectors(t *testing.T) {
 	vectors := []struct{ key, message, want string }{
 		{
 			"0000000000000000000000000000000000000000000000000000000000000001", "Satoshi Nakamoto",
@@ -51,7 +51,7 @@ func TestSignRFC6979(t *testing.T) {
 	}
 }
 
-func TestSignThenRecover(t *testing.T) {
+func TestSignersAddressIsRecoveredFromItsSignature(t *testing.T) {
 	for i := range 50 {
 		k, err := GenerateKey()
 		if err != nil {

@@ -127,7 +127,7 @@ func TestRecoverHandlesArithmeticEdgeCases(t *testing.T) {
 }
 
 // Flipping any bit of the digest, r or s gives a different signer or an error.
-func TestRecoverDependsOnEveryBit(t *testing.T) {
+func TestFlippingAnyBitPreventsRecoveryOfTheOriginalSigner(t *testing.T) {
 	key := mustKey(t, "0101010101010101010101010101010101010101010101010101010101010101")
 	digest := Keccak256([]byte("every bit"))
 	sig := key.Sign(digest)

@@ -44,7 +44,7 @@ func TestHalfOrderConstantIsHalfTheCurveOrder(t *testing.T) {
 	}
 }
 
-func TestSignatureCheck(t *testing.T) {
+func TestSignaturesWithOutOfRangeComponentsAreRejected(t *testing.T) {
 	one := big.NewInt(1)
 	cases := []struct {
 		name string
@@ -84,7 +84,7 @@ func TestSignatureCheck(t *testing.T) {
 	}
 }
 
-func TestParseSignature(t *testing.T) {
+func TestSignatureParsingNormalizesVAndRejectsInvalidInput(t *testing.T) {
 	good := mustKey(t, strings.Repeat("07", 32)).Sign(Keccak256([]byte("parse")))
 	v := good[signatureV]
 	for _, offset := range []byte{0, 27} {

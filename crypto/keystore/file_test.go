@@ -31,7 +31,7 @@ func TestKeyFileNameContainsUTCTimeAndAddress(t *testing.T) {
 	}
 }
 
-func TestStoreAndLoad(t *testing.T) {
+func TestStoredKeyFileCanBeLoadedAgain(t *testing.T) {
 	key := testKey(t)
 	dir := filepath.Join(t.TempDir(), "new", "keys")
 	path, err := Store(dir, key, passphrase, true)

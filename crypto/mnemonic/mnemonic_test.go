@@ -50,7 +50,7 @@ func unhex(t *testing.T, digits string) []byte {
 	return b
 }
 
-func TestBIP39Vectors(t *testing.T) {
+func TestMnemonicsAndSeedsMatchBIP39Vectors(t *testing.T) {
 	list := loadVectors(t).BIP39
 	if len(list) < 20 {
 		t.Fatalf("%d vectors", len(list))
@@ -71,7 +71,7 @@ func TestBIP39Vectors(t *testing.T) {
 }
 
 // Vectors 3 and 4 have keys with leading zeros, which faulty implementations drop.
-func TestBIP32Vectors(t *testing.T) {
+func TestDerivedKeysMatchBIP32Vectors(t *testing.T) {
 	list := loadVectors(t).BIP32
 	if len(list) != 4 {
 		t.Fatalf("%d seeds", len(list))

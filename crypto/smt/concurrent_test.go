@@ -72,8 +72,8 @@ func (h history) proveOne(tree *Tree, rng *rand.Rand) (bool, error) {
 	return true, Verify(root, key, h.value(keyNumber(key), version), proof)
 }
 
-// contend concurrently stages two copies of a version's batch and one unrelated batch, then commits one of the
-// copies.
+// contend stages three batches concurrently: two with the given version's changes, and an unrelated one. It commits one
+// of the first two.
 func (h history) contend(t *testing.T, tree *Tree, version uint64) {
 	var stages [3]*Staged
 	var group sync.WaitGroup

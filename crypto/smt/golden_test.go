@@ -59,7 +59,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// This prevents -update from recording a wrong root in the golden file.
+// Comparing with the reference implementation prevents the -update flag from recording a wrong root in the golden file.
 func TestGoldenRootsMatchTheNaiveTree(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 3, 10, 100, 1000} {
 		if mustBuild(t, 1, numbered(n)).Root() != naiveRoot(numbered(n)) {

@@ -214,7 +214,7 @@ func checkGet(t fataler, tree *Tree, head table) {
 	}
 }
 
-func TestGetWorksAfterBuild(t *testing.T) {
+func TestNewlyBuiltTreeReturnsItsValues(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		content := table{}
 		content.apply(drawChanges(rt))

@@ -31,7 +31,7 @@ func numbered(n int) table {
 
 // Each key is proved present, then omitted from the tree and proved absent. This covers absence before, between and
 // after the other keys, in trees of several sizes.
-func TestProofsAtEveryKeyPosition(t *testing.T) {
+func TestPresenceAndAbsenceCanBeProvedAtEveryKeyPosition(t *testing.T) {
 	for _, n := range []int{1, 2, 3, 7, 40} {
 		content := numbered(n)
 		tree := mustBuild(t, 1, content)
@@ -65,7 +65,7 @@ func TestProofsAtEveryKeyPosition(t *testing.T) {
 	}
 }
 
-func TestProofsInSingleLeafTree(t *testing.T) {
+func TestAbsenceCanBeProvedInATreeWithOneLeaf(t *testing.T) {
 	content := table{"a": "1"}
 	tree := mustBuild(t, 1, content)
 	sides := make(map[bool]int)
@@ -83,7 +83,7 @@ func TestProofsInSingleLeafTree(t *testing.T) {
 	}
 }
 
-func TestProveErrors(t *testing.T) {
+func TestProvingFailsForAnInvalidKeyVersionOrValue(t *testing.T) {
 	content := numbered(5)
 	tree := mustBuild(t, 3, content)
 	broken := errors.New("broken disk")
@@ -125,7 +125,7 @@ func TestProveErrors(t *testing.T) {
 }
 
 // A callback that modifies its key argument does not affect the tree or the proof.
-func TestProveCallbackMayModifyItsKeyArgument(t *testing.T) {
+func TestProofIsUnaffectedIfTheCallbackModifiesTheKey(t *testing.T) {
 	content := numbered(5)
 	tree := mustBuild(t, 1, content)
 	for range 2 {

@@ -135,7 +135,7 @@ func TestCommitInvalidatesOtherStagedBatches(t *testing.T) {
 	checkAccounts(t, tree)
 }
 
-func TestDiscardedStageCannotBeCommitted(t *testing.T) {
+func TestDiscardedBatchCannotBeCommitted(t *testing.T) {
 	tree := New()
 	s := mustStage(t, tree, set("a", "1"))
 	s.Discard()
@@ -193,7 +193,7 @@ func TestPruneRemovesOlderVersions(t *testing.T) {
 }
 
 // A pruned version's memory is not reused until its readers have finished.
-func TestPinnedVersionSurvivesPrune(t *testing.T) {
+func TestPrunedVersionStaysIntactWhileItIsBeingRead(t *testing.T) {
 	tree := mustBuild(t, 1, table{"a": "1", "b": "2", "c": "3"})
 	v, err := tree.pin(1)
 	if err != nil {
@@ -249,8 +249,8 @@ func TestFullTreeRejectsBatchAndRemainsUsable(t *testing.T) {
 	}
 }
 
-// The root is correct for paths that share up to 255 bits. No known keys have such paths, so the test constructs
-// them.
+// The test covers key hashes that share up to 255 leading bits. No known keys have such hashes, so it uses made-up
+// hashes.
 func TestRootIsCorrectAtMaximumTreeDepth(t *testing.T) {
 	content := table{"a": "1", "b": "2", "c": "3", "d": "4"}
 	for _, shared := range []int{63, 64, 65, 200, 253} {
