@@ -20,7 +20,7 @@ func TestValidRPCAccessSettingsAreAccepted(t *testing.T) {
 }
 
 // By default, RPC listens on loopback with no TLS, API keys, rate limit, allowed origins or trusted proxies.
-func TestDefaultRPCAccessSettings(t *testing.T) {
+func TestRPCDefaultsToLoopbackWithoutAccessControls(t *testing.T) {
 	r := Default().RPC
 	if r.TLSCert+r.TLSKey+r.KeysFile != "" || r.Rate != 0 || r.Burst != 0 ||
 		len(r.AllowedOrigins)+len(r.TrustedProxies) != 0 || !strings.HasPrefix(r.Listen, "127.0.0.1:") {
@@ -28,7 +28,7 @@ func TestDefaultRPCAccessSettings(t *testing.T) {
 	}
 }
 
-func TestChangesReportsWhichSettingsNeedARestart(t *testing.T) {
+func TestConfigComparisonReportsWhichChangesNeedARestart(t *testing.T) {
 	before := Default()
 	if changes := Changes(before, Default()); len(changes) != 0 {
 		t.Errorf("of nothing: %v", changes)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestParseDuration(t *testing.T) {
+func TestDurationsAreParsedInGoSyntaxWithOptionalDays(t *testing.T) {
 	const day = 24 * time.Hour
 	for text, want := range map[string]time.Duration{
 		"1d": day, "7d": 7 * day, "1d12h": 36 * time.Hour, "0d": 0, "100000d": 100_000 * day,

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestWithoutPasswordRedactsPasswords(t *testing.T) {
+func TestPasswordsAreRedactedFromConnectionStrings(t *testing.T) {
 	for where, want := range map[string]string{
 		"data/explorer.db":             "data/explorer.db",
 		"":                             "",

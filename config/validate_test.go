@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestDefaultIsValidAndSharesNoSlices(t *testing.T) {
+func TestDefaultConfigsAreValidAndIndependentOfEachOther(t *testing.T) {
 	a := Default()
 	if err := a.Validate(); err != nil {
 		t.Fatal(err)
@@ -182,7 +182,7 @@ func TestValidateAcceptsValidEdgeCaseSettings(t *testing.T) {
 	}
 }
 
-func TestNearestSuggestsASimilarName(t *testing.T) {
+func TestSimilarNameIsSuggestedForAMisspelledSetting(t *testing.T) {
 	known := []string{"rpc.listen", "p2p.listen", "rpc.max_batch"}
 	cases := []struct{ unknown, want string }{
 		{"rpc.listen", "rpc.listen"},
@@ -204,7 +204,7 @@ func TestNearestSuggestsASimilarName(t *testing.T) {
 	}
 }
 
-func TestAddressBookNeedsNoViewerListIfAKeysFileIsSet(t *testing.T) {
+func TestExplorerAddressBookIsAllowedIfAPIKeysAreConfigured(t *testing.T) {
 	c := Default()
 	c.Explorer.AddressBook, c.Explorer.KeysFile = "names.csv", "keys.toml"
 	if err := c.Validate(); err != nil {

@@ -85,7 +85,7 @@ func TestGoldenConfigFilesMatchWriteOutput(t *testing.T) {
 	}
 }
 
-func TestGoldenSettingsListingMatchesShowOutput(t *testing.T) {
+func TestGoldenListingOfSettingsIsUnchanged(t *testing.T) {
 	clearEnvironment(t)
 	t.Setenv("TALLY_LOG_LEVEL", "debug")
 	path := fileOf(t, "[rpc]\nmax_batch = 3\n[comet]\nfilter_peers = true\n[comet.p2p]\nallow = ['a', 1.0, {b = 2}]\n")
@@ -134,7 +134,7 @@ func TestWriteReplacesTheConfigAtomically(t *testing.T) {
 	}
 }
 
-func TestWriteAndLoadAreInverse(t *testing.T) {
+func TestConfigIsUnchangedAfterWritingAndLoadingIt(t *testing.T) {
 	clearEnvironment(t)
 	path := filepath.Join(t.TempDir(), "config.toml")
 	rapid.Check(t, func(t *rapid.T) {

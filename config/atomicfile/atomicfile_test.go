@@ -57,7 +57,7 @@ func TestFailedWriteKeepsTheOldFile(t *testing.T) {
 	wantNames(t, dir, "file")
 }
 
-func TestWriteNewLeavesNoPartialFileAndReplacesNothing(t *testing.T) {
+func TestCreatingAFileNeverOverwritesOrLeavesAPartialFile(t *testing.T) {
 	dir := t.TempDir()
 	path, failure := filepath.Join(dir, "file"), errors.New("disk full")
 	if err := WriteNew(path, 0o600, func(io.Writer) error { return failure }); !errors.Is(err, failure) {
@@ -103,7 +103,7 @@ func TestConcurrentWritesDoNotMix(t *testing.T) {
 	writers.Wait()
 }
 
-func TestRemoveTemporaryRemovesOnlyLeftovers(t *testing.T) {
+func TestCleanupRemovesOnlyLeftoverTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	var leftover string
 	must(t, Install(filepath.Join(dir, "file"), 0o600, Bytes(nil), func(temporary, path string) error {

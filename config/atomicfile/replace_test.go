@@ -73,7 +73,7 @@ func TestReplaceByNonRootFailsIfOtherUsersWouldLoseAccess(t *testing.T) {
 	must(t, os.Chown(".", alice, alice))
 	for _, c := range []struct {
 		user, group int
-		mode, want  fs.FileMode // the mode afterwards is want; 0 means that Replace must fail
+		mode, want  fs.FileMode // file mode before and after Replace; want is 0 if Replace must fail
 	}{{0, 0, 0o640, 0o640}, {bob, bob, 0o664, 0o644}, {alice, bob, 0o600, 0o600}, {alice, bob, 0o640, 0}, {bob, 0, 0o660, 0}} {
 		path := oldFile(t, ".", c.user, c.group, c.mode)
 		must(t, syscall.Seteuid(alice))

@@ -71,7 +71,7 @@ func TestCSVDialectsAndEncodingsParseToTheSameRows(t *testing.T) {
 	}
 }
 
-func TestIgnoredInputIsReported(t *testing.T) {
+func TestParserReportsIgnoredColumnsAndTitleLines(t *testing.T) {
 	table := parse(t, "M\xe4rz\r\n\r\nIBAN,Amount in EUR,Note,\r\na,1,\"two\r\nlines\",x\r\nb,2,,\r\n")
 	want := []string{
 		"The file is not UTF-8, so it was read as Windows-1252.",
@@ -108,7 +108,7 @@ func TestMalformedRowsAreReported(t *testing.T) {
 	}
 }
 
-func TestNumericReferenceIsNotPartOfTheAmount(t *testing.T) {
+func TestNumericReferenceColumnIsNotMistakenForPartOfTheAmount(t *testing.T) {
 	if table := parse(t, "to,amount,reference\nAl,1,200\nBob,\"2\",200.00\n"); len(table.Rows) != 2 {
 		t.Error(table.Problems)
 	}
@@ -120,13 +120,13 @@ func TestAdjacentNumericColumnIsNotMistakenForPartOfTheAmount(t *testing.T) {
 	}
 }
 
-func TestSecondHeaderDoesNotHideEarlierRows(t *testing.T) {
+func TestRowsAboveASecondHeaderAreNotSilentlyDropped(t *testing.T) {
 	if table := parse(t, "amount,to\n1,Al\nto,amount,reference\nBob,2,B\n"); len(table.Rows) != 1 || len(table.Problems) != 2 {
 		t.Errorf("%+v", table)
 	}
 }
 
-func TestUnusableFilesAreErrors(t *testing.T) {
+func TestParserRejectsEmptyBinaryAndHeaderlessFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"\n\n":                        "the file is empty",
 		"Al,1,A\nBob,2,B\n":           `no header row: add a first line that names its columns, such as "to,amount"`,

@@ -30,7 +30,7 @@ func mapped(text string, arguments ...string) string {
 	return result
 }
 
-func TestMappingChoosesColumns(t *testing.T) {
+func TestColumnFlagMapsCSVHeadersToFields(t *testing.T) {
 	for _, c := range []struct{ text, arguments, want string }{
 		{"Who,Net (EUR)\nAl,1\n", "who=to,NET-eur=Amount", "Al|1||"},
 		{"to,amount,ref,x\nAl,1,a,b\n", "x=reference,ref=ignore,absent=ignore", "Al|1|b|"},

@@ -50,7 +50,7 @@ func decodeStrict(text string) error {
 	return UnmarshalStrict([]byte(text), SchemaOf(d), &d)
 }
 
-func TestErrorsNameLineAndField(t *testing.T) {
+func TestJSONErrorsIncludeTheLineNumberAndFieldName(t *testing.T) {
 	if err := errors.Join(decodeStrict(valid), decodeStrict(`{"assets": null}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestErrorsNameLineAndField(t *testing.T) {
 	}
 }
 
-func TestLineLocatesAFieldByPath(t *testing.T) {
+func TestLineNumberOfAJSONFieldIsFoundFromItsPath(t *testing.T) {
 	for path, want := range map[string]int{"name": 1, "assets[1]": 3, "assets[1].decimals": 4, "limits.max": 6, "assets[2]": 0, "names": 0} {
 		if got := Line([]byte(valid), path); got != want {
 			t.Errorf("%s: line %d, want %d", path, got, want)

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-func TestReadAcceptsExactlyTheLimit(t *testing.T) {
+func TestReadAcceptsFilesUpToTheSizeLimitAndRejectsLargerOnes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	if _, err := Read(path, 5); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("missing file: %v", err)
@@ -34,7 +34,7 @@ func TestReadAcceptsExactlyTheLimit(t *testing.T) {
 }
 
 func TestOversizedRegularFileIsNotRead(t *testing.T) {
-	f, err := os.OpenFile(filepath.Join(t.TempDir(), "huge"), os.O_WRONLY|os.O_CREATE, 0o600) // any read would fail
+	f, err := os.OpenFile(filepath.Join(t.TempDir(), "huge"), os.O_WRONLY|os.O_CREATE, 0o600) // write-only, to detect any read
 	if err != nil {
 		t.Fatal(err)
 	}

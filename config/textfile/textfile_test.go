@@ -39,7 +39,7 @@ func TestDecodeAcceptsUTF8AndUTF16WithOrWithoutBOM(t *testing.T) {
 	}
 }
 
-func TestSecretTrimsOnlySurroundingInvisibleCharacters(t *testing.T) {
+func TestOnlySurroundingInvisibleCharactersAreTrimmedFromSecrets(t *testing.T) {
 	for _, around := range []string{" ", "\u00a0", "\u200b", "\u2060\r\n", "\t\ufeff"} {
 		if got, err := Secret([]byte(around + "a \u200bb" + around)); err != nil || string(got) != "a \u200bb" {
 			t.Errorf("%+q: %+q, %v", around, got, err)

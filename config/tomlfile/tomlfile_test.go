@@ -62,7 +62,7 @@ func TestReadReportsTOMLErrorsWithLineAndColumn(t *testing.T) {
 }
 
 // Errors must not quote keys or values from the input, because they may be secrets.
-func TestStrictErrorsDoNotQuoteTheInput(t *testing.T) {
+func TestStrictParsingErrorsDoNotQuoteTheInput(t *testing.T) {
 	for _, text := range []string{
 		"[[key]]\nsecret = 1\nsecret = 2", "[secret]\n[secret]", "a = {secret = 1, secret = 2}", "secret = 1\n[secret.secret]", "[secret]\n[[secret]]",
 		"[[key]]\nname.secret = 1", "[[key]]\nname.secret.secret = 1", "[key.name.secret]",
@@ -76,7 +76,7 @@ func TestStrictErrorsDoNotQuoteTheInput(t *testing.T) {
 	}
 }
 
-func TestReadStrictlyListsAtMostTwentyErrors(t *testing.T) {
+func TestStrictParsingReportsAtMostTwentyErrors(t *testing.T) {
 	err := ReadStrictly([]byte("[[key]]\n"+strings.Repeat("[[key]]\nx = 1\n", 25)), new(keys), "name")
 	if err == nil || strings.Count(err.Error(), "\n") != 20 || !strings.HasSuffix(err.Error(), "\nand 5 more") {
 		t.Error(err)
