@@ -38,7 +38,7 @@ func TestRunHandlesConcurrentZeroDurationTimers(t *testing.T) {
 	}
 }
 
-func TestGOMAXPROCSIsRestoredAfterTheLastRelease(t *testing.T) {
+func TestGOMAXPROCSIsRestoredWhenNoTestNeedsTheLimit(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
 	var limit processorLimit
 	limit.acquire()
