@@ -42,7 +42,7 @@ func put(t *testing.T, dir, name string, text []byte, mode os.FileMode) string {
 }
 
 // CheckFiles returns an error that names any invalid TLS or API key file. Risky but valid files cause a warning.
-func TestCheckFilesValidatesTLSAndAPIKeyFiles(t *testing.T) {
+func TestInvalidTLSAndAPIKeyFilesAreRejected(t *testing.T) {
 	dir := t.TempDir()
 	a := testca.New(t)
 	cert, key := a.Issue("node", time.Now().Add(90*24*time.Hour))
@@ -108,7 +108,7 @@ func TestCheckFilesValidatesTLSAndAPIKeyFiles(t *testing.T) {
 }
 
 // CheckFiles reads every file that the configuration names, and reports all problems together.
-func TestCheckFilesReportsAllProblemsTogether(t *testing.T) {
+func TestProblemsWithConfiguredFilesAreReportedTogether(t *testing.T) {
 	dir := t.TempDir()
 	put(t, dir, "webhooks.toml", []byte("[[webhook]]\nname = \"erp\"\nurl = \"http://127.0.0.1:9000\"\nsecret_file = \"erp.secret\"\n"), 0o600)
 	settings := config.Default()
@@ -194,7 +194,8 @@ func newSecured(t *testing.T) *secured {
 	return s
 }
 
-// ask calls the node, and returns the status and the name of the certificate.
+// ask sends an RPC request with the given API key. It returns the HTTP status, the name in the server's TLS certificate
+// and the response body.
 func (s *secured) ask(secret string) (status int, certificate string, body string) {
 	s.t.Helper()
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.authority.Pool()}, DisableKeepAlives: true}
@@ -298,7 +299,7 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 		c.Log.Level = "debug"
 	}, taken)
 	wants("a new certificate", http.StatusOK, "second")
-	// The metric lags behind the log.
+	// The reload metric is updated after the log message is written, so poll for it.
 	for deadline := time.Now().Add(devnettest.Patience); s.reloadFailed(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the metric says that the last one failed")
@@ -308,7 +309,7 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 		t.Error("the log has its old level")
 	}
 	limited := false
-	for i := 0; i < 50 && !limited; i++ { // reaches the limit unless each call takes a second
+	for i := 0; i < 50 && !limited; i++ { // 50 calls exceed the rate limit of one call per second
 		_, _, body := s.ask(secret)
 		limited = strings.Contains(body, "rateLimited")
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/tools/doctor"
 )
 
-// wantRecoveryFinding checks whether the doctor reports a recovery of the first validator's own member.
+// wantRecoveryFinding checks whether `tally doctor` reports a pending admin key recovery for validator 0's member.
 func (n *testnet) wantRecoveryFinding(when string, want bool) {
 	n.t.Helper()
 	report, err := doctor.Examine(n.t.Context(), n.files.Home(0), doctor.Options{Timeout: devnettest.Patience})
@@ -34,7 +34,7 @@ func (n *testnet) wantRecoveryFinding(when string, want bool) {
 
 // A pending admin key recovery appears in the log, the metrics, the doctor's report and the audit. The metric returns
 // after the ledger store is deleted and rebuilt from the blocks.
-func TestPendingRecoveryIsReported(t *testing.T) {
+func TestPendingAdminKeyRecoveryIsReportedToTheOperator(t *testing.T) {
 	t.Parallel()
 	const metric = "tallystick_admin_recovery_effect_timestamp_seconds"
 	n, logged := newTestnetAt(t, 1, ledger.Protocol), new(atomic.Bool)

@@ -177,7 +177,7 @@ func TestValidatorIsRestoredFromArchivesAndVotes(t *testing.T) {
 }
 
 // An explorer replays a node's archive while the node extends it.
-func TestReplayContinuesIntoAnExtendedArchive(t *testing.T) {
+func TestArchiveReplayReadsBlocksAddedAfterItStarted(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

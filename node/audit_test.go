@@ -107,7 +107,7 @@ func stopped(t testing.TB) (nodehome.Dir, *chaindb.Databases, chaindb.Chain) {
 
 // The audit passes if the ledger is behind the block store, as in a backup of a running node. It reports missing data if
 // the block store lacks blocks that the ledger has already executed.
-func TestAuditOfStoresAtDifferentHeights(t *testing.T) {
+func TestAuditAcceptsALaggingLedgerButReportsMissingBlocks(t *testing.T) {
 	t.Parallel()
 	home, dbs, chain := stopped(t)
 	last := chain.Height()

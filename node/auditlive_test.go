@@ -19,7 +19,8 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
-// A rolled-back node passes the audit, although CometBFT then records a different height for the last parameter change.
+// After a rollback, CometBFT records a different height for the last change of its consensus parameters. The audit must
+// not report that as a difference.
 func TestAuditAfterRollBack(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
@@ -27,7 +28,7 @@ func TestAuditAfterRollBack(t *testing.T) {
 	n.startAll()
 	upgrade := n.commit(0, 0) + 10
 	n.pass(1, &ledger.ScheduleUpgradeAction{Version: 1000, Height: uint64(upgrade), Name: "never"})
-	for nonce := ledger.Nonce(1); n.nodes[0].Height() < upgrade-1; nonce++ { // block upgrade-1 announces the version
+	for nonce := ledger.Nonce(1); n.nodes[0].Height() < upgrade-1; nonce++ { // block upgrade-1 changes CometBFT's parameters
 		n.commit(0, nonce)
 	}
 	n.stop()
@@ -58,7 +59,7 @@ func (n *testnet) sound(top ledger.Height) {
 
 // A running node can be audited over JSON-RPC. A stopped node can also be audited from a snapshot, and its archive
 // gives the same result.
-func TestAuditWorksFromRPCSnapshotAndArchive(t *testing.T) {
+func TestAuditPassesOverRPCAndFromASnapshotOrArchive(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.lively()

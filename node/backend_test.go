@@ -58,7 +58,7 @@ func testSubmitAgain(t *testing.T, refusal error, bound func(*config.Config)) {
 	}
 }
 
-func TestCommittedTxCanBeResubmittedBelowNonceWindow(t *testing.T) {
+func TestCommittedTxCanBeResubmittedEvenIfItsNonceIsTooOld(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -78,7 +78,7 @@ func TestCommittedTxCanBeResubmittedBelowNonceWindow(t *testing.T) {
 }
 
 // Before block 1 there is no committed state, and a client is told to wait.
-func TestNoStateBeforeTheFirstBlock(t *testing.T) {
+func TestStateReadsReturnErrCatchingUpBeforeTheFirstBlock(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2) // one validator alone cannot commit a block
 	node := net.start(0)

@@ -112,7 +112,7 @@ func TestBackup(t *testing.T) {
 	net.commit(1, nonce) // without the restored validator there would be no block
 }
 
-// loseHome removes all of a stopped validator's home but its keys.
+// loseHome deletes everything in stopped validator i's home directory except its keys.
 func (n *testnet) loseHome(i int) {
 	n.t.Helper()
 	home := nodehome.Dir(n.files.Home(i))

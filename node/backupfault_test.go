@@ -175,7 +175,8 @@ type prunedChain struct{ sm.BlockStore }
 
 func (prunedChain) Base() int64 { return 3 }
 
-// prunedIntoArchive checks that a new backup may omit pruned blocks only if the archive has intact copies of them.
+// prunedIntoArchive checks when a pruned node may replace an older backup: only if the archive has intact copies of the
+// pruned blocks.
 func (f *backupFixture) prunedIntoArchive(t *testing.T) {
 	dbs := &chaindb.Databases{Dir: f.home.DataDir(), ReadOnly: true}
 	chain, err := dbs.Chain()

@@ -46,7 +46,7 @@ func TestNodeHandlesOverlappingControlRequests(t *testing.T) {
 
 	t.Run("two archives", func(t *testing.T) {
 		dir := net.archived(0, t.TempDir()).Dir
-		writer := flock.New(dir + "/lock") // keeps the first request waiting
+		writer := flock.New(dir + "/lock") // holding the archive's file lock blocks the first request
 		noErrors(t, writer.Lock())
 		ctx, cancel := context.WithCancel(t.Context())
 		first := archiver.Options{Reporter: silent}
@@ -66,7 +66,7 @@ func TestNodeHandlesOverlappingControlRequests(t *testing.T) {
 		noErrors(t, err)
 		inUse, err := checkpoint.Create(t.Context(), home, checkpoint.DefaultTimeouts, quietly)
 		noErrors(t, err)
-		// Simulates a delayed request from a killed backup.
+		// A request from a killed backup may reach the node late. It must not reuse the checkpoint that is in use.
 		late, err := checkpoint.Create(t.Context(), home, checkpoint.DefaultTimeouts, quietly)
 		if err != nil || late == inUse {
 			t.Errorf("a late request returned %s: %v", late, err)

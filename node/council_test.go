@@ -46,8 +46,7 @@ func (n *testnet) pass(voters int, actions ...ledger.Action) {
 	}
 }
 
-// signs reports whether validator i's signature is in a commit that validator 0
-// knows, and how much power it has.
+// signs reports whether validator i signed a recent commit, and returns its voting power. It reads both from node 0.
 func (n *testnet) signs(i int) (signed bool, power uint64) {
 	n.t.Helper()
 	list, err := n.nodes[0].Backend().Validators()
@@ -62,8 +61,8 @@ func (n *testnet) signs(i int) (signed bool, power uint64) {
 	return false, 0
 }
 
-// An unlisted node is rejected. Once a vote admits its member, it connects, catches up and validates. A removed
-// member's node is disconnected, and the chain continues.
+// A node that belongs to no member is rejected. Once a governance vote makes its owner a member, the node connects,
+// catches up and validates. When a member is removed, its node is disconnected and the chain continues.
 func TestMembersJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
@@ -186,7 +185,7 @@ func TestProtocolUpgradeHaltsOnlyOutdatedNodes(t *testing.T) {
 		}
 		return app.Options{}
 	}
-	n.calm() // the vote must finish before the upgrade height
+	n.calm() // slows blocks, so that governance can vote before the upgrade height
 	n.startAll()
 	at := n.commit(0, 0) + 15
 	n.pass(3, &ledger.ScheduleUpgradeAction{Version: 2, Height: uint64(at), Name: "v2.0.0"})

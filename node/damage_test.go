@@ -24,7 +24,7 @@ import (
 func TestCachedAndStoredBlocksAgree(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
-	net.calm() // the application caches only eight blocks
+	net.calm() // avoids empty blocks, because the application caches only the last eight blocks
 	net.startAll()
 	var last ledger.Height
 	for nonce := range ledger.Nonce(3) {
@@ -134,7 +134,7 @@ func TestInconsistentDatabasesFailStartupWithRepairHint(t *testing.T) {
 }
 
 // A failed read stops the node with the reason, instead of returning errors indefinitely.
-func TestFailedReadEndsTheNode(t *testing.T) {
+func TestNodeStopsWithAnErrorIfADatabaseReadFails(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

@@ -35,7 +35,7 @@ func smallDisk(t *testing.T, dir string, mib int) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil { // the node may still run
+		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil { // detach, because the node may still be running
 			t.Error(err)
 		}
 	})

@@ -115,7 +115,7 @@ func addUp(t *testing.T, client *ethclient.Client, backend rpc.Backend) {
 	}
 }
 
-// lookedUp compares indexed log queries for one asset and one holder with the full list of logs.
+// lookedUp queries the logs by asset, payer and payee. Each result must equal the matching entries of all.
 func lookedUp(t *testing.T, client *ethclient.Client, all []types.Log) {
 	t.Helper()
 	last := all[len(all)-1]

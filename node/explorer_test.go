@@ -56,7 +56,7 @@ func TestEmbeddedAndStandaloneExplorersGetTheSameBlocks(t *testing.T) {
 	checkExplorer(t, src, top)
 }
 
-// apart reads a block in pages, as a standalone explorer does.
+// apart fetches block h with paginated requests, as a standalone explorer does.
 func apart(t *testing.T, net *testnet, h ledger.Height) *explorer.Block {
 	t.Helper()
 	whole := &wire.BlockContents{}
@@ -129,7 +129,7 @@ func checkExplorer(t *testing.T, src explorer.Source, top ledger.Height) {
 	running, stop := context.WithCancel(ctx)
 	go func() { ended <- x.Run(running) }()
 	q := query.New(db, x)
-	for height := top; ; height++ { // heartbeat blocks keep arriving
+	for height := top; ; height++ { // the chain keeps growing, even when idle
 		if err := db.Wait(ctx, height); err != nil {
 			t.Fatal(err, x.Err())
 		}

@@ -24,7 +24,7 @@ import (
 )
 
 // This test runs the recovery procedure in docs/OLDER-RELEASES.md#faulty-blocks on a chain that contains a faulty block.
-func TestRecoveryFromFaultyBlock(t *testing.T) {
+func TestNodeCanJoinFromASnapshotTakenAfterAMalformedBlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw     archive.Flaw
 		misstate func(*types.Commit)
@@ -135,12 +135,13 @@ func (f *faultyPeer) commitFaultyBlock(misstate func(*types.Commit)) (want audit
 	return want
 }
 
-// takeSnapshot takes a snapshot of the node's current height, and commits the two blocks that prove it.
+// takeSnapshot takes a snapshot at the node's current height. It commits two more blocks, which the snapshot's proof
+// needs.
 func (f *faultyPeer) takeSnapshot() {
 	height := ledger.Height(f.round().Height - 1)
 	ctx, started := context.WithCancel(f.t.Context())
 	defer started()
-	_, _ = f.nodes[0].snapshots.TakeNow(ctx, func(string) { started() }) // the snapshot continues after ctx ends
+	_, _ = f.nodes[0].snapshots.TakeNow(ctx, func(string) { started() }) // returns early; the snapshot finishes in the background
 	f.commitValidBlock()
 	f.commitValidBlock()
 	f.until("the node has the snapshot", func() bool {
@@ -149,7 +150,7 @@ func (f *faultyPeer) takeSnapshot() {
 	})
 }
 
-// wantAudit checks that the audit of a stopped node passes, and reports exactly the given blocks.
+// wantAudit checks that stopped node i passes the audit, and that the report lists exactly the given faulty blocks.
 func (f *faultyPeer) wantAudit(i int, want ...audit.FaultyBlock) {
 	f.t.Helper()
 	report, err := audit.OfHome(f.t.Context(), f.files.Home(i), auditOptions(f.t))
@@ -159,7 +160,7 @@ func (f *faultyPeer) wantAudit(i int, want ...audit.FaultyBlock) {
 	}
 }
 
-// checkReceiptProof verifies the node's proof of a receipt from the genesis hash.
+// checkReceiptProof fetches a receipt proof from the node, and verifies it with only the genesis hash as trusted input.
 func (f *faultyPeer) checkReceiptProof(t *testing.T, hash crypto.Hash) {
 	p, err := f.nodes[0].backend.FullReceiptProof(hash)
 	noErrors(t, err)

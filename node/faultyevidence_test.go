@@ -47,7 +47,7 @@ func newEvidenceNet(t *testing.T, protocol uint64, age int64) *evidenceNet {
 	return n
 }
 
-// joinSecondNode starts node 1 from a new snapshot, with the headers from the given height.
+// joinSecondNode starts node 1 from a new snapshot. The node has no block headers below firstHeader.
 func (n *evidenceNet) joinSecondNode(firstHeader ledger.Height) {
 	n.snapshotNow()
 	n.joining = true
@@ -112,7 +112,7 @@ func TestExpiredEvidenceIsNotProposed(t *testing.T) {
 	n.commitBlock(old)
 }
 
-func TestChainWithExpiredAndRepeatedEvidenceSyncsAndAudits(t *testing.T) {
+func TestBlockSyncAndAuditAcceptBlocksWithExpiredOrRepeatedEvidence(t *testing.T) {
 	n := newEvidenceNet(t, ledger.Protocol, 4)
 	valid := n.doubleVote(n.played[0], 6)
 	n.commitBlock(valid)
@@ -185,7 +185,7 @@ func TestNodeCommitsBlockWithUnverifiableEvidence(t *testing.T) {
 
 // The evidence pool has a limit per validator. A validator reaches that limit with nearly expired evidence against
 // itself, and then double-signs. The new offence must still be punished.
-func TestExpiringEvidenceDoesNotHideDoubleSigning(t *testing.T) {
+func TestDoubleSigningIsPunishedEvenIfOldEvidenceFillsThePool(t *testing.T) {
 	n := newEvidenceNet(t, ledger.Protocol, 4)
 	offender := n.played[0]
 	for range 10 {

@@ -32,7 +32,7 @@ func TestBlockPartsAreRateLimited(t *testing.T) {
 		}
 	}
 	f.until("the node logs the parts", func() bool { return f.walBytes() > allowance/2 })
-	time.Sleep(time.Second) // lets excess parts reach the WAL; a slow machine cannot cause a failure
+	time.Sleep(time.Second) // if the rate limit were broken, the WAL would outgrow the limit in this time
 	if size, limit := f.walBytes(), allowance+int64(time.Since(began).Seconds()*70_000); size > limit {
 		t.Errorf("the WAL has %d bytes, want at most %d", size, limit)
 	}

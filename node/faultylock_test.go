@@ -41,7 +41,7 @@ func (f *faultyPeer) lockBeforeTwoTurns() encodedBlock {
 
 // The node is locked on a block and sees a prevote quorum in a later round. It must unlock only if the quorum is for a
 // different block, which the other validators may need its vote to commit.
-func TestLaterQuorumForAnotherBlockReleasesConsensusLock(t *testing.T) {
+func TestValidatorUnlocksIfAnotherBlockGetsAQuorumInALaterRound(t *testing.T) {
 	f := newFaultyPeer(t)
 	for _, same := range []bool{true, false} {
 		b := f.lockBeforeTwoTurns()
@@ -152,7 +152,7 @@ func TestValidatorLockedOnAnInvalidBlockDoesNotPrevote(t *testing.T) {
 
 // Block sync must write an end-of-height marker to the WAL. Without it, a restart would not replay the next height's
 // votes.
-func TestBlockSyncMarksTheWALWithAnExternalSigner(t *testing.T) {
+func TestBlockSyncWritesTheWALHeightMarkerEvenIfTheSignerIsExternal(t *testing.T) {
 	f := newFaultyPeer(t)
 	for range 4 {
 		f.commitValidBlock()

@@ -35,7 +35,7 @@ func (f *faultyPeer) blockOf(txs types.Txs) *types.Block {
 	return block
 }
 
-// withLastCommitRound encodes a block with another round in its last commit. The header's hash does not change.
+// withLastCommitRound encodes the block with a wrong LastCommit.Round, which does not change the block's hash.
 func (f *faultyPeer) withLastCommitRound(block *types.Block) encodedBlock {
 	block.LastCommit.Round++
 	defer func() { block.LastCommit.Round-- }()
@@ -123,7 +123,7 @@ func TestBlocksWithUnsignedBytesAreRejected(t *testing.T) {
 	f.commitValidBlock()
 }
 
-func TestRepeatedBlockWithInvalidLastCommitIsRejected(t *testing.T) {
+func TestBlockIsRejectedIfProposedAgainWithAnInvalidLastCommit(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	for f.proposer(0) == nil || f.proposer(1) == nil { // CometBFT caches only the first valid block of a height
@@ -380,7 +380,7 @@ func TestOversizedBlockIsAcceptedWhenProposedAgain(t *testing.T) {
 	}
 }
 
-func TestDiscardedBlockIsFetchedAgainOnceDecided(t *testing.T) {
+func TestRejectedBlockIsFetchedAgainIfAQuorumCommitsIt(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.takeTurn()
 	b := f.encode(f.validBlock(), bytes.Repeat([]byte{0x12, 0}, 100_000)...) // repeats the empty data field

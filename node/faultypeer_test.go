@@ -214,7 +214,7 @@ func (f *faultyPeer) failRound() {
 	f.await("the next round starts", func(rs *cstypes.RoundState) bool { return rs.Round > round })
 }
 
-// signedVote returns a vote by one of the peer's validators.
+// signedVote returns a vote signed with the key of a simulated validator.
 func (f *faultyPeer) signedVote(key cometcrypto.PrivKey, kind cmtproto.SignedMsgType, height int64, round int32, id types.BlockID) *types.Vote {
 	index, _ := f.round().Validators.GetByAddress(key.PubKey().Address())
 	vote := &types.Vote{
@@ -382,7 +382,7 @@ func (f *faultyPeer) proposingMember() string {
 	panic("the proposer is not a member")
 }
 
-// wantBlamed checks that the node has counted faults of one member only.
+// wantBlamed checks that the node's peer fault metric counts faults for the given member and for no other.
 func (f *faultyPeer) wantBlamed(member string) {
 	f.t.Helper()
 	if counts := f.faults(); len(counts) != 1 || counts[member] == 0 {

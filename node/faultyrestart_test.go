@@ -49,9 +49,9 @@ func (f *faultyPeer) ownPrecommit(round int32) *types.Vote {
 	return f.round().Votes.Precommits(round).GetByAddress(f.nodes[0].engine.PubKey.Address())
 }
 
-// anotherValidBlock returns a valid block that differs from one of an earlier round.
+// anotherValidBlock returns a valid block that differs from `than`, which was proposed in an earlier round.
 func (f *faultyPeer) anotherValidBlock(than encodedBlock) encodedBlock {
-	b := f.encode(f.validBlock()) // its header names this round's proposer
+	b := f.encode(f.validBlock()) // differs because its header has this round's proposer address
 	if b.id.Equals(than.id) {
 		f.t.Fatal("the blocks are equal")
 	}
@@ -112,7 +112,7 @@ func TestRound0VotesSurviveWALOverflow(t *testing.T) {
 	f.decide(b)
 }
 
-func TestRestartDiscardsPendingCommitOfAForkedBlock(t *testing.T) {
+func TestRestartedNodeStopsWaitingToCommitABlockOfAnotherFork(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	f.failRound()

@@ -120,7 +120,7 @@ func TestBlockSyncAcceptsNonCanonicalBlock(t *testing.T) {
 
 // One peer falsely claims a huge height. The node must start consensus without waiting for that peer to time out, as
 // CometBFT's own reactor would.
-func TestFalseHeightDoesNotKeepAValidatorInBlockSync(t *testing.T) {
+func TestPeerThatOverstatesItsHeightCannotKeepAValidatorInBlockSync(t *testing.T) {
 	f := newStoppedFaultyPeer(t)
 	node := f.start(0)
 	liar := f.claim(1, 1e9)
@@ -143,7 +143,7 @@ func TestUnrequestedBlockDisconnectsItsSender(t *testing.T) {
 	f.wantBlamed(peerMember)
 }
 
-func TestBlockAndChunkSendQueuesAreShort(t *testing.T) {
+func TestNodeQueuesAtMostFourBlocksOrSnapshotChunksPerPeer(t *testing.T) {
 	f := newFaultyPeer(t)
 	queues := map[byte]int{}
 	for _, channel := range f.nodes[0].engine.Peers()[0].Status().Channels {

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// latestTime is the latest time that a message can have.
+// latestTime is the largest timestamp that protobuf can encode.
 var latestTime = time.Date(9999, 12, 31, 23, 59, 59, 999_999_999, time.UTC)
 
-// CometBFT timestamps a vote later than the proposed block. A proposal with a forged future time must not affect the
-// node's vote, whether it comes from a peer or from the WAL.
+// CometBFT gives a vote a timestamp that is later than the proposed block's. A block with a forged future timestamp must
+// not push the node's vote into the future, whether the block comes from a peer or from the WAL.
 func TestForgedBlockTimeDoesNotAffectVoteTime(t *testing.T) {
 	f := newFaultyPeer(t)
 	dated := func(at time.Time) encodedBlock {

@@ -43,7 +43,7 @@ func (n *testnet) awaitPayment(tx *ledger.Tx) {
 	}
 }
 
-func TestAdmittedPaymentIsAlwaysFound(t *testing.T) {
+func TestPaymentAcceptedByTheMempoolIsNeverReportedAsUnknown(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -78,7 +78,8 @@ func TestAdmittedPaymentIsAlwaysFound(t *testing.T) {
 
 	db, err := pebbledb.Open("index", dir, 0)
 	noErrors(t, err)
-	noErrors(t, db.DeleteSync([]byte("x")), db.Close()) // removes the backfill cursor, as in an index from release 0.4.0
+	// Deletes the key that tracks backfill progress, to simulate an index of release 0.4.0.
+	noErrors(t, db.DeleteSync([]byte("x")), db.Close())
 	expect("an index that awaits the backfill", dir, false, native.ErrIndexing)
 	net.startAll()
 	net.awaitPayment(tx)

@@ -85,7 +85,7 @@ func TestGenesisValidatorCatchesUpAfterDataLoss(t *testing.T) {
 			n.admit(second, 1)
 			n.voting(second)
 			n.reach(second, n.commit(0, 0)+2)
-			n.stop(second) // the founder cannot commit a block that the second validator has not voted for
+			n.stop(second) // validator 0 alone lacks a quorum, so the chain halts
 			top := n.nodes[0].Height()
 			n.stop(0)
 
@@ -137,7 +137,7 @@ func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newTestnet(t, 1)
-			n.peersWait = time.Millisecond // this timeout must not apply before block 1
+			n.peersWait = time.Millisecond // before block 1, validators must keep waiting for peers even after this timeout
 			early, late := n.stranger(), n.stranger()
 			n.emptyVolume(t, 0)
 			n.start(0)
@@ -165,9 +165,10 @@ func (n *testnet) keepalives(i, from, count int) {
 	})
 }
 
-func TestUnlistedPeerGetsNoBlocks(t *testing.T) {
+func TestPeerThatNoMemberRegisteredGetsNoBlocks(t *testing.T) {
 	t.Parallel()
-	// A peer one block behind is served by consensus gossip, otherwise by block sync.
+	// Test both ways of sending blocks: consensus gossip for a peer that is one block behind, and block sync for a larger
+	// lag.
 	for _, blocks := range []ledger.Height{1, 5} {
 		n := newTestnet(t, 1)
 		stranger := n.stranger()

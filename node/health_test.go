@@ -78,7 +78,7 @@ func TestProfilerCanBeEnabled(t *testing.T) {
 	}
 }
 
-func TestHealthOfARunningNode(t *testing.T) {
+func TestRunningNodeIsHealthyAndReadyAndExportsMetrics(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -147,9 +147,9 @@ func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 		"tallystick_archive_height": true, "tallystick_archive_failing": true, // only if an archive is configured
 		"tallystick_node_peer_faults_total":                  true, // only after a peer has misbehaved
 		"tallystick_backup_last_success_timestamp_seconds":   true, // only after a backup
-		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingRecoveryIsReported
+		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingAdminKeyRecoveryIsReportedToTheOperator
 
-		// These need protocol 4; see TestStateGrowthNamesTheMember.
+		// These metrics exist only from protocol version 4; see TestStateGrowthNamesTheMember.
 		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
 		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
 	}

@@ -23,7 +23,7 @@ func TestGCPercentFallsAsTheLiveHeapGrows(t *testing.T) {
 	}
 }
 
-func TestLiveHeapIsKnownAfterACollection(t *testing.T) {
+func TestLiveHeapSizeIsAvailableAfterAGarbageCollection(t *testing.T) {
 	runtime.GC()
 	if liveHeap() == 0 {
 		t.Error("the runtime does not say how much is alive")

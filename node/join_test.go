@@ -202,7 +202,8 @@ func TestJoinFailsIfPeersHaveForkedChains(t *testing.T) {
 	}
 }
 
-// keepsBase checks that a backup of a validator without full history includes its base snapshot.
+// keepsBase backs up a validator that lacks the oldest blocks. The backup must include the snapshot at which the
+// validator's history starts.
 func (n *testnet) keepsBase(i int) {
 	n.t.Helper()
 	dir := n.t.TempDir()
@@ -219,7 +220,7 @@ func (n *testnet) keepsBase(i int) {
 	}
 }
 
-// The rejected snapshot file leaves no data behind.
+// Importing another network's snapshot file fails, and leaves no files in the staging directory.
 func TestJoinRejectsAnotherNetworksSnapshot(t *testing.T) {
 	net := newTestnet(t, 1)
 	dir := filepath.Join(t.TempDir(), "other")

@@ -156,7 +156,7 @@ func TestPaymentsToAddressesWithoutAKeyAreRejected(t *testing.T) {
 	itself := s.net.HoldID(me, s.nonce, 0)
 	s.wantKeyless(hold(itself), itself)
 
-	// An arbiter appears in a hold's events without having an account, and can be paid.
+	// The hold's arbiter has no account, but must not be mistaken for a keyless address: paying it succeeds.
 	s.apply(s.sign(pay(arbiter)))
 
 	// A peer on an older release may relay a payment to a keyless address, which is still valid in a block. Resending it

@@ -81,8 +81,8 @@ func TestUnsettingKeysFileDoesNotDisableAuth(t *testing.T) {
 		t.Error("the backup contains the marker")
 	}
 
-	// An empty environment variable turns API keys off. It takes effect only at startup and only for its own server, and
-	// later starts no longer need it.
+	// Setting TALLY_RPC_KEYS_FILE to "" explicitly disables API keys, only for the RPC server and only at startup. They
+	// stay disabled on later starts without the variable.
 	t.Setenv("TALLY_RPC_KEYS_FILE", "")
 	errorContains(t, n.api.Reload(lost), "never turns API keys off")
 	restart(false, `WARN msg="API keys have been turned off`)

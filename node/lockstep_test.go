@@ -93,7 +93,7 @@ func (l *lockstep) tell(nodes []int, channel byte, messages ...proto.Message) {
 	l.t.Helper()
 	for _, i := range nodes {
 		for _, m := range messages {
-			l.links[i].Send(p2p.Envelope{ChannelID: channel, Message: m}) // awaitAll reports a closed connection
+			l.links[i].Send(p2p.Envelope{ChannelID: channel, Message: m}) // a failed send is detected later, by awaitAll
 		}
 	}
 	l.awaitAll(nodes, "receive the messages", func(i int, _ *cstypes.RoundState) bool {
@@ -235,13 +235,13 @@ func (l *lockstep) poll(proposal *types.Proposal, b encodedBlock) map[int]bool {
 	return accepts
 }
 
-// snapshotNow takes a snapshot of node 0, and commits the two blocks that prove it.
+// snapshotNow takes a snapshot on node 0. It commits two more blocks, which the snapshot's proof needs.
 func (l *lockstep) snapshotNow() {
 	l.t.Helper()
 	height := ledger.Height(l.round().Height - 1)
 	ctx, started := context.WithCancel(l.t.Context())
 	defer started()
-	_, _ = l.nodes[0].snapshots.TakeNow(ctx, func(string) { started() }) // the snapshot continues after ctx ends
+	_, _ = l.nodes[0].snapshots.TakeNow(ctx, func(string) { started() }) // returns early; the snapshot finishes in the background
 	l.commitBlock()
 	l.commitBlock()
 	l.until("the snapshot is complete", func() bool { return slices.Contains(l.nodes[0].snapshots.Heights(), height) })

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-func TestNewLogger(t *testing.T) {
+func TestLoggerUsesTheConfiguredFormatAndLevel(t *testing.T) {
 	var out strings.Builder
 	log := NewLogger(&out, config.Log{Format: "json", Level: "warn"})
 	log.Info("hidden")

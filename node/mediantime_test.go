@@ -21,7 +21,7 @@ type median func(*types.Commit, *types.ValidatorSet) (time.Time, error)
 
 var legacyMedian, strictMedian median = sm.MedianTimeLegacy, sm.MedianTime
 
-// newMedianPeer returns a peer whose node never considers block time stale.
+// newMedianPeer returns a faultyPeer for block time tests. Its node never treats a block's timestamp as too old.
 func newMedianPeer(t *testing.T, protocol uint64, skip ...uint64) *faultyPeer {
 	f := newStoppedFaultyPeerAt(t, protocol)
 	configure := f.o.Configure
@@ -126,7 +126,7 @@ func TestBlockTimeRuleDependsOnProtocol(t *testing.T) {
 	}
 }
 
-func TestNetworkFoundedAtProtocol4UsesTheStrictMedian(t *testing.T) {
+func TestNetworkStartedAtProtocol4UsesTheNewBlockTimeRule(t *testing.T) {
 	f := newMedianPeer(t, ledger.ProtocolGrowthLimit)
 	f.ownBlock()
 	f.commitUnanimously(0)
@@ -140,7 +140,7 @@ func TestNodeProposesValidBlocksWithLegacyTime(t *testing.T) {
 	f.ownBlock()
 
 	body := f.transfer(f.nodes[0].Network(), 0).Body
-	// The transaction expires between the block times of the legacy and strict median rules.
+	// The old (legacy) and new (strict) median rules give different block times. The transaction expires between the two.
 	body.ValidUntil = ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	tx, _ := ledger.Sign(f.nodes[0].Network(), body, ledger.SchemeBodyHash, f.testnet.keys[0])
 	if verdict, err := f.nodes[0].Backend().Submit(t.Context(), tx.Raw); err != nil || verdict.Code != ledger.Applied {

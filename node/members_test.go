@@ -8,7 +8,7 @@ import (
 )
 
 // If the genesis document has no validator list, the validators are derived from the members, and blocks are produced.
-func TestNetworkStartsWithValidatorsFromMembers(t *testing.T) {
+func TestValidatorsAreDerivedFromMembersIfTheGenesisListsNone(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	home := net.files.Home(0)

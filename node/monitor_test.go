@@ -95,7 +95,8 @@ func TestCorruptDatabaseStopsTheNode(t *testing.T) {
 			}
 			net.startAll()
 			net.stop()
-			table := corruptUnreadTable(t, filepath.Join(net.files.Home(0).DataDir(), database), 12) // enough to start a compaction
+			// 12 SST files trigger a compaction.
+			table := corruptUnreadTable(t, filepath.Join(net.files.Home(0).DataDir(), database), 12)
 			ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)
 			defer cancel()
 			err := Run(ctx, net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{
@@ -109,7 +110,7 @@ func TestCorruptDatabaseStopsTheNode(t *testing.T) {
 	}
 }
 
-// A failed write during block sync must not cause a panic, which would bury the diagnosis.
+// A database write that fails during block sync must not cause a panic, whose stack trace would hide the real error.
 func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)

@@ -83,7 +83,7 @@ func TestSecondNodeCannotOpenTheSameHomeDirectory(t *testing.T) {
 }
 
 // Stop works on a node that was never started, and can be called twice.
-func TestStopWithoutStart(t *testing.T) {
+func TestStoppingANodeThatWasNeverStartedSucceeds(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
@@ -116,7 +116,7 @@ func TestRunReturnsNilWhenItsContextEnds(t *testing.T) {
 	net.startAll()
 }
 
-func TestRunFailsWithoutAHome(t *testing.T) {
+func TestRunFailsIfTheHomeDirectoryIsMissing(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
 	if err := Run(t.Context(), c, filepath.Join(t.TempDir(), "none"), Options{BlockReaders: new(blockreaders.Services), Logger: devnettest.Log()}); err == nil {
@@ -124,8 +124,8 @@ func TestRunFailsWithoutAHome(t *testing.T) {
 	}
 }
 
-// A node that no member lists is rejected, and the other nodes continue.
-func TestUnlistedNodeIsRejected(t *testing.T) {
+// Peers reject a node whose ID no member has registered on the ledger, and they keep running.
+func TestNodeThatNoMemberRegisteredIsRejectedByItsPeers(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	log := newTurnedAway()
@@ -202,7 +202,7 @@ func TestCommandsWaitForANodeThatStartsForTheFirstTime(t *testing.T) {
 }
 
 // If the explorer and webhook services are not provided, New rejects their settings before it creates any data.
-func TestNewRejectsMissingServices(t *testing.T) {
+func TestNodeRejectsExplorerAndWebhookSettingsIfItLacksThoseServices(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	c, home := net.o.Configuration(0, net.files.Identities), net.files.Home(0)

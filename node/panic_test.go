@@ -173,7 +173,7 @@ func TestAllValidatorsRestartAfterAPanic(t *testing.T) {
 	t.Parallel()
 	const faulty = 3
 	n := newTestnet(t, 4)
-	patience := "1h" // every validator waits for the faulty block
+	patience := "1h" // propose timeout, long enough for every validator to receive the faulty block
 	n.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
 		c.Explorer.Listen = ""

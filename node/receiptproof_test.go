@@ -169,7 +169,7 @@ func checkFullProof(t *testing.T, net *testnet, hash crypto.Hash, trust proof.Tr
 	}
 }
 
-// checkProofsOfSource requests proofs through the explorer's source.
+// checkProofsOfSource checks the receipt proofs that the node provides to its embedded explorer.
 func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trust) {
 	t.Helper()
 	src := net.nodes[0].explorerSource()
@@ -189,7 +189,7 @@ func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.
 	if _, err := src.ReceiptProof(t.Context(), tx.Hash); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned block: %v", err)
 	}
-	// The hash has been pruned from the index too.
+	// An unknown hash at a pruned height simulates a transaction that has been pruned from the index too.
 	if _, err := explorer.Prove(t.Context(), src, explorer.Prover.FullReceiptProof, crypto.Hash{1},
 		ledger.Height(p.Header.Height)); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned transaction: %v", err)
@@ -213,7 +213,7 @@ func (p prunedMeanwhile) LoadBlock(height int64) *types.Block {
 }
 
 // A receipt that is pruned while its proof is built is reported as unavailable, and does not fail the node.
-func TestReceiptIsPrunedWhileItsProofIsBuilt(t *testing.T) {
+func TestPruningAReceiptWhileItsProofIsBuiltDoesNotStopTheNode(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
@@ -265,7 +265,7 @@ func checkOtherChain(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trus
 
 // A receipt in the latest block cannot be proved yet, and the error names the block needed. An idle network produces
 // that block automatically.
-func TestReceiptProofOnANodeWaitsForTheNextBlock(t *testing.T) {
+func TestNodeCanProveAReceiptOnlyOnceTheNextBlockExists(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

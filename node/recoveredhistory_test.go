@@ -79,7 +79,7 @@ func (n *replicated) prunesTo(height ledger.Height) {
 	n.until("the replica prunes", func() bool { return n.nodes[n.replica].engine.Chain.Base() >= int64(height) })
 }
 
-func TestJoinAvoidsOrReportsArchiveGap(t *testing.T) {
+func TestJoiningFromASnapshotAvoidsOrReportsAGapInTheBlockArchive(t *testing.T) {
 	t.Parallel()
 	n := newReplicated(t)
 	home := n.files.Home(n.replica)

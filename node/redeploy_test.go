@@ -19,7 +19,7 @@ import (
 // awaitFourth starts three of the four genesis validators without data, and checks that they do not vote without the
 // fourth.
 func (n *testnet) awaitFourth(t *testing.T) {
-	n.peersWait = time.Millisecond // this timeout must not apply before block 1
+	n.peersWait = time.Millisecond // before block 1, validators must keep waiting for peers even after this timeout
 	for i := range 3 {
 		n.emptyVolume(t, i)
 		n.start(i)
@@ -35,19 +35,19 @@ func (n *testnet) awaitFourth(t *testing.T) {
 	}
 }
 
-func TestWipedValidatorsWaitForLastPeerAndSyncFromIt(t *testing.T) {
+func TestWipedValidatorsWaitForTheOnlyPeerWithDataAndSyncFromIt(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	n.startAll()
 	n.reach(3, 4)
 	n.stop()
-	n.newChainUntil = time.Now() // the permission to start a new chain has expired
+	n.newChainUntil = time.Now() // ends the period in which validators may start a new chain without all peers
 	n.awaitFourth(t)
 	n.start(3)
 	n.agree(4)
 }
 
-func TestFoundersOnEmptyVolumesStartANewNetwork(t *testing.T) {
+func TestGenesisValidatorsStartAChainOnceAllAreOnlineOrOperatorsAgree(t *testing.T) {
 	t.Parallel()
 	for name, allow := range map[string]func(*testing.T, *testnet){
 		"the last founder answers": func(t *testing.T, n *testnet) {
@@ -81,7 +81,7 @@ func TestSoleValidatorWithoutDataStartsAChain(t *testing.T) {
 	n.reach(0, 2)
 }
 
-func TestUnprovenPeerHeightPausesVotingUntilOverridden(t *testing.T) {
+func TestOperatorCanStartANewChainEvenIfAPeerFalselyClaimsToHaveBlocks(t *testing.T) {
 	f := newStoppedFaultyPeer(t)
 	configure := f.o.Configure
 	liar := f.files.Identities[1].NodeID + "@" + f.configuration(1).P2P.Listen
@@ -148,7 +148,7 @@ func TestValidatorWithOldDataSyncsBeforeSigning(t *testing.T) {
 
 // Validator 0 restarts from old data and forks the chain. It must record the conflict when its peer returns. It keeps
 // running, because it does not know the peer's validator set and cannot verify its commits.
-func TestForkedValidatorRecordsTheConflict(t *testing.T) {
+func TestValidatorThatForkedTheChainRecordsTheForkWhenItsPeerReturns(t *testing.T) {
 	n, second := rebuiltFounder(t)
 	top := n.start(second).data.Ledger.Height()
 	n.stop(second)

@@ -47,7 +47,7 @@ func TestExplorerReadsPrunedBlocksFromArchives(t *testing.T) {
 	node := net.nodes[0].explorerSource()
 	src := explorerhost.WithArchives(prunedSource{node, a.Last()}, a.Dir)
 	defer src.Close()
-	// Going back in height restarts the replay.
+	// Requesting a lower height than before makes the source replay the archive from its start.
 	for _, heights := range [][2]ledger.Height{{3, 4}, {1, a.Last() + 1}, {1, 2}} {
 		for h := heights[0]; h < heights[1]; h++ {
 			want, err := node.Block(t.Context(), h)

@@ -11,7 +11,7 @@ import (
 
 // A crash loses the latest blocks of the receipt index, whose writes are not synced. The restarted node must
 // not answer from that older state, in which payments that it has confirmed do not exist.
-func TestRestartServesConfirmedPayments(t *testing.T) {
+func TestRestartedNodeStillReportsConfirmedPayments(t *testing.T) {
 	t.Parallel()
 	const payments = 20
 	net := newTestnet(t, 1)
@@ -29,7 +29,7 @@ func TestRestartServesConfirmedPayments(t *testing.T) {
 	for nonce := ledger.Nonce(1); nonce <= payments; nonce++ {
 		served = net.commit(0, nonce)
 	}
-	// Without saved results, the index must replay the blocks, which is slower than the rest of the start.
+	// Delete the saved execution results, so that the index must re-execute the blocks and still lags after startup.
 	if _, err := net.nodes[0].engine.Chain.DeleteResults(int64(served - 1)); err != nil {
 		t.Fatal(err)
 	}

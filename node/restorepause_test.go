@@ -20,7 +20,7 @@ func (n *testnet) pausedByRestore(i int) bool {
 }
 
 // Every kind of restore must pause voting (double-sign protection) on disk before it writes any blocks.
-func TestRestoresPauseVotingFirst(t *testing.T) {
+func TestEveryRestorePausesVotingBeforeItWritesBlocks(t *testing.T) {
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()

@@ -19,8 +19,8 @@ import (
 	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
-// Indexed results are deleted from CometBFT's store. Proofs, the explorer, audits and index rebuilds still work, even
-// if a rebuild is interrupted.
+// Once a block is indexed, its execution results are deleted from CometBFT's store. Proofs, the explorer, audits and index
+// rebuilds must still work, even if a rebuild is interrupted.
 func TestIndexedResultsCanBeDeletedFromCometBFT(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -97,7 +97,8 @@ func TestIndexedResultsCanBeDeletedFromCometBFT(t *testing.T) {
 			t.Fatal(err)
 		}
 		if when != "with a new index" {
-			begun, err := store.Open(again, store.Options{}) // an empty store, as after a stop at the first replayed block
+			// Leaves an empty store, as if a replay had been interrupted at its first block.
+			begun, err := store.Open(again, store.Options{})
 			if err != nil || begun.Close() != nil {
 				t.Fatal(err)
 			}

@@ -66,7 +66,7 @@ func TestScrubReportsCorruptFilesUntilRepaired(t *testing.T) {
 
 // CometBFT's gossip goroutines read old blocks for a lagging peer. A corrupt block must stop the node with an error, not
 // a panic.
-func TestCorruptBlockThatAPeerNeedsDoesNotPanic(t *testing.T) {
+func TestNodeStopsWithoutAPanicIfItReadsACorruptBlockForAPeer(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()

@@ -30,7 +30,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 		if told[i] {
 			c.Consensus.SkipUpgrades = []uint64{uint64(height)}
 		} else {
-			c.Consensus.HeartbeatInterval = time.Minute // the vote must finish before the upgrade height
+			c.Consensus.HeartbeatInterval = time.Minute // slows blocks, so that governance can vote before the upgrade height
 		}
 	}
 	n.startAll()

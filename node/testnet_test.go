@@ -106,7 +106,7 @@ func (n *Node) readers() *blockreaders.Services {
 	return n.options.BlockReaders.(*blockreaders.Services)
 }
 
-// explorerSource returns the blocks as an embedded explorer reads them.
+// explorerSource returns the block source that an embedded explorer would use.
 func (n *Node) explorerSource() explorer.Source {
 	return explorerhost.NewSource(n.backend, n.source(), n.data.Genesis)
 }
@@ -259,7 +259,7 @@ func errorContains(t *testing.T, err error, want string) {
 	}
 }
 
-// admin is the admin key of the member whose validator is i.
+// admin returns the admin key of the member that runs validator i.
 func (n *testnet) admin(i int) *crypto.PrivateKey {
 	n.t.Helper()
 	key, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))

@@ -104,8 +104,8 @@ func newVerdictRun(t *testing.T, protocol, seed uint64) *verdictRun {
 
 func (v *verdictRun) tip() int64 { return v.round().Height - 1 }
 
-// offender returns the key of the validator that is punished in the given step. It changes at each step that calls
-// recoverNodes, so that the offender still has voting power then.
+// offender returns the key of the validator that is punished for double-signing in the given step. Punishment removes its
+// voting power, so each step that calls recoverNodes switches to a new offender.
 func (v *verdictRun) offender(step int) cometcrypto.PrivKey { return v.played[(step+2)/3] }
 
 func (v *verdictRun) expired(e types.Evidence) bool { return v.tip()-e.Height() > verdictAge }

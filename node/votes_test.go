@@ -57,7 +57,7 @@ func TestSoleValidatorContinuesWithStaleSignState(t *testing.T) {
 }
 
 // If all validators lose their data, they refuse to sign a new chain until their chain-started marker files are deleted.
-func TestValidatorsThatLostTheirDataStartNoNewHistory(t *testing.T) {
+func TestValidatorsThatLostTheirDataRefuseToStartANewChain(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 2)
 	net.startAll()

@@ -19,7 +19,7 @@ func TestMissingEndOfHeightMarkerIsAdded(t *testing.T) {
 	n := newTestnet(t, 1)
 	n.calm()
 	n.startAll()
-	n.reach(0, n.commit(0, 0)+1) // wait until idle, because a vote that is lost with the WAL could not be repeated
+	n.reach(0, n.commit(0, 0)+1) // wait until consensus is idle, so that deleting the WAL loses no vote
 	n.stop()
 	path := n.files.Home(0).ConsensusLogFile()
 	if err := os.RemoveAll(filepath.Dir(path)); err != nil {
@@ -33,7 +33,7 @@ func TestMissingEndOfHeightMarkerIsAdded(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.nodes[0] = node
-	height := node.engine.Chain.BlockStore.Height() // after the replay, before consensus
+	height := node.engine.Chain.BlockStore.Height() // the node has replayed its blocks, but has not started consensus
 	if err := node.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

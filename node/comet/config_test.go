@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 )
 
-// The configuration accepts a mempool limit only if it fits the application's estimate for the largest transaction.
+// A configured mempool size is valid only if it is at least the estimated memory use of the largest transaction.
 func TestMempoolLimitMustFitTheLargestTransaction(t *testing.T) {
 	for _, length := range []int{300 << 10, 512 << 10} {
 		for _, bound := range []func(*config.Config) *int64{
@@ -91,7 +91,7 @@ func TestCometSettingOverridesAreApplied(t *testing.T) {
 }
 
 // Configuration files from the first release may set adaptive_sync, so the setting is accepted and ignored.
-func TestAdaptiveSyncIsIgnored(t *testing.T) {
+func TestObsoleteAdaptiveSyncSettingIsAcceptedAndIgnored(t *testing.T) {
 	c := config.Default()
 	c.Comet = map[string]any{"blocksync": map[string]any{"adaptive_sync": true}}
 	var log bytes.Buffer

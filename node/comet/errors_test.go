@@ -10,7 +10,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 )
 
-func TestClassifyHandshakeError(t *testing.T) {
+func TestHeightMismatchInTheABCIHandshakeIsReportedAsDamagedData(t *testing.T) {
 	for cause, want := range map[error]bool{
 		sm.ErrAppBlockHeightTooHigh{CoreHeight: 4, AppHeight: 9}: true,
 		sm.ErrAppBlockHeightTooLow{AppHeight: 4, StoreBase: 9}:   true,
@@ -24,7 +24,7 @@ func TestClassifyHandshakeError(t *testing.T) {
 	}
 }
 
-func TestPanicOverFutureBlockTimeSuggestsCheckingTheClock(t *testing.T) {
+func TestErrorSuggestsCheckingTheClockIfAFutureBlockCausesAPanic(t *testing.T) {
 	for reason, want := range map[string]string{
 		"block time 2026-01-02 is too far in the future (wall clock 2026-01-01 + tolerance 1m0s)": "clock is more than 1m0s " +
 			"behind the network's, correct it, " +

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestOnlyAWellFormedDifferentGenesisHashIsReported(t *testing.T) {
+func TestGenesisMismatchIsReportedOnlyIfThePeerSendsAWellFormedHash(t *testing.T) {
 	var log strings.Builder
 	own, other := strings.Repeat("a", 64), strings.Repeat("b", 64)
 	g := newGenesisCheck(Options{GenesisHash: own, Log: Logger{Log: slog.New(slog.NewTextHandler(&log, nil))}})

@@ -78,7 +78,7 @@ func TestPeerCannotFillTheLog(t *testing.T) {
 	})
 }
 
-func TestFloodDoesNotHideOtherMessages(t *testing.T) {
+func TestFloodOfOneLogMessageDoesNotSuppressOtherMessages(t *testing.T) {
 	for name, text := range map[string]func(int) string{
 		"constant":  func(int) string { return "Peer sent us invalid block" },
 		"formatted": func(i int) string { return fmt.Sprintf("Invalid evidence: %d", i) },

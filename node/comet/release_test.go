@@ -8,7 +8,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 )
 
-func TestReleaseOfParsesThePeersAnnouncedVersion(t *testing.T) {
+func TestReleaseVersionAnnouncedByAPeerIsParsed(t *testing.T) {
 	future, old := Release{Version: "v9.0.0-rc.1+dirty", Protocols: []uint64{1, 9}}, &Release{"0.2.0", []uint64{1, 2}, true}
 	for text, want := range map[string]*Release{
 		future.announcement("ab"): &future,

@@ -215,7 +215,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		Misbehavior: block.Evidence.Evidence.ToABCI(), Txs: block.Txs.ToSliceOfBytes(), })`},
 }
 
-func TestCometBFTStillHasWhatWeRelyOn(t *testing.T) {
+func TestCometBFTSourceStillContainsTheCodeThatWeDependOn(t *testing.T) {
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cometbft/cometbft").Output()
 	must(t, err)
 	for _, r := range reliances {

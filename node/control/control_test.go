@@ -43,7 +43,7 @@ func newDataDir(t *testing.T) string {
 	return data
 }
 
-// start serves the command "test". stop waits for the server's tasks, and returns its log.
+// start runs a control server on which handle serves the command "test". stop shuts the server down and returns its log.
 func start(t *testing.T, data string, handle Handler) (stop func() string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var tasks sync.WaitGroup
@@ -160,7 +160,7 @@ func TestEitherSideCanEndARequest(t *testing.T) {
 	}
 }
 
-// endsAfterCheck is a context that ends just after the first check of its error.
+// endsAfterCheck is a context that is cancelled just after the first call to Err.
 type endsAfterCheck struct {
 	context.Context
 	end func()
@@ -191,7 +191,7 @@ func TestSuspendedNodeTimesOutAndItsSocketIsReplaced(t *testing.T) {
 	_, err = c.Call(t.Context(), request)
 	wantError(t, err, "Waiting for the node to accept")
 
-	must(t, listener.Close(), checkType(SocketFile(data), fs.ModeSocket)) // as after SIGKILL
+	must(t, listener.Close(), checkType(SocketFile(data), fs.ModeSocket)) // leaves a stale socket file, as a killed node does
 	if _, err := c.Call(t.Context(), request); !errors.Is(err, ErrNotListening) {
 		t.Errorf("with a stale socket: %v", err)
 	}
@@ -309,8 +309,8 @@ func TestSymlinkDial(t *testing.T) {
 	wantEcho(t, data)
 }
 
-// An open socket keeps its file system busy, even after the socket's file is removed.
-func TestSocketsAreClosedWhenTheTasksEnd(t *testing.T) { // not parallel, so that no other test has sockets
+// A leaked socket would prevent unmounting the data directory, even after the socket's file is removed.
+func TestStoppedServerLeavesNoOpenSocket(t *testing.T) { // not parallel, so that no other test has sockets
 	sockets := func() (count int) {
 		for fd := range 256 {
 			var stat syscall.Stat_t

@@ -68,7 +68,7 @@ func (d *demoTest) get(path string, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// until waits until a list has at least the given number of items, and returns them.
+// until polls the explorer's list at path until it has at least `least` items, and returns them.
 func (d *demoTest) until(path string, least int) (items []map[string]any) {
 	d.t.Helper()
 	deadline := time.Now().Add(devnettest.Patience)

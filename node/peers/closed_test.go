@@ -26,7 +26,7 @@ func (p closedPeer) Status() (s conn.ConnectionStatus) {
 	return s
 }
 
-func TestPeerCannotMultiplyItsBuffersByReconnecting(t *testing.T) {
+func TestPeerThatReconnectsTooOftenIsRefusedTemporarilyToLimitMemory(t *testing.T) {
 	for name, c := range map[string]struct {
 		peer         closedPeer
 		refusedAfter int // number of closed connections after which the peer is refused

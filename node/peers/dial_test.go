@@ -111,7 +111,7 @@ func TestRedialNeverGivesUp(t *testing.T) {
 // A connected peer is not dialled again. After it disconnects, it is redialled at once.
 func TestDisconnectedPeerIsRedialledAtOnce(t *testing.T) {
 	dialling(t, highID, func(t *testing.T, s *fakeSwitch) {
-		before := 0 // the first dial may have come already, and failed
+		before := 0 // number of dials so far; one may already have failed
 		s.change(func() { s.up[highID], before = true, len(s.dials) })
 		time.Sleep(time.Hour)
 		s.change(func() {
@@ -171,7 +171,7 @@ func TestNodeDoesNotDialItself(t *testing.T) {
 	})
 }
 
-func TestDialPeerIgnoresOnlyAlreadyConnectedErrors(t *testing.T) {
+func TestDialErrorIsIgnoredOnlyIfThePeerIsAlreadyConnected(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want bool // whether an error is expected

@@ -162,7 +162,7 @@ func TestPeerFilterLogsARejectedPeerOnce(t *testing.T) {
 	}
 }
 
-func TestNewNodeIDsCannotFillTheLog(t *testing.T) {
+func TestRejectedPeersCannotFloodTheLogByChangingTheirNodeIDs(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		filter := newFilter(&askedApp{}, []string{lowID + "@127.0.0.1:1"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))

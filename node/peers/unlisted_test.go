@@ -68,7 +68,7 @@ func TestOnlyAuthorisedPeersReceiveChainData(t *testing.T) {
 	}
 }
 
-func TestUnlistedPeersRequestsForDataAreIgnored(t *testing.T) {
+func TestDataRequestsFromUnregisteredPeersAreIgnored(t *testing.T) {
 	nobody := func() (map[ledger.NodeID]bool, bool, error) { return nil, true, nil }
 	r := &restrictor{&echo{}, newFilter(&askedApp{}, []string{lowID + "@a:1"}, nobody, caughtUp, slog.New(slog.DiscardHandler))}
 	for message, want := range map[proto.Message]int{&bcproto.BlockRequest{}: 0, &bcproto.StatusRequest{}: 1} {

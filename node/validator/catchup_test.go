@@ -36,7 +36,7 @@ func everyStanding(own int64, f func(s standing, caughtUp bool)) {
 	}
 }
 
-func TestFounderWithoutSignStateWaitsForAllPeersToRespond(t *testing.T) {
+func TestGenesisValidatorWithoutALastSignStateWaitsForAllPeers(t *testing.T) {
 	for own := int64(1); own <= 4; own++ {
 		everyStanding(own, func(s standing, caughtUp bool) {
 			s.stale, s.unconfirmed = true, true
@@ -47,7 +47,7 @@ func TestFounderWithoutSignStateWaitsForAllPeersToRespond(t *testing.T) {
 	}
 }
 
-func TestOperatorConsentLimitsTheWaitForPeers(t *testing.T) {
+func TestValidatorLimitsItsWaitForPeersIfTheOperatorAllowsANewChain(t *testing.T) {
 	const never = 1000
 	for _, c := range []struct{ own, connects, reports, signs int64 }{ // own is voting power; the rest are seconds
 		{4, never, never, 5},
@@ -69,7 +69,7 @@ func TestOperatorConsentLimitsTheWaitForPeers(t *testing.T) {
 	}
 }
 
-func TestSoleValidatorEndsSyncOnTimeoutDespitePeerHeights(t *testing.T) {
+func TestSoleValidatorStopsSyncingAfterATimeoutEvenIfPeersAreAhead(t *testing.T) {
 	everyStanding(4, func(s standing, caughtUp bool) {
 		answered := len(s.silent) == 0 && s.highest == 0
 		if !s.endsSync(caughtUp, true) || s.endsSync(caughtUp, false) != answered {

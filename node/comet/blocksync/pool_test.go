@@ -53,7 +53,7 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 			return true
 		})
 		for _, peer := range peers {
-			p.claim(peer, 1, 1001, now) // all peers but the first become known only after the first requests
+			p.claim(peer, 1, 1001, now) // only the first peer is known when the first requests are sent
 			for peer.delay >= 0 && len(peer.requests) > 0 && now.Sub(peer.free) >= peer.delay {
 				if peer.reverses {
 					slices.SortFunc(peer.requests, func(a, b int64) int { return int(b - a) })
@@ -78,7 +78,7 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 	return now.Sub(began), peak
 }
 
-func TestFaultyPeerCostsLittleTimeAndMemory(t *testing.T) {
+func TestFaultyPeerAddsOnlyBoundedDelayAndMemoryUseToBlockSync(t *testing.T) {
 	valid := blockOfSize(1000)
 	honest := func() *simulatedPeer { return &simulatedPeer{id: "honest", delay: 5 * time.Millisecond, block: valid} }
 	alone, _ := simulate(t, valid, honest())

@@ -22,7 +22,8 @@ func (p *simulatedPeer) Status() (s conn.ConnectionStatus) {
 	return s
 }
 
-// slowRun returns a block sync run whose latest block is dated now. An older block would extend the timeout for stalls.
+// slowRun returns the state of a block sync whose latest block has the timestamp now. With an older block, a stalled sync
+// would take longer to time out.
 func slowRun(now time.Time) *run {
 	s := &run{Reactor: &Reactor{pool: newPool(1, func() int64 { return defaultMaxSize })}, started: now}
 	s.state.LastBlockTime, s.o.HaveThird = now, func([]p2p.ID) bool { return false }

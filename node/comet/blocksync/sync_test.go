@@ -9,7 +9,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 )
 
-func TestCaughtUpDependsOnPeerHeightsAndIdleTime(t *testing.T) {
+func TestNodeCountsAsCaughtUpBasedOnPeerHeightsAndIdleTime(t *testing.T) {
 	type claim struct{ base, height int64 }
 	level := claim{1, 102}
 	ahead := claim{1, 103}
@@ -49,7 +49,7 @@ func TestCaughtUpDependsOnPeerHeightsAndIdleTime(t *testing.T) {
 	}
 }
 
-func TestMessageLimitRisesOnlyWhenNeeded(t *testing.T) {
+func TestMessageSizeLimitRisesOnlyIfMaxBlockSizeGrowsOrSyncStalls(t *testing.T) {
 	maxSize, now := int64(7<<20), time.Unix(1e9, 0)
 	s := &run{
 		Reactor: New(Options{

@@ -204,7 +204,7 @@ func TestBatchIsAllOrNothing(t *testing.T) {
 	}
 }
 
-func TestDroppedBatchWritesNothing(t *testing.T) {
+func TestClosingAnUnwrittenBatchDiscardsItsChanges(t *testing.T) {
 	db := newDatabase(t)
 	b := db.NewBatch()
 	if err := b.Set([]byte("a"), []byte("1")); err != nil {
@@ -255,7 +255,7 @@ func TestDatabaseCannotBeOpenedTwiceAtOnce(t *testing.T) {
 
 // CometBFT's goroutines briefly keep using a database after it is closed. Reads must then find nothing and writes must
 // fail, without a panic.
-func TestClosedDatabaseIsEmpty(t *testing.T) {
+func TestClosedDatabaseReadsAsEmptyAndRejectsWrites(t *testing.T) {
 	db := newDatabase(t)
 	set(t, db, "a")
 	open := db.NewBatch()

@@ -13,12 +13,12 @@ import (
 
 // CometBFT stores the full validator set at periodic checkpoint heights, and later heights refer to it. RemoveHeaders
 // must delete old records, but keep the checkpoint that is still referenced.
-func TestRemoveHeadersKeepsCometBFTsCheckpoint(t *testing.T) {
+func TestRemovingHeadersKeepsAValidatorSetThatIsStillReferenced(t *testing.T) {
 	const from, to = validatorCheckpointInterval - 2, validatorCheckpointInterval + 2
 	c := chaintest.New(t, rand.New(rand.NewPCG(1, 1)), 0)
 	state := c.After[0]
 	for height := int64(from); height <= to; height++ {
-		state.LastBlockHeight = height - 2 // Save stores the validators two blocks ahead
+		state.LastBlockHeight = height - 2 // Save stores the validator set of LastBlockHeight+2
 		if err := c.Save(state); err != nil {
 			t.Fatal(err)
 		}

@@ -47,7 +47,7 @@ func resultsAt(height int64) *abci.ResponseFinalizeBlock {
 	return &abci.ResponseFinalizeBlock{AppHash: []byte{byte(height)}}
 }
 
-func TestReadsCometBFTsStateRecords(t *testing.T) {
+func TestStateRecordsWrittenByCometBFTAreReadCorrectly(t *testing.T) {
 	c := storedChain(t, 5)
 	for height, want := range map[int64]int64{3: 1, 4: 4, 6: 4} {
 		if since, err := c.ValidatorsSince(height); err != nil || since != want {
@@ -86,7 +86,7 @@ func TestDeleteResultsRemovesCometBFTsRecords(t *testing.T) {
 	}
 }
 
-func TestResultsAreHiddenFromEarlierReleases(t *testing.T) {
+func TestNewlySavedBlockResultsAreInvisibleToEarlierReleases(t *testing.T) {
 	c := storedChain(t, 1)
 	raw, key := c.StateDB.db, resultsKey(1) // earlier releases use the database directly
 	want := func(when string, visible, read string) {
@@ -109,7 +109,7 @@ func TestResultsAreHiddenFromEarlierReleases(t *testing.T) {
 }
 
 // LoadValidatorsFast returns the same validators as LoadValidators, but does not recompute their proposer priorities.
-func TestLoadValidatorsFastSkipsPriorities(t *testing.T) {
+func TestFastValidatorLoadingDoesNotRecomputeProposerPriorities(t *testing.T) {
 	c := storedChain(t, 1)
 	stored, err := c.LoadValidators(1)
 	must(t, err)

@@ -43,7 +43,7 @@ func (e *end) TrySend(m p2p.Envelope) bool {
 	return true
 }
 
-// NodeInfo announces the channel, unless the other node is an earlier release.
+// NodeInfo lists the presence channel as supported, unless the remote node runs an earlier release.
 func (e *end) NodeInfo() p2p.NodeInfo {
 	if e.to == e.net.old {
 		return p2p.DefaultNodeInfo{}
@@ -94,7 +94,7 @@ func (n *network) isolate(node int) {
 	}
 }
 
-// run advances the time.
+// run simulates the network for the duration d.
 func (n *network) run(d time.Duration) {
 	for range d / interval {
 		n.now = n.now.Add(interval)
@@ -173,7 +173,7 @@ func TestOfflineValidatorStaysAbsentWhenAnotherPeerConnects(t *testing.T) {
 	}
 }
 
-func TestMeshedRequiresDirectConnectionsToReachableValidators(t *testing.T) {
+func TestNodeCountsAsMeshedOnlyIfConnectedToAllReachableValidators(t *testing.T) {
 	for name, c := range map[string]struct {
 		net    *network
 		change func(*network)

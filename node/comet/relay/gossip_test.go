@@ -11,7 +11,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// quiet returns a fixture whose gossip has stopped. Both nodes have started height 7 at the returned time.
+// quiet returns a fixture in which CometBFT's gossip to the peer is switched off. It also returns the time at which the
+// node and its peer started height 7.
 func quiet(t *testing.T) (*fixture, time.Time) {
 	f, now := newFixture(t), time.Now().Add(time.Hour)
 	first := <-f.sessions
@@ -26,7 +27,7 @@ func quiet(t *testing.T) (*fixture, time.Time) {
 	return f, now
 }
 
-func TestGossipRunsOnlyAsFallbackForDirectSending(t *testing.T) {
+func TestGossipRunsOnlyIfDirectDeliveryIsLateOrImpossible(t *testing.T) {
 	const late = lateAfter + time.Millisecond
 	for name, c := range map[string]struct {
 		change func(*fixture, time.Time)

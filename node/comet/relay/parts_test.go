@@ -21,7 +21,7 @@ func proposed(blockBytes int) *cstypes.RoundState {
 	}
 }
 
-func TestOnlyACompleteNewBlockIsAcknowledged(t *testing.T) {
+func TestNodeAcknowledgesABlockOnlyIfItIsCompleteAndNewlyProposed(t *testing.T) {
 	for name, change := range map[string]func(*cstypes.RoundState){
 		"a missing part": func(rs *cstypes.RoundState) {
 			rs.ProposalBlockParts = types.NewPartSetFromHeader(rs.ProposalBlockParts.Header())

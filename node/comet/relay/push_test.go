@@ -107,7 +107,7 @@ func TestPushWaitsUntilThePeerIsReady(t *testing.T) {
 	f.expect("Vote", "Proposal", "BlockPart")
 }
 
-func TestPeerOneHeightAheadGetsPrecommitOnlyInNewHeightStep(t *testing.T) {
+func TestPeerAtTheNextHeightIsSentAPrecommitOnlyBeforeItsRoundStarts(t *testing.T) {
 	for step, want := range map[cstypes.RoundStepType][]string{cstypes.RoundStepNewHeight: {"Vote"}, cstypes.RoundStepPropose: nil} {
 		f := newFixture(t)
 		f.enter(8, 0, step)

@@ -30,7 +30,7 @@ func TestPeerOnOlderReleaseMaySkipRoundsOncePerHeight(t *testing.T) {
 	}
 }
 
-func TestAnnouncementsBackOffUntilTheRoundChanges(t *testing.T) {
+func TestRoundIsAnnouncedAtGrowingIntervalsUntilItChanges(t *testing.T) {
 	var b backoff[position]
 	var sent []int
 	for second := range 102 {

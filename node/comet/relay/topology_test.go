@@ -133,14 +133,14 @@ func TestFullyConnectedValidatorsReceiveALateBlockOnce(t *testing.T) {
 	})
 }
 
-func TestBlockSentToFewNodesReachesAllInRandomTopologies(t *testing.T) {
+func TestBlockIsRelayedToAllNodesInRandomTopologies(t *testing.T) {
 	for seed := range uint64(60) {
 		clocktest.Run(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var nodes topology
 			public, sentries := 3+random.IntN(13), seed%3 == 0
 			for range public {
-				// A sentry may wrongly appear connected to all validators.
+				// In topologies with sentries, random nodes wrongly claim to be directly connected to all validators.
 				nodes.add(!sentries || random.IntN(2) == 0, nodes...)
 			}
 			for _, s := range nodes[:public] {

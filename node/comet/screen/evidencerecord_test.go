@@ -32,7 +32,7 @@ func (c *partialChain) LoadBlock(height int64) *types.Block {
 
 // evidenceRecord tracks which evidence has been committed, on a node that may lack old blocks. Whenever covers returns
 // true for some evidence, has must report correctly whether it was committed.
-func TestCommittedEvidenceIsRecognizedWithPartialHistory(t *testing.T) {
+func TestNodeWithoutOldBlocksRecognizesAlreadyCommittedEvidence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const top = 3 * scanBudget
 		c := &partialChain{evidence: map[int64]types.EvidenceList{}, firstHeader: rapid.Int64Range(1, top).Draw(t, "first header")}

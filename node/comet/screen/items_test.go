@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
-// nested wraps content in length-delimited fields, outermost first.
+// nested wraps content in nested protobuf messages. path lists their field numbers, outermost first.
 func nested(content []byte, path ...protowire.Number) []byte {
 	for i := len(path) - 1; i >= 0; i-- {
 		content = protowire.AppendBytes(protowire.AppendTag(nil, path[i], protowire.BytesType), content)
@@ -20,11 +20,11 @@ func nested(content []byte, path ...protowire.Number) []byte {
 	return content
 }
 
-// allocated returns the bytes that decoding a block allocates.
+// allocated decodes message as a block, and returns the number of bytes allocated.
 func allocated(message []byte) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_ = new(cmtproto.Block).Unmarshal(message) // the allocations count even if it fails
+	_ = new(cmtproto.Block).Unmarshal(message) // only the allocations matter, not whether decoding succeeds
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
 }
@@ -84,7 +84,7 @@ func TestBlockSchemaAcceptsManySmallTransactions(t *testing.T) {
 	}
 }
 
-// FuzzBlockItems checks that repeating any fields cannot make an accepted message expensive to decode.
+// FuzzBlockItems repeats arbitrary protobuf fields of a block. A message that is still accepted must be cheap to decode.
 func FuzzBlockItems(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add(nested(nil, 2, 1))

@@ -10,7 +10,7 @@ import (
 
 // The test builds commits from correctly signed votes, with every combination of vote type, BlockIDFlag and block ID.
 // Only precommits for the commit's own block may verify.
-func TestOnlyPrecommitsForABlockVerifyAsItsCommit(t *testing.T) {
+func TestCommitIsValidOnlyIfItsVotesArePrecommitsForItsBlock(t *testing.T) {
 	set, keys := types.RandValidatorSet(2, 10)
 	var ids []types.BlockID
 	lengths := []int{0, 1, 33, 32}

@@ -37,7 +37,7 @@ func TestBlockIsAssembledFromPartsBeforeEndHeightMarker(t *testing.T) {
 	}
 }
 
-func TestPartSetOfMatchesCometBFT(t *testing.T) {
+func TestPartSetHeaderComputedFromABlockPartMatchesCometBFT(t *testing.T) {
 	for total := 1; total <= 17; total++ {
 		parts := largeBlock(total)
 		for i := range total {

@@ -48,7 +48,7 @@ func newEntry(t *testing.T, r *rand.Rand, number byte) entry {
 	return e
 }
 
-func TestDiscardKeepsOnlyOwnMessagesAndTheirDependencies(t *testing.T) {
+func TestWALCleanupKeepsOnlyTheNodesOwnMessagesAndTheirDependencies(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r, head := rand.New(rand.NewPCG(seed, 0)), filepath.Join(t.TempDir(), "wal")

@@ -56,7 +56,7 @@ func intactMarkers(t *testing.T, data []byte) (heights []int64) {
 	return heights
 }
 
-func TestOnlyScanUncheckedReturnsRecordsWithBadChecksums(t *testing.T) {
+func TestRecordsWithBadChecksumsAreReturnedOnlyByAnUncheckedScan(t *testing.T) {
 	badChecksum := encode(t, 2)
 	badChecksum[0] ^= 1
 	torn := binary.BigEndian.AppendUint32(make([]byte, 4), 1000)
@@ -89,7 +89,7 @@ func TestPayloadLimitMatchesCometBFT(t *testing.T) {
 	}
 }
 
-func TestFilesListsRotatedWALFilesNewestFirst(t *testing.T) {
+func TestRotatedWALFilesAreListedNewestFirst(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "cs.wal", "wal")
 	if files, err := Files(head); err != nil || len(files) > 0 {
 		t.Errorf("a missing WAL has the files %v: %v", files, err)

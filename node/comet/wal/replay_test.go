@@ -69,7 +69,7 @@ func replayed(t *testing.T, head string, committed int64) []byte {
 	return data
 }
 
-func TestReplaySelectsTheCurrentHeight(t *testing.T) {
+func TestWALReplayReturnsOnlyTheRecordsOfTheCurrentHeight(t *testing.T) {
 	for name, c := range map[string]struct {
 		first     int
 		files     string
@@ -114,7 +114,7 @@ func TestReplayIgnoresFileChangesAfterOpening(t *testing.T) {
 	})
 }
 
-func TestEnsureEndHeightRepairsTrimmedWALWithoutAddingMarker(t *testing.T) {
+func TestWALThatLostItsOldestFilesIsRepairedWithoutANewHeightMarker(t *testing.T) {
 	head := writeFiles(t, 3, "a|b!c")
 	must(t, EnsureEndHeight(head, 7))
 	if got := read(t, head); !bytes.Equal(got, records(t, "bc")) {
@@ -122,7 +122,7 @@ func TestEnsureEndHeightRepairsTrimmedWALWithoutAddingMarker(t *testing.T) {
 	}
 }
 
-func TestTrimmedWALIsStillDetectedAfterDiscardingMessages(t *testing.T) {
+func TestDiscardingMessagesDoesNotHideThatTheWALsStartIsMissing(t *testing.T) {
 	head := write(t, partRecord(t, partsOf(1), 0))
 	n, err := DiscardUnneeded(head, 7, LastVote{})
 	must(t, err)

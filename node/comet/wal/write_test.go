@@ -39,7 +39,7 @@ func TestTrimDeletesOldWALFilesOnlyAfterTheChainAdvances(t *testing.T) {
 }
 
 // A crash can leave a partially written record in the WAL. CometBFT must still be able to replay records appended later.
-func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
+func TestRecordsAppendedAfterAPartiallyWrittenRecordAreReplayed(t *testing.T) {
 	whole := encode(t, 19, 20)
 	part := make([]byte, 30_000) // a partially written record of a block part
 	binary.BigEndian.PutUint32(part[4:], 65_600)
@@ -69,7 +69,7 @@ func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
 }
 
 // Repair must keep the records that follow a corrupt record, because they may contain the validator's latest votes.
-func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
+func TestWALRepairDropsOnlyTheCorruptRecord(t *testing.T) {
 	before := encode(t, 18)
 	damaged := encode(t, 19)
 	after := encode(t, 20, 21)
@@ -104,7 +104,7 @@ func TestRepairIgnoresRecordsEmbeddedInATruncatedRecord(t *testing.T) {
 func TestEnsureEndHeightIsIdempotentUnlikeAppendEndHeight(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "wal")
 	must(t, errors.Join(EnsureEndHeight(head, 7), EnsureEndHeight(head, 7), AppendEndHeight(head, 8), AppendEndHeight(head, 8)))
-	// CometBFT writes marker 0 to a new WAL.
+	// A new WAL always starts with the end-of-height marker for height 0.
 	if got, want := intactMarkers(t, read(t, head)), []int64{0, 7, 8, 8}; !slices.Equal(got, want) {
 		t.Errorf("got the markers %v, want %v", got, want)
 	}

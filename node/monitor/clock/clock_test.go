@@ -28,7 +28,7 @@ func TestClockSkewIsMeasuredAgainstTheMajority(t *testing.T) {
 	}
 }
 
-func TestOnlyLastingSkewIsExported(t *testing.T) {
+func TestOnlyPersistentClockSkewAppearsInMetrics(t *testing.T) {
 	watch := suspects{}
 	for check := 1; check <= minChecks; check++ {
 		watch.observe(map[string]time.Duration{ownClock: -time.Minute, "right": 0}, time.Now())

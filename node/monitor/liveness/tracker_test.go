@@ -9,7 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// signers returns the validators that signed a height. A block's time is its height in seconds.
+// signers is a fake chain, defined by a function that lists the validators that signed each height. Block h has a
+// timestamp of h seconds.
 type signers func(height int64) []string
 
 func (s signers) LoadBlockCommit(height int64) *types.Commit {
@@ -44,7 +45,7 @@ func missed(t *testing.T, tracker *Tracker) map[string]float64 {
 	return values
 }
 
-func TestTrackerCountsConsecutiveMisses(t *testing.T) {
+func TestTrackerCountsConsecutiveBlocksMissedByEachValidator(t *testing.T) {
 	chain := signers(func(height int64) []string {
 		switch {
 		case height == 1000: // just before the node started

@@ -9,7 +9,7 @@ import (
 )
 
 func TestMemoryLimitIsReadFromCgroups(t *testing.T) {
-	type files map[string]string // under /sys/fs/cgroup
+	type files map[string]string // file contents by path, relative to /sys/fs/cgroup
 	const unit = "0::/system.slice/tally.service\n"
 	for _, c := range []struct {
 		name, groups string
@@ -37,7 +37,7 @@ func TestMemoryLimitIsReadFromCgroups(t *testing.T) {
 	}
 }
 
-func TestGrowthCoversTheLastDay(t *testing.T) {
+func TestStateGrowthPerMemberIsSummedOverTheLast24Hours(t *testing.T) {
 	var tracker Tracker
 	member, other := crypto.Address{1}, crypto.Address{2}
 	for _, step := range []struct {

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/peers/retention"
 )
 
-// seen returns the network as one of four equal validators sees it. The validator's latest block has height 100 and the
-// given age. `others` are the heights that its peers report.
+// seen returns one validator's view of a network of four equal validators. Its latest block has height 100 and the given
+// age. `others` are the heights that its peers report.
 func seen(age time.Duration, others ...ledger.Height) *view {
 	now := time.Unix(1_800_000_000, 0)
 	v := &view{now: now, height: 100, blockTime: now.Add(-age), quiet: age.Abs(), fresh: 35 * time.Second, total: 4, own: 1}
@@ -107,7 +107,7 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 
 // A node that keeps advancing one block after its peers is Current. A node that is stuck for several seconds is Behind. It
 // becomes Current again at the height that its peers had when it got stuck.
-func TestOnlyALastingLagCountsAsBehind(t *testing.T) {
+func TestNodeCountsAsBehindOnlyIfItLagsForSeveralSeconds(t *testing.T) {
 	var o observer
 	last, committed := ledger.Height(0), 0
 	at := func(second int, height, others ledger.Height) State {

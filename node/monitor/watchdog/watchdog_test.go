@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-func TestWatchdogMeasuresBlockedWork(t *testing.T) {
+func TestWatchdogReportsHowLongAnOperationHasBeenBlocked(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) { // sleeping only advances a fake clock
 		var w Watchdog
 		var alarms atomic.Int32

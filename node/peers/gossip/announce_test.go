@@ -14,7 +14,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// hop is the longest time that a node takes to announce a received transaction, unless it postpones the announcement.
+// hop is the maximum delay between receiving a transaction and announcing it to peers, if the announcement is not
+// postponed.
 const hop = relayAfter + pollInterval
 
 // meshView lists the peers that are connected to all validators. The value is true if the peer is itself a validator. With
@@ -146,7 +147,7 @@ func surrounded() topology {
 	return nodes
 }
 
-func TestFaultyRelaysDelayOnlyHighVolumeSenders(t *testing.T) {
+func TestPeersThatFailToRelayDelayOnlyTheTransactionsOfBusyMembers(t *testing.T) {
 	network(t, func(t *testing.T) {
 		nodes := surrounded()
 		nodes.start(t)
@@ -172,7 +173,7 @@ func TestTransactionsFromANonValidatorAreRelayedPromptly(t *testing.T) {
 	})
 }
 
-func TestFullMeshUnderLoadAnnouncesEachHashToFewPeers(t *testing.T) {
+func TestEachTransactionIsAnnouncedToOnlyAFewPeersInABusyFullMesh(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const count = 400
 		nodes := fullMesh(16)
@@ -191,7 +192,7 @@ func TestFullMeshUnderLoadAnnouncesEachHashToFewPeers(t *testing.T) {
 
 // Every transaction is announced once or twice, although the send queue is often full, and the mesh membership and the
 // announcement delay change at random.
-func TestNoAnnouncementIsOmitted(t *testing.T) {
+func TestEveryTransactionIsAnnouncedEvenIfTheSendQueueIsOftenFull(t *testing.T) {
 	network(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 0))
 		pool, l := newListPool(), &takes{Peer: mock.NewPeer(net.IPv4(127, 0, 0, 1))}

@@ -42,7 +42,7 @@ func (p *listPool) order() (members []byte) {
 
 // One member floods a congested connection. Later transactions of two other members must still be in the first three
 // messages. In the end, every transaction is sent exactly once.
-func TestFloodDoesNotDelayOthersAtTheSender(t *testing.T) {
+func TestFloodByOneMemberDoesNotDelayOtherMembersInTheSendQueue(t *testing.T) {
 	for name, size := range map[string]int{"small": 1000, "a message each": batchBytes + 1} {
 		t.Run(name, func(t *testing.T) {
 			network(t, func(t *testing.T) {
@@ -79,7 +79,7 @@ func TestFloodDoesNotDelayOthersAtTheSender(t *testing.T) {
 	}
 }
 
-func TestRequestedAndNewTransactionsAlternate(t *testing.T) {
+func TestSenderAlternatesBetweenRequestedAndNewTransactions(t *testing.T) {
 	pool := newListPool()
 	l := &takes{Peer: mock.NewPeer(net.IPv4(127, 0, 0, 1))}
 	p := newPeer(l)
@@ -175,7 +175,7 @@ func TestBacklogSendsEachTransactionOnce(t *testing.T) {
 
 // Once the receive queue has a backlog, one member's flood does not delay other members' transactions from the same
 // peer.
-func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
+func TestFloodByOneMemberDoesNotDelayOtherMembersInTheReceiveQueue(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const size, messages = 1000, 40
 		// With several workers, the order would also depend on the operating system's scheduler.
@@ -207,7 +207,8 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 				place = i
 			}
 		}
-		// The other member's transaction may wait behind the FIFO part of the queue, and about one batch per worker.
+		// Only two things may precede the other member's transaction: the first fifoBytes of the queue, which are served
+		// in arrival order, and about one batch per worker.
 		if most := (fifoBytes + (b.workers+2)*batchBytes) / size; place > most {
 			t.Errorf("it is judged after %d of %d, want %d at most", place, n, most)
 		}
@@ -218,8 +219,9 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 	})
 }
 
-// The receive queue limits the bytes and jobs of each peer. Members that flood it cannot use up a peer's whole limit.
-func TestPerMemberQueuesRespectThePerPeerLimit(t *testing.T) {
+// The receive queue limits how much data from each peer can wait for validation. Members that flood the queue must leave
+// some of that capacity for other members.
+func TestReceiveQueueLimitsEachPeerEvenIfSeveralMembersFloodIt(t *testing.T) {
 	q := newQueue()
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	fill := func(member byte) (bytes int64) {

@@ -20,7 +20,7 @@ func read(in []byte) (*Message, error) {
 	return m, proto.Unmarshal(in, m)
 }
 
-func TestMessageRoundTrip(t *testing.T) {
+func TestGossipMessagesAreUnchangedByEncodingAndDecoding(t *testing.T) {
 	for name, m := range map[string]*Message{
 		"transactions": newTxs([][]byte{{1}, bytes.Repeat([]byte{2}, 300), bytes.Repeat([]byte{3}, 70_000)}),
 		"the largest":  newTxs([][]byte{make([]byte, ledger.MaxTxBytes)}),
@@ -44,7 +44,7 @@ func TestMessageRoundTrip(t *testing.T) {
 	}
 }
 
-// Every release must be able to read these encodings.
+// These encodings must never change, because nodes of different releases exchange them.
 func TestGossipMessageEncodingIsStable(t *testing.T) {
 	for name, test := range map[string]struct {
 		m    *Message

@@ -248,7 +248,7 @@ func (m *member) holds(t *testing.T, what string, want int) {
 	})
 }
 
-// established waits until both ends have greeted each other.
+// established waits until the node has completed the gossip handshake (greeting) with the given number of peers.
 func (m *member) established(t *testing.T, peers int) {
 	t.Helper()
 	ready := func() (n int) {
@@ -262,7 +262,7 @@ func (m *member) established(t *testing.T, peers int) {
 		return n
 	}
 	until(t, func() bool { return ready() == peers }, func() string { return "the peers do not greet each other" })
-	time.Sleep(2 * pollInterval) // lets the poll that saw the greeting finish
+	time.Sleep(2 * pollInterval) // lets the reactor finish handling the greeting
 }
 
 // In a full mesh, each transaction is sent once from its origin to each peer, and is never relayed.
@@ -395,7 +395,7 @@ func TestTransactionsDroppedByAFullQueueAreResent(t *testing.T) {
 	})
 }
 
-func TestQueueIsBoundedInBytes(t *testing.T) {
+func TestReceiveQueueLimitsTheBytesFromOnePeer(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		_, ba := connect(t, a, b)
@@ -438,7 +438,7 @@ func TestBusyConnectionLosesNoTransactions(t *testing.T) {
 }
 
 // Transactions that a full mempool rejects are sent again once it has capacity.
-func TestTransactionsAreResentAfterAFullMempool(t *testing.T) {
+func TestTransactionsRejectedByAFullMempoolAreResentOnceItHasCapacity(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		connect(t, a, b)
@@ -453,7 +453,7 @@ func TestTransactionsAreResentAfterAFullMempool(t *testing.T) {
 
 // Transactions that a node rejects because it is a block behind are sent again. With a single peer, they would
 // otherwise be lost.
-func TestTransactionsRejectedOnStaleStateAreResent(t *testing.T) {
+func TestTransactionsRejectedByALaggingNodeAreResent(t *testing.T) {
 	network(t, func(t *testing.T) {
 		for _, code := range []ledger.Code{ledger.CodeUnknownSender, ledger.CodeSenderInactive, ledger.CodeUnauthorized, ledger.CodeMalformed} {
 			a, b := newMember(t), newMember(t)
@@ -471,7 +471,7 @@ func TestTransactionsRejectedOnStaleStateAreResent(t *testing.T) {
 
 // Transactions that the mempool rejects for exceeding a member's quota are requested again only when the quota has
 // capacity.
-func TestTransactionsAreResentAfterAQuotaRelease(t *testing.T) {
+func TestOverQuotaTransactionsAreResentOnceTheQuotaHasCapacity(t *testing.T) {
 	network(t, func(t *testing.T) {
 		a, b := newMember(t), newMember(t)
 		ab, _ := connect(t, a, b)
@@ -480,7 +480,7 @@ func TestTransactionsAreResentAfterAQuotaRelease(t *testing.T) {
 		b.pool.setQuota(10)
 		a.pool.submit(0, 100)
 		b.holds(t, "quota", 10)
-		time.Sleep(greetInterval + 3*pollInterval) // long enough for another greeting
+		time.Sleep(greetInterval + 3*pollInterval) // long enough for the node to ask its peer to resend
 		if n := ab.txs.Load(); n != 100 {
 			t.Errorf("%d transactions were sent, some of them again", n)
 		}
@@ -491,13 +491,13 @@ func TestTransactionsAreResentAfterAQuotaRelease(t *testing.T) {
 	})
 }
 
-func TestQuotaReleaseDuringARejectionIsNotMissed(t *testing.T) {
+func TestFreedQuotaIsNoticedEvenIfATransactionIsRejectedConcurrently(t *testing.T) {
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	if p.quotaReleased(7) {
 		t.Error("released of nothing")
 	}
-	p.await(7) // a rejection that saw 7 releases, racing with the 8th
-	p.await(8) // a later rejection
+	p.await(7) // a transaction is rejected when quota has been freed 7 times
+	p.await(8) // another is rejected after quota has been freed an 8th time
 	if !p.quotaReleased(8) || p.quotaReleased(9) {
 		t.Error("the release is missed, or counts twice")
 	}
@@ -548,9 +548,9 @@ func TestReceiveQueueServesPeersRoundRobin(t *testing.T) {
 	}
 }
 
-// Requests beyond maxWanted hashes are dropped to bound memory. The peer is then marked to receive all announcements
-// again.
-func TestRequestedHashesAreBounded(t *testing.T) {
+// To bound memory, a node drops a peer's requests beyond maxWanted transactions. It later announces all its transactions
+// to that peer again, so that the peer can repeat the dropped requests.
+func TestPeerCanRequestOnlyALimitedNumberOfTransactionsAtOnce(t *testing.T) {
 	t.Parallel()
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	for range 20 {

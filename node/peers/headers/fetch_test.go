@@ -25,7 +25,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// chain adapts a test chain as a source of proofs.
+// chain wraps chaintest.Chain with the methods needed to build chain proofs.
 type chain struct{ *chaintest.Chain }
 
 func (c chain) ValidatorsSince(height int64) (int64, error) {
@@ -47,7 +47,7 @@ func (j *joined) ValidatorsSince(height int64) (int64, error) {
 	return chaindb.ValidatorsSince(j.states, height)
 }
 
-// join returns a node that starts at the given height, with some earlier headers.
+// join returns the stores of a node that joined from a snapshot at height, and has only the latest `headers` headers.
 func join(t *testing.T, c chain, height, headers int64) *joined {
 	t.Helper()
 	links := chainproof.Links(t.TempDir())
@@ -138,7 +138,7 @@ func TestFetchGetsOldHeadersDespiteFaultyPeers(t *testing.T) {
 }
 
 // Headers that are too old for evidence are not fetched, and an interruption loses nothing.
-func TestFetchResumesAndStopsAtTheEvidenceAge(t *testing.T) {
+func TestFetchResumesAfterInterruptionAndSkipsHeadersTooOldForEvidence(t *testing.T) {
 	const top, known = 350, 10
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
 	j := join(t, c, top, known)
@@ -165,7 +165,7 @@ func TestFetchResumesAndStopsAtTheEvidenceAge(t *testing.T) {
 	}
 }
 
-// Unsolicited responses do not displace the expected one.
+// A flood of unsolicited responses must not cause Fetch to miss the response to its own request.
 func TestFetchIgnoresAFloodOfUnsolicitedResponses(t *testing.T) {
 	const top, known = 350, 50
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
@@ -186,7 +186,7 @@ func TestFetchIgnoresAFloodOfUnsolicitedResponses(t *testing.T) {
 	}
 }
 
-// pruned is a node that prunes its first header whenever earlier ones are requested.
+// pruned is a node whose lowest stored header is at height `first`. The test raises that height to simulate pruning.
 type pruned struct {
 	*joined
 	first atomic.Int64
@@ -212,7 +212,7 @@ func TestFetchEndsIfAllPeersHavePrunedTheHeaders(t *testing.T) {
 	}
 }
 
-// wrongRounds serves every commit under a wrong round.
+// wrongRounds is a chain whose commits all have a wrong round number.
 type wrongRounds struct{ chain }
 
 func (w wrongRounds) LoadBlockCommit(height int64) *types.Commit {

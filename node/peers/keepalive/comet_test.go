@@ -12,7 +12,7 @@ import (
 )
 
 // The reactor relies on CometBFT's concrete node info type and on its count of received bytes.
-func TestCometBFTReportsChannelsAndTraffic(t *testing.T) {
+func TestCometBFTExposesAPeersChannelsAndReceivedByteCount(t *testing.T) {
 	switches := p2p.MakeConnectedSwitches(cometconfig.DefaultP2PConfig(), 2, func(_ int, s *p2p.Switch) *p2p.Switch {
 		s.AddReactor("KEEPALIVE", New(func() ledger.Height { return 7 }))
 		t.Cleanup(func() { _ = s.Stop() })
@@ -32,7 +32,7 @@ func TestCometBFTReportsChannelsAndTraffic(t *testing.T) {
 	}
 }
 
-func TestLegacyTimeoutOutlastsCometBFTsPing(t *testing.T) {
+func TestIdleTimeoutForOlderPeersIsAtLeastTwoCometBFTPingIntervals(t *testing.T) {
 	if ping := conn.DefaultMConnConfig().PingInterval; maxIdleChecksLegacy*interval < 2*ping {
 		t.Errorf("CometBFT pings only every %s", ping)
 	}

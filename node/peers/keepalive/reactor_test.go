@@ -155,7 +155,7 @@ func TestPeersExchangeHeights(t *testing.T) {
 	})
 }
 
-// Every release must be able to read this encoding, even with unknown fields.
+// The encoding of status messages must not change between releases, and decoding must ignore unknown fields.
 func TestKeepaliveStatusEncodingIsStable(t *testing.T) {
 	want := Status{300, 1_800_000_000_000}
 	bytes, err := proto.Marshal(&want)

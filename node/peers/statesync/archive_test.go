@@ -19,7 +19,7 @@ import (
 
 // Fetch prefers a snapshot that leaves no gap after the node's block archive, if the node can safely catch up from it. In
 // every case, the archive ends at block 29, and the validator set changed after block 10.
-func TestFetchPrefersASafeSnapshotThatLeavesNoArchiveGap(t *testing.T) {
+func TestFetchPrefersASnapshotThatLeavesNoGapAfterTheArchivedBlocks(t *testing.T) {
 	type heights = []ledger.Height
 	for name, c := range map[string]struct {
 		offers        heights // the snapshot height that each peer offers

@@ -21,7 +21,7 @@ func paced(t *testing.T, height ledger.Height, chunks, size, seconds int) *scrip
 	t.Helper()
 	var packed bytes.Buffer
 	content := make([]byte, size)
-	w, _ := gzip.NewWriterLevel(&packed, gzip.NoCompression) // the level is valid
+	w, _ := gzip.NewWriterLevel(&packed, gzip.NoCompression) // fails only for an invalid compression level
 	_, err := w.Write(content)
 	hashes := slices.Repeat([]crypto.Hash{sha256.Sum256(content)}, chunks)
 	m := &snapshot.Manifest{Format: snapshot.Format, Height: height, ProofChunks: hashes[:1], StateChunks: hashes[1:]}
@@ -37,13 +37,14 @@ func paced(t *testing.T, height ledger.Height, chunks, size, seconds int) *scrip
 	}}
 }
 
-// withTwin appends a copy of the first peer. Fetch distrusts a much larger snapshot if only one peer offers it.
+// withTwin adds a second peer with the same snapshot as peers[0]. Fetch avoids an unusually large snapshot that only one
+// peer offers.
 func withTwin(peers ...*scripted) []*scripted {
 	twin := *peers[0]
 	return append(peers, &twin)
 }
 
-func TestSlowDownloadYieldsToAnotherPeersSnapshot(t *testing.T) {
+func TestFetchSwitchesToAnotherSnapshotIfTheDownloadIsTooSlow(t *testing.T) {
 	const large = 2 << 20 // just above minBytesPerSecond, at one chunk in 50 s
 	for name, c := range map[string]struct {
 		peers []*scripted

@@ -241,7 +241,8 @@ func (f *fetcher) offer(t *testing.T, p p2p.Peer, height ledger.Height) {
 	}
 }
 
-// Withdrawn offers are discarded, because a peer could otherwise fill memory with new ones.
+// The fetcher forgets snapshots that a peer no longer offers. Otherwise a peer could exhaust memory by changing its
+// offers.
 func TestWithdrawnSnapshotOffersAreDiscarded(t *testing.T) {
 	f, p := newFetcher(Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}), mock.NewPeer(nil)
 	for height := range ledger.Height(5) {
@@ -345,7 +346,7 @@ func TestInterruptedFetchResumes(t *testing.T) {
 	}
 }
 
-func TestFetchWithoutPeersEnds(t *testing.T) {
+func TestFetchCanGiveUpIfNoPeerIsConnected(t *testing.T) {
 	giveUp := errors.New("no peer")
 	err := NewReactor().Fetch(t.Context(), Options{Dir: t.TempDir(), Disconnected: func(silence time.Duration) error {
 		if silence > 0 {

@@ -15,7 +15,7 @@ import (
 
 var errFull = errors.New("the disk is nearly full")
 
-// simulateOnSmallDisk is like simulate, but the disk is full once dir contains 40 chunks of states.
+// simulateOnSmallDisk is like simulate, but reports a full disk once 40 state chunks have been downloaded into dir.
 func simulateOnSmallDisk(t *testing.T, dir string, peers ...*scripted) (ledger.Height, error) {
 	t.Helper()
 	return simulateIn(t, dir, func() error {

@@ -22,7 +22,7 @@ type scripted struct {
 	t          *testing.T
 	f          *fetcher
 	has        *snapshot.Snapshot
-	chunk      []byte                        // if set, every chunk of the snapshot
+	chunk      []byte                        // if set, sent in response to every chunk request
 	act        func(p *scripted, second int) // runs once per simulated second
 	requests   []*ssproto.ChunkRequest
 	offerDue   bool
@@ -87,7 +87,7 @@ func (p *scripted) answer() {
 	p.send(&ssproto.ChunkResponse{Height: r.Height, Index: r.Index, Chunk: chunk})
 }
 
-// refuse responds to all requests with Missing.
+// refuse answers all pending chunk requests by reporting that the chunk is missing.
 func (p *scripted) refuse() {
 	for _, r := range p.requests {
 		p.send(&ssproto.ChunkResponse{Height: r.Height, Index: r.Index, Missing: true})
@@ -97,7 +97,7 @@ func (p *scripted) refuse() {
 
 var errSilence = errors.New("no peer is reachable")
 
-// simulate runs a fetcher for up to an hour of its clock, and returns the restored height.
+// simulate runs a fetcher for up to an hour of simulated time, and returns the height of the restored snapshot.
 func simulate(t *testing.T, peers ...*scripted) (ledger.Height, error) {
 	t.Helper()
 	return simulateIn(t, t.TempDir(), func() error { return nil }, peers...)
@@ -229,7 +229,7 @@ func TestRejectedConnectionsDoNotKeepFetchWaiting(t *testing.T) {
 	}
 }
 
-func TestUnreliableHonestPeerIsUsed(t *testing.T) {
+func TestFetchSucceedsIfThePeerReconnectsOrReplacesItsSnapshot(t *testing.T) {
 	old, newer := made(t, 5), made(t, 9)
 	for name, c := range map[string]struct {
 		act  func(*scripted, int)

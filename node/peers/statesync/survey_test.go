@@ -31,7 +31,7 @@ func forkedHistory(s *snapshot.Snapshot) (*chainproof.History, error) {
 	return &chainproof.History{Blocks: map[int64]crypto.Hash{height: s.Hash}, Sets: sets}, nil
 }
 
-func TestOnlyVerifiedConflictsStopFetch(t *testing.T) {
+func TestFetchReportsAForkOnlyIfBothSnapshotsHaveValidProofs(t *testing.T) {
 	at := func(height ledger.Height) *scripted { return paced(t, height, 3, 1, 1) }
 	acting := func(height ledger.Height, act func(*scripted, int)) *scripted {
 		p := at(height)
@@ -103,7 +103,7 @@ func TestOnlyVerifiedConflictsStopFetch(t *testing.T) {
 
 // The validator set was different from block 11 to 30. One peer offers a snapshot from that period, and another omits the
 // period from its proof, so the two seem to conflict. The error must also list the third, honest peer.
-func TestConflictErrorAlsoListsUninvolvedPeers(t *testing.T) {
+func TestForkErrorAlsoListsPeersThatAreNotPartOfTheConflict(t *testing.T) {
 	f, suspended := newFetcher(Options{}), crypto.Hash{1}
 	for id, sets := range map[p2p.ID][]chainproof.SetSpan{
 		"old":      {{Last: 10}, {Hash: suspended, Last: 20}},

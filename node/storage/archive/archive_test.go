@@ -267,7 +267,7 @@ func repack(t *testing.T, change func([]byte) []byte) func([]byte) []byte {
 	}
 }
 
-func TestArchiveDamageIsDetectedAndNamed(t *testing.T) {
+func TestVerificationDetectsAndDescribesDamageToAnArchive(t *testing.T) {
 	c := newChain(t, 4, 31)
 	const second = "blocks-000000000011-000000000020.gz"
 	replace := func(old, with string) func([]byte) []byte {

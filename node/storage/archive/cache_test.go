@@ -19,7 +19,7 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-// unnoticed makes a change, and restores the modification time of path.
+// unnoticed calls change and then restores the modification time of path, so that path appears unmodified.
 func unnoticed(t *testing.T, path string, change func()) {
 	t.Helper()
 	before := stat(path).ModTime()
@@ -39,7 +39,7 @@ func TestUnchangedManifestIsNotReadAgain(t *testing.T) {
 	must(t, check(t, w.Dir, c))
 }
 
-func TestConfirmNoticesChangesAfterItHasSucceeded(t *testing.T) {
+func TestArchiveCheckFailsIfTheArchiveWasDamagedSinceTheLastCheck(t *testing.T) {
 	c := newChain(t, 1, 31)
 	short, foreign := writer(t.TempDir(), c), writer(t.TempDir(), newChain(t, 2, 31))
 	extend(t, short, 10, 10)
@@ -68,7 +68,7 @@ func TestConfirmNoticesChangesAfterItHasSucceeded(t *testing.T) {
 	}
 }
 
-func TestWriterContinuesAfterAnotherWriter(t *testing.T) {
+func TestWriterAppendsAfterTheBlocksThatAnotherWriterAdded(t *testing.T) {
 	c := newChain(t, 1, 31)
 	w := writer(t.TempDir(), c)
 	extend(t, w, 10, 10)
@@ -80,12 +80,12 @@ func TestWriterContinuesAfterAnotherWriter(t *testing.T) {
 	}
 }
 
-func TestMissingFileIsFoundEvenIfDirectoryMtimeIsUnchanged(t *testing.T) {
+func TestDeletedFileIsDetectedEvenIfTheDirectoryMtimeIsUnchanged(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 1, 11))
 	extend(t, w, 10, 10)
 	a := mustOpen(t, w.Dir)
 	var last Range
-	for height := ledger.Height(11); len(a.Ranges) < sweepFiles+5; height++ { // the node has no reason to read these files
+	for height := ledger.Height(11); len(a.Ranges) < sweepFiles+5; height++ { // adds placeholder files that are never read
 		last = Range{First: height, Last: height, Bytes: 1}
 		a.Ranges = append(a.Ranges, last)
 		put(t, w.Dir, last.fileName(), "")
@@ -94,7 +94,7 @@ func TestMissingFileIsFoundEvenIfDirectoryMtimeIsUnchanged(t *testing.T) {
 	extend(t, w, 10, 10)
 	unnoticed(t, w.Dir, func() { remove(t, w.Dir, last.fileName()) })
 	extend(t, w, 10, 10)
-	for range 3 { // the error must persist while later calls check other files
+	for range 3 { // each call checks only some of the files, but must keep reporting the missing one
 		_, err := w.Extend(10)
 		wantError(t, err, last.fileName()+" is missing")
 	}

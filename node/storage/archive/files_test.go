@@ -18,7 +18,7 @@ func outdated(t *testing.T, c *chain) *Writer {
 	return w
 }
 
-func TestLastHeightCountsFilesMissingFromTheManifest(t *testing.T) {
+func TestArchiveHeightIncludesFilesThatTheManifestDoesNotList(t *testing.T) {
 	dir := outdated(t, newChain(t, 1, 31)).Dir
 	for _, stray := range []string{"blocks-000000000031-000000000040.gz.new", "blocks-31-40.gz", "blocks-000000000031-000000009000.gz"} {
 		put(t, dir, stray, "")

@@ -40,7 +40,7 @@ func TestArchiveVerificationNamesTheMalformedBlock(t *testing.T) {
 
 // Confirm, and Open without a manifest, must accept an archive file whose last block has a non-canonical encoding or a
 // commit with wrong metadata. A faulty proposer can cause both.
-func TestConfirmAndOpenAcceptCommittedMalformedBlocks(t *testing.T) {
+func TestArchiveMayEndWithAMalformedBlockThatValidatorsCommitted(t *testing.T) {
 	for name, faults := range map[string]map[int64]chaintest.Fault{
 		"encoding": {10: {Padded: true}},
 		"round":    {11: {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }}},

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-func TestManifestIsParsedLikeAnyJSON(t *testing.T) {
+func TestManifestParserAcceptsReorderedFieldsAndRejectsInvalidJSON(t *testing.T) {
 	text, err := os.ReadFile("testdata/manifest.json")
 	var want Manifest
 	var fields map[string]any

@@ -8,7 +8,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// A header without a validators hash has an empty hash, like the block ID of a nil vote.
+// A header without a ValidatorsHash hashes to an empty value, which equals the block hash in a nil vote. Nil precommits
+// must still not count as signatures for that block.
 func TestVerifyCommitRejectsNilPrecommits(t *testing.T) {
 	set, keys := types.RandValidatorSet(1, 10)
 	vote, err := types.MakeVote(keys[0], "network", 0, 1, 0, cmtproto.PrecommitType, types.BlockID{}, time.Now())

@@ -152,8 +152,8 @@ func mustOpen(t *testing.T, dir string) *Archive {
 	return a
 }
 
-// The writer accepts a new archive of release 0.2.0, which has only genesis.json. It removes the temporary files of killed
-// writers, and keeps unrelated files.
+// An empty archive created by release 0.2.0 contains only genesis.json, and the writer must accept it. The writer also
+// removes temporary files left by killed writers, and keeps unrelated files.
 func TestArchiveWriterRemovesLeftoverTemporaryFiles(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 1, 11))
 	w.MayStart = false

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestWalkUsesIntactCopiesAndEndsAtTheFirstGap(t *testing.T) {
+func TestReadingSeveralArchivesSkipsDamagedCopiesAndStopsAtAGap(t *testing.T) {
 	c := newChain(t, 1, 52)
 	archiveOf := func(first int64, last ledger.Height) *Archive {
 		c.base = first

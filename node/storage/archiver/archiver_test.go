@@ -29,7 +29,7 @@ func TestArchivingFailsOnANodeWithoutBlocks(t *testing.T) {
 	}
 }
 
-func TestNodeWithBlocksStartsNoArchiveOnAPossibleMountPoint(t *testing.T) {
+func TestExistingNodeCreatesNoArchiveIfItsVolumeMayBeUnmounted(t *testing.T) {
 	t.Parallel()
 	home, mountPoint := t.TempDir(), t.TempDir()
 	if err := os.Mkdir(filepath.Join(home, "volume"), 0o700); err != nil {

@@ -101,7 +101,7 @@ var (
 
 const storedFirst, storedSecond = "files/data/a.db/1.sst@1700000000000000003", "files/data/a.db/2.sst@1700000000000000006"
 
-func TestKeepsTwoGenerationsAndCopiesOnlyNewFiles(t *testing.T) {
+func TestBackupCopiesOnlyNewFilesAndKeepsThePreviousBackup(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "backup")
 	var previous map[string]string
 	for i, c := range []struct {
@@ -171,7 +171,7 @@ func TestInterruptedBackupResumes(t *testing.T) {
 
 // A backup that fails verification must not damage the two previous backups. Its corrupt file has the same path, size and
 // modification time as a good file that is already stored.
-func TestFailedVerificationKeepsBothGenerations(t *testing.T) {
+func TestBackupThatFailsVerificationKeepsTheTwoPreviousBackups(t *testing.T) {
 	dir, corrupt := t.TempDir(), errors.New("corrupt")
 	backUp(t, dir, first)
 	backUp(t, dir, second)
@@ -245,14 +245,14 @@ func TestBackupDoesNotFollowSymlinks(t *testing.T) {
 	}
 }
 
-func TestUnknownDirectoryIsRefusedAndUnchanged(t *testing.T) {
+func TestBackupRefusesToWriteToADirectoryWithUnrecognizedContents(t *testing.T) {
 	for _, c := range []struct {
 		files map[string]string
 		want  string
 	}{
 		{map[string]string{"files/contracts/lease.txt": "text"}, "not empty"},
 		{map[string]string{storedFirst: "one", journalName: `{"first":false}`}, "not empty"},     // the manifest was lost
-		{map[string]string{manifestName: `{"format":1,"network":"x","ranges":[]}`}, "not empty"}, // an archive
+		{map[string]string{manifestName: `{"format":1,"network":"x","ranges":[]}`}, "not empty"}, // a block archive, not a backup
 		{map[string]string{manifestName: "{"}, "not a valid backup manifest"},
 		{map[string]string{manifestName: `{"format":2}`}, "newer tally"},
 		{map[string]string{manifestName: `{"format":1,"files":[{"path":"../x"}]}`}, "outside"},
@@ -269,7 +269,7 @@ func TestUnknownDirectoryIsRefusedAndUnchanged(t *testing.T) {
 	}
 }
 
-func TestSecondWriterIsRefused(t *testing.T) {
+func TestConcurrentBackupToTheSameDirectoryIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	w, err := NewWriter(dir)
 	must(t, err)
@@ -310,7 +310,7 @@ func TestOnlyAbandonedScratchDirectoriesAreRemoved(t *testing.T) {
 	}
 }
 
-func TestLastSuccessMetric(t *testing.T) {
+func TestMetricReportsTheTimeOfTheLastSuccessfulBackup(t *testing.T) {
 	file, registry := LastSuccess(filepath.Join(t.TempDir(), "last-backup")), prometheus.NewRegistry()
 	registry.MustRegister(file)
 	if got, err := registry.Gather(); err != nil || len(got) != 0 {

@@ -33,8 +33,9 @@ func (c alteredChain) LoadBlockCommit(height int64) *types.Commit {
 	return commit
 }
 
-// Blocks accepts malformed blocks that the validators really committed, but detects later changes to the stored data.
-func TestBlockCheckRejectsCorruptionButNotProposerFaults(t *testing.T) {
+// The backup check accepts malformed blocks that the validators really committed, but detects later changes to stored
+// blocks.
+func TestBackupCheckRejectsCorruptionButAcceptsCommittedMalformedBlocks(t *testing.T) {
 	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 9, nil, map[int64]chaintest.Fault{
 		3: {Padded: true},
 		7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height, c.BlockID.Hash = 0, make([]byte, 32) }},

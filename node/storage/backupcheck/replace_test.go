@@ -35,7 +35,7 @@ func (c headers) LoadBlockMeta(height int64) *types.BlockMeta {
 	}
 }
 
-func TestMayReplaceRejectsABackupThatWouldLoseHistory(t *testing.T) {
+func TestNewBackupCannotReplaceAnOldOneIfBlocksWouldBeLost(t *testing.T) {
 	full := &backup.Manifest{Base: 1, Height: 100, Hash: hashOf(100)}
 	released := &backup.Manifest{Height: 100, Hash: hashOf(100)} // release 0.2.0 did not record Base
 	pruned := &backup.Manifest{Height: 100, Hash: hashOf(100), Files: []backup.File{{Path: "data/snapshots/0000000000000000050/manifest.json"}}}
@@ -71,7 +71,7 @@ func TestMayReplaceRejectsABackupThatWouldLoseHistory(t *testing.T) {
 	}
 }
 
-func TestSameNodeRejectsAnotherNodeIDOrNetwork(t *testing.T) {
+func TestBackupOfAnotherNodeOrNetworkIsRejected(t *testing.T) {
 	existing := &backup.Manifest{NodeID: "a", NetworkHash: crypto.Hash{1}}
 	for _, other := range []*backup.Manifest{{NodeID: "b", NetworkHash: crypto.Hash{1}}, {NodeID: "a", NetworkHash: crypto.Hash{2}}} {
 		if SameNode(existing, other) == nil {

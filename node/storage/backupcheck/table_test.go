@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
-func TestTableDetectsDamageToAnyByte(t *testing.T) {
-	// So that its tables have a Bloom filter.
+func TestDamageToAnyByteOfAnSSTableIsDetected(t *testing.T) {
+	// Open the database with OpenCached, so that its SSTables have Bloom filters that the test can corrupt too.
 	db, err := pebbledb.OpenCached("x", t.TempDir(), 0, func(key []byte) int { return len(key) })
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func TestTableDetectsDamageToAnyByte(t *testing.T) {
 	}
 	for i := range intact {
 		flipped, lowest := slices.Clone(intact), slices.Clone(intact)
-		lowest[i] ^= 1 // turns the table's version into another valid one
+		lowest[i] ^= 1 // in the format version field, this flip gives another valid version
 		flipped[i] ^= 1 << (i % 8)
 		for what, damaged := range map[string][]byte{"a flipped bit": flipped, "a flipped lowest bit": lowest, "truncation": intact[:i]} {
 			if err := errors.Join(os.Remove(table), os.WriteFile(table, damaged, 0o600)); err != nil {

@@ -10,9 +10,9 @@ import (
 )
 
 // The test flips every bit of an SSTable's footer, and one bit in every eighth byte of the rest of the file.
-func TestDatabaseDetectsFlippedBits(t *testing.T) {
+func TestDatabaseVerificationDetectsFlippedBits(t *testing.T) {
 	home := t.TempDir()
-	// So that its tables have a Bloom filter.
+	// Open the database with OpenCached, so that its SSTables have Bloom filters that the test can corrupt too.
 	db, err := pebbledb.OpenCached("source", home, 0, func(key []byte) int { return len(key) })
 	if err != nil {
 		t.Fatal(err)

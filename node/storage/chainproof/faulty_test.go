@@ -65,7 +65,7 @@ func TestValidatorChangeIsProvableIfTheNextBlockIsFaulty(t *testing.T) {
 			check(links, c)
 			check(links, withoutHeaders{c})
 
-			// Store the header with its uncorrected commit, as earlier releases did.
+			// Store the header with the wrong commit from the faulty block, as earlier releases did.
 			if err := links.Keep(&types.LightBlock{SignedHeader: chaindb.LoadSignedHeader(c, faultyHeight-1), ValidatorSet: c.Founders}); err != nil {
 				t.Fatal(err)
 			}

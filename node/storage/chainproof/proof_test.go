@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// chain adapts a test chain as a source of proofs.
+// chain wraps chaintest.Chain with the methods needed to build chain proofs.
 type chain struct{ *chaintest.Chain }
 
 func (c *chain) ValidatorsSince(height int64) (int64, error) {
@@ -262,7 +262,7 @@ func marshal(t *testing.T, signed *types.LightBlock) []byte {
 }
 
 // advance computes proposer priorities over many heights without iterating over each one.
-func TestAdvanceMatchesCometBFTProposerPriorities(t *testing.T) {
+func TestFastForwardedProposerPrioritiesMatchCometBFT(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 3))
 	c := newChain(t, r, 1)
 	for range 20 {
@@ -283,7 +283,7 @@ func TestAdvanceMatchesCometBFTProposerPriorities(t *testing.T) {
 	}
 	far := c.Founders.Copy()
 	advance(far, 1<<50)
-	uneven := c.Founders.Copy() // this set's priorities repeat only after months
+	uneven := c.Founders.Copy() // a validator set whose proposer order repeats only after months of blocks
 	for i, v := range uneven.Validators {
 		v.VotingPower = 1_000_000_007 + int64(i)*77_777_777
 	}

@@ -28,9 +28,9 @@ func (h hasty) LoadBlockCommit(height int64) *types.Commit {
 	return commit
 }
 
-// When most commits lack a vote, Links.Until adds blocks that have more signatures. These let Shorten skip more validator
-// set changes.
-func TestBlocksWithMoreSignaturesShortenProofs(t *testing.T) {
+// A light client can skip more validator set changes if a block has more signatures. So if most commits lack a vote,
+// Links.Until adds better-signed blocks, from which Shorten builds a shorter proof.
+func TestProofIsShorterIfItCanUseBlocksWithMoreSignatures(t *testing.T) {
 	c := hasty{newChain(t, rand.New(rand.NewPCG(5, 5)), 400)}
 	links := Links(t.TempDir())
 	signed, err := links.Until(c, 398)

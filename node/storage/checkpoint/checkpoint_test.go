@@ -43,7 +43,7 @@ var longTimeouts = Timeouts{Accept: time.Hour, Complete: time.Hour}
 
 // A backup that runs as root must give its directories and lock files to the node's user. Otherwise the node could not
 // clean up after a killed backup.
-func TestCheckpointByRootIsOwnedByTheNodeUser(t *testing.T) {
+func TestCheckpointCreatedAsRootIsOwnedByTheNodesUser(t *testing.T) {
 	t.Parallel()
 	home := newHome(t)
 	lock(t, home)
@@ -56,7 +56,7 @@ func TestCheckpointByRootIsOwnedByTheNodeUser(t *testing.T) {
 	}))
 }
 
-func TestCreateContinuesOfflineWhenTheLockIsReleased(t *testing.T) {
+func TestCheckpointIsCreatedOfflineOnceTheNodeUnlocksItsStore(t *testing.T) {
 	t.Parallel()
 	home := newHome(t)
 	lock(t, home)
@@ -69,7 +69,7 @@ func TestCreateContinuesOfflineWhenTheLockIsReleased(t *testing.T) {
 	}
 }
 
-func TestCreateReportsLegacyNodeFailures(t *testing.T) {
+func TestCheckpointFailureOnANodeOfAnOlderReleaseIsReported(t *testing.T) {
 	t.Parallel()
 	for want, answer := range map[string]func(dir string) error{
 		"could not create a checkpoint: disk full": func(dir string) error {
@@ -101,7 +101,7 @@ func TestCheckpointNameCannotEscapeItsDirectory(t *testing.T) {
 
 // Lock must keep an unfinished checkpoint: removing it would race with the node's writes, and fail with "directory not
 // empty".
-func TestLockKeepsAnUnfinishedCheckpoint(t *testing.T) {
+func TestLockingTheCheckpointDirectoryKeepsAnUnfinishedCheckpoint(t *testing.T) {
 	t.Parallel()
 	home := newHome(t)
 	unfinished := filepath.Join(home.CheckpointDir(), liveName, "1")

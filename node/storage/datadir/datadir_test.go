@@ -14,7 +14,7 @@ import (
 )
 
 // Unrelated files in the data directory do not prevent startup.
-func TestCheckWritableIgnoresUnrelatedFiles(t *testing.T) {
+func TestWritePermissionCheckIgnoresUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	if err := errors.Join(os.MkdirAll(home.LedgerDir(), 0o700), os.Mkdir(home.DataDir()+"/lost+found", 0), os.Symlink("nowhere", home.DataDir()+"/link"),
@@ -35,7 +35,7 @@ func TestCheckWritableIgnoresUnrelatedFiles(t *testing.T) {
 	}
 }
 
-func TestRemoveStagedKeepsUnrelatedFiles(t *testing.T) {
+func TestRemovingStagedDataKeepsUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	for _, linked := range []bool{false, true} {
 		home := nodehome.Dir(t.TempDir())
@@ -60,7 +60,7 @@ func TestRemoveStagedKeepsUnrelatedFiles(t *testing.T) {
 }
 
 // A node still starts if the cleanup after joining was interrupted.
-func TestInterruptedFinishRestoreCanBeRepeated(t *testing.T) {
+func TestLastStepOfARestoreCanBeRepeatedAfterAnInterruption(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
 	kept := filepath.Join(home.IndexDir(), "kept")
 	for _, file := range []string{kept, filepath.Join(home.JoinDir(), readyName)} {
@@ -79,7 +79,7 @@ func TestInterruptedFinishRestoreCanBeRepeated(t *testing.T) {
 	}
 }
 
-func TestFinishRestoreMovesExistingFilesAside(t *testing.T) {
+func TestRestoreMovesExistingFilesAsideInsteadOfDeletingThem(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	made, err := ResetStaging(home)

@@ -55,7 +55,7 @@ func BenchmarkAgedNode(b *testing.B) {
 
 // cpuOf returns the process's CPU time for some work, including the flushes and compactions that it starts.
 func cpuOf(b *testing.B, work func()) time.Duration {
-	runtime.GC() // the nodes share a heap
+	runtime.GC() // so that collecting the other node's garbage is not measured
 	before := cpuWhenIdle(b)
 	work()
 	return cpuWhenIdle(b) - before

@@ -216,7 +216,7 @@ func (c *chain) operation(sender crypto.Address) ledger.Operation {
 	return &ledger.Transfer{Legs: legs}
 }
 
-// holdOperation returns a random operation on a hold, or usually nil.
+// holdOperation returns a random operation on a hold, or nil if it picks none.
 func (c *chain) holdOperation(sender, asset crypto.Address) ledger.Operation {
 	what := c.random.IntN(6)
 	if what < 2 {

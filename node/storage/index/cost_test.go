@@ -72,7 +72,7 @@ func indexOf(t *testing.T, dir string, c *chain, blocks ...*ledger.ExecutedBlock
 	return x
 }
 
-func TestIndexLooksForDuplicatesOnlyIfTheNonceIsUnspent(t *testing.T) {
+func TestIndexChecksForADuplicateOnlyIfTheTransactionSpentNoNonce(t *testing.T) {
 	c := newChain(t, 1)
 	x := indexOf(t, t.TempDir(), c)
 	defer x.Close()
@@ -89,7 +89,7 @@ func TestIndexLooksForDuplicatesOnlyIfTheNonceIsUnspent(t *testing.T) {
 
 // Open counts the index's keys to detect damage. A transaction that appears in two blocks must not cause a false alarm,
 // and must not hide a missing key.
-func TestKeyCountCheckHandlesATransactionInTwoBlocks(t *testing.T) {
+func TestIntegrityCheckStaysAccurateIfATransactionIsInTwoBlocks(t *testing.T) {
 	c := newChain(t, 1)
 	first, second := c.payments(1, 3), c.payments(2, 1)
 	second.Txs[0] = first.Txs[0]

@@ -47,7 +47,7 @@ func TestIndexIsIdenticalWithOrWithoutLedgerStateReads(t *testing.T) {
 	}
 }
 
-func TestHaveHistoryFindsAddressesInFlushedSSTables(t *testing.T) {
+func TestAddressesWithHistoryAreFoundAfterTheIndexIsFlushedToDisk(t *testing.T) {
 	c := newChain(t, 46)
 	dir, _ := closedIndex(t, c, 10)
 	x, stop := follow(t, dir, c) // opening flushes Pebble's write-ahead log to an SSTable

@@ -43,7 +43,7 @@ func written(t *testing.T, golden string) (dir string) {
 
 // An index of an older format is rebuilt from the blocks, with a log message. Another network's index is left
 // unchanged.
-func TestAnOlderFormatIsRebuilt(t *testing.T) {
+func TestIndexInAnOlderFormatIsRebuiltFromTheBlocks(t *testing.T) {
 	c := newChain(t, 20)
 	_, all := closedIndex(t, c, 4)
 	dir := written(t, "format1.golden")
@@ -79,9 +79,9 @@ func TestAnOlderFormatIsRebuilt(t *testing.T) {
 	mustNotWarn(t, dir, c)
 }
 
-// A released index format is migrated in place, even if the blocks are pruned. The migration survives a kill between
-// any two batches.
-func TestReferenceKeyMigrationSurvivesACrash(t *testing.T) {
+// An index written by an earlier release is migrated in place, even if the blocks are pruned. The migration survives a
+// crash between any two write batches.
+func TestInPlaceIndexMigrationSurvivesACrash(t *testing.T) {
 	c := newChain(t, 20)
 	_, all := closedIndex(t, c, 4)
 	o := c.options()
@@ -150,7 +150,7 @@ func (b *mortalBatch) Write() error {
 }
 
 // The golden index of the current format opens without migration.
-func TestTheGoldenIndexOpens(t *testing.T) {
+func TestIndexInTheCurrentFormatOpensWithoutMigration(t *testing.T) {
 	c := newChain(t, 20)
 	mustNotWarn(t, written(t, "format.golden"), c)
 }

@@ -15,7 +15,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 // The index's keys and values must match the golden file. record.go describes the format.
-func TestGoldenFormat(t *testing.T) {
+func TestGoldenIndexKeysAndValuesAreUnchanged(t *testing.T) {
 	_, all := closedIndex(t, newChain(t, 20), 4)
 	var out strings.Builder
 	seen := map[byte]bool{}

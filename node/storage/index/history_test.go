@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// happening is a transaction, or a block's own events, in the reference model against which history queries are checked.
+// happening is one entry of the expected history: either a transaction or the block-level events of one block.
 type happening struct {
 	at     ledger.Place
 	sender crypto.Address
@@ -53,7 +53,7 @@ func (h *happening) concerns(q Query) bool {
 	return q.Account != nil && h.sender == *q.Account
 }
 
-// modelled returns the expected result of Places.
+// modelled returns the positions that Index.Places should return for q, computed by scanning all entries.
 func modelled(all []happening, q Query) (places []ledger.Place) {
 	for _, h := range all {
 		if h.concerns(q) && h.at.Compare(q.From) >= 0 && h.at.Compare(q.To) <= 0 {
@@ -207,7 +207,7 @@ func TestReceiptLookupsByBlockHashAndPositionAgree(t *testing.T) {
 }
 
 // A search by payment reference matches only the exact text, and never a prefix.
-func TestReferencesMatchOnlyExactly(t *testing.T) {
+func TestSearchByPaymentReferenceMatchesOnlyTheExactText(t *testing.T) {
 	c := newChain(t, 45)
 	x, err := Open(t.TempDir(), c.options())
 	if err != nil {

@@ -204,7 +204,7 @@ func TestWaitReceiptReturnsOnlyAfterTheIndexHeightAdvances(t *testing.T) {
 	}
 }
 
-func TestWaitEndsWithItsContext(t *testing.T) {
+func TestWaitingForAReceiptOrHeightStopsIfTheContextIsCancelled(t *testing.T) {
 	c := newChain(t, 4)
 	x, stop := follow(t, t.TempDir(), c)
 	defer stop()

@@ -76,7 +76,7 @@ func (c *chain) compareOpening(x *Index) {
 	}
 }
 
-func TestSuccessorIndexStartsFromTheOpeningState(t *testing.T) {
+func TestIndexOfASuccessorNetworkStartsFromTheInheritedState(t *testing.T) {
 	const top = 15
 	c, o := successorOf(t, 51, 300)
 	dir := t.TempDir()
@@ -84,7 +84,7 @@ func TestSuccessorIndexStartsFromTheOpeningState(t *testing.T) {
 	growTo(t, x, c, top)
 	stop()
 
-	o.Successor = &Successor{} // a restart would panic if it loaded the state or the events
+	o.Successor = &Successor{} // its functions are nil, so the restart panics if it reloads the inherited state
 	x, stop = followSource(t, dir, o, c)
 	defer stop()
 	if info, _, _ := x.AccountAt(c.keys[0].Address(), 0); info.NextNonce == 0 {
@@ -106,7 +106,7 @@ func TestSuccessorIndexStartsFromTheOpeningState(t *testing.T) {
 	}
 }
 
-func TestSuccessorIndexKeepsTheOpeningEventsWhenPruned(t *testing.T) {
+func TestPruningKeepsTheGenesisEventsOfASuccessorNetwork(t *testing.T) {
 	const base, top = 4, 6
 	c, o := successorOf(t, 52, 300)
 	pruned, stop := followSource(t, t.TempDir(), o, c)
@@ -138,7 +138,7 @@ func TestSuccessorIndexKeepsTheOpeningEventsWhenPruned(t *testing.T) {
 	}
 }
 
-func TestSuccessorIndexRollsBackItsFirstBlock(t *testing.T) {
+func TestIndexCanUndoTheFirstBlockOfASuccessorNetwork(t *testing.T) {
 	c, o := successorOf(t, 53, 0)
 	x, err := Open(t.TempDir(), o)
 	if err != nil {
@@ -151,9 +151,10 @@ func TestSuccessorIndexRollsBackItsFirstBlock(t *testing.T) {
 	}
 }
 
-func TestInterruptedSuccessorIndexIsRebuilt(t *testing.T) {
+func TestIndexOfASuccessorNetworkIsRebuiltIfItsCreationWasInterrupted(t *testing.T) {
 	c, o := successorOf(t, 54, 0)
-	c.genesis.Changes = append(make([]ledger.Change, startBatchSize-5), c.genesis.Changes...) // five records fit in the first batch
+	// Padding: only five real records are in the first write batch.
+	c.genesis.Changes = append(make([]ledger.Change, startBatchSize-5), c.genesis.Changes...)
 	dir := t.TempDir()
 	events := o.Successor.Events
 	failure := errors.New("interrupted")

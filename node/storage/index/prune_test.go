@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// atBase normalises an index dump for comparison. In balance, account and asset keys, it raises any height below base to
-// base.
+// atBase makes two index dumps comparable. Balance, account and asset keys contain a height; atBase replaces heights below
+// base with base.
 func atBase(all table, base ledger.Height) table {
 	out := table{}
 	for k, v := range all {
@@ -22,7 +22,7 @@ func atBase(all table, base ledger.Height) table {
 }
 
 // An index that is pruned to a height must equal an index that started from a snapshot at that height.
-func TestPrune(t *testing.T) {
+func TestPrunedIndexEqualsAnIndexBuiltFromASnapshot(t *testing.T) {
 	for _, seed := range []uint64{41, 42, 43} {
 		c := newChain(t, seed)
 		for range 30 {

@@ -9,7 +9,7 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 )
 
-// startAt returns the starting point for an index of the blocks above height.
+// startAt returns the state at height, from which an index can start as if from a snapshot.
 func (c *chain) startAt(height int) *Start {
 	b := c.blocks[height-1]
 	return &Start{
@@ -72,7 +72,7 @@ func TestIndexCanStartFromASnapshot(t *testing.T) {
 }
 
 // If the starting state cannot be read, no index is created, and the next attempt starts over.
-func TestUnreadableStartStateCreatesNoIndex(t *testing.T) {
+func TestNoIndexIsCreatedIfTheInitialStateCannotBeRead(t *testing.T) {
 	c := newChain(t, 32)
 	for range 5 {
 		c.grow()

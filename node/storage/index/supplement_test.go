@@ -231,7 +231,7 @@ func checkAgainstJoinedIndex(t *testing.T, x *Index, c *chain) {
 	}
 }
 
-func TestLostPaymentAndDebitKeysAreBackfilled(t *testing.T) {
+func TestMissingIndexEntriesForPaymentsAndDebitsAreBackfilled(t *testing.T) {
 	c := newTaggedChain(t, 1)
 	dir, all := closedIndex(t, c, 10)
 	keys := slices.Sorted(maps.Keys(all))
@@ -314,7 +314,7 @@ func TestDebitQueryScansOnlyRecentNonces(t *testing.T) {
 	}
 }
 
-func TestUntaggedTransfersAddNoPaymentOrDebitKeys(t *testing.T) {
+func TestTransfersWithoutAnIdempotencyTagAddNoExtraIndexEntries(t *testing.T) {
 	c := newChain(t, 1)
 	x := indexOf(t, t.TempDir(), c, c.payments(1, 50))
 	defer x.Close()

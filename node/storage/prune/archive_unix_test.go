@@ -130,8 +130,8 @@ func cpuMs(t testing.TB, work func()) float64 {
 	return float64(after.Utime.Nano()+after.Stime.Nano()-before.Utime.Nano()-before.Stime.Nano()) / 1e6
 }
 
-// BenchmarkLongArchive compares the CPU time of archiving and pruning 1,000 blocks with a hundred and with a million
-// archive files. The blocks are tiny and in memory, so the archive's share is larger than in a real node.
+// BenchmarkLongArchive measures the CPU time to archive and prune 1,000 blocks. It compares an archive of 100 files with
+// one of a million files. The blocks are tiny and in memory, so the relative difference is larger than on a real node.
 func BenchmarkLongArchive(b *testing.B) {
 	const rounds = 3
 	files, blocks := 1_000_000, ledger.Height(archive.RangeBlocks)

@@ -33,7 +33,7 @@ func (c hourly) LoadBlockMeta(height int64) *types.BlockMeta {
 
 // The pruner keeps blocks from a snapshot's height on. It picks the latest snapshot that keeps every block needed by the
 // retention setting, the block readers and the archive.
-func TestPruningChoosesTheBaseSnapshot(t *testing.T) {
+func TestPruningStopsAtTheLatestSnapshotThatKeepsAllNeededBlocks(t *testing.T) {
 	const top = 1000
 	for name, test := range map[string]struct {
 		keep    config.Keep
@@ -167,7 +167,7 @@ func (s *results) PruneStates(from, to, _ int64) error {
 
 // If a crash or an error leaves the execution results of pruned blocks in the state store, a later pruning step removes
 // them.
-func TestLeftoverResultsArePrunedLater(t *testing.T) {
+func TestBlockResultsLeftByAnInterruptedPruningAreDeletedLater(t *testing.T) {
 	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
 	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
 	for h := int64(201); h <= 1000; h++ {
@@ -195,7 +195,7 @@ func TestLeftoverResultsArePrunedLater(t *testing.T) {
 
 // The index can start later than the block store, if it was rebuilt from a newer snapshot. The pruner must still keep all
 // blocks that the retention setting requires.
-func TestBlocksAreRetainedEvenIfTheIndexStartsLater(t *testing.T) {
+func TestPrunerRespectsRetentionEvenIfTheIndexLacksTheOlderBlocks(t *testing.T) {
 	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
 	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
 	blocks := &killed{base: 200}
@@ -242,7 +242,7 @@ func TestPruningKeepsValidatorSetsForEvidence(t *testing.T) {
 	}
 }
 
-// archived is an archive that records which blocks it was asked to confirm.
+// archived is a fake archive that records the block ranges passed to Confirm.
 type archived struct {
 	sealed      ledger.Height
 	first, last ledger.Height

@@ -66,7 +66,7 @@ func TestScrubResumesAfterARestart(t *testing.T) {
 	})
 }
 
-func TestFileThatIsBeingDeletedIsNotDamaged(t *testing.T) {
+func TestFileThatIsBeingDeletedIsNotReportedAsDamaged(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		data := withDamaged(t, "snapshots/1")
 		time.AfterFunc(confirmAfter/2, func() { _ = os.RemoveAll(data.Home.SnapshotsDir()) })

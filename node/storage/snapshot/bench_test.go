@@ -23,7 +23,7 @@ import (
 
 var accounts = flag.Int("accounts", 1_000_000, "how many accounts the benchmarks have")
 
-// million is a store with a million accounts, each with a balance. Close it.
+// million is a store with a million accounts, each with a balance. The caller must close it.
 type million struct {
 	*store.Store
 	network *ledger.Network

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
-// runKeeper runs a keeper of a small state at height 7 until the test ends.
+// runKeeper runs a snapshot Keeper until the test ends. Its ledger has a small state at height 7.
 func runKeeper(t *testing.T, o Options) *Keeper {
 	tree, err := smt.Build(7, rows(10))
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestRemoveKeepsOtherFiles(t *testing.T) {
+func TestRemovingASnapshotKeepsUnrelatedFiles(t *testing.T) {
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
 	names := []string{manifestName, fileName(stateStream, 0), fileName(proofStream, 1) + ".new", "notes.txt"}
 	err := os.Symlink(dir, link)

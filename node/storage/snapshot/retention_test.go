@@ -13,12 +13,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// takenAt returns a snapshot of a chain with one block per second.
+// takenAt returns a snapshot at height h, with a timestamp of h seconds.
 func takenAt(h ledger.Height) *Snapshot {
 	return &Snapshot{Manifest: &Manifest{Height: h, Time: ledger.UnixTime(h)}}
 }
 
-func TestRetentionKeepsNewestSnapshotsAndPruningPoints(t *testing.T) {
+func TestRetentionKeepsTheNewestSnapshotsAndThoseNeededForPruning(t *testing.T) {
 	for name, test := range map[string]struct {
 		base ledger.Height
 		keep uint64
@@ -45,7 +45,7 @@ func TestRetentionKeepsNewestSnapshotsAndPruningPoints(t *testing.T) {
 
 // New snapshots never postpone the pruning that NextPruning has announced. Once pruning has been enabled for a full
 // retention period, the node keeps at most 125% of that period, plus one snapshot interval.
-func TestPruningHappensAsAnnounced(t *testing.T) {
+func TestNewSnapshotsDoNotPostponeTheNextScheduledPruning(t *testing.T) {
 	const interval, retained = 7, 1000
 	for _, r := range []Retention{
 		{config.Keep{Blocks: retained}, 10}, {config.Keep{Period: retained * time.Second}, 10}, {config.Keep{Blocks: 1}, retained},
@@ -69,7 +69,7 @@ func TestPruningHappensAsAnnounced(t *testing.T) {
 	}
 }
 
-func TestEachPruningIsLoggedOnce(t *testing.T) {
+func TestEachUpcomingPruningIsLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	k := &Keeper{Options: Options{Log: slog.New(slog.NewTextHandler(&log, nil))}, all: []*Snapshot{takenAt(60), takenAt(120)}}
 	k.Retention = Retention{config.Keep{Period: time.Hour}, 10}

@@ -14,7 +14,7 @@ import (
 
 func TestChunkRequestsCannotFillTheLog(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
-		// Only chunk 0 is valid; its file is missing.
+		// Chunk 0 should exist, so its missing file is logged once. The other indexes are out of range and are not logged.
 		for chunk, want := range map[uint32]int{0: 1, 1: 0, math.MaxUint32: 0} {
 			var log strings.Builder
 			k := &Keeper{Options: Options{Log: slog.New(slog.NewTextHandler(&log, nil))}}

@@ -146,7 +146,7 @@ func TestChangedOrTruncatedSnapshotFileIsDetected(t *testing.T) {
 		}
 		for at := range whole {
 			if name != manifestName && at >= 4 && at < 10 {
-				continue // gzip's timestamp and OS fields
+				continue // gzip's timestamp and OS fields do not affect the content
 			}
 			damaged := bytes.Clone(whole)
 			damaged[at] ^= 0x11

@@ -174,7 +174,7 @@ func TestPeerIsDisconnectedOnlyIfItsBlockHashDiffers(t *testing.T) {
 	pruned, forged := other.extended(t, "", 9), common.extended(t, "forged", 6)
 	pruned.base = 8
 	adjacent := other.extended(t, "", 9)
-	adjacent.base = 7 // the peer will send votes for this block, and has pruned its parent
+	adjacent.base = 7 // the peer has pruned every block up to 6, the local height
 	forged.commits[5].Signatures[0].Signature[0]++
 	forged = forged.extended(t, "forged", 9)
 	for name, c := range map[string]struct {
@@ -199,7 +199,7 @@ func TestPeerIsDisconnectedOnlyIfItsBlockHashDiffers(t *testing.T) {
 			sent = append(sent, l.send(other.vote(7, 2))...)
 			advance(disconnectAfter)
 			if c.diverged > c.stored {
-				advance(searchTimeout) // the peer does not answer the search for evidence
+				advance(searchTimeout) // lets the search for the first forked block time out
 			}
 			if c.diverged == 1 {
 				sent = nil
@@ -376,7 +376,7 @@ func TestAddPeerDoesNotWaitForABlockedReactor(t *testing.T) {
 	}
 }
 
-func TestMessageEncoding(t *testing.T) {
+func TestForkCheckEncodingIsStableAndMalformedMessagesAreRejected(t *testing.T) {
 	encoded, err := (&message{kind: kindRequest, height: 200}).Marshal()
 	if got := fmt.Sprintf("%x", encoded); err != nil || got != "0100000000000000c8" {
 		t.Errorf("encoded %s, %v", got, err)
@@ -402,7 +402,7 @@ func TestDroppedRequestForABlockIsRepeated(t *testing.T) {
 	}
 }
 
-func TestQueuedBytesIncludesSliceHeaderOverhead(t *testing.T) {
+func TestSizeOfAQueuedMessageIncludesItsSliceHeaders(t *testing.T) {
 	const aunts, sliceHeader = 100_000, 24
 	part := &cmtcons.BlockPart{}
 	part.Part.Proof.Aunts = make([][]byte, aunts)

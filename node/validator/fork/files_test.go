@@ -10,7 +10,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-func TestEvidenceIsBoundedAndNeverReplaced(t *testing.T) {
+func TestForkEvidenceFilesAreLimitedInNumberAndNeverOverwritten(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "conflicts")
 	for i := range 2 * maxConflicts {
 		for height := range int64(2) {
@@ -24,7 +24,7 @@ func TestEvidenceIsBoundedAndNeverReplaced(t *testing.T) {
 	}
 }
 
-func TestChainStartedMarkerIsPerNetworkAndCountsIfDamaged(t *testing.T) {
+func TestChainCountsAsStartedIfItsMarkerFileMatchesOrIsCorrupt(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "chain-started")
 	marker := func(network, state string) Marker {
 		m, err := NewMarker(file, &types.GenesisDoc{ChainID: network, AppState: []byte(state)})

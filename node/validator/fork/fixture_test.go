@@ -31,7 +31,7 @@ type chain struct {
 	commits []*types.Commit
 }
 
-// extended returns a copy of c that ends at height. name distinguishes the new blocks.
+// extended returns a copy of c with new blocks up to height. Different names produce different blocks, and thus forks.
 func (c *chain) extended(t testing.TB, name string, height int64) *chain {
 	t.Helper()
 	kept := min(height, c.Height())

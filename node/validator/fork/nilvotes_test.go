@@ -10,7 +10,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// nilCommit returns the precommits of a failed round, marked as votes for a block.
+// nilCommit returns a commit made of nil precommits that are falsely flagged as votes for a block.
 func nilCommit(t *testing.T, height int64) *types.Commit {
 	commit := &types.Commit{Height: height}
 	for i, key := range keys {
@@ -41,7 +41,7 @@ func TestNilPrecommitsAreNotStoredAsForkEvidence(t *testing.T) {
 	}
 }
 
-func TestStoredNilPrecommitsRaiseNoAlarm(t *testing.T) {
+func TestStoredNilPrecommitsAreNotReportedAsAFork(t *testing.T) {
 	ours, other := new(chain).extended(t, "ours", 3), new(chain).extended(t, "other", 4)
 	options := newGuard(t, ours).options
 	peer := peerID

@@ -11,7 +11,7 @@ import (
 
 // The two forks have different validators after their first differing block, so only that block gives verifiable evidence.
 // The binary search for it must continue across reconnections.
-func TestSearchFindsTheFirstDifferenceAcrossConnections(t *testing.T) {
+func TestSearchFindsTheFirstForkedBlockDespiteReconnections(t *testing.T) {
 	const height = 9
 	ours := new(chain).extended(t, "ours", height)
 	later, _ := types.RandValidatorSet(1, 10)
@@ -41,7 +41,7 @@ func TestSearchFindsTheFirstDifferenceAcrossConnections(t *testing.T) {
 	}
 }
 
-func TestPeerChainMatchesOnlyIfItsLatestBlockWasCompared(t *testing.T) {
+func TestPeerCountsAsOnTheSameChainOnlyIfItsLatestBlockWasChecked(t *testing.T) {
 	ours := new(chain).extended(t, "ours", 3)
 	for height, matched := range map[int64]bool{0: true, 2: true, 3: true, 4: false} {
 		clocktest.Run(t, func(t *testing.T) {

@@ -37,7 +37,7 @@ func firstPart(t *testing.T, block *types.Block) proto.Message {
 	return &cmtcons.BlockPart{Height: block.Height, Part: *part}
 }
 
-func TestCleanWALRemovesVotesOnlyIfTheyCommitAForkedBlock(t *testing.T) {
+func TestVotesAreRemovedFromTheWALOnlyIfTheyCommitAForkedBlock(t *testing.T) {
 	common := new(chain).extended(t, "common", 2)
 	ours, other := common.extended(t, "ours", 3), common.extended(t, "other", 4)
 	next := ours.extended(t, "ours", 4)
@@ -90,7 +90,7 @@ func TestCleanWALRemovesVotesOnlyIfTheyCommitAForkedBlock(t *testing.T) {
 
 // This package relies on CometBFT's unexported WAL record format and file naming, so test it against a WAL that CometBFT
 // wrote.
-func TestReadsCometBFTsWAL(t *testing.T) {
+func TestForkCheckCanReadAWALWrittenByCometBFT(t *testing.T) {
 	head := filepath.Join(t.TempDir(), "wal")
 	wal, err := consensus.NewWAL(head)
 	must(t, err)
@@ -110,7 +110,7 @@ func TestReadsCometBFTsWAL(t *testing.T) {
 	}
 }
 
-func TestCleanWALNeedsLittleMemory(t *testing.T) {
+func TestCleaningALargeWALNeedsLittleMemory(t *testing.T) {
 	common := new(chain).extended(t, "common", 2)
 	ours, other := common.extended(t, "ours", 3), common.extended(t, "other", 4)
 	var data []byte

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestDialAllowsForSlowLookups(t *testing.T) {
+func TestDialSucceedsEvenIfTheDNSLookupIsSlow(t *testing.T) {
 	node, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-func TestNewSignerIDsCannotFillTheLog(t *testing.T) {
+func TestRejectedSignersCannotFloodTheLogByChangingTheirIDs(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()

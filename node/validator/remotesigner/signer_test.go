@@ -146,7 +146,7 @@ func TestKeeperNeverDoubleSigns(t *testing.T) {
 // If the last-sign state cannot be saved, neither that signature nor any later one is released.
 func TestKeeperStopsSigningIfItsStateCannotBeSaved(t *testing.T) {
 	k, file := newKeeper(t)
-	if err := errors.Join(os.RemoveAll(file), os.Mkdir(file, 0o700)); err != nil { // a file cannot replace a directory
+	if err := errors.Join(os.RemoveAll(file), os.Mkdir(file, 0o700)); err != nil { // a directory at this path makes saving fail
 		t.Fatal(err)
 	}
 	v := vote(cmtproto.PrevoteType, 1, 0, 1, 10)
@@ -165,7 +165,7 @@ func TestKeeperStopsSigningIfItsStateCannotBeSaved(t *testing.T) {
 type nodeEnd struct {
 	key    ed25519.PrivKey
 	client *Client
-	log    bytes.Buffer // to be read once the client is closed
+	log    bytes.Buffer // not synchronized: read it only after closing the client
 }
 
 func newNode(t *testing.T, public stded25519.PublicKey, id p2p.ID) *nodeEnd {
@@ -262,7 +262,7 @@ func TestNodeRejectsASignerWithTheWrongKeyNetworkOrID(t *testing.T) {
 			var err error
 			for began := time.Now(); !errors.Is(err, ErrWrongSigner) && time.Since(began) < patience; time.Sleep(time.Millisecond) {
 				ctx, cancel := context.WithCancel(t.Context())
-				cancel() // only poll, because WaitReady would keep waiting for the right signer
+				cancel() // makes WaitReady return at once instead of waiting for a valid signer
 				err = e.client.WaitReady(ctx)
 			}
 			if !errors.Is(err, ErrWrongSigner) || !strings.Contains(err.Error(), test.want) {
@@ -425,7 +425,7 @@ func TestUnresponsiveSignerIsReplaced(t *testing.T) {
 	}
 }
 
-// stuckKey signs once stuck is closed.
+// stuckKey is a key whose Sign method blocks until the stuck channel is closed.
 type stuckKey struct {
 	key   crypto.Signer
 	stuck chan struct{}
@@ -461,7 +461,7 @@ func TestSignerExitsIfItsHSMIsUnavailable(t *testing.T) {
 }
 
 // A signer without a configured network can sign a member card. It refuses a vote that is submitted as a card.
-func TestSignerSignsMemberCardsButNotDisguisedVotes(t *testing.T) {
+func TestSignerRefusesAVoteDisguisedAsAMemberCard(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNodeOf(t, CardChain, k.Public(), "")
 	serve(t, k, ed25519.GenPrivKey(), "", e.addressed())

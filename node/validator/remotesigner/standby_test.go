@@ -49,7 +49,7 @@ func (c *cosigner) serve(ctx context.Context, s *Server, link *connection) {
 			c.votes.Add(1)
 		}
 		response, _ := s.answer(link, request)
-		_ = link.send(response, patience) // the next read fails too
+		_ = link.send(response, patience) // if the connection is broken, the next read fails and ends this loop
 	}
 }
 
@@ -63,7 +63,7 @@ func until(t *testing.T, what string, condition func() bool) {
 }
 
 // Standby cosigners keep their connections, sign nothing, and take over from one that stops or hangs.
-func TestStandbySignersTakeOver(t *testing.T) {
+func TestStandbySignerTakesOverIfTheActiveSignerStopsOrHangs(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")

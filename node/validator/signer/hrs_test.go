@@ -9,7 +9,7 @@ import (
 )
 
 // CometBFT does not export the step numbers of its last-sign state, so check that this package's copies match.
-func TestStepsMatchCometBFT(t *testing.T) {
+func TestSigningStepNumbersMatchThoseOfCometBFT(t *testing.T) {
 	file := privval.GenFilePV("", filepath.Join(t.TempDir(), "state.json"))
 	check := func(want HRS, err error) {
 		t.Helper()

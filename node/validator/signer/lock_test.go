@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// others are three more validators with equal power. A quorum needs all three, because two have only exactly two thirds.
+// others is a set of three validators with equal power. A quorum needs more than two thirds of the power, so all three.
 var others, otherKeys = types.RandValidatorSet(3, 10)
 
 // consensus resets the simulated round state, and returns a Consensus that uses it.
@@ -155,7 +155,7 @@ func TestVotingPausesUnlessTheWALRestoresTheConsensusLock(t *testing.T) {
 			v.start()
 			v.must(prevote, 20, 3, 2)
 
-			v.check(os.Remove(v.path("lock"))) // the earlier Resume must not cover a second loss of the consensus lock
+			v.check(os.Remove(v.path("lock"))) // losing the saved consensus lock again must pause voting again
 			v.start()
 			v.withholds(prevote, 20, 4)
 			v.check(Resume(v.path("hold"), 19, 20))
@@ -187,7 +187,7 @@ func TestVotingPausesIfTheWALIsStaleOrFromAnotherNode(t *testing.T) {
 	}
 }
 
-func TestSkippedRoundPausesVotingUnlessTheWALHasAQuorum(t *testing.T) {
+func TestVotingPausesIfTheWALLacksTheQuorumThatJustifiedARoundSkip(t *testing.T) {
 	for votes, paused := range map[int]bool{2: true, 3: false} {
 		v := newValidator(t)
 		v.LockFile = v.path("unused")
@@ -202,7 +202,7 @@ func TestSkippedRoundPausesVotingUnlessTheWALHasAQuorum(t *testing.T) {
 	}
 }
 
-func TestWALDamageAfterResumePausesVotingAgain(t *testing.T) {
+func TestNewWALDamagePausesVotingAgainAfterTheOperatorResumedIt(t *testing.T) {
 	v := newValidator(t)
 	v.restore()
 	v.withholds(prevote, 20, 0)

@@ -88,7 +88,7 @@ func (g *lockGame) step(t *rapid.T) {
 	case "nothing":
 		return
 	case "flood":
-		g.lock.since = time.Time{} // makes the round count as slow, as it would during a flood
+		g.lock.since = time.Time{} // simulates a long round, in which the consensus lock is saved to disk
 		g.SaveSlowRound()
 		g.overflow()
 	case "delete the record":

@@ -24,7 +24,7 @@ func goldenLockRecord() (LockRecord, types.Address) {
 	}, address
 }
 
-func TestLockRecordKeepsItsFormat(t *testing.T) {
+func TestSavedConsensusLockMatchesTheGoldenFile(t *testing.T) {
 	v := newValidator(t)
 	want, address := goldenLockRecord()
 	v.check(want.write(v.path("lock"), chainID, address))
@@ -37,7 +37,7 @@ func TestLockRecordKeepsItsFormat(t *testing.T) {
 	}
 }
 
-func TestCorruptLockRecordNeverDecodesToWrongValues(t *testing.T) {
+func TestCorruptConsensusLockFileNeverDecodesToWrongValues(t *testing.T) {
 	want, _ := goldenLockRecord()
 	golden, err := os.ReadFile(goldenLockFile)
 	if err != nil {

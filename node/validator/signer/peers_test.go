@@ -34,7 +34,7 @@ func someVote(t testing.TB) *types.Vote {
 	}
 }
 
-func TestSignerPeerMessageEncoding(t *testing.T) {
+func TestVoteQueriesAndAnswersRoundTripAndMalformedOnesAreRejected(t *testing.T) {
 	vote := someVote(t)
 	large := *vote
 	large.Extension = make([]byte, maxMessageBytes)
@@ -108,7 +108,8 @@ func FuzzLog(tf *testing.F) {
 		if err := errors.Join(os.WriteFile(file, in, 0o600), wal.Scan(file, func(m *cmtcons.WALMessage, _ bool) { o.visit(m) }, nil)); err != nil {
 			t.Fatal(err)
 		}
-		if timed := new(cmtcons.TimedWALMessage); timed.Unmarshal(in) == nil { // the fuzzer cannot guess a checksum
+		// Bypasses the checksum, which the fuzzer cannot guess.
+		if timed := new(cmtcons.TimedWALMessage); timed.Unmarshal(in) == nil {
 			o.visit(timed.Msg)
 		}
 	})
@@ -186,7 +187,7 @@ func TestOnlyOneAnswerPerPeerIsAccepted(t *testing.T) {
 	}
 }
 
-func TestEachPeersQueryIsAnsweredOnce(t *testing.T) {
+func TestRepeatedQueryFromAPeerIsAnsweredOnlyOnce(t *testing.T) {
 	vote := someVote(t)
 	r := NewPeers(nil, nil, func(a types.Address) *types.Vote {
 		if bytes.Equal(a, vote.ValidatorAddress) {

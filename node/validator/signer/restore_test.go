@@ -89,7 +89,7 @@ func TestRestoredNonValidatorGetsANewLastSignState(t *testing.T) {
 	}
 }
 
-func TestMissingPrecommittedBlockPreventsResumeUntilFetched(t *testing.T) {
+func TestVotingCannotResumeUntilTheNodeHasTheBlockThatItPrecommitted(t *testing.T) {
 	for _, restored := range []bool{false, true} {
 		v := newValidator(t)
 		last := v.must(precommit, 20, 0, 1)
@@ -113,8 +113,8 @@ func TestMissingPrecommittedBlockPreventsResumeUntilFetched(t *testing.T) {
 	}
 }
 
-// The chain halted in mid-round, so consensus asks the restored validator only to repeat its last vote. That request must
-// record the height of the pause, which Resume needs.
+// The chain halted in the middle of a round, so the restored validator is only asked to repeat its last vote. That request
+// must still save the height at which voting is paused, because Resume fails without it.
 func TestVotingCanBeResumedAfterRepeatingTheLastVote(t *testing.T) {
 	v := newValidator(t)
 	v.must(prevote, 20, 0, 1)
@@ -134,11 +134,11 @@ func TestResumeFailsIfTheChainIsFarBelowTheLastSignedHeight(t *testing.T) {
 	v.withholds(prevote, 11, 0)
 	v.fails(v.Blocked(), "reached height 20, so block 11 was committed")
 	v.fails(Resume(v.path("hold"), 10, 11), LostVotesRemedy)
-	v.withholds(prevote, 20, 1) // peers have sent the blocks
+	v.withholds(prevote, 20, 1) // the node has now caught up to height 20
 	v.check(v.Blocked())
 }
 
-func TestRefusalToSignAfterResumeIsReportedAsLostVotes(t *testing.T) {
+func TestNodeReportsLostVotesIfSigningIsRefusedAfterVotingResumes(t *testing.T) {
 	for _, remote := range []bool{false, true} {
 		v := newValidator(t)
 		if !remote {
@@ -168,7 +168,7 @@ type failingClient struct {
 
 func (c failingClient) SignVote(string, *cmtproto.Vote) error { return c.err }
 
-func TestRefusalOfAnExternalSignerIsReported(t *testing.T) {
+func TestNodeReportsLostVotesIfAnExternalSignerRefusesToSign(t *testing.T) {
 	v := newValidator(t)
 	vote := func(answer error) error {
 		return v.External(failingClient{err: answer}).SignVote(v.ChainID, &cmtproto.Vote{Height: 20})
@@ -185,7 +185,7 @@ func TestRefusalOfAnExternalSignerIsReported(t *testing.T) {
 
 // After a restore, releases 0.2.0 and 0.3.0 must be unable to decode the pause file, which makes them pause voting. If
 // they could decode it, they would ignore its "restored" field and vote too early.
-func TestEarlierReleasesPauseAfterARestore(t *testing.T) {
+func TestEarlierReleasesAlsoPauseVotingAfterARestore(t *testing.T) {
 	v := newValidator(t)
 	for range 2 {
 		v.check(PauseRestored(v.path("hold")))

@@ -20,7 +20,7 @@ func TestUnencodableMessagesAreRefused(t *testing.T) {
 		"a short hash":       func(m *cmtproto.Vote) { m.BlockID.Hash = []byte{1} },
 		"a short parts hash": func(m *cmtproto.Vote) { m.BlockID.PartSetHeader.Hash = []byte{1} },
 	} {
-		for round := range int32(2) { // a repeated request, and a new one
+		for round := range int32(2) { // round 0 repeats an earlier signing request, and round 1 is new
 			vote := v.ask(prevote, 1, round, 1).ToProto()
 			spoil(vote)
 			proposal := &cmtproto.Proposal{Height: 1, Round: round, BlockID: vote.BlockID, Timestamp: vote.Timestamp}

@@ -66,7 +66,7 @@ func (v *validator) start() {
 	if !v.lost {
 		file = privval.LoadFilePV(v.path("key"), v.path("state"))
 	}
-	if last := file.LastSignState.Height; last > 0 && !v.bare { // consensus had reached that height
+	if last := file.LastSignState.Height; last > 0 && !v.bare { // a real WAL would have the end marker of the previous height
 		v.ends(last - 1)
 	}
 	v.began = v.began.Add(time.Minute)
@@ -178,7 +178,7 @@ func commitOf(votes ...*types.Vote) *types.Commit {
 }
 
 // Seeing its own votes from before a restart neither stops nor pauses a validator.
-func TestKnownOwnVotesDoNotPauseVoting(t *testing.T) {
+func TestValidatorKeepsVotingAfterSeeingVotesThatItRemembersSigning(t *testing.T) {
 	v := newValidator(t)
 	var cast []*types.Vote
 	vote := func(height int64) {
@@ -203,7 +203,7 @@ func TestKnownOwnVotesDoNotPauseVoting(t *testing.T) {
 
 // The validator restarts with an outdated last-sign state, and then sees a newer vote that it signed earlier. It must
 // pause voting for quietHeights further blocks, even across restarts, and never sign a conflicting vote.
-func TestOwnVoteNewerThanTheLastSignStatePausesVoting(t *testing.T) {
+func TestValidatorPausesIfItSeesItsOwnVoteAheadOfItsLastSignState(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -236,7 +236,7 @@ func TestOwnVoteNewerThanTheLastSignStatePausesVoting(t *testing.T) {
 }
 
 // Voting also pauses if a commit contains a vote of this validator that is newer than its last-sign state.
-func TestUnrecordedOwnVoteInACommitPausesVoting(t *testing.T) {
+func TestValidatorPausesIfACommitHasAVoteThatItForgotSigning(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -256,7 +256,7 @@ func TestUnrecordedOwnVoteInACommitPausesVoting(t *testing.T) {
 
 // The validator's last-sign state is outdated, and its newest vote is in a commit several blocks below the tip. It must
 // find that vote and pause, whether the block was stored before startup or fetched afterwards.
-func TestUnrecordedOwnVoteInAnOlderBlockPausesVoting(t *testing.T) {
+func TestValidatorPausesIfAnOlderBlockHasAVoteThatItForgotSigning(t *testing.T) {
 	for name, fetched := range map[string]bool{"stored": false, "fetched": true} {
 		t.Run(name, func(t *testing.T) {
 			v, other := newValidator(t), newValidator(t)
@@ -281,7 +281,7 @@ func TestUnrecordedOwnVoteInAnOlderBlockPausesVoting(t *testing.T) {
 }
 
 // The node stops if it sees a vote that another machine signed with the same key after this process started.
-func TestVoteFromAnotherMachineStopsTheNode(t *testing.T) {
+func TestNodeStopsIfAnotherMachineVotesWithItsKey(t *testing.T) {
 	for name, see := range map[string]func(*validator, *types.Vote){
 		"from a peer": func(v *validator, vote *types.Vote) { v.See(vote) },
 		"in a commit": func(v *validator, vote *types.Vote) {
@@ -311,7 +311,7 @@ func TestVoteFromAnotherMachineStopsTheNode(t *testing.T) {
 	}
 }
 
-func TestForgedAndOtherValidatorsVotesAreIgnored(t *testing.T) {
+func TestSignerIgnoresForgedVotesAndVotesOfOtherValidators(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	forged := v.elsewhere(precommit, 20, 0, 1, v.began.Add(time.Minute))
@@ -326,8 +326,8 @@ func TestForgedAndOtherValidatorsVotesAreIgnored(t *testing.T) {
 	}
 }
 
-// Without a last-sign state, the validator skips several heights.
-func TestLostLastSignStatePausesVoting(t *testing.T) {
+// A validator that has lost its last-sign state does not vote for several heights, to avoid double-signing.
+func TestVotingPausesIfTheLastSignStateIsLost(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	v.lost = true
@@ -384,7 +384,7 @@ func TestSigningAnEarlierStepRequiresRemovingTheLastSignState(t *testing.T) {
 }
 
 // If the file that records a voting pause is empty or truncated, as after a power loss, the pause starts over.
-func TestDamagedPauseFileRestartsThePause(t *testing.T) {
+func TestVotingPauseStartsOverIfItsFileIsDamaged(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	for _, damaged := range []string{"", `{"height": 1`} {
@@ -401,7 +401,7 @@ func TestDamagedPauseFileRestartsThePause(t *testing.T) {
 }
 
 // Resume ends a voting pause only if the operator gives the height at which the chain is halted.
-func TestResumeOverridesPause(t *testing.T) {
+func TestOperatorCanEndAVotingPauseOnlyByGivingTheHaltedHeight(t *testing.T) {
 	v := newValidator(t)
 	refuses := func(height int64, want string) {
 		t.Helper()
@@ -475,7 +475,7 @@ func TestFutureDatedVoteDoesNotStopTheNode(t *testing.T) {
 
 // Another machine with the same key has just voted, and the vote arrives 100 ms after this node is first asked to sign.
 // The node must wait long enough to see it, and refuse to sign a conflicting vote.
-func TestInFlightVoteFromAnotherMachinePreventsSigning(t *testing.T) {
+func TestNodeRefusesToSignIfAnotherMachineHasJustVotedWithItsKey(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		v := newValidator(t)
 		v.must(precommit, 6, 0, 1)

@@ -117,7 +117,7 @@ func TestOperatorCanResumeVotingOnANodeThatSharesASigner(t *testing.T) {
 
 		c.check(c.request(precommit, 20, 1, 2))
 		c.check(c.request(prevote, 20, 2, 2))
-		c.check(os.Remove(c.path("lock"))) // the earlier Resume must not cover a second loss of the consensus lock
+		c.check(os.Remove(c.path("lock"))) // losing the saved consensus lock again must pause voting again
 		c.restart()
 		c.fails(c.request(prevote, 20, 3, 1), "paused")
 	})
@@ -126,7 +126,7 @@ func TestOperatorCanResumeVotingOnANodeThatSharesASigner(t *testing.T) {
 // Before a node votes in round 5, it probes the signer by requesting a precommit for each skipped round. The connection
 // fails partway, and another node precommits in the first unprobed round. After a restart, the node must detect this and
 // pause voting.
-func TestOtherNodesPrecommitIsDetectedAfterASignerOutage(t *testing.T) {
+func TestPrecommitByANodeSharingTheSignerIsDetectedAfterAnOutage(t *testing.T) {
 	for probes := range 5 {
 		forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
 			c.shared.dropped = probes + 1
@@ -149,7 +149,7 @@ func TestSignerGetsOneExtraRequestPerSkippedRound(t *testing.T) {
 	})
 }
 
-func TestLostResponseOfASignerCausesNoPause(t *testing.T) {
+func TestVotingDoesNotPauseIfAResponseFromTheSignerIsLost(t *testing.T) {
 	for _, kind := range []cmtproto.SignedMsgType{prevote, precommit} {
 		for _, round := range []int32{2, 5} {
 			forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
@@ -175,7 +175,7 @@ func TestVotingResumesWhenTheSignerRecovers(t *testing.T) {
 	})
 }
 
-func TestUnrecordedVoteKeepsVotingPausedAfterSignerRecovery(t *testing.T) {
+func TestSignerRecoveryDoesNotEndAVotingPauseCausedByAnUnknownVote(t *testing.T) {
 	v := newValidator(t)
 	v.Remote = &sharedSigner{failing: true}
 	v.withholds(prevote, 20, 1)
@@ -187,7 +187,7 @@ func TestUnrecordedVoteKeepsVotingPausedAfterSignerRecovery(t *testing.T) {
 
 // Zeroed bytes in the WAL can be harmless remains of a power cut, or can hide a precommit. The node must pause voting only
 // if its external signer really signed a precommit.
-func TestExternalSignerPausesOnlyIfDamageHidesAPrecommit(t *testing.T) {
+func TestNodeWithAnExternalSignerPausesOnlyIfWALDamageHidesAPrecommit(t *testing.T) {
 	for _, precommitted := range []bool{false, true} {
 		for _, gap := range []bool{false, true} {
 			v := newValidator(t)

@@ -72,7 +72,7 @@ func (v *validator) logged(vote *types.Vote, peer string) consensus.WALMessage {
 
 // If the WAL has a newer vote of this validator than the last-sign state, the state is updated from it. Voting does not
 // pause.
-func TestWALAdvancesAStaleLastSignState(t *testing.T) {
+func TestStaleLastSignStateIsUpdatedFromVotesInTheWAL(t *testing.T) {
 	v := newValidator(t)
 	v.must(precommit, 10, 0, 1)
 	old := v.record()
@@ -169,7 +169,7 @@ func TestVotesAreFoundAfterATruncatedWALRecord(t *testing.T) {
 
 // WAL damage at the current height pauses voting, because replay may no longer restore the block that the validator is
 // locked on. Damage at an earlier height is harmless.
-func TestDamageBeforeAPrecommitPausesVoting(t *testing.T) {
+func TestVotingPausesIfTheWALIsDamagedAtTheCurrentHeight(t *testing.T) {
 	for damaged, paused := range map[int64]bool{18: false, 19: true} {
 		v := newValidator(t)
 		v.bare = true
