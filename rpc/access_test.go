@@ -133,7 +133,7 @@ func TestAPIKeyIsAcceptedInHeaderOrPath(t *testing.T) {
 			t.Errorf("%s: HTTP %d %s", name, w.Code, w.Body)
 		}
 	}
-	open := newHarness(t, jsonrpc.Options{}) // requires no key, and accepts any
+	open := newHarness(t, jsonrpc.Options{}) // this server requires no API key, and accepts any key that is sent
 	for name, w := range map[string]*httptest.ResponseRecorder{
 		"header": open.as("x", body), "path": open.send("/key/x", body, nil, "192.0.2.1:1"), "none": open.as("", body),
 	} {
@@ -206,7 +206,7 @@ func TestSubmissionRequiresSubmitScope(t *testing.T) {
 			for _, param := range []any{raw, signed} {
 				h.as(secrets[secret], request(m.Name, param))
 				h.as(secrets[secret], "["+request(m.Name, param, 1)+"]")
-				h.as(secrets[secret], strings.Replace(request(m.Name, param), `"id":1,`, "", 1)) // a notification
+				h.as(secrets[secret], strings.Replace(request(m.Name, param), `"id":1,`, "", 1)) // the same call without a request ID
 			}
 		}
 		if h.node.Height() != before {

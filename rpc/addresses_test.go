@@ -38,7 +38,7 @@ func limited(t testing.TB, a jsonrpc.Access) (*harness, *clock) {
 	return newHarness(t, jsonrpc.Options{Now: c.now, Access: a}), c
 }
 
-func TestRateLimitPerIPAddress(t *testing.T) {
+func TestEachIPAddressHasItsOwnRateLimit(t *testing.T) {
 	h, clock := limited(t, jsonrpc.Access{Rate: 2, Burst: 3})
 	body := request("ledger_status")
 	from := func(address string) string { return outcome(t, h.send("/", body, nil, address)) }
@@ -219,7 +219,7 @@ func TestRateLimitRejectsEthereumBatchesAsAWhole(t *testing.T) {
 
 // If an API key has a rate limit, that limit applies across all IP addresses. Otherwise, the per-IP limit applies. A key
 // with the admin scope is exempt.
-func TestRateLimitPerAPIKey(t *testing.T) {
+func TestRateLimitOfAnAPIKeyOverridesThePerIPLimit(t *testing.T) {
 	access, secrets := keyed()
 	access.Rate, access.Burst = 1, 1
 	for i := range access.Keys {

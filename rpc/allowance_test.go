@@ -48,7 +48,7 @@ func (k *bank) allowanceID(owner, spender crypto.Address) ledger.AllowanceID {
 
 func debitOfLegs(legs ...ledger.Leg) *ledger.TransferFrom { return &ledger.TransferFrom{Legs: legs} }
 
-func TestAllowanceIsShownAsOfTheLatestBlock(t *testing.T) {
+func TestAllowanceQueriesReflectSpendingRenewalAndExpiry(t *testing.T) {
 	k := newBankWithAllowances(t)
 	terms := k.terms(k.shop, 100)
 	terms.Period, terms.Expiry = 60, genesisTime+70
@@ -130,14 +130,14 @@ func TestInconsistentAllowanceParametersAreRejected(t *testing.T) {
 	}
 }
 
-func TestGetSponsoredTotalsDoNotDependOnPageSize(t *testing.T) {
+func TestTotalsOfSponsoredAccountsAndAssetsDoNotDependOnPageSize(t *testing.T) {
 	k := newBankWithAllowances(t)
 	retired := k.node.net.AssetAddress(alice, k.do(alice, &ledger.CreateAsset{Symbol: "OLD", Name: "Old"}).Nonce)
 	k.do(alice, &ledger.RetireAsset{Asset: retired})
 	k.do(founder, &ledger.AdmitAccount{Account: strangerAddress})
 	k.do(founder, &ledger.CloseAccount{Account: strangerAddress})
 	h := k.unbound()
-	const records = 6 + 3 // accounts and assets
+	const records = 6 + 3 // 6 accounts and 3 assets
 	for _, limit := range []int{1, 2, 6, 9, 1000} {
 		total, calls := wire.Sponsored{Next: new("")}, 0
 		for ; total.Next != nil; calls++ {

@@ -45,7 +45,7 @@ func TestOnlyOwnerAndSpenderSeeAnAllowance(t *testing.T) {
 	}
 }
 
-func TestBoundKeyCanGrantUseAndRevokeAllowances(t *testing.T) {
+func TestCustomerAPIKeyCanGrantUseAndRevokeAllowances(t *testing.T) {
 	k := newBankWithAllowances(t)
 	asset, one := k.node.net.Settlement, ledger.NewAmount(1)
 	issue, admit := k.terms(k.shop, 5), k.terms(k.shop, 5)
@@ -76,7 +76,7 @@ func TestBoundKeyCanGrantUseAndRevokeAllowances(t *testing.T) {
 	}
 }
 
-func TestEachPartyOfADebitSeesItsOwnLegs(t *testing.T) {
+func TestEachPartyToADebitSeesOnlyItsOwnPayments(t *testing.T) {
 	k := newBankWithAllowances(t)
 	k.do(alice, k.terms(k.shop, 100))
 	k.do(bob, k.terms(k.shop, 100))
@@ -93,7 +93,7 @@ func TestEachPartyOfADebitSeesItsOwnLegs(t *testing.T) {
 	}
 }
 
-func TestPayeeSeesTheMemoIfItSeesEveryLeg(t *testing.T) {
+func TestPayeeSeesTheMemoOnlyIfItCanSeeAllPaymentsInTheTransaction(t *testing.T) {
 	k := newBankWithAllowances(t)
 	issue := k.terms(k.shop, 5)
 	issue.Purpose = ledger.PurposeIssue
@@ -146,7 +146,7 @@ func TestSpenderDoesNotLearnWhyTheOwnerCannotPay(t *testing.T) {
 		return op
 	}
 	tooPoor := k.rejection(k.shop, debit(600, 401), ledger.Applied, "reasonWithheld")
-	for _, first := range []uint64{1000, 1001} { // the second leg's error must not reveal whether the first is funded
+	for _, first := range []uint64{1000, 1001} { // the owner has 1000; the error must be the same either way, to hide that balance
 		if e := k.rejection(k.shop, debit(first, 5000), ledger.CodeExceedsAllowance, "exceedsAllowance"); *e.Data.Leg != 1 {
 			t.Errorf("%+v", e)
 		}
@@ -171,7 +171,7 @@ func TestHugeDebitCannotOverflowAPayeesBalance(t *testing.T) {
 	terms, leg := k.terms(k.shop, 0), k.leg(bob, k.notary, 0, "")
 	terms.Amount, _ = ledger.MaxAmount.Sub(ledger.NewAmount(1))
 	k.do(bob, terms)
-	for _, below := range []uint64{999, 1000} { // the payee has 1000
+	for _, below := range []uint64{999, 1000} { // the payee's balance of 1000 would overflow, or just reach the maximum
 		leg.Amount, _ = ledger.MaxAmount.Sub(ledger.NewAmount(below))
 		k.rejection(k.shop, debitOfLegs(leg), ledger.CodeInsufficientBalance, "insufficientBalance")
 	}
@@ -200,7 +200,7 @@ func TestGrantErrorIsTheSameForFrozenAndMissingSpenders(t *testing.T) {
 
 // An allowance to admit accounts lets its spender find out whether an account exists. This known disclosure is listed in
 // docs/BOUND-KEYS.md, under "What a customer can learn".
-func TestAdmissionAllowanceRevealsWhetherAnAccountExists(t *testing.T) {
+func TestAllowanceToAdmitAccountsRevealsWhetherAnAccountExists(t *testing.T) {
 	k := newBankWithAllowances(t)
 	admit := k.terms(k.shop, 5)
 	admit.Purpose, admit.Asset = ledger.PurposeAdmit, crypto.Address{}

@@ -146,7 +146,7 @@ func logAmounts(logs []*eth.Log) string {
 	return fmt.Sprint(amounts)
 }
 
-func TestBoundKeyEthResponsesDoNotDependOnOtherCustomers(t *testing.T) {
+func TestEthResponsesToACustomerDoNotDependOnOtherCustomers(t *testing.T) {
 	transcript := func(others int, rivalBalance uint64) (answers []string) {
 		w := newWalletNode(t, jsonrpc.Options{}, rivalBalance)
 		batch, own := w.payroll(t, others)
@@ -180,7 +180,7 @@ func TestBoundKeyEthResponsesDoNotDependOnOtherCustomers(t *testing.T) {
 	}
 }
 
-func TestEthPayeeSeesOnlyItsOwnLegOfABatchTransfer(t *testing.T) {
+func TestEthAPIShowsAPayeeOnlyItsOwnPaymentInABatchTransfer(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	batch, own := w.payroll(t, 3)
 	whole := string(w.ask(t, "staff", "eth_getBlockByNumber", "0x1", true).Result)
@@ -245,7 +245,7 @@ func TestEthReturnsNullForOtherCustomersTransactions(t *testing.T) {
 	}
 }
 
-func TestEthCoSignerSeesPendingAndFailedTransaction(t *testing.T) {
+func TestEthAPIShowsPendingAndFailedTransactionsToACoSigner(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	swap := &ledger.Transfer{Legs: []ledger.Leg{w.tally(supplier, alice, 1), w.tally(alice, rival, 2_000_000)}}
 	tx := w.pend(w.sign(t, swap, aliceKey, supplierKey))
@@ -261,7 +261,7 @@ func TestEthCoSignerSeesPendingAndFailedTransaction(t *testing.T) {
 	}
 }
 
-func TestBoundKeyEthCallsAreDeniedForOtherAccounts(t *testing.T) {
+func TestCustomerAPIKeyCannotQueryOtherAccountsThroughEthMethods(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.node.commit(t)
 	token := func(from crypto.Address, function string, args ...any) map[string]any {
@@ -290,7 +290,7 @@ func TestBoundKeyEthCallsAreDeniedForOtherAccounts(t *testing.T) {
 	}
 }
 
-func TestEthErrorsHidePayeeFreezeFromBoundKey(t *testing.T) {
+func TestEthErrorsDoNotTellACustomerThatThePayeeIsFrozen(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.pend(w.sign(t, &ledger.FreezeHolder{Asset: w.euro(), Account: rival}, bobKey))
 	w.node.commit(t)
@@ -305,7 +305,7 @@ func TestEthErrorsHidePayeeFreezeFromBoundKey(t *testing.T) {
 	}
 }
 
-func TestBoundKeySubmitsOnlyOwnOrCoSignedEthTransactions(t *testing.T) {
+func TestCustomerCanSubmitOnlyEthTransactionsThatItSendsOrCoSigns(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	name := func(method string, raw []byte) string {
 		if e := w.ask(t, "supplier", method, hexutil.Encode(raw)).Error; e != nil {

@@ -89,14 +89,14 @@ func newSparseNode(t testing.TB, top, step ledger.Height, legs int) *walletNode 
 	return w
 }
 
-func TestEthLogLimitsCountOnlyPaymentsOfTheKeysAccounts(t *testing.T) {
+func TestOnlyACustomersOwnPaymentsCountTowardsEthGetLogsLimits(t *testing.T) {
 	for _, c := range []struct {
 		top, step ledger.Height
 		legs      int
-		want      string // the suggested range, or empty for success
+		want      string // the block range that the error suggests, or empty if the query succeeds
 	}{
 		{1_000_000_000, 100_000_000, 1, ""},
-		{30_000, 2, 1, "[0x1, 0x4e21]"}, // the 10,001st transaction is in block 20,002
+		{30_000, 2, 1, "[0x1, 0x4e21]"}, // the range ends just before block 20,002, which has the 10,001st payment
 		{30, 2, 4000, "[0x1, 0x5]"},
 	} {
 		w := newSparseNode(t, c.top, c.step, c.legs)
@@ -132,7 +132,7 @@ func TestEthFilterUsesTheAPIKeysCurrentAccounts(t *testing.T) {
 	expect("eth_getFilterLogs", logs, "[1 1]")
 }
 
-func TestBoundEthFilterIsUnknownToOtherKeys(t *testing.T) {
+func TestCustomersEthFilterIsInvisibleToOtherAPIKeys(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	for _, pair := range [][2]string{{"supplier", "rival"}, {"supplier", "staff"}, {"staff", "supplier"}} {
 		id := walletResult[string](t, w, pair[0], "eth_newFilter", map[string]any{})
@@ -156,7 +156,7 @@ func TestBoundEthFilterIsUnknownToOtherKeys(t *testing.T) {
 	}
 }
 
-func TestEthFilterQuotaAppliesPerBoundKey(t *testing.T) {
+func TestEachCustomerAPIKeyHasItsOwnEthFilterQuota(t *testing.T) {
 	now := time.Unix(genesisTime, 0)
 	w := newWalletNode(t, jsonrpc.Options{Now: func() time.Time { return now }}, 1)
 	full := func(key string, filter map[string]any) bool {

@@ -26,7 +26,7 @@ type bank struct {
 	nonces       map[crypto.Address]ledger.Nonce
 }
 
-// bobAndShop is the index in bank.secrets of a key that is bound to both accounts.
+// bobAndShop is a dummy address. bank.secrets maps it to an API key that can access both Bob's and the shop's accounts.
 var bobAndShop = crypto.Address{19: 2}
 
 func newBank(t *testing.T, edits ...func(*ledger.Genesis)) *bank {
@@ -158,14 +158,14 @@ func (k *bank) payroll() *ledger.Tx {
 	return k.do(alice, transferOfLegs(k.leg(alice, k.notary, 7, "other"), k.leg(alice, k.shop, 5, "mine")))
 }
 
-func TestNativeSubscriptionsAreFilteredForBoundKeys(t *testing.T) {
+func TestNativeSubscriptionsAreFilteredForCustomerAPIKeys(t *testing.T) {
 	want := map[string]apikey.Policy{native.FollowBlocks: apikey.Filtered, native.FollowReceipts: apikey.Filtered}
 	if got := native.SubscriptionPolicies(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
-func TestBoundKeyReadsOnlyItsAccounts(t *testing.T) {
+func TestCustomerAPIKeyReadsOnlyItsAccounts(t *testing.T) {
 	k := newBank(t)
 	k.payroll()
 	asset := k.node.net.Settlement
@@ -195,7 +195,7 @@ func TestBoundKeyReadsOnlyItsAccounts(t *testing.T) {
 	k.fails("notPermitted", k.shop, "ledger_getHistory", map[string]string{"asset": "TALLY"})
 }
 
-func TestPayeeSeesOnlyItsLegs(t *testing.T) {
+func TestPayeeSeesOnlyItsOwnPaymentsInABatchTransfer(t *testing.T) {
 	k := newBank(t)
 	tx := k.payroll()
 	history := askFor[wire.HistoryPage](k, k.shop, "ledger_getHistory", k.shop)
@@ -224,7 +224,7 @@ func TestPayeeSeesOnlyItsLegs(t *testing.T) {
 	}
 }
 
-func TestReceiptProofIsDeniedForPartlyVisibleTransaction(t *testing.T) {
+func TestReceiptProofIsDeniedIfTheCustomerSeesOnlyPartOfTheTransaction(t *testing.T) {
 	k := newBank(t)
 	batch, single := k.payroll(), k.do(alice, transferOfLegs(k.leg(alice, k.shop, 1, "")))
 	k.node.commit(t)
@@ -281,7 +281,7 @@ func TestHoldIsVisibleToItsParties(t *testing.T) {
 	}
 }
 
-func TestBoundKeyListsOnlyItsOwnPendingTransactions(t *testing.T) {
+func TestCustomerAPIKeyListsOnlyItsOwnPendingTransactions(t *testing.T) {
 	k := newBank(t)
 	for _, sender := range []crypto.Address{alice, alice, bob, alice, bob} {
 		k.queue(sender, transferOfLegs(k.leg(sender, k.shop, 1, "")))

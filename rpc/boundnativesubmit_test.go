@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestBoundSimulationDeniesOtherAccounts(t *testing.T) {
+func TestCustomerCannotSimulateOperationsOnOtherAccounts(t *testing.T) {
 	k := newBank(t)
 	asset, one := k.node.net.Settlement, ledger.NewAmount(1)
 	k.fails("notPermitted", alice, "ledger_simulate", k.body(bob, transferOfLegs(k.leg(bob, alice, 1, ""))))
@@ -26,7 +26,7 @@ func TestBoundSimulationDeniesOtherAccounts(t *testing.T) {
 	}
 }
 
-func TestAnotherCustomersHoldIsUnknown(t *testing.T) {
+func TestAnotherCustomersHoldIsReportedAsNonexistent(t *testing.T) {
 	k := newBank(t)
 	one := ledger.NewAmount(1)
 	for _, hold := range []crypto.Address{k.hold(bob, k.shop, crypto.Address{}, 99), strangerAddress} {
@@ -46,7 +46,7 @@ func TestAnotherCustomersHoldIsUnknown(t *testing.T) {
 
 // Anyone can compute a hold's ID from an address and a nonce. If simulating a payment to that ID failed with a distinct
 // error, customers could discover each other's holds and nonces.
-func TestPaymentToHoldIDRevealsTheHoldOnlyToItsParties(t *testing.T) {
+func TestPaymentToAHoldIDDoesNotRevealTheHoldToOtherCustomers(t *testing.T) {
 	k := newBank(t)
 	open, ended := k.hold(bob, k.shop, crypto.Address{}, 99), k.hold(bob, k.shop, crypto.Address{}, 99)
 	k.do(k.shop, &ledger.ReleaseHold{Hold: ended})
@@ -64,7 +64,7 @@ func TestPaymentToHoldIDRevealsTheHoldOnlyToItsParties(t *testing.T) {
 	}
 }
 
-func TestSimulatedCaptureCanRefundARestrictedAsset(t *testing.T) {
+func TestPayeeCanSimulateCapturingAndRefundingARestrictedAsset(t *testing.T) {
 	k := newBank(t)
 	created := k.do(alice, &ledger.CreateAsset{Symbol: "BOND", Name: "Bond", Flags: ledger.FlagRestricted})
 	bond, one := k.node.net.AssetAddress(alice, created.Nonce), ledger.NewAmount(1)
@@ -81,7 +81,7 @@ func TestSimulatedCaptureCanRefundARestrictedAsset(t *testing.T) {
 	}
 }
 
-func TestBoundKeyLearnsOnlyWhetherAPayeeCanReceive(t *testing.T) {
+func TestCustomerAPIKeyLearnsOnlyWhetherAPayeeCanReceive(t *testing.T) {
 	k := newBank(t)
 	body := k.body(bob, transferOfLegs(k.leg(bob, strangerAddress, 1, ""), k.leg(bob, k.shop, 1, "")))
 	if s := askFor[wire.Simulation](k, bob, "ledger_simulate", body); s.Code != 0 || len(s.Events) != 2 {
@@ -100,7 +100,7 @@ func TestBoundKeyLearnsOnlyWhetherAPayeeCanReceive(t *testing.T) {
 	}
 }
 
-func TestCaptureHidesWhetherThePayerIsFrozen(t *testing.T) {
+func TestCapturingAHoldDoesNotRevealWhetherThePayerIsFrozen(t *testing.T) {
 	k := newBank(t)
 	id := k.hold(bob, k.shop, crypto.Address{}, 99)
 	k.freeze(bob)
@@ -146,7 +146,7 @@ func (k *bank) swap(bobPays, shopPays uint64) ledger.Body {
 	return k.body(bob, transferOfLegs(k.leg(bob, k.notary, bobPays, ""), k.leg(k.shop, bob, shopPays, "")))
 }
 
-func TestCoSignerSubmitsAndResends(t *testing.T) {
+func TestCoSignerCanSubmitAndResendATransaction(t *testing.T) {
 	k := newBank(t)
 	tx := k.sign(k.swap(1, 2))
 	r := askFor[wire.Receipt](k, k.shop, "ledger_sendRawTransactionSync", wire.Bytes(tx.Raw))
@@ -161,7 +161,7 @@ func TestCoSignerSubmitsAndResends(t *testing.T) {
 	}
 }
 
-func TestRejectionsHideACoSignersState(t *testing.T) {
+func TestRejectionDoesNotRevealAnotherSignersBalanceOrNonce(t *testing.T) {
 	k := newBank(t)
 	reject := func(name string, customer crypto.Address, body ledger.Body, signers ...crypto.Address) *answerError {
 		t.Helper()

@@ -43,7 +43,7 @@ func (c *cutter) serve() {
 }
 
 // Proxies cut the connections at hundreds of random points, so the subscribers keep switching between two nodes.
-func TestFollowersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
+func TestSubscribersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
 	blocks, least := 200, int64(200)
 	if testing.Short() {
 		blocks, least = 80, 80
@@ -106,7 +106,8 @@ func dialUntil(t testing.TB, urls ...string) *client.Client {
 	return nil
 }
 
-// followUntil collects notices up to the end of the block at a height.
+// followUntil subscribes in the background, and records the notifications' cursors in f until it reaches the given
+// height.
 func (h *harness) followUntil(t testing.TB, f *followed, c *client.Client, height uint64) {
 	f.ended = make(chan struct{})
 	ctx, cancel := context.WithTimeout(t.Context(), hang)

@@ -45,7 +45,7 @@ func (c *cutter) pass(in net.Conn) {
 	}
 }
 
-// mixed returns a payment or a hold.
+// mixed returns a transaction body that varies with i: every fifth creates a hold, and the others are transfers.
 func (h *harness) mixed(nonce uint64, i int) ledger.Body {
 	to, reference := []crypto.Address{bob, {19: 0xca}, {19: 0xda}}[i%3], []string{"one", "two", "", "one"}[i%4]
 	if i%5 == 0 {
@@ -67,7 +67,7 @@ func (h *harness) mixed(nonce uint64, i int) ledger.Body {
 		{From: alice, To: to, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(1), Reference: reference}}}}
 }
 
-// followed records the notices that a follower received.
+// followed records the notifications that a follower received.
 type followed struct {
 	kind    string
 	options wire.SubscribeOptions
@@ -77,7 +77,7 @@ type followed struct {
 }
 
 // A slow client that the node drops, and that restarts from its saved cursor, still sees each event exactly once.
-func TestSlowFollowerResumesFromItsCursor(t *testing.T) {
+func TestSlowSubscriberResumesFromItsCursor(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	h.native.MaxBehind, h.native.Progress = 3, 0
 	c, err := client.Dial(t.Context(), listening(t, h).URL)

@@ -111,7 +111,7 @@ func wantTokenLogs(t testing.TB, logs []*eth.Log, want string) {
 	}
 }
 
-func TestEthApproveAndTransferFrom(t *testing.T) {
+func TestERC20ApproveAndTransferFromUpdateTheAllowanceAndEmitLogs(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	for _, step := range []struct {
 		key  *crypto.PrivateKey
@@ -163,7 +163,7 @@ func TestEthAllowanceRenewsAndExpiresWithBlockTime(t *testing.T) {
 	wantTokenLogs(t, logs, "Approval bob alice 100, Transfer bob alice 30, Approval bob alice 70")
 }
 
-func TestEthShowsNativeAllowanceOperations(t *testing.T) {
+func TestNativeAllowanceOperationsAppearAsEthTransactionsAndLogs(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	issuing := w.euroGrant(alice)
 	issuing.Purpose = ledger.PurposeIssue
@@ -171,7 +171,7 @@ func TestEthShowsNativeAllowanceOperations(t *testing.T) {
 	for _, step := range []struct {
 		key  *crypto.PrivateKey
 		op   ledger.Operation
-		call []byte // nil if the input is the native envelope
+		call []byte // the expected input field of the Ethereum transaction; nil means the raw native transaction
 		logs string
 	}{
 		{bobKey, &ledger.Approve{Asset: w.euro(), Spender: alice, Amount: ledger.NewAmount(9)}, tokenData(t, "approve", alice, 9), "Approval bob alice 9"},
@@ -338,7 +338,7 @@ func (n upgradedAtBlock2) ProtocolAt(height ledger.Height) (uint64, error) {
 	return n.memory.ProtocolAt(height)
 }
 
-func TestEthAllowanceBeforeTheUpgradeStaysZero(t *testing.T) {
+func TestERC20AllowanceIsZeroAtHeightsBeforeTheProtocolUpgrade(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	w.sendEuroCall(t, bobKey, tokenData(t, "approve", alice, 10))
 	w.node.commit(t)
@@ -353,7 +353,7 @@ func TestEthAllowanceBeforeTheUpgradeStaysZero(t *testing.T) {
 
 // Bob grants an allowance to the account "supplier", which uses it to pay the account "rival". The payee must see the
 // payment, but not the allowance.
-func TestBoundKeysSeeOnlyTheirAllowances(t *testing.T) {
+func TestCustomerAPIKeysSeeOnlyTheirAllowances(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
 	other := w.sendEuroCall(t, bobKey, tokenData(t, "approve", alice, 77))
 	w.sendEuroCall(t, bobKey, tokenData(t, "approve", supplier, 10))
@@ -376,7 +376,8 @@ func TestBoundKeysSeeOnlyTheirAllowances(t *testing.T) {
 			t.Errorf("%v: %s %+v", call, a.Result, a.Error)
 		}
 	}
-	for _, owner := range []crypto.Address{bob, alice, strangerAddress} { // with funds, without funds, and missing
+	// Bob has EUR, Alice has none, and the stranger has no account.
+	for _, owner := range []crypto.Address{bob, alice, strangerAddress} {
 		a := w.ask(t, "rival", "eth_estimateGas", w.euroCall(rival, tokenData(t, "transferFrom", owner, rival, 1)))
 		if a.Error == nil || revertReason(t, a.Error) != ledger.CodeUnknownAllowance.Info().Meaning {
 			t.Errorf("owner %s: %s %+v", owner, a.Result, a.Error)

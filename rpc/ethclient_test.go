@@ -245,7 +245,7 @@ func packed(t testing.TB, name string, args ...any) []byte {
 	return data
 }
 
-// sendToken moves EUR from bob to alice, and adds up the logs.
+// sendToken transfers EUR from Bob to Alice with an ERC-20 call, and checks the resulting balance and logs.
 func (h *harness) sendToken(t *testing.T, c *ethclient.Client) {
 	t.Helper()
 	ctx, euro := context.Background(), common.Address(h.euro())

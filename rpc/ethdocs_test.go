@@ -10,7 +10,7 @@ import (
 
 // docs/ETHEREUM.md lists every served Ethereum method, and marks any other listed method as refused. A row can name
 // several methods.
-func TestEthereumDocsHaveEveryMethod(t *testing.T) {
+func TestEthereumDocsListEveryServedMethod(t *testing.T) {
 	raw, err := os.ReadFile("../docs/ETHEREUM.md")
 	if err != nil {
 		t.Fatal(err)

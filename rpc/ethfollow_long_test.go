@@ -15,7 +15,7 @@ import (
 )
 
 // The total size of filters is limited. Unpolled filters expire, which frees their capacity.
-func TestFiltersExpireAndAreBounded(t *testing.T) {
+func TestEthFiltersExpireAndAreLimitedInTotalSize(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	h := newHarness(t, jsonrpc.Options{Now: func() time.Time { return now }})
 	var asked, silent string

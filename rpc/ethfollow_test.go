@@ -46,7 +46,7 @@ func receive[T any](t testing.TB, from <-chan T) (v T) {
 }
 
 // The heads and logs that go-ethereum's client receives match those that the query methods return.
-func TestEthSubscribeWithEthclient(t *testing.T) {
+func TestGoEthereumClientReceivesSubscribedHeadersAndLogs(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c := dialEth(t, h)
 	heads := make(chan *types.Header, 100)
@@ -105,7 +105,7 @@ func TestEthSubscribeWithEthclient(t *testing.T) {
 	eventually(t, "one has ended", func() bool { return h.Subscriptions.InUse() == 2 })
 }
 
-func TestNewHeadsMatchesBlockHeader(t *testing.T) {
+func TestNewHeadsNotificationMatchesTheBlockHeader(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	s := dial(t, h)
 	say(t, s, request("eth_subscribe", "newHeads"))
@@ -150,7 +150,7 @@ func (l lateNewest) Admitted(behind uint64, limit int) ([]crypto.Hash, uint64) {
 }
 
 // Each transaction admitted after subscribing is reported once, in order, as a hash or in full.
-func TestPendingTransactionSubscription(t *testing.T) {
+func TestSubscriptionReportsEachPendingTransactionOnceInOrder(t *testing.T) {
 	node := newMemory(t)
 	node.hold = true
 	h := newHarnessOver(t, jsonrpc.Options{}, node, lateNewest{node})
@@ -322,7 +322,7 @@ func TestFilterPollingReturnsEachChangeExactlyOnce(t *testing.T) {
 }
 
 // Each response is limited in size, and the next poll continues where it ended.
-func TestFilterChangesAreBounded(t *testing.T) {
+func TestEthGetFilterChangesLimitsTheSizeOfEachResponse(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var id string
 	h.result(t, &id, "eth_newBlockFilter")

@@ -15,7 +15,7 @@ import (
 
 // The total size of subscription filters is limited, like that of polled filters, because every log is matched
 // against each filter. Unsubscribing frees capacity.
-func TestFiltersOfSubscriptionsAreBounded(t *testing.T) {
+func TestTotalSizeOfSubscriptionFiltersIsLimited(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	s := dial(t, h)
 	var topics []common.Hash

@@ -139,7 +139,7 @@ func TestEthPendingQueriesStayCorrectDuringACommit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.node.followed = func() { // commits a transaction that has already left the mempool
+		h.node.followed = func() { // simulates a transaction that is committed between the mempool read and the chain read
 			h.node.followed = nil
 			if _, err := h.node.Submit(t.Context(), binary); err != nil {
 				t.Error(err)
@@ -409,7 +409,7 @@ func TestEthFeeMethodsReportZeroFees(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "unknownHeight", "eth_feeHistory", "0x1", "0x9")
 }
 
-func TestEthNodeInformationMethods(t *testing.T) {
+func TestEthMethodsReportChainIDVersionPeersAndSyncStatus(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Version: "v1.2.3"})
 	height := uint64(9)
 	h.node.peers = []wire.Peer{{Height: &height}, {}}

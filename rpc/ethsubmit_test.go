@@ -121,7 +121,7 @@ func TestEthSubmissionErrorsMatchGoEthereum(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, method := range []string{"eth_sendRawTransaction", "eth_sendRawTransactionSync"} {
 				if c.name == "the same bytes, committed" && strings.HasSuffix(method, "Sync") {
-					continue // the call would wait for the receipt
+					continue // for a resent transaction, the Sync method returns the receipt instead of an error
 				}
 				e := h.refused(t, wire.CodeInvalidInput, c.code.String(), method, c.raw)
 				if !strings.Contains(e.Message, c.words) || e.Data.Code != uint32(c.code) || e.Data.Hash == nil {

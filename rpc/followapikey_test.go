@@ -10,7 +10,7 @@ import (
 )
 
 // If a subscriber's API key is revoked, Follow ends with the error keyUnknown. Other keys keep working.
-func TestFollowerAuthenticatesWithAPIKey(t *testing.T) {
+func TestFollowEndsWithAnErrorWhenItsAPIKeyIsRevoked(t *testing.T) {
 	access, secrets := keyed()
 	h := newHarness(t, jsonrpc.Options{Access: access})
 	h.native.Progress = 0

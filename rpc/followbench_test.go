@@ -33,7 +33,7 @@ func BenchmarkBlockWithSubscribers(b *testing.B) {
 		{"quiet", 1000, "receipts", wire.SubscribeOptions{Account: &quiet}, 0},
 	} {
 		b.Run(fmt.Sprintf("%s-%d", c.name, c.count), func(b *testing.B) {
-			// Excludes the server's pauses from the measurement.
+			// The server pauses between rounds of notifications. Shorten that pause to 1 ns, so that it is not measured.
 			h := newHarness(b, jsonrpc.Options{Timeouts: jsonrpc.Timeouts{Rest: 1}})
 			h.block(b, h.payment(0, 1))
 			url := "ws" + strings.TrimPrefix(listening(b, h).URL, "http")

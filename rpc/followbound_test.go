@@ -90,7 +90,7 @@ func TestStalledSubscriptionsRetainNoBlocks(t *testing.T) {
 		hear(t, c)
 	}
 	peer.stalled.Store(true)
-	release := h.node.holdResults() // so that all subscriptions start before any has a notification
+	release := h.node.holdResults() // blocks notifications until all subscriptions have started
 	for h.block(t, manyLegs(h, 0)); h.node.Height() < 2*count; {
 		h.node.repeatBlock()
 	}
@@ -115,7 +115,7 @@ func TestStalledUnsubscribeDoesNotBlockOtherCalls(t *testing.T) {
 	c, peer := dialStalling(t, h)
 	say(t, c, request("ledger_subscribe", "newBlocks"))
 	id := strings.Split(string(hear(t, c)), `"`)[9]
-	hear(t, c) // the starting cursor
+	hear(t, c) // discards the initial notification, which has only the starting cursor
 	peer.stalled.Store(true)
 	h.block(t)
 	eventually(t, "the subscription stands", func() bool { return peer.writes.Load() == 1 })

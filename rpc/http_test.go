@@ -185,7 +185,7 @@ func TestRPCDiscoverAcceptsDotAndUnderscoreNames(t *testing.T) {
 	}
 }
 
-func TestWaitingCallsPerBatchAreLimited(t *testing.T) {
+func TestNumberOfLongPollingCallsInABatchIsLimited(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var calls []string
 	for range jsonrpc.MaxBatchWaits + 2 {
@@ -224,7 +224,7 @@ func TestBatchResponseSizeIsLimited(t *testing.T) {
 	}
 }
 
-func TestNotificationHasNoAnswer(t *testing.T) {
+func TestJSONRPCNotificationGetsNoResponse(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	tx, raw := h.rawTx(t, 0, 1)
 	w := h.post(`{"jsonrpc":"2.0","method":"ledger_sendRawTransaction","params":["` + raw + `"]}`)
@@ -235,7 +235,7 @@ func TestNotificationHasNoAnswer(t *testing.T) {
 }
 
 // An invalid request must not get an HTTP status that clients retry automatically.
-func TestHTTPRequestValidation(t *testing.T) {
+func TestInvalidHTTPRequestsGetANonRetryableStatus(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{Access: jsonrpc.Access{AllowedOrigins: []string{"https://app.example"}}})
 	good := request("ledger_status")
 	for _, c := range []struct {
@@ -406,7 +406,7 @@ func eventually(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-func TestWaitingCallsAreBounded(t *testing.T) {
+func TestNumberOfConcurrentLongPollingCallsIsLimited(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxWaiting: 2})
 	var wait sync.WaitGroup
 	tx, raw := h.rawTx(t, 0, 1)
@@ -420,7 +420,7 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 	eventually(t, "two calls wait", func() bool { return h.WaitingCalls.InUse() == 2 })
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_waitReceipt", tx.Hash, 0)
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_sendRawTransactionSync", raw, 0)
-	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw) // needs no waiting slot, and completes the waiting calls
+	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw) // is exempt from MaxWaiting, and ends both waits
 	wait.Wait()
 	if h.WaitingCalls.InUse() != 0 {
 		t.Error("a place was not given back")
@@ -455,7 +455,7 @@ func TestConcurrentHistorySearchesAreLimited(t *testing.T) {
 	}
 }
 
-func TestHTTPDisconnectReleasesWaitingSlot(t *testing.T) {
+func TestLongPollingCallReleasesItsSlotWhenTheHTTPClientDisconnects(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	server := listening(t, h)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -14,7 +14,7 @@ func (k *bank) propose(actions ...ledger.Action) {
 	k.do(founder, &ledger.Propose{VotingPeriod: 3600, Actions: actions})
 }
 
-func TestAccountsOfAnInactiveMemberAreReported(t *testing.T) {
+func TestAccountsOfAnInactiveMemberAreReportedAsInactive(t *testing.T) {
 	k := newBankWithAllowances(t)
 	h, one := k.unbound(), ledger.NewAmount(1)
 	leg, hold := k.leg(alice, bob, 1, ""), k.hold(alice, bob, k.notary, 100)
@@ -56,7 +56,7 @@ func TestAccountsOfAnInactiveMemberAreReported(t *testing.T) {
 	expect("")
 }
 
-func TestOnlyAPendingProposalHasADryRun(t *testing.T) {
+func TestGetProposalIncludesADryRunOnlyForPendingProposals(t *testing.T) {
 	k := newBankWithAllowances(t)
 	h := k.unbound()
 	dryRun := func(id int) *wire.ProposalDryRun {
@@ -81,7 +81,7 @@ func TestOnlyAPendingProposalHasADryRun(t *testing.T) {
 	}
 }
 
-func TestIssueAllowanceBecomesDormantWhenIssuerChanges(t *testing.T) {
+func TestAllowanceToIssueAnAssetIsMarkedDormantWhenTheIssuerChanges(t *testing.T) {
 	k := newBankWithAllowances(t)
 	issuing := k.terms(k.shop, 5)
 	issuing.Purpose = ledger.PurposeIssue

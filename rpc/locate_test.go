@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestRejectionNamesLegAndAddress(t *testing.T) {
+func TestRejectionIdentifiesTheFailingPaymentAndAddress(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	asset := h.node.net.Settlement
 	one := ledger.NewAmount(1)

@@ -425,7 +425,7 @@ func (m *memory) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	return found[:min(len(found), q.Limit)], m.fail
 }
 
-// FindPayment finds nothing, because these tests send no tagged transactions.
+// FindPayment finds nothing, because these tests send no payments with an idempotency key.
 func (m *memory) FindPayment(context.Context, crypto.Address, crypto.Hash) (*wire.FoundPayment, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

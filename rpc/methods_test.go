@@ -15,7 +15,7 @@ import (
 )
 
 // A client reads the state, requests typed data, signs and sends it, waits for the receipt, and reads the new state.
-func TestTransferFromTypedDataToReceipt(t *testing.T) {
+func TestTransferSignedAsEIP712TypedDataIsCommitted(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var status wire.Status
 	h.result(t, &status, "ledger_status")
@@ -56,7 +56,7 @@ func TestTransferFromTypedDataToReceipt(t *testing.T) {
 	}
 }
 
-func TestNativeReadMethods(t *testing.T) {
+func TestNativeReadMethodsReturnCommittedDataOrNull(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	tx, raw := h.rawTx(t, 3, 7)
 	h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", raw)
@@ -141,7 +141,7 @@ func TestRefusedTransactionHasAReceipt(t *testing.T) {
 	}
 }
 
-func TestListAssetsInPages(t *testing.T) {
+func TestAssetListIsPaginatedInAddressOrder(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	var page wire.AssetPage
 	h.result(t, &page, "ledger_listAssets", map[string]any{"limit": 1})
@@ -380,8 +380,7 @@ func TestTimeoutErrorIncludesTransactionHash(t *testing.T) {
 	h.result(t, new(wire.Receipt), "ledger_sendRawTransactionSync", raw, 0)
 }
 
-// A requested timeout is capped at the node's maximum wait.
-func TestTimeoutIsClamped(t *testing.T) {
+func TestRequestedTimeoutIsCappedAtTheServersMaximum(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{WaitTimeout: 10e6}) // 10 ms
 	for _, timeout := range []any{nil, 60_000, ledger.MaxJSONInteger} {
 		e := h.refused(t, wire.CodeUnavailable, "timeout", "ledger_waitReceipt", crypto.Hash{1}, timeout)

@@ -49,7 +49,7 @@ func TestOpenRPCDocumentMatchesGoldenFile(t *testing.T) {
 	golden(t, "openrpc.json", append(testDocument(t), '\n'))
 }
 
-func TestDiscoverEqualsTheGeneratedDocument(t *testing.T) {
+func TestRPCDiscoverReturnsTheGeneratedOpenRPCDocument(t *testing.T) {
 	if *update {
 		t.Skip("this binary embeds the previous document")
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestOpenRPCDescribesTheSignaturesOfVotes(t *testing.T) {
+func TestOpenRPCSchemaAcceptsOnlyEmptyOr64ByteVoteSignatures(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	tx, raw := h.rawTx(t, 0, 1)
 	h.result(t, new(wire.Receipt), "ledger_sendRawTransactionSync", raw, 1000)

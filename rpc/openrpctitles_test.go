@@ -10,9 +10,9 @@ import (
 
 // Code generators need an item schema for every array, and a short title for every schema
 // that no other schema or method shares.
-func TestOpenRPCDocumentSuitsCodeGenerators(t *testing.T) {
+func TestOpenRPCSchemasHaveUniqueTitlesAndTypedArrays(t *testing.T) {
 	identifier := regexp.MustCompile(`^[A-Z][A-Za-z0-9]{0,63}$`)
-	owners := map[string]any{} // by lower-case type name
+	owners := map[string]any{} // the schema or method that uses each title, keyed by the title in lower case
 	check := func(path string, s map[string]any) {
 		if s["type"] == "array" && s["items"] == nil {
 			t.Errorf("%s: array without items", path)

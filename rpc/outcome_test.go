@@ -17,7 +17,7 @@ func (n withoutHistory) ReceiptByNonce(crypto.Address, ledger.Nonce) (*wire.Rece
 	return nil, &native.NotKeptError{From: n.Height() + 1}
 }
 
-func TestOutcomeOnFullAndPrunedNodes(t *testing.T) {
+func TestGetOutcomeReportsUnknownIfTheReceiptItNeedsWasPruned(t *testing.T) {
 	full := newHarness(t, jsonrpc.Options{})
 	pruned := newHarnessOver(t, jsonrpc.Options{}, full.node, withoutHistory{full.node})
 	payment := func(nonce, amount uint64, lastBlock ledger.UnixTime) ledger.Body {

@@ -145,7 +145,7 @@ func (h *harness) refusedCheaply(t *testing.T, request, value string) (response 
 	return got.Start
 }
 
-func TestOversizedParametersAreRefusedCheaply(t *testing.T) {
+func TestOversizedParametersAreRejectedWithLittleAllocation(t *testing.T) {
 	g := memoryGenesis()
 	g.Protocol = 3 // this version supports every operation that has a length-limited list
 	h, d := newHarnessOf(t, jsonrpc.Options{}, newMemoryOf(t, g)), requestSource{varied: map[*paramSchema]bool{}}
@@ -201,7 +201,7 @@ func TestOversizedParametersAreRefusedCheaply(t *testing.T) {
 }
 
 // This test puts oversized values in fields that the OpenRPC document does not describe, such as id and method.
-func TestOversizedEnvelopesAreRefusedCheaply(t *testing.T) {
+func TestOversizedJSONRPCFieldsAreRejectedWithLittleAllocation(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	values := append(overlongValues(), overlongList("1")+"x")
 	for _, item := range []string{"1", "{}", request("unknown")} {

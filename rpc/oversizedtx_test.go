@@ -43,7 +43,7 @@ func overlongTransactions(net *ledger.Network) map[string][]byte {
 	return raws
 }
 
-func TestOversizedRawTransactionsAreRefusedCheaply(t *testing.T) {
+func TestOversizedRawTransactionsAreRejectedWithLittleAllocation(t *testing.T) {
 	k := restrictedBank(t, jsonrpc.Options{}, func(key *apikey.Key) { key.LegRate = 1000 })
 	next := newSuccessor(t, newMemory(t))
 	onSuccessor := newHarnessOver(t, k.options, next.memory, next)

@@ -288,7 +288,7 @@ func TestSchemasOfParametersAgreeWithTheServer(t *testing.T) {
 	}
 }
 
-func TestTooFewAndTooManyParameters(t *testing.T) {
+func TestCallWithTooFewOrTooManyParametersIsRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for method, params := range validParams(t, h) {
 		e := h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", method, append(append([]any{}, params...), nil)...)

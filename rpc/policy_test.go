@@ -31,7 +31,7 @@ func declaredPolicies(t *testing.T) map[string]apikey.Policy {
 	return policies
 }
 
-func TestEveryMethodDeclaresAnAccessPolicyForBoundKeys(t *testing.T) {
+func TestEveryMethodDeclaresAnAccessPolicyForCustomerAPIKeys(t *testing.T) {
 	for name, policy := range declaredPolicies(t) {
 		if policy == apikey.Undeclared {
 			t.Errorf("%s does not declare what a bound key gets: see rpc/jsonrpc/bound.go", name)

@@ -107,7 +107,7 @@ func TestSuccessorNetworkNeverReportsOldPaymentsAsFailed(t *testing.T) {
 	const earlier, notRetained = "unknown predecessor", "unknown notRetained"
 	for name, c := range map[string]struct {
 		body                            ledger.Body
-		withoutHash, withHash, onPruned string // the expected outcomes; withHash passes the new network's body hash
+		withoutHash, withHash, onPruned string // the expected outcome without a body hash, with one, and on a pruned node
 	}{
 		"paid on the predecessor":       {payment(5000, 1, 0), earlier, earlier, notRetained},
 		"paid below the window":         {payment(0, 1, 0), earlier, earlier, notRetained},
@@ -138,7 +138,8 @@ func TestSuccessorNetworkNeverReportsOldPaymentsAsFailed(t *testing.T) {
 func TestSuccessorNetworkRejectsReplayedTransactions(t *testing.T) {
 	old, h, _ := newSuccession(t)
 	oldNet, net := old.node.net, h.node.net
-	// invalid checks that the old network accepts raw, and that the new network rejects onSuccessor with the code want.
+	// invalid checks that the old network accepts the transaction `raw`, and that the new network rejects its replayed
+	// form `onSuccessor` with the code `want`.
 	invalid := func(name string, raw, onSuccessor []byte, want ledger.Code) {
 		for m, c := range map[*memory]struct {
 			raw  []byte
@@ -213,7 +214,7 @@ func TestSuccessorNetworkRejectsNoncesSpentOnOldNetwork(t *testing.T) {
 	h.refused(t, wire.CodeRejected, "nonceSpent", "ledger_sendRawTransaction", hexOf(h.signed(t, h.payment(5001, 2)).Raw))
 }
 
-func TestPrunedSuccessorNetworkReportsNotRetainedForSpentNonce(t *testing.T) {
+func TestPrunedSuccessorNodeReportsMissingHistoryIfANonceIsReused(t *testing.T) {
 	_, h, node := newSuccession(t)
 	h.spend(t, 5001)
 	pruned := newHarnessOver(t, jsonrpc.Options{}, node.memory, &successor{node.memory, node.predecessor, int(node.Height())})

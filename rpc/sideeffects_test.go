@@ -63,7 +63,7 @@ func TestFailedFilterPollDoesNotLoseChanges(t *testing.T) {
 	}
 }
 
-func TestBatchOverResponseLimitSkipsReadsButReportsWrites(t *testing.T) {
+func TestBatchOverTheResponseLimitSkipsReadsButStillExecutesWrites(t *testing.T) {
 	w := newWalletNode(t, jsonrpc.Options{}, 1)
 	w.node.hold = false
 	read := func(context.Context, *jsonrpc.Request) (any, error) {

@@ -85,7 +85,7 @@ func TestSubscriberThatNeverReadsIsDropped(t *testing.T) {
 	t.Logf("cut off after %v notices, the heap grew by %d KiB", told, (int64(after.HeapAlloc)-int64(before.HeapAlloc))>>10)
 }
 
-// manyLegs is a payment of many legs.
+// manyLegs returns the body of a large batch transfer.
 func manyLegs(h *harness, nonce ledger.Nonce) ledger.Body {
 	op := &ledger.Transfer{}
 	for range 400 {
@@ -94,7 +94,8 @@ func manyLegs(h *harness, nonce ledger.Nonce) ledger.Body {
 	return ledger.Body{Sender: alice, Nonce: nonce, Op: op}
 }
 
-// hearBlocks reads notices up to a height, and checks their order.
+// hearBlocks reads a subscription's block or receipt notifications from c, up to the height `last`. It returns an error
+// if one is missing or out of order.
 func hearBlocks(c *websocket.Conn, kind string, last int) error {
 	var seen wire.Cursor
 	for first := true; ; first = false {

@@ -39,7 +39,7 @@ func (s *slow) Admit(ctx context.Context, tx *ledger.Tx, code ledger.Code) (nati
 }
 
 // The limit on concurrent mempool admissions is shared by HTTP and WebSocket. A busy connection cannot starve another.
-func TestConcurrentAdmissionsAreBoundedAndFair(t *testing.T) {
+func TestConcurrentSubmissionsAreLimitedAndSharedFairlyAmongConnections(t *testing.T) {
 	m := newMemory(t)
 	node := &slow{memory: m, open: make(chan struct{})}
 	h := newHarnessOver(t, jsonrpc.Options{}, m, node)
@@ -89,7 +89,7 @@ func TestConcurrentAdmissionsAreBoundedAndFair(t *testing.T) {
 	}
 }
 
-func TestAdmissionSlotIsAlwaysReleased(t *testing.T) {
+func TestSubmissionAlwaysReleasesItsConcurrencySlot(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxWaiting: 1})
 	c := dial(t, h)
 	for range 5 {
@@ -105,7 +105,7 @@ func TestAdmissionSlotIsAlwaysReleased(t *testing.T) {
 	}
 	eventually(t, "the turns are back", func() bool { return h.Admissions.InUse() == 0 })
 
-	// A client that disconnects while waiting does not acquire a slot.
+	// Occupy all slots for mempool admission. A client that disconnects while waiting for one must not leak it.
 	for range admittedAtOnce() {
 		if !h.Admissions.Acquire(t.Context()) {
 			t.Fatal("no turn")
@@ -133,7 +133,7 @@ func (crashing) Admit(context.Context, *ledger.Tx, ledger.Code) (native.Verdict,
 }
 
 // A server may have only one slot for mempool admission, so leaking it could block all submissions.
-func TestAdmissionSlotIsReleasedAfterPanic(t *testing.T) {
+func TestSubmissionReleasesItsConcurrencySlotAfterAPanic(t *testing.T) {
 	node := newMemory(t)
 	h := newHarnessOver(t, jsonrpc.Options{}, node, crashing{node})
 	_, raw := h.rawTx(t, 0, 1)

@@ -28,7 +28,7 @@ type listener struct {
 	schema *jsonschema.Schema // validates each notification, if not nil
 }
 
-// noticeSchema is the schema of notices in the OpenRPC document.
+// noticeSchema is the schema of notifications in the OpenRPC document.
 func noticeSchema(t testing.TB) *jsonschema.Schema {
 	t.Helper()
 	document := parse(t, testDocument(t))
@@ -66,7 +66,7 @@ func (l *listener) subscribe(kind string, options any) {
 	}
 }
 
-// next reads the next notice.
+// next reads the next notification.
 func (l *listener) next() wire.Notice {
 	l.t.Helper()
 	return l.read(hear(l.t, l.socket))
@@ -97,7 +97,7 @@ func (l *listener) read(raw []byte) wire.Notice {
 	return n
 }
 
-// until reads notices up to the cursor, and returns all except the progress notices.
+// until reads notifications up to the cursor, and returns all except the progress notifications.
 func (l *listener) until(end wire.Cursor) (told []wire.Notice) {
 	l.t.Helper()
 	for {
@@ -160,7 +160,8 @@ func eventful(t testing.TB, h *harness) {
 	h.block(t)
 }
 
-// chosenBy is a simple reference implementation of the filter, for block-level events and receipts.
+// chosenBy reports whether a subscription with these options should match the sender and events. It is a simple
+// reference implementation of the server's filter.
 func chosenBy(t testing.TB, n *memory, height ledger.Height, options wire.SubscribeOptions, sender crypto.Address, events []wire.Event) bool {
 	t.Helper()
 	view, err := n.View(height)
@@ -199,7 +200,7 @@ func chosenBy(t testing.TB, n *memory, height ledger.Height, options wire.Subscr
 	return account && asset && member && reference
 }
 
-// expected returns the notices that the reference implementation selects.
+// expected returns the cursors that a subscription should deliver after the cursor `behind`, according to chosenBy.
 func expected(t testing.TB, n *memory, options wire.SubscribeOptions, behind wire.Cursor) (cursors []wire.Cursor) {
 	t.Helper()
 	for height := range n.Height() + 1 {
@@ -273,7 +274,7 @@ func TestSubscriptionsResumeCorrectlyFromEveryCursor(t *testing.T) {
 	}
 }
 
-// unsubscribe ends the subscription, and skips the notices that precede the response.
+// unsubscribe ends the subscription, and skips the notifications that precede the response.
 func (l *listener) unsubscribe(want bool) {
 	l.t.Helper()
 	say(l.t, l.socket, request("ledger_unsubscribe", l.id))
@@ -289,7 +290,7 @@ func (l *listener) unsubscribe(want bool) {
 	}
 }
 
-func TestNoticesMatchQueryResults(t *testing.T) {
+func TestReceiptsInNotificationsMatchTheStoredReceipts(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	l := listen(t, h, "receipts", nil)
 	l.schema = noticeSchema(t)
@@ -327,7 +328,7 @@ func TestNoticesMatchQueryResults(t *testing.T) {
 	}
 }
 
-func TestSubscribeToBlocks(t *testing.T) {
+func TestBlockSubscriptionDeliversEveryBlockAndCanResume(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	eventful(t, h)
 	l := listen(t, h, "newBlocks", wire.SubscribeOptions{Cursor: &wire.Cursor{Height: 0, Index: wire.IndexBlockBegin}})
@@ -361,7 +362,7 @@ func TestSubscribeToBlocks(t *testing.T) {
 	}
 }
 
-func TestSubscribeWithGethsClient(t *testing.T) {
+func TestGoEthereumClientCanSubscribeToNativeBlocks(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, err := gethrpc.Dial("ws" + strings.TrimPrefix(listening(t, h).URL, "http"))
 	if err != nil {
@@ -373,7 +374,7 @@ func TestSubscribeWithGethsClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	<-notices // the starting cursor
+	<-notices // discards the initial notification, which has only the starting cursor
 	h.block(t)
 	if n := <-notices; n.Block == nil || n.Block.Height != 1 {
 		t.Errorf("%+v", n)

@@ -53,7 +53,7 @@ func hear(t testing.TB, c *websocket.Conn) []byte {
 	return raw
 }
 
-func TestWebSocketWithGethsClient(t *testing.T) {
+func TestGoEthereumClientCanMakeSingleAndBatchCallsOverWebSocket(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	c, err := gethrpc.Dial("ws" + strings.TrimPrefix(listening(t, h).URL, "http"))
 	if err != nil {
@@ -74,7 +74,7 @@ func TestWebSocketWithGethsClient(t *testing.T) {
 }
 
 // An invalid message gets an error response, and the connection stays open.
-func TestWebSocketSurvivesWrongMessages(t *testing.T) {
+func TestWebSocketStaysOpenAfterInvalidMessages(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxBodyBytes: 10_000})
 	c := dial(t, h)
 	for _, m := range []struct{ text, name string }{
@@ -102,7 +102,7 @@ func TestWebSocketSurvivesWrongMessages(t *testing.T) {
 }
 
 // Waiting calls do not block later calls, and are answered when their block is committed.
-func TestConcurrentWaitsOverOneWebSocket(t *testing.T) {
+func TestLongPollingCallsDoNotBlockOtherCallsOnTheSameWebSocket(t *testing.T) {
 	calls := 1000
 	if testing.Short() {
 		calls = 100
@@ -180,7 +180,7 @@ func TestWebSocketThatIgnoresPingsIsClosed(t *testing.T) {
 	eventually(t, "it is cut off", func() bool { return h.WebSockets.InUse() == 0 })
 }
 
-func TestWebSocketsAreBounded(t *testing.T) {
+func TestNumberOfOpenWebSocketsIsLimited(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{MaxConnections: 1})
 	dial(t, h)
 	_, response, err := websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(listening(t, h).URL, "http"), nil)

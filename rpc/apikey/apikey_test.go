@@ -122,7 +122,7 @@ func TestParseAcceptsValidAPIKeyFiles(t *testing.T) {
 	}
 }
 
-func TestAPIKeyEntryRoundTrip(t *testing.T) {
+func TestAPIKeyIsUnchangedAfterFormattingAndParsing(t *testing.T) {
 	var text string
 	var want []Key
 	for i := range 8 {

@@ -85,7 +85,7 @@ func TestRevokePreservesSymlinkAndFileMode(t *testing.T) {
 	}
 }
 
-func TestConcurrentEditsLoseNothing(t *testing.T) {
+func TestConcurrentEditsOfTheAPIKeyFileAreAllSaved(t *testing.T) {
 	const n = 10
 	path := writeKeys(t, customers(n))
 	var editors sync.WaitGroup

@@ -47,7 +47,7 @@ func TestKeyExpiryRespectsTimeZoneOffsets(t *testing.T) {
 	}
 }
 
-func TestTruncatedKeyEntryCannotDropAccountsOrExpiry(t *testing.T) {
+func TestTruncatedFileNeverYieldsAKeyWithoutItsAccountsOrExpiry(t *testing.T) {
 	want := customer(1)
 	entry := want.Entry()
 	for n := range len(entry) {

@@ -19,7 +19,7 @@ func TestParseOperationsAcceptsEveryLedgerOperation(t *testing.T) {
 	}
 }
 
-func TestTruncatedKeyEntryCannotDropOperationsOrLimits(t *testing.T) {
+func TestTruncatedFileNeverYieldsAKeyWithoutItsOperationListOrLimits(t *testing.T) {
 	key := Key{Name: "a", Scopes: Submit, Operations: 1 << ledger.KindTransfer, Limits: Limits{1, 2, 3, 4}}
 	text := key.Entry()
 	for end := 1; end <= len(text); end++ {
@@ -41,7 +41,7 @@ func TestInvalidKeyOperationsAndLimitsAreRejected(t *testing.T) {
 	}
 }
 
-func TestMarkerFileErrorsDoNotDisableAuthentication(t *testing.T) {
+func TestAPIKeysStayRequiredIfTheMarkerFileIsInaccessible(t *testing.T) {
 	dir := t.TempDir()
 	var text strings.Builder
 	log := slog.New(slog.NewTextHandler(&text, nil))

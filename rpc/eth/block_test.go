@@ -86,7 +86,7 @@ func TestGoEthereumDerivesTheSameTransactionsRoot(t *testing.T) {
 	}
 }
 
-func TestOnlyEmptyBlockHasEmptyRoots(t *testing.T) {
+func TestTransactionAndReceiptRootsAreEmptyOnlyForEmptyBlocks(t *testing.T) {
 	f, genesis := newFixture(t)
 	for name, c := range map[string]*Content{"genesis": genesis, "empty": f.block(t)} {
 		h := newBlock(t, f.Net, c).Header

@@ -45,7 +45,7 @@ func TestLogsAreInBlockOrderAndMatchReceipts(t *testing.T) {
 }
 
 // Issuing an asset produces an ERC-20 Transfer log from the zero address. Its amount is in the asset's base units.
-func TestIssueLogIsFromZeroAddress(t *testing.T) {
+func TestIssuingAnAssetLogsATransferFromTheZeroAddress(t *testing.T) {
 	f, _ := newFixture(t)
 	logs := NewLogs(&f.mixed(t).BlockResults)
 	last := logs[len(logs)-1]
@@ -56,7 +56,7 @@ func TestIssueLogIsFromZeroAddress(t *testing.T) {
 }
 
 // Genesis balances appear as logs of block 0, with the block hash as their transaction hash.
-func TestGenesisBalancesAreLogs(t *testing.T) {
+func TestGenesisBalancesAppearAsLogsOfBlockZero(t *testing.T) {
 	f, genesis := newFixture(t)
 	logs := NewLogs(&genesis.BlockResults)
 	if len(logs) != 6 { // three people, two assets
@@ -74,7 +74,7 @@ func TestGenesisBalancesAreLogs(t *testing.T) {
 	}
 }
 
-func TestReceiptOfAnotherBlockIsRejected(t *testing.T) {
+func TestReceiptWithAnIndexOutsideTheBlockIsRejected(t *testing.T) {
 	f, _ := newFixture(t)
 	c := f.mixed(t)
 	b := newBlock(t, f.Net, c)
@@ -107,7 +107,7 @@ func TestOnlyExpectedEventTypesProduceEthereumLogs(t *testing.T) {
 	}
 }
 
-func TestAllowanceEndProducesNoLogUnlessRevoked(t *testing.T) {
+func TestAllowanceThatEndsWithoutBeingRevokedProducesNoLog(t *testing.T) {
 	for _, cause := range []ledger.AllowanceEnd{ledger.AllowanceExpired, ledger.AllowanceExhausted, ledger.AllowanceRecovered} {
 		if isLog(&ledger.Event{Type: ledger.EventAllowanceEnded, Name: string(ledger.PurposePay), Symbol: string(cause)}) {
 			t.Errorf("the cause %q produces a log", cause)

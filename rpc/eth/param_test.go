@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestParseBlockID(t *testing.T) {
+func TestParseBlockIDAcceptsOnlyValidTagsNumbersAndHashes(t *testing.T) {
 	hash := crypto.Keccak256([]byte("block"))
 	for text, want := range map[string]BlockID{
 		`"latest"`: Latest, `"safe"`: Latest, `"finalized"`: Latest, `"pending"`: {Latest: true, Pending: true},
@@ -81,7 +81,7 @@ func FuzzBlockID(tf *testing.F) {
 	})
 }
 
-func TestParseFilter(t *testing.T) {
+func TestParsedFilterMatchesLogsByAddressAndTopic(t *testing.T) {
 	a, b := common.Address(alice), common.Address(bob)
 	one := &Log{Address: common.Address{1}, Topics: []common.Hash{TransferTopic, topicOf(alice), topicOf(bob)}}
 	topic := func(h common.Hash) string { return `"` + h.Hex() + `"` }
@@ -121,7 +121,7 @@ func TestParseFilter(t *testing.T) {
 }
 
 // Filter.Parties returns a list of accounts. Every log that matches the filter involves at least one of them.
-func TestFilterPartiesExtractsAccountsFromTopics(t *testing.T) {
+func TestAccountsAreExtractedFromTheTopicsOfALogFilter(t *testing.T) {
 	for _, c := range []struct {
 		topics [][]common.Hash
 		want   []crypto.Address
@@ -159,7 +159,7 @@ func FuzzFilter(tf *testing.F) {
 	})
 }
 
-func TestParseCall(t *testing.T) {
+func TestParseCallAcceptsOnlyValidEthCallArguments(t *testing.T) {
 	const chain = 777
 	to := common.Address(bob).Hex()
 	c, err := ParseCall([]byte(`{"from":"`+to+`","to":"`+strings.ToLower(to)+

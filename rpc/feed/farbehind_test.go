@@ -37,7 +37,9 @@ func (s *stuck) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 	return crypto.Address{}, nil
 }
 
-func TestOldBlockReadsDoNotDelayNewestBlock(t *testing.T) { clocktest.Run(t, newestBlock) }
+func TestSlowReadsOfOldBlocksDoNotDelayReadingTheNewestBlock(t *testing.T) {
+	clocktest.Run(t, newestBlock)
+}
 
 func newestBlock(t *testing.T) {
 	s := &stuck{chain: newChain(1000), release: make(chan struct{})}
@@ -60,7 +62,9 @@ func newestBlock(t *testing.T) {
 }
 
 // Subscriptions that filter by consortium member must scan old blocks. Only a few may do so at the same time.
-func TestConcurrentMemberScansAreBounded(t *testing.T) { clocktest.Run(t, fewLook) }
+func TestOnlyAFewSubscriptionsFilteredByMemberScanOldBlocksAtOnce(t *testing.T) {
+	clocktest.Run(t, fewLook)
+}
 
 func fewLook(t *testing.T) {
 	s := &stuck{chain: newChain(300), release: make(chan struct{})}
@@ -83,8 +87,8 @@ func fewLook(t *testing.T) {
 	}
 }
 
-// After Return, the reader repeats the items that follow the cursor, even within a block.
-func TestReaderReturnRewinds(t *testing.T) {
+// Reader.Return rewinds the reader to a cursor, even one in the middle of a block.
+func TestRewoundReaderRepeatsTheItemsAfterTheCursor(t *testing.T) {
 	f := New(t.Context(), newChain(5))
 	r := f.Read(everything, wire.Cursor{Height: 3, Index: wire.IndexBlockBegin})
 	items, _, err := r.Next(t.Context())

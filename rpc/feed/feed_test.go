@@ -89,7 +89,7 @@ func everything(b *Block, after int64) ([]Item, error) { return b.Notices(new(Fi
 
 // Readers at different cursors each receive all later items, from both existing and new blocks. Each block is loaded
 // once for all readers.
-func TestReadersSeeEverythingOnce(t *testing.T) {
+func TestConcurrentFeedReadersReceiveEachItemExactlyOnce(t *testing.T) {
 	c := newChain(5)
 	f := New(t.Context(), c)
 	const last = 30

@@ -43,7 +43,7 @@ func (m moved) Member(height ledger.Height, a crypto.Address) (crypto.Address, e
 
 // A filter for a consortium member matches the member and the accounts that it sponsored at each block's height.
 // Replaying old blocks therefore gives the same results after an account changes its sponsor.
-func TestMemberFilterUsesSponsorAtEachBlock(t *testing.T) {
+func TestFilterByMemberMatchesTheAccountsItSponsoredAtEachHeight(t *testing.T) {
 	f := New(t.Context(), moved{newChain(5)})
 	for _, c := range []struct {
 		filter Filter

@@ -33,7 +33,7 @@ func (r *racing) WaitHeight(ctx context.Context, height ledger.Height) error {
 
 // A block may arrive just as a reader starts to wait. The reader must not sleep until the next block, which is slow
 // on an idle chain.
-func TestReaderDoesNotMissWakeUp(t *testing.T) { clocktest.Run(t, blockComes) }
+func TestReaderSeesABlockThatArrivesJustAsItStartsToWait(t *testing.T) { clocktest.Run(t, blockComes) }
 
 func blockComes(t *testing.T) {
 	r := &racing{chain: newChain(5)}

@@ -146,7 +146,7 @@ func TestKeyChangeOrExpiryClosesIdleWebSocket(t *testing.T) {
 func TestNoNotificationIsSentAfterAPIKeyExpires(t *testing.T) {
 	notify := make(chan struct{})
 	s := newKeyedServer(t, oneAccount, subscription(notify, make(chan struct{})))
-	s.key.Expires = time.Unix(3600, 0) // delays the periodic expiry check by a second
+	s.key.Expires = time.Unix(3600, 0) // keeps the background expiry check from running for one second
 	s.reload()
 	c := s.subscribe(t)
 	s.expire()
@@ -227,7 +227,7 @@ func TestAuthenticatedResponsesAreNotCached(t *testing.T) {
 	}
 }
 
-func TestMethodPolicySelectsTheHandlerForBoundKeys(t *testing.T) {
+func TestAccessPolicyDecidesWhichHandlerServesACustomerAPIKey(t *testing.T) {
 	for _, c := range []struct {
 		bound Bound
 		want  string

@@ -25,7 +25,7 @@ func TestLoopbackOriginsAreRecognised(t *testing.T) {
 	}
 }
 
-func TestConcurrentCallsAreBounded(t *testing.T) {
+func TestSemaphoreCannotBeAcquiredBeyondItsCapacity(t *testing.T) {
 	g := NewSemaphore(1)
 	if !g.TryAcquire() || g.TryAcquire() || g.AcquireWithin(context.Background(), time.Millisecond) {
 		t.Error("more than one at a time")
@@ -46,7 +46,7 @@ func TestConcurrentCallsAreBounded(t *testing.T) {
 	}
 }
 
-func TestAdmissionConcurrencyScalesWithCPUCount(t *testing.T) {
+func TestLimitOnConcurrentSubmissionsScalesWithCPUCount(t *testing.T) {
 	for processors, want := range map[int]int{1: 1, 2: 2, 3: 2, 5: 2, 6: 3, 64: 32} {
 		if got := admissionSlots(processors); got != want {
 			t.Errorf("%d slots for %d processors, want %d", got, processors, want)

@@ -125,7 +125,7 @@ func TestPipelinedCallsAboveTheKeysLimitAreQueued(t *testing.T) {
 	}
 }
 
-func TestRequestAcceptFailsWhileResponseBufferIsFull(t *testing.T) {
+func TestLargeResultIsRejectedAsBusyWhileTheResponseBufferIsFull(t *testing.T) {
 	consumed := 0
 	s, _ := serveLimited(t, Options{}, func(ctx context.Context, req *Request) (any, error) {
 		result, err := req.Accept(ctx, strings.Repeat("x", alwaysSentBytes))
@@ -143,7 +143,7 @@ func TestRequestAcceptFailsWhileResponseBufferIsFull(t *testing.T) {
 	}
 }
 
-func TestIdleCallsDoNotBlockOtherCallsOfTheSameKey(t *testing.T) {
+func TestWaitingCallsDoNotBlockOtherCallsWithTheSameAPIKey(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	calls := 4 * activeKeyCalls()
 	idle, proceed := make(chan struct{}), make(chan struct{})

@@ -25,7 +25,7 @@ func (h hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 }
 
 // Shutdown also closes a WebSocket whose handshake is in progress.
-func TestShutdownWhileWebSocketOpens(t *testing.T) {
+func TestShutdownClosesAWebSocketDuringItsHandshake(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
 		t.Fatal(err)

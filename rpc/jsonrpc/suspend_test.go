@@ -21,7 +21,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// suspender is a server whose method "wait" suspends its calls, with one connected client.
+// suspender is a test server with one WebSocket client. Calls of its method "wait" are suspended: they wait for their
+// result without holding a goroutine.
 type suspender struct {
 	*Server
 	client   *websocket.Conn
@@ -126,7 +127,7 @@ func (s *suspender) expectNothingHeld(t *testing.T) {
 	}
 }
 
-func TestSuspendedCallsEndOnceAndReleaseEverything(t *testing.T) {
+func TestSuspendedCallsGetOneResponseAndReleaseTheirResources(t *testing.T) {
 	never := func(func(any)) error { return nil }
 	for name, c := range map[string]struct {
 		timeout time.Duration
@@ -170,7 +171,7 @@ func TestSuspendedCallsEndOnceAndReleaseEverything(t *testing.T) {
 	})
 }
 
-// deliveries collects the deliver functions of suspended calls.
+// deliveries collects the callbacks that complete suspended calls with a result.
 type deliveries struct {
 	mu  sync.Mutex
 	all []func(any)
@@ -217,13 +218,13 @@ func (s *suspender) parked(t *testing.T, count int) *webSocket {
 	return c
 }
 
-func TestStalledClientRetainsNoCallSlotsOrResults(t *testing.T) {
+func TestServerFreesCallSlotsAndResultsEvenIfTheClientStopsReading(t *testing.T) {
 	s := newSuspender(t, time.Hour, func(func(any)) error { return nil })
 	s.call(t, 40)
 	c := s.parked(t, 40)
 	c.writeMu.Lock() // simulates a write that is blocked on a full socket
 	var results []weak.Pointer[string]
-	for _, count := range []int{20, 20} { // the second group becomes ready while the first is being written
+	for _, count := range []int{20, 20} { // completes 20 calls, and then 20 more while the write is still blocked
 		left := s.WaitingCalls.InUse() - count
 		c.suspended.mu.Lock()
 		for call := range c.suspended.parked {

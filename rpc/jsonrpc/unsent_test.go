@@ -16,7 +16,7 @@ import (
 )
 
 // While clients do not read their responses, the server refuses large results but still serves small ones.
-func TestUnsentResponsesAreBounded(t *testing.T) {
+func TestMemoryForUnsentResponsesIsLimited(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 )
 
 // Each page of a block's contents has at least one transaction, even if that transaction exceeds the size limit.
-func TestBlockContentsPartIsLimitedInSize(t *testing.T) {
+func TestEachPageOfBlockContentsIsLimitedInSize(t *testing.T) {
 	raw, receipts := make([][]byte, 9), make([]*wire.Receipt, 9)
 	for i := range raw {
 		raw[i], receipts[i] = make([]byte, contentsBytes/4), &wire.Receipt{Events: make([]wire.Event, 10)}

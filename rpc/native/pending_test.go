@@ -23,7 +23,7 @@ func TestPendingReasonsHaveDistinctMessages(t *testing.T) {
 	}
 }
 
-func TestNameMembersMapsPeerNodeIDsToMembers(t *testing.T) {
+func TestPeersAreMatchedToMembersByNodeID(t *testing.T) {
 	alice, bob := crypto.Address{1}, crypto.Address{2}
 	node := func(b byte) (id ledger.NodeID) {
 		id[0] = b

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestKnownClientNeverReturnsAProxy(t *testing.T) {
+func TestProxyAddressIsNeverTakenForTheClientAddress(t *testing.T) {
 	proxies := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}
 	for _, c := range []struct{ name, peer, header, want string }{
 		{"direct", "192.0.2.1:1", "", "192.0.2.1"},

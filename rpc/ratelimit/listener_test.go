@@ -2,7 +2,7 @@ package ratelimit
 
 import "testing"
 
-func TestListenerAcceptsFewExtraConnectionsAboveItsLimit(t *testing.T) {
+func TestListenerExceedsItsConnectionLimitOnlyByAFixedHeadroom(t *testing.T) {
 	const limit = 400
 	l := ListenerWithHeadroom(nil, limit).(*listener)
 	for i := range limit + maxHeadroom {

@@ -72,7 +72,7 @@ func fillMembership(t *rapid.T, e *ledger.Event, member crypto.Address) {
 	e.Other = member
 }
 
-func TestWireEventJSONRoundTrip(t *testing.T) {
+func TestEventIsUnchangedAfterJSONEncodingAndDecoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := fullEvent(t)
 		text, err := json.Marshal(Event{want})
