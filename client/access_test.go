@@ -102,7 +102,7 @@ func TestClientSendsItsAPIKeyOverHTTPAndWebSocket(t *testing.T) {
 	}
 }
 
-func TestCertificateNeedsATrustedAuthority(t *testing.T) {
+func TestDialRejectsACertificateFromAnUntrustedAuthority(t *testing.T) {
 	n, _ := newKeyed(t, true)
 	stranger := testca.New(t)
 	for _, url := range []string{n.URL, "ws" + strings.TrimPrefix(n.URL, "http")} {
@@ -127,7 +127,7 @@ func TestErrorsNeverContainTheAPIKey(t *testing.T) {
 	}
 }
 
-func TestWithoutSecretsRedactsCredentialsInURLs(t *testing.T) {
+func TestCredentialsAreRedactedFromURLs(t *testing.T) {
 	for address, want := range map[string]string{
 		"http://a.example:8545/":          "http://a.example:8545/",
 		"ws://a.example/rpc?x=1":          "ws://a.example/rpc?x=1",

@@ -11,7 +11,7 @@ import (
 )
 
 // A gateway's allowlist of RPC methods may be older than ledger_getAccountInfo, and reject that method.
-func TestAccountInfoWorksThroughAnOlderGateway(t *testing.T) {
+func TestAccountInfoIsReturnedEvenIfAGatewayBlocksItsRPCMethod(t *testing.T) {
 	for _, refusal := range []struct{ status, code int }{{200, -32601}, {200, -32001}, {403, -32601}, {404, -32000}} {
 		gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var call struct {

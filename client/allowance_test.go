@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// pages makes a method return the page for the cursor in its last parameter, or an error for any other cursor.
+// pages makes the fake node serve a paginated RPC method. The node looks up each call's cursor in byCursor, and returns
+// an error if it is missing.
 func (n *fakeNode) pages(method string, byCursor map[string]any) {
 	n.on(method, func(params []json.RawMessage) (any, *fakeError) {
 		var page wire.Page
@@ -27,7 +28,7 @@ func hasName(err error, name string) bool {
 	return is && e.Name == name
 }
 
-func TestAllowancesContinuesPastAnEmptyPage(t *testing.T) {
+func TestListingAllowancesContinuesPastAnEmptyPage(t *testing.T) {
 	n := newFake(t, "net-a")
 	c, filter := dial(t, n), wire.AllowanceFilter{Spender: &crypto.Address{9}}
 	want := []wire.Allowance{{Owner: crypto.Address{1}}, {Owner: crypto.Address{2}}}
@@ -42,7 +43,7 @@ func TestAllowancesContinuesPastAnEmptyPage(t *testing.T) {
 	}
 }
 
-func TestOnlyNullMeansThatAnAllowanceIsMissing(t *testing.T) {
+func TestAllowanceIsReportedAsNotFoundOnlyIfTheNodeReturnsNull(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	if _, err := c.Allowance(t.Context(), ledger.AllowanceID{}); err == nil || hasName(err, NameNotFound) {
@@ -54,7 +55,7 @@ func TestOnlyNullMeansThatAnAllowanceIsMissing(t *testing.T) {
 	}
 }
 
-func TestSponsoredSumsAccountsAndAssetsAcrossPages(t *testing.T) {
+func TestClientMergesAllPagesOfAMembersSponsoredAccountsAndAssets(t *testing.T) {
 	n := newFake(t, "net-a")
 	c, assets := dial(t, n), []crypto.Address{{1}, {2}}
 	n.pages("ledger_getSponsored", map[string]any{

@@ -39,7 +39,7 @@ func TestReadFailsOverAfterAPermissionError(t *testing.T) {
 	}
 }
 
-func TestRedactedTransactionCountsAsPaidOnlyWhenMatchingByBody(t *testing.T) {
+func TestOutcomeOfARedactedTransactionIsUnknownIfSignaturesMustMatch(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)

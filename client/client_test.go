@@ -35,7 +35,7 @@ func wants(t *testing.T, err error, name string) *Error {
 	return e
 }
 
-func TestDialLearnsTheNetwork(t *testing.T) {
+func TestDialFetchesTheNetworkIDChainIDAndSettlementAsset(t *testing.T) {
 	c := dial(t, newFake(t, "net-a"))
 	n := c.Network()
 	if n.ID != "net-a" || n.ChainID != 7077 || n.Settlement != settlement || n.SettlementDecimals != 18 {
@@ -129,7 +129,7 @@ func TestReadsDoNotFailOverAfterADefiniteError(t *testing.T) {
 	}
 }
 
-func TestNullIsNotFound(t *testing.T) {
+func TestNullRPCResultIsTreatedAsNotFound(t *testing.T) {
 	n := newFake(t, "net-a")
 	null := func([]json.RawMessage) (any, *fakeError) { return nil, nil }
 	for _, m := range []string{"ledger_getAccount", "ledger_getReceipt", "ledger_getTransaction", "ledger_getReceiptByNonce"} {
@@ -149,7 +149,7 @@ func TestNullIsNotFound(t *testing.T) {
 	}
 }
 
-func TestAllAssetsRejectsARepeatedCursor(t *testing.T) {
+func TestListingAllAssetsFailsIfTheNodeRepeatsACursor(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.on("ledger_listAssets", func(params []json.RawMessage) (any, *fakeError) {
 		next := "again"
@@ -159,7 +159,7 @@ func TestAllAssetsRejectsARepeatedCursor(t *testing.T) {
 	wants(t, err, NameAnswer)
 }
 
-func TestAllAssetsReadsEveryPage(t *testing.T) {
+func TestListingAllAssetsReadsEveryPage(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.on("ledger_listAssets", func(params []json.RawMessage) (any, *fakeError) {
 		var page wire.Page
@@ -178,7 +178,7 @@ func TestAllAssetsReadsEveryPage(t *testing.T) {
 	}
 }
 
-func TestHeightIsSentOnlyWhenGiven(t *testing.T) {
+func TestBalanceRequestOmitsTheHeightIfNoneIsGiven(t *testing.T) {
 	n := newFake(t, "net-a")
 	var got int
 	n.on("ledger_getBalance", func(params []json.RawMessage) (any, *fakeError) {
@@ -194,7 +194,7 @@ func TestHeightIsSentOnlyWhenGiven(t *testing.T) {
 	}
 }
 
-func TestContextEndsARead(t *testing.T) {
+func TestReadReturnsWhenItsContextIsCancelled(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -212,7 +212,7 @@ func TestContextEndsARead(t *testing.T) {
 	}
 }
 
-func TestASilentNodeIsUnreachable(t *testing.T) {
+func TestNodeThatNeverRespondsIsReportedAsUnreachable(t *testing.T) {
 	release := make(chan struct{})
 	silent := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
 	t.Cleanup(silent.Close)

@@ -87,7 +87,7 @@ func checkIdenticalDebits(ctx context.Context, t *testing.T, c *client.Client) {
 		t.Errorf("a debit beyond the allowance returns %v", err)
 	}
 
-	must(c.Pay(ctx, leg.From, &ledger.RevokeAllAllowances{}, client.PayOptions{}, owner)) // a later block makes the debit provable
+	must(c.Pay(ctx, leg.From, &ledger.RevokeAllAllowances{}, client.PayOptions{}, owner)) // proving the debit needs one more block
 	proven := must(proof.Verify(must(c.ReceiptProof(ctx, hash)), proof.Trust{Network: c.Network()}))
 	if len(proven.Events) != 3 || proven.Events[1].From != leg.From || proven.Tx.Signers[0] != leg.To {
 		t.Errorf("the proof shows %+v", proven)

@@ -18,7 +18,7 @@ func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
 
-	// One node must answer; the others are used when they are needed.
+	// Dial succeeds if at least one node responds. The client uses the other nodes for failover.
 	c, err := client.Dial(ctx, urls...)
 	if err != nil {
 		panic(err)

@@ -82,7 +82,7 @@ func TestServerThatIsNotANodeIsSkipped(t *testing.T) {
 
 // If a node was offline during Dial and turns out to be on another network, neither its rejections nor its data are
 // trusted.
-func TestReturningNodeOnAnotherNetworkIsIgnored(t *testing.T) {
+func TestNodeThatComesOnlineAfterDialIsIgnoredIfOnAnotherNetwork(t *testing.T) {
 	good, foreign := newFake(t, "net-a"), newFake(t, "net-b")
 	away := atomic.Bool{}
 	away.Store(true)
@@ -142,7 +142,7 @@ func TestNodeThatRejectsTheAPIKeyIsSkipped(t *testing.T) {
 	}
 }
 
-func TestReturningNodeOnTheSameNetworkIsUsed(t *testing.T) {
+func TestNodeThatComesOnlineAfterDialIsUsedIfOnTheSameNetwork(t *testing.T) {
 	late, good := newFake(t, "net-a"), newFake(t, "net-a")
 	late.fails("ledger_status", wire.CodeUnavailable, wire.ErrorData{Name: "catchingUp"})
 	c := dial(t, late, good)

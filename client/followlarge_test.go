@@ -14,7 +14,7 @@ import (
 )
 
 // Every node would send the same oversized notification, so following must stop with an error instead of retrying.
-func TestFollowEndsAtANoticeThatIsTooLarge(t *testing.T) {
+func TestFollowFailsIfANotificationIsTooLarge(t *testing.T) {
 	var upgrader websocket.Upgrader
 	large := `{"jsonrpc":"2.0","method":"ledger_subscription","params":{"subscription":"0x1","result":{"cursor":{"height":0,"index":-1},"padding":"` +
 		strings.Repeat("x", maxAnswerBytes) + `"}}}`

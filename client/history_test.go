@@ -38,7 +38,7 @@ func historyNode(t *testing.T, seen *[]string) *fakeNode {
 }
 
 // The history is read page by page, until it ends or the caller stops.
-func TestWholeHistoryReadsPagesUntilTheCallerStops(t *testing.T) {
+func TestHistoryIteratorFetchesPagesUntilTheCallerStops(t *testing.T) {
 	var asked []string
 	c := dial(t, historyNode(t, &asked))
 	account := crypto.Address{19: 9}
@@ -68,7 +68,7 @@ func TestWholeHistoryReadsPagesUntilTheCallerStops(t *testing.T) {
 	}
 }
 
-func TestWholeHistoryStopsOnAnErrorOrEndlessPaging(t *testing.T) {
+func TestHistoryIteratorStopsOnAnErrorOrEndlessPaging(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	read := func() (errs []error) {

@@ -167,7 +167,7 @@ func TestConcurrentCallsWithOneIdempotencyKeyPayOnce(t *testing.T) {
 	}
 }
 
-func TestDifferentKeysAreSeparatePaymentsDespiteADeterministicSigner(t *testing.T) {
+func TestIdenticalPaymentsWithDifferentIdempotencyKeysAreBothPaid(t *testing.T) {
 	l := newNonceLedger(t)
 	for i := range 3 {
 		p := newKeyedPayment(t)
@@ -229,7 +229,7 @@ func TestRetryWithALaterExpiryCountsAsTheSamePayment(t *testing.T) {
 	}
 }
 
-func TestInvalidKeysAndOptionsSendNothing(t *testing.T) {
+func TestPaySendsNothingIfItsIdempotencyKeyOrOptionsAreInvalid(t *testing.T) {
 	l := newNonceLedger(t)
 	c := dial(t, l.fakeNode)
 	for name, change := range map[string]func(*PayOptions){
@@ -257,7 +257,7 @@ func TestInvalidKeysAndOptionsSendNothing(t *testing.T) {
 
 // Another transaction has spent the first attempt's nonce. Pay therefore writes to the idempotency store four times: the
 // first attempt, its failure, the second attempt and the receipt. The test makes each write fail in turn.
-func TestAFailureOfAnyWriteNeverPaysTwice(t *testing.T) {
+func TestFailedWriteToTheIdempotencyStoreNeverCausesADoublePayment(t *testing.T) {
 	for failing := 1; failing <= 4; failing++ {
 		for _, persisted := range []bool{false, true} {
 			l, p := newNonceLedger(t), newKeyedPayment(t)
@@ -271,7 +271,8 @@ func TestAFailureOfAnyWriteNeverPaysTwice(t *testing.T) {
 				}
 				return false, errors.New("disk full")
 			}).pay(t, dial(t, l.fakeNode))
-			// Pay succeeds if the failed write stored the attempt anyway, or if only the write of the receipt failed.
+			// Pay succeeds if only the receipt (write 4) fails, or if an attempt (write 1 or 3) is stored despite the
+			// error.
 			if continues := failing == 4 || persisted && failing != 2; continues != (err == nil) {
 				t.Errorf("write %d: %v", failing, err)
 			} else if !continues {
@@ -286,7 +287,7 @@ func TestAFailureOfAnyWriteNeverPaysTwice(t *testing.T) {
 	}
 }
 
-func TestAnUnknownOutcomeIsResumedWithoutSigning(t *testing.T) {
+func TestPaymentWithAnUnknownOutcomeIsResentWithoutSigningAgain(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	c := dial(t, l.fakeNode)
 	l.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, rejection(ledger.CodeInsufficientBalance) })
@@ -311,7 +312,7 @@ func TestStoredButUnsentPaymentHasAnUnknownOutcome(t *testing.T) {
 	}
 }
 
-func TestOnlyOneOfTwoRetriesAfterAFailureIsSent(t *testing.T) {
+func TestConcurrentRetriesOfAFailedPaymentSendOnlyOneTransaction(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	l.refuse = 1
 	c := dial(t, l.fakeNode)
@@ -342,7 +343,7 @@ func TestPaySucceedsIfAConcurrentCallHasAlreadyPaid(t *testing.T) {
 	fast.wantPayments(t, 1)
 }
 
-func TestAStaleStoreStopsThePayment(t *testing.T) {
+func TestPaySendsNothingIfTheIdempotencyStoreReturnsStaleData(t *testing.T) {
 	l := newNonceLedger(t)
 	p := newKeyedPayment(t).hooked(func(int, func() (bool, error)) (bool, error) { return false, nil })
 	if _, err := p.pay(t, dial(t, l.fakeNode)); wants(t, err, NameIdempotencyStore).Outcome != wire.OutcomeUnknown || l.count(sync_) != 0 {
@@ -350,7 +351,8 @@ func TestAStaleStoreStopsThePayment(t *testing.T) {
 	}
 }
 
-// laggingStore reads from a replica that has only the first version of a key.
+// laggingStore simulates an out-of-date replica of the idempotency store. It returns only the first version of each
+// record.
 type laggingStore struct{ DirectoryStore }
 
 func (s laggingStore) Load(_ context.Context, key string) ([]byte, int, error) {
@@ -358,7 +360,7 @@ func (s laggingStore) Load(_ context.Context, key string) ([]byte, int, error) {
 	return record, 1, err
 }
 
-func TestAStaleStoreDoesNotReportAPaidKeyAsFailed(t *testing.T) {
+func TestStaleIdempotencyStoreDoesNotMakeASuccessfulPaymentLookFailed(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	l.refuse = 1
 	c := dial(t, l.fakeNode)
@@ -372,7 +374,7 @@ func TestAStaleStoreDoesNotReportAPaidKeyAsFailed(t *testing.T) {
 
 const goldenKeyRecord = "testdata/idempotency-record.json"
 
-func TestTheRecordFormatIsStable(t *testing.T) {
+func TestIdempotencyRecordMatchesItsGoldenFile(t *testing.T) {
 	p := newKeyedPayment(t)
 	p.options.Memo = "March"
 	p.mustPay(t, dial(t, newNonceLedger(t).fakeNode))
@@ -383,7 +385,7 @@ func TestTheRecordFormatIsStable(t *testing.T) {
 	}
 }
 
-func TestACorruptRecordIsNeverTakenForAnUnusedKey(t *testing.T) {
+func TestPayFailsInsteadOfPayingAgainIfTheIdempotencyRecordIsCorrupt(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
 	c := dial(t, l.fakeNode)
 	p.mustPay(t, c)

@@ -75,7 +75,7 @@ func TestPayIgnoresAFailedAttemptThatANodeListsAsPending(t *testing.T) {
 	}
 }
 
-func TestAFailedLookupLeavesTheOutcomeUnknown(t *testing.T) {
+func TestPayReportsAnUnknownOutcomeIfItCannotLookUpEarlierPayments(t *testing.T) {
 	other := paidElsewhere(t, newNonceLedger(t), func(p *keyedPayment) { p.options.Memo = "March" })
 	for name, answer := range map[string]func(*nonceLedger){
 		"gateway":         func(l *nonceLedger) { l.fails(findPayment, codeMethodNotFound, wire.ErrorData{}) },
@@ -115,7 +115,7 @@ func TestStoredReceiptIsRejectedOnlyIfItsBlockHashChanged(t *testing.T) {
 	l.wantPayments(t, 1)
 }
 
-func TestACheckpointDetectsAReplacedBlock(t *testing.T) {
+func TestFollowFailsIfTheBlockAtItsCheckpointWasReplaced(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.on("ledger_getBlock", func(params []json.RawMessage) (any, *fakeError) {
 		var height uint64
@@ -144,7 +144,7 @@ func TestCheckpointVerificationFailsIfTheAPIKeyIsRejected(t *testing.T) {
 	wants(t, f.pass(t.Context(), dial(t, n), wire.Notice{}), "keyUnknown")
 }
 
-func TestBuildCopiesTheOperation(t *testing.T) {
+func TestChangingAnOperationAfterBuildDoesNotAffectTheTransaction(t *testing.T) {
 	p := newKeyedPayment(t)
 	body, err := dial(t, newNonceLedger(t).fakeNode).Build(t.Context(), p.sender, p.op, BuildOptions{})
 	if p.leg().Reference = "changed"; err != nil || body.Op.(*ledger.Transfer).Legs[0].Reference != "INV-17" {
@@ -152,7 +152,7 @@ func TestBuildCopiesTheOperation(t *testing.T) {
 	}
 }
 
-func TestReceiptProofWaitsForTheNextBlock(t *testing.T) {
+func TestClientRetriesUntilTheReceiptProofIsAvailable(t *testing.T) {
 	const method = "ledger_getReceiptProof"
 	n := newFake(t, "net-a")
 	n.on(method, func([]json.RawMessage) (any, *fakeError) {

@@ -41,7 +41,7 @@ func TestPayProceedsIfTheLookupInOlderBlocksHangs(t *testing.T) {
 	joined.wantPayments(t, 1)
 }
 
-func TestACancelledLookupInOlderBlocksIsNotAFailure(t *testing.T) {
+func TestPayReportsAnUnknownOutcomeIfCancelledWhileSearchingOldBlocks(t *testing.T) {
 	setOptionalWait(t, time.Hour)
 	joined, full := ledgerFrom(t, 5), ledgerFrom(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())

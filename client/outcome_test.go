@@ -33,7 +33,7 @@ func rejection(code ledger.Code) *fakeError {
 	return &fakeError{wire.CodeRejected, code.Info().Meaning, wire.ErrorData{Name: code.String(), Code: uint32(code), Hint: "sign again"}}
 }
 
-func TestRepliesThatProveNothingLeaveTheOutcomeUnknown(t *testing.T) {
+func TestInconclusiveRepliesLeaveTheTransactionOutcomeUnknown(t *testing.T) {
 	tx := signed(t, dial(t, newFake(t, "net-a")))
 	for name, reply := range map[string]any{
 		"gateway error":               &fakeError{Code: -32603, Message: "upstream error"},
@@ -76,7 +76,7 @@ func TestRepliesThatProveNothingLeaveTheOutcomeUnknown(t *testing.T) {
 	}
 }
 
-func TestOutcomeRejectsInconsistentReplies(t *testing.T) {
+func TestOutcomeQueryRejectsInconsistentReplies(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)
@@ -126,7 +126,7 @@ func TestPaymentOutcomeDistinguishesIdenticalBodiesBySignature(t *testing.T) {
 	}
 }
 
-func TestReceiptAsksEveryNode(t *testing.T) {
+func TestClientAsksOtherNodesIfOneLacksTheReceipt(t *testing.T) {
 	pruned, full := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, pruned, full)
 	tx := signed(t, c)
@@ -212,7 +212,7 @@ func denial(name string) *fakeError {
 	return &fakeError{Code: wire.CodeInvalidInput, Message: name, Data: wire.ErrorData{Name: name}}
 }
 
-func TestTransactionTooLargeForOneNodeMayBePendingElsewhere(t *testing.T) {
+func TestTransactionRejectedAsTooLargeIsReportedAsPossiblyPending(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	n.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, rejection(ledger.CodeTooLarge) })
@@ -259,7 +259,7 @@ func TestCheckFindsMissingAndSuperfluousSigners(t *testing.T) {
 	}
 }
 
-func TestARateLimitedSubmissionDoesNotQueryItsOutcome(t *testing.T) {
+func TestRateLimitedSubmissionIsRetriedWithoutAnOutcomeQuery(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
+func TestIdenticalConcurrentPaymentsAreEachPaid(t *testing.T) {
 	urls, stop := startDevnet()
 	defer stop()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
@@ -36,7 +36,7 @@ func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
 			senders.Go(func() {
 				r, err := pay(i)
 				if err == nil {
-					r, err = c.WaitReceipt(ctx, r.Hash) // so that c's node shows the payment
+					r, err = c.WaitReceipt(ctx, r.Hash) // the payment may have been sent through a node that is ahead of c's node
 				}
 				if err != nil || r.Status != "applied" {
 					t.Errorf("%s: %+v, %v", name, r, err)

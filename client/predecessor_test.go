@@ -45,7 +45,7 @@ func TestPaymentForAPredecessorNetworkHasAnUnknownOutcome(t *testing.T) {
 	}
 }
 
-func TestBodyHashIsSentOnlyIfTheNetworkIsKnown(t *testing.T) {
+func TestOutcomeQueryIncludesTheBodyHashOnlyIfTheNetworkIsKnown(t *testing.T) {
 	n := newFake(t, "successor")
 	c := dial(t, n)
 	tx := signed(t, c)

@@ -27,8 +27,8 @@ func testKey(t testing.TB, n byte) *crypto.PrivateKey {
 	return key
 }
 
-// hsm is a fake HSM with one key. It responds from a separate goroutine with (r, s), where s is always high, as it is
-// in half of all real signatures.
+// hsm is a fake HSM with one key, which signs in a separate goroutine. Its ECDSA signatures always have a high s value,
+// as half of a real HSM's signatures do.
 type hsm struct {
 	key   *crypto.PrivateKey
 	calls atomic.Int32
@@ -146,7 +146,7 @@ func (s wrongSigner) SignDigest(_ context.Context, digest crypto.Hash) (crypto.S
 var errModule = errors.New("slot 3: no token")
 
 // If a signer misbehaves, Sign fails with an error that names the signer.
-func TestSignRefusesWrongSigners(t *testing.T) {
+func TestSignFailsIfASignerReturnsAnInvalidSignature(t *testing.T) {
 	c := dial(t, newFake(t, "net-a"))
 	key := testKey(t, 1)
 	other := testKey(t, 2)
@@ -198,7 +198,7 @@ func TestSignRefusesWrongSigners(t *testing.T) {
 }
 
 // Sign returns at the deadline, even if the HSM never responds and ignores the context.
-func TestSignEndsWithItsContext(t *testing.T) {
+func TestSignReturnsWhenItsContextExpires(t *testing.T) {
 	c, key := dial(t, newFake(t, "net-a")), testKey(t, 1)
 	never := make(chan struct{})
 	t.Cleanup(func() { close(never) })

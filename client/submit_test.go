@@ -39,7 +39,7 @@ func TestSubmitAndWaitReturnsTheReceiptOfARefusedTransaction(t *testing.T) {
 }
 
 // After any failure of the first node except a rejection, the same bytes are sent to the next node.
-func TestSubmitAndWaitFailsOver(t *testing.T) {
+func TestSubmitAndWaitFailsOverToTheNextNode(t *testing.T) {
 	for name, spoil := range map[string]func(*fakeNode){
 		"gone":       func(n *fakeNode) { n.Server.Close() },
 		"busy":       func(n *fakeNode) { n.fails(sync_, wire.CodeUnavailable, wire.ErrorData{Name: "busy"}) },
@@ -80,7 +80,7 @@ func TestSubmitAndWaitStopsIfAllNodesAreHalted(t *testing.T) {
 	}
 }
 
-func TestSubmitAndWaitReportsARefusal(t *testing.T) {
+func TestSubmitAndWaitReturnsARejectionWithoutTryingAnotherNode(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	c.current.Store(0)
@@ -95,7 +95,7 @@ func TestSubmitAndWaitReportsARefusal(t *testing.T) {
 
 // The first node times out and the second rejects the transaction. The first node may have committed it, so the client
 // must look up the outcome.
-func TestSubmitAndWaitLooksUpAnUncertainAttempt(t *testing.T) {
+func TestSubmitAndWaitLooksUpTheOutcomeIfARejectionFollowsATimeout(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	c.current.Store(0)
@@ -116,7 +116,7 @@ func TestSubmitAndWaitLooksUpAnUncertainAttempt(t *testing.T) {
 	}
 }
 
-func TestSubmitAndWaitEndsWithItsContext(t *testing.T) {
+func TestSubmitAndWaitReturnsWhenItsContextEnds(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)

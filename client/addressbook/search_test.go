@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestOnlySearchIgnoresAccents(t *testing.T) {
+func TestSearchIgnoresAccentsButResolveDoesNot(t *testing.T) {
 	book, err := load(t, "address,name", alice+",Müller", bob+",Søren Weiß", carol+",Jose", dave+",José")
 	if err != nil {
 		t.Fatal(err)

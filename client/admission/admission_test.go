@@ -109,7 +109,8 @@ func TestCheckRejectsAccountsWhoseStateItCannotConfirm(t *testing.T) {
 	}
 }
 
-// Between Check and Admit, an interrupted run's pending transaction or another member can admit an account.
+// Registrar.Check finds that an account is missing, but someone else creates it before Registrar.Admit runs. That can be
+// another member, or a pending transaction from an interrupted run.
 func TestAdmitContinuesIfAnAccountWasCreatedConcurrently(t *testing.T) {
 	node := &fakeNode{accounts: map[crypto.Address]*wire.AccountInfo{
 		address(1): {Status: "active", Member: &admin}, address(2): {Status: "active", Member: &otherMember},
@@ -127,7 +128,7 @@ func TestAdmitContinuesIfAnAccountWasCreatedConcurrently(t *testing.T) {
 	}
 }
 
-func TestAnUnreachableNodeStopsTheRun(t *testing.T) {
+func TestAdmittingAccountsStopsIfTheNodeIsUnreachable(t *testing.T) {
 	node, l := &fakeNode{pay: func(crypto.Address) error { return errOffline }}, listOf(3*maxAdmissions)
 	err := Registrar{Node: node, Sender: admin, Timeout: time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, ignoreProgress)
 	unknown, unsent := len(l.With(Unknown)), len(l.With(Unsent))
@@ -136,7 +137,7 @@ func TestAnUnreachableNodeStopsTheRun(t *testing.T) {
 	}
 }
 
-func TestRowsWithoutATransactionAreUnsent(t *testing.T) {
+func TestRowsAreMarkedUnsentIfPayFailsBeforeCreatingATransaction(t *testing.T) {
 	interrupted := &client.Error{Name: client.NameTimeout, Outcome: wire.OutcomeFailed}
 	node, l := &fakeNode{pay: func(crypto.Address) error { return interrupted }}, listOf(2)
 	err := Registrar{Node: node, Sender: admin, Timeout: time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, ignoreProgress)

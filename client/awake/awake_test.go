@@ -10,7 +10,7 @@ import (
 )
 
 // The context expires exactly at its timeout, and ends earlier if it or its parent is cancelled.
-func TestWithTimeoutEndsOnDeadlineOrCancellation(t *testing.T) {
+func TestContextEndsAtItsDeadlineOrWhenCancelled(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := WithTimeout(t.Context(), 10*time.Second)

@@ -117,7 +117,7 @@ type fakeNode struct {
 	lie func(account crypto.Address, available *uint256.Int)
 	// gone is the highest pruned height.
 	gone uint64
-	// fork, if set, is the app hash of every block.
+	// fork, if set, is reported as the app hash of every block, to simulate a node that has forked.
 	fork crypto.Hash
 }
 

@@ -31,7 +31,7 @@ func tricky() wire.Receipt {
 	}
 }
 
-func TestRequestIsJSON(t *testing.T) {
+func TestAppendRequestProducesAValidJSONRPCCall(t *testing.T) {
 	var call struct {
 		JSONRPC string
 		ID      uint64

@@ -90,7 +90,7 @@ func TestPlannedPaymentsDoNotExceedTheFunding(t *testing.T) {
 	}
 }
 
-func TestDifferentSeedsShareNoAccount(t *testing.T) {
+func TestDifferentSeedsGenerateDifferentAccounts(t *testing.T) {
 	seen := map[crypto.Address]string{}
 	for _, seed := range []string{"", "a", "b", "a\x00"} {
 		for i := range 3 {

@@ -99,7 +99,7 @@ func TestRunRespectsTheInFlightLimit(t *testing.T) {
 }
 
 // A second run with the same seed continues from the accounts' current state.
-func TestRunCanReuseASeed(t *testing.T) {
+func TestBenchmarkCanRunTwiceWithTheSameSeed(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, l, _ := small(t)
 		run(t, cfg)
@@ -110,7 +110,7 @@ func TestRunCanReuseASeed(t *testing.T) {
 	})
 }
 
-func TestRefusalsAreCounted(t *testing.T) {
+func TestBenchmarkCountsRefusedTransactionsByReason(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		cfg, _, nodes := small(t)
 		cfg.URLs = cfg.URLs[:1]
@@ -180,7 +180,7 @@ func TestNodeFailuresLoseNoTransactions(t *testing.T) {
 }
 
 // A transaction without a response counts as lost, unless the final lookup finds it on the ledger.
-func TestUnansweredTransactionIsLostUnlessCommitted(t *testing.T) {
+func TestUnansweredTransactionIsCountedAsLostUnlessItWasCommitted(t *testing.T) {
 	for name, committed := range map[string]bool{"swallowed": false, "committed without a word": true} {
 		t.Run(name, func(t *testing.T) {
 			inTime(t, func(t *testing.T) {
@@ -284,7 +284,7 @@ func fixedPlan(t *testing.T, cfg *Config, l *fakeLedger) *plan {
 	return p
 }
 
-func TestVerifyFindsDifferences(t *testing.T) {
+func TestVerificationDetectsWrongBalancesAndAppHashes(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(*fakeLedger, []*fakeNode)
 		want  string
@@ -315,7 +315,7 @@ func TestVerifyFindsDifferences(t *testing.T) {
 				if count == 10 {
 					l.mu.Lock()
 					defer l.mu.Unlock()
-					key, err := deriveKey("TestVerifyFindsDifferences/all_nodes_agree_on_what_no_receipt_says", 0)
+					key, err := deriveKey("TestVerificationDetectsWrongBalancesAndAppHashes/all_nodes_agree_on_what_no_receipt_says", 0)
 					if err == nil {
 						l.balances[key.Address()].SubUint64(l.balances[key.Address()], 1)
 					}

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestEveryAllowanceTermIsDescribedForEveryPurpose(t *testing.T) {
+func TestChangingAnyAllowanceFieldChangesItsDescription(t *testing.T) {
 	for _, purpose := range ledger.Purposes() {
 		op := &ledger.GrantAllowance{}
 		fill(reflect.ValueOf(op).Elem(), 1)

@@ -56,7 +56,7 @@ var informed = Describer{
 }
 
 // Changing any field of any operation or action changes the statement, so the signer sees everything that is signed.
-func TestEveryFieldAffectsTheStatement(t *testing.T) {
+func TestChangingAnyFieldChangesTheTextShownToTheSigner(t *testing.T) {
 	network, err := ledger.NewNetwork("test-net", 7077, usd, 2)
 	if err != nil {
 		t.Fatal(err)

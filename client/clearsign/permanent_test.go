@@ -28,7 +28,7 @@ func TestOnlyIrreversibleOperationsAreDescribedAsPermanent(t *testing.T) {
 	}
 }
 
-func TestPermanentEffectsDependOnTheFields(t *testing.T) {
+func TestDescriptionOfPermanentEffectsDependsOnTheOperationsFields(t *testing.T) {
 	for _, c := range []struct {
 		sentence      string
 		with, without ledger.Operation

@@ -26,8 +26,8 @@ var (
 // answers maps an RPC method name, without the "ledger_" prefix, to the result that a fake node returns.
 type answers map[string]any
 
-// dial starts a fake node that serves a, and returns its client and a counter of calls to a's methods. Methods that are
-// missing from a fail with the error name in otherwise.
+// dial starts a fake node that returns these answers. It returns a client for the node, and a counter of answered calls.
+// Any other RPC method fails with the error named by `otherwise`.
 func (a answers) dial(t *testing.T, otherwise string) (*client.Client, *atomic.Int64) {
 	var calls atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -75,8 +75,8 @@ func expect(t *testing.T, got Warnings, want string) {
 	}
 }
 
-// expect checks the warning for op on a node that serves a. It also checks that a failing or missing node causes a
-// warning, and that a permission error does not.
+// expect checks that op causes the warning `want` if the node returns these answers. It also checks that the user is
+// warned if the node fails or is not configured, but not if the node denies permission.
 func (a answers) expect(t *testing.T, op ledger.Operation, want string) {
 	t.Helper()
 	tx := simulated(op, time.Hour)
@@ -137,7 +137,7 @@ func TestGrantWarnsIfEarlierSpendingExhaustsTheAllowance(t *testing.T) {
 	answers{"getAllowance": nil}.expect(t, grant(40, false), "")
 }
 
-func TestChangeIssuerWarnsOnlyAboutAllowancesToIssueThatAsset(t *testing.T) {
+func TestChangingAnAssetsIssuerWarnsOnlyAboutAllowancesToIssueIt(t *testing.T) {
 	granted := func(purpose ledger.Purpose, asset crypto.Address) answers {
 		return answers{"listAllowances": wire.AllowancePage{Items: []wire.Allowance{{Purpose: purpose, Asset: &asset}}}}
 	}
@@ -174,7 +174,7 @@ func TestThresholdChangeWarnsIfItWouldRequireUnanimousVotes(t *testing.T) {
 	four.expect(t, &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}, "all 4 active members")
 }
 
-func TestVoterLearnsThatAProposalWouldFail(t *testing.T) {
+func TestVoterIsWarnedIfTheProposalWouldFail(t *testing.T) {
 	vote := &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}
 	proposal := func(status string, dryRun *wire.ProposalDryRun) answers {
 		return answers{"getProposal": answers{"status": status, "dryRun": dryRun}}
@@ -185,7 +185,7 @@ func TestVoterLearnsThatAProposalWouldFail(t *testing.T) {
 	proposal("executed", nil).expect(t, vote, "")
 }
 
-func TestCoSignerIsWarnedOfALongLifetime(t *testing.T) {
+func TestCoSignerIsWarnedIfATransactionStaysValidForTooLong(t *testing.T) {
 	const day = 24 * time.Hour
 	node, _ := answers{"getParams": wire.Params{Parameters: []wire.Parameter{{Name: "maxMultiPartyLifetime", Value: 86400}}}}.dial(t, "")
 	failing, _ := answers{}.dial(t, "internal")
@@ -205,7 +205,7 @@ func TestCoSignerIsWarnedOfALongLifetime(t *testing.T) {
 	}
 }
 
-func TestInactivePayeeCheckMakesAnExtraRPCOnlyOnOlderNodes(t *testing.T) {
+func TestCheckingForInactivePayeesNeedsAnExtraCallOnlyOnOlderNodes(t *testing.T) {
 	node, calls := council("active removed").dial(t, "internal")
 	tx := simulated(&ledger.Transfer{}, 0)
 	expect(t, tx.Check(t.Context(), node), "")

@@ -85,8 +85,8 @@ func TestEventsAreDescribedWithAccountAndAssetNames(t *testing.T) {
 	}
 }
 
-// A capture's amount is shown in the held asset's unit, even if the transaction was refused.
-func TestCapturesUseTheUnitOfTheHeldAsset(t *testing.T) {
+// When a hold is captured, the amount is shown in the held asset's unit, even if the transaction was refused.
+func TestCapturedAmountIsShownInTheUnitOfTheHeldAsset(t *testing.T) {
 	amount := ledger.NewAmount(123450)
 	there := crypto.Address{19: 4}
 	gone := crypto.Address{19: 5}
@@ -106,15 +106,16 @@ func TestCapturesUseTheUnitOfTheHeldAsset(t *testing.T) {
 	}
 }
 
-// User-supplied text never appears in a plain Text part of a sentence.
-func TestUserTextIsSeparateFromSentenceText(t *testing.T) {
+// A sentence is a list of typed parts. User-supplied strings must never be in the Text parts, which hold its fixed
+// wording.
+func TestUserSuppliedTextIsKeptApartFromASentencesFixedWording(t *testing.T) {
 	const foreign = "FOREIGN"
 	describer := Describer{known{}}
 	for _, kind := range ledger.EventTypes() {
 		e := ledger.Event{Type: kind, Reference: foreign, Name: foreign}
 		for _, p := range describer.Event(&e) {
 			own := kind == ledger.EventProposalEnded || kind == ledger.EventParameterChanged ||
-				kind == ledger.EventThresholdChanged // the ledger defines these names
+				kind == ledger.EventThresholdChanged // the names in these events are not user-supplied
 			if strings.Contains(p.Text, foreign) && p.Kind == Text && !own {
 				t.Errorf("%s: %q is plain text", kind.Name(), p.Text)
 			}
@@ -148,7 +149,7 @@ func TestDecimalFormatsAmountsWithThousandsSeparators(t *testing.T) {
 }
 
 // Policies and durations are shown in words. Other settings remain numbers.
-func TestSettingFormatsParameterValues(t *testing.T) {
+func TestParameterValuesAreFormattedForDisplay(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		value uint64

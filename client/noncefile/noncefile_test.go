@@ -14,7 +14,7 @@ import (
 
 func tempFile(t *testing.T) File { return File(filepath.Join(t.TempDir(), "nonces.json")) }
 
-func TestSendersGetDistinctNonces(t *testing.T) {
+func TestSendersThatShareANonceFileGetDistinctNonces(t *testing.T) {
 	file := tempFile(t)
 	file.Claim(&ledger.Body{Nonce: 0})
 	abandoned, started := file.Allocator(0, 0), file.Allocator(0, 0)
@@ -30,7 +30,7 @@ func TestSendersGetDistinctNonces(t *testing.T) {
 	}
 }
 
-func TestFileProblemsNeverBlockPayments(t *testing.T) {
+func TestFullOrCorruptNonceFileDoesNotBlockPayments(t *testing.T) {
 	file := tempFile(t)
 	if err := file.update(func(r nonces.Reservations) {
 		for range nonces.MaxDrafts {

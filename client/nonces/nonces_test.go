@@ -30,7 +30,7 @@ func TestPruneKeepsUsableAndRecentlySpentNonces(t *testing.T) {
 	}
 }
 
-func TestAbandonedDraftsLeaveNoncesForPayments(t *testing.T) {
+func TestDraftTransactionsCannotReserveAllAvailableNonces(t *testing.T) {
 	r := Reservations{}
 	for i := range 2 * MaxDrafts {
 		if _, ok := r.ReserveDraft(0, 0); ok != (i < MaxDrafts) {

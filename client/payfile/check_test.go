@@ -47,7 +47,7 @@ func expectStop(t *testing.T, o Options, header, good, bad, advice string) {
 	expect(t, text, overridden(t, text, o), paysBob+", Bob 100 EUR")
 }
 
-func TestExtraColumnsThatContradictAPaymentRejectItsRow(t *testing.T) {
+func TestRowIsRejectedIfAnExtraColumnContradictsItsPayment(t *testing.T) {
 	o := inEuros(t)
 	const wise = "amountCurrency|sourceCurrency|targetCurrency"
 	for _, c := range []struct{ header, values, want string }{
@@ -165,7 +165,7 @@ func TestSpenderAddressInAnExtraColumnIsAccepted(t *testing.T) {
 	expect(t, withColumn("Operator", alice), o, paysBob)
 }
 
-func TestAMappedColumnIsChecked(t *testing.T) {
+func TestColumnsMappedWithTheColumnFlagAreValidated(t *testing.T) {
 	for _, c := range []struct{ header, value, flag, want string }{
 		{"Stage", "Paid", "stage=status", "already paid"},
 		{"Left", "0.50", "left=open-balance", "less than the amount"},
@@ -190,7 +190,7 @@ func TestLinesAboveTheHeaderAreCheckedLikeColumns(t *testing.T) {
 	expect(t, "Currency,USD\nto,amount,currency\nBob,1,EUR\n", o, paysBob)
 }
 
-func TestCurrencyInAMappedAmountHeaderIsChecked(t *testing.T) {
+func TestCurrencyInTheHeaderOfACustomAmountColumnIsValidated(t *testing.T) {
 	for header, want := range map[string]string{
 		"JPY amount": "the amount is in JPY", "amountJPY": "the amount is in JPY", "net_jpy": "the amount is in JPY",
 		"Amount Cash": "--asset is EUR, but", "Net": paysBob, "top up": paysBob,
@@ -221,7 +221,7 @@ func TestPaidRowsOfAResultsFileAreRejectedAsInput(t *testing.T) {
 	expect(t, header+"2,"+bob+",EUR,1,'+++1/2+++,unsent,,\n3,"+bob+",EUR,1,x;'=1,failed,,\n", options(t), "pays Bob 100 EUR +++1/2+++, Bob 100 EUR x;=1")
 }
 
-func TestInvoiceTextsAndMessageIDsBecomeDigests(t *testing.T) {
+func TestInvoiceTextsAndMessageIDsAreStoredAsHashes(t *testing.T) {
 	o := options(t)
 	o.DefaultAsset = "EUR"
 	csv, _ := readText(withColumn("Description", "Invoice 1, 2;INVOICE 1 / 2;Invoice 2;"), o)

@@ -38,7 +38,7 @@ func TestCSVAmountsAreParsedInCommonNumberFormats(t *testing.T) {
 	}
 }
 
-func TestNumberFormatAppliesToTheWholeFile(t *testing.T) {
+func TestAllAmountsInAFileMustUseTheSameDecimalMark(t *testing.T) {
 	o := options(t)
 	o.DefaultAsset = "EUR"
 	for _, c := range []struct{ amounts, mark, want string }{

@@ -53,7 +53,7 @@ func TestDocumentedCSVHeadersAndValuesMatchTheCode(t *testing.T) {
 	}
 }
 
-func TestSetOfPaymentDataHeadersIsUnchanged(t *testing.T) {
+func TestRecognisedCSVHeaderNamesMatchAFixedChecksum(t *testing.T) {
 	var all []string
 	for _, c := range columns {
 		all = append(append(all, c.Name), c.Synonyms...)
@@ -74,7 +74,7 @@ func TestEachHeaderSynonymMapsToItsOwnColumnType(t *testing.T) {
 }
 
 func TestInvoiceTextHeadersAreTheSameAsInEarlierReleases(t *testing.T) {
-	// Release 0.4.0 used this pattern.
+	// Release 0.4.0 used this pattern to recognise the headers of columns that contain invoice text.
 	stored := regexp.MustCompile(`^((payment|invoice)?(description|memo|text|purpose|narrative|details)|remittance\w*|(invoice|bill)(no|number|id)?|` +
 		`rechnung(snummer|snr)?|verwendungszweck|libelle|communication|concepto|causale|omschrijving)$`)
 	r := &reader{Options: options(t)}

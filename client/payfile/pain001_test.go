@@ -157,7 +157,7 @@ func TestPain001ReportsUnknownDebtorAndUnsentRemittanceText(t *testing.T) {
 	}
 }
 
-func TestPaymentsOnOneLineAreNumberedByPosition(t *testing.T) {
+func TestPaymentsInASingleLineXMLFileAreNumberedByPosition(t *testing.T) {
 	payments := transaction("A", "1", aliceAccount) + transaction("B", "1", "") + transaction("C", "1", bobAccount)
 	f, err := readText(strings.ReplaceAll(pain001(3, "3", batch(3, "3", payerIBAN, payments)), "\n", ""), options(t))
 	if err != nil || len(f.Rows) != 2 || f.Rows[0].Line != 1 || f.Rows[1].Line != 3 {
@@ -165,7 +165,7 @@ func TestPaymentsOnOneLineAreNumberedByPosition(t *testing.T) {
 	}
 }
 
-func TestAHugeTokenIsRejectedBeforeItIsRead(t *testing.T) {
+func TestHugeXMLTokenIsRejectedWithoutBeingReadInFull(t *testing.T) {
 	huge := strings.Repeat("x", 4*maxTokenBytes)
 	for _, token := range []string{huge, "<!--" + huge + "-->", `<a b="` + huge + `"/>`, "<" + huge + "/>"} {
 		r, _ := newReader(options(t))

@@ -68,7 +68,8 @@ func readText(text string, o Options) (*File, error) {
 	return r.read(strings.NewReader(text))
 }
 
-// outcome describes the error, the problems or else the rows that result from reading text.
+// outcome parses text as a payment file, and returns a summary: the read error, the validation problems or the parsed
+// rows.
 func outcome(text string, o Options) string {
 	f, err := readText(text, o)
 	if err != nil {
@@ -98,7 +99,7 @@ func expect(t *testing.T, text string, o Options, want string) {
 	}
 }
 
-func TestReadDetectsTheFormat(t *testing.T) {
+func TestPaymentFileFormatIsDetectedAutomatically(t *testing.T) {
 	for _, text := range []string{"to,amount,asset\nAlice,1,EUR\nBob,2,EUR\n", "\n" + version03} {
 		if f, err := Read(write(t, text), options(t)); err != nil || len(f.Rows) != 2 || f.Problems != nil {
 			t.Errorf("got %+v, %v", f, err)

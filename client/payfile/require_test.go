@@ -17,7 +17,7 @@ func requiring(t *testing.T, flags ...string) Options {
 	return o
 }
 
-func TestEveryRowMustMatchEveryRequiredHeader(t *testing.T) {
+func TestEveryRowMustHaveTheValuesGivenWithTheRequireFlag(t *testing.T) {
 	const paysTwice, violation = paysBob + ", Bob 100 EUR", "but --require allows only"
 	for _, c := range []struct{ header, values, flags, want string }{
 		{"Tila", "Hyväksytty; HYVA\u0308KSYTTY ", "tila=hyväksytty", paysTwice},

@@ -92,7 +92,7 @@ func TestRowWithAConflictingAccountCurrencyOrDateIsRejected(t *testing.T) {
 	})
 }
 
-func TestPaidHeldAndCreditNoteRowsAreRejected(t *testing.T) {
+func TestRowsAreRejectedIfAlreadyPaidOrOnHoldOrACreditNote(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		status, open := g.header(columnStatus, columnPaymentStatus), g.word(payableWords)
 		expectStop(t, o, status, open, g.pick(g.word(settledWords), g.word(withheldWords))+g.pick("", " 1/2/2026", " (cheque)", " - see mail"), deleteRow)
@@ -104,7 +104,7 @@ func TestPaidHeldAndCreditNoteRowsAreRejected(t *testing.T) {
 	})
 }
 
-func TestNoMoreThanTheOpenBalanceIsPaid(t *testing.T) {
+func TestRowIsRejectedIfItsAmountExceedsTheInvoicesOpenBalance(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		format := g.pick("%d.%02d", "%d,%02d", "€%d.%02d", "%d,%02d EUR")
 		money := func(cents int) string { return fmt.Sprintf(format, cents/100, cents%100) }
@@ -124,7 +124,7 @@ func TestNoMoreThanTheOpenBalanceIsPaid(t *testing.T) {
 	})
 }
 
-func TestLineItemsPayNoMoreThanTheirBillsOpenBalance(t *testing.T) {
+func TestRowsOfOneInvoiceAreSummedAndCheckedAgainstItsOpenBalance(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		a := 1 + g.IntN(4)
 		b := 1 + g.IntN(4)
@@ -139,7 +139,7 @@ func TestLineItemsPayNoMoreThanTheirBillsOpenBalance(t *testing.T) {
 	})
 }
 
-func TestValidationOnlyColumnsNeverChangeOrDropAPayment(t *testing.T) {
+func TestColumnsUsedOnlyForValidationNeverChangeOrDropAPayment(t *testing.T) {
 	var checked []int
 	for i := range columnUnknown {
 		if meanings[i].checked != "" {
@@ -154,7 +154,7 @@ func TestValidationOnlyColumnsNeverChangeOrDropAPayment(t *testing.T) {
 	})
 }
 
-func TestStrictRejectsOnlyUnknownColumns(t *testing.T) {
+func TestStrictModeRejectsOnlyUnknownColumns(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		o.Strict = true
 		expect(t, withColumn(g.header(columnIBAN, columnStatus, columnInformation, columnInvoiceText)+"||", ""), o, paysBob)

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestCompareFindsDuplicatesInDraftsHistoryAndTheSameTransfer(t *testing.T) {
+func TestDuplicatesAreFoundInDraftsInHistoryAndWithinOneTransfer(t *testing.T) {
 	o := newOffice(t)
 	bodyOf := func(references ...string) *ledger.Body {
 		p := o.plan(references...)
@@ -44,14 +44,14 @@ func TestCompareFindsDuplicatesInDraftsHistoryAndTheSameTransfer(t *testing.T) {
 	}
 }
 
-func TestCompareTreatsAnOrganisationsAccountsAsOnePayer(t *testing.T) {
+func TestDuplicateCheckTreatsAnOrganisationsAccountsAsOnePayer(t *testing.T) {
 	o := newOffice(t)
 	first, second := o.signer.Address(), crypto.Address{7}
 	transfer(o.signer, supplier, 1, "INV-1")
 	p := o.plan("INV-1", "INV-2", "INV-2", "INV-1")
 	op := p.Transfer(p.AllRows()).(*ledger.Transfer)
 	op.Legs[0].From, op.Legs[1].From = second, second
-	op.Legs[3].From = crypto.Address{8} // another organisation
+	op.Legs[3].From = crypto.Address{8} // this payer belongs to another organisation
 	found, err := Compare(t.Context(), o, &ledger.Body{Sender: second, Op: op},
 		CompareOptions{Period: time.Hour, Accounts: []crypto.Address{first, second, first}, Checks: func(crypto.Address) bool { return true }})
 	if err != nil || len(found) != 2 || !found[0].Duplicate || !strings.Contains(found[0].Reason, first.String()) || found[1].Leg != 2 {
@@ -64,7 +64,7 @@ type balanced struct{ *office }
 
 func (b balanced) Status(ctx context.Context) (*wire.Status, error) { return b.Client.Status(ctx) }
 
-func TestCompareDetectsPrunedHistoryBehindALoadBalancer(t *testing.T) {
+func TestDuplicateCheckDetectsPrunedHistoryBehindALoadBalancer(t *testing.T) {
 	o := newOffice(t)
 	o.prunedAt = 1
 	p := o.plan("INV-1")
@@ -85,7 +85,7 @@ func (unreachable) Status(context.Context) (*wire.Status, error) {
 	return nil, context.DeadlineExceeded
 }
 
-func TestCompareReadsEachDraftOnceForAllPayers(t *testing.T) {
+func TestDuplicateCheckReadsEachDraftOnceForAllPayers(t *testing.T) {
 	const payers, drafts = 100, 200
 	o, collection := unreachable{}, &ledger.TransferFrom{}
 	for i := range payers {

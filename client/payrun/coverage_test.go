@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// compareOn returns the error of a duplicate check for payments in the assets {0} and {1}.
+// compareOn runs a duplicate check against node for payments in two assets, and returns its error.
 func compareOn(t *testing.T, node Node) error {
 	payer := crypto.Address{9}
 	legs := []ledger.Leg{{From: payer, To: supplier}, {From: payer, To: supplier, Asset: crypto.Address{1}}}

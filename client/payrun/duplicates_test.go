@@ -55,7 +55,8 @@ func TestPossibleDuplicateIsReportedButStillPaid(t *testing.T) {
 	o.pay(o.plan("week 3"), Stop, map[Status]int{Paid: 1})
 }
 
-// export returns a plan with a message ID. Each row is a reference and an invoice text, separated by a colon.
+// export returns a payment plan as if read from a file with the given message ID. Each row has the form
+// "REFERENCE:INVOICE-TEXT".
 func (o *office) export(message string, rows ...string) Plan {
 	plan := o.plan(rows...)
 	plan.Message = message
@@ -65,7 +66,7 @@ func (o *office) export(message string, rows ...string) Plan {
 	return plan
 }
 
-func TestJournalsRecogniseAnInvoiceUnderAnotherReference(t *testing.T) {
+func TestPaidInvoiceIsDetectedAsADuplicateEvenIfItsReferenceChanges(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.export("m", "0:a"), Stop, map[Status]int{Paid: 1})
 	o.pay(o.export("m", "0:b", "1:a"), Skip, map[Status]int{Duplicate: 2})
@@ -103,7 +104,7 @@ func TestPaymentsOlderThanTheLookbackPeriodAreNotDuplicates(t *testing.T) {
 	}
 }
 
-func TestResumedRunDoesNotSkipTwoRowsForOneEarlierPayment(t *testing.T) {
+func TestEarlierPaymentStillMatchesOnlyOneRowAfterARunIsResumed(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 1, "a")
 	plan := o.plan("a", "a")
@@ -114,7 +115,7 @@ func TestResumedRunDoesNotSkipTwoRowsForOneEarlierPayment(t *testing.T) {
 	o.spent(2)
 }
 
-func TestAPendingDuplicateIsSkippedOnlyOnceItIsPaid(t *testing.T) {
+func TestRowMatchingAPendingPaymentIsSkippedOnlyAfterThatPaymentCommits(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "b")
 	o.pending = []*ledger.Tx{must(devnetNode.SignPayment(t.Context(), ledger.Body{Sender: plan.Payer, Nonce: 50, Op: plan.Transfer([]int{0})}, o.signer))}
@@ -142,14 +143,14 @@ func TestUnresolvedPaymentsOfAnInterruptedRunCountAsDuplicates(t *testing.T) {
 	o.pay(original, Stop, map[Status]int{Unknown: 2})
 	o.send = nil
 	o.pay(edited, Stop, map[Status]int{Duplicate: 1, Unsent: 1})
-	run, review := o.review(o.plan("c"), Stop) // the user has deleted the unresolved rows
+	run, review := o.review(o.plan("c"), Stop) // a file without rows a and b, whose outcomes are still unknown
 	if run.Close(); review.Unresolved != 2 {
 		t.Errorf("%+v", review)
 	}
 	o.spent(0)
 }
 
-func TestAResumedRunDoesNotResendWhatWasPaidMeanwhile(t *testing.T) {
+func TestResumedRunDoesNotResendRowsThatWerePaidManually(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "b")
 	o.send = loseRequest
@@ -174,7 +175,7 @@ func TestDuplicatesAreFoundInJournalsIfTheNodeIsPruned(t *testing.T) {
 	}
 }
 
-func TestADraftIsADuplicateUntilItIsReplaced(t *testing.T) {
+func TestRowsMatchingADraftAreDuplicatesUnlessTheyReplaceThatDraft(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "b")
 	draft := ledger.Body{Sender: plan.Payer, Nonce: 7, Op: plan.Transfer([]int{0, 1})}
@@ -191,7 +192,7 @@ func TestADraftIsADuplicateUntilItIsReplaced(t *testing.T) {
 	o.pay(o.plan("a", "a"), Skip, map[Status]int{Skipped: 1, Paid: 1})
 }
 
-func TestOldTransactionsCountAsDuplicatesWhileStillPayable(t *testing.T) {
+func TestOldTransactionsCountAsDuplicatesWhileTheyCanStillBeCommitted(t *testing.T) {
 	o := newOffice(t)
 	o.send = loseRequest
 	run := o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
@@ -222,7 +223,7 @@ func (prunedOutcomes) OutcomeOn(context.Context, *ledger.Network, ledger.Body) (
 	return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonNotRetained}, nil
 }
 
-func TestRestartKeepsTheOldRunForTheDuplicateCheck(t *testing.T) {
+func TestRestartedRunDetectsDuplicatesOfItsEarlierPayments(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a")
 	o.send = loseRequest

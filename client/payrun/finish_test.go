@@ -14,7 +14,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// interrupt pays a plan's rows, except those whose reference starts with "late", which fail.
+// interrupt leaves a payment run unfinished. Rows whose reference starts with "late" fail, and the others are processed
+// normally.
 func (o *office) interrupt(plan Plan, on OnDuplicate, want map[Status]int) {
 	o.t.Helper()
 	o.send = func(ctx context.Context, tx *ledger.Tx) (*wire.Receipt, error) {
@@ -56,7 +57,7 @@ func (o *office) wantMatches(plan Plan, want int) {
 	}
 }
 
-func TestDuplicateWindowStartsOnlyWhenARunIsCompleted(t *testing.T) {
+func TestOldPaymentsStayInTheDuplicateCheckWhileTheirRunIsUnfinished(t *testing.T) {
 	for name, complete := range map[string]func(*office){
 		"the same file":      func(o *office) { o.pay(o.plan("a", "b", "late"), Stop, map[Status]int{Paid: 3}) },
 		"a replaced row":     func(o *office) { o.pay(o.plan("b", "c", "a"), Skip, map[Status]int{Skipped: 2, Paid: 1}) },
@@ -66,7 +67,7 @@ func TestDuplicateWindowStartsOnlyWhenARunIsCompleted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := newOffice(t)
 			o.interrupt(o.plan("a", "b", "late"), Stop, map[Status]int{Paid: 2, Failed: 1})
-			o.pay(o.plan("a", "other"), Skip, map[Status]int{Skipped: 1, Paid: 1}) // this does not complete the run
+			o.pay(o.plan("a", "other"), Skip, map[Status]int{Skipped: 1, Paid: 1}) // the interrupted run stays unfinished
 			o.age()
 			paid := o.plan("b", "a")
 			o.wantMatches(paid, 2)
@@ -78,7 +79,7 @@ func TestDuplicateWindowStartsOnlyWhenARunIsCompleted(t *testing.T) {
 	}
 }
 
-func TestSkippedRowsOfAnOldUnfinishedRunAreStillDuplicates(t *testing.T) {
+func TestDuplicateCheckRemembersRowsThatAnOldUnfinishedRunSkipped(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 1, "a")
 	o.interrupt(o.plan("a", "late"), Skip, map[Status]int{Skipped: 1, Failed: 1})
@@ -87,7 +88,7 @@ func TestSkippedRowsOfAnOldUnfinishedRunAreStillDuplicates(t *testing.T) {
 	o.wantMatches(o.plan("a", "a"), 1)
 }
 
-func TestOldPaymentWithNoRecordedOutcomeIsStillADuplicate(t *testing.T) {
+func TestDuplicateCheckIncludesOldPaymentsWithNoRecordedOutcome(t *testing.T) {
 	o := newOffice(t)
 	o.send = loseReply
 	run := o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
@@ -99,7 +100,7 @@ func TestOldPaymentWithNoRecordedOutcomeIsStillADuplicate(t *testing.T) {
 	}
 }
 
-func TestAbandonClosesOnlyRunsThatShareRowsWithTheFile(t *testing.T) {
+func TestUnfinishedRunIsAbandonedOnlyIfItSharesRowsWithTheNewFile(t *testing.T) {
 	o := newOffice(t)
 	unrelated := o.plan("x", "late")
 	o.interrupt(unrelated, Stop, map[Status]int{Paid: 1, Failed: 1})
@@ -142,7 +143,7 @@ func TestContinueModeSkipsOnlyRowsPaidByTheInterruptedRun(t *testing.T) {
 	o.spent(5)
 }
 
-func TestRepeatModeDoesNotRepeatPaymentsMadeAfterTheRunBegan(t *testing.T) {
+func TestRepeatModeStillDetectsDuplicatesPaidAfterTheRunBegan(t *testing.T) {
 	o := newOffice(t)
 	plan := o.repeatAndInterrupt()
 	passTime(must(o.Status(t.Context())).BlockTime)
@@ -176,7 +177,7 @@ func TestOldUnfinishedJournalInLegacyFormatNeedsAUserDecision(t *testing.T) {
 	}
 }
 
-func TestRecordDraftAfterRestartClosesTheUnfinishedJournal(t *testing.T) {
+func TestSavingADraftInARestartedRunClosesTheOldJournal(t *testing.T) {
 	o := newOffice(t)
 	path, _ := o.paidJournal(o.plan("a"))
 	run := must(Open(o, o.dir, o.plan("a")))
@@ -188,7 +189,7 @@ func TestRecordDraftAfterRestartClosesTheUnfinishedJournal(t *testing.T) {
 	}
 }
 
-func TestPaymentIsAttributedToTheRunThatPaidIt(t *testing.T) {
+func TestPaymentIsAttributedToTheRunThatSentItNotOneThatSkippedIt(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "b", "late")
 	for plan.id() < "a" { // the journal's name must sort after those of finished runs

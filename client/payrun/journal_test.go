@@ -36,7 +36,7 @@ func (o *office) paidJournal(plan Plan) (path string, data []byte) {
 }
 
 // A crash can lose only a journal's unsynced tail. This test also cuts off synced entries, as restoring a backup would.
-func TestATruncatedJournalPaysNothingTwice(t *testing.T) {
+func TestTruncatedJournalDoesNotCauseADoublePayment(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "a", "b")
 	path, data := o.paidJournal(plan)
@@ -57,7 +57,7 @@ func TestATruncatedJournalPaysNothingTwice(t *testing.T) {
 	o.spent(3)
 }
 
-func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
+func TestJournalWithAFlippedBitIsRejectedOrYieldsTheSameResults(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan("a", "a")
 	o.send = loseReply

@@ -47,7 +47,7 @@ func TestNothingIsSentAfterTheJournalFails(t *testing.T) {
 	o.spent(40)
 }
 
-func TestAnUnknownOutcomeIsNeverSignedAgain(t *testing.T) {
+func TestRowWithAnUnknownOutcomeIsNeverSignedAgain(t *testing.T) {
 	for name, fault := range map[string]func(context.Context, *ledger.Tx) (*wire.Receipt, error){"request": loseRequest, "reply": loseReply} {
 		t.Run("lost "+name, func(t *testing.T) {
 			o := newOffice(t)
@@ -89,7 +89,7 @@ func TestExpiredRowsAreSignedAgain(t *testing.T) {
 	o.spent(3)
 }
 
-func TestARowThatLosesItsNonceIsSignedAgain(t *testing.T) {
+func TestRowIsSignedAgainIfAnotherTransactionSpendsItsNonce(t *testing.T) {
 	o := newOffice(t)
 	var stolen atomic.Int64
 	o.send = func(ctx context.Context, tx *ledger.Tx) (*wire.Receipt, error) {
@@ -152,7 +152,7 @@ func TestResumedRunSkipsReservedNoncesWhenSigningAgain(t *testing.T) {
 	}
 }
 
-func TestSigningWaitsForTheOldestUnresolvedRow(t *testing.T) {
+func TestPaymentRunLimitsHowFarItGetsAheadOfAStalledPayment(t *testing.T) {
 	o := newOffice(t)
 	run, _ := o.review(o.plan(numbered(maxLead+10)...), Stop)
 	defer run.Close()
@@ -196,7 +196,7 @@ func TestInterruptedRunWaitsForInFlightPayments(t *testing.T) {
 	}
 }
 
-func TestAStalledRunEnds(t *testing.T) {
+func TestPaymentRunTimesOutIfTheNodeNeverResponds(t *testing.T) {
 	o := newOffice(t)
 	run, _ := o.review(o.plan("a"), Stop)
 	defer run.Close()
@@ -208,7 +208,7 @@ func TestAStalledRunEnds(t *testing.T) {
 	}
 }
 
-func TestAnAtomicRunIsOneTransaction(t *testing.T) {
+func TestAtomicRunPaysAllRowsInOneTransaction(t *testing.T) {
 	o := newOffice(t)
 	plan := o.plan(numbered(ledger.MaxLegs)...)
 	for i := range plan.Rows { // use maximum-length references, to make the transaction as large as possible
@@ -246,7 +246,7 @@ func TestEveryBadRowIsReportedAndNothingIsPaid(t *testing.T) {
 	}
 }
 
-func TestALaggingNodeIsRejected(t *testing.T) {
+func TestPaymentRunRejectsALaggingNode(t *testing.T) {
 	o := newOffice(t)
 	o.send = func(context.Context, *ledger.Tx) (*wire.Receipt, error) { // report a payment that this node has not seen
 		return &wire.Receipt{BlockTime: uint64(time.Now().Unix())}, nil
@@ -261,7 +261,7 @@ func TestALaggingNodeIsRejected(t *testing.T) {
 
 // A halted node may not know of payments that the other nodes have committed since, so its duplicate check is
 // unreliable.
-func TestAHaltedNodeIsRejected(t *testing.T) {
+func TestPaymentRunRejectsAHaltedNode(t *testing.T) {
 	o := newOffice(t)
 	o.halted = "install the next release"
 	run := must(Open(o, o.dir, o.plan("a")))

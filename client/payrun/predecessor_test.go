@@ -19,7 +19,8 @@ func (o *office) interruptOnPredecessor(plan Plan) (path string) {
 	return o.interruptBeforeOutage(plan, 0)
 }
 
-// interruptBeforeOutage is like interruptOnPredecessor, but extends the downtime between the two networks by longer.
+// interruptBeforeOutage is like interruptOnPredecessor, but adds the duration `longer` to the downtime between the old
+// network's end and the new network's start.
 func (o *office) interruptBeforeOutage(plan Plan, longer time.Duration) (path string) {
 	stopped := time.Now().Add(-longer)
 	now := uint64(stopped.Unix())

@@ -50,8 +50,8 @@ func TestDuplicateHandlingMatchesTheDocumentedTable(t *testing.T) {
 	}
 }
 
-// equalReferences reports whether two payment references match. It is a simple model of the comparison in the functions
-// pair and RepeatedRows.
+// equalReferences reports whether two payment references match. It is a simple, independent implementation against which
+// the tests check the production code.
 func equalReferences(a, b string) bool {
 	return words(a) == words(b) || compact(a) == compact(b) && !(isGrouped(a) && isGrouped(b))
 }
@@ -151,7 +151,7 @@ func TestResolvingConflictsPaysExactlyTheNewInvoices(t *testing.T) {
 	})
 }
 
-func TestRepeatedRowsIgnoresInvoiceTexts(t *testing.T) {
+func TestRepeatedRowsAreDetectedRegardlessOfInvoiceText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		plan := drawPlan(t)
 		equal := func(a, b int) bool {
@@ -167,8 +167,9 @@ func TestRepeatedRowsIgnoresInvoiceTexts(t *testing.T) {
 	})
 }
 
-// A conflict asks the user to edit the row. If the row is already signed, editing it could cause a double payment.
-func TestASignedRowIsWithheldInsteadOfReportedAsAConflict(t *testing.T) {
+// Reporting a row as a conflict tells the user to edit it. If the row is already signed, that could cause a double
+// payment.
+func TestAmbiguousRowIsNeitherResentNorReportedAsAConflictOnceSigned(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.export("", ":a"), Stop, map[Status]int{Paid: 1})
 	o.send = loseRequest

@@ -317,7 +317,7 @@ func TestFullProofVectorsAreUpToDateAndVerifyAsSpecified(t *testing.T) {
 }
 
 // A full proof becomes invalid if a signed header in its Links field is changed, removed or moved.
-func TestEveryChangeOfAFullProofIsRefused(t *testing.T) {
+func TestTamperingWithASignedHeaderInvalidatesAFullProof(t *testing.T) {
 	h := newHistory(t, 3, 2)
 	p, hash := h.full(t, 0), h.hash()
 	if _, err := proof.VerifyFull(p, hash); err != nil || len(p.Links) != 2 {
@@ -341,7 +341,7 @@ func TestEveryChangeOfAFullProofIsRefused(t *testing.T) {
 	}
 }
 
-func TestReadAndReadFullRejectEachOthersFormat(t *testing.T) {
+func TestReadersOfReceiptProofsAndFullProofsRejectEachOthersFormat(t *testing.T) {
 	h := newHistory(t, 4, 0)
 	full, short := mustJSON(t, h.full(t, 0)), mustJSON(t, h.prove(t, 0))
 	if _, err := proof.Read(full); err == nil || !strings.Contains(err.Error(), wire.FullReceiptProofFormat) {
@@ -366,7 +366,7 @@ func TestFullProofIsSmallAfterTenValidatorSetReplacements(t *testing.T) {
 }
 
 // A reformatted file is recognised as a full proof, so that the error can explain the problem.
-func TestReadFullAcceptsCRLFButNotReformatting(t *testing.T) {
+func TestFullProofFileMayUseCRLFButMustNotBeReformatted(t *testing.T) {
 	data := mustJSON(t, newHistory(t, 4, 0).full(t, 0))
 	if _, err := proof.ReadFull(append(slices.Clone(data), "\r\n"...)); err != nil {
 		t.Error(err)
@@ -386,7 +386,7 @@ func TestReadFullAcceptsCRLFButNotReformatting(t *testing.T) {
 }
 
 // Reading any file allocates little more memory than the file's size.
-func TestReadTakesLittleMemory(t *testing.T) {
+func TestReadingAProofAllocatesLittleMoreThanItsFileSize(t *testing.T) {
 	const length = 1 << 20
 	full := string(mustJSON(t, newHistory(t, 4, 2).full(t, 0)))
 	short := string(mustJSON(t, newChain(t, 1).prove(t, 0)))

@@ -151,7 +151,7 @@ func TestProofNeedsOverTwoThirdsOfTheVotingPower(t *testing.T) {
 }
 
 // A changed validator set is accepted if its signers have more than a third of the trusted set's power.
-func TestChangedSetNeedsOverAThirdOfTheTrustedPower(t *testing.T) {
+func TestProofFromNewValidatorSetNeedsOverAThirdOfTheTrustedPower(t *testing.T) {
 	for replaced := range 5 {
 		c := newChain(t, 2)
 		trust := c.trust()
@@ -397,7 +397,7 @@ func TestReadRejectsAmbiguousProofJSON(t *testing.T) {
 	}
 }
 
-func TestNilVotesCannotBePresentedAsSigned(t *testing.T) {
+func TestProofIsRejectedIfNilVotesAreRelabelledAsVotesForTheBlock(t *testing.T) {
 	for emptied := range 3 {
 		chain := newChain(t, 2)
 		chain.nils = 4
@@ -408,7 +408,7 @@ func TestNilVotesCannotBePresentedAsSigned(t *testing.T) {
 		if emptied > 0 {
 			p.Commit.Parts = wire.ProofParts{}
 		}
-		if emptied > 1 { // CometBFT gives such a header an empty hash
+		if emptied > 1 { // CometBFT returns an empty hash for a header without ValidatorsHash
 			p.NextHeader.ValidatorsHash = nil
 		}
 		if _, err := proof.Verify(p, chain.trust()); err == nil {

@@ -63,7 +63,7 @@ func TestProofsVerifyOnlyAgainstTheirOwnNetworksGenesis(t *testing.T) {
 	}
 }
 
-func TestCheckLineageReportsAProofNewerThanTheExportedState(t *testing.T) {
+func TestErrorSaysIfAProvenBlockWasNotCarriedOverToTheSuccessorNetwork(t *testing.T) {
 	old := newHistory(t, 4, 0)
 	for exported, lost := range map[int64]bool{old.height: false, old.height - 1: true} {
 		trust, err := proof.Genesis([]byte(successorOf(t, old, uint64(exported)).genesis))

@@ -148,8 +148,9 @@ func TestAssessPredictsEveryChainHalt(t *testing.T) {
 	}
 }
 
-// The new validator gains its power before the offline validator loses any.
-func TestReplacingAnOfflineValidatorInOneProposalHalts(t *testing.T) {
+// The new validator is not running yet, and gains its voting power before the offline validator loses any. For that
+// time, only 3/5 of the power is online.
+func TestReplacingAnOfflineValidatorInOneProposalHaltsTheChain(t *testing.T) {
 	const power = ledger.MinFoundingPower
 	n := network{ledgertest.NewCouncil(t, power, power, power, power), map[ledger.ConsensusKey]ledger.NodeID{}}
 	for _, name := range n.Members[:3] {

@@ -2,7 +2,7 @@ package safetext
 
 import "testing"
 
-func TestSpreadsheetCellsHaveNoFormulaAndCanBeRestored(t *testing.T) {
+func TestSpreadsheetEscapingDisablesFormulasAndIsReversible(t *testing.T) {
 	for text, want := range map[string]string{
 		"x;=1+1;": "x;'=1+1;", "+++123/4567/89002+++": "'+++123/4567/89002+++", `=a; "-1`: `'=a; "'-1`, "'t Hooft; b": "'t Hooft; b", "": "",
 	} {

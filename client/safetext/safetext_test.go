@@ -40,7 +40,7 @@ func FuzzEscape(tf *testing.F) {
 }
 
 // Ordinary text in any script is unchanged.
-func TestEscapeKeepsText(t *testing.T) {
+func TestEscapeLeavesOrdinaryTextUnchanged(t *testing.T) {
 	for _, text := range []string{"", "Rechnung für März, 12 €", "請求書", "חשבונית", "فاتورة", "счёт №7", "a\nb\n", "emoji 🙂"} {
 		if got := Escape(text); got != text {
 			t.Errorf("%q becomes %q", text, got)

@@ -118,7 +118,7 @@ func TestConcurrentRequestsGetTheirOwnSignatures(t *testing.T) {
 	}
 }
 
-func TestTheProgramGetsLiteralArgumentsAndTheTypedData(t *testing.T) {
+func TestSignerProgramReceivesUnexpandedArgumentsAndEIP712Data(t *testing.T) {
 	network, err := ledger.NewNetwork("test", 7, crypto.Address{}, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -136,7 +136,7 @@ func TestTheProgramGetsLiteralArgumentsAndTheTypedData(t *testing.T) {
 	}
 }
 
-func TestSignerProgramFailureIsReportedAndPermanent(t *testing.T) {
+func TestSignerKeepsReturningTheSameErrorAfterItsProgramFails(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"crash":                      "ended without an answer (exit status 7)",
 		"flood":                      "printed a line of more than 4096 bytes",

@@ -22,7 +22,7 @@ func anyOf(threshold uint64, keys ...crypto.Address) AccountProgress {
 	return a
 }
 
-func TestDroppingExtraSignaturesKeepsEarlySignersAndSenderKeys(t *testing.T) {
+func TestSurplusSignaturesAreDroppedFromLateSignersAndCoSignersFirst(t *testing.T) {
 	a := crypto.Address{1}
 	b := crypto.Address{2}
 	c := crypto.Address{3}

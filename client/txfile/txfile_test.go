@@ -176,7 +176,7 @@ func TestPaymentRecordFileRejectsASecondWriter(t *testing.T) {
 		t.Errorf("a second writer wrote the record: %v", err)
 	}
 	first.Close()
-	for i, want := range []bool{true, false} { // attempt 0 counts as in use, because attempt 1 overwrote its file
+	for i, want := range []bool{true, false} { // InUse is true for attempt 0, because attempt 1 has replaced its record
 		if inUse, err := attempts[i].InUse(path); inUse != want || err != nil {
 			t.Errorf("after Close, attempt %d: in use %t, %v", i, inUse, err)
 		}

@@ -17,8 +17,8 @@ func peer(id byte, r *wire.Release, validator ...byte) wire.Peer {
 	return p
 }
 
-// The member's validator address is 9, and its node IDs are 1 to 3. The peer list comes from node 3.
-func TestMemberReleaseIsTakenFromItsValidatorNode(t *testing.T) {
+// In this fixture, the member has a validator (address 9) and three nodes (IDs 1 to 3). Node 3 reports the peer list.
+func TestSoftwareVersionOfAMemberIsTakenFromItsValidatorNode(t *testing.T) {
 	m := wire.Member{ConsensusAddress: wire.Bytes{9}, NodeIDs: ledger.NodeIDs{{1}, {2}, {3}}}
 	for name, c := range map[string]struct {
 		peers []wire.Peer
@@ -44,7 +44,8 @@ func TestMemberReleaseIsTakenFromItsValidatorNode(t *testing.T) {
 func TestUpgradeSupportNeedsOverTwoThirdsOfTheVotingPower(t *testing.T) {
 	status := &wire.Status{ValidatorAddress: wire.Bytes{0}, Protocols: newer.Protocols}
 	members := []wire.Member{{ConsensusAddress: wire.Bytes{1}, NodeIDs: ledger.NodeIDs{{1}}}}
-	for powers, want := range map[[3]uint64]Outcome{ // voting power that supports the upgrade, does not, or is unknown
+	// Voting power that supports the upgrade, that does not, and whose support is unknown.
+	for powers, want := range map[[3]uint64]Outcome{
 		{21, 9, 0}: Enough, {21, 0, 9}: Enough, {20, 10, 0}: NotEnough, {1, 10, 19}: NotEnough, {20, 9, 1}: Unknown, {1, 0, 29}: Unknown,
 	} {
 		validators := &wire.Validators{TotalPower: 30}

@@ -48,7 +48,7 @@ func nodeWithBlocks(t *testing.T, first, last uint64) *client.Client {
 	return node
 }
 
-func TestReadChainNeedsNoOldBlocks(t *testing.T) {
+func TestHeightAndBlockIntervalCanBeReadFromAPrunedNode(t *testing.T) {
 	for _, c := range []struct{ first, last uint64 }{{1, 1}, {1, 5000}, {2, 70}, {4001, 5000}, {4990, 5000}, {5000, 5000}} {
 		chain, err := ReadChain(t.Context(), nodeWithBlocks(t, c.first, c.last))
 		if err != nil || chain.Height != c.last || chain.Interval != time.Second {
@@ -61,7 +61,7 @@ func TestReadChainNeedsNoOldBlocks(t *testing.T) {
 }
 
 // CheckNotice accepts the earliest allowed upgrade height. For a lower height, its error states the minimum.
-func TestCheckNoticeEnforcesTheMinimumUpgradeHeight(t *testing.T) {
+func TestUpgradeHeightIsRejectedIfItGivesTooLittleNotice(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, c := range []struct {
 		notice, settled, every time.Duration
@@ -70,7 +70,7 @@ func TestCheckNoticeEnforcesTheMinimumUpgradeHeight(t *testing.T) {
 		{day, 0, 10 * time.Second, 1000 + 8640},
 		{day, 7 * day, 10 * time.Second, 1000 + 8*8640},
 		{day, 7 * day, 50 * time.Millisecond, 1000 + 8*1_728_000},
-		{time.Second, 0, time.Hour, 1003}, // the ledger requires two blocks' notice after the next block
+		{time.Second, 0, time.Hour, 1003}, // the upgrade must be at least two blocks after the next block, 1001
 		{0, 90 * day, time.Millisecond, 1003},
 	} {
 		ahead := func(height uint64) error {
@@ -85,7 +85,7 @@ func TestCheckNoticeEnforcesTheMinimumUpgradeHeight(t *testing.T) {
 	}
 }
 
-func TestWarningNamesOutdatedPrograms(t *testing.T) {
+func TestUpgradeWarningSaysWhetherClientOrNodeLacksTheNewProtocol(t *testing.T) {
 	known, unknown := ledger.FirstProtocol, ledger.Protocol+1
 	for _, c := range []struct {
 		version uint64
