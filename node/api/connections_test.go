@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-func TestIdleConnectionsAreEvictedForUnrestrictedAPIKeys(t *testing.T) {
+func TestFullServerEvictsIdleConnectionsExceptThoseOfUnrestrictedKeys(t *testing.T) {
 	c := config.Default()
 	dir := t.TempDir()
 	authority := testca.New(t)
@@ -98,7 +98,7 @@ func serveWithoutMethods(t *testing.T, connections int) *Server {
 	return s
 }
 
-func TestCallersGetAnAnswerWhenWebSocketsFillTheLimit(t *testing.T) {
+func TestHTTPRequestsAreAnsweredWhenWebSocketsFillTheConnectionLimit(t *testing.T) {
 	const connections = 4
 	s := serveWithoutMethods(t, connections)
 	dialer, client := websocket.Dialer{HandshakeTimeout: 5 * time.Minute}, http.Client{Timeout: 5 * time.Minute}
@@ -126,7 +126,7 @@ func TestOldWebSocketsWithLargeHeadersAreEvicted(t *testing.T) {
 	s := serveWithoutMethods(t, 100)
 	dialer, header := websocket.Dialer{HandshakeTimeout: 5 * time.Minute}, http.Header{}
 	var sockets []*websocket.Conn
-	for range 20 { // only the first has small headers
+	for range 20 { // every WebSocket except the first sends a 1 MB cookie
 		conn, _, err := dialer.Dial("ws://"+s.RPCAddress(), header)
 		if err != nil {
 			t.Fatal(err)

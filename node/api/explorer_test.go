@@ -42,7 +42,7 @@ func TestReloadWarnsThatNewExplorerKeysAreNotInEffect(t *testing.T) {
 	}
 }
 
-func TestReloadOnlyAdvisesARestartWhenKeysFileIsSetAgain(t *testing.T) {
+func TestReloadAdvisesARestartIfTheExplorersKeysFileSettingIsRestored(t *testing.T) {
 	home, c := nodehome.Dir(t.TempDir()), config.Default()
 	if err := os.WriteFile(home.KeysRequiredFile("explorer"), nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -139,7 +139,7 @@ func everyEvent(*ledger.Event) bool { return true }
 
 func topic(a crypto.Address) string { return fmt.Sprintf("%q", common.BytesToHash(a[:]).Hex()) }
 
-func TestOpeningEventsAreServedInPages(t *testing.T) {
+func TestGenesisEventsOfASuccessorNetworkAreServedInPages(t *testing.T) {
 	s := newSuccessor(t, openingState(t, 1100))
 	var got []wire.Event
 	for next := new(uint64); next != nil; {
@@ -170,7 +170,8 @@ func TestOpeningEventsAreServedInPages(t *testing.T) {
 	}
 }
 
-// readFeed reads block 0 with a new reader for every notice, so that every cursor is used to resume.
+// readFeed reads the events of block 0 from the feed. It opens a new reader after each notification, to check that
+// reading can resume from every cursor.
 func (s *successor) readFeed(open func(wire.Cursor) *feed.Reader) (events []wire.Event, indexes []int64) {
 	for at := (wire.Cursor{Index: wire.IndexBlockBegin}); at.Index < wire.IndexBlockEnd; {
 		items, end, err := open(at).Next(s.t.Context())
@@ -193,7 +194,7 @@ func (s *successor) readFeed(open func(wire.Cursor) *feed.Reader) (events []wire
 	return events, indexes
 }
 
-func TestFeedDeliversOpeningEventsInParts(t *testing.T) {
+func TestFeedSplitsGenesisEventsAcrossNotifications(t *testing.T) {
 	s := newSuccessor(t, openingState(t, 300))
 	bank, own := ledgertest.Address("bank"), apikey.Bind(payee)
 	sponsored := []crypto.Address{bank}
@@ -221,7 +222,7 @@ func TestFeedDeliversOpeningEventsInParts(t *testing.T) {
 	}
 }
 
-func TestOpeningLogsMatchTheLogsOfAnOrdinaryGenesis(t *testing.T) {
+func TestSuccessorGenesisYieldsTheSameEthLogsAsAnOrdinaryGenesis(t *testing.T) {
 	s := newSuccessor(t, openingState(t, 100))
 	transfer, approval := fmt.Sprintf("%q", eth.TransferTopic.Hex()), fmt.Sprintf("%q", eth.ApprovalTopic.Hex())
 	for key, binding := range map[string]*apikey.Binding{"all": nil, "payee": apikey.Bind(payee)} {
@@ -266,7 +267,7 @@ func (p padded) Read(numbers []uint32) ([]ledger.Event, error) {
 	return append(events, slices.Repeat([]ledger.Event{{Type: ledger.EventIssue}}, len(numbers)-stored)...), err
 }
 
-func TestTooManyOpeningLogsAreRefused(t *testing.T) {
+func TestQueryFailsIfItMatchesTooManyGenesisLogs(t *testing.T) {
 	s := newSuccessor(t, openingState(t, 0))
 	s.genesis.Opening = padded{s.genesis.Opening}
 	for _, c := range [][2]string{

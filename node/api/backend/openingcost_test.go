@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// counted counts the calls of Find, and the event numbers that they return.
+// counted wraps the index of genesis events. It counts the calls of Find, and the total number of results.
 type counted struct {
 	feed.Opening
 	calls, found int

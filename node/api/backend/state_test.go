@@ -16,7 +16,7 @@ func (l left) Get([]byte) ([]byte, error)                              { return 
 func (l left) Scan([]byte, []byte, func(key, value []byte) bool) error { return l.err }
 
 // A state that is pruned during a read is reported as an unknown height, and does not fail the node.
-func TestStatePrunedDuringAReadIsAnUnknownHeight(t *testing.T) {
+func TestReadReturnsUnknownHeightIfItsStateIsPrunedMeanwhile(t *testing.T) {
 	disk := errors.New("the disk")
 	for _, c := range []struct{ err, want error }{
 		{fmt.Errorf("store: %w", store.ErrUnknownHeight), native.ErrUnknownHeight}, {disk, disk}, {nil, nil},

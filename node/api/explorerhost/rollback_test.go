@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-func TestRollingBackAnOlderDatabaseLogsItsMigration(t *testing.T) {
+func TestRollbackLogsTheMigrationOfAnOutdatedExplorerDatabase(t *testing.T) {
 	d := explorertest.SQLite(t)
 	db := d.Open(t)
 	indextest.Update(t, db, explorertest.New(t, 1))

@@ -28,7 +28,7 @@ secret_file = "erp.secret"
 kind = "newBlocks"
 `
 
-func TestLoad(t *testing.T) {
+func TestLoadAcceptsValidWebhookFilesAndRejectsInvalidOnes(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -140,7 +140,7 @@ func FuzzParse(tf *testing.F) {
 }
 
 // This is a test vector for other implementations of the signature.
-func TestSignatureIsTheDocumentedOne(t *testing.T) {
+func TestWebhookSignatureMatchesTheDocumentedTestVector(t *testing.T) {
 	const want = "t=1700000000,v1=" + documentedSum
 	if got := Sign([]byte("a secret of some length"), []byte(`{"deliveryId":"0.0-1.0"}`), time.Unix(1_700_000_000, 0)); got != want {
 		t.Errorf("got %s, want %s", got, want)

@@ -27,7 +27,7 @@ func (s sparse) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
 	return done, nil
 }
 
-// Matches are delivered, and the cursor advances, while the scan continues.
+// While a webhook scans a long chain, it delivers the receipts that it has already found, and saves its cursor.
 func TestLongScanDoesNotDelayDeliveries(t *testing.T) {
 	g := newRig(t, 2*maxScanBlocks+100)
 	s := sparse{g.chain, make(chan struct{})}
@@ -49,7 +49,7 @@ func TestLongScanDoesNotDelayDeliveries(t *testing.T) {
 	stop()
 }
 
-func TestWebhookWithNothingToDeliverDoesNotLag(t *testing.T) {
+func TestWebhookWithNoMatchingEventsReportsZeroLag(t *testing.T) {
 	hook := newReceiver(t, func(int) int { return 200 }).hook("quiet")
 	hook.From, hook.Filter = from(0), feed.Filter{Account: &crypto.Address{0xee}}
 	sender := newRig(t, 30).sender(t, hook)

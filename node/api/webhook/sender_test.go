@@ -29,8 +29,8 @@ import (
 // patience is the timeout for waits in tests. It is generous because the machine may pause.
 const patience = 5 * time.Minute
 
-// chain is a source of blocks with height%4 receipts each. Every third receipt involves one account, and every fifth
-// block has block-level events.
+// chain is a fake chain whose blocks have height%4 receipts each. The account `somebody` sends every third transaction,
+// and every fifth block has block-level events.
 type chain struct {
 	mu      sync.Mutex // guards what follows
 	top     ledger.Height
@@ -120,7 +120,7 @@ type receiver struct {
 	secret []byte
 
 	mu    sync.Mutex            // guards what follows
-	judge func(attempt int) int // returns an HTTP status, breaksOff or hangs
+	judge func(attempt int) int // returns the HTTP status for an attempt, or the constant breaksOff or hangs
 	count int
 	bytes int // body size of the current request
 	taken []webhooktest.Delivery
@@ -173,7 +173,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	fmt.Fprint(w, strings.Repeat("x", 100_000)) // more than the sender reads
 }
 
-// cursors returns the cursors of all accepted notices, in order of arrival.
+// cursors returns the cursors of all accepted notifications, in order of arrival.
 func (r *receiver) cursors() (out []wire.Cursor) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -244,8 +244,9 @@ func (r *receiver) hook(name string) Hook { return Hook{Name: name, URL: r.URL, 
 
 func from(h ledger.Height) *ledger.Height { return &h }
 
-// A failing receiver still gets every notice in order. Acknowledged notices are not repeated while the node runs.
-func TestFailingReceiverGetsEveryNoticeInOrder(t *testing.T) {
+// A webhook receiver that sometimes fails still gets every notification in order. Acknowledged notifications are not
+// repeated while the node runs.
+func TestFailingReceiverGetsEveryNotificationInOrder(t *testing.T) {
 	random, moods := rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(1, 2))
 	statuses := []int{200, 204, 500, 503, 429, 404, 401, 301, 307, breaksOff, 299, 200, 200}
 	r := newReceiver(t, func(attempt int) int {
@@ -288,7 +289,7 @@ func TestFailingReceiverGetsEveryNoticeInOrder(t *testing.T) {
 	}
 }
 
-// A delivery that times out is retried. The receiver may get notices twice, but misses none.
+// A delivery that times out is retried. The receiver may get notifications twice, but misses none.
 func TestTimedOutDeliveryIsRetried(t *testing.T) {
 	r := newReceiver(t, func(attempt int) int {
 		if attempt < 2 {
@@ -322,9 +323,9 @@ func TestTimedOutDeliveryIsRetried(t *testing.T) {
 	}
 }
 
-// After a crash, the node repeats only notices beyond its stored cursor. A receiver that deduplicates by cursor sees
-// each notice exactly once.
-func TestCrashBeforeSavingTheCursorLosesNoNotices(t *testing.T) {
+// After a crash, the node repeats only notifications beyond its stored cursor. A receiver that deduplicates by cursor sees
+// each notification exactly once.
+func TestCrashBeforeSavingTheCursorLosesNoNotifications(t *testing.T) {
 	var kill context.CancelFunc
 	r := newReceiver(t, nil)
 	r.judge = func(attempt int) int {
@@ -379,7 +380,7 @@ func seenOnce(t testing.TB, got []wire.Cursor) (out []wire.Cursor) {
 	return out
 }
 
-// Events after the first start are delivered even if the node stops before its first delivery.
+// A webhook must deliver every event since it was created, even if the node restarts before the first delivery.
 func TestNewWebhookSavesItsCursorBeforeTheFirstDelivery(t *testing.T) {
 	r := newReceiver(t, func(int) int { return 200 })
 	g := newRig(t, 10)
@@ -396,7 +397,7 @@ func TestNewWebhookSavesItsCursorBeforeTheFirstDelivery(t *testing.T) {
 	}
 }
 
-func TestRemovesTheTemporaryFileOfAKilledNode(t *testing.T) {
+func TestWebhookSenderRemovesTemporaryFilesLeftByACrash(t *testing.T) {
 	r := newReceiver(t, func(int) int { return 200 })
 	g := newRig(t, 1)
 	leftover := filepath.Join(g.sender(t, r.hook("erp")).options.Dir, ".tally-tmp-"+strings.Repeat("A", 26))
@@ -410,7 +411,7 @@ func TestRemovesTheTemporaryFileOfAKilledNode(t *testing.T) {
 }
 
 // Each webhook has its own filter and cursor, so an unreachable receiver does not delay the others.
-func TestWebhooksAreIndependent(t *testing.T) {
+func TestUnreachableReceiverDoesNotDelayOtherWebhooks(t *testing.T) {
 	r, blocks := newReceiver(t, func(int) int { return 200 }), newReceiver(t, func(int) int { return 200 })
 	dead := newReceiver(t, func(int) int { return 500 })
 	g := newRig(t, 30)
@@ -443,7 +444,7 @@ func TestWebhooksAreIndependent(t *testing.T) {
 }
 
 // Deliveries are limited in size, however large a block is.
-func TestDeliveriesAreBounded(t *testing.T) {
+func TestWebhookDeliveriesAreLimitedInSize(t *testing.T) {
 	d := &delivery{}
 	for range maxNotices {
 		if !d.hasCapacity() || !d.add([]byte("{}"), wire.Cursor{}) {

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// stuck returns the label values of StuckMetric, separated by spaces.
+// stuck returns the reason and name of each webhook that StuckMetric reports, as in "too_large erp".
 func (r *rig) stuck(t testing.TB) string {
 	t.Helper()
 	families, err := r.metrics.Gather()
@@ -48,7 +48,7 @@ func (r *receiver) backlogHook() Hook {
 	return h
 }
 
-// awaitExactly waits for the notices of blocks 1 to top, once each and in order.
+// awaitExactly waits until the receiver has the webhook notifications for blocks 1 to top, each once and in order.
 func (r *receiver) awaitExactly(top uint64) {
 	r.t.Helper()
 	want := everything(1, top)
@@ -74,7 +74,7 @@ func TestBacklogIsDeliveredDespiteTheReceiversSizeLimit(t *testing.T) {
 	}
 }
 
-func TestOversizedNoticeIsReportedAndDeliveriesGrowAfterwards(t *testing.T) {
+func TestOversizedDeliveryMarksTheWebhookAsStuckUntilItIsAccepted(t *testing.T) {
 	var status atomic.Int64
 	status.Store(http.StatusRequestEntityTooLarge)
 	r := newReceiver(t, func(int) int { return int(status.Load()) })
@@ -94,7 +94,7 @@ func TestOversizedNoticeIsReportedAndDeliveriesGrowAfterwards(t *testing.T) {
 	}
 }
 
-func TestRestartResumesWithinSplitDelivery(t *testing.T) {
+func TestWebhookResumesAPartlyDeliveredBlockAfterARestart(t *testing.T) {
 	var recovered atomic.Bool
 	r := newReceiver(t, func(attempt int) int {
 		if attempt == 1 || recovered.Load() {
