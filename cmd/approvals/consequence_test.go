@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestPageAndAPIWarnOfACosignedDraftWithoutExpiry(t *testing.T) {
+func TestPageAndAPIWarnIfACosignedDraftNeverExpires(t *testing.T) {
 	f := newFixture(t)
 	for _, until := range []ledger.UnixTime{0, expiryAfter(time.Hour)} {
 		file := f.draftFile(f.reserve(), "1")

@@ -16,11 +16,11 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-func TestPageCostIsIndependentOfOtherUsersRecords(t *testing.T) {
-	f := newSerialFixture(t) // not parallel, because other tests' proposals would change the cost
+func TestPageRPCTrafficDoesNotGrowWithOtherUsersData(t *testing.T) {
+	f := newSerialFixture(t) // not parallel: other tests' proposals would change the measured RPC traffic
 	draft := f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusSeeOther, "").url
 	form := "/new?form=" + f.openForm()
-	if len(must(node.AllAssets(t.Context()))) <= maxAssetChoices { // false if the test is repeated
+	if len(must(node.AllAssets(t.Context()))) <= maxAssetChoices { // with more assets, the form has no drop-down list
 		f.expect(f.request("GET", form, ""), http.StatusOK, ">USD</option>")
 	}
 
@@ -43,7 +43,8 @@ func TestPageCostIsIndependentOfOtherUsersRecords(t *testing.T) {
 		}
 		for path, show := range map[string]handler{"/": s.showList, draft: s.showDraft, "/proposals": s.showProposals, form: s.paymentForm} {
 			cost := measure(path, show)
-			// The form's asset list grows in round 1.
+			// Skip the payment form in round 1: its RPC traffic may grow until its list of assets reaches
+			// maxAssetChoices.
 			if (round == 2 || round == 1 && path != form) && cost.Exceeds(before[path]) {
 				t.Errorf("%s: the cost grew from %+v to %+v", path, before[path], cost)
 			}
@@ -61,7 +62,7 @@ func TestPageCostIsIndependentOfOtherUsersRecords(t *testing.T) {
 	f.expect(f.request("GET", f.submitForm(f.openForm(), typed).url, ""), http.StatusOK, "2 USD")
 }
 
-// flood gives the account balances of new assets, and adds a finished proposal.
+// flood creates many assets, issues each to the fixture's account, and adds a finished proposal.
 func (f *fixture) flood(round int) {
 	admin := client.NewLocalSigner(must(mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin)))
 	apply := func(op ledger.Operation) ledger.Event {

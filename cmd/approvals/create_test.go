@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestNoncesNeverCollide(t *testing.T) {
+func TestApprovalsServiceNeverAssignsANonceTwice(t *testing.T) {
 	f := newFixture(t)
 	var mu sync.Mutex
 	given := map[ledger.Nonce]bool{}
@@ -45,7 +45,7 @@ func TestNoncesNeverCollide(t *testing.T) {
 		clerks.Wait()
 		f.restart()
 	}
-	// Drafts keep their nonces even if the reservations are lost.
+	// Delete the record of reserved nonces. The service must still not hand out a nonce that a draft uses.
 	check(t, os.RemoveAll(filepath.Join(f.template.Dir, "nonces")))
 	held := map[ledger.Nonce]bool{}
 	for _, d := range f.service.store.list() {
@@ -68,7 +68,7 @@ func TestResubmittingAFormCreatesOnlyOneDraft(t *testing.T) {
 	draft := f.submitForm(token, f.form("100")).url
 	f.sign(draft, f.keys[:2]...)
 	f.waitFor(draft, inState("paid"))
-	if again := f.submitForm(token, f.form("100")).url; again != draft { // the account is now empty
+	if again := f.submitForm(token, f.form("100")).url; again != draft { // must work although the first payment emptied the account
 		t.Errorf("the form leads to %q, want %s", again, draft)
 	}
 	f.expect(f.submitForm(token, f.form("99")), http.StatusConflict, "already submitted with other details")
@@ -78,7 +78,7 @@ func TestResubmittingAFormCreatesOnlyOneDraft(t *testing.T) {
 	}
 }
 
-func TestFormOfADeletedDraftMakesNoSecondDraft(t *testing.T) {
+func TestResubmittedFormIsRejectedAfterItsDraftIsDeleted(t *testing.T) {
 	f := newFixture(t)
 	token, st := f.openForm(), f.service.store
 	paid := f.submitForm(token, f.form("1")).url
@@ -131,7 +131,7 @@ func TestInvalidFormsCreateNothing(t *testing.T) {
 	}
 }
 
-func TestImportValidatesFilesAndMergesTheirSignatures(t *testing.T) {
+func TestImportedTransactionFilesAreValidatedAndTheirSignaturesMerged(t *testing.T) {
 	f := newFixture(t)
 	file := f.draftFile(f.reserve(), "100")
 	file.Body.Op.(*ledger.Transfer).Legs = append(transfer(f.account, f.payee, "100").Legs, transfer(f.account, f.payee, "23").Legs...)
@@ -178,7 +178,7 @@ func TestImportValidatesFilesAndMergesTheirSignatures(t *testing.T) {
 	}
 }
 
-func TestEarlierSignatureOfARemovedKeyIsIgnored(t *testing.T) {
+func TestSignatureStopsCountingOnceItsKeyIsRemovedFromTheAccount(t *testing.T) {
 	f := newFixture(t)
 	file := signed(f.draftFile(9, "100"), f.keys[0])
 	f.expect(f.submit(file), http.StatusOK, "")
@@ -224,7 +224,7 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 	f.expect(f.request("POST", withdrawn+"/withdraw", ""), http.StatusSeeOther, "")
 	st := f.service.store
 	st.mu.Lock()
-	for i := range maxOpen - 1 + maxFinished { // fill the in-memory store with drafts that the service will not process
+	for i := range maxOpen - 1 + maxFinished { // fill the store up to its limits for open and finished drafts
 		d := draft{ID: crypto.Keccak256([]byte(strconv.Itoa(i))), File: f.draftFile(ledger.Nonce(100+i), "1"), due: time.Now().Add(time.Hour)}
 		if i < maxFinished {
 			d.Outcome, d.Finished = "failed", time.Unix(int64(i), 0)
@@ -239,7 +239,7 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 
 	cancellation := f.expect(f.request("POST", withdrawn+"/cancel", ""), http.StatusSeeOther, "").url
 	st.mu.Lock()
-	delete(st.drafts, crypto.Keccak256([]byte("1"))) // the next two drafts to finish will exceed maxFinished by one
+	delete(st.drafts, crypto.Keccak256([]byte("1"))) // make room, so that only draft "0" is evicted below
 	st.mu.Unlock()
 	f.sign(cancellation, f.keys[:2]...)
 	f.waitFor(cancellation, inState("applied"))

@@ -94,7 +94,8 @@ func transfer(from, to crypto.Address, cents string) *ledger.Transfer {
 	return &ledger.Transfer{Legs: []ledger.Leg{{From: from, To: to, Asset: usd(), Amount: must(ledger.ParseAmount(cents))}}}
 }
 
-// fixture is a service for a 2-of-3 account with 100 USD. It reaches its node through a proxy that can fail.
+// fixture runs an approvals service for a 2-of-3 multisig account with 100 USD. The service reaches its node through a
+// proxy, which tests use to inject failures.
 type fixture struct {
 	*testing.T
 	template        Service
@@ -103,13 +104,13 @@ type fixture struct {
 	site, apiKey    string
 	service         *Service
 	stop            func() error
-	offline, holds  atomic.Bool            // offline makes the proxy fail every call; holds, only submissions
-	pruned          atomic.Bool            // the node no longer has the blocks that could prove an outcome
+	offline, holds  atomic.Bool            // the proxy fails all calls (offline) or only submissions (holds)
+	pruned          atomic.Bool            // simulates a node that has pruned its old blocks
 	noHistory       atomic.Bool            // the node answers ledger_listDebits with an error
 	heldTransaction atomic.Pointer[[]byte] // the latest submission that the proxy did not forward
 	failing         atomic.Pointer[string] // the proxy fails the calls that contain this text
 	submissions     atomic.Int64           // counts the attempts to send a transaction
-	manual          bool                   // disables background sending; the test calls advance itself
+	manual          bool                   // disables background sending, so the test must call Service.advance
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -276,7 +277,7 @@ func (f *fixture) form(amount string) url.Values {
 	return url.Values{"payer": {f.account.String()}, "payee": {f.payee.String()}, "asset": {usd().String()}, "amount": {amount}}
 }
 
-// openForm returns the token of a new form.
+// openForm opens a new payment form, and returns the token that identifies it.
 func (f *fixture) openForm() string {
 	return strings.TrimPrefix(f.request("GET", "/new", "").url, "/new?form=")
 }
@@ -285,13 +286,13 @@ func (f *fixture) submitForm(token string, form url.Values) reply {
 	return f.request("POST", "/new?form="+token, form.Encode())
 }
 
-// create submits a new form, and returns the path of its draft.
+// create submits a payment form, and returns the URL path of the new draft.
 func (f *fixture) create(amount string) string {
 	f.Helper()
 	return f.expect(f.submitForm(f.openForm(), f.form(amount)), http.StatusSeeOther, "").url
 }
 
-// file reads a draft's transaction file from the directory.
+// file reads a draft's transaction file from the service's data directory.
 func (f *fixture) file(draft string) *txfile.File {
 	return must(txfile.Parse(must(os.ReadFile(f.path(draft, fileSuffix)))))
 }
@@ -324,7 +325,7 @@ func (f *fixture) sign(draft string, keys ...client.Signer) {
 	}
 }
 
-// draftFile returns a payment as the command line would build it.
+// draftFile returns an unsigned transaction file for a payment, like those that the CLI builds.
 func (f *fixture) draftFile(nonce ledger.Nonce, cents string) *txfile.File {
 	return &txfile.File{Network: node.Network(), Body: ledger.Body{Sender: f.account, Nonce: nonce, Op: transfer(f.account, f.payee, cents)}}
 }

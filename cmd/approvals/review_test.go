@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestPageShowsHoldsAndCapturesAboveTheSignButton(t *testing.T) {
+func TestDraftPageListsHoldOperationsAboveTheSignButton(t *testing.T) {
 	f := newFixture(t)
 	for _, legs := range []int{1, 5, 120} {
 		stranger := newKey().Address()

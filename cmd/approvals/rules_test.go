@@ -41,7 +41,7 @@ func TestDraftRestoredFromBackupIsNotSentAutomatically(t *testing.T) {
 	f.expect(f.request("POST", f.create("1")+"/send", ""), http.StatusConflict, "needs more signatures")
 }
 
-func TestDeclineNeedsAReason(t *testing.T) {
+func TestDecliningADraftRequiresAReason(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	for _, reason := range []string{"", "+", "%ff", strings.Repeat("x", maxReasonCharacters+1)} {
@@ -62,7 +62,7 @@ func TestDeclineNeedsAReason(t *testing.T) {
 	f.waitFor(draft, inState("paid"))
 }
 
-func TestExpiredDraftShowsThatAnotherTransactionPaidIt(t *testing.T) {
+func TestExpiredDraftIsShownAsDoneIfAnotherTransactionMadeItsPayment(t *testing.T) {
 	f := newFixture(t)
 	file := f.draftFile(1, "1")
 	file.Body.ValidUntil = ledger.UnixTime(time.Now().Unix())
@@ -78,7 +78,7 @@ func TestExpiredDraftShowsThatAnotherTransactionPaidIt(t *testing.T) {
 	f.expect(f.request("GET", "/", ""), http.StatusOK, inState("done by another transaction"))
 }
 
-func TestCorrectionReplacesAWithdrawnDraft(t *testing.T) {
+func TestWithdrawnDraftCanBeReplacedByANewDraftWithTheSameNonce(t *testing.T) {
 	f := newFixture(t)
 	wrong, corrected := f.draftFile(1, "9000"), f.draftFile(1, "90")
 	f.expect(f.submit(wrong), http.StatusOK, "")
@@ -99,7 +99,7 @@ func TestPageWarnsIfTheConflictingTransactionCannotBeFetched(t *testing.T) {
 	f.expect(r, http.StatusBadGateway, "The duplicate check is incomplete")
 }
 
-func TestDraftCanHaveALongerValidity(t *testing.T) {
+func TestUserCanChooseHowManyDaysADraftStaysValid(t *testing.T) {
 	f := newFixture(t)
 	form, earliest := f.form("1"), expiryAfter(7*day)
 	form.Set("days", "7")
@@ -112,7 +112,7 @@ func TestDraftCanHaveALongerValidity(t *testing.T) {
 	f.expect(f.submit(file), http.StatusOK, "--nonce 9 --valid-for 7d")
 }
 
-func TestWalletAcceptsOnlyHTTPSOrLoopbackURLs(t *testing.T) {
+func TestNodeURLForWalletsMustBeHTTPSOrLoopback(t *testing.T) {
 	for nodeURL, want := range map[string]bool{
 		"https://node.example/rpc": true, "http://127.0.0.1:8545": true, "http://localhost": true,
 		"http://node.example": false, "wss://node.example": false, "https://": false, "node.example": false, "%": false,

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// isRequested reports whether the service would send its only draft.
+// isRequested reports whether the service has an active request to send the draft. The test must have only one draft.
 func (f *fixture) isRequested() bool { return f.service.requested(f.service.store.list()[0]) }
 
-func TestRepeatedSignatureDoesNotSendAnOldDraft(t *testing.T) {
+func TestSigningAgainWithTheSameKeyDoesNotResendAnOldDraft(t *testing.T) {
 	f := newFixture(t)
 	f.manual = true
 	f.restart()
@@ -29,7 +29,7 @@ func TestRepeatedSignatureDoesNotSendAnOldDraft(t *testing.T) {
 	}
 }
 
-func TestDeclineStopsSendingEvenIfTheListOfReasonsIsFull(t *testing.T) {
+func TestDecliningADraftStopsItsSubmissionEvenIfNoMoreReasonsFit(t *testing.T) {
 	f := newFixture(t)
 	f.holds.Store(true)
 	draft := f.create("1")

@@ -58,12 +58,12 @@ func TestServiceWithoutAPIKeysRejectsCrossSiteRequests(t *testing.T) {
 	}
 }
 
-// publicListener reports an address that is not loopback, without opening one.
+// publicListener is a fake listener that reports a non-loopback address.
 type publicListener struct{ net.Listener }
 
 func (publicListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 8090} }
 
-func TestKeysAreRequiredOffLoopback(t *testing.T) {
+func TestServiceRequiresAPIKeysOnANonLoopbackAddress(t *testing.T) {
 	s := Service{Dir: t.TempDir()}
 	if err := s.Run(t.Context(), publicListener{}, nil); err == nil || !strings.Contains(err.Error(), "needs --keys-file") {
 		t.Fatal(err)
@@ -145,7 +145,7 @@ func TestApprovalPagesEscapeUserText(t *testing.T) {
 	f.expect(f.request("GET", "/", ""), http.StatusOK, `<b>ref</b>\u3164`)
 }
 
-func TestDraftsThatGiveAwayControlShowAWarning(t *testing.T) {
+func TestDraftsThatTransferControlOfAnAccountOrAssetShowAWarning(t *testing.T) {
 	f := newFixture(t)
 	one, expiry := must(ledger.ParseAmount("1")), ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	for i, op := range []ledger.Operation{
@@ -164,8 +164,8 @@ func TestDraftsThatGiveAwayControlShowAWarning(t *testing.T) {
 	}
 }
 
-// The devnet has one member, so its proposal passes at once and then waits for its delay.
-func TestRecoveryHasAWarningAndCanBeVetoed(t *testing.T) {
+// The devnet has only one member, so the recovery proposal passes immediately. It can be vetoed until its delay ends.
+func TestKeyRecoveryProposalShowsAWarningAndCanBeVetoed(t *testing.T) {
 	f := newFixture(t)
 	admin := client.NewLocalSigner(must(mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin)))
 	f.template.Accounts = append(f.template.Accounts, admin.Address())

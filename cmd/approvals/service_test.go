@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/client/txfile"
 )
 
-func TestSendingResumesAfterARestart(t *testing.T) {
+func TestServiceResumesSendingADraftAfterARestart(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.holds.Store(true)
@@ -51,7 +51,7 @@ func TestDraftRejectedByTheNodeIsRetriedUntilPaid(t *testing.T) {
 	f.waitFor(pathOf(file), inState("paid"))
 }
 
-func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
+func TestPageOfAWithdrawnDraftSaysWhetherItCanStillBePaid(t *testing.T) {
 	f := newFixture(t)
 	withdraw := func(draft, want string) {
 		t.Helper()
@@ -75,7 +75,7 @@ func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
 	f.expect(f.request("POST", copied+"/withdraw", ""), http.StatusConflict, "was applied")
 	f.expect(f.request("POST", copied+"/cancel", ""), http.StatusConflict, "only until it is paid")
 
-	// A submission is delayed, and arrives only after the cancellation.
+	// In this case, the service sends the draft, but it reaches the node only after the draft has been cancelled.
 	sent := f.create("4")
 	f.holds.Store(true)
 	f.sign(sent, f.keys[:2]...)
@@ -97,7 +97,7 @@ func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
 }
 
 // A user withdraws a fully signed draft just after the background sender has loaded it. The draft must not be sent.
-func TestWithdrawalStopsAnAttemptThatHasNotBegun(t *testing.T) {
+func TestDraftWithdrawnJustBeforeSubmissionIsNotSent(t *testing.T) {
 	f := newFixture(t)
 	page := f.create("1")
 	check(t, f.stop())
@@ -110,7 +110,7 @@ func TestWithdrawalStopsAnAttemptThatHasNotBegun(t *testing.T) {
 	}
 }
 
-func TestUnreachableNodeBlocksSigningButNotWithdrawal(t *testing.T) {
+func TestDraftCanBeWithdrawnButNotSignedWhileTheNodeIsUnreachable(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
 	f.offline.Store(true)
@@ -124,8 +124,8 @@ func TestUnreachableNodeBlocksSigningButNotWithdrawal(t *testing.T) {
 	f.expect(f.request("POST", draft+"/withdraw", ""), http.StatusSeeOther, "")
 }
 
-// Someone may have submitted either draft outside the service, in a block that the node has since pruned.
-func TestPrunedNodeLeavesTheOutcomeUnknown(t *testing.T) {
+// A draft may have been submitted outside the service, and included in a block that the node has since pruned.
+func TestDraftOutcomeIsShownAsUnknownIfTheNodeHasPrunedBlocks(t *testing.T) {
 	f := newFixture(t)
 	drafts := []string{f.create("1"), f.create("2")}
 	f.expect(f.request("POST", drafts[1]+"/withdraw", ""), http.StatusSeeOther, "")
@@ -143,7 +143,7 @@ func TestPrunedNodeLeavesTheOutcomeUnknown(t *testing.T) {
 	f.waitFor(drafts[0], inState("awaiting signatures"))
 }
 
-func TestOneServicePerDirectory(t *testing.T) {
+func TestSecondApprovalsServiceCannotUseTheSameDirectory(t *testing.T) {
 	f := newFixture(t)
 	if err := f.start(); err == nil || !strings.Contains(err.Error(), "another approvals service") {
 		t.Fatalf("the second service: %v", err)
@@ -170,8 +170,8 @@ func TestServiceRefusesToStartWithCorruptDraftFiles(t *testing.T) {
 		}
 		check(t, os.WriteFile(name, intact, 0o600))
 	}
-	// The service starts once the transaction file is removed. A crash while creating a draft also leaves only the state
-	// file.
+	// A state file without a transaction file must not prevent a start, because a crash while creating a draft can leave
+	// one.
 	check(t, os.Remove(f.path(draft, fileSuffix)))
 	check(t, f.start())
 	f.expect(f.request("GET", draft, ""), http.StatusNotFound, "no such draft")

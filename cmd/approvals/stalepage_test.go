@@ -21,7 +21,7 @@ import (
 
 var hiddenField = regexp.MustCompile(`type="hidden" name="(\w+)" value="([^"]*)"`)
 
-// formOf returns the fields that a draft's page posts with Sign or Send.
+// formOf extracts the form fields that a draft's page submits when the user presses Sign or Send.
 func formOf(page string) string {
 	form := url.Values{}
 	for _, field := range hiddenField.FindAllStringSubmatch(page, -1) {
@@ -41,7 +41,7 @@ func newManualFixture(t *testing.T) *fixture {
 	return f
 }
 
-func TestStalePageKeepsTheSignatureButDoesNotSend(t *testing.T) {
+func TestSigningOnAnOutdatedPageSavesTheSignatureButDoesNotSendTheDraft(t *testing.T) {
 	for warning, meanwhile := range map[string]func(*fixture){
 		`id="duplicates"`: func(f *fixture) { f.payOutside(f.draftFile(50, "100")) },
 		`id="unchecked"`:  func(f *fixture) { f.noHistory.Store(true) },
@@ -67,7 +67,7 @@ func TestStalePageKeepsTheSignatureButDoesNotSend(t *testing.T) {
 	}
 }
 
-func TestFailedDuplicateCheckIsAnErrorEvenOnAPrunedNode(t *testing.T) {
+func TestFailedSearchForDuplicatePaymentsIsAnErrorEvenOnAPrunedNode(t *testing.T) {
 	f := newManualFixture(t)
 	f.create("1")
 	f.noHistory.Store(true)
@@ -77,7 +77,7 @@ func TestFailedDuplicateCheckIsAnErrorEvenOnAPrunedNode(t *testing.T) {
 	}
 }
 
-func TestExtraSignatureResendsADraftOnlyIfItsFileIsFullySigned(t *testing.T) {
+func TestOldDraftIsResentByAFullySignedFileButNotByOneMoreSignature(t *testing.T) {
 	for name, add := range map[string]func(f *fixture, file *txfile.File){
 		"page":         func(f *fixture, file *txfile.File) { f.sign(pathOf(file), f.keys[2]) },
 		"file":         func(f *fixture, file *txfile.File) { f.submit(signed(file, f.keys[2])) },
@@ -100,7 +100,7 @@ func TestExtraSignatureResendsADraftOnlyIfItsFileIsFullySigned(t *testing.T) {
 	}
 }
 
-func TestDuplicateWarningDoesNotExpireWhileADraftIsOpen(t *testing.T) {
+func TestOpenDraftStillWarnsOfADuplicatePaymentMadeWeeksAgo(t *testing.T) {
 	f := newManualFixture(t)
 	waiting := f.create("1")
 	f.create("1")
@@ -116,7 +116,7 @@ func TestDuplicateWarningDoesNotExpireWhileADraftIsOpen(t *testing.T) {
 	f.expect(f.request("GET", waiting, ""), http.StatusOK, `id="duplicates"`)
 }
 
-func TestPagesSayWhetherACancellationCameInTime(t *testing.T) {
+func TestPagesSayWhetherADraftWasCancelledBeforeItWasPaid(t *testing.T) {
 	for _, c := range []struct{ winner, status, text string }{
 		{"cancellation", "cancelled", "was cancelled"},
 		{"draft", "too late", "payment or change was made"},
@@ -152,7 +152,7 @@ func TestPagesSayWhetherACancellationCameInTime(t *testing.T) {
 	}
 }
 
-func TestRetryEndsWhenTheInvoiceIsPaidInAnotherWay(t *testing.T) {
+func TestServiceStopsRetryingADraftIfItsInvoiceIsPaidElsewhere(t *testing.T) {
 	f := newFixture(t)
 	f.holds.Store(true)
 	draft := f.create("1")

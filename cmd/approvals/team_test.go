@@ -27,8 +27,8 @@ import (
 )
 
 // This test simulates a clerk and three approvers who act on two accounts in random order. It mixes in key changes,
-// restarts, restores, node outages, expired sessions and stale pages. After each step, it compares the service with a
-// model of the package's three rules: see checkReview, checkSending and checkOutcome.
+// restarts, restores, node outages, expired sessions and stale pages. After each step, it compares the service's
+// warnings, submissions and reported outcomes with a reference model.
 func TestServiceMatchesAModelUnderRandomUserActions(t *testing.T) {
 	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("CAMPAIGN_SEED"), "1"), 10, 64))
 	teams := max(1, must(strconv.Atoi(cmp.Or(os.Getenv("CAMPAIGN_PERCENT"), "0"))))
@@ -58,7 +58,7 @@ type duplicates struct{ paid, open []string }
 
 func (d duplicates) exist() bool { return len(d.paid)+len(d.open) > 0 }
 
-// A slot is a nonce of an account.
+// slot is an (account, nonce) pair. At most one transaction can be applied for each pair.
 type slot struct {
 	account crypto.Address
 	nonce   ledger.Nonce
@@ -106,7 +106,7 @@ func (g *team) play(moves int) {
 	accidents := []func(){g.changeKeys, g.changeKeys, g.restartService, g.restartService, g.takeBackup, g.restore, g.restore, g.wait, g.lapse, g.toggleNode}
 	for range moves {
 		open := g.open()
-		g.account = g.template.Accounts[g.random.IntN(2)] // the sender of new files
+		g.account = g.template.Accounts[g.random.IntN(2)] // the account that sends this step's new transactions
 		switch n := g.random.IntN(10); {
 		case len(open) == 0 || n < 2 && len(open) < 4:
 			g.enter()
@@ -222,13 +222,14 @@ func affordable(file *txfile.File) bool {
 	return !ok || op.Legs[0].Amount.Cmp(ledger.NewAmount(1_000_000)) < 0
 }
 
-// applicable reports whether the ledger would apply a file now. It rejects a key change that changes nothing.
+// applicable reports whether the ledger would apply the transaction now. A payment must be affordable, and a key change
+// must alter the threshold.
 func (g *team) applicable(file *txfile.File) bool {
 	change, ok := file.Body.Op.(*ledger.SetKeys)
 	return affordable(file) && (!ok || int(change.Threshold) != g.threshold[file.Body.Sender])
 }
 
-// newFile returns a file whose body differs from every earlier one.
+// newFile returns a transaction file with a unique memo, so that it differs from all earlier files.
 func (g *team) newFile(nonce ledger.Nonce, op ledger.Operation) *txfile.File {
 	return &txfile.File{Network: node.Network(), Body: ledger.Body{Sender: g.account, Nonce: nonce, Op: op, Memo: strconv.Itoa(len(g.history))}}
 }
@@ -238,7 +239,7 @@ func (g *team) freeNonce() (nonce ledger.Nonce) {
 	return nonce
 }
 
-// enter creates a draft from a form or a file.
+// enter creates a draft, either by submitting the payment form or by importing a transaction file.
 func (g *team) enter() {
 	leg := g.invoice()
 	file := g.newFile(0, &ledger.Transfer{Legs: []ledger.Leg{leg}})
@@ -270,8 +271,8 @@ func (g *team) importFile(file *txfile.File) {
 	})
 }
 
-// usePage randomly keeps or reloads the draft's open page, and reports whether the page is missing a duplicate warning.
-// A page shows only one duplicate per row, so usePage always reloads if the result depends on which duplicate was shown.
+// usePage randomly keeps or reloads the draft's page in the simulated browser. It reports whether the kept page is stale,
+// that is, lacks a warning about a new duplicate payment. If the model cannot decide that, it reloads the page.
 func (g *team) usePage(d *modelDraft) (stale bool) {
 	now, shown := g.duplicatesOf(d), d.tab.duplicates
 	stale = now.exist() && !shown.exist() || len(now.paid) > 0 && len(shown.paid) == 0
@@ -348,8 +349,8 @@ func (g *team) replace(d *modelDraft) {
 	g.withKey(func() { g.expect(g.submit(file), http.StatusConflict, "withdraw it and submit this file again") })
 }
 
-// payCopy spends d's nonce outside the service. It sends d's operation if that would succeed, and otherwise a small
-// transfer.
+// payCopy uses up the draft's nonce by sending a transaction directly to the node. The transaction has the draft's
+// operation if that would succeed, and otherwise a small transfer.
 func (g *team) payCopy(d *modelDraft) {
 	g.note("pay outside", d)
 	g.account = d.file.Body.Sender
@@ -360,8 +361,8 @@ func (g *team) payCopy(d *modelDraft) {
 	g.apply(file)
 }
 
-// payInvoice pays a draft's invoice outside the service, with another nonce and from either account. Approvers who have
-// the draft's page open then press its buttons.
+// payInvoice pays a draft's invoice directly through the node, with a different nonce. Approvers then act on the draft
+// from a page that was loaded before that payment.
 func (g *team) payInvoice(d *modelDraft) {
 	if d.file.Body.Op.Kind() != ledger.KindTransfer || !affordable(d.file) || d.withdrawn || d.asked {
 		return
@@ -395,7 +396,7 @@ func (g *team) applied(file *txfile.File) {
 	}
 }
 
-// changeKeys switches between the thresholds 1 and 2, with a draft or outside the service.
+// changeKeys toggles the account's signature threshold between 1 and 2, either through a draft or directly on the node.
 func (g *team) changeKeys() {
 	g.note("change keys", nil)
 	if file := g.newFile(g.freeNonce(), g.setKeys(3-g.threshold[g.account])); g.random.IntN(2) == 0 {

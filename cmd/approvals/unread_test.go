@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestFailedAssetLookupInALaterRowPreventsSigning(t *testing.T) {
+func TestDraftCannotBeSignedIfAnyOfItsAssetsFailsToLoad(t *testing.T) {
 	f := newFixture(t)
 	file, op := f.draftFile(1, "1"), &ledger.Transfer{}
 	for range describe.MaxSentences + 1 {
@@ -29,7 +29,7 @@ func TestFailedAssetLookupInALaterRowPreventsSigning(t *testing.T) {
 	}
 }
 
-func TestFailedMemberLookupDoesNotDenyTheRightToVote(t *testing.T) {
+func TestPageDoesNotClaimThatNobodyCanVoteIfMembersFailToLoad(t *testing.T) {
 	s := &Service{Node: node, Log: slog.Default()}
 	for _, problem := range []error{nil, errors.New("no list of members")} {
 		p, w := s.newPage(httptest.NewRequest("GET", "/proposals", nil), "proposals", "Proposals"), httptest.NewRecorder()

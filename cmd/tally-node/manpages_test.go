@@ -17,7 +17,7 @@ import (
 // TestManPagesOfTheNode writes the manual pages to $TALLY_MAN_PAGES, from where scripts/release takes them.
 func TestManPagesOfTheNode(t *testing.T) {
 	dir := cmp.Or(os.Getenv("TALLY_MAN_PAGES"), t.TempDir())
-	t.Setenv("HOME", "~") // the default of --home must not name a real directory
+	t.Setenv("HOME", "~") // keeps the real home directory out of the generated pages
 	t.Setenv(nodecmd.HomeVariable, "")
 	root := newRoot()
 	root.DisableAutoGenTag = true

@@ -42,7 +42,7 @@ func (k *token) newAccountKey() (address, private, public string) {
 	return address, files[0], files[1]
 }
 
-func TestKeyShowRejectsAMismatchedKeyPair(t *testing.T) {
+func TestKeyShowCommandRejectsAMismatchedKeyPair(t *testing.T) {
 	k := newToken(t)
 	address, private, public := k.newAccountKey()
 	if code, out, problems := k.keyCommand("show"); code != 0 || out != address {
@@ -61,7 +61,7 @@ func TestKeyShowRejectsAMismatchedKeyPair(t *testing.T) {
 	}
 }
 
-func TestKeyNewFailsIfThePublicOrPrivateKeyExists(t *testing.T) {
+func TestKeyCreationFailsIfTheHSMAlreadyHasThePublicOrPrivateKey(t *testing.T) {
 	for lost, showSays := range map[string]string{"private": "no secp256k1 key", "public": "find the public half"} {
 		t.Run(lost, func(t *testing.T) {
 			k := newToken(t)

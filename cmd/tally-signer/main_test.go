@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 const (
 	library = "/usr/lib/softhsm/libsofthsm2.so" // the path on Debian
 	chainID = "test"
-	// patience is a timeout for hung tests, not a performance limit.
+	// patience is the timeout after which a test is considered hung.
 	patience = 5 * time.Minute
 )
 
@@ -87,7 +87,7 @@ func (k *token) run(arguments ...string) (code int, out, problems string) {
 	return c.ProcessState.ExitCode(), o.String(), e.String()
 }
 
-// module returns the flags that select the token's key.
+// module returns the command-line flags that select the key in the SoftHSM token.
 func (k *token) module(more ...string) []string {
 	return append([]string{"--module", library, "--token", "tally", "--pin-file", k.pin}, more...)
 }
@@ -138,7 +138,7 @@ func TestMisconfiguredHSMIsReportedWithItsCause(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(k.dir, "tokens")); err != nil {
 		t.Fatal(err)
 	}
-	refused("a module that is gone", 1, "HSM "+library, start...) // not a configuration error: the outage may be temporary
+	refused("a module that is gone", 1, "HSM "+library, start...) // exit code 1, because an HSM outage may be temporary
 }
 
 func TestProveCommandProvesPossessionOfAnHSMKey(t *testing.T) {
@@ -198,7 +198,7 @@ func TestKilled(t *testing.T) {
 	signer := start()
 	stop := func() {
 		_ = signer.Process.Kill()
-		_ = signer.Wait() // the error only reports the kill
+		_ = signer.Wait() // Wait always returns an error for a killed process
 	}
 	defer func() { stop() }()
 
@@ -239,7 +239,7 @@ func TestKilled(t *testing.T) {
 			stop()
 		}
 		if i%3 != 1 {
-			_ = client.Close() // simulates a node that restarts and then requests another block
+			_ = client.Close() // simulates a node restart
 			<-asked
 			client = listen()
 		}

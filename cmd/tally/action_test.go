@@ -56,7 +56,7 @@ func TestParseAdmissionAcceptsOnlyValidMemberCards(t *testing.T) {
 	}
 }
 
-func TestEveryActionHasAFlag(t *testing.T) {
+func TestEveryProposalActionHasACommandLineFlag(t *testing.T) {
 	c := newProposalCreate()
 	for _, kind := range ledger.ActionKinds() {
 		var flag strings.Builder // the kind in kebab case, such as set-power for setPower

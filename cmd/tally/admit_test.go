@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/client/admission"
 )
 
-func TestAdmitRejectsFlagsThatDoNotApply(t *testing.T) {
-	t.Setenv(apiKeyVariable, "invalid key") // if validation wrongly passes, the command still fails before it connects
+func TestAdmitCommandRejectsFlagsThatDoNotApply(t *testing.T) {
+	t.Setenv(apiKeyVariable, "invalid key") // an invalid key ensures that the command never contacts a node
 	for flags, want := range map[string]string{
 		"--yes":                        "give either the argument ACCOUNT or --file",
 		"ADDRESS --file a.csv":         "give either the argument ACCOUNT or --file",
@@ -26,7 +26,7 @@ func TestAdmitRejectsFlagsThatDoNotApply(t *testing.T) {
 	}
 }
 
-func TestAdmitExitCodeReflectsTheRowStatus(t *testing.T) {
+func TestAdmitCommandExitsWithDistinctCodesForFailedUnsentAndUnknownRows(t *testing.T) {
 	offline := &client.Error{Name: client.NameUnreachable, Message: "offline"}
 	for _, test := range []struct {
 		status  admission.Status

@@ -10,7 +10,7 @@ import (
 
 func TestEmptyOrAmbiguousAllowanceFlagsAreRejected(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
-	t.Setenv(apiKeyVariable, "invalid key") // if validation wrongly passes, the command still fails before it connects
+	t.Setenv(apiKeyVariable, "invalid key") // an invalid key ensures that the command never contacts a node
 	const grant = "allowance grant --spender ADDRESS MONEY --expires-in 1d "
 	var tooMany strings.Builder
 	for i := range byte(ledger.MaxPayees + 1) {

@@ -30,7 +30,7 @@ func TestAllowanceExpiringInItsFirstPeriodIsDetected(t *testing.T) {
 	}
 }
 
-func TestGrantWarnsOfEarlyExpiry(t *testing.T) {
+func TestGrantingAnAllowanceWarnsIfItExpiresInItsFirstPeriod(t *testing.T) {
 	var out strings.Builder
 	c := &cobra.Command{}
 	c.SetErr(&out)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestKeyExpiryDoesNotDependOnTheTimeZone(t *testing.T) {
+func TestAPIKeyExpiryDoesNotDependOnTheLocalTimeZone(t *testing.T) {
 	now := time.Date(2027, 1, 1, 9, 0, 0, 500, time.FixedZone("", 9*3600))
 	for text, want := range map[string]string{
 		"2027-01-31":                "2027-02-01T00:00:00Z",

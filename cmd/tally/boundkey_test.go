@@ -24,9 +24,9 @@ import (
 
 func TestBoundKeys(t *testing.T) { runBoundScripts(t, "testdata/bound") }
 
-// runBoundScripts runs scripts against a devnet that requires API keys. $A to $J are the devnet's accounts, $AS_A
-// to $AS_J are URLs with a key that is bound to one of them, $AS_STAFF has an unbound key, and $AS_READER a read-only
-// key. Each script uses separate accounts.
+// runBoundScripts runs scripts against a devnet that requires API keys. $A to $J are the devnet's accounts. $AS_A to
+// $AS_J are RPC URLs whose API key is restricted to that account. $AS_STAFF has an unrestricted key, and $AS_READER a
+// read-only key. Each script uses separate accounts.
 func runBoundScripts(t *testing.T, scripts string, devnetFlags ...string) {
 	dir, keysFile := filepath.Join(t.TempDir(), "devnet"), filepath.Join(t.TempDir(), "apikeys.toml")
 	variables, secrets := map[string]string{}, map[string]string{"STAFF": apikey.NewSecret()}
@@ -70,7 +70,8 @@ func runBoundScripts(t *testing.T, scripts string, devnetFlags ...string) {
 	})
 }
 
-// capture sets a variable to the group that a pattern matches in the last output: capture HOLD 'hold (0x\w+)'.
+// capture is a script command that matches a regexp against the last output, and stores the captured group in a variable.
+// Example: capture HOLD 'hold (0x\w+)'.
 func capture(ts *testscript.TestScript, neg bool, arguments []string) {
 	if neg || len(arguments) != 2 {
 		ts.Fatalf("usage: capture variable pattern")
@@ -82,8 +83,8 @@ func capture(ts *testscript.TestScript, neg bool, arguments []string) {
 	ts.Setenv(arguments[0], match[1])
 }
 
-// startKeyChanger starts a proxy that simulates an API key change during a payment. It forwards calls with the key
-// `before` up to the first submission, whose response it drops. Later calls use the key `after`.
+// startKeyChanger starts a proxy that simulates an API key change during a payment. The proxy uses the key `before` until
+// a transaction is submitted. It drops the response to that submission, and then uses the key `after`.
 func startKeyChanger(t *testing.T, url, before, after string) string {
 	var mu sync.Mutex // guards key
 	key := before

@@ -9,7 +9,7 @@ import (
 )
 
 // Only clearsign.go may call the signing methods, because it shows each transaction to the user before signing.
-func TestOnlyWhatWasShownIsSigned(t *testing.T) {
+func TestSigningMethodsAreCalledOnlyFromTheClearSigningCode(t *testing.T) {
 	signs := regexp.MustCompile(`\.(Pay|Sign|SignRandomized|SignDigest|SignHash|SignTypedData)\(`)
 	files, err := filepath.Glob("*.go")
 	if err != nil {

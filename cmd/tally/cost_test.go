@@ -22,8 +22,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// flooder creates many assets, holds and other ledger objects, to try to make the victim account's commands expensive.
-// It signs as Bank A of the twoMembers genesis.
+// flooder creates many assets, holds and other ledger objects, to try to increase the RPC traffic of another user's
+// commands. It signs as the member Bank A.
 type flooder struct {
 	t      *testing.T
 	node   *client.Client
@@ -122,8 +122,8 @@ func TestCommandRPCTrafficDoesNotGrowWithOtherUsersData(t *testing.T) {
 	f := newFlooder(t)
 	url := f.node.URLs()[0]
 	meter := devnettest.NewMeter(t, url)
-	// fixedFrom maps each command to the round after which its RPC traffic must stop growing. The value is 1 for
-	// commands that read one page of a list, because round 1 fills that page.
+	// fixedFrom maps each command to the last round of flooding in which its RPC traffic may grow. The value is 1 for
+	// commands that read one page of a list, because round 1 adds enough items to fill that page.
 	fixedFrom := map[string]int{
 		"transfer --to FLOODER --asset COIN --amount 1 --build FILE": 0,
 		"proposal vote 1 yes --build FILE":                           0,

@@ -86,7 +86,7 @@ func listenToBlocks(t *testing.T, url string) (check func()) {
 			t.Fatalf("no block came after %d: %d, %v", first, top, err)
 		}
 		for head := first; head < top; head, _ = s.Heard() {
-			if err := s.WaitHeight(ctx, top); err != nil { // also returns nil after a period without notifications
+			if err := s.WaitHeight(ctx, top); err != nil { // WaitHeight can return nil early, hence the loop
 				t.Fatalf("of %d blocks %d were announced: %v", top, head, err)
 			}
 		}
@@ -120,9 +120,8 @@ func TestAgainstANode(t *testing.T) {
 	})
 }
 
-// Using only commands, a devnet schedules an upgrade that this release does not support, halts, and resumes by skipping
-// it.
-func TestDevnetSkipsUpgrade(t *testing.T) {
+// The test uses CLI commands to schedule an upgrade to an unsupported protocol version, which halts the devnet.
+func TestHaltedDevnetResumesAfterSkippingAnUnsupportedUpgrade(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "x")
 	t.Setenv("HOME", t.TempDir())
 	dir := filepath.Join(t.TempDir(), "devnet")
@@ -154,7 +153,7 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 		height = top() + 8
 		runs(t, exitOK, "proposal", "create", "--keys", member, "--yes", "--rpc", url, "--upgrade-notice", "0",
 			"--schedule-upgrade", fmt.Sprintf("99@%d:v2", height))
-		for top() < height-1 { // the chain may halt before the last payment is committed
+		for top() < height-1 { // send payments to produce blocks; the last may time out when the chain halts
 			_ = execute(t.Context(), append(pay, url, "--timeout", "1s"), io.Discard, io.Discard)
 		}
 		advice := fmt.Sprintf("consensus.skip_upgrades = [%d]", height)
@@ -187,7 +186,7 @@ func (cancel cancelOnWrite) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestOnlyANewDevnetWarnsOfTheDefaultProtocol(t *testing.T) {
+func TestWarningAboutTheDefaultProtocolAppearsOnlyForANewDevnet(t *testing.T) {
 	dir := t.TempDir()
 	for i, step := range []struct {
 		flags string

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/internal/repotest"
 )
 
-// docs/CLI.md names every top-level command and every exit code. The examples are in each command's help.
+// docs/CLI.md must list every top-level command and every exit code.
 func TestCommandsAndExitCodesAreDocumented(t *testing.T) {
 	data, err := os.ReadFile("../../docs/CLI.md")
 	if err != nil {
@@ -42,8 +42,8 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 	})
 }
 
-// Every command mentioned in a message or comment exists, and needs no further subcommand.
-func TestNamedCommandsExist(t *testing.T) {
+// Every `tally ...` command in a Go string or comment must be a runnable command, and not only a command group.
+func TestEveryCommandMentionedInTheSourceCodeExists(t *testing.T) {
 	named, seen := regexp.MustCompile("`tally ([a-z][^`]*)`"), 0
 	for _, path := range repotest.Files(t, "../..") {
 		if filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {

@@ -75,9 +75,9 @@ func commandLine(line string) []string {
 	return arguments
 }
 
-func TestAmbiguousCommandLinesExit2(t *testing.T) {
+func TestAmbiguousCommandLinesFailWithExitCode2(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
-	t.Setenv(apiKeyVariable, "invalid key") // if validation wrongly passes, the command still fails before it connects
+	t.Setenv(apiKeyVariable, "invalid key") // an invalid key ensures that the command never contacts a node
 	for _, c := range [][2]string{
 		{"hold capture ADDRESS --amount EMPTY", "--amount is empty"},
 		{"hold create MONEY --to ADDRESS --expires-in 1h --arbiter EMPTY", "--arbiter is empty"},
@@ -116,7 +116,7 @@ func TestAmbiguousCommandLinesExit2(t *testing.T) {
 	}
 }
 
-func TestHarmlessCommandLinesAreAccepted(t *testing.T) {
+func TestUnusualButUnambiguousCommandLinesAreAccepted(t *testing.T) {
 	for _, c := range [][3]string{
 		{"transfer --memo EMPTY --reference EMPTY --also-sign EMPTY", "memo", ""},
 		{"transfer --memo --urgent--", "memo", "--urgent--"},

@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// startGateway starts a proxy that forwards every call to a node, but replaces the
-// replies to submissions with an error. At the path /blind it also hides outcomes.
+// startGateway starts a proxy that forwards every call to a node, but replies to transaction submissions with an error.
+// At the URL path /blind, calls of ledger_getOutcome fail too.
 func startGateway(t *testing.T, node string) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request, _ := io.ReadAll(r.Body)

@@ -9,11 +9,11 @@ import (
 	"github.com/tallystick/tallystick/node/tools/successor"
 )
 
-func TestExportWarnsThatANonFinalArchiveLacksTheLastBlock(t *testing.T) {
+func TestGenesisExportWarnsIfTheArchiveLacksTheChainsLastBlock(t *testing.T) {
 	for source, warns := range map[successor.Source]bool{
 		{Archive: true, Height: 14}:              true,
 		{Archive: true, Height: 14, Final: true}: false,
-		{Archive: true, Height: 13}:              false, // no warning: the export at height 14 used a different source
+		{Archive: true, Height: 13}:              false, // this archive did not supply the exported height, 14
 	} {
 		var text strings.Builder
 		writeSources(&text, &successor.Report{Report: &genesis.Report{Predecessor: &ledger.Predecessor{Height: 14}}, Sources: []*successor.Source{&source}})

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-func TestEveryTopLevelCommandHasAGroup(t *testing.T) {
+func TestEveryTopLevelCommandBelongsToAHelpGroup(t *testing.T) {
 	root := newRoot()
 	root.InitDefaultHelpCmd()
 	for _, c := range root.Commands() {
@@ -28,7 +28,7 @@ func TestEveryTopLevelCommandHasAGroup(t *testing.T) {
 
 // eachHelpPage visits every command of tally and of tally-signer, which has extra flags for HSMs.
 func eachHelpPage(t *testing.T, visit func(*cobra.Command)) {
-	t.Setenv("HOME", "/home/user") // defaults appear in the help
+	t.Setenv("HOME", "/home/user") // a fixed value, because flag defaults in the help include $HOME
 	t.Setenv(nodecmd.HomeVariable, "")
 	signer := &cobra.Command{Use: "tally-signer"}
 	signer.AddCommand(signing.Commands(signer.Use, struct{ remotesigner.Modules }{})...)
@@ -45,7 +45,7 @@ func eachHelpPage(t *testing.T, visit func(*cobra.Command)) {
 var placeholder = regexp.MustCompile(`^([A-Z][A-Z:=@/,…\[\]]*|strings?|u?int\d*|float|duration)$`)
 
 // pflag shows the first back-quoted text of a description as the flag's placeholder.
-func TestFlagsShowAPlaceholder(t *testing.T) {
+func TestHelpShowsAValidPlaceholderForEveryFlagValue(t *testing.T) {
 	eachHelpPage(t, func(c *cobra.Command) {
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			shown, _ := pflag.UnquoteUsage(f)
@@ -77,7 +77,7 @@ func TestHelpFitsTheTerminalWithoutManualLineBreaks(t *testing.T) {
 		if err := c.Help(); err != nil {
 			t.Fatal(err)
 		}
-		examples := strings.Split(c.Example, "\n") // never wrapped, so that they can be pasted
+		examples := strings.Split(c.Example, "\n") // examples are not wrapped, so that users can paste them
 		for line := range strings.SplitSeq(help.String(), "\n") {
 			if utf8.RuneCountInString(line) > helptext.Columns && !slices.Contains(examples, line) {
 				t.Errorf("%s: this line is wider than %d columns: %q", c.CommandPath(), helptext.Columns, line)

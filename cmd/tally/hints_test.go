@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A node's hints that mention RPC methods are replaced with hints that mention commands. Commands never receive eth_*
-// errors.
+// The CLI must replace error hints that mention RPC methods with hints that mention commands. The test skips errors of
+// eth_* methods, which the CLI never receives.
 func TestCLIErrorHintsDoNotMentionRPCMethods(t *testing.T) {
 	data, err := os.ReadFile("../../docs/RPC.md")
 	if err != nil {
@@ -35,8 +35,7 @@ func TestCLIErrorHintsDoNotMentionRPCMethods(t *testing.T) {
 	}
 }
 
-// Only tally bench has the flag --registrar.
-func TestOnlyBenchSuggestsTheRegistrarFlag(t *testing.T) {
+func TestOnlyTheBenchCommandSuggestsTheRegistrarFlag(t *testing.T) {
 	refused := &client.Error{Name: ledger.CodeRecipientNotAdmitted.String()}
 	for err, bench := range map[error]bool{fromClient(refused): false, withRegistrarHint(refused): true} {
 		if f := asFailure(err); strings.Contains(f.hint, "--registrar") != bench || strings.Contains(f.hint, "tally account admit") == bench {

@@ -12,7 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// If a busy account's address is given as a hold, the command fails without reading the account's whole history.
+// If a user passes an account address instead of a hold ID, the command must fail without paging through that account's
+// history.
 func TestHoldLookupDoesNotReadAWholeAccountHistory(t *testing.T) {
 	pages := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -16,7 +16,6 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// Like any setting, the peers can come from the environment.
 func TestJoinReadsPeersFromTheEnvironment(t *testing.T) {
 	const peer = "0123456789012345678901234567890123456789@127.0.0.1:1"
 	t.Setenv(peersVariable, peer)
@@ -49,7 +48,7 @@ func documentWithoutCards(t *testing.T) (path string) {
 }
 
 // A rejected join must not leave a home directory, which the next attempt would mistake for an existing node.
-func TestRejectedJoinLeavesNoHome(t *testing.T) {
+func TestRejectedJoinCommandLeavesNoHomeDirectory(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../test/compat/testdata/b3fdabc/homes/genesis.json")
 	if err != nil {
@@ -95,7 +94,7 @@ func TestJoinSuggestsACommandForEachGroupOfConflictingPeers(t *testing.T) {
 	}
 }
 
-func TestJoinDoesNotSaveAMistypedPeer(t *testing.T) {
+func TestJoinCommandDoesNotSaveAMalformedPeerAddress(t *testing.T) {
 	home, valid := nodehome.Dir(t.TempDir()), strings.Repeat("a", 40)+"@127.0.0.1:1"
 	for _, peer := range []string{valid, valid[1:], valid} {
 		if _, err := prepareJoin(home, documentWithoutCards(t), []string{peer}); (err == nil) != (peer == valid) {

@@ -174,11 +174,11 @@ func TestAllowances(t *testing.T) {
 	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
 }
 
-func TestConsequencesAreShownBeforeSigning(t *testing.T) {
+func TestCommandsShowTheConsequencesOfATransactionBeforeSigning(t *testing.T) {
 	runBoundScripts(t, "testdata/consequence", "--protocol", "latest")
 }
 
-func TestGrowthLimitCommands(t *testing.T) {
+func TestCommandsExplainRejectionsCausedByTheStateGrowthLimit(t *testing.T) {
 	runBoundScripts(t, "testdata/growth", "--protocol", "latest")
 }
 

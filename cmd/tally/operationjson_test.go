@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-func TestJSONErrorsNameLineAndField(t *testing.T) {
+func TestJSONParseErrorsIncludeTheLineAndField(t *testing.T) {
 	file := sampleTxJSON(t)
 	tx := func(from, to string) error {
 		_, err := txfile.Parse([]byte(strings.Replace(string(file), from, to, 1)))

@@ -8,7 +8,7 @@ import (
 )
 
 // A path in a hint is quoted so that a shell reads it literally.
-func TestShellWordQuotesSpecialCharacters(t *testing.T) {
+func TestShellArgumentsWithSpecialCharactersAreQuoted(t *testing.T) {
 	for text, want := range map[string]string{
 		"/srv/tally-1/config.toml": "/srv/tally-1/config.toml", "Bänk": "Bänk",
 		"Bank A": "'Bank A'", "it's": `'it'\''s'`, "": "''", "~/x": "'~/x'", "$HOME": "'$HOME'", "a;b": "'a;b'", "`id`": "'`id`'", "a\nb": "'a\nb'",

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestRootPreservesHomeOwnership(t *testing.T) {
+func TestCommandsRunAsRootPreserveTheOwnerOfTheNodesFiles(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can change owners")
 	}

@@ -22,8 +22,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// An identical file that arrives weeks after an interrupted run may be new payments, so the user must decide.
-func TestAnOldUnfinishedRunIsNotResumedSilently(t *testing.T) {
+// If the same payment file is given weeks after an interrupted run, it may be meant as a new batch. The user must then
+// choose between --resume and --restart.
+func TestPayCommandDoesNotResumeAnOldInterruptedRunByDefault(t *testing.T) {
 	network, err := ledger.NewNetwork("test-1", 7, crypto.Address{}, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -49,9 +50,9 @@ func TestAnOldUnfinishedRunIsNotResumedSilently(t *testing.T) {
 		{age: 24 * time.Hour, resumed: true},
 		{age: 24 * time.Hour, flags: payFlags{restart: true}, resumed: true}, // --restart still resumes a recent run
 		{age: 7 * 24 * time.Hour, resumed: true, refused: true},
-		// Started in the future: the clock was wrong.
+		// The run's start time is in the future, as if the clock had been wrong.
 		{age: -7 * 24 * time.Hour, resumed: true, refused: true},
-		// A short period, as for a daily job.
+		// With a duplicate-check period of 12 hours, a run from yesterday already counts as old.
 		{age: 24 * time.Hour, flags: payFlags{period: secondsFlag(12 * time.Hour)}, resumed: true, refused: true},
 		{age: 7 * 24 * time.Hour, flags: payFlags{resume: true}, resumed: true},
 		{age: 7 * 24 * time.Hour, flags: payFlags{restart: true}},
@@ -69,7 +70,7 @@ func TestAnOldUnfinishedRunIsNotResumedSilently(t *testing.T) {
 	}
 }
 
-func TestEveryAssetNeedsItsExpectedTotal(t *testing.T) {
+func TestPaymentTotalsMustMatchTheExpectedTotalsForEveryAsset(t *testing.T) {
 	totals := func(amounts [2]uint64) (list []payrun.Total) {
 		for i, amount := range amounts {
 			if amount > 0 {
@@ -89,7 +90,7 @@ func TestEveryAssetNeedsItsExpectedTotal(t *testing.T) {
 	}
 }
 
-func TestAnIncompleteDuplicateCheckIsNotSummarisedAsNone(t *testing.T) {
+func TestPaySummarySaysIfTheSearchForDuplicatesWasIncomplete(t *testing.T) {
 	for i, review := range []payrun.Review{{}, {Pruned: true}, {Predecessor: "old-1"}, {SpenderOnly: true}} {
 		if text := new(payCommand).duplicatesText(&review); strings.Contains(text, "INCOMPLETE") != (i > 0) {
 			t.Errorf("%+v: %s", review, text)

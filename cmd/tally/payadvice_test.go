@@ -76,7 +76,7 @@ type clerk struct {
 	period   string
 	repeated int  // the number of invoices that are deliberately paid twice
 	frozen   int  // the invoice whose payee is frozen, or 0
-	disguise bool // references and message ID have changed, so duplicates cause only a warning
+	disguise bool // whether the references and message ID were changed, so that `tally pay` only warns of duplicates
 	warned   bool
 }
 
@@ -277,7 +277,7 @@ func (c *clerk) follow(output, hint string) {
 	}
 	if strings.Contains(output, "already paid: delete the row") {
 		c.results, followed = regexp.MustCompile(`.*,paid,.*\n`).ReplaceAllString(c.results, ""), true
-		if strings.Count(c.results, "\n") == 1 { // only the header remains, so the clerk returns to the invoices
+		if strings.Count(c.results, "\n") == 1 { // no rows remain, so use the original payment file again
 			c.results = ""
 		}
 	}

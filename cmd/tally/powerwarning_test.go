@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestVotingPowerWarningChecksEachStepOfAChange(t *testing.T) {
+func TestUnsafeVotingPowersAreReportedEvenAtIntermediateStepsOfAChange(t *testing.T) {
 	var members []wire.Member
 	for i := range byte(9) {
 		members = append(members, wire.Member{

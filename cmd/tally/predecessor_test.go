@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestSendingAFileForAPredecessorNetworkHasAnUnknownOutcome(t *testing.T) {
+func TestSendingATransactionOfAPreviousNetworkReportsAnUnknownOutcome(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var call struct {
 			ID     json.RawMessage
@@ -52,7 +52,7 @@ func TestSendingAFileForAPredecessorNetworkHasAnUnknownOutcome(t *testing.T) {
 	}
 }
 
-func TestSearchSuggestsThePredecessorNetworkOnlyOnUnprunedNodes(t *testing.T) {
+func TestNotFoundHintMentionsThePreviousNetworkUnlessTheNodeIsPruned(t *testing.T) {
 	for from, want := range map[ledger.Height]string{1: wire.PredecessorHint, 50: commandHints["notKept"]} {
 		sent, _ := errors.AsType[*jsonrpc.Error](&native.NotKeptError{From: from, Predecessor: &ledger.Predecessor{}})
 		data := sent.Data

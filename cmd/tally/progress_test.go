@@ -37,7 +37,7 @@ func TestProgressIsRateLimitedAndEstimatesTheRemainingTime(t *testing.T) {
 	}
 }
 
-func TestSlowCommandWritesNoProgressBeforeAJSONError(t *testing.T) {
+func TestProgressIsNotPrintedInJSONMode(t *testing.T) {
 	var out strings.Builder
 	c := new(cobra.Command)
 	c.SetErr(&out)

@@ -9,9 +9,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Anyone can remove a vote from a proof, so the output must not claim that a validator did not sign. It also must not
-// suggest --validators if that flag was given.
-func TestProofSummaryClaimsOnlyWhatTheProofShows(t *testing.T) {
+// Anyone can remove a vote from a proof, so the output must not claim that a validator did not sign. The output also must
+// not suggest --validators if that flag was given.
+func TestProofSummaryDoesNotClaimThatAnOmittedValidatorFailedToSign(t *testing.T) {
 	p := &proof.Proven{Power: 4, Signed: 3, Signers: []proof.Signer{{Power: 3, Vote: "signed"}, {Power: 1, Vote: "missing"}}}
 	trust := &proof.Trust{Network: &ledger.Network{ID: "n"}}
 	text := provenText(p, trust)

@@ -79,7 +79,7 @@ func TestMistypedFlagSuggestsASimilarFlag(t *testing.T) {
 	}
 }
 
-func TestCancelledCommandReportsInterrupted(t *testing.T) {
+func TestCancelledCommandReportsThatItWasInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &cobra.Command{Use: "wait"}
 	c.SetContext(ctx)

@@ -13,7 +13,7 @@ import (
 )
 
 // A key created with a passphrase file can be unlocked by typing the file's visible text.
-func TestPassphraseFileMatchesTheTypedPassphrase(t *testing.T) {
+func TestKeyCreatedWithAPassphraseFileIsUnlockedByTypingThePassphrase(t *testing.T) {
 	const typed = "correct horse é"
 	files := saved(t, typed+"\r\na second line")
 	files["spaces"] = "\t" + typed + " \n"

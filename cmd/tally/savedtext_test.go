@@ -60,7 +60,8 @@ func TestDocumentsAreReadInWindowsEncodings(t *testing.T) {
 	}
 }
 
-// Files that are not key files are reported with a reason, except for the node's own keys.
+// `tally key list` explains why it skips each unrecognised file. It silently skips the node's files, such as
+// node_key.json.
 func TestKeyListReportsUnrecognisedFiles(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	keys := t.TempDir()
@@ -97,8 +98,8 @@ func TestKeyListReportsUnrecognisedFiles(t *testing.T) {
 	}
 }
 
-// If all files contain the same key, it is selected automatically. Links and copies do not count as other keys, and
-// hidden files are included.
+// If the key directory has several copies of a single key, that key is still selected by default, even from a hidden
+// file.
 func TestCopiesOfAKeyCountAsOneKey(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	f := keyFlags{dir: t.TempDir()}

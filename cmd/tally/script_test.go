@@ -43,7 +43,7 @@ func runScripts(t *testing.T, pattern string) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits,
 			"field": field,
-			"recorded": func(ts *testscript.TestScript, _ bool, _ []string) { // unpacks a validator's recorded home directories
+			"recorded": func(ts *testscript.TestScript, _ bool, _ []string) { // unpacks node directories from an earlier release
 				_, err := homes.Unpack(released+".tar.zst", ts.MkAbs("."))
 				ts.Check(err)
 			},
@@ -57,7 +57,7 @@ func runScripts(t *testing.T, pattern string) {
 	})
 }
 
-// exits runs a program and checks its exit code: exits 2 tally frobnicate.
+// exits is a script command that runs a program and checks its exit code. Example: exits 2 tally frobnicate.
 func exits(ts *testscript.TestScript, neg bool, arguments []string) {
 	if neg || len(arguments) < 2 {
 		ts.Fatalf("usage: exits code program [argument...]")
@@ -77,7 +77,7 @@ func exits(ts *testscript.TestScript, neg bool, arguments []string) {
 	}
 }
 
-// field sets a variable to a field of the last command's JSON output: field NODE nodeId.
+// field is a script command that stores a field of the last JSON output in a variable. Example: field NODE nodeId.
 func field(ts *testscript.TestScript, neg bool, arguments []string) {
 	if neg || len(arguments) != 2 {
 		ts.Fatalf("usage: field variable name")

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestOutcomeIsUnknownIfAnotherCommandCreatedTheRecordFile(t *testing.T) {
+func TestPaymentOutcomeIsUnknownIfAConcurrentCommandUsesTheSameRecordFile(t *testing.T) {
 	f := sendFlags{record: filepath.Join(t.TempDir(), "record.json")}
 	err := f.send(&cobra.Command{}, nil, func(o *operationBuilder) ledger.Operation {
 		o.fail(os.WriteFile(f.record, nil, 0o600))
@@ -42,7 +42,7 @@ func TestOutcomeIsUnknownWhileThePaymentRecordFileIsLocked(t *testing.T) {
 	}
 }
 
-func TestACorruptNonceFileDoesNotBlockADraft(t *testing.T) {
+func TestDraftIsWrittenWithAWarningIfTheNonceFileIsCorrupt(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	tx, c := sampleTx(t), &cobra.Command{}
 	var output strings.Builder

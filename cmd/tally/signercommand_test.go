@@ -30,8 +30,8 @@ func init() {
 	os.Exit(0)
 }
 
-// serveTestKey acts as a signer program. It signs the first `healthy` requests correctly, and then misbehaves as fault
-// specifies.
+// serveTestKey acts as an external signer program. It answers the first `healthy` requests correctly, and then simulates
+// the failure named by `fault`.
 func serveTestKey(index uint32, fault string, healthy int) {
 	key, _ := mnemonic.Derive(layout.Mnemonic, "", index)
 	fmt.Fprintln(os.Stderr, "test signer started")

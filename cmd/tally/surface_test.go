@@ -19,8 +19,8 @@ func TestCommandLineStays(t *testing.T) {
 		nodecmd.HomeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable, signerVariable))
 }
 
-// Co-signers may use different releases, which all parse strictly. A transaction file must therefore be compatible with
-// the last release in both directions.
+// Co-signers may use different releases, and each release rejects unknown fields. So this release and the previous one
+// must be able to read each other's transaction files.
 func TestTransactionFileStays(t *testing.T) {
 	var changes []string
 	old := surface.Baseline(t, "transaction.json")
@@ -61,7 +61,7 @@ func sampleTx(t *testing.T) *txfile.File {
 	return file
 }
 
-// sampleTxJSON is sampleTx with the indentation of the recorded baseline.
+// sampleTxJSON returns sampleTx as JSON, indented like the golden file from the last release.
 func sampleTxJSON(t *testing.T) []byte {
 	t.Helper()
 	data, err := sampleTx(t).Marshal()

@@ -45,7 +45,7 @@ func onTerminal(t *testing.T, dir, answer string, redirect bool, arguments ...st
 		t.Fatal(err)
 	}
 	cmd := exec.Command(program, arguments...)
-	cmd.Args[0] = "tally" // testscript.Main runs the command of that name
+	cmd.Args[0] = "tally" // testscript.Main selects the program to run by Args[0]
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "HOME="+dir, "TALLY_PASSPHRASE=x")
 	cmd.Stdin = terminal

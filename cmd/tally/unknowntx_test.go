@@ -15,7 +15,7 @@ import (
 )
 
 // If a transaction is not found, the error reports an unknown outcome, and says whether the node has pruned blocks.
-func TestMissingTransactionErrorNamesPrunedNodes(t *testing.T) {
+func TestTransactionNotFoundErrorSaysIfTheNodeHasPrunedBlocks(t *testing.T) {
 	for kept, want := range map[bool]string{true: "was not found", false: "the blocks from 861 on"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var call struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestRefusedUpgradeStatesTheMinimumHeight(t *testing.T) {
+func TestErrorForATooEarlyUpgradeStatesTheMinimumHeight(t *testing.T) {
 	c := newStatus()
 	c.SetOut(io.Discard)
 	err := reportOutcome(c, clearsign.Offline, &wire.Receipt{Height: 41, Code: uint32(ledger.CodeUpgradeHeight), Status: "refused"}, nil, nil)

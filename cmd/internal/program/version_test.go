@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestEveryBuildHasAVersion(t *testing.T) {
+func TestVersionIsDerivedForEveryKindOfBuild(t *testing.T) {
 	const commit = "0123456789abcdef0123456789abcdef01234567"
 	for _, c := range []struct{ name, linked, module, commit, modified, want string }{
 		{"release", "v1.2.3", "v0.0.0-20260102030405-0123456789ab", commit, "false", "v1.2.3"},
