@@ -66,7 +66,7 @@ func testCollectedPayments(t *testing.T, h *harness) {
 		*list.Items[0].Spender != ledgertest.Address("bob") || *list.Items[1].Spender != ledgertest.Address("dave") {
 		t.Errorf("alice's payments are %s", mustJSON(list))
 	}
-	if all := decode[query.PaymentList](t, h, "", "/payments", "?asset=EUR"); all.Totals.Count != 6 { // including 2 genesis balances
+	if all := decode[query.PaymentList](t, h, "", "/payments", "?asset=EUR"); all.Totals.Count != 6 { // the 6 payments include 2 genesis balances
 		t.Errorf("all payments are %s", mustJSON(all))
 	}
 	if totals := decode[query.Totals](t, h, "", "/totals", ""); totals.Transfers != 3 {
@@ -105,7 +105,7 @@ func testPartialCollection(t *testing.T, h *harness) {
 	}
 }
 
-// A payee's statement shows the memo of a payment or issuance that a third party made using an allowance.
+// If a third party pays or issues funds using an allowance, the payee's statement must show the transaction's memo.
 func testPayeesMemos(t *testing.T, h *harness) {
 	for name, memo := range map[string]string{"carol": "ORDER-MEMO", "alice": "ISSUE-MEMO"} {
 		payee := ledgertest.Address(name)

@@ -58,7 +58,7 @@ func (d camtDocument) balances() (text string) {
 	return text
 }
 
-func TestCamtHasTheBookedEntriesOfAMonth(t *testing.T) {
+func TestCamtStatementListsTheEntriesOfTheRequestedMonth(t *testing.T) {
 	h, alice := backOffice(t), ledgertest.Address("alice")
 	for _, version := range []string{"02", "08"} {
 		d := h.camt(t, "EUR&version="+version+october)
@@ -134,7 +134,7 @@ func TestCamtExportValidatesParametersAndFormatsValues(t *testing.T) {
 
 // Accounting software rejects unknown currency codes, and rounds amounts to the currency's decimals. If the default
 // currency would cause either problem, the export must fail and ask for a currency.
-func TestDefaultCurrencyNeverChangesAnAmount(t *testing.T) {
+func TestCamtExportFailsIfTheDefaultCurrencyCannotRepresentTheAmounts(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	chain := explorertest.NewOf(t, 1, func(g *ledger.Genesis) {
 		for symbol, cents := range map[string]uint64{"GLD": 1200, "USDC": 1200, "EURC": 1254, "JPY": 1254, "KRW": 1200, "KWD": 1254} {
@@ -156,7 +156,7 @@ func TestDefaultCurrencyNeverChangesAnAmount(t *testing.T) {
 }
 
 // The expected XML elements are those that three camt.053 importers read: genkgo/camt, Odoo's OCA parser and AqBanking.
-func TestCamtHasTheElementsThatImportersRead(t *testing.T) {
+func TestCamtStatementHasTheElementsThatAccountingSoftwareReads(t *testing.T) {
 	h, carol := backOffice(t), "Account "+ledgertest.Address("carol").String()
 	for version, party := range map[string]string{"02": "<Nm>%s</Nm>", "08": "<Pty><Nm>%s</Nm></Pty>"} {
 		file := regexp.MustCompile(`>\s+<`).ReplaceAllString(h.get(aliceCamt+"EUR&timeZone=Europe/Berlin&version="+version).Body.String(), "><")

@@ -114,7 +114,8 @@ func (h *history) read(a camtAmount) *big.Int {
 	return h.parse(a.Value)
 }
 
-// checkSums checks that the entries lead from the opening to the closing balance, and match the summary.
+// checkSums checks that the opening balance plus all entries equals the closing balance, and that the statement's totals
+// match its entries.
 func (h *history) checkSums(d camtDocument) {
 	s := d.Statement
 	sums := map[string]*big.Int{"CRDT": {}, "DBIT": {}}
@@ -226,7 +227,7 @@ func TestCamtAddsRoundingEntriesOnlyWhenNeeded(t *testing.T) {
 	}
 }
 
-func TestTruncatedEntryTextKeepsTheExactAmount(t *testing.T) {
+func TestCamtEntryDescriptionKeepsTheExactAmountWhenTruncated(t *testing.T) {
 	c := &camt{statementFile: statementFile{Statement: &query.Statement{}}}
 	line := &query.StatementLine{Amount: ledgertest.Amount(pow10(38).String()), Memo: strings.Repeat("ü", 450)}
 	line.Height = 1

@@ -151,7 +151,7 @@ func mustJSON(v any) []byte {
 	return b
 }
 
-// good returns a copy of the parameter values that every operation accepts.
+// good returns a valid value for each API parameter. The caller may modify the map.
 func (h *harness) good() map[string]string { return maps.Clone(h.known) }
 
 // fill substitutes values into a path and appends the required query parameters.
@@ -199,7 +199,7 @@ func everyOperationAnswers(t *testing.T, h *harness) {
 	}
 }
 
-// nothing is a hash that is not in the index.
+// nothing is a transaction hash that does not exist in the index.
 var nothing = crypto.Hash{1}.String()
 
 func TestUnknownQueryParameterIsRejected(t *testing.T) {
@@ -260,7 +260,7 @@ func TestOnlyImmutableResponsesAreCachedIndefinitely(t *testing.T) {
 	}
 }
 
-func TestPagesOfAnySizeListEveryBlockOnce(t *testing.T) {
+func TestPaginationListsEveryBlockOnceForAnyPageSize(t *testing.T) {
 	h, index := newHarness(t)
 	for _, limit := range []string{"1", "7", "1000"} {
 		seen, target := 1, Prefix+"/blocks?order=asc&limit="+limit

@@ -60,7 +60,7 @@ func TestCSVFormulasAreEscaped(t *testing.T) {
 	}
 }
 
-func TestSpreadsheetExportHasBOMAndPreservesText(t *testing.T) {
+func TestCSVForSpreadsheetsHasABOMAndEscapesNumberLikeText(t *testing.T) {
 	for _, text := range []string{
 		"0001234", "1234", "1.5", "1,000", "1e5", "3-4", "2026-12-31", "12/3", "31.12.2026", "5 PM", "MAR1", "1 Mar",
 		"Dec 2026", "TRUE", " 7", "=1+1",
@@ -74,7 +74,7 @@ func TestSpreadsheetExportHasBOMAndPreservesText(t *testing.T) {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
-	// A spreadsheet that separates cells with semicolons starts new cells inside these texts.
+	// A spreadsheet may split a cell at a semicolon or newline, so a formula after either character must be escaped too.
 	for text, want := range map[string]string{"a;=1+1": "a;'=1+1", "a\n@b; c": "a\n'@b; c", `a;"-1`: `a;"'-1`} {
 		if got := escapeLiteral(text); got != want {
 			t.Errorf("%q became %q, want %q", text, got, want)

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// fieldsOf decodes a response, and returns its field names or, for a list, those of its first item.
+// fieldsOf decodes a JSON response, and returns its field names. For a list, it returns the field names of the first
+// item.
 func fieldsOf(t *testing.T, body []byte) (whole map[string]json.RawMessage, names []string) {
 	t.Helper()
 	if err := json.Unmarshal(body, &whole); err != nil {
@@ -31,7 +32,7 @@ func fieldsOf(t *testing.T, body []byte) (whole map[string]json.RawMessage, name
 }
 
 // A selected field has the same value as in the full response, and a list keeps its cursor.
-func TestEachFieldCanBeSelectedAlone(t *testing.T) {
+func TestEachResponseFieldCanBeRequestedAlone(t *testing.T) {
 	eachHarness(t, chosenFields)
 }
 

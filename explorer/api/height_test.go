@@ -126,7 +126,7 @@ func (w interruptedResponse) Write(p []byte) (int, error) {
 	return w.ResponseRecorder.Write(p)
 }
 
-func TestExportIgnoresNewBlocks(t *testing.T) {
+func TestCSVExportIgnoresBlocksIndexedAfterItStarted(t *testing.T) {
 	chain, db := explorertest.New(t, 43), explorertest.SQLite(t).Open(t)
 	pay := func(legs int) {
 		leg := ledger.Leg{From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(1)}
@@ -137,7 +137,7 @@ func TestExportIgnoresNewBlocks(t *testing.T) {
 	w := interruptedResponse{httptest.NewRecorder(), func() { pay(1) }}
 	New(Options{Queries: query.New(db, nil)}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, aliceStatement+"COIN", nil))
 	rows, err := csv.NewReader(w.Body).ReadAll()
-	// 3 extra rows: header, opening balance, genesis funding.
+	// Besides the payments, the CSV has rows for the header, the opening balance and the funds received at genesis.
 	if want := 3 + query.MaxLimit; err != nil || len(rows) != want {
 		t.Fatalf("%d rows, want %d (%v)", len(rows), want, err)
 	}

@@ -14,7 +14,7 @@ func TestHoldersExportShowsBalancesAtTheRequestedDate(t *testing.T) {
 	const path = Prefix + "/assets/EUR/holders"
 	for moment, want := range map[string]struct{ file, available, held string }{
 		"day=2025-10-31&timeZone=Europe/Berlin": {"at-2025-10-31", "49391.05", "300.00"},
-		"day=2025-10-31":                        {"at-2025-10-31", "49404.05", "300.00"}, // the UTC day ends an hour later
+		"day=2025-10-31":                        {"at-2025-10-31", "49404.05", "300.00"}, // a day in UTC ends an hour later than in Berlin
 		"time=2025-10-06T07:00:00Z":             {"at-2025-10-06T070000Z", "51589.00", "900.00"},
 		"height=1":                              {"at-block-1", "50000.00", "0.00"},
 		"day=2999-01-01":                        {"at-block-14", "49704.01", "0.00"},

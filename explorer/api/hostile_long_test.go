@@ -37,7 +37,7 @@ func TestExtremeTimesAndHeightsCauseNoServerError(t *testing.T) {
 	})
 }
 
-// A modified cursor is either rejected or accepted as some position. It never causes a server error.
+// The API may accept or reject a corrupted pagination cursor, but must never return a 5xx status.
 func TestTamperedCursorsCauseNoServerError(t *testing.T) {
 	eachHarness(t, func(t *testing.T, h *harness) {
 		tampered := 0

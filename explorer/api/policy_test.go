@@ -25,7 +25,7 @@ func getAs(t *testing.T, a *API, account crypto.Address, method, target string) 
 	return w
 }
 
-func TestEveryRouteDeclaresAPolicy(t *testing.T) {
+func TestEveryAPIRouteDeclaresAnAccessPolicy(t *testing.T) {
 	a := New(Options{})
 	declared := a.Policies()
 	for pattern, policy := range declared {

@@ -92,7 +92,6 @@ func (p *prover) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.
 	return &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: "<{}>", Links: []wire.ProofLink{}, Receipt: *receipt}, nil
 }
 
-// The response is exactly the file that proof verifiers accept.
 func TestFullProofResponseParsesAsAProofFile(t *testing.T) {
 	h, _ := newHarness(t)
 	w := h.get(h.fill(Prefix+"/transactions/{hash}/full-proof", h.good()))

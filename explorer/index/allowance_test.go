@@ -47,7 +47,7 @@ func TestAllowancesAreIndexedAfterAMigration(t *testing.T) {
 			run(t, db, until{chain.Source(), 3}, 3, Options{})
 			alter(t, db, func(w *store.Writer) error {
 				explorertest.Downgrade(t, w, version)
-				// A name clash fails the migration.
+				// Make the migration fail, by taking the name of an SQL index that it creates.
 				return w.Exec(t.Context(), "CREATE INDEX allowances_spender ON counts (value)")
 			})
 			if s, err := store.Open(t.Context(), d.Where); err == nil {

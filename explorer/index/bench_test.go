@@ -107,7 +107,7 @@ func BenchmarkIndex(b *testing.B) {
 				accounts = 1000
 			}
 			chain := newFinished(b, accounts, b.N, 1000)
-			run(b, db, until{chain, 0}, 0, Options{}) // genesis is not measured
+			run(b, db, until{chain, 0}, 0, Options{}) // index the genesis block before timing starts
 			b.ResetTimer()
 			run(b, db, until{chain, ledger.Height(chain.blocks)}, ledger.Height(chain.blocks), Options{})
 			b.StopTimer()

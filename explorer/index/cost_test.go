@@ -26,7 +26,7 @@ type market struct {
 	size     int // the number of accounts
 	perBlock int // transfers in a block
 
-	// The blocks from `first` through `top` appear one per interval, starting at `began`.
+	// Block `first` becomes available at the time `began`. Another block follows every `interval`, up to block `top`.
 	first, top ledger.Height
 	began      time.Time
 	interval   time.Duration
@@ -48,7 +48,7 @@ func newMarket(t testing.TB, size int) *market {
 	return m
 }
 
-// funded returns the last block that creates accounts.
+// funded returns the height at which all accounts have been created.
 func (m *market) funded() ledger.Height { return ledger.Height(m.size / accountsPerBlock) }
 
 func (m *market) timeOf(h ledger.Height) time.Time {
@@ -116,7 +116,7 @@ func (m *market) fund(b *explorer.Block, random *rand.Rand) {
 
 func randomReference(random *rand.Rand) string { return fmt.Sprintf("%016x", random.Uint64()) }
 
-// variedAmount returns an amount whose decimal logarithm is uniform in a range.
+// variedAmount returns a random amount between 10^low and 10^high, with a log-uniform distribution.
 func variedAmount(random *rand.Rand, low, high float64) ledger.Amount {
 	return ledger.NewAmount(uint64(math.Pow(10, low+(high-low)*random.Float64())))
 }
@@ -150,7 +150,7 @@ func BenchmarkCost(b *testing.B) {
 	}{
 		{"backlog", scale/4 + 1, 1000, 0},
 		{"2000-per-second", scale/5 + 1, 500, 250 * time.Millisecond},
-		{"500-per-second", 8 * scale, 25, 50 * time.Millisecond}, // enough to trigger a holder ranking update
+		{"500-per-second", 8 * scale, 25, 50 * time.Millisecond}, // runs long enough for the holder ranking to be updated
 	} {
 		b.Run(load.name, func(b *testing.B) {
 			m.perBlock, m.interval = load.perBlock, load.interval
@@ -165,8 +165,8 @@ func BenchmarkCost(b *testing.B) {
 	}
 }
 
-// index extends the chain, and returns the time until the last block was indexed. It then keeps the index running
-// until it has stopped writing.
+// index adds blocks to the chain, and returns how long it took to index them. Before returning, it waits for the
+// indexer's background writes to finish.
 func (m *market) index(b *testing.B, db *store.Store, blocks int) time.Duration {
 	height, _ := db.Height()
 	m.first = height + 1
@@ -178,7 +178,7 @@ func (m *market) index(b *testing.B, db *store.Store, blocks int) time.Duration 
 		ended <- New(db, m, Options{Fatal: true, Reconcile: -1}).Run(ctx)
 		cancel()
 	}()
-	_ = db.Wait(ctx, m.top) // fails only if Run has failed
+	_ = db.Wait(ctx, m.top) // an error here means that Run failed, which is checked below
 	elapsed := time.Since(m.began)
 	for before := int64(math.MinInt32); !testing.Short() && writtenBytes() > before+10_000; {
 		before = writtenBytes()

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// crashing is a source whose methods panic a configured number of times.
+// crashing is a block source whose methods panic a configured number of times.
 type crashing struct {
 	explorer.Source
 	blocks, proofs atomic.Int64
@@ -96,7 +96,7 @@ func TestCorruptRowIsAnErrorNotACrash(t *testing.T) {
 	})
 }
 
-// failing is a source that returns errors until the test clears the fault.
+// failing is a block source that returns errors until the test sets `over`.
 type failing struct {
 	explorer.Source
 	over atomic.Bool
@@ -109,8 +109,8 @@ func (f *failing) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 	return f.Source.Block(ctx, h)
 }
 
-// A restarted indexer waits for the writer lock. The lock's holder may be the indexer's previous connection, if
-// PostgreSQL has not yet detected that it is broken.
+// After an error, the indexer restarts, and must wait if the database's writer lock is taken. PostgreSQL may still hold
+// that lock for the indexer's previous, broken connection.
 func TestIndexerWaitsForTheWriteLock(t *testing.T) {
 	chain := explorertest.New(t, 11)
 	chain.Grow(20)

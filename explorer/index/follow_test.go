@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// paced is a chain that produces block h at start + h × pace. Its last block is empty if endsEmpty is set.
+// paced is a fake chain that produces blocks at the fixed interval `pace`. Its last block is empty if endsEmpty is set.
 type paced struct {
 	*finished
 	start     time.Time
@@ -36,7 +36,7 @@ func (p paced) Block(ctx context.Context, h ledger.Height) (*explorer.Block, err
 	return b, err
 }
 
-func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
+func TestIndexerDelaysDatabaseCommitsOnlyUnderHeavyLoad(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		each      int
@@ -87,7 +87,7 @@ func TestBacklogOfBatchTransfersIsIndexedInOneCommit(t *testing.T) {
 	})
 }
 
-func TestBacklogIsCommittedInPartsThatFitOnTheDisk(t *testing.T) {
+func TestIndexerSplitsABacklogIntoSmallerCommitsIfDiskSpaceIsLow(t *testing.T) {
 	const backlog, each = 8, busyWork
 	for spareBlocks, commits := range map[uint64]int{3: 3, 100: 1} {
 		chain := newFinished(t, 10, backlog*each, each)

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// growing is a generated chain. Each block has two transfers that pay `legs` new addresses each.
+// growing is a generated chain with a growing number of accounts. Each block has two batch transfers to new addresses.
 type growing struct {
 	*finished
 	legs int

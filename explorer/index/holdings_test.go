@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// TestMain makes the indexer update the holder ranking in small steps, so that the tests' kills, restarts and rollbacks
-// interrupt an update.
+// TestMain makes the indexer update its ranking of asset holders in many small steps. This lets the tests interrupt an
+// update partway, with a kill, restart or rollback.
 func TestMain(m *testing.M) {
 	rankLimits = store.RankLimits{Changes: 100, Batches: 3, Part: 8}
 	os.Exit(m.Run())
@@ -40,7 +40,7 @@ func countRows(t *testing.T, db *store.Store, rows string) (n int) {
 
 // A transfer between existing holders must not write to the tables subjects, holdings or ranks, because random writes
 // are slow. Triggers make any such write fail.
-func TestTransfersBetweenHoldersDoNotWriteToHolderTables(t *testing.T) {
+func TestTransfersBetweenExistingHoldersDoNotWriteToHolderTables(t *testing.T) {
 	useDefaultRankLimits(t)
 	clocktest.Run(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
@@ -95,7 +95,7 @@ func TestIndexerUpdatesTheHolderRankingWhenIdle(t *testing.T) {
 	})
 }
 
-// lateBlock delays a chain's last block until the index has been idle.
+// lateBlock is a block source that delays its last block long enough for the indexer to become idle.
 type lateBlock struct{ *finished }
 
 func (l lateBlock) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
@@ -105,8 +105,8 @@ func (l lateBlock) Block(ctx context.Context, h ledger.Height) (*explorer.Block,
 	return l.finished.Block(ctx, h)
 }
 
-// The index treats an account's first few assets specially (see store.MainAssets). The resulting rows must be the same
-// after a rollback or a schema migration as after indexing in one pass.
+// The index stores an account's first store.MainAssets assets differently from its later assets. For both kinds, a
+// rollback or a schema migration must produce the same rows as indexing in one pass.
 func TestHoldingsAreIdenticalAfterRollbackAndMigration(t *testing.T) {
 	chain := explorertest.ManyAssets(t, 1, 24)
 	want := single(t, chain)

@@ -34,7 +34,7 @@ func run(t testing.TB, db *store.Store, src explorer.Source, height ledger.Heigh
 	go func() { ended <- New(db, asked, o).Run(ctx) }()
 	waited := make(chan error, 1)
 	go func() {
-		select { // any rollback finishes before the first block request
+		select { // wait for the first block request, which shows that any rollback has finished
 		case <-asked.first:
 		case <-ctx.Done():
 		}
@@ -54,7 +54,7 @@ func run(t testing.TB, db *store.Store, src explorer.Source, height ledger.Heigh
 	}
 }
 
-// asked is a source that signals its first block request.
+// asked is a block source that signals when the first block is requested.
 type asked struct {
 	explorer.Source
 	once  sync.Once
@@ -66,8 +66,8 @@ func (a *asked) Block(ctx context.Context, h ledger.Height) (*explorer.Block, er
 	return a.Source.Block(ctx, h)
 }
 
-// dump returns the indexed rows of every table as text, for comparing two databases. It normalises two tables: it adds
-// the rows that `subjects` may omit, and it applies pending changes to `ranks`.
+// dump returns the rows of every table as text, for comparing two databases. The tables `subjects` and `ranks` can store
+// the same data in several ways, so dump converts them to a canonical form.
 func dump(t testing.TB, db *store.Store) map[string][]string {
 	t.Helper()
 	all := map[string][]string{store.Ranks.Name(): dumpRanks(t, db)}
@@ -164,7 +164,7 @@ func single(t testing.TB, chain *explorertest.Chain) map[string][]string {
 	return dump(t, db)
 }
 
-func TestRowsDoNotDependOnBatchingRestartsOrDatabase(t *testing.T) {
+func TestIndexedRowsAreTheSameAcrossBatchSizesRestartsAndDatabases(t *testing.T) {
 	chain := explorertest.New(t, 3)
 	chain.Grow(60)
 	want := single(t, chain)

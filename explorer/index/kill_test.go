@@ -73,7 +73,7 @@ func TestVictim(t *testing.T) {
 	os.Stdout.WriteString("DONE\n")
 }
 
-// slow is a source with random delays, so that batches vary in size.
+// slow is a block source with random delays, so that the indexer commits varying numbers of blocks at a time.
 type slow struct{ explorer.Source }
 
 func (s slow) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// withGenesis is a source whose block 0 is replaced.
+// withGenesis wraps a block source and replaces its genesis block.
 type withGenesis struct {
 	explorer.Source
 	genesis explorer.Block

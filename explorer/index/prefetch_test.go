@@ -16,8 +16,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// distant is a source whose delayed responses arrive out of order. It limits concurrent requests, and fails the
-// first request for every twentieth block, like a lagging node after a failover.
+// distant simulates a remote node whose responses are delayed and arrive out of order. It limits concurrent requests. For
+// every twentieth block, it also fails the first request.
 type distant struct {
 	explorer.Source
 	answers int
@@ -77,7 +77,7 @@ func TestPrefetchIsConcurrentBoundedAndOrdered(t *testing.T) {
 	})
 }
 
-// Indexing fails only if the source rejects every request.
+// If the node rejects concurrent requests, the indexer sends fewer at a time. It fails only if every request is rejected.
 func TestPrefetchBacksOffFromAnOverloadedSource(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 30)
@@ -129,7 +129,7 @@ func TestPrefetchWindowAdaptsToBlockSizeAndFailures(t *testing.T) {
 	came(1, 700, 2)
 }
 
-// The memory for prefetched blocks is limited.
+// Fetching large blocks one at a time limits the indexer's memory use.
 func TestLargeBlocksAreFetchedOneAtATime(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		chain := explorertest.New(t, 28)
@@ -142,7 +142,7 @@ func TestLargeBlocksAreFetchedOneAtATime(t *testing.T) {
 	})
 }
 
-// heavy is a source whose blocks have the maximum size.
+// heavy is a block source whose blocks have the maximum size.
 type heavy struct{ explorer.Source }
 
 func (h heavy) Block(ctx context.Context, height ledger.Height) (*explorer.Block, error) {
@@ -155,7 +155,7 @@ func (h heavy) Block(ctx context.Context, height ledger.Height) (*explorer.Block
 	return b, err
 }
 
-func TestLagIsKnownBeforeTheFirstBlockArrives(t *testing.T) {
+func TestIndexerKnowsTheChainHeightBeforeItReceivesABlock(t *testing.T) {
 	chain := explorertest.New(t, 29)
 	chain.Grow(30)
 	src := &asked{Source: silent{chain.Source()}, first: make(chan struct{})}
@@ -173,7 +173,7 @@ func TestLagIsKnownBeforeTheFirstBlockArrives(t *testing.T) {
 	}
 }
 
-// silent is a source whose block requests hang.
+// silent is a block source that never answers a request for a block.
 type silent struct{ explorer.Source }
 
 func (silent) Block(ctx context.Context, _ ledger.Height) (*explorer.Block, error) {

@@ -17,7 +17,7 @@ import (
 )
 
 // Reindexing from any height, including 0, produces the same rows.
-func TestRollBackRebuildsTheIndex(t *testing.T) {
+func TestRollBackFollowedByReindexingProducesTheSameRows(t *testing.T) {
 	chain := explorertest.New(t, 5)
 	chain.Grow(70)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
@@ -130,7 +130,7 @@ func own(e ledger.Event) func(*explorer.Block) {
 	return func(b *explorer.Block) { b.Events = append(append([]ledger.Event{}, b.Events...), e) }
 }
 
-func TestDatabaseRejectsAnotherIndexerNetworkOrChain(t *testing.T) {
+func TestIndexerRejectsADatabaseThatIsInUseOrBelongsToAnotherChain(t *testing.T) {
 	chain, other := explorertest.New(t, 7), explorertest.New(t, 8)
 	chain.Grow(10)
 	other.Grow(12)
@@ -182,7 +182,7 @@ func TestNewerIndexSchemaIsRejected(t *testing.T) {
 
 // Reconciliation compares the index with the node's state proofs. It records each mismatch, and marks it resolved after
 // the index is rebuilt.
-func TestReconciliationRecordsAndResolvesDifferences(t *testing.T) {
+func TestMismatchesWithTheNodeAreRecordedAndThenResolvedByReindexing(t *testing.T) {
 	chain := explorertest.New(t, 9)
 	chain.Grow(40)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

@@ -33,8 +33,8 @@ func TestIndexerFillsTheLastHashSegmentAfterARestart(t *testing.T) {
 	}
 }
 
-// The movements table is partitioned into numbered segments, and queries require that the numbers never decrease. This
-// must also hold if segment 0 is overfull, as after migration 9, or if a rollback removes rows from a full segment.
+// The movements table is partitioned into numbered segments. Queries require that a later row never has a lower segment
+// number. The test covers an oversized first segment, which a migration can leave, and a rollback into a full segment.
 func TestSegmentNumbersStayOrderedAfterARollback(t *testing.T) {
 	chain, d := newFinished(t, 10, 6, 3), explorertest.SQLite(t)
 	db := d.Open(t)

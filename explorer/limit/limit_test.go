@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// Callers over a limit wait or are refused. Released slots leave no state behind.
+// At a concurrency limit, Acquire waits and TryAcquire fails. The limiter keeps no state once all slots are released.
 func TestPerAddressAndTotalLimitsAreEnforced(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		l := New(3, 2)

@@ -39,7 +39,7 @@ func TestSimultaneousBlocksAreSentInOneMessage(t *testing.T) {
 		t.Errorf("%d events show %d of %d transactions, the newest %d", len(events), shownInAll, most, len(newest.Transactions))
 	}
 
-	// A viewer receives only the blocks that it has not seen.
+	// A client receives only the blocks above the last height that it has seen.
 	for seen, want := range map[uint64]int{20: 8, 24: 4, 27: 1, 28: 0} {
 		w := httptest.NewRecorder()
 		if !h.pass(t.Context(), stream{ctx: t.Context(), w: w, control: http.NewResponseController(w), reads: h.unboundReads}, before.next, seen) {
@@ -67,7 +67,7 @@ func parse(t *testing.T, text string) (events []Event) {
 }
 
 // The pause between broadcasts grows with the number of connected clients, up to maxPause.
-func TestBroadcastDelayGrowsWithViewersUpToALimit(t *testing.T) {
+func TestBroadcastDelayGrowsWithTheNumberOfClientsUpToALimit(t *testing.T) {
 	h := New(Options{})
 	for viewers, want := range map[int64]time.Duration{0: idlePause, 1: pausePerViewer, 1000: time.Second, 4096: maxPause} {
 		h.viewers.Store(viewers)

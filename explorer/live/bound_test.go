@@ -25,7 +25,7 @@ var customer, stranger = crypto.Address{1}, crypto.Address{2}
 // paying is a fake ledger in which the customer has two payments in every fifth block. It returns one payment per page.
 type paying struct {
 	*growing
-	reads atomic.Int64 // calls of Payments
+	reads atomic.Int64 // the number of calls to Payments
 }
 
 func (p *paying) Parties(_ context.Context, b query.BlockRange) (map[crypto.Address]bool, error) {
@@ -59,7 +59,7 @@ func (s *boundStream) Write(p []byte) (int, error) {
 	return s.ResponseRecorder.Write(p)
 }
 
-// openBound opens a stream that resumes after block 10.
+// openBound opens an event stream that starts after block 10. The binding restricts the stream to certain accounts.
 func openBound(t *testing.T, h *Hub, binding *apikey.Binding, query string) *boundStream {
 	ctx, revoke := context.WithCancel(apikey.NewContext(t.Context(), &apikey.Key{Binding: binding}))
 	s := &boundStream{ResponseRecorder: httptest.NewRecorder(), revoke: revoke, ended: make(chan struct{})}
@@ -163,7 +163,7 @@ func (s *stalling) Payments(ctx context.Context, f query.PaymentFilter, page que
 	return nil, ctx.Err()
 }
 
-func TestSlowUnrestrictedStreamsDoNotDelayCustomerStreams(t *testing.T) {
+func TestSlowStaffEventStreamsDoNotDelayCustomerEventStreams(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := &stalling{paying: &paying{growing: newLedger(21)}}
 		h, _ := served(t, world, Options{})

@@ -18,8 +18,8 @@ import (
 	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
-// served runs a hub on an in-process network until the test ends. Call it in a synctest bubble, so that the
-// hub's timers take no real time.
+// served runs the event stream server (Hub) on an in-memory network until the test ends. Call it in a synctest bubble, so
+// that timers take no real time.
 func served(t *testing.T, queries Queries, o Options) (*Hub, *pipenet.Listener) {
 	t.Helper()
 	o.Queries, o.Refuse = queries, api.Problem
@@ -52,7 +52,7 @@ type viewer struct {
 
 const events = "http://explorer.test/"
 
-// view opens a stream. If last is not empty, the stream resumes after that block.
+// view opens an event stream. If `last` is a block height, the stream resumes after that block.
 func view(t *testing.T, client *http.Client, url, last string) *viewer {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -73,7 +73,7 @@ func view(t *testing.T, client *http.Client, url, last string) *viewer {
 		t.Fatalf("%d %s", response.StatusCode, kind)
 	}
 	v.lines.Buffer(nil, 1<<20)
-	v.lines.Scan() // skip the retry field
+	v.lines.Scan() // skip the stream's initial "retry:" line
 	v.lines.Scan()
 	return v
 }
@@ -99,7 +99,7 @@ func (v *viewer) next() (e event) {
 	return e
 }
 
-// wantBlocks reads the blocks from one height to another, each once and in order.
+// wantBlocks checks that the stream's next events are the blocks `from` through `to`, in order.
 func (v *viewer) wantBlocks(from, to int) {
 	v.t.Helper()
 	for height := from; height <= to; height++ {
@@ -113,8 +113,8 @@ func (v *viewer) wantBlocks(from, to int) {
 	}
 }
 
-// A reconnecting viewer receives the blocks that it missed, even if the hub had no viewers in the meantime.
-func TestViewerReceivesEveryBlockOnceInOrder(t *testing.T) {
+// A reconnecting client receives the blocks that it missed, even if no client was connected in the meantime.
+func TestStreamClientReceivesEveryBlockOnceInOrder(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
@@ -133,11 +133,11 @@ func TestViewerReceivesEveryBlockOnceInOrder(t *testing.T) {
 	})
 }
 
-func TestViewerTooFarBehindGetsAResetEvent(t *testing.T) {
+func TestStreamClientThatIsTooFarBehindGetsAResetEvent(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(1500)
 		_, network := served(t, world, Options{})
-		synctest.Wait() // the hub has reached the last block
+		synctest.Wait() // let the server catch up with the ledger
 		v := view(t, network.Client("192.0.2.1"), events, "3")
 		e := v.next()
 		var r Reset
@@ -155,7 +155,7 @@ func TestStatusChangeIsSentWithTheNextBlock(t *testing.T) {
 		v := view(t, network.Client("192.0.2.1"), events, "20")
 		world.Grow(1)
 		v.wantBlocks(21, 21)
-		synctest.Wait() // the hub waits for a block
+		synctest.Wait() // wait until the server is idle
 		world.change(func(s *query.Status) { s.Differences = 3 })
 		world.Grow(1)
 		if e := v.next(); e.name != "status" || e.id != "" || !strings.Contains(e.data, `"differences":3`) {
@@ -184,7 +184,7 @@ func TestIdleStreamSendsKeepAlives(t *testing.T) {
 	})
 }
 
-func TestStalledViewerIsDroppedWithoutDelayingOthers(t *testing.T) {
+func TestStalledStreamClientIsDroppedWithoutDelayingOthers(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		h, network := served(t, world, Options{})
@@ -227,7 +227,7 @@ func TestEventStreamsAreLimitedPerAddressAndInTotal(t *testing.T) {
 		view(t, b, events, "")
 		refused(c, events, http.StatusTooManyRequests) // exceeds MaxStreams
 		first.close()
-		synctest.Wait() // the hub has noticed the disconnect
+		synctest.Wait() // let the server notice the disconnect
 		view(t, c, events, "")
 		for _, last := range []string{"-1", "x", "99999999999999999999", "1%20OR%201=1"} {
 			refused(c, events+"?after="+last, http.StatusUnprocessableEntity)
@@ -235,7 +235,7 @@ func TestEventStreamsAreLimitedPerAddressAndInTotal(t *testing.T) {
 	})
 }
 
-func TestHundredViewersReceiveTheSameBlocks(t *testing.T) {
+func TestHundredStreamClientsReceiveTheSameBlocks(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{MaxStreams: 1000, MaxPerAddress: 1000})

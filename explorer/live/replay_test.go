@@ -33,8 +33,8 @@ func (c *counted) Status(ctx context.Context) (*query.Status, error) {
 	return c.growing.Status(ctx)
 }
 
-// Many viewers that reconnect together must not monopolise the database.
-func TestConcurrentReplaysAreLimited(t *testing.T) {
+// Many stream clients that reconnect at once must not monopolise the database.
+func TestConcurrentDatabaseReadsForReconnectingClientsAreLimited(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(60)}
 		_, network := served(t, c, Options{})
@@ -51,7 +51,7 @@ func TestConcurrentReplaysAreLimited(t *testing.T) {
 	})
 }
 
-func TestHubContinuesAfterAPanic(t *testing.T) {
+func TestEventBroadcastingContinuesAfterAPanic(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(20)}
 		c.crashes.Store(1)

@@ -64,7 +64,7 @@ func (d dice) of(i, sides int) int {
 
 var memoWords = []string{"invoice", "rent", "salary", "March", "deposit", "refund", "Zürich", "office", "order", "fees"}
 
-// party picks an account. A quarter of the picks are among the ten busy accounts.
+// party picks a pseudorandom account. A quarter of the time, it picks one of the ten busiest accounts.
 func (c *longChain) party(d dice, i, among int) crypto.Address {
 	if d.of(i, 4) == 0 {
 		return c.who[d.of(i+1, 10)]

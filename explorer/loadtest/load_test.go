@@ -17,9 +17,9 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 )
 
-// variable reads a setting from the environment. TALLY_EXPLORER_LOAD is the number of transactions. With a
-// suffix, it sets the number of readers (_READERS), the pause between a reader's requests (_PAUSE), the duration
-// (_FOR), or an SQLite file or PostgreSQL URL to reuse (_KEEP).
+// variable reads the environment variable TALLY_EXPLORER_LOAD + name. The names are "" (number of transactions), _READERS
+// (number of concurrent clients), _PAUSE (pause between a client's requests) and _FOR (test duration). Separately,
+// TALLY_EXPLORER_LOAD_KEEP names an SQLite file or PostgreSQL URL to reuse.
 func variable[T any](t testing.TB, name string, otherwise T, parse func(string) (T, error)) T {
 	text := os.Getenv("TALLY_EXPLORER_LOAD" + name)
 	if text == "" {
@@ -106,7 +106,7 @@ func everyOperation(t *testing.T, base string) {
 	for path := range document.Paths {
 		name := strings.TrimPrefix(path, apiPrefix)
 		notTimed := name == "/events" || // the event stream never ends
-			name == "/assets/{asset}/holders.csv" || // streams every holder
+			name == "/assets/{asset}/holders.csv" || // an unpaginated export, so latency targets do not apply
 			name == "/allowances" || // the generated chain has no allowances
 			strings.HasSuffix(name, "proof") || strings.HasSuffix(name, "/pending") // these need a running node
 		if operations[name] == nil && !notTimed {

@@ -85,13 +85,13 @@ func (c skewedChain) indexAll(b *testing.B, db *store.Store) {
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
 	go func() {
-		db.Wait(ctx, c.top) // fails only if the indexer has ended
+		db.Wait(ctx, c.top) // an error here means that the indexer stopped, which is checked below
 		cancel()
 	}()
 	if err := index.New(db, c, index.Options{Reconcile: -1, Fatal: true}).Run(ctx); err != nil {
 		b.Fatal(err)
 	}
-	if db.Kind() == "postgres" { // autovacuum would do this within minutes
+	if db.Kind() == "postgres" { // update planner statistics now, instead of waiting for autovacuum
 		w, err := db.Writer(b.Context())
 		if err != nil {
 			b.Fatal(err)

@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// These environment variables give a child process its role and its database.
+// These environment variables tell a child process whether to index or to serve, and which database to use.
 const (
 	roleVariable  = "TALLY_EXPLORER_LOAD_ROLE"
 	whereVariable = "TALLY_EXPLORER_LOAD_DB"
@@ -104,8 +104,8 @@ func peak(pid string) (mib int) {
 	return -1
 }
 
-// process runs the test binary in the given role. Output lines that start with "load: " are logged and passed to
-// lines.
+// process starts the test binary as a child process with the role "index" or "serve". Each output line that starts with
+// "load: " is logged and passed to the callback `lines`.
 func process(t *testing.T, role, where string, lines func(string)) (stop func()) {
 	t.Helper()
 	c := exec.Command(os.Args[0], "-test.run", "^TestLoad$", "-test.timeout", "2h", "-test.v")

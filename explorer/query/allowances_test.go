@@ -52,7 +52,7 @@ func rollBackTo(t *testing.T, db *store.Store, h ledger.Height) {
 	}
 }
 
-func TestAllowancesEqualTheLedgerAtEveryHeight(t *testing.T) {
+func TestIndexedAllowancesMatchTheLedgerAtEveryHeight(t *testing.T) {
 	chain := explorertest.NewLatest(t, 8)
 	chain.GrowAllowances(60)
 	seen := map[string]bool{}

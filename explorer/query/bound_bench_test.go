@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// customerAmong returns a chain in which the named accounts have 1,000 payments and 1,000 holds in total, half of them
-// in the first account. The parameter strangers is the number of payments, and of holds, in unrelated accounts.
+// customerAmong returns a chain in which the named accounts have 1,000 payments and 1,000 holds in total. The first
+// account has half of them. Unrelated accounts have another `strangers` payments and as many holds.
 func customerAmong(b *testing.B, names []string, strangers int) *explorertest.Chain {
 	const blocks, ownPerBlock = 100, 10
 	chain, issuer := explorertest.New(b, 56), ledgertest.Address("issuer")
@@ -39,7 +39,8 @@ func customerAmong(b *testing.B, names []string, strangers int) *explorertest.Ch
 	return chain
 }
 
-// pagesRead returns the number of PostgreSQL pages that a request reads, which does not depend on the machine's load.
+// pagesRead returns the number of PostgreSQL disk pages that `read` accesses. Unlike elapsed time, this measure does not
+// depend on the machine's load.
 func pagesRead(b *testing.B, r *Reader, db *store.Store, read func() (any, error)) (pages float64) {
 	spy := asked{db, new(sync.Mutex), map[string][]any{}}
 	r.db = spy
@@ -80,7 +81,7 @@ func BenchmarkBoundLists(b *testing.B) {
 		}
 		r, db := indexed(b, d, chain)
 		if ok {
-			if err := store.Each(b.Context(), db, nil, "ANALYZE"); err != nil { // as autovacuum would
+			if err := store.Each(b.Context(), db, nil, "ANALYZE"); err != nil { // update planner statistics
 				b.Fatal(err)
 			}
 		}

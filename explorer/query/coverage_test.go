@@ -27,7 +27,7 @@ type scriptedWait struct {
 
 func (s scriptedWait) Wait(context.Context, ledger.Height) error { return s.wait() }
 
-func TestQueryPastTheNewestBlockIsProvisionalOrFails(t *testing.T) {
+func TestQueryForATimeAfterTheLastBlockIsMarkedProvisionalOrFails(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		chain := explorertest.New(t, 92)
 		grow := func(intervals ...ledger.UnixTime) {
@@ -38,7 +38,8 @@ func TestQueryPastTheNewestBlockIsProvisionalOrFails(t *testing.T) {
 		}
 		grow(10, 10, 10, 3600, 10)
 		r, db := indexed(t, d, chain)
-		// age is the current time, and asked is the queried time. Both are in seconds after the newest block.
+		// check queries the balances at the time `asked`, with the clock set to `age`. Both are seconds after the newest
+		// block.
 		check := func(name string, f fixedFollower, age, asked int64, want string) {
 			t.Helper()
 			newest := int64(chain.At(chain.Top()).Time)

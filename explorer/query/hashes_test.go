@@ -36,7 +36,7 @@ func TestHashLookupSearchesAllSegmentsAndComparesFullHashes(t *testing.T) {
 					t.Errorf("a search for %s does not find %s", text, id)
 				}
 			}
-			hash[16]++ // changes a byte that store.ShortHash ignores
+			hash[16]++ // a different hash with the same store.ShortHash
 			if _, err := r.Transaction(t.Context(), hash); !errors.Is(err, ErrNotFound) || searchFinds(hash.String(), id) {
 				t.Errorf("%s is mistaken for %s: %v", hash, id, err)
 			}

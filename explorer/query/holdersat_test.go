@@ -32,7 +32,7 @@ func holderTexts(holders []Holder) (texts []string) {
 	return texts
 }
 
-func TestPastHoldersMatchTheLedger(t *testing.T) {
+func TestAssetHoldersAtPastHeightsMatchTheLedger(t *testing.T) {
 	eachQuery(t, 54, 40, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		assets := pages(t, 100, true, func(p Page) (*List[Asset], error) { return r.Assets(t.Context(), AssetFilter{}, p) })
 		for _, a := range assets {

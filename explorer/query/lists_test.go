@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// wholeList reads a list with several page sizes and compares it with want, which is in ascending order. If both
-// is set, it checks both sort orders.
+// wholeList reads a list with several page sizes and compares it with `want`, which is in ascending order. If `both` is
+// true, it also checks the descending order.
 func wholeList[T any](t *testing.T, what string, want []string, both bool, read func(Page) (*List[T], error), line func(*T) string) {
 	t.Helper()
 	for _, limit := range []int{1, 7, 1000} {

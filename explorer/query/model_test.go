@@ -161,11 +161,11 @@ func heightAt(chain *explorertest.Chain, time ledger.UnixTime) (h ledger.Height,
 	return h, ok
 }
 
-// pausedAfter is the height after which a moneyChain has no block for two hours.
+// pausedAfter is the height after which the chain from moneyChain has a two-hour gap between blocks.
 const pausedAfter = 44
 
-// moneyChain returns a chain with long gaps between blocks, maximal amounts and self-payments. Alice has more
-// transactions than the Movements query scans for one page.
+// moneyChain returns a chain with long gaps between blocks, maximal amounts and self-payments. Alice has enough
+// transactions to exceed the Movements query's scan limit.
 func moneyChain(t *testing.T, seed uint64) *explorertest.Chain {
 	chain := explorertest.Hostile(t, seed, 0)
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
@@ -221,7 +221,8 @@ func eachBook(t *testing.T, seed uint64, test func(*testing.T, *Reader, *book)) 
 	})
 }
 
-// showsEnough fails the test if the chain lacks cases that the tests must cover.
+// showsEnough checks that the generated chain is varied enough. It must have every type of fund movement, the maximum
+// amount, genesis balances and a very busy account.
 func (b *book) showsEnough(t *testing.T) {
 	t.Helper()
 	seen := map[string]int{}
@@ -251,7 +252,7 @@ func (b *book) showsEnough(t *testing.T) {
 // somebody is an address that never appears in the chain.
 var somebody = crypto.Address{0xee, 1}
 
-// accounts returns every account in the reference model, plus m3 and an unknown address, in sorted order.
+// accounts returns the sorted addresses to query: all accounts in the reference model, member m3 and an unknown address.
 func (b *book) accounts() []crypto.Address {
 	all := map[crypto.Address]bool{somebody: true, ledgertest.Address("m3"): true}
 	for p := range b.lines {

@@ -101,7 +101,7 @@ func TestStatementLinesAndBalancesMatchTheReferenceModel(t *testing.T) {
 				}
 			}
 		}
-		for p := range b.lines { // an unknown account with an existing asset
+		for p := range b.lines { // request an unknown account's statement for each existing asset
 			b.compareStatement(t, r, purse{somebody, p.asset}, nil, nil, 5, true)
 		}
 		if _, err := r.Statement(t.Context(), StatementFilter{Account: ledgertest.Address("alice"), Asset: somebody}, Page{}); err != ErrNotFound {

@@ -186,7 +186,7 @@ func TestRandomPaymentFiltersMatchTheReferenceModel(t *testing.T) {
 		if exact < 10 || inexact < 10 {
 			t.Errorf("only %d lists were exact and not empty, and %d inexact", exact, inexact)
 		}
-		for _, r.scanLimit = range []int{70, 71} { // one limit falls between a self-payment's debit and credit
+		for _, r.scanLimit = range []int{70, 71} { // one of these stops the scan between the two sides of a self-payment
 			model.check(t, r, PaymentFilter{Payee: addressPointer("alice")}, Page{Limit: 40, Ascending: true})
 		}
 		for _, m := range b.moved[len(b.moved)-60:] {
@@ -296,7 +296,8 @@ func legsAreFound(t *testing.T, r *Reader) {
 	if _, err := r.Payment(t.Context(), "P5-1-30"); !errors.Is(err, ErrNotFound) {
 		t.Errorf("a leg that does not exist: %v", err)
 	}
-	// In P4-1048577-0, the transaction number would overflow into the height, and so alias the valid ID P5-1-0.
+	// A payment ID is P<height>-<transaction>-<event>. P4-1048577-0 must be rejected, because its transaction number
+	// would overflow and make it equal to P5-1-0.
 	for _, id := range []string{"", "5-1-0", "P05-1-0", "P5-1", "P5-1-0\n", "P4-1048577-0", "P99999999999999999999-1-0"} {
 		if _, err := r.Payment(t.Context(), id); !errors.As(err, new(*InvalidError)) {
 			t.Errorf("%q: %v", id, err)

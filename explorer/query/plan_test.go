@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// asked records every query sent to a database.
+// asked wraps a database and records every SQL query that it receives.
 type asked struct {
 	*store.Store
 	mu      *sync.Mutex
@@ -242,7 +242,8 @@ var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
 // This happens if a query omits the store.EverySegment condition.
 var unsegmented = regexp.MustCompile(`(?m)^SCAN m$|^SCAN \w+ USING (COVERING )?INDEX movements_(amount|\w*reference)`)
 
-// bounded matches the queries for the newest block and for assets, which read no customer's rows.
+// bounded matches the SQL queries for the newest block and for assets. They need no account filter, because they read no
+// customer data.
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
 // growing is a regular expression for the names of the tables that grow with the chain.
@@ -295,7 +296,7 @@ func sortsSegments(t *testing.T, db *store.Store, query string, args []any) bool
 	return sorts
 }
 
-func TestNoQueryScansAGrowingTable(t *testing.T) {
+func TestNoQueryFullyScansATableThatGrowsWithTheChain(t *testing.T) {
 	chain := explorertest.New(t, 31)
 	chain.Grow(60)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
@@ -315,7 +316,8 @@ func TestNoQueryScansAGrowingTable(t *testing.T) {
 			if whole || unsegmented.MatchString(plan) {
 				t.Errorf("a table is read whole:\n%s\n%s", query, plan)
 			}
-			// Queries built by store.LeastKeys may sort, because SQLite limits the rows that it sorts for them.
+			// No query may sort all matching rows. Queries from store.LeastKeys are exempt, because they sort a bounded
+			// number.
 			if d.Kind == "sqlite" && !strings.Contains(query, inTransaction) && sortsSegments(t, db, query, args) {
 				t.Errorf("all matches in the segments are sorted:\n%s\n%s", query, plan)
 			}

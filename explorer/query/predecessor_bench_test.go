@@ -82,7 +82,7 @@ func benchmarkOpening(b *testing.B, db *store.Store) {
 	ctx, cancel := context.WithCancel(b.Context())
 	go func() {
 		defer cancel()
-		_ = db.Wait(ctx, 0) // Run reports any failure
+		_ = db.Wait(ctx, 0) // an error here means that Run failed, which is checked below
 	}()
 	b.ResetTimer()
 	if err := index.New(db, source, index.Options{Fatal: true}).Run(ctx); err != nil {

@@ -50,7 +50,7 @@ func TestStateImportedFromAPreviousNetworkIsIndexedCorrectly(t *testing.T) {
 	chain.Apply(chain.Sign("bob", &ledger.CaptureHold{Hold: holds[0], Amount: ledger.NewAmount(60)}, ""),
 		chain.Sign("bob", &ledger.ReleaseHold{Hold: holds[1]}, ""), chain.Sign("m1", &ledger.AdmitAccount{Account: orphan}, ""))
 	chain.GrowAllowances(3)
-	chain.Pause(6000) // the third hold expires
+	chain.Pause(6000) // long enough for the third hold to expire
 	chain.Grow(5)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, db := indexed(t, d, chain)

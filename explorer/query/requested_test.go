@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-func TestListsLimitTheBytesDecodedForRefusedTransactions(t *testing.T) {
+func TestTransactionListDecodesRefusedTransactionsOnlyUpToAByteLimit(t *testing.T) {
 	chain := explorertest.New(t, 78)
 	sizes := []uint64{largeBytes, smallBytes + 1, smallBytes}
 	issue := &ledger.Issue{Asset: chain.AssetOf("BOND"), To: ledgertest.Address("bob"), Amount: ledger.NewAmount(1)}

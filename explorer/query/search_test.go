@@ -117,7 +117,7 @@ func TestSearchFindsEveryKindOfObject(t *testing.T) {
 }
 
 // Search accepts common date and amount formats, and reports when it truncates the results.
-func TestSearchFindsDaysAndAmounts(t *testing.T) {
+func TestSearchAcceptsCommonDateAndAmountFormats(t *testing.T) {
 	chain := explorertest.New(t, 25)
 	alice := ledgertest.Address("alice")
 	bob := ledgertest.Address("bob")

@@ -125,7 +125,7 @@ func fillSegments(t testing.TB, db *store.Store, asset crypto.Address, count, op
 		err = w.FlushIfLarge(t.Context())
 	}
 	if err = errors.Join(err, w.CommitAside(t.Context())); err == nil && db.Kind() == "postgres" {
-		err = w.Exec(t.Context(), "VACUUM ANALYZE movements") // as autovacuum would
+		err = w.Exec(t.Context(), "VACUUM ANALYZE movements") // update planner statistics
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -136,7 +136,7 @@ func invoice(number uint64) string { return fmt.Sprintf("inv-%08d", number) }
 
 // A prefix search returns the payment references that sort first across all table segments. It skips references in the
 // genesis block, because they have no transaction to link to.
-func TestPrefixSearchMergesSegments(t *testing.T) {
+func TestPrefixSearchReturnsSortedResultsFromAllTableSegments(t *testing.T) {
 	const count, opening = 1000, 2 * MaxHits
 	eachQuery(t, 1, 1, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		shuffled := rand.New(rand.NewPCG(7, 8)).Perm(count)

@@ -61,7 +61,7 @@ func (b *book) checkTimes(t *testing.T, s Span, times []uint64) {
 	}
 }
 
-func TestSeriesSamplesMatchTheLedger(t *testing.T) {
+func TestBalanceAndSupplyTimeSeriesMatchTheLedger(t *testing.T) {
 	eachBook(t, 53, func(t *testing.T, r *Reader, b *book) {
 		for p := range b.lines {
 			for _, p := range []purse{p, {somebody, p.asset}} {

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// pinnedList fetches one page of a list whose cursor is pinned to a block height.
+// pinnedList is a function that fetches one page of a list. All pages of the list reflect the same block height.
 type pinnedList func(Page) (any, error)
 
 // pinnedLists returns the list queries to test, by name. Their filters vary so that they use different database indexes.
@@ -107,7 +107,7 @@ func busyChain(t *testing.T) (chain *explorertest.Chain, change func()) {
 	}
 }
 
-func TestLaterPagesIgnoreNewBlocks(t *testing.T) {
+func TestPaginationIgnoresBlocksIndexedAfterTheFirstPage(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		chain, change := busyChain(t)
 		r, _ := indexed(t, d, chain)

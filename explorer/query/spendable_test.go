@@ -84,7 +84,7 @@ func TestSpendableBalanceEqualsTheLargestAcceptedTransfer(t *testing.T) {
 	})
 }
 
-func TestSponsorSuspensionIsHiddenFromAFrozenCustomer(t *testing.T) {
+func TestFrozenCustomerCannotSeeThatItsSponsoringMemberIsSuspended(t *testing.T) {
 	chain, alice := explorertest.New(t, 78), ledgertest.Address("alice")
 	chain.Apply(chain.Sign("m0", &ledger.FreezeAccount{Account: alice}, ""))
 	chain.Decide(&ledger.SuspendMemberAction{Member: ledgertest.Address("m0")})
@@ -99,7 +99,7 @@ func TestSponsorSuspensionIsHiddenFromAFrozenCustomer(t *testing.T) {
 	}
 }
 
-func TestCustomerSeesOnlyTheCurrentStatusOfItsSponsor(t *testing.T) {
+func TestCustomerSeesOnlyTheCurrentStatusOfItsSponsoringMember(t *testing.T) {
 	chain := explorertest.New(t, 78)
 	alice, sponsor := ledgertest.Address("alice"), ledgertest.Address("m0")
 	suspended := chain.Decide(&ledger.SuspendMemberAction{Member: sponsor}).Height
@@ -116,7 +116,7 @@ func TestCustomerSeesOnlyTheCurrentStatusOfItsSponsor(t *testing.T) {
 	}
 }
 
-func TestOldCursorDoesNotRevealASponsorsPastStatus(t *testing.T) {
+func TestOldCursorDoesNotRevealThePastStatusOfASponsoringMember(t *testing.T) {
 	chain := explorertest.New(t, 78)
 	alice, sponsor := ledgertest.Address("alice"), ledgertest.Address("m0")
 	ctx := boundTo(t, "alice")

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// voteOf is a validator's vote on a block.
+// voteOf returns validator a's vote on block h, if there is one.
 func voteOf(chain *explorertest.Chain, h ledger.Height, a ledger.ConsensusAddress) (explorer.Vote, bool) {
 	for _, v := range votesOn(chain, h) {
 		if v.Validator == a {

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// tally holds a validator's expected counts, computed from the commits.
+// tally holds a validator's expected voting statistics, computed directly from the blocks' commits.
 type tally struct {
 	power, signed, missed, proposed uint64
 	last                            *uint64
@@ -21,7 +21,7 @@ func votesOn(chain *explorertest.Chain, h ledger.Height) []explorer.Vote {
 	return chain.At(h + 1).LastCommit
 }
 
-// everyKey is every consensus address that ever voted.
+// everyKey returns the consensus address of every validator that has voted on the chain.
 func everyKey(chain *explorertest.Chain) (keys []ledger.ConsensusAddress) {
 	for h := ledger.Height(1); h < chain.Top(); h++ {
 		for _, v := range votesOn(chain, h) {

@@ -13,7 +13,7 @@ import (
 )
 
 // A standalone explorer distinguishes ErrNoProof and ErrPruned from a node failure.
-func TestRemoteReceiptProofErrors(t *testing.T) {
+func TestRemoteSourceDistinguishesPendingAndPrunedProofsFromNodeFailures(t *testing.T) {
 	answer := ""
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var call struct {

@@ -26,7 +26,8 @@ type call struct {
 	Params []json.RawMessage
 }
 
-// fakeNode serves the blocks from base to height. It notifies subscribers only of the newest block.
+// fakeNode starts a JSON-RPC server that has the blocks `base` through `height`. It notifies subscribers only of the
+// newest block.
 func fakeNode(t *testing.T, height, base uint64) string {
 	t.Helper()
 	answerTo := func(call call) any {

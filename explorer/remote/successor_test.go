@@ -18,7 +18,7 @@ func TestGenesisEventsAreFetchedInChunks(t *testing.T) {
 		if c.Method == "ledger_getBlockContents" {
 			var from uint64
 			_ = json.Unmarshal(c.Params[1], &from)
-			next := map[uint64]*uint64{0: new(uint64(1)), 5: new(uint64(9))}[from] // offset 5 wrongly continues at 9
+			next := map[uint64]*uint64{0: new(uint64(1)), 5: new(uint64(9))}[from] // for offset 5, return a wrong next offset
 			result = map[string]any{"events": []wire.Event{{Event: ledger.Event{Type: ledger.EventUpgradeApplied, Number: from}}}, "next": next}
 		}
 		w.Header().Set("Content-Type", "application/json")

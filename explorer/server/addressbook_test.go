@@ -80,7 +80,7 @@ func TestAddressBookNamesAreShownOnlyToAllowedClients(t *testing.T) {
 	})
 }
 
-func TestExportsHaveOnlyTheNamesThatTheClientMaySee(t *testing.T) {
+func TestExportsIncludeAddressBookNamesOnlyForAllowedClients(t *testing.T) {
 	o := withBook(t)
 	o.Queries, o.OperatorName = indextest.Indexed(t, explorertest.SQLite(t), backofficetest.New(t).Chain), "Example Bank"
 	writeBook(t, o.AddressBook, alice+",Zebra,\n"+ledgertest.Address("bob").String()+",=Yak,\n")

@@ -31,7 +31,7 @@ func secretOf(name string) string { return apikey.Prefix + apikey.HashOf(name).S
 
 func bearer(name string) []string { return []string{"Authorization", "Bearer " + secretOf(name)} }
 
-// testKey returns a key with the read scope, bound to the named accounts if there are any.
+// testKey returns a read-only API key. If accounts are given, the key is restricted to them.
 func testKey(name string, accounts ...string) apikey.Key {
 	k := apikey.Key{Name: name, Scopes: apikey.Read, Hash: apikey.HashOf(secretOf(name))}
 	for _, account := range accounts {
@@ -56,7 +56,8 @@ func newProtected(t *testing.T, o Options, keys ...apikey.Key) protected {
 	return withKeys(t, New, o, keys)
 }
 
-// newGate is a cheap substitute for newProtected. It has no API, and every page is empty.
+// newGate returns a minimal server for authentication tests. It checks API keys, but has no REST API and serves empty
+// pages.
 func newGate(t *testing.T, o Options, keys ...apikey.Key) protected {
 	return withKeys(t, gate, o, keys)
 }
@@ -131,7 +132,7 @@ func everyPath(s *Server) (paths []string) {
 }
 
 // The test removes the handlers of the pages and the API, so a request that reached them would crash.
-func TestNothingIsServedWithoutAKey(t *testing.T) {
+func TestOnlyPublicPathsAreServedWithoutAValidAPIKey(t *testing.T) {
 	p := newProtected(t, Options{}, testKey("staff"))
 	paths := append(everyPath(p.Server), "/static/a/b", "/static/../blocks", "/sign-in/", "/sign-in/../blocks", "//blocks")
 	p.pages, p.api = nil, nil

@@ -67,7 +67,7 @@ func TestNoLinkLeavesTheBasePath(t *testing.T) {
 		if len(responses) < 80 {
 			t.Errorf("the crawl found only %d pages", len(responses))
 		}
-		missing := []string{"/ledger/nothing", "/ledger/theme"} // the theme form needs POST
+		missing := []string{"/ledger/nothing", "/ledger/theme"} // paths for which GET is expected to return 404
 		for target, w := range responses {
 			if w.Code >= http.StatusInternalServerError || w.Code == http.StatusNotFound && !slices.Contains(missing, target) {
 				t.Errorf("%s: status %d", target, w.Code)
@@ -85,7 +85,7 @@ func TestNoLinkLeavesTheBasePath(t *testing.T) {
 	})
 }
 
-func TestProxyMayKeepOrRemoveTheBasePath(t *testing.T) {
+func TestRequestsAreServedWithOrWithoutTheBasePathPrefix(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		s := New(Options{Queries: reader(t), BasePath: "/ledger"})
 		for want, paths := range map[string][]string{

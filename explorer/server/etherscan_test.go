@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestEtherscanRequestGetsAJSONError(t *testing.T) {
+func TestEtherscanStyleRequestGetsAJSONErrorPointingToTheRESTAPI(t *testing.T) {
 	s := New(Options{Queries: reader(t), BasePath: "/ledger"})
 	for _, request := range []string{"GET /api?module=account&action=txlist", "GET /api/?module=stats", "GET /v2/api?module=logs", "POST /api"} {
 		method, target, _ := strings.Cut(request, " ")

@@ -52,7 +52,7 @@ func TestExplorerLimitsConnectionsPerAddress(t *testing.T) {
 			t.Fatal("another address is not answered")
 		}
 		first.Close()
-		synctest.Wait() // the server has noticed the closed connection
+		synctest.Wait() // let the server notice the closed connection
 		if _, ok := dialled(t, network, "192.0.2.2"); !ok {
 			t.Fatal("a connection that has ended is still counted")
 		}

@@ -36,7 +36,7 @@ func ask(d http.Handler, method, path string, header ...string) *httptest.Respon
 	return w
 }
 
-func TestSecurityAndCORSHeaders(t *testing.T) {
+func TestAllResponsesHaveSecurityHeadersAndOnlyTheAPIAllowsCORS(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t)})
 		for _, path := range []string{"/", "/blocks/5", "/nothing", "/api/v1/blocks", "/api/v1/nothing", "/static/x"} {

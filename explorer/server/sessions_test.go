@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-func TestSignInReturnsToALocalPage(t *testing.T) {
+func TestSignInRedirectsBackOnlyToPagesOfTheSameSite(t *testing.T) {
 	p, secret := newGate(t, Options{BasePath: "/ledger"}, testKey("staff")), secretOf("staff")
 	form := p.expect(http.StatusUnauthorized, "/ledger/holds?status=open").Body.String()
 	if !strings.Contains(form, `action="/ledger/sign-in"`) || !strings.Contains(form, `name="next" value="/holds?status=open"`) {
@@ -30,7 +30,7 @@ func TestSignInReturnsToALocalPage(t *testing.T) {
 	}
 }
 
-func TestSignInExplainsARejectedKey(t *testing.T) {
+func TestSignInPageExplainsWhyAnAPIKeyWasRejected(t *testing.T) {
 	submitter, expired := testKey("submitter"), testKey("expired")
 	submitter.Scopes, expired.Expires = apikey.Submit, time.Unix(1e9, 0)
 	p := newGate(t, Options{}, submitter, expired)
@@ -79,7 +79,7 @@ func TestSiblingSubdomainsCannotSetTheSessionCookie(t *testing.T) {
 	})
 }
 
-func TestExplorersOnTwoPortsKeepTheirSessions(t *testing.T) {
+func TestExplorersOnDifferentPortsDoNotOverwriteEachOthersCookies(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		jar, _ := cookiejar.New(nil)
 		explorers := map[*url.URL]protected{}
@@ -118,7 +118,7 @@ func TestSignInErrorExplainsAHostAndOriginMismatch(t *testing.T) {
 	}
 }
 
-func TestFormsRejectOtherOrigins(t *testing.T) {
+func TestSignInAndSignOutRejectCrossOriginRequests(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		cookie := p.signInAs("staff", "Origin", "http://example.com")

@@ -46,7 +46,7 @@ func opened(t *testing.T, d *Server) (network *pipenet.Listener, stop func()) {
 	return network, stop
 }
 
-// One address cannot take every request slot, and a stalled response times out.
+// One IP address cannot use up the limit on concurrent requests, and a response that the client does not read times out.
 func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), Limits: Limits{Rate: -1, Concurrent: 4, AddressConcurrent: 2}})
@@ -142,7 +142,7 @@ func (faulty) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, er
 	panic("nobody thought of this")
 }
 
-func TestHandlerPanicIsLoggedAndReleasesItsSlot(t *testing.T) {
+func TestHandlerPanicIsLoggedAndDoesNotBlockLaterRequests(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		chain := explorertest.New(t, 73)

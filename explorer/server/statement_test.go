@@ -11,7 +11,7 @@ import (
 )
 
 // A full statement can be large, so it must be streamed. The test detects buffering by the Content-Length header.
-func TestStatementsAreNotBuffered(t *testing.T) {
+func TestAccountStatementsAreStreamedInsteadOfBuffered(t *testing.T) {
 	s := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), explorertest.New(t, 1))})
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	for path, buffered := range map[string]bool{

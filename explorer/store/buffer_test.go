@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestBufferPreservesValues(t *testing.T) {
+func TestValuesRoundTripThroughTheRowBuffer(t *testing.T) {
 	row := []any{int64(math.MinInt64), int64(math.MaxInt64), int64(0), "", strings.Repeat("é", 300), []byte{}, []byte{0, 1}, nil, []byte(nil)}
 	b := rowBuffer{table: &Table{columns: make([]string, len(row))}}
 	b.add(row)
@@ -35,7 +35,7 @@ func TestBufferSortsRowsByKeyThenByInsertionOrder(t *testing.T) {
 	}
 }
 
-func TestOnlyFullBuffersAreFlushedEarly(t *testing.T) {
+func TestWriterFlushesOnlyTheRowBuffersThatExceedTheirSizeLimit(t *testing.T) {
 	ctx := t.Context()
 	s, err := Open(ctx, t.TempDir()+"/explorer.db")
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The timeout detects a dead database host even while sent data is unacknowledged.
+// TCP_USER_TIMEOUT detects a dead database host while sent data is unacknowledged, which keepalives cannot do.
 func TestDatabaseDialerSetsTCPUserTimeout(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -38,7 +38,7 @@ func TestDatabaseDialerSetsTCPUserTimeout(t *testing.T) {
 }
 
 // The dialer's TCP options must not break connections to a Unix socket.
-func TestDialUnixSocket(t *testing.T) {
+func TestUnixDialWorks(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {

@@ -68,12 +68,12 @@ func TestDocumentedExplorerSchemaMatchesTheDatabase(t *testing.T) {
 	})
 }
 
-// keysOf reads each table's key from the database's own catalogue.
+// keysOf reads each table's primary key from the database's system catalogue.
 func keysOf(t *testing.T, db *store.Store) map[string]string {
 	t.Helper()
 	query := `SELECT m.name, c.name FROM sqlite_master m JOIN pragma_table_info(m.name) c ON c.pk > 0
 		WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite_%' AND m.name NOT LIKE 'memos_%' ORDER BY m.name, c.pk`
-	out := map[string]string{"memos": "position"} // in SQLite, a virtual table without a key
+	out := map[string]string{"memos": "position"} // hard-coded, because SQLite virtual tables declare no primary key
 	if db.Kind() == "postgres" {
 		delete(out, "memos")
 		query = `SELECT c.relname, a.attname FROM pg_index i JOIN pg_class c ON c.oid = i.indrelid

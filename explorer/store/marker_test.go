@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 )
 
-func TestAPIKeysRequiredFlagSurvivesReopeningTheDatabase(t *testing.T) {
+func TestDatabaseRemembersWhetherAPIKeysAreRequired(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		for _, want := range []bool{false, true, false} {
 			marker := d.Open(t).KeysMarker()

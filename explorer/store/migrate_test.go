@@ -30,7 +30,7 @@ func TestSchemaIsNotMigratedWhileAWriterIsActive(t *testing.T) {
 	})
 }
 
-func TestOpenLogsNothingUnlessItMigratesTheSchema(t *testing.T) {
+func TestOpeningTheDatabaseLogsNothingUnlessTheSchemaIsMigrated(t *testing.T) {
 	d := explorertest.SQLite(t)
 	open := func() string {
 		var log strings.Builder

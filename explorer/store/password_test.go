@@ -42,7 +42,7 @@ func suspicious(t *testing.T) (address string, given <-chan string) {
 					}
 				}
 				server.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01", Message: "password authentication failed for user \"tally\""})
-				_ = server.Flush() // a failure shows up on the client side
+				_ = server.Flush() // if this write fails, the test sees the client's connection error
 			}()
 		}
 	}()

@@ -29,8 +29,8 @@ func (m *totals) ranks(asset byte) (ranks []store.Rank) {
 	return ranks
 }
 
-// change sets random balances in both the model and the Ranker. Occasionally it instead zeroes an asset's largest
-// balances, which leaves outdated rows that queries must skip.
+// change sets random balances in both the model and the Ranker. Occasionally it zeroes an asset's largest balances
+// instead, to test that queries skip the former top holders.
 func (m *totals) change(random *rand.Rand, k *store.Ranker) {
 	set := func(asset, account byte, total ledger.Amount) {
 		k.Move(crypto.Address{asset}, crypto.Address{account}, m[asset][account], total)
@@ -93,7 +93,7 @@ func TestHolderRankingMatchesTheModelAfterCommitsAndCrashes(t *testing.T) {
 		w, k := openRanker(t, db, limits)
 		defer func() { w.Close() }()
 		var committed totals
-		mixed := 0 // counts commits after which the pending changes were only partly applied
+		mixed := 0 // the number of commits made in the middle of a ranking update
 		for range 200 {
 			must(t, w.Begin(ctx))
 			next := committed
@@ -132,7 +132,7 @@ func TestHolderRankingMatchesTheModelAfterCommitsAndCrashes(t *testing.T) {
 	})
 }
 
-func TestCorruptRankChangesAreReported(t *testing.T) {
+func TestTopHoldersQueryFailsOnCorruptRankingData(t *testing.T) {
 	ctx, db := t.Context(), explorertest.SQLite(t).Open(t)
 	w, _ := openRanker(t, db, store.DefaultRankLimits)
 	defer w.Close()

@@ -30,7 +30,7 @@ func (c *rankCounter) Query(ctx context.Context, query string, args ...any) (*sq
 
 // The largest holder's balance changes in each of 200 pending batches. TopRanks must still read only a few pages' worth
 // of rows from the ranks table.
-func TestTopRanksReadsFewRowsIfTheLargestBalanceChangesOften(t *testing.T) {
+func TestTopHoldersQueryReadsFewRowsIfTheLargestBalanceChangesOften(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		const holders, batches, page = 2000, 200, 25
 		ctx, db := t.Context(), d.Open(t)

@@ -2,7 +2,7 @@ package store
 
 import "testing"
 
-func TestMemoWordsIgnoreCaseAndUnicodeForm(t *testing.T) {
+func TestMemoSearchTokensIgnoreCaseAndUnicodeForm(t *testing.T) {
 	for _, same := range [][]string{
 		{"Caf\u00e9 7", "CAFE\u0301 7", "caf\u00e9, 7!"},
 		{"H\u0331", "h\u0331", "\u1e96"}, // has no precomposed uppercase form

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-func TestSchemaChangeDuringAReadIsNoticed(t *testing.T) {
+func TestDatabaseReadFailsIfTheSchemaChangesConcurrently(t *testing.T) {
 	for advice, change := range map[string]string{
 		"use the newer release": explorertest.LaterMigration,
 		"restart the explorer":  "DELETE FROM goose_db_version WHERE version_id > 8",
@@ -26,7 +26,7 @@ func TestSchemaChangeDuringAReadIsNoticed(t *testing.T) {
 				if !errors.Is(err, store.ErrSchemaChanged) || !strings.Contains(err.Error(), advice) {
 					t.Errorf("the read: %v", err)
 				}
-				for range 2 { // the second attempt shows that the first released the writer lock
+				for range 2 { // try twice, to check that a failed attempt releases the writer lock
 					if _, err := db.Writer(t.Context()); !errors.Is(err, store.ErrSchemaChanged) {
 						t.Fatalf("the writer: %v", err)
 					}
@@ -36,7 +36,7 @@ func TestSchemaChangeDuringAReadIsNoticed(t *testing.T) {
 	}
 }
 
-// logLines receives the lines of a log.
+// logLines is an io.Writer that sends each log line to a channel.
 type logLines chan string
 
 func (l logLines) Write(line []byte) (int, error) {
@@ -54,7 +54,7 @@ func TestBlockedMigrationLogsTheBlockingPostgresSession(t *testing.T) {
 		must(t, w.Close())
 		warnings, migrated := make(logLines, 100), make(chan error, 1)
 		log := slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
-		_ = report.View(ctx, func(r store.Read) error { // may fail if the migration finishes first
+		_ = report.View(ctx, func(r store.Read) error { // only holds a lock; the result of the read is irrelevant
 			var pid string
 			must(t, r.QueryRow(ctx, "SELECT pg_backend_pid(), count(*) FROM movements").Scan(&pid, new(int)))
 			go func() {

@@ -29,7 +29,7 @@ func TestSupplyChartStartsAtAssetCreation(t *testing.T) {
 }
 
 // If the supply varies little, the chart's vertical axis starts at the minimum supply instead of zero.
-func TestSupplyChartLabelsANonzeroBaseline(t *testing.T) {
+func TestSupplyChartLabelsAnAxisThatDoesNotStartAtZero(t *testing.T) {
 	points := []query.SupplyPoint{{Time: 1, Supply: ledger.NewAmount(100)}, {Time: 2, Supply: ledger.NewAmount(110)}}
 	if c := supplyChart(points, &query.Asset{AssetRef: query.AssetRef{Symbol: "GOLD"}}); c.Bottom != "100" || c.Top != "110" {
 		t.Errorf("it goes from %q to %q", c.Bottom, c.Top)

@@ -31,7 +31,7 @@ func withKey(next http.Handler, key *apikey.Key) http.Handler {
 	})
 }
 
-// asCustomer returns a handler whose requests have a key that is bound to the named accounts.
+// asCustomer returns a handler that authenticates every request with an API key restricted to the named accounts.
 func asCustomer(next http.Handler, names ...string) http.Handler {
 	var accounts []crypto.Address
 	for _, name := range names {
@@ -48,10 +48,12 @@ func pagesAndAPI(q *query.Reader) http.Handler {
 	return mux
 }
 
-// bank is a chain in which bob is the customer. Everything that he must not see contains SECRET or 7,777.77.
+// bank is a fixture for testing what the customer bob can see. All data that must be hidden from him contains the word
+// SECRET or the amount 7,777.77.
 type bank struct {
 	pages http.Handler
-	// batch pays bob and dave; foreign does not involve bob; capture is bob's and is refused.
+	// `batch` pays both bob and dave. `foreign` is a payment between other customers. `capture` is bob's refused attempt
+	// to capture another customer's hold.
 	batch, foreign, capture *ledger.Tx
 	own                     *ledger.Tx
 	foreignHold             crypto.Address
@@ -305,7 +307,7 @@ func crawl(t *testing.T, pages http.Handler, perKind int) map[string]string {
 		bodies[path] = w.Body.String()
 		switch {
 		case w.Code == http.StatusConflict && strings.HasSuffix(path, "/proof"): // the test has no node to supply proofs
-		case w.Code == http.StatusNotFound && strings.HasPrefix(path, "/assets/0x"): // a refused transaction can name any asset
+		case w.Code == http.StatusNotFound && strings.HasPrefix(path, "/assets/0x"): // refused transactions may link to nonexistent assets
 		case w.Code != http.StatusOK:
 			t.Errorf("%s links to %s: status %d", sources[path], path, w.Code)
 		}
@@ -329,7 +331,7 @@ func linksOf(t *testing.T, path string, w *httptest.ResponseRecorder) (links []s
 	if !strings.HasPrefix(w.Header().Get("Content-Type"), "text/html") {
 		return nil
 	}
-	if !strings.HasPrefix(path, "/assets/") { // an asset's page links to its issuer's document
+	if !strings.HasPrefix(path, "/assets/") { // checkElements rejects external links, which asset pages may have
 		checkElements(t, path, w.Body.String())
 	}
 	for _, match := range localLink.FindAllStringSubmatch(w.Body.String(), -1) {

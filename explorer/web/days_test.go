@@ -21,8 +21,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// days returns a chain on which alice pays 1 every six hours for three days, with the date as the reference.
-// From the second day, she pays a new account.
+// days returns a chain on which alice makes a payment every six hours for three days, with the date in its reference. She
+// pays bob on the first day, and the new account `newcomer` afterwards. `paid` counts the payments by date.
 func days(t *testing.T) (chain *explorertest.Chain, newcomer crypto.Address, paid map[string]int) {
 	chain = explorertest.New(t, 61)
 	newcomer = crypto.Address{19: 77}

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-func TestNetworkIsUnhealthyAfterThreeMissedHeartbeats(t *testing.T) {
+func TestNetworkIsUnhealthyAfterThreeHeartbeatIntervalsWithoutABlock(t *testing.T) {
 	const newest = 1_800_000_000
 	validators := &query.Validators{TotalPower: 1, Items: []query.Validator{{Power: 1}}}
 	every := func(ms ...uint64) (blocks []query.Block) {

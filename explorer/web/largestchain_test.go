@@ -146,8 +146,8 @@ func (c *largestChain) includeInvalid() {
 	c.Block(txs...)
 }
 
-// addBlockEvents adds a block with resolution events and a key recovery event for every member. It inserts the events
-// directly, because passing real proposals would take tens of thousands of votes.
+// addBlockEvents adds a block with many governance events: resolutions, and a key recovery for every member. It inserts
+// the events directly, because passing real proposals would take tens of thousands of votes.
 func (c *largestChain) addBlockEvents() {
 	b := c.Block()
 	for range effectRows {

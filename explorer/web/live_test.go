@@ -86,7 +86,7 @@ func TestOverviewPageIsCachedUntilItsTTLExpires(t *testing.T) {
 	})
 }
 
-func TestAccountPageAndLiveUpdatesShowPlusAndMinusSigns(t *testing.T) {
+func TestAccountPageShowsCreditsWithAPlusAndDebitsWithAMinus(t *testing.T) {
 	chain := explorertest.New(t, 73)
 	pay := func(from, to string) *ledger.Tx {
 		return chain.Sign(from, &ledger.Transfer{Legs: []ledger.Leg{coinLeg(chain, from, to, 1)}}, "")
@@ -116,7 +116,8 @@ func TestNotFoundPageAutoRefreshesOnlyForAMissingAccount(t *testing.T) {
 	chain.Grow(1)
 	staff, missing := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain)), "/accounts/"+addressOf("newcomer")
 	for _, pages := range []http.Handler{staff, asCustomer(staff, "alice", "newcomer")} {
-		// A 404 page must not update itself if the account exists, because it would reload in a loop.
+		// If the account exists, a 404 page (here, for an unknown asset) must not auto-refresh, or it would reload
+		// forever.
 		for path, want := range map[string]bool{missing: true, missing + "/overview": true, "/accounts/" + addressOf("alice") + "?asset=NONE": false} {
 			w := get(pages, path)
 			live := followed.MatchString(w.Body.String()) && strings.Contains(w.Body.String(), `data-account="0x`)

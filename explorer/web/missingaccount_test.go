@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 )
 
-func TestMissingAccountPageRefreshesTheLastIndexedHeight(t *testing.T) {
+func TestAccountNotFoundPageUpdatesLiveAndReloadsOnceTheAccountExists(t *testing.T) {
 	chain := explorertest.New(t, 75)
 	chain.Grow(1)
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))

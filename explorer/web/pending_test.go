@@ -123,7 +123,7 @@ func TestAccountsOfASuspendedMemberAreNotShownAsActive(t *testing.T) {
 	})
 }
 
-func TestAnEmptiedBalanceLinksToItsStatement(t *testing.T) {
+func TestPagesStillLinkToAnAssetsStatementAfterItsBalanceReachesZero(t *testing.T) {
 	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
 		h.Apply(h.pay(100_000, "bob"))
 		h.index()
@@ -134,7 +134,7 @@ func TestAnEmptiedBalanceLinksToItsStatement(t *testing.T) {
 	})
 }
 
-func TestAccountFilterShowsThatAccountsPaymentInABatch(t *testing.T) {
+func TestListFilteredByAccountShowsThatAccountsPartOfABatchTransfer(t *testing.T) {
 	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
 		h.Apply(h.pay(1001, "dave", "carol", "bob", "bob"))
 		h.index()

@@ -102,7 +102,7 @@ func TestPrintableReceiptShowsQRCodesOrExplainsWhyNot(t *testing.T) {
 	check(http.StatusGone, "has pruned the block")
 }
 
-func TestEachBatchPaymentAppearsOnceInPagesReceiptAndCSV(t *testing.T) {
+func TestPagesReceiptsAndCSVListEachPaymentOfABatchExactlyOnce(t *testing.T) {
 	var want []string
 	for i := range query.MaxLimit + 1 {
 		want = append(want, fmt.Sprint("salary-", i))

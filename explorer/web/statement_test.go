@@ -94,7 +94,7 @@ func held(t *testing.T) *explorertest.Chain {
 }
 
 // Each line's total is the previous total plus credits minus debits.
-func TestStatementWithHoldsAddsUp(t *testing.T) {
+func TestStatementWithHoldsHasCorrectRunningBalances(t *testing.T) {
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), held(t)))
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	newest := lines(t, get(pages, account+"?asset=COIN").Body.String())
@@ -160,7 +160,7 @@ func TestPrintableStatementIsComplete(t *testing.T) {
 	}
 }
 
-func TestTotalsAreFormattedLikeAmounts(t *testing.T) {
+func TestTotalsUseTheSameNumberFormatAsSingleAmounts(t *testing.T) {
 	for _, decimals := range []uint8{0, 1, 2, 6, 18} {
 		asset := query.AssetRef{Decimals: decimals}
 		for _, a := range []ledger.Amount{{}, ledger.NewAmount(5), ledger.NewAmount(1_200_000_000), ledger.MaxAmount} {
@@ -227,7 +227,7 @@ func TestRefusedTransactionShowsTimeAndDecimalAmounts(t *testing.T) {
 	}
 }
 
-// If the period has not ended, a statement shows the time that it covers instead of a closing balance.
+// If the requested period has not ended, the statement shows "Balance so far" instead of a closing balance.
 func TestStatementOfAnUnfinishedPeriodHasNoClosingBalance(t *testing.T) {
 	chain, _, _ := days(t) // 2027-01-15 to 17
 	reader := indextest.Indexed(t, explorertest.SQLite(t), chain)
@@ -255,7 +255,7 @@ func TestStatementOfAnUnfinishedPeriodHasNoClosingBalance(t *testing.T) {
 	}
 }
 
-// The statement names who took the funds. Its printable version also has the asset's name and the statement's
+// The statement shows who clawed the funds back. Its printable version also has the asset's name and the statement's
 // date.
 func TestStatementIdentifiesAClawback(t *testing.T) {
 	chain := explorertest.New(t, 64)

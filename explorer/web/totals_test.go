@@ -51,7 +51,7 @@ func TestIncomingAndOutgoingPaymentsAreTotalledSeparately(t *testing.T) {
 	}
 }
 
-func TestBatchWithANewPayeeHasATotal(t *testing.T) {
+func TestBatchTransferPageShowsTheTotalEvenIfAPayeeAccountIsNew(t *testing.T) {
 	chain, batch := explorertest.New(t, 72), &ledger.Transfer{}
 	for _, payee := range []string{"bob", "newcomer"} {
 		batch.Legs = append(batch.Legs, coinLeg(chain, "alice", payee, 4))
@@ -65,7 +65,7 @@ func TestBatchWithANewPayeeHasATotal(t *testing.T) {
 	}
 }
 
-func TestRefusedBatchHasACountAndATotal(t *testing.T) {
+func TestPageOfARefusedBatchShowsItsPaymentCountAndTotal(t *testing.T) {
 	chain := explorertest.New(t, 74)
 	leg := coinLeg(chain, "bob", "alice", 4) // bob does not sign, so the transfer is refused
 	unknown := leg

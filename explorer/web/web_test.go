@@ -38,12 +38,12 @@ func get(pages http.Handler, target string) *httptest.ResponseRecorder {
 	return w
 }
 
-// emptyPages serves the pages of an empty index.
+// emptyPages returns the explorer's web handler, backed by an empty database.
 func emptyPages(t *testing.T, d explorertest.Database) http.Handler {
 	return newPages(query.New(d.Open(t), nil))
 }
 
-// hostilePages serves the pages of a chain with malicious content.
+// hostilePages returns the explorer's web handler for a chain that contains malicious text.
 func hostilePages(t *testing.T) (http.Handler, indextest.Hostile) {
 	h := indextest.HostileIn(t, explorertest.SQLite(t))
 	return newPages(h.Reader), h
@@ -86,7 +86,7 @@ func paths(k indextest.Known) map[string]string {
 	}
 }
 
-// maxPage limits the size of an ordinary page.
+// maxPage is the largest allowed size of an ordinary web page, in bytes.
 const maxPage = 100_000
 
 func TestEveryPageRendersAndEscapesHostileContent(t *testing.T) {
@@ -261,7 +261,7 @@ func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
 	}
 }
 
-// An unambiguous search redirects to its hit. Other searches list their hits by type.
+// A search with an unambiguous match redirects to that match's page. Other searches list their results by type.
 func TestSearchPageRedirectsOrListsResults(t *testing.T) {
 	pages, _ := hostilePages(t)
 	if w := get(pages, "/search?q=55"); w.Code != http.StatusFound || w.Header().Get("Location") != "/blocks/55" {
@@ -316,7 +316,7 @@ func (f *follower) Problem() string { return f.problem }
 
 func TestIndexProblemsAppearInABannerOnEveryPage(t *testing.T) {
 	chain := explorertest.New(t, 67)
-	chain.At(0).Time = 1_700_000_000 // the last block is old
+	chain.At(0).Time = 1_700_000_000 // makes the last indexed block years old
 	chain.Grow(10)
 	for says, change := range map[string]func(*follower, *store.Store){
 		"The explorer is behind.":                        func(f *follower, _ *store.Store) { f.head = 1234 },
@@ -344,7 +344,7 @@ func TestIndexProblemsAppearInABannerOnEveryPage(t *testing.T) {
 	}
 }
 
-// differ records a difference between the index and its node.
+// differ stores a reconciliation failure in the database, as if the index disagreed with the node.
 func differ(t *testing.T, db *store.Store) {
 	w, err := db.Writer(t.Context())
 	if err != nil {
@@ -477,7 +477,7 @@ func TestControlCharactersAreShownAsCodePoints(t *testing.T) {
 	}
 }
 
-func TestWorstCaseHeatMapIsSmall(t *testing.T) {
+func TestVoteHeatMapStaysWithinItsSizeLimitInTheWorstCase(t *testing.T) {
 	if n := len(heat(1_000_000, strings.Repeat("sm", 500))); n > 95_000 {
 		t.Errorf("%d bytes", n)
 	}
