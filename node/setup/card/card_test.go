@@ -28,7 +28,7 @@ func keysOf(letter byte) Keys {
 	return Keys{Admin: LocalAdmin{admin}, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(node)}
 }
 
-// bank returns Bank A's unsigned card.
+// bank returns an unsigned member card for Bank A.
 func bank() Card {
 	return Card{
 		Name: "Bank A & Söhne", Address: "bank-a.example:26656", Roles: []string{"validator", "issuer", "registrar"},
@@ -46,7 +46,7 @@ func signed(t testing.TB, c Card, letter byte) *Card {
 }
 
 // The encoding of a signed member card must match the golden file.
-func TestGoldenCard(t *testing.T) {
+func TestGoldenFileMatchesTheEncodedMemberCard(t *testing.T) {
 	const golden = "testdata/card.json"
 	text := signed(t, bank(), 'a').Text()
 	if *update {
@@ -75,7 +75,7 @@ func TestGoldenCard(t *testing.T) {
 }
 
 // Mail programs wrap and indent text, so white space between fields must not matter.
-func TestCardIgnoresWhiteSpace(t *testing.T) {
+func TestMemberCardParserIgnoresWhiteSpace(t *testing.T) {
 	c := signed(t, bank(), 'a')
 	compact, err := json.Marshal(c)
 	if err != nil {
@@ -88,7 +88,6 @@ func TestCardIgnoresWhiteSpace(t *testing.T) {
 	}
 }
 
-// Any change to a signed card is detected and reported.
 func TestCardChangedAfterSigningIsRejected(t *testing.T) {
 	other := signed(t, bank(), 'b')
 	const altered = "changed after it was signed"
@@ -189,7 +188,7 @@ func spoiled(t *testing.T, field string, value any) []byte {
 }
 
 // Text that another parser could interpret differently is rejected.
-func TestAmbiguousCardTextIsRejected(t *testing.T) {
+func TestMemberCardWithMalformedOrNonCanonicalJSONIsRejected(t *testing.T) {
 	good := string(signed(t, bank(), 'a').Text())
 	for name, text := range map[string]string{
 		"nothing":          "",
@@ -214,12 +213,12 @@ func TestAmbiguousCardTextIsRejected(t *testing.T) {
 // Anyone can forge signatures for an Ed25519 key of small order, so a card with such a key must be rejected.
 func TestCardWithASmallOrderKeyIsRejected(t *testing.T) {
 	c := *signed(t, bank(), 'a')
-	c.ConsensusKey = ledger.ConsensusKey{1} // the neutral element
+	c.ConsensusKey = ledger.ConsensusKey{1} // the curve's identity point, which has small order
 	message := c.message()
 	admin := keysOf('a').Admin.(LocalAdmin).Sign(crypto.Keccak256(message))
 	c.AdminSignature, c.NodeSignature = admin[:], ed25519.Sign(keysOf('a').Node, message)
 	forged := make([]byte, ed25519.SignatureSize)
-	forged[0] = 1 // R is the neutral element and s is 0
+	forged[0] = 1 // the signature (R = identity point, s = 0) verifies for any message
 	c.ConsensusSignature = forged
 	if !ed25519.Verify(c.ConsensusKey[:], message, forged) {
 		t.Fatal("the usual verification should be fooled by this")
@@ -229,7 +228,6 @@ func TestCardWithASmallOrderKeyIsRejected(t *testing.T) {
 	}
 }
 
-// Sign rejects a card that does not describe a valid member.
 func TestSignRejectsAnInvalidMemberCard(t *testing.T) {
 	for want, spoil := range map[string]func(*Card, *Keys){
 		"name":      func(c *Card, _ *Keys) { c.Name = " " },

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestCheckKeyAcceptsGeneratedKeysAndRejectsMostTypos(t *testing.T) {
+func TestConsensusKeyValidationAcceptsGeneratedKeysAndRejectsMostTypos(t *testing.T) {
 	missed := 0
 	for i := range 256 {
 		key := ledger.ConsensusKey(ed25519.NewKeyFromSeed(bytes.Repeat([]byte{byte(i)}, 32))[32:])
@@ -29,12 +29,12 @@ func TestCheckKeyAcceptsGeneratedKeysAndRejectsMostTypos(t *testing.T) {
 	}
 }
 
-func TestCheckKeyRejectsWeakKeys(t *testing.T) {
+func TestWeakConsensusKeysAreRejected(t *testing.T) {
 	reasons := map[ledger.ConsensusKey]string{{2}: "not on the curve"}
 	for _, point := range curve.EIGHT_TORSION {
 		reasons[ledger.ConsensusKey(*curve.NewCompressedEdwardsY().SetEdwardsPoint(point))] = "small order"
 	}
-	for excess := range byte(19) { // every encoding with y ≥ 2^255 − 19
+	for excess := range byte(19) { // covers every non-canonical Ed25519 point encoding with y ≥ 2^255 − 19
 		for _, last := range []byte{0x7f, 0xff} {
 			key := ledger.ConsensusKey(bytes.Repeat([]byte{0xff}, 32))
 			key[0], key[31] = 0xed+excess, last
@@ -48,7 +48,7 @@ func TestCheckKeyRejectsWeakKeys(t *testing.T) {
 	}
 }
 
-func TestKeyProofDetectsEveryChangedCharacter(t *testing.T) {
+func TestProofOfKeyPossessionIsRejectedIfAnyCharacterChanges(t *testing.T) {
 	p, err := ProveKey(keysOf(1).Consensus)
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func TestKeyProofDetectsEveryChangedCharacter(t *testing.T) {
 	if key, err := ParseKeyProof(text); err != nil || key != p.ConsensusKey {
 		t.Fatalf("got %s, %v", key, err)
 	}
-	// Without the check for small order, the last proof would be valid for every message.
+	// The third entry uses a small-order Ed25519 key, with a forged signature that would verify for any message.
 	invalid := []string{"null", "{}", `{"consensusKey":"0x01` + strings.Repeat("0", 62) + `","signature":"0x01` + strings.Repeat("0", 126) + `"}`}
 	for i := range text {
 		digit := "0"

@@ -48,7 +48,7 @@ func testCard(t *testing.T, letter byte, change func(*card.Card, *card.Keys)) *c
 	return created
 }
 
-// testFounding is a network of four banks.
+// testFounding returns the inputs for the genesis document of a network with four banks.
 func testFounding(t *testing.T) Founding {
 	t.Helper()
 	f := Founding{NetworkID: "eu-clearing", Params: ledger.NewGenesisParams(ledger.DefaultParams()), Settlement: "EUR"}
@@ -108,7 +108,7 @@ func TestFoundingAuditorIsAMemberButNotAValidator(t *testing.T) {
 }
 
 // The error names the invalid field. If two member cards conflict, it names both.
-func TestFoundingRejectsInvalidOrConflictingInputs(t *testing.T) {
+func TestGenesisCreationRejectsInvalidOrConflictingInputs(t *testing.T) {
 	replaceCard := func(change func(*card.Card, *card.Keys)) func(*testing.T, *Founding) {
 		return func(t *testing.T, f *Founding) { f.Cards[0] = testCard(t, 'd', change) }
 	}
@@ -224,7 +224,7 @@ func TestGenesisThatContradictsItsMemberCardsIsRejected(t *testing.T) {
 		{"another network", func(d map[string]any) {
 			d["chain_id"] = "us-clearing"
 			d["app_state"].(map[string]any)["networkId"] = "us-clearing"
-		}, ""}, // the cards name no network, so this is a valid genesis with a different hash
+		}, ""}, // no error: these member cards are not tied to a network ID
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var document map[string]any

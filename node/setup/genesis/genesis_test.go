@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// testSpec is a network with two validators of fixed keys.
+// testSpec returns a genesis specification with two validators whose keys are deterministic.
 func testSpec(t testing.TB) Spec {
 	t.Helper()
 	one, two := crypto.Address{1}, crypto.Address{2}
@@ -93,7 +93,7 @@ func TestInvalidGenesisSpecIsRejected(t *testing.T) {
 }
 
 // Each case makes one field of a valid genesis document invalid. The error must name that field.
-func TestParseNamesTheInvalidGenesisField(t *testing.T) {
+func TestGenesisParseErrorNamesTheInvalidField(t *testing.T) {
 	good, err := testSpec(t).Document()
 	if err != nil {
 		t.Fatal(err)

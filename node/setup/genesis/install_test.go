@@ -107,7 +107,7 @@ func TestInstallWritesTheGenesisAndConfiguresPeers(t *testing.T) {
 
 // For a member that joins after genesis, Install configures the founders as peers. AddPeers adds further peers from their
 // cards, and skips duplicates and the member's own node.
-func TestInstallConfiguresPeersOfALaterMember(t *testing.T) {
+func TestInstallConfiguresPeersForAMemberThatJoinsAfterGenesis(t *testing.T) {
 	_, a := founder(t, 'a')
 	_, b := founder(t, 'b')
 	home, c := founder(t, 'c')
@@ -200,7 +200,7 @@ func TestInstallRejectsAnInvalidOrMismatchedGenesis(t *testing.T) {
 }
 
 // InitMember overwrites no file, and writes no configuration if it fails.
-func TestFailedInitMemberWritesNoConfiguration(t *testing.T) {
+func TestFailedMemberInitialisationWritesNoConfiguration(t *testing.T) {
 	home, _ := founder(t, 'a')
 	if _, err := nodehome.InitMember(home, config.Default(), nodehome.Organisation{}, func(string) error {
 		t.Error("a key was stored")
@@ -217,7 +217,7 @@ func TestFailedInitMemberWritesNoConfiguration(t *testing.T) {
 	}
 }
 
-func TestNumberOfOfflineValidatorsThatHaltTheNetwork(t *testing.T) {
+func TestGenesisReportCountsHowManyOfflineValidatorsWouldHaltTheChain(t *testing.T) {
 	for _, c := range []struct {
 		powers []uint64
 		want   int
@@ -232,8 +232,7 @@ func TestNumberOfOfflineValidatorsThatHaltTheNetwork(t *testing.T) {
 	}
 }
 
-// The report shows whether a genesis document includes a given card.
-func TestReportIncludesDetectsAMissingOrDifferentCard(t *testing.T) {
+func TestGenesisReportDetectsAMissingOrDifferentMemberCard(t *testing.T) {
 	f := testFounding(t)
 	path := foundedBy(t, "eu-clearing", f.Cards...)
 	report, err := Describe(path)

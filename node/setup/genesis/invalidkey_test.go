@@ -11,7 +11,7 @@ import (
 
 // The CLI rejects invalid consensus keys, but Read must accept them, because an existing network's genesis may contain
 // one.
-func TestGenesisWithAnInvalidConsensusKeyIsRead(t *testing.T) {
+func TestExistingGenesisWithAnInvalidConsensusKeyCanStillBeRead(t *testing.T) {
 	for name, key := range map[string]ledger.ConsensusKey{"small order": {1}, "off the curve": {2}} {
 		if card.CheckKey(key) == nil {
 			t.Fatalf("%s: the key is valid", name)

@@ -42,7 +42,7 @@ func TestGenesisOmitsTheProtocolFieldForProtocol1(t *testing.T) {
 	}
 }
 
-func TestBothProtocolFieldsMustAgree(t *testing.T) {
+func TestGenesisIsRejectedIfItsAppVersionAndProtocolDiffer(t *testing.T) {
 	document := string(foundedAt(t, 3))
 	for _, c := range []struct{ old, new, want string }{
 		{`"app": "3"`, `"app": "1"`, "version.app: is 1, but app_state.protocol is 3"},
@@ -55,7 +55,7 @@ func TestBothProtocolFieldsMustAgree(t *testing.T) {
 	}
 }
 
-func TestOddVotingPowersAreRejectedSinceProtocol3(t *testing.T) {
+func TestOddNumberedVotingPowersAreRejectedFromProtocol3Onwards(t *testing.T) {
 	for _, protocol := range ledger.Protocols() {
 		f, memberless := testFounding(t), testSpec(t)
 		f.Cards = append(f.Cards, testCard(t, 'e', func(c *card.Card, _ *card.Keys) { c.Power++ }))

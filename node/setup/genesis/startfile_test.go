@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Each case replaces some text in the example start file from docs/FOUNDING.md, and gives the expected error.
-func TestParseStartFileRejectsInvalidFieldsWithLineNumbers(t *testing.T) {
+// Each case corrupts the example start file in docs/FOUNDING.md, which describes a new network's initial state.
+func TestInvalidFieldsInAStartFileAreReportedWithLineNumbers(t *testing.T) {
 	guide, err := os.ReadFile("../../../docs/FOUNDING.md")
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +46,7 @@ func TestParseStartFileRejectsInvalidFieldsWithLineNumbers(t *testing.T) {
 	}
 }
 
-func TestStartFileAcceptsEveryLedgerField(t *testing.T) {
+func TestStartFileSchemaHasEveryFieldOfTheMatchingGenesisSections(t *testing.T) {
 	all := jsonfile.SchemaOf(ledger.Genesis{})
 	for _, section := range startSchema {
 		for _, f := range all[all.Index(section.Name)].Fields {
@@ -58,7 +58,7 @@ func TestStartFileAcceptsEveryLedgerField(t *testing.T) {
 }
 
 // Errors give line numbers relative to the whole file, although its sections are decoded separately.
-func TestDocumentErrorsNameLineAndField(t *testing.T) {
+func TestGenesisErrorsIncludeTheLineAndField(t *testing.T) {
 	document, err := testFounding(t).Document()
 	if err != nil {
 		t.Fatal(err)

@@ -26,14 +26,14 @@ func encodeState(t testing.TB, state ledger.SortedState) []byte {
 
 var sampleState = ledger.SortedState{{Key: []byte("a"), Value: []byte{1}}, {Key: []byte("bc"), Value: []byte{2, 3}}}
 
-func TestStateFileIsChecked(t *testing.T) {
+func TestMissingOrCorruptGenesisStateFileIsRejected(t *testing.T) {
 	good := encodeState(t, sampleState)
 	if want := "tallystick-state-1\n\x01a\x01\x01\x02bc\x02\x02\x03"; string(good) != want {
 		t.Fatalf("the encoding is %q, want %q", good, want)
 	}
 	edited := bytes.Replace(good, []byte{2, 3}, []byte{2, 4}, 1)
 	for _, c := range []struct {
-		file, recorded []byte // the genesis document has the hash of `recorded`
+		file, recorded []byte // the state file on disk, and the content whose hash is in the genesis document
 		want           string
 	}{
 		{good, good, ""}, {nil, good, "is missing"}, {edited, good, "is damaged"}, {edited, edited, "does not have the state root"},

@@ -12,7 +12,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 )
 
-func TestCometBFTReadsEverySavedState(t *testing.T) {
+func TestCometBFTCanReadEverySavedLastSignState(t *testing.T) {
 	dir := t.TempDir()
 	key, path := filepath.Join(dir, "key"), filepath.Join(dir, "state")
 	privval.NewFilePV(ed25519.GenPrivKey(), key, path).Save()
@@ -29,7 +29,7 @@ func TestCometBFTReadsEverySavedState(t *testing.T) {
 		{name: "after a large state", signBytes: 120},
 		{name: "a deleted file", signBytes: 120, before: func() error { return os.Remove(path) }},
 	} {
-		old, err := os.Open(path) // an open file's inode cannot be reused
+		old, err := os.Open(path) // keep the file open, so that a replacement gets a different inode
 		if err == nil && c.before != nil {
 			err = c.before()
 		}
@@ -59,7 +59,8 @@ func TestCometBFTReadsEverySavedState(t *testing.T) {
 	}
 }
 
-// Without the checksum, a write of height 200 over 199 that is torn after the first digit reads as height 299.
+// If a crash interrupts overwriting height 199 with 200 after one digit, the file says 299. The checksum must detect
+// this.
 func TestPartiallyWrittenLastSignStateIsDetected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	var states []privval.FilePVLastSignState

@@ -57,7 +57,7 @@ func TestDamagedKeyFileIsNamedInTheError(t *testing.T) {
 	}
 }
 
-func TestKeysAndLastSignStateSurviveEditorEncodings(t *testing.T) {
+func TestKeyAndLastSignFilesAreReadableWithABOMAndCRLF(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
 	want, err := nodehome.Init(home, config.Default())
 	if err != nil {
@@ -90,7 +90,7 @@ func TestKeysAndLastSignStateSurviveEditorEncodings(t *testing.T) {
 	}
 }
 
-func TestNewKeyFileIsAsCometBFTWritesIt(t *testing.T) {
+func TestNewValidatorKeyFileMatchesCometBFTsFormat(t *testing.T) {
 	home := nodehome.Dir(t.TempDir())
 	if _, err := nodehome.Init(home, config.Default()); err != nil {
 		t.Fatal(err)

@@ -16,8 +16,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// A validator's configuration warns that manual changes are overwritten, and overwriting them is reported.
-func TestManualConfigChangesAreOverwritten(t *testing.T) {
+// The devnet regenerates each validator's configuration file on every start, and reports if that discards manual edits.
+func TestDevnetOverwritesAndReportsManualConfigChanges(t *testing.T) {
 	f := &layout.Files{Dir: t.TempDir()}
 	path := f.Home(0).ConfigFile()
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -112,7 +112,7 @@ func TestResetReplacesADevnetOfAnEarlierRelease(t *testing.T) {
 }
 
 // --reset must not delete files that the devnet did not create, even if they are named like its node directories.
-func TestResetKeepsOtherFiles(t *testing.T) {
+func TestDevnetResetKeepsFilesThatTheDevnetDidNotCreate(t *testing.T) {
 	t.Parallel()
 	for file, record := range map[string]string{
 		"node0/config.toml": "", "node1": "", "node7/notes.txt": `{"format":2,"networkId":"old","validators":2}`,
@@ -133,7 +133,7 @@ func TestResetKeepsOtherFiles(t *testing.T) {
 	}
 }
 
-func TestExistingNetworkKeepsItsProtocol(t *testing.T) {
+func TestExistingDevnetCannotBeReopenedWithADifferentProtocolVersion(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func(protocol uint64, reset bool) error {

@@ -37,7 +37,7 @@ func blockTime(t *testing.T, rule func(*types.Commit, *types.ValidatorSet) (time
 }
 
 // Every release must derive the same block time from a commit.
-func TestCometBFTMediansAreUnchanged(t *testing.T) {
+func TestCometBFTMedianBlockTimesMatchKnownValues(t *testing.T) {
 	for _, c := range []struct {
 		votes          []vote
 		legacy, strict int64
@@ -57,8 +57,8 @@ func TestCometBFTMediansAreUnchanged(t *testing.T) {
 	}
 }
 
-// attackable tries every way to make each validator absent, honest or faulty. It
-// reports whether less than a third of the power can set the time of a valid commit.
+// attackable reports whether faulty validators with less than a third of the voting power can control the block time. It
+// tries every combination of absent, honest and faulty validators.
 func attackable(t *testing.T, powers []uint64) bool {
 	const honestTime = 100
 	total := sum(powers)
@@ -79,7 +79,7 @@ func attackable(t *testing.T, powers []uint64) bool {
 }
 
 // The test covers every set of up to five validators with powers from 1 to 7.
-func TestWarningMatchesWhenAMinorityCanSetTheBlockTime(t *testing.T) {
+func TestWarningIsGivenIfAndOnlyIfAMinorityCanSetTheBlockTime(t *testing.T) {
 	counts := map[bool]int{}
 	var extend func(powers []uint64, least uint64)
 	extend = func(powers []uint64, least uint64) {
@@ -98,7 +98,7 @@ func TestWarningMatchesWhenAMinorityCanSetTheBlockTime(t *testing.T) {
 	}
 }
 
-func TestWarningFlagsVulnerableVotingPowers(t *testing.T) {
+func TestVotingPowersThatAllowBlockTimeManipulationCauseAWarning(t *testing.T) {
 	defaults := func(n int, more ...uint64) []uint64 { return append(slices.Repeat([]uint64{million}, n), more...) }
 	var varied, variedEven []uint64
 	for i := range uint64(40) {

@@ -46,7 +46,6 @@ func TestInitCreatesConfigurationAndPrivateKeyFiles(t *testing.T) {
 	}
 }
 
-// Init never overwrites an existing file.
 func TestInitNeverOverwritesAnExistingFile(t *testing.T) {
 	for _, file := range []func(Dir) string{Dir.ConfigFile, Dir.NodeKeyFile, Dir.ValidatorKeyFile, Dir.ValidatorStateFile} {
 		home := Dir(t.TempDir())
@@ -76,7 +75,6 @@ func TestInitFailsIfTheDirectoryCannotBeCreated(t *testing.T) {
 	}
 }
 
-// A validator key file whose public and private keys do not match is rejected.
 func TestMismatchedValidatorKeyPairIsRejected(t *testing.T) {
 	home, other := Dir(t.TempDir()), Dir(t.TempDir())
 	for _, h := range []Dir{home, other} {

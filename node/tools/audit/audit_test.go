@@ -45,7 +45,7 @@ func TestSignedButInvalidBlocksAreDetected(t *testing.T) {
 	hash := make([]byte, 32)
 	for _, c := range []struct {
 		name, subject string
-		height        ledger.Height // where the difference is reported; block 7 is the altered block
+		height        ledger.Height // the height at which the audit must report a mismatch
 		change        func(*maker)
 	}{
 		{"nothing", "", 0, func(*maker) {}},
@@ -96,8 +96,8 @@ func TestSignedButInvalidBlocksAreDetected(t *testing.T) {
 	}
 }
 
-// found checks that the audit reported a Difference with the given subject and height, or no Difference if subject is
-// empty.
+// found checks that the audit failed with a Difference error for the given subject and height. If subject is empty, it
+// checks that the audit found no mismatch.
 func found(t *testing.T, report *Report, err error, subject string, height ledger.Height) {
 	t.Helper()
 	if subject == "" {
@@ -112,7 +112,7 @@ func found(t *testing.T, report *Report, err error, subject string, height ledge
 	}
 }
 
-// changed is a source that alters one block.
+// changed wraps a block source and alters one block.
 type changed struct {
 	Archives
 	height int64
@@ -157,9 +157,9 @@ func TestForgedBlocksAreDetected(t *testing.T) {
 	}
 }
 
-// Block 7's LastCommit has an invalid signature. The audit must detect it, although the source supplies a valid commit
-// with block 6.
-func TestLastCommitIsVerifiedSeparately(t *testing.T) {
+// The commit for block 6 is stored twice: with block 6, and as block 7's LastCommit. Only the second copy is corrupted
+// here, so the audit must verify both.
+func TestTheAuditDetectsAnInvalidSignatureInABlocksLastCommit(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 6 {
@@ -182,7 +182,7 @@ func TestLastCommitIsVerifiedSeparately(t *testing.T) {
 	found(t, report, err, Votes, 7)
 }
 
-// rereads is a source whose blocks change or become unreadable on a second read.
+// rereads is a block source whose blocks change or become unreadable when they are read a second time.
 type rereads struct {
 	Archives
 	again func(*archive.Block) error
@@ -201,8 +201,8 @@ func (s rereads) Blocks(ctx context.Context, from, to ledger.Height, use func(*a
 }
 
 // To verify double-signing evidence, the audit rereads earlier blocks. It must detect blocks that have changed since the
-// first read. A read error is returned as an ordinary error, and not as a Difference.
-func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
+// first read. An I/O error must not be reported as an invalid chain.
+func TestTheAuditDetectsBlocksThatChangeWhenRereadToVerifyEvidence(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for h := range 12 {
@@ -222,7 +222,7 @@ func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
 	for height := int64(5); height <= 8; height++ {
 		_, err = audit(func(b *archive.Block) error {
 			if b.Height == height {
-				b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit} // the original has cached its hash
+				b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit} // copy the block to drop its cached hash
 				b.Validators = types.NewValidatorSet(b.Validators.Validators[:3])
 				b.ValidatorsHash = b.Validators.Hash()
 			}
@@ -233,7 +233,7 @@ func TestEvidenceIsCheckedAgainstAuditedBlocks(t *testing.T) {
 		}
 	}
 	_, err = audit(func(b *archive.Block) error {
-		if b.Height == 6 { // a header without ValidatorsHash has a nil hash
+		if b.Height == 6 { // clearing ValidatorsHash makes the header's Hash method return nil
 			b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit}
 			b.ValidatorsHash = nil
 		}
@@ -263,7 +263,7 @@ func (s since) Blocks(ctx context.Context, from, to ledger.Height, use func(*arc
 
 // An audit that starts from a snapshot can meet evidence of double-signing before the snapshot's height. It verifies the
 // evidence if the snapshot includes that height's header, and otherwise counts it as unverified.
-func TestEvidenceOlderThanTheSnapshotNeedsItsHeaderToVerify(t *testing.T) {
+func TestEvidenceFromBeforeASnapshotIsVerifiedOnlyIfTheHeaderIsAvailable(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 6 {
@@ -313,7 +313,7 @@ func TestEvidenceOlderThanTheSnapshotNeedsItsHeaderToVerify(t *testing.T) {
 	}
 }
 
-func TestOverlappingArchivesAreAllChecked(t *testing.T) {
+func TestTheAuditChecksEveryCopyOfABlockInOverlappingArchives(t *testing.T) {
 	t.Parallel()
 	archived := func(last int) *archive.Archive {
 		m := newMaker(t)
@@ -324,7 +324,7 @@ func TestOverlappingArchivesAreAllChecked(t *testing.T) {
 	}
 	one := archived(25)
 	same := archived(25)
-	other := archived(16) // diverges at block 17
+	other := archived(16) // differs from the other two archives from block 17 on
 	m := newMaker(t)
 	report, err := m.audit(t.Context(), one, same)
 	found(t, report, err, "", 0)
@@ -341,7 +341,6 @@ func TestOverlappingArchivesAreAllChecked(t *testing.T) {
 	}
 }
 
-// An interrupted audit resumes, and produces the same report.
 func TestInterruptedAuditResumesWithTheSameReport(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -393,8 +392,7 @@ func interruptAt(t *testing.T, o Options, height ledger.Height) {
 	}
 }
 
-// An audit that is killed while it loads its saved progress loses none of it.
-func TestResumeSurvivesAKill(t *testing.T) {
+func TestTheAuditLosesNoProgressIfKilledWhileResuming(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 30 {
@@ -415,8 +413,8 @@ func TestResumeSurvivesAKill(t *testing.T) {
 	}
 }
 
-// The error names the truncated file. It is not a Difference, which would mean that the chain itself is invalid.
-func TestTruncatedArchiveFileIsNamed(t *testing.T) {
+// A truncated file must not cause a Difference error, because that error means that the chain itself is invalid.
+func TestTheAuditErrorNamesTheTruncatedArchiveFile(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for range 25 {
@@ -444,7 +442,7 @@ func TestUnsupportedProtocolStopsTheAudit(t *testing.T) {
 }
 
 // All evidence in a block is verified in one pass over the earlier blocks.
-func TestEvidenceCheckRereadsEachEarlierBlockOnce(t *testing.T) {
+func TestVerifyingEvidenceRereadsEachEarlierBlockOnlyOnce(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
 	for h := range 12 {

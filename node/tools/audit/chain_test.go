@@ -38,7 +38,7 @@ var people = func() (names []string) {
 	return names
 }()
 
-// maker makes a chain of four validators with CometBFT's own code.
+// maker builds a test chain with four validators, using CometBFT's own code.
 type maker struct {
 	*cometstore.BlockStore
 	sm.Store
@@ -51,9 +51,9 @@ type maker struct {
 	keys     map[string]types.PrivValidator
 	executor *sm.BlockExecutor
 	commit   *types.Commit
-	evidence []types.Evidence          // for the next block
-	lie      func(*types.Block)        // alters the next block
-	faults   map[int64]chaintest.Fault // by height
+	evidence []types.Evidence          // the evidence to include in the next block
+	lie      func(*types.Block)        // if set, corrupts the next block before it is signed
+	faults   map[int64]chaintest.Fault // the faults to inject, by block height
 	nonces   map[string]ledger.Nonce
 }
 
@@ -147,7 +147,7 @@ func (m *maker) block(txs ...types.Tx) {
 	}
 }
 
-// transfers signs count payments, each from a different account.
+// transfers returns `count` signed payments, each from a different account.
 func (m *maker) transfers(count int) (txs []types.Tx) {
 	m.t.Helper()
 	asset := m.genesis.Network.Settlement
@@ -188,7 +188,7 @@ func (m *maker) archive() *archive.Archive {
 	return a
 }
 
-// audit audits archives from the genesis on.
+// audit runs an audit of the archives, starting at genesis.
 func (m *maker) audit(ctx context.Context, archives ...*archive.Archive) (*Report, error) {
 	return Run(ctx, m.options(archives...))
 }

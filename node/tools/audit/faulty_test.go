@@ -89,7 +89,8 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := faultyChain(t, c.faults)
-			// With equal powers, round r of a height has the same proposer as round 0 of the height r blocks later.
+			// With equal voting powers, the proposer of height h, round r is the same as the proposer of height h+r,
+			// round 0.
 			proposer := func(height int64) Proposer {
 				address := m.LoadBlockMeta(height).Header.ProposerAddress.Bytes()
 				member, err := m.ledger.Latest().Get(ledger.KeyKeyOwner(ledger.ConsensusAddress(address)))
@@ -130,7 +131,7 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 	}
 }
 
-// If a defect could come from tampering with the archive, the audit reports a Difference and does not blame the proposer.
+// If tampering with the archive could explain an invalid block, the audit must fail without blaming the block's proposer.
 func TestProposerIsNotBlamedForPossibleArchiveTampering(t *testing.T) {
 	t.Parallel()
 	commit := func(b *archive.Block) { b.Commit = b.Commit.Clone(); wrongRound(b.Commit) }
@@ -165,7 +166,7 @@ func TestProposerIsNotBlamedForPossibleArchiveTampering(t *testing.T) {
 
 // A node's block store keeps the exact bytes that the validators signed, but an archive does not. So an audit of the
 // node's directory can identify a faulty block even if both its encoding and its LastCommit are wrong.
-func TestNodeDirectoryAuditReportsBlocksWithSeveralFaults(t *testing.T) {
+func TestTheAuditOfANodeDirectoryReportsBlocksWithSeveralFaults(t *testing.T) {
 	t.Parallel()
 	m := faultyChain(t, faults{
 		3: {Round: 1, Padded: true, LastCommit: wrongRound},
@@ -189,7 +190,7 @@ func TestNodeDirectoryAuditReportsBlocksWithSeveralFaults(t *testing.T) {
 	}
 }
 
-// The audit reports a Difference if a block's stored bytes were altered, even if they still decode to the same block.
+// The audit must fail if a block's stored bytes were altered, even if they still decode to the same block.
 func TestAlteredBlockEncodingFailsTheAudit(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -228,7 +229,7 @@ func (s paddedStore) LoadBlockPart(height int64, index int) *types.Part {
 	return part
 }
 
-// altered is a source that changes blocks, by height.
+// altered wraps a block source and modifies the blocks at selected heights.
 type altered struct {
 	Source
 	changes map[int64]func(*archive.Block)

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestOpeningBalancesCountHeldAmountsOnce(t *testing.T) {
+func TestOpeningBalancesDoNotCountFundsOnHoldTwice(t *testing.T) {
 	asset, five := crypto.Address{1}, ledger.NewAmount(5)
 	var events ledger.EventSlice
 	for _, kind := range []ledger.EventType{

@@ -10,7 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// lastReviewed is the newest event type that this test knows. For a new type, decide whether Period.count should count it.
+// lastReviewed is the newest event type that this test covers. After adding an event type, decide whether the audit
+// report should count it, and then update this constant.
 const lastReviewed = ledger.EventRecoveryEnded
 
 func TestEveryEventIsCountedOrIgnored(t *testing.T) {
@@ -43,7 +44,7 @@ func TestEveryEventIsCountedOrIgnored(t *testing.T) {
 	}
 }
 
-func TestAllowanceUsesAreAddedUpByPurpose(t *testing.T) {
+func TestTheAuditReportTotalsAllowancePaymentsAndIssuancesSeparately(t *testing.T) {
 	asset := crypto.Address{1}
 	use := func(purpose ledger.Purpose, asset crypto.Address, amount uint64) ledger.Event {
 		return ledger.Event{Type: ledger.EventAllowanceUsed, Name: string(purpose), Asset: asset, Amount: ledger.NewAmount(amount)}

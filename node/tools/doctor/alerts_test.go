@@ -87,7 +87,7 @@ func alertConditions(t *testing.T) map[string]condition {
 		"ArchiveFailing": {"archive", "cannot extend", metric("tallystick_archive_failing 1")},
 		"ArchiveBehind":  {"archive", "ends at block 1000", archiveAt(1000)},
 		"BackupOld":      {"backup", "from 2001", metric("tallystick_backup_last_success_timestamp_seconds 1e+09")},
-		"DiskFills":      {"disk", "is full", func(e *evidence) { e.spareKnown = true }}, // the forecast has its own test
+		"DiskFills":      {"disk", "is full", func(e *evidence) { e.spareKnown = true }},
 		"StateLarge": {"state", "add memory",
 			metric("tallystick_state_memory_bytes 6\ntallystick_node_memory_limit_bytes 10\ntallystick_state_records 1")},
 		"MemberNearGrowthLimit": {"state", "today's limit",
@@ -146,7 +146,7 @@ func TestEveryPrometheusAlertHasADoctorCheckOrIsExempt(t *testing.T) {
 	}
 }
 
-func TestStallsAreDistinguishedFromNormalLag(t *testing.T) {
+func TestDoctorReportsStalledBackgroundTasksButNotBriefLag(t *testing.T) {
 	t.Parallel()
 	startedAgo := func(intervals time.Duration, keep string) func(*evidence) {
 		return func(e *evidence) {
@@ -193,7 +193,7 @@ func TestStallsAreDistinguishedFromNormalLag(t *testing.T) {
 	}
 }
 
-func TestDoctorFindsOldBackupAndLag(t *testing.T) {
+func TestDoctorReportsAnOldBackupAndAStalledExplorer(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)

@@ -44,7 +44,7 @@ func newNetwork(t *testing.T, validators int) *network {
 	return newNetworkAt(t, validators, 0)
 }
 
-// newNetworkAt is newNetwork with an initial protocol version; 0 selects the default.
+// newNetworkAt is like newNetwork, but sets the initial protocol version. 0 selects the default.
 func newNetworkAt(t *testing.T, validators int, protocol uint64) *network {
 	t.Helper()
 	o := layout.Network{Validators: validators, Protocol: protocol, Dir: t.TempDir(), Configure: devnettest.Quick}
@@ -115,7 +115,7 @@ func examine(t *testing.T, home nodehome.Dir) *Report {
 	return r
 }
 
-// until waits for a report that satisfies good.
+// until runs the doctor repeatedly, until the function `good` accepts its report.
 func until(t *testing.T, home nodehome.Dir, what string, good func(*Report) bool) {
 	t.Helper()
 	var last *Report
@@ -145,7 +145,7 @@ func (r *Report) finds(check string, words ...string) bool {
 
 // The doctor reports nothing for healthy nodes, whether running or stopped. If a validator is offline, it reports the last
 // connection time. If the chain halts, it names the members whose votes are missing.
-func TestDoctorDiagnosesALiveNetwork(t *testing.T) {
+func TestDoctorReportsOfflineValidatorsAndAHaltedChain(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4)
 	for i := range n.nodes {
@@ -225,7 +225,7 @@ func (n *network) hangs(i int) {
 		n.t.Fatal(err)
 	}
 	defer c.Close()
-	signers := 0 // counted from the first block's commit
+	signers := 0 // the number of validators that signed block 1
 	for _, v := range e.validators.Items {
 		signed, err := signedBy(n.t.Context(), c, 1, v.ConsensusAddress)
 		if err != nil {
@@ -240,7 +240,7 @@ func (n *network) hangs(i int) {
 	}
 }
 
-// files lists a home's files with their permissions, sizes and times.
+// files lists the files in a node's home directory with their permissions, sizes and modification times.
 func files(t *testing.T, home nodehome.Dir) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -307,7 +307,7 @@ func damageStores(t *testing.T, home nodehome.Dir) {
 	}
 }
 
-func TestDirectoryWithoutANodeGetsNoReport(t *testing.T) {
+func TestDoctorFailsOnAnEmptyHomeDirectory(t *testing.T) {
 	t.Parallel()
 	if r, err := Examine(t.Context(), nodehome.Dir(t.TempDir()), Options{}); err == nil {
 		t.Error(fmt.Sprint("a node in an empty directory: ", r.Text()))
@@ -315,7 +315,7 @@ func TestDirectoryWithoutANodeGetsNoReport(t *testing.T) {
 }
 
 // If two nodes on one machine have the same rpc.listen, the doctor may reach the wrong node. Its report must say so.
-func TestDoctorDetectsWrongNodeOnPort(t *testing.T) {
+func TestDoctorDetectsThatAnotherNodeAnswersOnTheRPCPort(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 2)
 	n.start(0)

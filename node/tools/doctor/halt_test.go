@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestHaltCausedByOwnLostVotesIsNotBlamedOnPeers(t *testing.T) {
+func TestDoctorDoesNotBlamePeersForAHaltIfThisNodeLostItsOwnVotes(t *testing.T) {
 	e := &evidence{now: time.Now()}
 	e.status = &wire.Status{Reason: "votes are missing from Bank B; it precommitted; " + signer.LostVotesRemedy}
 	if found := append(halted(e), pausedVoting(e)...); len(found) != 1 || found[0].Severity != Failure || found[0].Remedy != signer.LostVotesRemedy {
@@ -21,7 +21,7 @@ func TestHaltCausedByOwnLostVotesIsNotBlamedOnPeers(t *testing.T) {
 	}
 }
 
-func TestLastingHaltPointsToTheRunbook(t *testing.T) {
+func TestDoctorRefersToTheRunbookAfterALongChainHalt(t *testing.T) {
 	for name, c := range map[string]struct {
 		reported bool
 		cause    func(*evidence)

@@ -161,7 +161,7 @@ func TestNodeWithoutBlocksOnAnOldNetworkIsReported(t *testing.T) {
 }
 
 // The doctor estimates when the disk will be full from the data's growth in the last week.
-func TestDaysUntilTheDiskIsFull(t *testing.T) {
+func TestDoctorEstimatesWhenTheDiskWillBeFull(t *testing.T) {
 	t.Parallel()
 	home, now := nodehome.Dir(t.TempDir()), time.Now()
 	for path, age := range map[string]time.Duration{
@@ -175,7 +175,8 @@ func TestDaysUntilTheDiskIsFull(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A third of the block files date from the last week. So the estimated growth is a third of all 7 MiB per week.
+	// The data totals 7 MiB, and a third of the block files are from the last week. So the doctor estimates a growth of
+	// 7/3 MiB per week.
 	for spareBytes, want := range map[uint64]string{0: "is full", 1 << 20: "about 3 days", 1 << 19: "about 36 hours", 5 << 20: ""} {
 		e := &evidence{home: home, now: now, spareKnown: true, spareBytes: spareBytes}
 		found := diskSpace(e)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestKeysMayBeReadThroughTheNodesOwnGroup(t *testing.T) {
+func TestDoctorAcceptsRootOwnedKeyFilesReadableByTheNodesGroup(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can change owners")

@@ -28,8 +28,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Each set of responses from a running node produces exactly the expected findings.
-func TestFindingsForARunningNode(t *testing.T) {
+// Each case simulates a running node's responses for one problem, and checks what the doctor reports.
+func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 	t.Parallel()
 	self, other := strings.Repeat("a", 40), strings.Repeat("b", 40)
 	admin := crypto.Address{19: 1}
@@ -127,7 +127,7 @@ func TestFindingsForARunningNode(t *testing.T) {
 			e.members[0].NodeIDs, e.peers = ledger.NodeIDs{otherID}, nil
 		}},
 		"a member in recovery lists this node": {"recovery", "confirm over a separate channel", func(e *evidence) {
-			_ = os.MkdirAll(e.home.KeysDir(), 0o700) // a failure is reported below
+			_ = os.MkdirAll(e.home.KeysDir(), 0o700) // if this fails, LoadOrGenNodeKey returns an error
 			key, err := p2p.LoadOrGenNodeKey(e.home.NodeKeyFile())
 			var id ledger.NodeID
 			if err != nil || id.UnmarshalText([]byte(key.ID())) != nil {
@@ -223,7 +223,7 @@ func TestFindingsForARunningNode(t *testing.T) {
 			r := &Report{}
 			for _, check := range checks {
 				if check.name == "configuration" || check.name == "genesis" || check.name == "keys" {
-					continue // there are no files
+					continue // these checks read files that the simulated node does not have
 				}
 				for _, f := range check.find(e) {
 					f.Check = check.name
@@ -238,14 +238,15 @@ func TestFindingsForARunningNode(t *testing.T) {
 	}
 }
 
-// scheduled schedules an upgrade that the node itself supports.
+// scheduled returns a function that adds a scheduled upgrade to the doctor's input. The examined node supports the
+// upgrade.
 func scheduled(outcome upgrade.Outcome, unsupported uint64) func(*evidence) {
 	return func(e *evidence) {
 		e.upgrade, e.support = &wire.Upgrade{Version: 1, Height: 900}, &upgrade.Support{Protocol: 1, Outcome: outcome, Unsupported: unsupported, Total: 20}
 	}
 }
 
-// lastSigned finds the last block that a validator signed with at most 150 queries, on a chain of three million blocks.
+// On a chain of three million blocks, finding a validator's last signed block must take at most 150 queries.
 func TestLastSignedBlockIsFoundWithFewQueries(t *testing.T) {
 	t.Parallel()
 	const newest, window = 3_000_000, 100
@@ -277,7 +278,6 @@ func TestLastSignedBlockIsFoundWithFewQueries(t *testing.T) {
 	}
 }
 
-// Clock offsets are read from a node's metrics.
 func TestClockOffsetsAreParsedFromMetrics(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

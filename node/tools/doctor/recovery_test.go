@@ -41,7 +41,7 @@ func (n *network) rotate(i int) (keyFile string) {
 	return next.ValidatorKeyFile()
 }
 
-func TestDoctorFindsOutdatedKey(t *testing.T) {
+func TestDoctorReportsAnOutdatedConsensusKeyAfterARotation(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)
@@ -116,7 +116,7 @@ func TestDoctorFindsLostDataAndForks(t *testing.T) {
 	expect("the data is lost", "archive", "this node only up to 0", "`tally archive restore", "do not run `tally resume-votes`")
 }
 
-func TestEmptyPeerListIsReportedOnlyForASoleFounder(t *testing.T) {
+func TestEmptyPeerListIsReportedOnlyIfTheNodeFoundedTheNetworkAlone(t *testing.T) {
 	t.Parallel()
 	other := ledger.NodeID{1}
 	running := evidence{responses: responses{members: []wire.Member{{Status: "active", NodeIDs: ledger.NodeIDs{other}}}}}
@@ -134,9 +134,9 @@ func TestEmptyPeerListIsReportedOnlyForASoleFounder(t *testing.T) {
 	}
 }
 
-// After a restore, the doctor must not advise removing an unreachable peer that no member lists. That peer may have joined
-// after the backup, and may have the only copy of later blocks.
-func TestRestoredNodeIsToldToKeepOfflinePeer(t *testing.T) {
+// After a restore, the doctor must not advise removing an unreachable peer, even if the restored state does not know it.
+// The peer may have joined after the backup, and may have the only copy of later blocks.
+func TestDoctorDoesNotAdviseRemovingAnOfflinePeerAfterARestore(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
 	home := n.Home(0)

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-func TestDoctorWarnsNearStateMemoryAndGrowthLimits(t *testing.T) {
+func TestDoctorWarnsIfTheStateApproachesItsMemoryOrGrowthLimit(t *testing.T) {
 	const state = `tallystick_state_records 2e+06
 tallystick_state_memory_bytes 1.073741824e+09
 tallystick_state_growth_records{admin="0xA",member="Bank A"} 7

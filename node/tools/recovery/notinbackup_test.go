@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-func TestNotInBackupListsEachKeyFileOnce(t *testing.T) {
+func TestKeyFilesExcludedFromABackupAreListedWithoutDuplicates(t *testing.T) {
 	for explorerKeys, want := range map[string][]string{
 		"rpc.toml":      {"/home/keys", "/home/rpc.toml"},
 		"explorer.toml": {"/home/keys", "/home/rpc.toml", "/home/explorer.toml"},

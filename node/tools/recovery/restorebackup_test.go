@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-func TestRestoreRemovesTheLastSignStateOnlyAtHeightZero(t *testing.T) {
+func TestRestoreRemovesTheLastSignStateOnlyIfItsHeightIsZero(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
 	noErrors(t, os.Mkdir(home.DataDir(), 0o700))

@@ -35,7 +35,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// homeWithWAL returns a source whose consensus WAL contains the messages.
+// homeWithWAL creates a node directory whose consensus write-ahead log contains the messages, and returns it as a Source.
 func homeWithWAL(t *testing.T, messages ...consensus.Message) *Source {
 	s := &Source{Path: t.TempDir()}
 	w, err := consensus.NewWAL(nodehome.Dir(s.Path).ConsensusLogFile())
@@ -90,7 +90,7 @@ func TestBlocksAfterTheLastStoredHeightAreFoundInWALs(t *testing.T) {
 	}
 }
 
-func TestFloodedWALNeedsLittleMemory(t *testing.T) {
+func TestScanningAWALFloodedWithMessagesUsesLittleMemory(t *testing.T) {
 	set, keys := types.RandValidatorSet(4, 10)
 	parts := types.NewPartSetFromData(make([]byte, 2*types.BlockPartSizeBytes), types.BlockPartSizeBytes)
 	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: parts.Header()}
@@ -111,7 +111,7 @@ func TestFloodedWALNeedsLittleMemory(t *testing.T) {
 }
 
 // If every node has lost the latest blocks, a validator's last-sign state is the only evidence that they existed.
-func TestLastSignStateIsReported(t *testing.T) {
+func TestExportReportsThatAValidatorSignedBeyondTheLastStoredBlock(t *testing.T) {
 	for state, want := range map[string]ledger.Height{`"8", "step": 2`: 0, `"8", "step": 3`: 8, `"900", "step": 1`: 900, `"7", "step": 3`: 0} {
 		s := homeWithWAL(t)
 		must(t, os.WriteFile(nodehome.Dir(s.Path).ValidatorStateFile(), []byte(`{"round": 0, "height": `+state+`}`), 0o600))
@@ -122,9 +122,9 @@ func TestLastSignStateIsReported(t *testing.T) {
 	}
 }
 
-// All sources end at block 7, and the precommits for block 8 survive only in last-sign state files. Block 8 must count as
-// committed once three of the four validators have such a precommit.
-func TestPrecommitsInLastSignStatesAreCounted(t *testing.T) {
+// Every node's stored chain ends at block 7, and the precommits for block 8 survive only in last-sign state files. Block
+// 8 must count as committed once three of the four validators have such a precommit.
+func TestBlockCountsAsCommittedIfLastSignFilesHoldAQuorumOfPrecommits(t *testing.T) {
 	set, keys := types.RandValidatorSet(4, 10)
 	state := sm.State{ChainID: "old", LastBlockHeight: 7, Validators: set, NextValidators: set}
 	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: types.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
@@ -161,7 +161,7 @@ func archived(t *testing.T, seed uint64, height int64) *Source {
 	return &Source{Path: w.Dir, Archive: true, First: a.First(), Height: a.Last(), archive: a}
 }
 
-func TestConflictingHistoriesAreRejected(t *testing.T) {
+func TestExportRejectsArchivesWithConflictingBlocks(t *testing.T) {
 	p := predecessor{sources: []*Source{archived(t, 1, 5), archived(t, 2, 3)}}
 	if err := p.compare(t.Context()); err == nil || !strings.Contains(err.Error(), "conflicting histories") {
 		t.Errorf("got the error %v", err)
@@ -176,9 +176,9 @@ func TestSuccessorExportRequiresEnoughDiskSpace(t *testing.T) {
 	must(t, checkSpace("dir", disk.Space{Free: 5 << 20, Reserve: 1 << 20}, 1<<20))
 }
 
-// A block is normally archived only after the next block is committed. So if an archive ends at block 7, checkEnd must
-// reject another source's claim that block 7 is the chain's last.
-func TestExportIsRejectedIfAnArchiveImpliesALaterBlock(t *testing.T) {
+// A block is normally archived only after the next block is committed. So an archive that ends at block 7 shows that
+// block 8 exists, and the export must not treat block 7 as the end of the chain.
+func TestExportIsRejectedIfAnArchiveShowsThatALaterBlockExists(t *testing.T) {
 	for height, accepted := range map[ledger.Height]bool{6: true, 7: false} {
 		p := predecessor{sources: []*Source{{Height: 7, Final: true}, {Height: height, Archive: true}}}
 		if err := p.checkEnd(0); (err == nil) != accepted {
