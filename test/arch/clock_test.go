@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A test that calls synctest.Test directly can occasionally crash the race detector.
-func TestFakeClocksUseClocktest(t *testing.T) {
+// Calling synctest.Test directly can occasionally crash the race detector, so tests must use internal/clocktest instead.
+func TestOnlyTheClocktestPackageCallsSynctestDirectly(t *testing.T) {
 	allowed := 0
 	for _, s := range sources(t, ".", parser.SkipObjectResolution) {
 		if !slices.Contains(s.imports, "testing/synctest") {

@@ -13,13 +13,13 @@ import (
 	"testing/fstest"
 )
 
-func TestDecisionsAreNumberedAndIndexed(t *testing.T) {
+func TestDesignDecisionPagesHaveUniqueNumbersAndAreListedInTheReadme(t *testing.T) {
 	for _, problem := range decisionProblems(t, os.DirFS(path.Join(root, "docs/decisions")), pagesIn(t, "docs/decisions")) {
 		t.Errorf("docs/decisions/%s", problem)
 	}
 }
 
-func TestMisnumberedAndUnlistedDecisionsAreDetected(t *testing.T) {
+func TestMisnumberedOrUnlistedDesignDecisionPagesAreDetected(t *testing.T) {
 	const index = "- [8. JSON-RPC server](0008-json-rpc-server.md)\n- [9. Old title](0009-node.md)\n"
 	for _, c := range []struct{ name, text, problem string }{
 		{"0008-json-rpc-server.md", "# 8. JSON-RPC server\n\nText.\n", ""},
@@ -44,7 +44,7 @@ func TestMisnumberedAndUnlistedDecisionsAreDetected(t *testing.T) {
 var decisionTitle = regexp.MustCompile(`^# ([1-9][0-9]*)\. (.+)`)
 
 // decisionProblems checks that each named page in dir has a unique number, and a link with its title in README.md.
-// TestDocumentationLinks finds entries of README.md that have no page.
+// TestDocumentationHasNoBrokenLinks finds entries of README.md that have no page.
 func decisionProblems(t *testing.T, dir fs.FS, names []string) (problems []string) {
 	t.Helper()
 	read := func(name string) string {

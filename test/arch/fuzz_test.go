@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Without package fuzztest, a fuzz target would try only its seeds.
-func TestFuzzTargetsUseFuzztest(t *testing.T) {
+// Package fuzztest makes a plain `go test` run each fuzz target on mutated inputs. Without it, only the seed inputs run.
+func TestEveryFuzzTargetUsesTheFuzztestHelperPackage(t *testing.T) {
 	count := 0
 	for _, s := range sources(t, ".", parser.SkipObjectResolution) {
 		if !s.test {
@@ -62,7 +62,7 @@ func isSelector(node ast.Node, of, name string) bool {
 	return ok && left.Name == of
 }
 
-func TestFuzzTargetsThatBypassFuzztestAreDetected(t *testing.T) {
+func TestFuzzTargetsThatUseTestingFDirectlyAreDetected(t *testing.T) {
 	for code, count := range map[string]int{
 		`func FuzzX(tf *testing.F) { f := fuzztest.New(tf); f.Add(1); f.Fuzz(nil) }`: 0,
 		`func FuzzX(f *testing.F) { fuzzRecord(f, nil) }`:                            0,

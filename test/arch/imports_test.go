@@ -112,7 +112,7 @@ func TestForbiddenImportsAreDetected(t *testing.T) {
 	}
 }
 
-func TestImportTableIsConsistent(t *testing.T) {
+func TestImportRulesAreUniqueAndNameOnlyListedPackages(t *testing.T) {
 	names := map[string]bool{}
 	for _, r := range packages {
 		if r.why == "" || names[r.path] {

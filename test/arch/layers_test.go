@@ -20,7 +20,7 @@ var layers = map[string][][]string{
 		{"monitor"},
 		{"api"},
 		{"blockreaders"},
-		{".", "tools"}, // the offline tools do not go through Node, and Node does not contain them
+		{".", "tools"}, // node/ and its offline tools must not import each other
 		{"devnet"},
 	},
 	"explorer": {
@@ -93,7 +93,7 @@ func TestLayerViolationsAreDetected(t *testing.T) {
 }
 
 // An optional service can be removed by deleting its packages and editing at most three files of node/.
-func TestOptionalServicesAreRemovable(t *testing.T) {
+func TestEachOptionalServiceIsImportedByAtMostThreeNodeFiles(t *testing.T) {
 	for name, own := range map[string][]string{
 		"the explorer":     {"node/api/explorerhost", "explorer"},
 		"webhooks":         {"node/api/webhook"},

@@ -24,8 +24,8 @@ var notInANode = []string{
 // sharedWithClients are packages under client/ that contain no wallet code: timeouts, and escaping for terminals.
 var sharedWithClients = []string{"client/awake", "client/safetext"}
 
-// onlyForDependencies are linked because stock CometBFT and other libraries import them, for features that a node
-// never enables, such as CometBFT's PostgreSQL indexer. Our own code in a node must not import them.
+// onlyForDependencies lists packages that our node code must not import. They are linked anyway, because libraries import
+// them for features that a node never enables, such as CometBFT's PostgreSQL indexer.
 var onlyForDependencies = []string{"database/sql", "github.com/lib/pq", "html/template"}
 
 // signerPackages are all our packages that tally-signer may link. It holds keys, so each addition needs a reason.
@@ -85,7 +85,7 @@ func readText(t *testing.T, file string) string {
 	return string(data)
 }
 
-// expectExactly fails the test unless our packages in c are those in the list.
+// expectExactly checks that the closure contains exactly the listed packages of this module.
 func (c closure) expectExactly(t *testing.T, list []string) {
 	t.Helper()
 	for dir := range c.ours {
@@ -154,7 +154,7 @@ func TestSignerBinaryLinksOnlyAllowedPackages(t *testing.T) {
 }
 
 // Every test binary that links libp2p takes seconds longer to build.
-func TestStorageAndSetupDoNotLinkTheNetworkStack(t *testing.T) {
+func TestStorageAndSetupPackagesDoNotDependOnTheNetworkStack(t *testing.T) {
 	light := []string{"node/comet/chaindb", "node/comet/screen", "node/setup/nodehome"}
 	if slices.ContainsFunc(closureOf(t, light...).foreign, func(p string) bool { return within(p, "github.com/libp2p/go-libp2p") }) {
 		t.Errorf("one of %v imports libp2p, probably through CometBFT's node, consensus, blocksync or privval package", light)

@@ -12,9 +12,9 @@ import (
 	"testing/fstest"
 )
 
-// TestDocumentationLinks checks the links in Markdown files, and the pages named in all other
+// The test checks the links in Markdown files, and the pages named in all other
 // files, which covers help texts, hints, config.toml comments and alerts. It fetches no URLs.
-func TestDocumentationLinks(t *testing.T) {
+func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	links := newLinkChecker(os.DirFS(root))
 	walk(t, ".", func(name string) {
 		if strings.HasSuffix(name, "_test.go") {
@@ -33,8 +33,7 @@ func TestDocumentationLinksInPastReleasesStillResolve(t *testing.T) {
 	}
 }
 
-// Readers find a page through the manual's index.
-func TestIndexListsEveryPage(t *testing.T) {
+func TestDocumentationIndexListsEveryPage(t *testing.T) {
 	index := readText(t, path.Join(root, "docs/README.md"))
 	for _, name := range pagesIn(t, "docs") {
 		// OPERATIONS.md exists only to redirect links from the alerts of past releases.

@@ -2,16 +2,16 @@ package arch
 
 const module = "github.com/tallystick/tallystick"
 
-// A pkg is a directory and its subdirectories, except those that have their own entry.
+// A pkg is the import rule for a directory. It also applies to subdirectories that have no rule of their own.
 type pkg struct {
 	path string
-	// may lists the other packages that its code may import. Its tests may import anything.
+	// may lists the packages of this module that non-test code may import. Tests may import anything.
 	may []string
 	// why is the reason for the restriction.
 	why string
 }
 
-// everyPackage allows all packages except cmd and test-only packages.
+// everyPackage is a wildcard for pkg.may. It allows importing any package except cmd and the test-only packages.
 const everyPackage = "*"
 
 // packages lists the allowed imports.
@@ -112,7 +112,7 @@ var packages = []pkg{
 // A library is a dependency that only some packages may import. Tests are exempt.
 type library struct {
 	path string
-	// packages may import the path and its subpackages.
+	// packages lists our packages that may import this library or its subpackages.
 	packages []string
 	why      string
 }
@@ -174,7 +174,7 @@ var ledgerMay = map[string]string{
 	module + "/crypto":                               "addresses and signatures",
 }
 
-// ledgerMayNot gives the reasons for the most likely forbidden imports.
+// ledgerMayNot explains, for some common packages, why the ledger must not import them.
 var ledgerMayNot = map[string]string{
 	"time":         "block time is an argument; a clock differs between validators",
 	"os":           "the ledger does no I/O and reads no environment",

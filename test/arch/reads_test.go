@@ -73,7 +73,7 @@ func unlimitedReads(declaration ast.Node) (found []string) {
 	return found
 }
 
-func TestEveryFileIsReadWithALimit(t *testing.T) {
+func TestProductionCodeReadsFilesWithASizeLimit(t *testing.T) {
 	used := map[string]bool{}
 	for _, s := range sources(t, ".", parser.SkipObjectResolution) {
 		dir := path.Dir(s.path)

@@ -60,7 +60,7 @@ func walk(t *testing.T, dir string, visit func(name string)) {
 	}
 }
 
-// packageOf returns the innermost package that holds the package directory dir.
+// packageOf returns the most specific import rule in `packages` that covers the directory dir.
 func packageOf(dir string) (pkg, bool) {
 	var best pkg
 	for _, r := range packages {

@@ -45,7 +45,7 @@ func TestLedgerRejectsEachKindOfInvalidBlock(t *testing.T) {
 	}
 }
 
-// build creates a small network like that of the multi-process tests.
+// build returns the definition and genesis state of a small test network.
 func build(t *testing.T) (*ledger.Network, ledger.MapState) {
 	t.Helper()
 	params := ledger.DefaultParams()

@@ -14,7 +14,7 @@ import (
 
 // The old and the new build are benchmarked in pairs of runs, and the table shows the median of the pairs' ratios.
 // Dividing one build's median by the other's would be wrong if the machine's speed changed between pairs.
-func TestTableShowsTheMedianRatioOfPairedRuns(t *testing.T) {
+func TestBenchmarkComparisonReportsTheMedianRatioOfPairedRuns(t *testing.T) {
 	runs := func(values ...float64) (all [][]figure) {
 		for _, v := range values {
 			all = append(all, []figure{{"Rate", v}})
@@ -30,7 +30,7 @@ func TestTableShowsTheMedianRatioOfPairedRuns(t *testing.T) {
 	}
 }
 
-func TestTrafficSumsTheReceivedBytesOfAllNodes(t *testing.T) {
+func TestPeerTrafficIsTheSumOfBytesReceivedByAllNodes(t *testing.T) {
 	const metrics = `# TYPE cometbft_p2p_message_receive_bytes_total counter
 cometbft_p2p_message_receive_bytes_total{chain_id="a",message_type="consensus_BlockPart"} 1.5e+06
 cometbft_p2p_message_receive_bytes_total{chain_id="a",message_type="consensus_HasVote"} 500000
@@ -71,7 +71,8 @@ func TestParseFlagsSelectsWorkloadsAndRejectsBadValues(t *testing.T) {
 	}
 }
 
-// Incoming payments are not credited here, because they may be committed after the outgoing ones.
+// Each account's initial funds must cover all its outgoing transfers. Incoming transfers are not counted, because they
+// may be committed later.
 func TestGeneratedTransfersUseFundedAccountsAndNeverOverdraw(t *testing.T) {
 	key, err := funder()
 	if err != nil {
@@ -113,7 +114,7 @@ func TestGeneratedTransfersUseFundedAccountsAndNeverOverdraw(t *testing.T) {
 	}
 }
 
-func TestUsageMeasuresCPUAndMemoryOfAProcess(t *testing.T) {
+func TestCPUAndMemoryUsageOfAProcessCanBeMeasured(t *testing.T) {
 	var u usage
 	for u.cpu == 0 {
 		u = usage{}

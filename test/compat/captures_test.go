@@ -13,10 +13,10 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// Each release's explorer database has at least five captures of holds. Only the holds have the reference "order 7", but
-// after migration a search for it must find the captures. The exact number of captures varies, because the fixture
-// recorder repeats one capture until a competing copy fails.
-func TestMigratedExplorerFindsCapturesByHoldReference(t *testing.T) {
+// In each old release's data, at least five payments capture a hold that has the reference "order 7". After migration, a
+// search for that reference must find those payments, although they do not carry it themselves. The exact number varies
+// between fixtures.
+func TestMigratedExplorerFindsPaymentsByTheReferenceOfTheirHold(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		dir := t.TempDir()
 		was, err := homes.Unpack(r.Testdata(homes.File), dir)

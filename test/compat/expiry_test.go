@@ -16,9 +16,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// expiry makes double-signing evidence expire while it is in the evidence pools. The faulty validator submits the
-// evidence while it is the proposer, and omits it from its own block. The evidence therefore stays uncommitted for one
-// block, whatever the machine's speed.
+// expiry drives an attack with expired double-signing evidence. While the faulty validator is the proposer, it sends
+// almost expired evidence to other validators, but omits it from its own block. The evidence therefore expires in their
+// evidence pools, whatever the machine's speed.
 type expiry struct {
 	network    *exposed
 	recipients []*cometrpc.HTTP
@@ -51,8 +51,8 @@ func (e *expiry) turn(b *cmtproto.Block) (err error) {
 	switch last := b.Header.Height - 1; {
 	case last < evidenceAge:
 	case e.recent == nil:
-		// Recent evidence delays the pruning of the evidence pools. It accuses the accomplice, because evidence against
-		// the faulty validator would stop that validator from proposing.
+		// First submit recent evidence, which postpones the next pruning of the evidence pools. The evidence accuses
+		// accompliceNode, because the faulty validator could no longer propose if it were accused itself.
 		e.recent, err = e.deliver(accompliceNode, last-1)
 	case e.expiring == nil:
 		e.expiring, err = e.deliver(faultyNode, last-evidenceAge)
@@ -68,8 +68,8 @@ func (e *expiry) turn(b *cmtproto.Block) (err error) {
 	return err
 }
 
-// deliver gives each recipient evidence that a node signed twice at a height. It uses CometBFT's RPC, which confirms that
-// the pool has the evidence, and waits for a recipient that lacks the block.
+// deliver sends each recipient evidence that `node` double signed at the given height. It uses CometBFT's RPC, which
+// confirms that the evidence was added to the pool. If a recipient has not reached that height, deliver waits.
 func (e *expiry) deliver(node int, height int64) (evidence types.Evidence, err error) {
 	ctx, deadline := e.network.t.Context(), time.Now().Add(patience)
 	try := func(rpc *cometrpc.HTTP) error {
@@ -107,7 +107,7 @@ func (e *expiry) vote(node int, b *types.Block, name string) *types.Vote {
 	return vote
 }
 
-// committed returns the heights of the upgraded validator's blocks that have expired evidence.
+// committed returns the heights of the committed blocks that contain expired evidence. It reads them from upgradedNode.
 func (e *expiry) committed() []int64 {
 	for {
 		result, err := e.network.rpc[upgradedNode].Block(e.network.t.Context(), new(e.read+1))

@@ -18,7 +18,7 @@ import (
 
 // In release 0.3.0, `archive create --final` wrote no marker file. Such an archive is accepted only if the operator
 // states its last height, or repeats the command with the current release.
-func TestArchiveWithoutFinalMarkerRequiresAnExplicitLastBlock(t *testing.T) {
+func TestOldArchiveNotMarkedFinalIsAcceptedOnlyIfItsLastHeightIsGiven(t *testing.T) {
 	t.Parallel()
 	n := unpack(t, sinceThird[0], homes.Stopped)
 	g, err := genesis.Read(filepath.Join(n.dir, homes.SuccessorGenesis))

@@ -27,7 +27,7 @@ func wantRaised(t *testing.T, home string, want int) {
 	}
 }
 
-func TestBackupAndFailedStartDoNotMigrateDatabases(t *testing.T) {
+func TestOldDatabasesAreNotMigratedByABackupOrAFailedStart(t *testing.T) {
 	n := unpack(t, sinceThird[0], homes.Stopped)
 	n.tally("backup", "--home", n.home, filepath.Join(t.TempDir(), "backup"))
 	wantRaised(t, n.home, 0)

@@ -311,7 +311,7 @@ func (n *opened) explorerAt(height uint64) {
 	}
 }
 
-// mark is a search term that the test adds to proposal 1. No block contains it.
+// mark is a marker word that the test inserts directly into the explorer's search index. It appears in no block.
 const mark = "unmadebyblocks"
 
 // markExplorer adds a marker to the explorer's index. A rebuild would lose the marker.

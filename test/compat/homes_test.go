@@ -20,10 +20,9 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// proposeAtRecordedTime makes the node include pending transactions in its first block,
-// instead of letting block time catch up first. That block takes its time from the
-// recorded votes, so the fixture's holds and proposals are still open in it, however old
-// the fixture is.
+// proposeAtRecordedTime makes the node include pending transactions in its first new block. That block's timestamp dates
+// from when the fixture was recorded, so the fixture's holds and proposals have not expired in it. Normally, the node
+// would first commit an empty block to update the block time.
 func (n *opened) proposeAtRecordedTime() {
 	n.options.Application.Propose = func(request *abci.RequestPrepareProposal) [][]byte { return request.Txs }
 }
@@ -111,7 +110,7 @@ func testVote(t *testing.T, r released.Release) {
 
 // The current node starts on the data of an old release that was killed. It must give the recorded responses
 // and commit new blocks.
-func TestKilledOldReleaseLeavesDataThatTheCurrentNodeCanUse(t *testing.T) {
+func TestNodeResumesFromDataOfAnOldReleaseThatWasKilled(t *testing.T) {
 	forEach(t, released.All, testKilled)
 }
 

@@ -94,8 +94,8 @@ func testMixed(t *testing.T, old []released.Release) {
 	load.WaitReceipts(200)
 	m.allPropose()
 	load.WaitReceipts(50)
-	// This must run under load. On an idle network each transaction takes two blocks, so only every second validator
-	// would propose transactions.
+	// Check transaction gossip while the load is running. On an idle network, an empty block follows each transaction, so
+	// only every second validator would get to propose a transaction.
 	for i := range old {
 		m.gossip(i, 2, 3)
 		m.gossip(2, i)
@@ -143,7 +143,7 @@ func (m *mixed) useRelease(i int, program string) {
 	known := m.settings(filepath.Join(home, "config.toml"))
 	file := m.Home(i).ConfigFile()
 	settings := m.settings(file)
-	// A freshly generated config.toml has no CometBFT overrides, so mark them as known to keep them.
+	// Keep the test's [comet] overrides. They are absent from the default config.toml, so retain would delete them.
 	if overrides, _ := settings["comet"].(map[string]any); len(overrides) > 0 {
 		known["comet"] = overrides
 	}

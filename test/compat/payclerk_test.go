@@ -123,7 +123,7 @@ func (c *clerk) command(release string, s payStep) *exec.Cmd {
 	cmd := exec.CommandContext(c.t.Context(), c.programs[release],
 		append(arguments, "--address-book", "book.csv", "--keys", "keys", "--timeout", patience.String(), "--valid-for", "1h", "--yes")...)
 	cmd.Env = []string{"HOME=" + c.dir, "TALLY_RPC=" + c.url, "TALLY_PASSPHRASE=" + clerkPassphrase}
-	cmd.Env = append(cmd.Env, "GOGC=off", "GOMAXPROCS=1") // these short processes then start faster
+	cmd.Env = append(cmd.Env, "GOGC=off", "GOMAXPROCS=1") // makes these short-lived processes start faster
 	cmd.Dir = c.dir
 	cmd.Stdout = &c.transcript
 	cmd.Stderr = &c.transcript

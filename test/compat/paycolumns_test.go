@@ -22,7 +22,7 @@ const (
 	overlooked           // like contradictory, but release 0.5.0 did not recognise the header
 	doubtful             // a row may be in another currency or for another account, so the command must warn
 	unapproved           // a row may lack its approval, so the command must warn
-	unknownDate          // a future execution date under an unknown header, which cannot be told from a due date
+	unknownDate          // a future execution date under an unrecognised header; it looks like an invoice's due date
 	oddDate              // harmless: a past execution date in an unusual format, or "-" for no date
 	neverPaid            // harmless: a dummy "Paid on" date such as 1900-01-01, which means unpaid
 )

@@ -10,13 +10,13 @@ type payCorrection struct {
 	releases []string
 	wrong    string
 
-	// run selects the commands that the bug affects. For those, the release exited with the code in exit before it
-	// checked for duplicates. If exit is 0, the release continued instead.
+	// run reports whether the bug affects a command. If so, `exit` is the code with which the old release exited before
+	// its duplicate check, or 0 if it reached that check.
 	run  func(payStep) bool
 	exit int
 
-	// pair is called with a row and an earlier payment that have the same payee, asset and amount. If it returns true,
-	// the release classified the two as treatedAs.
+	// pair reports whether the bug made the old release misclassify a row and an earlier payment with the same payee,
+	// asset and amount. treatedAs is the classification that the release gave them.
 	pair      func(row, earlier payRow) bool
 	treatedAs relation
 }

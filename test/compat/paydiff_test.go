@@ -71,7 +71,7 @@ func wantWarnings(t *testing.T, s payStep, output string) {
 	}
 }
 
-// A payTrial is a scenario with a release and a result for each step.
+// A payTrial is a payScenario in which each step names the release that runs it and the expected result.
 type payTrial struct {
 	name  string
 	steps []predictedStep
@@ -96,7 +96,8 @@ func (s payScenario) trials() []payTrial {
 	return trials
 }
 
-// trial predicts the results if a release runs the steps before upgradeAt, and this build runs the others.
+// trial returns the scenario with its expected results. The old release runs the steps before index upgradeAt, and the
+// current build runs the rest.
 func (s payScenario) trial(name, release string, upgradeAt int) payTrial {
 	trial := payTrial{name: s.name + "/" + name}
 	var history []payRow

@@ -19,7 +19,7 @@ const exitDuplicates = 11
 
 // `tally pay --resume` finishes a run from the journal that an old release left. It must skip the paid rows, and pay the
 // last row with the transaction that the old release signed. Running the file again must then pay nothing.
-func TestPayResumesAnUnfinishedRunOfAnOldRelease(t *testing.T) {
+func TestPayCommandResumesAPaymentFileThatAnOldReleaseLeftUnfinished(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
@@ -34,7 +34,7 @@ func TestPayResumesAnUnfinishedRunOfAnOldRelease(t *testing.T) {
 
 // An old release's payment journal must prevent the same file from being paid again. The test runs on the successor
 // network, which has no history of those payments, so only the journal can reveal the duplicates.
-func TestPaymentJournalFindsDuplicates(t *testing.T) {
+func TestPaymentJournalOfAnOldReleasePreventsPayingAFileTwice(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.SuccessorNode)
 		finished := n.predecessor.Finished

@@ -25,7 +25,7 @@ type interruption struct {
 	traits    traits
 	flags     []string // the flags of the interrupted command
 	confirmed int      // the number of receipts that the command receives before it is killed
-	inFlight  int      // the number of transactions sent but unconfirmed: 8, plus one per receipt, unless atomic
+	inFlight  int      // the number of transactions that are sent but still unconfirmed when the command is killed
 	committed int      // how many of the unconfirmed transactions reach the ledger
 	finish    []string // extra flags for the second command; with --skip-duplicates, the file also gets a new row
 }
@@ -52,7 +52,7 @@ func TestPayContinuesRunsStartedByOldReleases(t *testing.T) {
 	for _, r := range slices.Repeat(payReleases(), rounds) {
 		for _, at := range interruptions {
 			before := g.file(at.traits, interruptedRows-1)
-			before.rows = append(before.rows, before.rows[0]) // only one of the equal rows is signed before the kill
+			before.rows = append(before.rows, before.rows[0]) // add a duplicate row, which is still unsigned at the kill
 			after := before
 			if slices.Contains(at.finish, skipFlag) {
 				after = g.edited(before, addRow)
@@ -88,12 +88,13 @@ func (c *clerk) testInterrupted(release string, at interruption, before, after p
 	c.run(thisBuild, after.with(flags...), 0)
 	c.wantPaid(want)
 
-	c.deliver(inFlight) // if the second command had signed any of these rows again, this would pay them twice
+	c.deliver(inFlight) // the killed run's transactions arrive late, and must not pay any row twice
 	c.run(thisBuild, after.with(), exitDuplicates)
 	c.wantPaid(want)
 }
 
-// testFinished hides the payer's history, so that only the journal can reveal the duplicates.
+// testFinished checks that the journal of an old release's completed run prevents duplicate payments. It hides the
+// payer's ledger history, so that the journal is the only source.
 func (c *clerk) testFinished(release string, before, after paymentFile) {
 	c.run(release, before.with(), 0)
 	noHistory := c.gateway(func(w http.ResponseWriter, _ *http.Request, call gatewayCall) bool {
@@ -110,8 +111,8 @@ func (c *clerk) testFinished(release string, before, after paymentFile) {
 	c.wantPaid(after.rows)
 }
 
-// interrupt runs a release through a gateway that stops forwarding transactions, and kills it when it can send no more.
-// It returns the transactions in flight, in hexadecimal.
+// interrupt runs an old release's `tally pay` through a proxy that stops forwarding transactions, and kills the command
+// once it is blocked. It returns the unconfirmed transactions in hexadecimal.
 func (c *clerk) interrupt(release string, f paymentFile, at interruption) []string {
 	var mu sync.Mutex
 	withheld, stalled := map[string]bool{}, make(chan struct{})

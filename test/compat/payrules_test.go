@@ -126,7 +126,7 @@ func (rules payRules) relate(row, earlier payRow) relation {
 	return relate(row, earlier)
 }
 
-// needed returns the corrections without which a command's result would differ.
+// needed returns the known bugs (payCorrections) that affect the step's exit code or payments.
 func (rules payRules) needed(s payStep, history []payRow) (needed []*payCorrection) {
 	exit, paid := rules.predict(s, history)
 	for i, c := range rules {

@@ -128,7 +128,8 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 			continue
 		}
 		f := g.file(g.traits()&^isPain, 2+g.IntN(3))
-		// Remove the other extra columns, which could state the payee, currency or open balance, and override the column under test.
+		// Remove the other extra columns. They could state the payee, currency or unpaid amount, and so override the
+		// column under test.
 		if extra.effect == contradictory || extra.effect == doubtful || extra.effect == neverPaid {
 			f.extras, f.unit = nil, ""
 		}
@@ -213,8 +214,8 @@ func (g *payGenerator) editScenarios() (scenarios []payScenario) {
 		after := g.edited(before, edit.change)
 		s := payScenario{name: edit.name, steps: []payStep{before.with(), after.with(dryRunFlag), after.with(skipFlag)}}
 		if exit, _ := rulesOf(thisBuild).predict(after.with(skipFlag), before.rows); exit != 0 {
-			// The duplicate check rejects this edit because of its invoice texts. Not every release stores those texts
-			// in its journal, so test an upgrade too.
+			// `tally pay` rejects the edited file because of its invoice texts. Some old releases did not store those
+			// texts in the payment journal, so also run this scenario with an upgrade after the first step.
 			s.steps, s.upgradeAt = append(s.steps, after.with()), 1
 		}
 		scenarios = append(scenarios, s)

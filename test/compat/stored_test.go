@@ -22,19 +22,20 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// sinceSecond omits 0.1.0, which had no backups, archives, snapshots, remote signer or
-// full receipt proofs.
+// sinceSecond lists the releases from 0.2.0, which added backups, archives, snapshots, the remote signer and full receipt
+// proofs.
 var sinceSecond = released.All[1:]
 
-// sinceThird omits the releases that had no protocol 3, successors, backup generations, payment
-// journals, payment records or bound API keys.
+// sinceThird lists the releases from 0.3.0, which added protocol 3, successor networks, backup generations, payment
+// journals, payment records and account-bound API keys.
 var sinceThird = released.All[2:]
 
-// sinceFourth omits the releases that had no protocol 4, Pebble format 13, last-sign checksum, idempotency keys,
-// approvals service or TypeScript package.
+// sinceFourth lists the releases from 0.4.0, which added protocol 4, Pebble format 13, the last-sign state's checksum,
+// idempotency keys, the approvals service and the TypeScript package.
 var sinceFourth = released.All[3:]
 
-// sinceFifth omits the releases that had no explorer schema 9, tag index, cursors with block hashes or key proofs.
+// sinceFifth lists the releases from 0.5.0, which added explorer schema 9, the tag index, cursors with block hashes and
+// consensus key proofs.
 var sinceFifth = released.All[4:]
 
 // A release's backup verifies, restores to a node that gives the recorded responses, and

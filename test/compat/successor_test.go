@@ -74,8 +74,8 @@ func (n *opened) sources(names ...string) (o successor.Options) {
 	return o
 }
 
-// abandoning returns the export options for the named sources. The options allow the export to drop every member with a
-// pending admin key recovery.
+// abandoning returns options for exporting a genesis from the named data sources. It sets AbandonMembers to all members
+// that have a pending admin key recovery.
 func (n *opened) abandoning(names ...string) successor.Options {
 	o := n.sources(names...)
 	check(n.t, store.Inspect(nodehome.Dir(n.home).LedgerDir(), func(state ledger.Reader) error {
@@ -101,8 +101,8 @@ func digests(t *testing.T, dir string) map[string][32]byte {
 	return all
 }
 
-// The successor network must keep the fixture's protocol version, which is the newest that its release supports. The
-// export reads two home directories, and must use the killed node's, which has more blocks.
+// A successor network is a new network that starts from an old chain's final state. It must keep that chain's protocol
+// version. The export is given two nodes' data, and must use the killed node's, which has more blocks.
 func TestSuccessorNetworkStartsFromAnOldReleasesData(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
@@ -155,8 +155,8 @@ func TestSuccessorNetworkOfAnOldReleaseContinuesAfterUpgrade(t *testing.T) {
 	})
 }
 
-// A release's successor genesis matches the old chain. A node that has only that genesis and its
-// predecessor.state starts with the accounts and balances that the predecessor reported.
+// The test takes a successor network's genesis that an old release exported, and verifies it against the old chain. A
+// node with only that genesis and its predecessor.state file must start with the old chain's accounts and balances.
 func TestGenesisExportedByAnOldReleasePreservesBalances(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)

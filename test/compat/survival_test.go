@@ -53,7 +53,7 @@ func testUpgradedNodesSurvive(t *testing.T, binary string) {
 			t.Parallel()
 			testExpiredEvidence(t, binary, c.old, c.holders)
 		})
-		if c.holders < 3 { // once for each number of old validators
+		if c.holders < 3 { // this subtest ignores c.holders, so case {3, 3} would repeat case {3, 2}
 			t.Run(fmt.Sprintf("%d old, latest block time", c.old), func(t *testing.T) {
 				t.Parallel()
 				testLatestBlockTime(t, binary, c.old)
@@ -78,9 +78,9 @@ func testLatestBlockTime(t *testing.T, binary string, old int) {
 	m.finish(nil)
 }
 
-// testExpiredEvidence lets evidence expire in the evidence pools of the upgraded validators and of the first `holders`
-// old validators. If holders is at least 2, those old validators and the faulty one commit the expired evidence. An old
-// validator that does not have the evidence in its pool then exits.
+// testExpiredEvidence has the faulty validator propose expired double-signing evidence. The upgraded validators and the
+// first `holders` old validators still have that evidence in their pools. If holders is at least 2, the block is
+// committed, and any old validator that lacks the evidence exits.
 func testExpiredEvidence(t *testing.T, binary string, old, holders int) {
 	// The propose timeout is long, because the faulty validator submits evidence before it sends its proposal.
 	m := newExposed(t, time.Minute)
@@ -190,8 +190,8 @@ func (m *exposed) upgradeUntil(what, symptom string, condition func() bool) {
 	})
 }
 
-// finish checks that the chain continues without the faulty member, which needs the votes of nodes 0 to 2. A new node must
-// sync it, and the audit of that node's copy must report exactly the given blocks.
+// finish checks that the chain continues without the faulty validator, which requires nodes 0 to 2 to vote. A new node
+// must then sync the chain, and an audit of its data must report exactly the heights in faultyBlocks.
 func (m *exposed) finish(faultyBlocks []int64) {
 	m.t.Helper()
 	m.WaitCaughtUp(0, 1, 2, upgradedNode)

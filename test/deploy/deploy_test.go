@@ -38,7 +38,7 @@ func find(t *testing.T, file, pattern string) (groups []string) {
 	return groups
 }
 
-func TestSystemdRestartsAfterAPanic(t *testing.T) {
+func TestSystemdUnitRestartsTheNodeAfterAPanicButNotAConfigError(t *testing.T) {
 	const unit = "deploy/tally.service"
 	crash := exec.Command(os.Args[0])
 	crash.Env = append(os.Environ(), panicVariable+"=1", "GOTRACEBACK=single")
@@ -73,7 +73,7 @@ func TestContainersHaveAWritableTmp(t *testing.T) {
 	find(t, "deploy/helm/templates/node.yaml", `name: `+volume+`, emptyDir:`)
 }
 
-func TestImageHasTheBinaryThatTheChartRuns(t *testing.T) {
+func TestDockerImageContainsTheBinaryThatTheHelmChartRuns(t *testing.T) {
 	binary := find(t, "deploy/helm/templates/node.yaml", `command: \[/([\w-]+), `)[0]
 	find(t, "Dockerfile", `-o /out/ .*\./cmd/`+binary+`\b`)
 	find(t, "Dockerfile", `^COPY --from=build .*/out/`+binary+` .*/$`)
@@ -88,7 +88,7 @@ func TestDockerfileAndGoModUseTheSameGoMinorVersion(t *testing.T) {
 	}
 }
 
-func TestHelmChartSetsTheJobLabelThatAlertsSelect(t *testing.T) {
+func TestHelmChartAndPrometheusAlertsUseTheSameJobLabel(t *testing.T) {
 	label := find(t, "deploy/helm/templates/node.yaml", `dict "job" "(\w+)"`)[0]
 	for _, job := range find(t, "deploy/alerts.yml", `\bjob="(\w+)"`) {
 		if job != label {
@@ -97,7 +97,7 @@ func TestHelmChartSetsTheJobLabelThatAlertsSelect(t *testing.T) {
 	}
 }
 
-func TestBuildContextHasOnlyTheSources(t *testing.T) {
+func TestDockerBuildContextContainsOnlySourcesAndDocumentation(t *testing.T) {
 	if first := find(t, ".dockerignore", `^[^#\n].*$`)[0]; first != "*" {
 		t.Errorf(".dockerignore starts with %q, so a node's home in the checkout would be copied", first)
 	}

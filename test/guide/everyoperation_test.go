@@ -121,7 +121,8 @@ func useEveryOperation(t *testing.T, n *network.Network) (h history) {
 			do("validator3", &ledger.CancelRecovery{})
 		}
 	}
-	// A member without voting power rotates its key, so that all four validators keep voting.
+	// Admit a member without voting power for the key rotation below. Rotating a real validator's key would stop it from
+	// voting.
 	do(bank, &ledger.Propose{
 		VotingPeriod: 3600,
 		Actions: ledger.ActionList{

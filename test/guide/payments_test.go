@@ -30,7 +30,7 @@ func TestBulkPaymentsGuideCommandsWork(t *testing.T) {
 	}
 }
 
-// TestAllowances runs every command of docs/ALLOWANCES.md in one shell.
+// The test runs every command of docs/ALLOWANCES.md in one shell.
 func TestAllowances(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/ALLOWANCES.md"), "")
 	out := run(t, otherBase(t, script, "8545"))

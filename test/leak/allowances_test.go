@@ -27,7 +27,8 @@ func (c *chain) secretLimit() ledger.Amount {
 
 func debit(legs ...ledger.Leg) *ledger.TransferFrom { return &ledger.TransferFrom{Legs: legs} }
 
-// moreThanABalance exceeds every balance, but not the employer's allowance for the customer.
+// moreThanABalance is an amount larger than any account's balance, but within the allowance that the employer grants to
+// the customer.
 const moreThanABalance = 1 << 61
 
 // allowancesBlock commits a block that grants and uses allowances, and starts a key recovery for the member's admin
@@ -49,7 +50,8 @@ func (c *chain) allowancesBlock() {
 		c.partial(&ledger.RevokeAllAllowances{}, tenant),
 		c.whole(c.grant(customer, c.bond, ledger.NewAmount(3300)), tenant),
 		c.partial(debit(c.secretLeg(stranger, merchant, c.eur), leg(customer, supplier, c.eur, 3400)), supplier),
-		// The customer is only the payee, so it must not see what remains of the allowance.
+		// The supplier uses an allowance to pay the customer. As the payee, the customer must not see the remaining
+		// allowance.
 		c.partialWithMemo(debit(leg(employer, customer, c.eur, 3500)), "A memo for the payee", supplier),
 		c.secret(&ledger.ProposeRecovery{
 			Member: address(member), Threshold: 1, Keys: []ledger.Key{{Address: address(signer), Weight: 1}}, VotingPeriod: 3600,
@@ -57,7 +59,8 @@ func (c *chain) allowancesBlock() {
 	)
 }
 
-// allowanceProbes returns transactions that grant an allowance to the account of s, or use that account's allowances.
+// allowanceProbes returns transactions with which the customer tries to learn about the account s.name, by granting it an
+// allowance or by spending from its allowances.
 func (c *chain) allowanceProbes(s subject) []probe {
 	one, account := ledger.NewAmount(1), s.account()
 	list := []probe{{sender: customer, op: &ledger.Approve{Asset: c.bond, Spender: account, Amount: one}, pays: true}}
@@ -72,14 +75,15 @@ func (c *chain) allowanceProbes(s subject) []probe {
 		probe{sender: customer, op: debit(leg(s.name, savings, c.eur, 1))},
 		probe{sender: customer, op: debit(leg(tenant, savings, c.bond, 1))},
 		probe{sender: customer, op: debit(tooMuch)},
-		// The second leg always fails, and must not show whether the first is funded.
+		// This debit always fails, because the supplier has granted the customer no allowance. The error must not reveal
+		// whether the first payer, s.name, has enough funds.
 		probe{sender: customer, op: debit(leg(s.name, savings, c.eur, 2), leg(supplier, savings, c.eur, 1))},
 		probe{sender: customer, op: &ledger.IssueFor{Owner: account, Asset: c.bond, To: address(savings), Amount: one}},
 		probe{sender: customer, op: &ledger.AdmitFor{Owner: address(member), Account: account}},
 	)
 }
 
-// allowanceIDs returns the IDs of allowances between the account of s and the customer or the supplier.
+// allowanceIDs returns the IDs of the possible allowances between s.account() and the customer or the supplier.
 func (c *chain) allowanceIDs(s subject) (ids []any) {
 	for _, other := range []crypto.Address{address(customer), address(supplier)} {
 		ids = append(ids,

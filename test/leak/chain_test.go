@@ -21,20 +21,20 @@ import (
 
 // The names of the test accounts.
 const (
-	customer = "customer" // the customer's key is bound to this account and to savings
-	savings  = "savings"  // also issues the asset POINTS
+	customer = "customer" // the API key under test is restricted to this account and to `savings`
+	savings  = "savings"  // the customer's second account, which also issues the asset POINTS
 
 	// The customer can learn these addresses, but not their balances or other payments.
 	employer, supplier, tenant = "employer", "supplier", "tenant"
 	issuer, member             = "issuer", "member"
 
 	// The customer must not learn even the addresses of these accounts.
-	rival                      = "rival" // a second customer with a bound key
+	rival                      = "rival" // another customer, with a separate account-bound API key
 	stranger, merchant, frozen = "stranger", "merchant", "frozen"
 	newcomer, latecomer        = "newcomer", "latecomer" // admitted after genesis
 	signer                     = "signer"                // the employer's signing key
 
-	missing = "missing" // never exists
+	missing = "missing" // an account that is never created
 )
 
 var (
@@ -62,14 +62,14 @@ type chain struct {
 	started           time.Time
 	eur, bond, points crypto.Address
 	nonces            map[string]ledger.Nonce
-	signers           map[string]string // the accounts that have replaced their key
+	signers           map[string]string // maps an account that has replaced its key to the name of the new key
 	shared, hidden    []*ledger.Tx      // the transactions that concern the customer, and all others
 	refused           map[crypto.Hash]bool
-	signatures        map[string]*ledger.Tx // a cache for sign
+	signatures        map[string]*ledger.Tx // caches signed transactions by body hash and signer names
 
-	exchange *ledger.Tx // the customer co-signed it, and one leg pays a fee to a stranger
-	// Responses about the two batches, or about the two blocks, may differ only in the fields that expectations_test.go
-	// lists.
+	exchange *ledger.Tx // a swap that the customer co-signed; it includes a fee payment between other accounts
+	// checkSizes compares the responses about each pair below, to check that they do not reveal the size of a batch
+	// transfer or of a block.
 	largeBatch, smallBatch *ledger.Tx
 	busyBlock, emptyBlock  ledger.Height
 
@@ -212,7 +212,7 @@ func (c *chain) partial(op ledger.Operation, names ...string) *ledger.Tx {
 // partialWithMemo is like partial, but uses a memo that the customer is allowed to see.
 func (c *chain) partialWithMemo(op ledger.Operation, memo string, names ...string) *ledger.Tx {
 	tx := c.next(op, memo, names...)
-	if !slices.Contains(names, customer) { // the body hash could confirm a guess of the other legs
+	if !slices.Contains(names, customer) { // with the body hash, the customer could verify guesses of hidden payments
 		c.markers.addHash("the body hash of "+tx.Hash.String(), tx.BodyHash)
 	}
 	for _, s := range tx.Signatures {

@@ -121,7 +121,7 @@ func (c *client) sendInBatch(what call) *answer {
 	return c.exchange(what, "["+request("eth_chainId")+","+what.text+"]")
 }
 
-// socket is a WebSocket whose key is in its URL, as a wallet's is.
+// socket is a WebSocket connection that passes its API key in the URL, as wallets do.
 type socket struct {
 	*websocket.Conn
 	messages chan string // read in the background, which also answers the server's pings

@@ -30,7 +30,8 @@ func (s *survey) checkAbsence(t *testing.T, answers []*answer) {
 	compared := map[string]bool{}
 	for _, real := range s.hidden {
 		absent := s.absent(real)
-		// A payer learns whether the payee can receive, but not whether it is frozen or missing.
+		// Skip the calls that may legitimately reveal that an account exists, such as payments to it. Keep payments to
+		// the frozen account, which must fail exactly like payments to a missing account.
 		skip := func(c call) bool { return c.signed || c.pays && real.name != frozen }
 		twins, mask := slices.DeleteFunc(s.calls(absent), skip), masker(real, absent)
 		for i, c := range slices.DeleteFunc(s.calls(real), skip) {
@@ -148,7 +149,7 @@ func (s *survey) checkInactivePayee(t *testing.T) {
 	}
 }
 
-// checkSizes compares the answers about a large and a small batch, and about a busy and an empty block.
+// checkSizes checks that responses do not reveal how many payments a batch transfer or a block contains.
 func (s *survey) checkSizes(t *testing.T) {
 	large := s.paidBy(s.largeBatch)
 	small := s.paidBy(s.smallBatch)
@@ -193,10 +194,10 @@ func (s *survey) checkUnchanged(t *testing.T, before []*answer) {
 	problems, after := problemsOf(t), s.ask(calls)
 	for i, a := range after {
 		mayDiffer := progressFields
-		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // docs/BOUND-KEYS.md lists this count as public
+		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // hold counts are public (docs/BOUND-KEYS.md)
 			mayDiffer = append(slices.Clone(mayDiffer), "holds")
 		}
-		if a.entry == "ledger_simulate" && strings.Contains(a.text, `"approve":`) { // its expiry follows the block time
+		if a.entry == "ledger_simulate" && strings.Contains(a.text, `"approve":`) { // "expiry" depends on the block time
 			mayDiffer = append(slices.Clone(mayDiffer), "expiry")
 		}
 		if found := differences(before[i], a, mayDiffer); found != nil {
@@ -267,7 +268,7 @@ func (s *survey) checkPartial(t *testing.T) {
 		} {
 			texts = append(texts, request(method, tx.Hash))
 		}
-		if tx != s.largeBatch { // only a signer can make these calls
+		if tx != s.largeBatch { // these calls need the whole transaction, and the customer did not sign largeBatch
 			texts = append(texts, request("ledger_getOutcome", tx.Body),
 				request("ledger_sendRawTransactionSync", asRaw(tx)), request("eth_sendRawTransactionSync", asRaw(tx)))
 		}

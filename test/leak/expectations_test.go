@@ -4,8 +4,8 @@ package leak
 
 import "github.com/tallystick/tallystick/rpc/apikey"
 
-// withoutMarkers lists the expected access policy of restricted endpoints that never return one of the test's secret
-// values. They return network data, counts or totals, so the search for secrets cannot detect a wrong policy.
+// withoutMarkers lists the expected access policy of endpoints that return only network data, counts or totals. Their
+// responses never contain the test's secret values, so searching for those values cannot detect a wrong policy.
 var withoutMarkers = map[string]apikey.Policy{
 	"GET /api/v1/assets":         apikey.Filtered,
 	"GET /api/v1/assets/{asset}": apikey.Filtered,
@@ -62,7 +62,7 @@ var dependsOnClock = map[string]bool{
 	"ledger_status": true, "eth_blockNumber": true, "GET /api/v1/status": true, "GET /api/v1/accounts/{account}/series": true,
 }
 
-// The fields in which two answers may differ.
+// These lists name the JSON fields that are ignored when two responses are compared.
 var (
 	// positionFields may differ between two batch transfers that pay the customer the same amount.
 	positionFields = []string{

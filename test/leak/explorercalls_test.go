@@ -200,7 +200,7 @@ func nextPage(a *answer) []call {
 	if err := json.Unmarshal([]byte(a.text), &sent); err != nil {
 		panic(err)
 	}
-	page := object{"cursor": match[1]} // the page is the last parameter
+	page := object{"cursor": match[1]} // the pagination options are the last RPC parameter
 	if previous, ok := sent.Params[len(sent.Params)-1].(object); ok {
 		page["limit"] = previous["limit"]
 	}

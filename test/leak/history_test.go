@@ -25,7 +25,7 @@ func (c *chain) buildHistory() {
 	c.busyBlock = c.Height()
 	c.block()
 	c.emptyBlock = c.Height()
-	c.block() // makes the earlier blocks provable
+	c.block() // a receipt proof needs the header of a later block
 }
 
 // openingBlock commits the first block, in which other accounts spend nonce 0 on transactions hidden from the customer.
@@ -44,13 +44,14 @@ func (c *chain) openingBlock() {
 		c.secret(&ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: address(signer), Weight: 1}}}, employer),
 		c.secret(brief, rival),
 	}
-	// The customer can see who signed this allowance, so it is granted before the employer switches to a secret signer.
+	// The customer can see which key signed this allowance. Grant it before the employer changes to a key that must stay
+	// hidden from the customer.
 	mandate := c.whole(c.grant(customer, c.eur, ledger.NewAmount(2*moreThanABalance)), employer)
 	c.block(slices.Insert(txs, 1, mandate)...)
 	c.signers[employer] = signer
 }
 
-// pendingTransactions fills the mempool. The nonces that it uses stay unspent.
+// pendingTransactions adds transactions to the mempool. The test never commits them.
 func (c *chain) pendingTransactions() {
 	first := c.secret(transfer(c.secretLeg(stranger, rival, c.eur)), stranger)
 	c.ownPending = c.whole(transfer(leg(customer, supplier, c.eur, 1200)), customer)
@@ -64,7 +65,7 @@ func (c *chain) pendingTransactions() {
 	)
 }
 
-// batchLegs is larger than a default page of any list.
+// batchLegs is the number of payments in the large batch transfer. It exceeds the default page size of every list.
 const batchLegs = 110
 
 func (c *chain) paymentsBlock() {

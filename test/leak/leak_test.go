@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestBoundKeyRevealsNothingAboutOthers(t *testing.T) {
+func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	s := newSurvey(t)
 	t.Run("every entry declares a policy", s.checkDeclared)
 
@@ -17,7 +17,7 @@ func TestBoundKeyRevealsNothingAboutOthers(t *testing.T) {
 	t.Run("no submission reveals a marker", func(t *testing.T) { s.checkNoMarkers(t, submitted) })
 	t.Run("rejections do not say why a stranger's part fails", s.checkRejections)
 	t.Run("a pending nonce cannot be used to test a payment", s.checkPendingNonce)
-	before := s.ask(s.all) // repeating a submission changes nothing, so these answers do not depend on their order
+	before := s.ask(s.all) // all transactions were already submitted above, so the order of these calls does not matter
 	t.Run("no call reveals a marker", func(t *testing.T) { s.checkNoMarkers(t, before) })
 	t.Run("a stranger's identifier gets the answer of a missing one", func(t *testing.T) { s.checkAbsence(t, before) })
 	t.Run("answers do not depend on the size of a batch or block", s.checkSizes)
@@ -129,7 +129,7 @@ func (s *survey) askIndirectly(direct []*answer) []*answer {
 		sweep(calls, func() func(call) *answer { return s.customer.sendInBatch }),
 		sweep(calls, func() func(call) *answer { return s.customer.dial().send }),
 	)
-	overview := call{entry: "GET /overview", text: "/overview"} // the staff's rendering is cached only briefly
+	overview := call{entry: "GET /overview", text: "/overview"} // this page's cache expires quickly, so warm it again
 	s.staff.send(overview)
 	answers = append(answers, s.customer.send(overview))
 	submitted := s.ownSubmissions()

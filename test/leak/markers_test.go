@@ -150,7 +150,8 @@ func (m *markers) find(text string) (found []trace) {
 	return found
 }
 
-// inBloom returns the addresses that a bloom contains as topics. An empty or full bloom reveals nothing.
+// inBloom returns the secret addresses that a logs bloom filter contains as topics. It ignores a filter whose bits are
+// all 0 or all 1, because that reveals nothing.
 func (m *markers) inBloom(bloom types.Bloom) (found []trace) {
 	if bloom == (types.Bloom{}) || !slices.ContainsFunc(bloom[:], func(b byte) bool { return b != 0xff }) {
 		return nil

@@ -76,7 +76,7 @@ func (c *chain) argumentsFor(m *jsonrpc.Method, p jsonrpc.Param, s subject) []ar
 		if strings.Contains(m.Name, "Block") {
 			return arguments(c.blockHash(s.height))
 		}
-		return arguments(s.tx.Hash, c.blockHash(0)) // wallets see the genesis as a transaction with its block's hash
+		return arguments(s.tx.Hash, c.blockHash(0)) // block 0's hash also identifies the genesis pseudo-transaction
 	}
 	values, ok := c.valuesByName(s)[schema+" "+p.Name]
 	if !ok {
@@ -101,7 +101,7 @@ func (c *chain) valuesByName(s subject) map[string][]any {
 		"Height from":      {nil, 1},
 		"Hash contentHash": {wire.ContentHash(c.Network(), &s.tx.Body)},
 		"Bytes data":       {"0x00"},
-		"Hash bodyHash":    {nil, c.blockHash(0)}, // omitted, or not the body's hash
+		"Hash bodyHash":    {nil, c.blockHash(0)}, // try both no body hash and a wrong one
 	}
 }
 
@@ -147,7 +147,7 @@ func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 		return []any{wire.Bytes(ledger.KeyBalance(s.account(), c.eur)), wire.Bytes(ledger.KeyHold(s.hold))}, true
 	case "EthFilter":
 		return append(c.logFilters(s), object{"blockHash": c.blockHash(s.height)}), true
-	case "EthID", "SubscriptionID": // streams_test.go uses IDs that exist
+	case "EthID", "SubscriptionID": // only an unknown ID is tried here; streams_test.go covers real IDs
 		return []any{unknownID}, true
 	}
 	return nil, false

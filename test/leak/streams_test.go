@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// A stream is an open subscription or live stream. The function returns what the stream has delivered up to the
-// last block or the last pending transaction.
+// A stream reads from an open subscription or from the explorer's event stream. It returns all messages up to the one
+// that announces the latest block or the pending transaction `last`.
 type stream func(last *ledger.Tx) *answer
 
 func read(streams []stream, last *ledger.Tx) (answers []*answer) {
@@ -58,8 +58,8 @@ func (c *chain) subscriptionOptions(entry string, subjects []subject) (complete,
 	return nil, nil
 }
 
-// openStreams starts every kind of subscription, and the explorer's live stream. The streams that may never
-// deliver anything come last, so that they have had the most time.
+// openStreams opens every kind of subscription, and the explorer's event stream. Subscriptions whose filter may match
+// nothing are returned last, so that a leaked notification has the most time to arrive before they are read.
 func (tb *tables) openStreams(c *client, subjects []subject) []stream {
 	var first, last []stream
 	for _, method := range slices.Sorted(maps.Keys(subscriptionKinds)) {
@@ -91,7 +91,7 @@ func (tb *tables) subscribe(c *client, what call, complete bool) stream {
 		}
 		ends := []string{last.Hash.String(), tb.blockHash(tb.Height()).String()}
 		message := ""
-		if !complete { // no final notification may arrive, so read until an extra call is answered
+		if !complete { // the filter may match nothing, so use the reply to a dummy call as the end marker
 			message, ends = s.send(call{text: request("eth_chainId")}).body, []string{`"id":1,`}
 		}
 		for a.body += message; !slices.ContainsFunc(ends, func(end string) bool { return strings.Contains(message, end) }); {
@@ -143,8 +143,8 @@ func createsFilter(c call) bool {
 	return strings.HasPrefix(c.entry, "eth_new") && strings.HasSuffix(c.entry, "Filter")
 }
 
-// poll reads and removes the filters. Each answer is listed twice: for its method, and for the method that
-// created the filter.
+// poll reads and uninstalls the Ethereum filters. It returns each response twice: once attributed to the polling method,
+// and once to the method that created the filter.
 func poll(c *client, filters []filter) (answers []*answer) {
 	for _, f := range filters {
 		for _, method := range filterMethods {

@@ -26,7 +26,7 @@ type subject struct {
 
 func (s subject) account() crypto.Address { return address(s.name) }
 
-// absent returns the same subject with identifiers that do not exist.
+// absent returns a copy of s that refers to a nonexistent account, hold, payment and transaction.
 func (c *chain) absent(s subject) subject {
 	s.name = missing
 	s.hold = address("missing hold")
@@ -39,7 +39,7 @@ func (c *chain) absent(s subject) subject {
 // identifiers lists the customer's holds and payments if own is true, and everyone else's otherwise. For a large batch
 // transfer, it lists only the first and last few legs.
 func (c *chain) identifiers(own bool) (holds []crypto.Address, payments []string, moved []ledger.Event) {
-	for _, height := range []ledger.Height{0, 2} { // a genesis balance and an expired hold
+	for _, height := range []ledger.Height{0, 2} { // block 0 has the genesis balances, and holds expire in block 2
 		for n, e := range must(c.Backend().BlockResults(height)).Events {
 			if !e.Type.Movement().IsZero() && namesCustomer(e) == own {
 				payments = append(payments, fmt.Sprintf("P%d-0-%d", height, n))
@@ -86,7 +86,7 @@ func (c *chain) subjects(own bool, names ...string) []subject {
 		}
 	}
 	subjects[0].thorough = true
-	for _, id := range holds { // simulations need a hold that is open
+	for _, id := range holds { // prefer an open hold, so that operations on it can be simulated
 		state, _, _ := c.Backend().StateAt(c.Height())
 		if must(state.Get(ledger.KeyHold(id))) != nil {
 			subjects[0].hold = id

@@ -22,7 +22,7 @@ import (
 
 const liveStream = "GET " + api.Prefix + "/events"
 
-// subscriptionKinds has the policies of each method that starts a subscription.
+// subscriptionKinds lists the access policy of each kind of subscription, by subscribe method.
 var subscriptionKinds = map[string]map[string]apikey.Policy{
 	"ledger_subscribe": native.SubscriptionPolicies(),
 	"eth_subscribe":    eth.SubscriptionPolicies(),
@@ -72,7 +72,7 @@ func (tb *tables) patternOf(target string) string {
 	return pattern
 }
 
-// restricted reports whether the answer to a bound key depends on the arguments and on the key's accounts.
+// restricted reports whether the policy limits an account-bound API key to data about its own accounts.
 func restricted(p apikey.Policy) bool { return p == apikey.Checked || p == apikey.Filtered }
 
 // calls returns requests that use the identifiers in s. If s.thorough is set, they cover every non-streaming endpoint.

@@ -16,7 +16,7 @@ type probe struct {
 	sender string
 	op     ledger.Operation
 	pays   bool // the target account receives funds or an allowance
-	spent  bool // use nonce 0, which a secret transaction has spent
+	spent  bool // use nonce 0, which was already spent by a transaction hidden from the customer
 }
 
 // probes returns transactions that spend from, pay or otherwise act on the account or hold in s.
@@ -44,7 +44,7 @@ func (c *chain) probes(s subject) []probe {
 		{sender: s.name, op: &ledger.SetKeys{}},
 		{sender: member, op: &ledger.CloseAccount{Account: account}},
 		{sender: issuer, op: &ledger.Clawback{Asset: c.bond, From: account, To: address(issuer), Amount: one, Reason: 1}},
-		// The customer is the issuer of this asset, but its key is not bound to the asset's holders.
+		// The customer issues this asset, but its API key must still not reveal the balances of other holders.
 		{sender: savings, op: &ledger.Clawback{Asset: c.points, From: account, To: address(supplier), Amount: one, Reason: 1}},
 		{sender: savings, op: &ledger.Redeem{Asset: c.points, From: account, Amount: one}},
 	}
@@ -111,7 +111,8 @@ func (c *chain) signed(s subject, form func(*ledger.Tx) any) (list []argument) {
 		if p.sender == savings {
 			forger = savings
 		}
-		// An issuer's clawback needs no other signature, and is accepted only if the holder has the amount.
+		// A clawback by the issuer is fully signed, so its result may legitimately reveal whether the holder has the
+		// amount.
 		_, clawback := p.op.(*ledger.Clawback)
 		add(c.sign(c.body(p), forger), knowledge{pays: p.pays, signed: clawback && p.sender == savings})
 	}

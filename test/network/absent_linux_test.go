@@ -17,7 +17,7 @@ import (
 
 // Validator 3 has a round-trip time of 300 ms, and connects only to validator 2, which acts like a sentry node. Under
 // load, its votes arrive too late to be included in any commit. It must still get to propose once it is online.
-func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
+func TestOfflineValidatorIsSkippedAsProposerUntilItReturns(t *testing.T) {
 	t.Parallel()
 	const far, relay = 3, 2
 	n := New(t, 4, Options{

@@ -75,7 +75,7 @@ func TestNodeEnforcesTLSAndAPIKeysAndReloadsThemOnSIGHUP(t *testing.T) {
 	})
 	defer b.Close()
 
-	// Check the command line and the container's health check.
+	// Check that tally commands, including the container's health check, work with TLS and API keys.
 	write(t, filepath.Join(home, "ca.pem"), string(a.PEM))
 	write(t, filepath.Join(home, "secret"), secrets["bank-a"]+"\n")
 	for _, c := range []struct {

@@ -280,7 +280,7 @@ func (s *totalLoss) continueWithoutLostBlocks(next int64) {
 		})
 	}
 	if len(paused) < 2 {
-		return // the other validators have a quorum, and their blocks end the voting pause
+		return // the other validators formed a quorum, so a paused validator resumes voting automatically
 	}
 	for _, i := range paused {
 		s.Stop(i)

@@ -158,7 +158,7 @@ func (d *recoveryDrill) runThroughDelay(started time.Time, oldKeys ledger.Author
 	d.runUntil(effect)
 }
 
-// watch checks that the member's operator can see the recovery, and the allowance that it will revoke.
+// watch checks that the runbook's commands show the pending admin key recovery, and the allowance that it will revoke.
 func (d *recoveryDrill) watch(effect time.Time) {
 	d.t.Helper()
 	const doctorFindings = 10 // the exit code of `tally doctor` when it finds problems

@@ -36,8 +36,8 @@ func TestPaymentAfterAChainHaltGetsAFreshBlockTime(t *testing.T) {
 			n.WaitHeight(last, n.payAndWait(last, 0).Height+1)
 			c.halt(n)
 			halted := time.Now()
-			// Stay halted for longer than the heartbeat interval plus the proposer's 2 s margin, with 1
-			// s extra for rounding.
+			// Stay halted until the last block time counts as stale: the heartbeat interval, plus the proposer's
+			// two-second margin, plus one second for rounding.
 			time.Sleep(heartbeat + 3*time.Second)
 			c.resume(n)
 			if r := n.payAndWait(last, 1); int64(r.BlockTime) <= halted.Unix() {

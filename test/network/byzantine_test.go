@@ -53,8 +53,8 @@ func TestValidatorsRejectInvalidBlocksOfAByzantineProposer(t *testing.T) {
 		Config: func(_ int, c *config.Config) {
 			slowBlocks(0, c)
 			c.Log.Format = "json"
-			// A late block is rejected without validation. A long timeout prevents that, and does not delay the
-			// rejection of invalid blocks.
+			// A proposal that arrives after this timeout is rejected without being validated, so use a long timeout.
+			// Invalid blocks are still rejected immediately.
 			c.Consensus.TimeoutPropose = 5 * time.Second
 		},
 	})

@@ -29,7 +29,7 @@ func serve(t *testing.T, respond func(body string) (status int, answer string)) 
 	return newClient(strings.TrimPrefix(server.URL, "http://"), nil)
 }
 
-func TestCallReturnsRawResult(t *testing.T) {
+func TestRPCClientReturnsTheResultAsRawJSON(t *testing.T) {
 	client := serve(t, func(body string) (int, string) {
 		const want = `{"jsonrpc":"2.0","id":0,"method":"ledger_getBlock","params":[7]}`
 		if body != want {
@@ -43,7 +43,7 @@ func TestCallReturnsRawResult(t *testing.T) {
 	}
 }
 
-func TestCallFailsOnErrorOrMalformedResponse(t *testing.T) {
+func TestRPCClientFailsOnAnErrorOrMalformedResponse(t *testing.T) {
 	for name, c := range map[string]struct {
 		status int
 		answer string
@@ -64,7 +64,7 @@ func TestCallFailsOnErrorOrMalformedResponse(t *testing.T) {
 	}
 }
 
-func TestCallAllFailsOnInvalidBatchResponse(t *testing.T) {
+func TestRPCClientFailsOnAnInvalidBatchResponse(t *testing.T) {
 	for name, answer := range map[string]string{
 		"too few":       `[{"id":0,"result":1}]`,
 		"too many":      `[{"id":0,"result":1},{"id":1,"result":1},{"id":1,"result":1}]`,
@@ -81,7 +81,7 @@ func TestCallAllFailsOnInvalidBatchResponse(t *testing.T) {
 	}
 }
 
-func TestCallAllBatchesRequestsAndOrdersResponses(t *testing.T) {
+func TestRPCClientReturnsBatchResultsInRequestOrder(t *testing.T) {
 	batches := 0
 	client := serve(t, func(body string) (int, string) {
 		batches++
@@ -188,7 +188,7 @@ func TestLoadGeneratorToleratesOnlyTransientErrors(t *testing.T) {
 	}
 }
 
-func TestRoundCountFollowsShortModeAndCampaignPercent(t *testing.T) {
+func TestIterationCountDependsOnTheShortFlagAndTheEnvironment(t *testing.T) {
 	if testing.Short() {
 		if got := Rounds(t, 3, 5, 100); got != 3 {
 			t.Errorf("short: %d", got)
@@ -203,7 +203,7 @@ func TestRoundCountFollowsShortModeAndCampaignPercent(t *testing.T) {
 	}
 }
 
-func TestRandomIsReproducibleFromSeed(t *testing.T) {
+func TestSameSeedProducesTheSameRandomNumbers(t *testing.T) {
 	t.Setenv("CAMPAIGN_SEED", "7")
 	if a, b := Random(t).Uint64(), Random(t).Uint64(); a != b {
 		t.Errorf("the same seed gave %d and %d", a, b)

@@ -70,13 +70,13 @@ func (s *scenario) neverSent(call gatewayCall) *response {
 	return nil
 }
 
-// noFunds makes a new payment fail before it is signed.
+// noFunds is a gateway script that reports an insufficient balance, so that the client fails before it signs a payment.
 var noFunds = replyTo("ledger_simulate", resultReply(wire.Simulation{Status: "refused",
 	Code: uint32(ledger.CodeInsufficientBalance), Authorisers: []wire.Authority{}, Events: []wire.Event{}}))
 
-// payWithLostStore deletes the idempotency store and repeats the payment. On a slow machine, the client may time out on
-// the node that knows the earlier payment. The gateways must use noFunds, so that the client then fails instead of
-// paying twice, and this function can retry.
+// payWithLostStore deletes the idempotency store and repeats the payment. On a slow machine, the client's search for the
+// earlier payment can time out. Callers must therefore use the noFunds script: the client then fails instead of paying
+// twice, and this function tries again.
 func (s *scenario) payWithLostStore(nodes func() []string) (answer clientAnswer) {
 	for range triesForOptionalAnswer {
 		s.loseStore()

@@ -223,7 +223,7 @@ var clientScenarios = []struct {
 		freeze()
 		s.elsewhere(s.call)
 		s.expectBalance(funds-scenarioAmount, frozen, s.node.URL())
-		s.expectBalance(funds, frozen) // a stale answer is better than none
+		s.expectBalance(funds, frozen) // if only the lagging node is available, the client returns its stale balance
 	}},
 }
 

@@ -171,7 +171,8 @@ func (s *scenario) expectUnknownAfter(reply *response) {
 	}
 }
 
-// laggingNode returns the URL of a gateway. After freeze, the gateway says that it is behind, and repeats its earlier answers.
+// laggingNode starts a proxy that simulates a lagging node. After freeze is called, the proxy reports that it is catching
+// up, and replays its earlier responses.
 func (s *scenario) laggingNode() (url string, freeze func()) {
 	var frozen atomic.Bool
 	var answers sync.Map

@@ -13,7 +13,7 @@ import (
 )
 
 // Every validator, including the affected one, warns about a wrong clock. No correct clock is reported.
-func TestAllValidatorsWarnAboutOneValidatorsWrongClock(t *testing.T) {
+func TestAllValidatorsWarnIfOneOfThemHasAWrongClock(t *testing.T) {
 	t.Parallel()
 	const wrong = 2
 	n := New(t, 4, Options{Program: map[int][]string{wrong: {buildWrongClock(t), "start"}}})
@@ -24,9 +24,9 @@ func TestAllValidatorsWarnAboutOneValidatorsWrongClock(t *testing.T) {
 	n.onlyClocksNamed(wrong)
 }
 
-// All clocks run ahead and are then corrected, which leaves the latest blocks too far in the future. Validators that
-// have those blocks must report when the chain will resume. A validator that lacks them exits, and must catch up after a
-// single restart at the reported time.
+// All validators' clocks run ahead and are then corrected, so the latest blocks have timestamps in the future. Validators
+// that have those blocks must report when the chain will resume. A validator that lacks the blocks exits, and must catch
+// up when it is restarted at the reported time.
 func TestChainResumesAfterFastClocksAreCorrected(t *testing.T) {
 	if !InCampaign() {
 		t.Skip("the chain waits for minutes: only a campaign (scripts/campaign) does")

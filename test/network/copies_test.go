@@ -110,7 +110,7 @@ func (n *Network) loseDisk(i int) {
 	}
 }
 
-// forgetEarly shortens the evidence age in a genesis document to a few seconds.
+// forgetEarly edits a genesis file so that double-signing evidence expires within seconds, which allows early pruning.
 func forgetEarly(t *testing.T, file string) {
 	t.Helper()
 	document, err := os.ReadFile(file)

@@ -101,7 +101,7 @@ func TestStandaloneExplorerSurvivesKillsAndNodeOutages(t *testing.T) {
 	t.Run("another network's database", func(t *testing.T) { otherNetwork(t, n, e.db, second) })
 }
 
-// otherNetwork gives an explorer the database of a different network.
+// otherNetwork checks that the explorer refuses to start on a database that belongs to a different network.
 func otherNetwork(t *testing.T, n *Network, db, url string) {
 	other := openIndex(t, db)
 	if _, err := other.Exec("UPDATE progress SET network_id = 'elsewhere', network_hash = ?", make([]byte, 32)); err != nil {

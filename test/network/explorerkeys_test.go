@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestExplorerThatUsedAPIKeysNeedsAFlagToServeWithoutThem(t *testing.T) {
+func TestDisablingExplorerAuthenticationRequiresAnExplicitFlag(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.StartAll()

@@ -59,8 +59,8 @@ var faults = []fault{
 // meanwhile is the number of transfers that must be committed during a fault that leaves a quorum connected.
 const meanwhile = 50
 
-// underWay is how many blocks may still be committed after a fault starts, from messages already in flight. late is a
-// looser limit that also allows for a validator reporting its height late. A running chain soon exceeds both.
+// These limit how far the reported height may still rise after the chain halts. underWay allows for messages that were in
+// flight when the fault started. late also allows for a validator that is slow to report its height.
 const underWay, late = 3, 20
 
 // Under load, hosts are partitioned, lose packets and connections, change address and pause. After each fault the

@@ -72,7 +72,7 @@ func TestHonestNodesWithstandAByzantinePeer(t *testing.T) {
 
 // This tests the harness. StartFaulty must retry if CometBFT times out waiting for the Byzantine node's remote signer.
 // The signer must also reconnect after the node is killed.
-func TestHarnessRestartsAByzantineNodeIfItsSignerIsLate(t *testing.T) {
+func TestHarnessRestartsAByzantineNodeIfItsRemoteSignerTimesOut(t *testing.T) {
 	t.Parallel()
 	n := New(t, 1, Options{})
 	n.Corrupt(0, 1, byzantine.Member{}, 1)

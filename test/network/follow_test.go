@@ -30,7 +30,7 @@ type told struct {
 	notices []wire.Notice
 }
 
-// take records a notice. Duplicates are allowed only if `again` is true.
+// take records a subscription notification. Duplicates are allowed only if `again` is true.
 func (s *told) take(n wire.Notice, again bool) error {
 	if n.Block == nil && n.Own == nil && n.Receipt == nil {
 		return nil
@@ -82,14 +82,14 @@ func (s *told) mortal(ctx context.Context, t testing.TB, urls []string, kind str
 	}
 }
 
-// hooked configures a validator's webhook. The receiver fails occasionally, and records the notices that it accepts.
+// hooked configures a webhook for validator i. Its receiver fails some deliveries on purpose, and records the others.
 func (s *told) hooked(t testing.TB, n *Network, i int) {
 	secret := []byte("0123456789abcdef0123456789abcdef")
 	count := 0
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			return // the node died
+			return // the node was killed during the delivery
 		}
 		var d webhooktest.Delivery
 		if err := webhooktest.Verify(secret, body, r.Header.Get(webhook.HeaderSignature), time.Now(), time.Hour); err != nil {
@@ -127,7 +127,7 @@ type followers struct {
 	stop                             func()
 }
 
-// start subscribes from the genesis, through the validators at urls.
+// start opens the subscriptions on the validators at urls. Each one starts at block 0.
 func (f *followers) start(t testing.TB, urls []string, random *rand.Rand) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
@@ -151,7 +151,7 @@ func (f *followers) start(t testing.TB, urls []string, random *rand.Rand) {
 	}
 }
 
-// verify waits for each follower to catch up, and checks that it received every notice exactly once, in order.
+// verify waits for each subscriber to reach the height, and checks that it got every notification exactly once, in order.
 func (f *followers) verify(t *testing.T, n *Network, height uint64) {
 	t.Helper()
 	want := n.transactions(height)
@@ -208,7 +208,7 @@ func hashesOf(notices []wire.Notice) (hashes []crypto.Hash) {
 	return hashes
 }
 
-// concerning returns the notices that involve an account.
+// concerning returns the subscription notifications that involve the account.
 func concerning(notices []wire.Notice, account crypto.Address) (out []wire.Notice) {
 	for _, n := range notices {
 		var events []wire.Event

@@ -78,7 +78,7 @@ func (g *faultyGateway) chooseFault(call *gatewayCall) int {
 	case strings.HasPrefix(call.Method, "ledger_sendRaw"):
 		g.submitted[call.Params[0].(string)] = true
 	case call.Method != "ledger_getOutcome" && call.Method != "ledger_getTransaction":
-		// Skip the faults that falsify a reply, because a client cannot detect wrong data such as an asset's details.
+		// Do not falsify the replies to other methods. A client must trust that data, such as an asset's details.
 		oneIn, kinds = 12, corruptReply
 	}
 	if g.random.IntN(oneIn) != 0 {

@@ -60,7 +60,7 @@ func TestAbusiveAPIClientDoesNotDelayOtherCustomers(t *testing.T) {
 		ask("ordinary", &receipt, "ledger_waitReceipt", hash)
 		payments, longest = payments+1, max(longest, int(receipt.Height)-height)
 	}
-	pay() // recent traffic from this member makes the node throttle the other member's payroll
+	pay() // pay once first, because the node throttles the payroll only if another member has recent traffic
 	var payroll []Question
 	for nonce := range 30 {
 		payroll = append(payroll, Ask("ledger_sendRawTransaction", transfer("staff", nonce, 1000)))
@@ -108,7 +108,8 @@ func customerNetwork(t *testing.T) (*Network, map[string]*Client) {
 			c.State, c.Admission = config.Default().State, config.Default().Admission
 			c.RPC.KeysFile, c.P2P.Peers = "keys.toml", nil
 			c.Consensus.TimeoutCommit = 250 * time.Millisecond
-			// If a block takes longer than the heartbeat, as on a slow machine, empty blocks follow to update the block time.
+			// Use a long heartbeat interval. Otherwise, a slow machine would insert empty blocks, which would count as
+			// delay.
 			c.Consensus.HeartbeatInterval = time.Minute
 		},
 	})

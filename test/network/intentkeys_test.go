@@ -50,9 +50,8 @@ func buildTypeScript(t *testing.T) bool {
 	return true
 }
 
-// useKey makes the intent pay with an idempotency key and a dedicated idempotency store. If that store is never
-// deleted or rolled back, there is a one in three chance that a second machine shares it and makes the same
-// payment concurrently.
+// useKey gives the payment an idempotency key and a dedicated idempotency store. One time in three, a second machine
+// shares the store and makes the same payment concurrently. Stores that the test deletes or rolls back are never shared.
 func (in *intent) useKey(store string, call keyedCall, other *machine) {
 	in.store = client.DirectoryStore(store)
 	machines := []*machine{in.machine}

@@ -16,8 +16,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// storeLosses deletes idempotency stores and restores them from earlier backups, within the limits that docs/PAYMENTS.md
-// states: the senders use one node, which is up to date and has every block, and no two calls with one key overlap.
+// storeLosses simulates lost idempotency stores, by deleting them or rolling them back. docs/PAYMENTS.md promises no
+// double payment after such a loss under two conditions, which the test meets: senders use one up-to-date node that has
+// every block, and calls with the same idempotency key never overlap.
 type storeLosses struct {
 	network  *ledger.Network
 	node     *client.Client
@@ -54,8 +55,8 @@ func (l *storeLosses) strike(ctx context.Context, in *intent) error {
 	return nil
 }
 
-// deliver resubmits a transaction until the node accepts it or it becomes permanently invalid. This ensures that a copy
-// delayed in the gateway cannot surprise a client that has lost its idempotency store.
+// deliver resubmits a transaction until the node accepts it or it becomes permanently invalid. Otherwise, a copy delayed
+// in the gateway could arrive after the client has lost its idempotency store and paid again.
 func (l *storeLosses) deliver(ctx context.Context, raw []byte) error {
 	tx, code := ledger.Decode(l.network, raw)
 	if code != ledger.Applied {

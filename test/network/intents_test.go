@@ -37,7 +37,7 @@ const (
 const (
 	intentAccounts = 4 // the number of paying accounts; the last account runs out of money
 	intentSenders  = 40
-	keyedSenders   = 12 // concurrent senders with idempotency keys; few, because most start a process
+	keyedSenders   = 12 // the number of concurrent senders with idempotency keys; low, because most spawn a process
 	intentGroup    = 8  // the number of identical payments in a group
 )
 
@@ -185,8 +185,8 @@ func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []
 		if in.account == intentAccounts-1 {
 			in.leg.Amount, in.tries = ledger.NewAmount(funds/uint64(count/6)), 1
 		}
-		// Two machines could build the same unsigned transaction with the same nonce, which would count as one payment.
-		// Drafts therefore get a different reference for each machine and client.
+		// Payments that start as an unsigned draft get a different reference for each machine and client. Otherwise, two
+		// machines could build identical transactions, which the ledger would apply only once.
 		switch kind := random.IntN(30); {
 		case kind < 4:
 			in.send = (*intent).payByCommand
@@ -217,8 +217,8 @@ func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, m
 	}
 }
 
-// runIntents sends all intents. Meanwhile the lagging node is alternately cut off from
-// its peers, serving a stale state, and reconnected.
+// runIntents makes all the planned payments. Meanwhile, it repeatedly disconnects one node from its peers, so that the
+// node serves stale state.
 func (n *Network) runIntents(intents []*intent) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
@@ -258,8 +258,8 @@ func (n *Network) runIntents(intents []*intent) {
 	}
 }
 
-// checkIntents matches the reported successes one to one with the payee's history, and
-// returns their number.
+// checkIntents checks that the payee's history has exactly the payments that were reported as paid, and returns their
+// number.
 func checkIntents(t *testing.T, c *client.Client, intents []*intent) (paid int) {
 	unclaimed := map[crypto.Hash]ledger.Leg{}
 	for item, err := range c.WholeHistory(t.Context(), wire.Subject{Account: &intents[0].leg.To}) {

@@ -48,7 +48,7 @@ type machine struct {
 	checkFailure             func(raw []byte)
 }
 
-// lifetime returns a context that, one time in four, ends early to kill a sender.
+// lifetime returns a context for one payment attempt. One time in four it expires early, to simulate a killed sender.
 func (in *intent) lifetime(ctx context.Context) (context.Context, context.CancelFunc) {
 	if in.random.IntN(4) == 0 {
 		return context.WithTimeout(ctx, time.Duration(1+in.random.IntN(1<<(4+in.random.IntN(8))))*time.Millisecond)
@@ -119,7 +119,7 @@ func (in *intent) draftInGo(ctx context.Context) (*wire.Receipt, error) {
 	})
 }
 
-// The exit codes on which senders act.
+// The exit codes of a payment command. exitKilled means that the test killed the process.
 const (
 	exitKilled      = -1
 	exitPaid        = 0

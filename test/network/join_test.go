@@ -46,7 +46,8 @@ func TestJoin(t *testing.T) {
 		n.Start(lost)
 		n.Until("the join reaches or skips: "+step, func() error {
 			n.mustRun(lost, step)
-			// The previous process may have restored the snapshot before it was killed.
+			// Also accept "node started": this step is skipped if the previous, killed process had already restored the
+			// snapshot.
 			if log := n.Log(lost); !strings.Contains(log, step) && !strings.Contains(log, "node started") {
 				return errors.New("it has not")
 			}

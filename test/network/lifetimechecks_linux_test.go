@@ -60,7 +60,7 @@ func (l *lifetime) needsEveryVote() bool { return len(l.members) <= 3 }
 func (l *lifetime) checkProgress() {
 	l.t.Helper()
 	if !l.needsEveryVote() {
-		next := l.Height() + 1 // this block may still have the missing validator's vote
+		next := l.Height() + 1 // ignore the next block, for which the stopped validator may already have voted
 		l.Until("payments continue without one validator", func() error { return l.payments.paidAbove(next) })
 	}
 }

@@ -48,8 +48,8 @@ type step struct {
 	who       int
 
 	several   []int         // the validators that lose their volumes together
-	early     bool          // an admitted node starts before the vote
-	snapshot  bool          // an admitted node starts with tally join
+	early     bool          // the new member's node starts before the vote that admits it
+	snapshot  bool          // the new member's node starts from a snapshot, with `tally join`
 	backup    int           // the index of the backup to restore; 0 is the organisation's oldest
 	newVolume bool          // a recovering node has lost its home directory, including the last-sign state
 	late      time.Duration // how long the peers stay paused after the recovering node starts
@@ -73,8 +73,9 @@ func (s step) String() string {
 	return text
 }
 
-// shortLifetime is the fixed plan for normal test runs. It twice resets the founder to data in which the founder is the
-// only validator. It also recovers validators back to back, while the quorum needs all the other validators.
+// shortLifetime is the fixed sequence of operator procedures for normal test runs. It twice resets the founding validator
+// to data from when it was the only validator. It also recovers several validators in quick succession, while every other
+// validator is needed for a quorum.
 var shortLifetime = []step{
 	{procedure: admitMember, who: 1},
 	{procedure: emptyVolume, who: founder, newVolume: true, late: 3 * time.Second},

@@ -136,7 +136,7 @@ func (l *lifetime) waitRecovered(hasLastSignState bool, validators ...int) {
 // last-sign state. It does not repeat a remedy that had no effect.
 func (l *lifetime) followAdvice(who int, r *recovering) {
 	pending := l.WaitHeight(who, 0).Height + 1
-	report, _ := l.Monitor(who, "/readyz") // /readyz returns an error status while voting is paused
+	report, _ := l.Monitor(who, "/readyz") // ignore the expected error status; only the response body matters
 	says := func(text string) bool { return strings.Contains(string(report), text) && l.allAt(pending-1) }
 	switch {
 	case !r.resumed && says(fmt.Sprintf("voting is paused at height %d until", pending)) && l.stopBefore(who, pending):

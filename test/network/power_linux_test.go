@@ -64,8 +64,8 @@ func busyStorage(t *testing.T) func(int, *config.Config) {
 	}
 }
 
-// cut cuts the power of running validators after the first of them has made a random number of disk operations, below
-// `within`. Only the first validator's writes can be reordered, because reordering may pause voting
+// cut cuts the power of the given validators once validators[0] has made a random number of disk operations, fewer than
+// `within`. Unsynced writes are reordered only on validators[0], because reordering can make a validator pause voting
 // (docs/decisions/0027).
 func (g *grid) cut(within int, loss Loss, validators ...int) {
 	g.t.Helper()
@@ -249,7 +249,8 @@ func TestPowerCutAfterWALRotationKeepsSyncedRecords(t *testing.T) {
 	n := New(t, 1, Options{})
 	g, head := newGrid(n, Random(t)), n.Home(0).ConsensusLogFile()
 	n.StartAll()
-	// CometBFT reopens the file every second, so this has the effect of a rotation without 10 MiB of traffic.
+	// Simulate a WAL rotation by renaming the file, which CometBFT recreates within a second. A real rotation needs 10
+	// MiB.
 	if err := os.Rename(head, head+".000"); err != nil {
 		t.Fatal(err)
 	}

@@ -17,8 +17,8 @@ import (
 // has a quorum without it.
 const copied = 1
 
-// copyCuts cuts the power while a validator's data is copied or restored. Each method starts and ends with the
-// validator running.
+// copyCuts tests power cuts during backups, archives, snapshots, joins and restores. The validator is running before and
+// after each of these cases.
 type copyCuts struct {
 	*grid
 	home, backup, archive string

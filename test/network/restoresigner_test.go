@@ -18,7 +18,7 @@ import (
 
 // After a restore, a sole validator must pause voting even if its signer is configured through CometBFT's
 // priv_validator_laddr.
-func TestRestorePausesVotingWithAnExternalSigner(t *testing.T) {
+func TestRestoredValidatorPausesVotingEvenWithAnExternalSigner(t *testing.T) {
 	t.Parallel()
 	s := totalLoss{installation: &installation{Network: New(t, 1, Options{})}}
 	s.StartAll()

@@ -245,7 +245,7 @@ func secondProcess(t *testing.T, n *Network) {
 
 // A validator that cannot write its last-sign state must exit with an error, and must resume once the
 // file is writable again.
-func TestConsensusFailureEndsProcess(t *testing.T) {
+func TestValidatorExitsIfItCannotWriteItsLastSignState(t *testing.T) {
 	t.Parallel()
 	n := New(t, 4, Options{Config: slowBlocks})
 	n.StartAll()

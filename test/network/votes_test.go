@@ -20,8 +20,8 @@ func TestValidatorWithStaleOrClonedDataNeverDoubleSigns(t *testing.T) {
 	t.Parallel()
 	const copied = 3
 	n := New(t, 4, Options{Config: slowBlocks, Power: func(i int) uint64 {
-		// With these powers, the other three validators have just enough for a quorum. CometBFT still considers the
-		// fourth essential, so it skips block sync and lets that validator vote immediately.
+		// With these voting powers, validators 0 to 2 just form a quorum. CometBFT nevertheless assumes that the chain
+		// cannot advance without validator 3, so that validator skips block sync and votes as soon as it starts.
 		if i == copied {
 			return 1_500_001
 		}

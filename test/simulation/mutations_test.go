@@ -64,7 +64,7 @@ func (m mutation) apply(t *testing.T) map[string]string {
 	return texts
 }
 
-func TestEveryMutationStillAppliesToTheSource(t *testing.T) {
+func TestEveryMutationTestingPatchStillMatchesTheSourceCode(t *testing.T) {
 	for _, m := range readMutations(t) {
 		t.Run(m.Name, func(t *testing.T) {
 			if len(m.apply(t)) == 0 || (m.Failure == "") == (m.Test == "") {

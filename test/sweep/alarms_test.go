@@ -89,7 +89,8 @@ func (n *testnet) examine(ctx context.Context, i int) error {
 	}
 	for _, f := range report.Findings {
 		deserved := f.Severity == doctor.Warning && strings.Contains(f.Problem, memberName(faulty)) && !n.namesHonest(f.Problem)
-		// A history warning does not name the peer. If the peer is honest, checkRecords detects that in the log.
+		// A warning about diverging history does not name the peer, so tolerate it here. checkRecords searches the log
+		// for warnings about honest peers.
 		diverged := f.Severity == doctor.Warning && f.Check == "history"
 		if !deserved && !diverged && f.Check != "disk" {
 			return fmt.Errorf("the doctor finds at %s: %s", memberName(i), f.Problem)

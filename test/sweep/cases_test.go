@@ -10,7 +10,7 @@ import (
 	tmp2p "github.com/cometbft/cometbft/proto/tendermint/p2p"
 )
 
-func TestCasesHaveDistinctNames(t *testing.T) {
+func TestGeneratedTestCasesHaveUniqueNames(t *testing.T) {
 	seen, counts := map[string]bool{}, map[string]int{}
 	for _, c := range Cases() {
 		if seen[c.Name] {

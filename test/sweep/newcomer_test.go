@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
-// newcomer implements the Newcomer interface. It uses the replica as the new node that syncs or joins
+// newcomer implements the Newcomer interface with the test network's replica, which syncs blocks or downloads a snapshot
 // from the faulty peer.
 type newcomer struct{ *testnet }
 

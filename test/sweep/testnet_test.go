@@ -61,7 +61,7 @@ type testnet struct {
 	logRead   [replica + 1]int // the bytes of each log that were checked
 	checks    int
 	proposals uint64
-	started   bool // the replica was started, and has not been checked
+	started   bool // whether the replica was started since the last check of its state
 	joined    bool // the replica's data comes from a snapshot
 }
 

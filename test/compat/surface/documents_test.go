@@ -17,7 +17,7 @@ import (
 var strictly = []string{"ReceiptProof", "FullReceiptProof"}
 
 // The current API is compatible with each release's OpenRPC document.
-func TestJSONRPCStays(t *testing.T) {
+func TestJSONRPCSchemaStaysCompatibleWithEarlierReleases(t *testing.T) {
 	// The tests of package rpc check that this file matches the node's responses.
 	now, err := os.ReadFile("../../../rpc/openrpc.json")
 	if err != nil {
@@ -43,7 +43,7 @@ func compareOpenRPC(old, now object) []string {
 		}
 		changes = append(changes, c.method(name, before[name], after[name])...)
 	}
-	// No method returns a Notice, so it is compared separately.
+	// Notice is the schema of subscription notifications. No method returns it, so it needs a separate comparison.
 	changes = append(changes, c.compare("Notice", in(old, "components", "schemas", "Notice"), in(now, "components", "schemas", "Notice"), received, false)...)
 	errors, today := in(old, "components", "errors"), in(now, "components", "errors")
 	for _, key := range slices.Sorted(maps.Keys(errors)) {
@@ -118,7 +118,7 @@ func unique(changes []string) []string {
 }
 
 // The current API is compatible with each release's OpenAPI document.
-func TestRESTStays(t *testing.T) {
+func TestRESTSchemaStaysCompatibleWithEarlierReleases(t *testing.T) {
 	now := api.New(api.Options{Version: "dev"}).Document()
 	checkReleases(t, REST, func(r released.Release) []string {
 		return compareOpenAPI(decode(t, string(baseline(t, r, "openapi.json"))), decode(t, string(now)))

@@ -16,7 +16,7 @@ import (
 // The encodings of addresses, digests, bodies, results, ledger records and member cards must not change. Their
 // packages' golden files can be regenerated, so this test compares those files with each release's. Lines may only
 // be added.
-func TestGoldenFilesKeepReleasedLines(t *testing.T) {
+func TestGoldenFilesStillContainEveryLineFromEarlierReleases(t *testing.T) {
 	checkReleases(t, Formats, func(r released.Release) []string { return changedGoldenFiles(t, r) })
 }
 
@@ -61,7 +61,7 @@ func lostLines(name string, old, now []byte) []string {
 	return slices.DeleteFunc(lines(old), func(line string) bool { return slices.Contains(there, line) })
 }
 
-func TestLostLinesReportsChangedButNotAddedLines(t *testing.T) {
+func TestComparisonOfGoldenFilesReportsChangedLinesButAllowsNewOnes(t *testing.T) {
 	for _, c := range []struct {
 		name, old, now string
 		lost           int

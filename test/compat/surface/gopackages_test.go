@@ -85,7 +85,7 @@ func cryptoPackages(t *testing.T, tree fs.FS) []string {
 }
 
 // Programs that use the released packages must compile with the current ones.
-func TestGoPackagesStayCompatible(t *testing.T) {
+func TestPublicGoPackagesStayCompatibleWithEarlierReleases(t *testing.T) {
 	importers := map[released.Release]*sourceImporter{}
 	var paths []string
 	for _, r := range released.All {
@@ -173,7 +173,7 @@ func (r *sourceImporter) Import(importPath string) (*types.Package, error) {
 		if p := r.others[importPath]; p != nil {
 			return p, nil
 		}
-		// Only function bodies can need this import, and they are not checked.
+		// Return an empty stub package. Only function bodies use this import, and they are not type-checked.
 		p := types.NewPackage(importPath, path.Base(importPath))
 		p.MarkComplete()
 		return p, nil

@@ -77,7 +77,7 @@ func delivery(t *testing.T) object {
 		body, _ := io.ReadAll(r.Body)
 		select {
 		case got <- request{r.Header, body}:
-		default: // a retry after a slow response
+		default: // ignore a repeated delivery, which a slow response can cause
 		}
 	}))
 	defer receiver.Close()
@@ -151,8 +151,8 @@ func events(t *testing.T) object {
 	return seen
 }
 
-// view reads a server-sent event stream until it ends or three kinds of event have been seen. It calls `block` for each
-// block event. By then, the hub has always read its initial status.
+// view reads server-sent events into `seen`, until the stream ends or three kinds of event have arrived. It calls `block`
+// for each block event. The server has read its initial status by then, so `block` can trigger a status change.
 func view(t *testing.T, ctx context.Context, address string, seen object, block func()) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -210,7 +210,7 @@ func columns(t *testing.T) string {
 	return string(head)
 }
 
-func TestWebhooksStreamsAndExportsStayCompatible(t *testing.T) {
+func TestFormatsOfWebhooksLiveEventsAndCSVExportsStayBackwardCompatible(t *testing.T) {
 	now := samples(t)
 	checkReleases(t, Messages, func(r released.Release) []string {
 		return missing("", decode(t, string(baseline(t, r, "samples.json"))), now)

@@ -31,8 +31,8 @@ type comparison struct {
 	found  map[string][]string // the changes of each component
 }
 
-// compare lists the breaking changes in the current schema. `place` names the value in messages. Within a component
-// it starts with the component's name, so that each change is reported once.
+// compare lists the breaking changes between the schemas old and now. `place` is the value's path, for use in messages.
+// Paths inside a shared component start at that component, so that each change is reported once.
 func (c *comparison) compare(place string, old, now any, d direction, strict bool) []string {
 	name, was := resolve(c.old, old)
 	other, is := resolve(c.now, now)
@@ -88,7 +88,7 @@ func (c *comparison) values(place string, old, now object, d direction, strict b
 	return append(c.plain(place, oldRest, newRest, d, strict), c.choices(place, was, is, d, strict)...)
 }
 
-// alternatives splits a schema into its alternatives. A list of types also counts as alternatives.
+// alternatives splits a schema into its common constraints and its alternatives (anyOf, oneOf or a list of types).
 func alternatives(schema object) (rest object, list []any) {
 	for _, keyword := range []string{"anyOf", "oneOf"} {
 		if list, ok := schema[keyword].([]any); ok {
@@ -109,8 +109,8 @@ func alternatives(schema object) (rest object, list []any) {
 	return object{}, list
 }
 
-// choices compares alternatives. Each old alternative of a request must match a current one, and each current
-// alternative of a response must match an old one.
+// choices compares two lists of anyOf or oneOf alternatives. In a request, each old alternative must still be accepted.
+// In a response, each current alternative must match an old one.
 func (c *comparison) choices(place string, was, is []any, d direction, strict bool) []string {
 	var changes []string
 	each := was
@@ -124,7 +124,7 @@ func (c *comparison) choices(place string, was, is []any, d direction, strict bo
 		verb = "may now be"
 	}
 	for _, one := range each {
-		var nearest []string // the changes in the corresponding alternative
+		var nearest []string // the breaking changes in the alternative with the same component name, if any
 		fits := slices.ContainsFunc(others, func(other any) bool {
 			old, now := one, other
 			if d == received {
@@ -163,7 +163,7 @@ func (c *comparison) plain(place string, old, now object, d direction, strict bo
 	say := func(format string, values ...any) {
 		changes = append(changes, place+": "+fmt.Sprintf(format, values...))
 	}
-	// For compatibility, every value that is valid under narrow must also be valid under wide.
+	// The change is compatible if the schema `wide` accepts every value that the schema `narrow` accepts.
 	narrow, wide := old, now
 	if d == received {
 		narrow, wide = now, old
@@ -175,7 +175,8 @@ func (c *comparison) plain(place string, old, now object, d direction, strict bo
 	}
 	for _, keyword := range []string{"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "minProperties", "maxProperties"} {
 		lower := strings.HasPrefix(keyword, "min")
-		// In responses only numeric bounds matter, because clients' types limit numbers but not lengths.
+		// In responses, ignore changed length limits. A larger number can overflow a client's type, but a longer string
+		// or list cannot.
 		limit, has := wide[keyword].(float64)
 		value, bounded := narrow[keyword].(float64)
 		if has && (d == sent || strings.HasSuffix(keyword, "imum")) && (!bounded || lower && value < limit || !lower && value > limit) {
@@ -276,7 +277,8 @@ func decode(t testing.TB, text string) object {
 	return o
 }
 
-// Each case has the expected message for each direction. An empty message means that the change is compatible.
+// Each case lists the message expected if the schema describes a request, and if it describes a response. An empty
+// message means that the change is compatible.
 func TestBreakingSchemaChangesAreDetected(t *testing.T) {
 	const components = `"components":{"schemas":{
 		"Name":{"type":"string","maxLength":5},

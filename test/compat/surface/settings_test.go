@@ -24,7 +24,7 @@ import (
 
 // Each old release's settings must load to the same values, whether they come from a file, the
 // defaults or the environment.
-func TestReleasedSettingsKeepTheirMeaning(t *testing.T) {
+func TestSettingsOfEarlierReleasesStillLoadToTheSameValues(t *testing.T) {
 	checkReleases(t, Settings, func(r released.Release) (changes []string) {
 		// A subtest, so that one release's environment variables are unset before the next.
 		t.Run(r.Name, func(t *testing.T) { changes = changedSettings(t, r) })
@@ -115,7 +115,7 @@ func flat(t *testing.T, text []byte) map[string]any {
 	return found
 }
 
-func TestReleasedKeyAndWebhookFilesKeepTheirMeaning(t *testing.T) {
+func TestAPIKeyAndWebhookFilesOfEarlierReleasesLoadToTheSameValues(t *testing.T) {
 	var changes []string
 	hash := apikey.HashOf("a secret")
 	keys, err := apikey.Parse(fmt.Appendf(nil, `

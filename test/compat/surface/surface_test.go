@@ -30,7 +30,7 @@ func TestAllowances(t *testing.T) {
 	}
 }
 
-func TestCompatibilityExceptionsDoNotApplyToLaterReleases(t *testing.T) {
+func TestBreakingChangeAllowedForOneReleaseIsReportedForLaterReleases(t *testing.T) {
 	const change = "a: it is gone"
 	table := map[string][]allowance{released.All[1].Name: {{REST, change, "it was wrong"}}}
 	for i, r := range released.All {

@@ -81,7 +81,7 @@ func TestCheckerDetectsVotesThatViolateConsensusRules(t *testing.T) {
 	}
 }
 
-func TestMajorityIsMoreThanTwoThirdsOfThePower(t *testing.T) {
+func TestQuorumRequiresMoreThanTwoThirdsOfTheVotingPower(t *testing.T) {
 	for signers, want := range map[string]report.Kind{"AB": "", "ACD": report.NoMajority} {
 		if got := play(t, signers+" prevote 1/0 x; A precommit 1/0 x", Powers{"A": 4, "B": 3, "C": 1, "D": 1}); got != want {
 			t.Errorf("prevotes of %s: got %q, want %q", signers, got, want)
