@@ -104,8 +104,8 @@ func TestAddressIsDerivedFromAPKIXEncodedPublicKey(t *testing.T) {
 	if got, err := AddressFromPKIX(der); err != nil || got != key.Address() {
 		t.Errorf("%s, %v, want %s", got, err, key.Address())
 	}
-	p256 := strings.Replace(hex.EncodeToString(der), "06052b8104000a", "06052b81040022", 1) // changes the curve to P-384
-	curve, err := hex.DecodeString(p256)
+	p384 := strings.Replace(hex.EncodeToString(der), "06052b8104000a", "06052b81040022", 1) // changes the curve to P-384
+	curve, err := hex.DecodeString(p384)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func makeGolden(t *testing.T) []goldenEntry {
 }
 
 // Every build (32-bit or 64-bit, with or without cgo) must produce the same bytes and recover the same addresses.
-func TestGolden(t *testing.T) {
+func TestGoldenAddressesAndSignaturesAreTheSameInEveryBuild(t *testing.T) {
 	const path = "testdata/golden.json"
 	entries := makeGolden(t)
 	got, err := json.MarshalIndent(entries, "", "  ")

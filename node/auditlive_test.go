@@ -21,7 +21,7 @@ import (
 
 // After a rollback, CometBFT records a different height for the last change of its consensus parameters. The audit must
 // not report that as a difference.
-func TestAuditAfterRollBack(t *testing.T) {
+func TestAuditPassesAfterABlockIsRolledBack(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 1)
 	n.calm()

@@ -18,7 +18,7 @@ import (
 )
 
 // A validator that lost its home can be restored from a backup taken while it was running or stopped.
-func TestBackup(t *testing.T) {
+func TestValidatorIsRestoredFromAnOnlineOrOfflineBackup(t *testing.T) {
 	t.Parallel()
 	const lost = 3
 	net, dir := newTestnetAt(t, 4, ledger.Protocol), filepath.Join(t.TempDir(), "backup")

@@ -63,7 +63,7 @@ func (n *testnet) signs(i int) (signed bool, power uint64) {
 
 // A node that belongs to no member is rejected. Once a governance vote makes its owner a member, the node connects,
 // catches up and validates. When a member is removed, its node is disconnected and the chain continues.
-func TestMembersJoinAndLeave(t *testing.T) {
+func TestNodeIsAcceptedOnlyWhileItsOwnerIsAMember(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	stranger, rejected := n.stranger(), new(sync.Map)

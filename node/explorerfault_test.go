@@ -246,7 +246,7 @@ func (r *relay) cut() {
 }
 
 // A PostgreSQL outage, at startup or later, stops only the explorer's indexing, which resumes afterwards.
-func TestExplorerWithoutPostgreSQL(t *testing.T) {
+func TestExplorerResumesIndexingAfterAPostgreSQLOutage(t *testing.T) {
 	t.Parallel()
 	t.Run("postgres", func(t *testing.T) {
 		d, ok := explorertest.Postgres(t)

@@ -20,7 +20,7 @@ import (
 
 // A faulty proposer puts extreme timestamps, which overflow UnixNano, in its proposal and votes. The next block's time
 // must stay current, even if the commit has only the minimum number of votes.
-func TestExtremeTimesDoNotMoveBlockTime(t *testing.T) {
+func TestExtremeVoteTimestampsDoNotAffectBlockTime(t *testing.T) {
 	f := newFaultyPeer(t)
 	chainID := f.nodes[0].Network().ID
 	for _, at := range []time.Time{

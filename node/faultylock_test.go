@@ -61,7 +61,7 @@ func TestValidatorUnlocksIfAnotherBlockGetsAQuorumInALaterRound(t *testing.T) {
 
 // If the node locks on the same block twice, its proposal must give the later round as POLRound. The earlier round would
 // not unlock a validator that locked on another block in between.
-func TestProposalPOLRoundIsLatestLockedRound(t *testing.T) {
+func TestProposalCitesTheLatestRoundInWhichItsBlockWasLocked(t *testing.T) {
 	f := newFaultyPeer(t)
 	b := f.lockBeforeTwoTurns()
 	f.failRound()

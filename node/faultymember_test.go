@@ -192,7 +192,7 @@ func (f *faultyPeer) proposeLate(variant encodedBlock) {
 
 // A faulty proposer sends the node one encoding of a block, while the other validators commit another with the same hash.
 // The node must fetch and store the committed encoding.
-func TestNodeStoresTheCommittedBlockEncoding(t *testing.T) {
+func TestNodeStoresTheCommittedEncodingOfABlockWithTwoEncodings(t *testing.T) {
 	locks := func(f *faultyPeer, b encodedBlock) {
 		f.propose(b)
 		f.vote(cmtproto.PrevoteType, b.id)
@@ -280,7 +280,7 @@ func TestOversizedMessagesDoNotReachTheWAL(t *testing.T) {
 	}
 }
 
-func TestProposalOfEmptyTransactionsIsNotDecoded(t *testing.T) {
+func TestProposalWithTooManyEmptyTransactionsIsRejectedBeforeDecoding(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.takeTurn()
 	f.propose(f.encode(f.blockOf(make(types.Txs, 100_000))))

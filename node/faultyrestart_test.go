@@ -132,7 +132,7 @@ func TestRestartedNodeStopsWaitingToCommitABlockOfAnotherFork(t *testing.T) {
 	}
 }
 
-func TestReplayedTimeoutStartsNoRound(t *testing.T) {
+func TestTimeoutReplayedFromTheWALDoesNotAdvanceTheRound(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
 	late := &cmtcons.TimeoutInfo{Height: f.round().Height, Round: 9, Step: uint32(cstypes.RoundStepPropose)}

@@ -40,7 +40,7 @@ func (f *faultyPeer) takeChain() map[int64][]byte {
 	return blocks
 }
 
-func TestBlockSyncBlamesOnlyTheSenderOfAFalseBlock(t *testing.T) {
+func TestBlockSyncBlamesOnlyThePeerThatSentAnAlteredBlock(t *testing.T) {
 	for name, alter := range map[string]func(*cmtproto.Block){
 		"another transaction":   func(b *cmtproto.Block) { b.Data.Txs = [][]byte{make([]byte, 100)} },
 		"empty transactions":    func(b *cmtproto.Block) { b.Data.Txs = make([][]byte, 1_000_000) },

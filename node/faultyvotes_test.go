@@ -27,7 +27,7 @@ func (f *faultyPeer) awaitPrecommit(round int32) {
 	})
 }
 
-func TestConsensusLockBasedOnDoubleVoteSurvivesRestart(t *testing.T) {
+func TestConsensusLockSurvivesARestartIfItsQuorumIncludesADoubleVote(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.takeTurn()
 	rs := f.round()

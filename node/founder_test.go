@@ -117,7 +117,7 @@ func TestGenesisValidatorCatchesUpAfterDataLoss(t *testing.T) {
 
 // A genesis validator with no data signs block 1 only after all its peers have answered, or its operator has resumed
 // voting.
-func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
+func TestValidatorWithoutDataWaitsForPeersOrItsOperatorBeforeBlock1(t *testing.T) {
 	t.Parallel()
 	for name, allow := range map[string]func(*testing.T, *testnet){
 		"the last peer answers": func(_ *testing.T, n *testnet) { n.start(2) },
@@ -188,7 +188,7 @@ func TestPeerThatNoMemberRegisteredGetsNoBlocks(t *testing.T) {
 
 // Validators can be rebuilt one at a time without halting the chain, if each reports that it is voting before the next
 // stops. A node that is not a validator fails the /votingz check.
-func TestRollingRebuildKeepsChainLive(t *testing.T) {
+func TestChainKeepsRunningWhileValidatorsAreRebuiltOneAtATime(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	n.startAll()

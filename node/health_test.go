@@ -149,7 +149,7 @@ func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 		"tallystick_backup_last_success_timestamp_seconds":   true, // only after a backup
 		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingAdminKeyRecoveryIsReportedToTheOperator
 
-		// These metrics exist only from protocol version 4; see TestStateGrowthNamesTheMember.
+		// These metrics exist only from protocol version 4; see TestDoctorNamesTheMemberThatCausesTheMostStateGrowth.
 		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
 		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
 	}

@@ -102,7 +102,7 @@ func (n *testnet) snapshot(i int, above ledger.Height) ledger.Height {
 }
 
 // A validator that lost its disk joins from a peer's snapshot and votes again. Another node can then join from it.
-func TestJoin(t *testing.T) {
+func TestValidatorThatLostItsDataRejoinsFromASnapshotAndVotes(t *testing.T) {
 	t.Parallel()
 	net := newTestnetAt(t, 4, ledger.Protocol)
 	net.lively()

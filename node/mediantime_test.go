@@ -133,7 +133,7 @@ func TestNetworkStartedAtProtocol4UsesTheNewBlockTimeRule(t *testing.T) {
 	f.wantMedian(strictMedian, legacyMedian)
 }
 
-func TestNodeProposesValidBlocksWithLegacyTime(t *testing.T) {
+func TestNodeProposesValidBlocksUnderTheOldBlockTimeRule(t *testing.T) {
 	f := newMedianPeer(t, ledger.ProtocolAllowances)
 	f.ownBlock()
 	f.commitUnanimously(2 * time.Hour)

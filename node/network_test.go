@@ -18,7 +18,7 @@ import (
 
 // Four validators commit transfers and agree on the state at every height. The chain survives a restart of all validators
 // and an outage of one. That validator catches up when it returns.
-func TestNetworkCommitsAcrossRestarts(t *testing.T) {
+func TestNetworkKeepsCommittingBlocksAfterValidatorsRestart(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
 	net.startAll()

@@ -5,7 +5,7 @@
 // in the subpackages:
 //
 //	setup      the home directory, keys, member cards and the genesis document
-//	comet      CometBFT, and every workaround for it
+//	comet      CometBFT, and most of the workarounds for it
 //	storage    the data directory, the receipt index, snapshots, pruning and archives
 //	validator  signing, and protection from double-signing and forks
 //	peers      peer authorisation, dialling and gossip

@@ -57,7 +57,7 @@ func (n *testnet) setEvidenceAge(blocks int64, duration time.Duration) {
 }
 
 // A pruned network keeps running, new nodes can join it, and each node can rebuild its data from the retained history.
-func TestPrune(t *testing.T) {
+func TestPrunedNetworkKeepsRunningAndAcceptsNewNodes(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)
 	net.forgetful()

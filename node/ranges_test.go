@@ -10,7 +10,7 @@ import (
 
 // Every field of every peer message must have its valid range listed in test/sweep/ranges.txt, and be covered by
 // test/sweep.
-func TestEveryPeerFieldHasAStatedRange(t *testing.T) {
+func TestEveryFieldOfEveryPeerMessageHasAStatedRange(t *testing.T) {
 	t.Parallel()
 	var channels []*p2p.ChannelDescriptor
 	for _, reactor := range newTestnet(t, 1).start(0).engine.Switch().(*p2p.Switch).Reactors() {

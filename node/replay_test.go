@@ -99,7 +99,7 @@ func TestExplorerReadsPrunedBlocksFromArchives(t *testing.T) {
 
 // The explorer of a node that joined from a snapshot reports its missing blocks once. With an archive, it indexes every
 // block.
-func TestExplorerNeedsAnArchiveAfterSnapshotJoin(t *testing.T) {
+func TestExplorerNeedsAnArchiveIfItsNodeJoinedFromASnapshot(t *testing.T) {
 	t.Parallel()
 	f := &faultnet{testnet: newTestnet(t, 4), log: &notebook{}}
 	f.testnet.log = slog.New(slog.NewTextHandler(f.log, nil))

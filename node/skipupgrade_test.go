@@ -20,7 +20,7 @@ import (
 
 // The network halts at an upgrade that no binary supports, and every node reports it. It continues with identical state
 // once enough validators are configured to skip the height. A later replay from the genesis needs no such setting.
-func TestNetworkSkipsUpgrade(t *testing.T) {
+func TestHaltedNetworkResumesOnceValidatorsSkipAnUnsupportedUpgrade(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	told := make([]bool, 4)
@@ -82,7 +82,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 }
 
 // The members cancel an unsupported upgrade in time, and the chain continues past its height.
-func TestUpgradeIsCancelled(t *testing.T) {
+func TestChainContinuesPastTheHeightOfACancelledUpgrade(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
 	n.calm()

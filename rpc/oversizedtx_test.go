@@ -91,7 +91,7 @@ func corruptions(item string) []string {
 
 // If the ledger's decoder finds a malformed field, the server must report that field. Otherwise, it must report that the
 // list is too long.
-func TestOversizedListsKeepDecodingErrors(t *testing.T) {
+func TestOversizedListErrorDoesNotHideAMalformedField(t *testing.T) {
 	h, address := newHarness(t, jsonrpc.Options{}), `"`+alice.String()+`"`
 	check := func(operation, value string) {
 		t.Helper()

@@ -349,7 +349,7 @@ func TestPauseAndRetirementShowWarnings(t *testing.T) {
 }
 
 // Every operation and action has a description to show before signing.
-func TestEveryKindHasADescription(t *testing.T) {
+func TestEveryOperationAndActionHasASigningDescription(t *testing.T) {
 	for _, kind := range ledger.Kinds() {
 		op := ledger.NewOperation(kind)
 		switch o := op.(type) {

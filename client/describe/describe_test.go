@@ -27,7 +27,7 @@ func (known) Hold(a crypto.Address) (crypto.Address, bool) {
 }
 
 // Every kind of operation, action and event has a dedicated description.
-func TestEveryKindHasADescription(t *testing.T) {
+func TestEveryOperationActionAndEventHasADescription(t *testing.T) {
 	describer := Describer{known{}}
 	for _, kind := range ledger.Kinds() {
 		op := ledger.NewOperation(kind)

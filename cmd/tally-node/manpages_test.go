@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 )
 
-// TestManPagesOfTheNode writes the manual pages to $TALLY_MAN_PAGES, from where scripts/release takes them.
-func TestManPagesOfTheNode(t *testing.T) {
+// TestManPagesAreGeneratedForTheNodeBinary writes the manual pages to $TALLY_MAN_PAGES, from where scripts/release takes them.
+func TestManPagesAreGeneratedForTheNodeBinary(t *testing.T) {
 	dir := cmp.Or(os.Getenv("TALLY_MAN_PAGES"), t.TempDir())
 	t.Setenv("HOME", "~") // keeps the real home directory out of the generated pages
 	t.Setenv(nodecmd.HomeVariable, "")

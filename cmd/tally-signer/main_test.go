@@ -168,7 +168,7 @@ func vote(height int64, block byte) *cmtproto.Vote {
 }
 
 // A signer that is killed while signing never double-signs, even if the node then requests a vote for another block.
-func TestKilled(t *testing.T) {
+func TestKilledSignerNeverDoubleSigns(t *testing.T) {
 	k := newToken(t)
 	home := filepath.Join(k.dir, "home")
 	public, node := k.init(home), cometed25519.GenPrivKey()

@@ -22,7 +22,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-func TestBoundKeys(t *testing.T) { runBoundScripts(t, "testdata/bound") }
+func TestCommandsWorkWithAccountRestrictedAPIKeys(t *testing.T) { runBoundScripts(t, "testdata/bound") }
 
 // runBoundScripts runs scripts against a devnet that requires API keys. $A to $J are the devnet's accounts. $AS_A to
 // $AS_J are RPC URLs whose API key is restricted to that account. $AS_STAFF has an unrestricted key, and $AS_READER a

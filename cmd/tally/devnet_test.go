@@ -95,7 +95,7 @@ func listenToBlocks(t *testing.T, url string) (check func()) {
 
 // The scripts, the receipt proof test and an explorer's subscription share one real node. Each script uses separate
 // accounts.
-func TestAgainstANode(t *testing.T) {
+func TestCommandsWorkAgainstARunningNode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "devnet")
 	url := startDevnet(t, dir)
 	gateway := startGateway(t, url)

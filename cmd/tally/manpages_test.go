@@ -13,7 +13,7 @@ import (
 )
 
 // Each command has a man page. The test writes the pages to $TALLY_MAN_PAGES for scripts/release.
-func TestManPages(t *testing.T) {
+func TestManPagesAreGeneratedForEveryCommand(t *testing.T) {
 	dir := os.Getenv("TALLY_MAN_PAGES")
 	if dir == "" {
 		dir = t.TempDir()

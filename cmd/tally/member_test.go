@@ -170,7 +170,7 @@ func withoutMethod(t *testing.T, url, method string) string {
 	return proxy.URL
 }
 
-func TestAllowances(t *testing.T) {
+func TestCommandsGrantAndSpendAllowances(t *testing.T) {
 	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
 }
 

@@ -4,4 +4,4 @@ package main
 
 import "testing"
 
-func TestScripts(t *testing.T) { runScripts(t, "testdata/script/*.txtar") }
+func TestScriptsPassWithoutANode(t *testing.T) { runScripts(t, "testdata/script/*.txtar") }

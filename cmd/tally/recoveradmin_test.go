@@ -8,6 +8,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestGovernanceUnderProtocol3(t *testing.T) {
+func TestGovernanceAndKeyRecoveryCommandsWorkUnderProtocol3(t *testing.T) {
 	runMemberScripts(t, "testdata/recovery", startMembersAt(t, ledger.ProtocolAllowances))
 }

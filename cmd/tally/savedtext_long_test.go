@@ -92,7 +92,7 @@ func TestPastedPrivateKeyIsNormalised(t *testing.T) {
 
 // Normalising a mnemonic's passphrase would silently derive different keys, so its bytes are kept and the user is
 // warned.
-func TestPassphraseOfWordsStays(t *testing.T) {
+func TestMnemonicPassphraseIsNotNormalised(t *testing.T) {
 	t.Setenv(passphraseVariable, "x")
 	words := fileWith(t, "\ufefftest, test, test, test, test, test, test, test, test, test, test, junk")
 	address := func(stored string, warns bool) string {

@@ -14,14 +14,14 @@ import (
 )
 
 // Command lines written for the last release still work.
-func TestCommandLineStays(t *testing.T) {
+func TestCommandLineStaysCompatibleWithTheLastRelease(t *testing.T) {
 	surface.CheckCommands(t, surface.DescribeCommands(t, newRoot, exitNames,
 		nodecmd.HomeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable, signerVariable))
 }
 
 // Co-signers may use different releases, and each release rejects unknown fields. So this release and the previous one
 // must be able to read each other's transaction files.
-func TestTransactionFileStays(t *testing.T) {
+func TestTransactionFileStaysCompatibleWithTheLastRelease(t *testing.T) {
 	var changes []string
 	old := surface.Baseline(t, "transaction.json")
 	if _, err := txfile.Parse(old); err != nil {

@@ -13,7 +13,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 // Roots and encoded proofs must match testdata/golden.txt on every platform, because the root is the AppHash on which
 // all nodes must agree.
-func TestGolden(t *testing.T) {
+func TestGoldenMerkleRootsAndProofsAreUnchanged(t *testing.T) {
 	var out bytes.Buffer
 	for _, n := range []int{0, 1, 2, 3, 10, 100, 1000} {
 		fmt.Fprintf(&out, "root %d %x\n", n, mustBuild(t, 1, numbered(n)).Root())

@@ -9,7 +9,7 @@ import (
 
 // An unhandled event type would stop the indexer. The test events have empty fields, so errors other than "unknown
 // event" are ignored.
-func TestEveryEventIsHandled(t *testing.T) {
+func TestIndexerHandlesEveryEventType(t *testing.T) {
 	w, err := explorertest.SQLite(t).Open(t).Writer(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -111,7 +111,7 @@ func (f *failing) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 
 // After an error, the indexer restarts, and must wait if the database's writer lock is taken. PostgreSQL may still hold
 // that lock for the indexer's previous, broken connection.
-func TestIndexerWaitsForTheWriteLock(t *testing.T) {
+func TestRestartedIndexerWaitsForTheDatabaseWriteLock(t *testing.T) {
 	chain := explorertest.New(t, 11)
 	chain.Grow(20)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

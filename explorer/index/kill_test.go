@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Parameters of the child process that TestKilled kills.
+// Parameters of the child process that TestKilledIndexerResumesAndProducesTheSameRows kills.
 const (
 	victimWhere = "TALLY_TEST_VICTIM"
 	victimSeed  = "TALLY_TEST_VICTIM_SEED"
@@ -42,12 +42,12 @@ func kills(t *testing.T) int {
 	return n
 }
 
-// TestVictim is the child process of TestKilled. It reports that it has started, and indexes a seeded chain
+// TestIndexerRunsAsAChildProcessForTheKillTest is the child process of TestKilledIndexerResumesAndProducesTheSameRows. It reports that it has started, and indexes a seeded chain
 // slowly enough to be killed at any point.
-func TestVictim(t *testing.T) {
+func TestIndexerRunsAsAChildProcessForTheKillTest(t *testing.T) {
 	where := os.Getenv(victimWhere)
 	if where == "" {
-		t.Skip("only TestKilled runs it")
+		t.Skip("only TestKilledIndexerResumesAndProducesTheSameRows runs it")
 	}
 	seed, err := strconv.ParseUint(os.Getenv(victimSeed), 10, 64)
 	if err != nil {
@@ -87,7 +87,7 @@ func (s slow) Block(ctx context.Context, h ledger.Height) (*explorer.Block, erro
 }
 
 // After kills at random points, the finished index has the same rows as one built in a single pass.
-func TestKilled(t *testing.T) {
+func TestKilledIndexerResumesAndProducesTheSameRows(t *testing.T) {
 	seed := rand.Uint64N(1 << 32)
 	chain := explorertest.New(t, seed)
 	chain.Grow(killBlocks)
@@ -123,7 +123,7 @@ func TestKilled(t *testing.T) {
 // first.
 func kill(t *testing.T, d explorertest.Database, seed uint64) (done bool) {
 	t.Helper()
-	cmd := exec.Command(os.Args[0], "-test.run=^TestVictim$", "-test.v")
+	cmd := exec.Command(os.Args[0], "-test.run=^TestIndexerRunsAsAChildProcessForTheKillTest$", "-test.v")
 	cmd.Env = append(os.Environ(), victimWhere+"="+d.Where, victimSeed+"="+strconv.FormatUint(seed, 10))
 	out, err := cmd.StdoutPipe()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 // Indexing in large batches must store the same rows as indexing one block at a time. Only large batches use COPY, a
 // staging table, and flushes in the middle of a block.
-func TestBulkInsertsStoreTheSameRows(t *testing.T) {
+func TestIndexingInBulkStoresTheSameRowsAsIndexingBlockByBlock(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Changes = 10_000
 	chain := newFinished(t, 8_000, 6_000, 600)

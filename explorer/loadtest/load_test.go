@@ -41,7 +41,7 @@ const (
 	promisedMemory = 200 // MiB
 )
 
-func TestLoad(t *testing.T) {
+func TestExplorerMeetsLatencyAndMemoryTargetsUnderLoad(t *testing.T) {
 	txs := variable(t, "", 0, strconv.Atoi)
 	where := os.Getenv(whereVariable)
 	switch os.Getenv(roleVariable) {

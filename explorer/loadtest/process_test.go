@@ -108,7 +108,7 @@ func peak(pid string) (mib int) {
 // "load: " is logged and passed to the callback `lines`.
 func process(t *testing.T, role, where string, lines func(string)) (stop func()) {
 	t.Helper()
-	c := exec.Command(os.Args[0], "-test.run", "^TestLoad$", "-test.timeout", "2h", "-test.v")
+	c := exec.Command(os.Args[0], "-test.run", "^TestExplorerMeetsLatencyAndMemoryTargetsUnderLoad$", "-test.timeout", "2h", "-test.v")
 	c.Env = append(os.Environ(), roleVariable+"="+role, whereVariable+"="+where)
 	c.Stderr = os.Stderr
 	in, err := c.StdinPipe()

@@ -58,7 +58,7 @@ func linksOf(t *testing.T, w *httptest.ResponseRecorder) (links []string) {
 	return links
 }
 
-func TestNoLinkLeavesTheBasePath(t *testing.T) {
+func TestEveryLinkStartsWithTheConfiguredBasePath(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		h := indextest.HostileIn(t, explorertest.SQLite(t))
 		s := New(Options{Queries: h.Reader, BasePath: "/ledger", Limits: Limits{Rate: -1}})

@@ -10,7 +10,7 @@ import (
 
 // Migration 7 partitions the transaction hashes into segments of SegmentSize rows, as the indexer does. A lookup must
 // find a hash on both sides of a segment boundary.
-func TestHashesAreMigratedIntoSegments(t *testing.T) {
+func TestMigrationPartitionsTransactionHashesIntoSegments(t *testing.T) {
 	const count = store.SegmentSize + 2
 	hash := crypto.Hash{0, 0xff, 0x80, 0, 4, 29: 29, 30: 0, 31: 0xc3} // invalid UTF-8, in case SQL treats it as text
 	d := explorertest.SQLite(t)

@@ -147,7 +147,7 @@ func TestTopHoldersQueryFailsOnCorruptRankingData(t *testing.T) {
 
 // The holders of a newly distributed asset exist only in the table rank_changes. Reading the top 25 holders must not
 // load all of them.
-func TestTopRanksUsesLittleMemoryWithManyPendingChanges(t *testing.T) {
+func TestTopHoldersQueryUsesLittleMemoryWithManyPendingChanges(t *testing.T) {
 	const holders = 50_000
 	ctx, db := t.Context(), explorertest.SQLite(t).Open(t)
 	w, k := openRanker(t, db, store.DefaultRankLimits)

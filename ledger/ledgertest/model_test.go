@@ -252,7 +252,7 @@ func (p *play) ethereum(rt *rapid.T, sender string, nonce ledger.Nonce) (Request
 }
 
 // Each ledger operation must be implemented by a reference model: GovernModel for governance, and Model for the rest.
-func TestModelHasEveryOperation(t *testing.T) {
+func TestReferenceModelImplementsEveryOperation(t *testing.T) {
 	governance := []ledger.Kind{
 		ledger.KindPropose, ledger.KindCastVote, ledger.KindWithdrawProposal, ledger.KindRotateValidatorKey, ledger.KindSetNodes,
 		ledger.KindProposeRecovery, ledger.KindCancelRecovery,

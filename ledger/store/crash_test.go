@@ -75,7 +75,7 @@ func commitForever(dir string) error {
 
 // A committing process is killed repeatedly. The store must reopen at the last reported height or the next one, with
 // its history intact.
-func TestKill(t *testing.T) {
+func TestKilledProcessLosesNoCommittedState(t *testing.T) {
 	r := newRand(t)
 	dir := t.TempDir()
 	kills := 12

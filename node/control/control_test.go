@@ -84,7 +84,7 @@ func wantEcho(t *testing.T, data string) {
 
 func locked() error { return store.ErrLocked }
 
-func TestReportsAndErrorsReachTheClient(t *testing.T) {
+func TestClientReceivesProgressNoticesAndErrorsFromTheHandler(t *testing.T) {
 	t.Parallel()
 	data, seen := newDataDir(t), make(chan struct{})
 	start(t, data, func(_ context.Context, _ Request, report Reporter) (string, error) {
@@ -127,7 +127,7 @@ func TestRequestsRunConcurrently(t *testing.T) {
 	clients.Wait()
 }
 
-func TestEitherSideCanEndARequest(t *testing.T) {
+func TestRequestEndsIfTheClientCancelsItOrTheNodeStops(t *testing.T) {
 	t.Parallel()
 	data := newDataDir(t)
 	started := make(chan struct{})
@@ -171,7 +171,7 @@ func (c endsAfterCheck) Err() error {
 	return c.Context.Err()
 }
 
-func TestStoppingNodeDoesNotReportItsOwnCancellation(t *testing.T) {
+func TestNodeSendsNoContextCanceledErrorToClientsWhileShuttingDown(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	var sent strings.Builder
@@ -181,7 +181,7 @@ func TestStoppingNodeDoesNotReportItsOwnCancellation(t *testing.T) {
 	}
 }
 
-func TestSuspendedNodeTimesOutAndItsSocketIsReplaced(t *testing.T) {
+func TestCallToASuspendedNodeTimesOutAndARestartReplacesItsSocket(t *testing.T) {
 	t.Parallel()
 	data := newDataDir(t)
 	listener, err := listen(data) // never accepts, like a node after SIGSTOP
@@ -214,7 +214,7 @@ func TestBadClientsDoNotBlockTheNode(t *testing.T) {
 	stop()
 }
 
-func TestCallOrWaitsForTheLockHolder(t *testing.T) {
+func TestClientWaitsWhileAnotherProcessHasLockedTheDataDirectory(t *testing.T) {
 	t.Parallel()
 	data := newDataDir(t)
 	c, attempts := newClient(data), 0
@@ -273,7 +273,7 @@ func TestOnlyTheOwnerCanConnect(t *testing.T) {
 	}
 }
 
-func TestLinksAreNotFollowed(t *testing.T) {
+func TestControlClientAndServerDoNotFollowSymlinks(t *testing.T) {
 	t.Parallel()
 	other, data := newDataDir(t), newDataDir(t)
 	start(t, other, echo)
@@ -292,7 +292,7 @@ func TestLinksAreNotFollowed(t *testing.T) {
 }
 
 // On systems without /proc, a socket whose path is too long is reached through a temporary symbolic link.
-func TestSymlinkDial(t *testing.T) {
+func TestSocketWithALongPathIsReachedThroughATemporarySymlink(t *testing.T) {
 	t.Parallel()
 	data := newDataDir(t)
 	start(t, data, echo)

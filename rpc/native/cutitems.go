@@ -11,7 +11,7 @@ import (
 )
 
 // A malformed item takes precedence over the length of its list, so the items that are cut are still decoded, one at a
-// time. TestOversizedListsKeepDecodingErrors compares these checks with the ledger's.
+// time. TestOversizedListErrorDoesNotHideAMalformedField compares these checks with the ledger's.
 
 var keySchema, actionSchema = jsonfile.SchemaOf(ledger.Key{}), schemaOfActions()
 

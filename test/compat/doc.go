@@ -25,8 +25,8 @@
 //
 // # Payment files
 //
-// TestPayDiffersFromOldReleasesOnlyByListedBugFixes runs `tally pay` of the releases and of the current code
+// TestPayCommandBehavesLikeOldReleasesExceptForListedBugFixes runs `tally pay` of the releases and of the current code
 // over generated files and sequences of commands, and compares exit codes and the transfers
-// on the ledger. payCorrections lists the accepted differences. TestPayContinuesRunsStartedByOldReleases
+// on the ledger. payCorrections lists the accepted differences. TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway
 // kills the releases' runs, and finishes them with the current code.
 package compat

@@ -22,7 +22,7 @@ func payReleases() []released.Release {
 // Old releases and the current build run `tally pay` on the same generated files. After each command, the exit code and
 // the ledger must match the payRules model, except for the known bugs in payCorrections. The current build must also
 // warn if it pays a file that an old release correctly rejected.
-func TestPayDiffersFromOldReleasesOnlyByListedBugFixes(t *testing.T) {
+func TestPayCommandBehavesLikeOldReleasesExceptForListedBugFixes(t *testing.T) {
 	g := &payGenerator{Rand: network.Random(t)}
 	var scenarios []payScenario
 	for range network.Rounds(t, 1, 1, 20) {

@@ -46,7 +46,7 @@ var interruptions = []interruption{
 
 // An old release's `tally pay` is killed midway. The current build must finish the run and pay each row exactly once. It
 // must also detect duplicates from the journal of a run that the old release completed.
-func TestPayContinuesRunsStartedByOldReleases(t *testing.T) {
+func TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway(t *testing.T) {
 	g, rounds := &payGenerator{Rand: network.Random(t)}, network.Rounds(t, 1, 1, 20)
 	n := newPayNetwork(t, rounds*len(payReleases())*(len(interruptions)+1))
 	for _, r := range slices.Repeat(payReleases(), rounds) {

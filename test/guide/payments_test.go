@@ -31,7 +31,7 @@ func TestBulkPaymentsGuideCommandsWork(t *testing.T) {
 }
 
 // The test runs every command of docs/ALLOWANCES.md in one shell.
-func TestAllowances(t *testing.T) {
+func TestAllowancesGuideCommandsWork(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/ALLOWANCES.md"), "")
 	out := run(t, otherBase(t, script, "8545"))
 	for _, want := range []string{"paid 42.5 USD", "INV-2,paid", "applied  admitFor", "applied  issueFor", "applied  revokeAllAllowances"} {

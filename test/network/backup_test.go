@@ -48,7 +48,7 @@ func (n *Network) killBackup(i int, dir string) {
 // A validator is backed up repeatedly under load, and some backup commands are killed. The validator then loses its
 // data and is restored. Stopping another validator proves that the restored one votes. Finally, all validators roll
 // back one block and continue.
-func TestBackup(t *testing.T) {
+func TestValidatorRestoredFromABackupTakenUnderLoadVotesAgain(t *testing.T) {
 	t.Parallel()
 	const lost = 3
 	n, dir := New(t, 4, Options{}), filepath.Join(t.TempDir(), "backup")

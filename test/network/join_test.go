@@ -16,7 +16,7 @@ import (
 
 // A validator that lost its disk recovers with `tally join`. The command is killed at each step, and every consensus key
 // has been rotated since the genesis. Stopping another validator then proves that the recovered one votes.
-func TestJoin(t *testing.T) {
+func TestValidatorRejoinsFromASnapshotAfterLosingItsDisk(t *testing.T) {
 	t.Parallel()
 	const lost = 3
 	n := New(t, 4, Options{Config: func(_ int, c *config.Config) { c.Snapshot.Interval = 2 * time.Second }})

@@ -19,7 +19,7 @@ import (
 //     each with exactly one outcome;
 //   - restarting followers of two nodes, and a webhook of a third, which must each receive every event since the
 //     genesis exactly once by cursor.
-func TestKilled(t *testing.T) {
+func TestNoPaymentIsLostOrDuplicatedWhenValidatorsAreKilled(t *testing.T) {
 	t.Parallel()
 	const hooked = 2
 	n := New(t, 4, Options{Config: func(i int, c *config.Config) {

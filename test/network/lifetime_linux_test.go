@@ -18,15 +18,15 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// TestLifetime grows a network from one or four validators to five, and runs the documented operator procedures while
+// TestNetworkLosesNoPaymentsDuringDocumentedOperatorProcedures grows a network from one or four validators to five, and runs the documented operator procedures while
 // payments continue. It waits only for the checks that the documentation prescribes. The chain may halt only while a
 // third of the voting power is missing. It must lose no receipt and pass an audit. A fork is allowed only if the
 // network's sole founder is redeployed with old data, and that node must detect the fork.
 //
 // To repeat lifetime 17 of a campaign and keep its nodes' logs:
 //
-//	CAMPAIGN_PERCENT=100 CAMPAIGN_SEED=42 go test -tags long ./test/network -v -artifacts -run 'TestLifetime/^17$'
-func TestLifetime(t *testing.T) {
+//	CAMPAIGN_PERCENT=100 CAMPAIGN_SEED=42 go test -tags long ./test/network -v -artifacts -run 'TestNetworkLosesNoPaymentsDuringDocumentedOperatorProcedures/^17$'
+func TestNetworkLosesNoPaymentsDuringDocumentedOperatorProcedures(t *testing.T) {
 	t.Parallel()
 	seeds, total := Random(t), lifetimeTotals{procedures: map[procedure]int{}}
 	t.Cleanup(func() { t.Log(&total) })

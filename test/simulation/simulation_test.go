@@ -47,7 +47,7 @@ const (
 	shownLines = 150
 )
 
-func TestSimulation(t *testing.T) {
+func TestConsensusStaysSafeAndLiveUnderSimulatedFaults(t *testing.T) {
 	s := search{binary: buildSimulator(t), episodes: *episodesFlag, scenario: *scenarioFlag, kinds: *findFlag, maxFailures: *failuresFlag}
 	s.run(t)
 	for _, seed := range slices.Sorted(maps.Keys(s.failed)) {

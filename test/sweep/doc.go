@@ -14,7 +14,7 @@
 //	proposed-block:votes=prevotes,Header=empty       commits made of other honest votes, optionally with an empty structure
 //
 // A Member plays one of four validators, with only that validator's keys, and delivers the cases to real nodes
-// (member.go, deliver.go and newcomer.go). TestSweep checks the nodes after each delivery, and finally passes the chain
+// (member.go, deliver.go and newcomer.go). TestHonestNodesSurviveExtremeValuesInPeerMessages checks the nodes after each delivery, and finally passes the chain
 // to everything that reads blocks. The member proposes only in round 0, and a case changes no unrelated fields together.
 //
 //	go test -tags long ./test/sweep                       a seeded sample

@@ -39,7 +39,7 @@ var shares = map[Route]struct {
 
 // A faulty member sends peer messages with extreme values in each field. No such message may crash an honest node, raise
 // a false alarm, get an honest member blamed, or make the chain unreadable.
-func TestSweep(t *testing.T) {
+func TestHonestNodesSurviveExtremeValuesInPeerMessages(t *testing.T) {
 	cases := selectCases(t)
 	var sum totals
 	t.Cleanup(func() {

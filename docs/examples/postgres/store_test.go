@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestServersThatShareADatabasePayEachKeyOnce(t *testing.T) {
+func TestServersThatShareADatabasePayOncePerIdempotencyKey(t *testing.T) {
 	const servers, keys = 6, 5
 	database := os.Getenv("TALLY_TEST_POSTGRES")
 	if database == "" {

@@ -14,7 +14,7 @@ type peerWithChannels struct {
 
 func (p peerWithChannels) NodeInfo() p2p.NodeInfo { return p2p.DefaultNodeInfo{Channels: p.channels} }
 
-func TestRoundStepFromPeerWithoutDataChannelIsDropped(t *testing.T) {
+func TestNewRoundStepMessageIsDroppedIfThePeerLacksTheDataChannel(t *testing.T) {
 	const stateChannel, voteChannel = 0x20, 0x22
 	for channel, want := range map[byte]bool{dataChannel: true, voteChannel: false} {
 		from := peerWithChannels{channels: []byte{stateChannel, channel}}

@@ -175,7 +175,7 @@ func TestPrunedNodeCanStartOrExtendAnArchive(t *testing.T) {
 }
 
 // The manifest, which includes each file's checksum, must match the golden file. FORMATS.md describes the format.
-func TestGolden(t *testing.T) {
+func TestGoldenArchiveManifestIsUnchanged(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 7, 31))
 	extend(t, w, 30, 30)
 	got, path := manifest(t, w.Dir), "testdata/manifest.json"

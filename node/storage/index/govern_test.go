@@ -35,7 +35,7 @@ func TestEveryEventTypeRoundTripsThroughAStoredReceipt(t *testing.T) {
 }
 
 // An event type that the index does not handle would stop the node.
-func TestEveryEventIsHandled(t *testing.T) {
+func TestReceiptIndexHandlesEveryEventType(t *testing.T) {
 	x, stop := follow(t, t.TempDir(), newChain(t, 11))
 	defer stop()
 	for _, kind := range append(ledger.EventTypes(), 200) {

@@ -114,7 +114,7 @@ func TestDamagedIndexIsDetectedAndRebuilt(t *testing.T) {
 
 // A bit flip in Pebble's MANIFEST file must never cause silent data loss. Either Open fails, or the index is complete
 // after it has caught up.
-func TestDamagedPebbleManifestCausesNoSilentIndexLoss(t *testing.T) {
+func TestIndexNeverLosesDataSilentlyIfPebblesManifestIsCorrupt(t *testing.T) {
 	c := newChain(t, 14)
 	dir := t.TempDir()
 	all := table(nil)

@@ -60,7 +60,7 @@ func runKeeper(t *testing.T, o Options) *Keeper {
 	return k
 }
 
-func TestTakeNowReportsEachFailure(t *testing.T) {
+func TestEachFailedSnapshotRequestReturnsItsOwnError(t *testing.T) {
 	k := runKeeper(t, Options{CheckSpace: func() error { return errors.New("the disk is nearly full") }})
 	var previous error
 	for range 2 {
@@ -74,7 +74,7 @@ func TestTakeNowReportsEachFailure(t *testing.T) {
 
 // A snapshot needs two later blocks for its proof, so TakeNow cannot finish on a halted chain. It must not repeat a
 // progress message, because each message resets the client's timeout.
-func TestTakeNowDoesNotRepeatProgressOnAHaltedChain(t *testing.T) {
+func TestSnapshotRequestDoesNotRepeatProgressMessagesOnAHaltedChain(t *testing.T) {
 	k := runKeeper(t, Options{CheckSpace: func() error { return nil }, Prove: func(ctx context.Context, _ ledger.Height) (*chainproof.Proof, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()

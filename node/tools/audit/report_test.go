@@ -14,7 +14,7 @@ import (
 // report should count it, and then update this constant.
 const lastReviewed = ledger.EventRecoveryEnded
 
-func TestEveryEventIsCountedOrIgnored(t *testing.T) {
+func TestTheAuditReportCountsExactlyTheExpectedEventTypes(t *testing.T) {
 	asset, amount := crypto.Address{1}, ledger.NewAmount(5)
 	counted := map[ledger.EventType]Period{
 		ledger.EventIssue:             {Issues: 1, Amounts: map[crypto.Address]*Amounts{asset: {Issued: amount}}},

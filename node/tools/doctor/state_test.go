@@ -38,7 +38,7 @@ tallystick_state_growth_records{admin="0xC",member="Bank C"} -9000
 	}
 }
 
-func TestStateGrowthNamesTheMember(t *testing.T) {
+func TestDoctorNamesTheMemberThatCausesTheMostStateGrowth(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []uint64{ledger.FirstProtocol, ledger.ProtocolGrowthLimit} {
 		t.Run(fmt.Sprint("protocol ", protocol), func(t *testing.T) {

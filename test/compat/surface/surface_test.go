@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-func TestAllowances(t *testing.T) {
+func TestUnusedOrUnexplainedCompatibilityExceptionsAreReported(t *testing.T) {
 	table := []allowance{{REST, "a: it is gone", "it was wrong"}, {REST, "b: it is gone", ""}, {JSONRPC, "c: it is gone", "another area's"}}
 	for _, c := range []struct {
 		changes string
