@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"fmt"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
@@ -149,8 +150,8 @@ func TestKeyMovesFromANodeToASigner(t *testing.T) {
 	}
 	sealed := must(Send(node, must(Invite(next))(t), quiet))(t)
 	after := must(Receive(next, sealed, nil, nil))(t)
-	if want := "0x" + strings.TrimPrefix(after.ConsensusKey, "0x"); want != after.ConsensusKey || len(identity.ConsensusKey) != 32 {
-		t.Errorf("%s came of 0x%x", after.ConsensusKey, identity.ConsensusKey)
+	if want := fmt.Sprintf("0x%x", identity.ConsensusKey); after.ConsensusKey != want {
+		t.Errorf("the signer has the key %s, want %s", after.ConsensusKey, want)
 	}
 	if _, err := nodehome.ReadIdentity(node); !errors.Is(err, nodehome.ErrMoved) {
 		t.Errorf("the node has its key still: %v", err)
