@@ -41,7 +41,13 @@ func TestFollowingErrorHintsNeverPaysAnInvoiceTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 	seed, _ := strconv.ParseUint(cmp.Or(os.Getenv("RAPID_SEED"), "1"), 10, 64)
+	// Each bit of a case's number enables one complication. The sample covers every combination of two bits, and
+	// scripts/campaign runs all cases.
+	sample := []int{0b0000, 0b0111, 0b1011, 0b1101, 0b1110}
 	for i := range 16 {
+		if os.Getenv("CAMPAIGN_PERCENT") == "" && !slices.Contains(sample, i) {
+			continue
+		}
 		t.Run(fmt.Sprint("seed ", seed, " case ", i), func(t *testing.T) {
 			c := newClerk(t, node, rand.New(rand.NewPCG(seed, uint64(i))), byte(i))
 			runs(t, exitOK, "key", "import", "--light", "--keys", c.path("keys"), "--index", strconv.Itoa(i%layout.Accounts), words)

@@ -22,8 +22,8 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// TestMixedReleasesRunInOneNetwork runs released and current validators in the same networks. Building a release is slow, so 0.1.0 and 0.2.0
-// are included only in a campaign (a long test run). A campaign also runs each release on two of four validators, so
+// Released and current validators run in the same networks. Building a release is slow, so those before 0.4.0 are
+// included only in a campaign (a long test run). A campaign also runs each release on two of four validators, so
 // that no block can be committed without that release's vote.
 func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	first := released.All[0]
@@ -31,17 +31,18 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	third := released.All[2]
 	fourth := released.All[3]
 	latest := released.Latest()
-	withoutProtocol4 := third
 	downgrades := []released.Release{latest}
 	pairs := [][]released.Release{{fourth, latest}}
 	if network.InCampaign() {
-		withoutProtocol4, downgrades = second, sinceSecond
+		downgrades = sinceSecond
 		pairs = append(pairs, []released.Release{first, second}, []released.Release{first, third})
 		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}
 		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, releaseBinary(t, second)) })
 		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, releaseBinary(t, second)) })
+		t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, second), releaseBinary(t, third)) })
+		t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
 		for _, r := range sinceThird[:len(sinceThird)-1] {
 			t.Run(r.Name+"+current", func(t *testing.T) { testNewestProtocol(t, r, releaseBinary(t, r)) })
 		}
@@ -49,11 +50,9 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	for _, r := range downgrades {
 		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, releaseBinary(t, r)) })
 	}
-	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, withoutProtocol4), releaseBinary(t, third)) })
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old) })
 	}
-	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
 	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, fourth)) })
 	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, releaseBinary(t, latest)) })
 }
