@@ -93,7 +93,10 @@ func TestAllowanceDebitUsesTheSpendersMempoolQuota(t *testing.T) {
 	}
 }
 
-func TestDebitOfExpiredAllowanceWaitsUntilBlockTimePassesExpiry(t *testing.T) {
+// Bob's allowance to spend alice's funds has expired by the wall clock, but block time lags behind, so the ledger would
+// still accept his payment. The proposer must leave the payment out until block time catches up. The ledger then
+// refuses it.
+func TestPaymentFromAnExpiredAllowanceIsNotProposedInABlockDatedBeforeTheExpiry(t *testing.T) {
 	c := newChain(t, Options{}, atLatest)
 	now := time.Now().Unix()
 	c.time = now - 100

@@ -160,8 +160,9 @@ func TestPacerLimitsBlocksOnlyWhileALowTrafficMemberIsActive(t *testing.T) {
 	}
 }
 
-// While one member floods the mempool, block weight is unrestricted until a low-traffic member submits a transaction. The
-// next block is then kept small, and includes that transaction.
+// Alice's customers flood the mempool, and at first all their transactions are proposed in one block. Once a customer
+// of another member, bob, submits a transaction, the proposer must include it and keep the block small, so that it
+// commits quickly.
 func TestBlocksShrinkDuringAFloodToServeALowTrafficMember(t *testing.T) {
 	c := openChain(t, t.TempDir(), Options{Pace: 150})
 	names := append(customers("alice", 40), "bob 0")

@@ -8,7 +8,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func TestPermissionErrorIsNotRetriedAndLeavesTheOutcomeUnknown(t *testing.T) {
+// The node permits neither submitting the transaction nor asking whether it was committed. The client must therefore
+// report the payment's outcome as unknown.
+func TestSubmissionDeniedToAnAPIKeyIsNotRetriedOrReportedAsAFailedPayment(t *testing.T) {
 	n := newFake(t, "net-a")
 	c := dial(t, n)
 	tx := signed(t, c)

@@ -315,7 +315,8 @@ func LadderCodes() (codes []Code) {
 	return codes
 }
 
-// resumable returns AssetPaused for an active asset, and any other status unchanged.
+// resumable returns the asset status with which to test ResumeAsset. An active asset becomes paused, so that resuming
+// it can succeed. Any other status was set by the test case, and is kept.
 func resumable(s AssetStatus) AssetStatus {
 	if s == AssetActive {
 		return AssetPaused

@@ -227,7 +227,7 @@ var privateNames = regexp.MustCompile(`(?i)^(personal|admin|debug|miner|txpool|e
 	`(set|add|new|list|revoke)(Key|Scope|Access).*|modules)$`)
 
 // No RPC method may manage or accept signing keys or API keys.
-func TestNoMethodManagesKeys(t *testing.T) {
+func TestNoRPCMethodManagesOrAcceptsPrivateKeysOrAPIKeys(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	for _, m := range everyMethod {
 		if privateNames.MatchString(m.Name) {

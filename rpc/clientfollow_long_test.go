@@ -50,7 +50,8 @@ func TestSubscribersSeeEachEventOnceDespiteDisconnects(t *testing.T) {
 	}
 	h := newHarness(t, jsonrpc.Options{})
 	other := newHarnessOf(t, jsonrpc.Options{}, h.node)
-	h.native.Progress, other.native.Progress = 0, 0 // lets subscribers without matching events report progress
+	// If no event matches a subscription, the servers send its new cursor at once instead of after 10 seconds.
+	h.native.Progress, other.native.Progress = 0, 0
 	random := rand.New(rand.NewPCG(1, 1))
 	var mu sync.Mutex
 	bytes := func() int64 { mu.Lock(); defer mu.Unlock(); return 200 + random.Int64N(9_000) }

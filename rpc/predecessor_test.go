@@ -223,7 +223,9 @@ func TestPrunedSuccessorNodeReportsMissingHistoryIfANonceIsReused(t *testing.T) 
 	}
 }
 
-func TestReferenceSearchOnSuccessorNetworkReportsMissingHistory(t *testing.T) {
+// This network started from the state of an older network, without its blocks. A search that reaches the start of the
+// new chain must fail with notKept, because the older network may have had more matches.
+func TestSearchByPaymentReferenceReportsThatAReplacedNetworksHistoryIsMissing(t *testing.T) {
 	_, h, _ := newSuccession(t)
 	subject := wire.Subject{Reference: "inv-1"}
 	h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", subject)

@@ -35,7 +35,7 @@ func (o *office) wantOlder(p Plan, options ReviewOptions, want ...int) *Review {
 
 const century = 100 * 365 * 24 * time.Hour
 
-func TestSkipModeWarnsOfDuplicatesOlderThanTheLookbackPeriod(t *testing.T) {
+func TestRowPaidTooLongAgoToSkipAsADuplicateCausesAWarning(t *testing.T) {
 	o, skip := newOffice(t), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}
 	transfer(o.signer, supplier, 1, "by hand")
 	o.pay(o.plan("INV-1", "", "by hand", "1-12"), Skip, map[Status]int{Paid: 3, Skipped: 1})
@@ -57,7 +57,10 @@ func TestSkipModeWarnsOfDuplicatesOlderThanTheLookbackPeriod(t *testing.T) {
 	}
 }
 
-func TestSkipModeWarnsOfADraftPaidBeforeTheLookbackPeriod(t *testing.T) {
+// Each of two payment rows is saved as a draft (an unsigned transaction), and only the first is then paid. A negative
+// Period makes that payment too old to count as a duplicate. The review must still warn about the first row, and only
+// that row.
+func TestRowPaidByASavedTransactionTooLongAgoToSkipAsADuplicateCausesAWarning(t *testing.T) {
 	o := newOffice(t)
 	run := must(Open(o, o.dir, o.plan("sent", "replaced")))
 	body := ledger.Body{Sender: run.Payer, Op: run.Transfer([]int{0})}

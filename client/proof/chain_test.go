@@ -32,7 +32,7 @@ type chain struct {
 	power   int64
 	nils    int  // the number of validators that vote nil
 	missing int  // the number of validators that do not vote
-	oddly   bool // include unusual votes that only a dishonest validator would cast
+	oddly   bool // date two votes in the years 1 and 9999, and sign a third with signOddly
 	txs     [][]byte
 	results []ledger.TxResult
 	height  int64 // the height of the first block
@@ -140,7 +140,8 @@ func (c *chain) prove(t testing.TB, at int) *wire.ReceiptProof {
 	return p
 }
 
-// sign has the validators vote on the second block.
+// sign adds the validators and their precommit votes to the proof p. The votes are on the header `next`, which follows
+// the transaction's block and contains the hash of that block's results.
 func (c *chain) sign(t testing.TB, p *wire.ReceiptProof, next *types.Header, set *types.ValidatorSet, keys map[string]ed25519.PrivKey) {
 	t.Helper()
 	id := types.BlockID{Hash: next.Hash(), PartSetHeader: types.PartSetHeader{Total: 3, Hash: tmhash.Sum([]byte("parts"))}}

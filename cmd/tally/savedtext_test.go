@@ -31,8 +31,9 @@ func fileWith(t *testing.T, content string) string {
 	return path
 }
 
-// A document's encoding does not affect how it is read, so all members get the same genesis hash.
-func TestDocumentsAreReadInWindowsEncodings(t *testing.T) {
+// Windows editors save files in these encodings. A genesis, member card, transaction or receipt file must give the same
+// result in each, so that, for example, all members compute the same genesis hash.
+func TestCommandsReadJSONFilesInUTF16OrWithAByteOrderMark(t *testing.T) {
 	released := func(name string) string {
 		return filepath.Join("../../test/compat/testdata/b3fdabc/homes", name)
 	}

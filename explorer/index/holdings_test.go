@@ -38,9 +38,9 @@ func countRows(t *testing.T, db *store.Store, rows string) (n int) {
 	return n
 }
 
-// A transfer between existing holders must not write to the tables subjects, holdings or ranks, because random writes
-// are slow. Triggers make any such write fail.
-func TestTransfersBetweenExistingHoldersDoNotWriteToHolderTables(t *testing.T) {
+// If payer and payee already own the asset, indexing a transfer must not write to the tables subjects, holdings or
+// ranks, because random writes are slow. Triggers make any such write fail.
+func TestIndexingTransfersBetweenExistingHoldersWritesNoSubjectsHoldingsOrRanksRows(t *testing.T) {
 	useDefaultRankLimits(t)
 	clocktest.Run(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)

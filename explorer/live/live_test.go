@@ -148,7 +148,7 @@ func TestStreamClientThatIsTooFarBehindGetsAResetEvent(t *testing.T) {
 	})
 }
 
-func TestStatusChangeIsSentWithTheNextBlock(t *testing.T) {
+func TestEventStreamSendsAChangedIndexStatusJustBeforeTheNextBlock(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})

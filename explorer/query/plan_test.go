@@ -329,7 +329,8 @@ func TestNoQueryFullyScansATableThatGrowsWithTheChain(t *testing.T) {
 			// Check only SQLite: on so few rows, PostgreSQL's choice of index is arbitrary. BenchmarkBoundLists covers
 			// PostgreSQL.
 			strangers := d.Kind == "sqlite" && sharedRange.MatchString(plan) && !bounded.MatchString(query)
-			// A query must not read a whole transaction or the genesis block, because either can pay every customer.
+			// One customer's query must not read all the `movements` rows of a transaction or of the genesis, because a
+			// batch payment or the opening balances can have a row for every customer.
 			wholePositions := strings.Contains(query, "ORDER BY m.position") && allAtPosition.MatchString(plan)
 			if whole || strangers || wholePositions {
 				t.Errorf("a bound key's query reads other customers' rows:\n%s\n%s", query, plan)

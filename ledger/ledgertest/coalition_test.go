@@ -88,8 +88,9 @@ func TestCoalitionBelowTheThresholdCannotChangeVotingPower(t *testing.T) {
 	t.Log(seen)
 }
 
-// This is the positive control for the previous test: a group of members with enough votes does change a member's
-// status, roles or voting power.
+// A coalition is a group of members that vote together. If it has enough votes to pass any proposal, its random
+// operations must sometimes change a member's status, roles or voting power. This shows that the same operations are a
+// meaningful test of smaller coalitions, which must fail to make such changes.
 func TestCoalitionAtTheThresholdCanChangePower(t *testing.T) {
 	seen := map[string]int{}
 	checkUntilSeen(t, seen, []string{"changed"}, func(rt *rapid.T) {

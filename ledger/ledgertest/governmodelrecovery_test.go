@@ -137,8 +137,9 @@ func (p *recoveryPlay) block(seconds ledger.UnixTime, sent ...Sent) {
 	p.both(p.t, p.model, p.seen, ledger.Block{Time: p.Time + seconds}, nil, sent)
 }
 
-// upgrade activates protocol 3. Before that, the new member puppet0 may sign a governance operation, which confirms its
-// membership.
+// upgrade moves the chain to protocol 3, which introduces admin key recovery. A member admitted by vote can have its
+// keys recovered only after one of its own governance operations has been applied. To cover both cases, the admitted
+// member "puppet0" sends such an operation before the upgrade in some runs only.
 func (p *recoveryPlay) upgrade(rt *rapid.T) {
 	upgrade := &ledger.ScheduleUpgradeAction{Version: ledger.ProtocolAllowances, Height: uint64(p.Height) + 3, Name: "three"}
 	p.block(1, p.pass(rt, 0, upgrade)...)

@@ -12,8 +12,8 @@ import (
 	"testing/fstest"
 )
 
-// The test checks the links in Markdown files, and the pages named in all other
-// files, which covers help texts, hints, config.toml comments and alerts. It fetches no URLs.
+// Links in Markdown files must point to existing files and headings. So must paths such as docs/CLI.md in other files,
+// for example in help texts and alert rules. External URLs and Go test files are not checked.
 func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	links := newLinkChecker(os.DirFS(root))
 	walk(t, ".", func(name string) {

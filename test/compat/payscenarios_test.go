@@ -89,8 +89,9 @@ func (g *payGenerator) text() string {
 	return fmt.Sprint(pick(g, "Paper, order ", "Wages of team ", "Büromöbel "), g.next())
 }
 
-// export simulates exporting the file again in a random layout. A pain.001 file gets a new message ID, and a CSV file
-// gets random harmless columns.
+// export gives a payment file a new random layout, as if accounting software had exported it again. If pain is true,
+// the file becomes ISO 20022 pain.001 XML with a new message ID. Otherwise it becomes CSV with random extra columns,
+// such as "Department", that must not affect the payments.
 func (g *payGenerator) export(f *paymentFile, pain bool) {
 	f.payLayout = payLayout{payeeBy: pick(g, byAddress, byName, byIBAN), headers: pick(g, allCSVHeaders...),
 		separator: pick(g, ',', ';', '\t'), windows: pick(g, false, true), currency: pick(g, false, true), order: g.Uint64()}

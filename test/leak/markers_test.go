@@ -124,7 +124,8 @@ func (m *markers) addAmount(what string, amount ledger.Amount) {
 	m.add(what, amount.Bytes(), forms)
 }
 
-// addText registers a string as secret. Only its longest word is searched for, because escaping does not change it.
+// addText registers text as a secret that must not appear in any output. The leak search uses only the longest word of
+// text, so that it also finds copies in which the whitespace was escaped.
 func (m *markers) addText(what, text string) {
 	longest := slices.MaxFunc(strings.Fields(text), func(a, b string) int { return len(a) - len(b) })
 	m.add(what, []byte(longest), map[string]string{"text": longest})

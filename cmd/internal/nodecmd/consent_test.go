@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestConsentFlagAcceptsOnlyATimestampAtMostADayAhead(t *testing.T) {
+func TestNewChainUntilFlagAcceptsOnlyATimestampAtMostADayAhead(t *testing.T) {
 	in := func(hours time.Duration) string { return time.Now().Add(hours * time.Hour).Format(time.RFC3339) }
 	for text, accepted := range map[string]bool{
 		in(1): true, in(24): true, in(-1000): true,

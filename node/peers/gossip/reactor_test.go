@@ -491,7 +491,9 @@ func TestOverQuotaTransactionsAreResentOnceTheQuotaHasCapacity(t *testing.T) {
 	})
 }
 
-func TestFreedQuotaIsNoticedEvenIfATransactionIsRejectedConcurrently(t *testing.T) {
+// A mempool quota rejects a peer's transaction, space is freed, and then another transaction is rejected. quotaReleased
+// must still report the freed space, exactly once.
+func TestSecondRejectionOfAPeersTransactionsDoesNotHideFreedMempoolQuota(t *testing.T) {
 	p := newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1)))
 	if p.quotaReleased(7) {
 		t.Error("released of nothing")

@@ -137,7 +137,9 @@ func TestFetchGetsOldHeadersDespiteFaultyPeers(t *testing.T) {
 	}
 }
 
-// Headers that are too old for evidence are not fetched, and an interruption loses nothing.
+// A node fetches old block headers to verify evidence of double-signing. Such evidence expires, here after 200 blocks,
+// so older headers are not fetched. An interrupted Fetch keeps the headers that it saved, and the next call fetches the
+// rest.
 func TestFetchResumesAfterInterruptionAndSkipsHeadersTooOldForEvidence(t *testing.T) {
 	const top, known = 350, 10
 	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}

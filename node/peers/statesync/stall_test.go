@@ -147,7 +147,7 @@ func simulateWith(t *testing.T, dir string, checkSpace func() error, prepare fun
 	return 0, nil
 }
 
-func TestOnePeerCannotStallFetch(t *testing.T) {
+func TestOnePeerCannotStallASnapshotDownload(t *testing.T) {
 	old := made(t, 5)
 	newer := made(t, 9)
 	newest := made(t, 12)
@@ -187,7 +187,7 @@ func TestOnePeerCannotStallFetch(t *testing.T) {
 	}
 }
 
-func TestFetchGivesUpOnAPeerThatOffersAndDisconnects(t *testing.T) {
+func TestSnapshotDownloadFailsIfTheOnlyPeerKeepsDisconnecting(t *testing.T) {
 	brief := &scripted{has: made(t, 9), act: func(p *scripted, _ int) { p.reconnect(); p.disconnect() }}
 	if _, err := simulate(t, brief); !errors.Is(err, errSilence) {
 		t.Error(err)
@@ -196,7 +196,7 @@ func TestFetchGivesUpOnAPeerThatOffersAndDisconnects(t *testing.T) {
 
 // The peer first responds just before Fetch would give up after ten minutes, and then disconnects. Fetch must wait for a
 // reconnection that takes 25 s, but not for one that takes 35 s.
-func TestFetchWaitsBrieflyForAPeerToReconnect(t *testing.T) {
+func TestSnapshotDownloadWaitsBrieflyForAPeerToReconnect(t *testing.T) {
 	has := made(t, 5)
 	for offline, want := range map[int]error{25: nil, 35: errSilence} {
 		late := &scripted{has: has, act: func(p *scripted, second int) {
@@ -215,7 +215,7 @@ func TestFetchWaitsBrieflyForAPeerToReconnect(t *testing.T) {
 }
 
 // The peer accepts each connection and closes it at once, as a peer does when the node is not on its allowlist.
-func TestRejectedConnectionsDoNotKeepFetchWaiting(t *testing.T) {
+func TestRejectedConnectionsDoNotKeepASnapshotDownloadWaiting(t *testing.T) {
 	rejecting := &scripted{has: made(t, 5), act: func(p *scripted, second int) {
 		if second%2 == 0 {
 			p.disconnect()

@@ -110,7 +110,7 @@ func TestForkCheckCanReadAWALWrittenByCometBFT(t *testing.T) {
 	}
 }
 
-func TestCleaningALargeWALNeedsLittleMemory(t *testing.T) {
+func TestRemovingVotesForAForkedBlockFromALargeWALNeedsLittleMemory(t *testing.T) {
 	common := new(chain).extended(t, "common", 2)
 	ours, other := common.extended(t, "ours", 3), common.extended(t, "other", 4)
 	var data []byte

@@ -405,7 +405,7 @@ func TestSignerWithInvalidSignaturesIsReplaced(t *testing.T) {
 }
 
 // If the signer hangs, the vote fails with ErrUnreachable. Signing works again after the signer reconnects.
-func TestUnresponsiveSignerIsReplaced(t *testing.T) {
+func TestVoteFailsWhileTheRemoteSignerHangsAndSucceedsAfterItRecovers(t *testing.T) {
 	t.Parallel()
 	k, _ := newKeeper(t)
 	hanging := &stuckKey{key: k.key, stuck: make(chan struct{})}

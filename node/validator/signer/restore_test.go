@@ -134,11 +134,13 @@ func TestResumeFailsIfTheChainIsFarBelowTheLastSignedHeight(t *testing.T) {
 	v.withholds(prevote, 11, 0)
 	v.fails(v.Blocked(), "reached height 20, so block 11 was committed")
 	v.fails(Resume(v.path("hold"), 10, 11), LostVotesRemedy)
-	v.withholds(prevote, 20, 1) // the node has now caught up to height 20
+	v.withholds(prevote, 20, 1) // consensus reaches the last signed height, 20; voting is still paused
 	v.check(v.Blocked())
 }
 
-func TestNodeReportsLostVotesIfSigningIsRefusedAfterVotingResumes(t *testing.T) {
+// A validator is restored from a backup, and the operator resumes voting. If its next vote cannot be signed, Blocked
+// must report that it may have cast votes at that height which the backup lacks. A successful vote clears the error.
+func TestRestoredValidatorWarnsThatItMayHaveVotedBeforeIfItsVoteIsRefused(t *testing.T) {
 	for _, remote := range []bool{false, true} {
 		v := newValidator(t)
 		if !remote {
@@ -168,7 +170,7 @@ type failingClient struct {
 
 func (c failingClient) SignVote(string, *cmtproto.Vote) error { return c.err }
 
-func TestNodeReportsLostVotesIfAnExternalSignerRefusesToSign(t *testing.T) {
+func TestRestoredValidatorWarnsThatItMayHaveVotedBeforeIfAnExternalSignerRefuses(t *testing.T) {
 	v := newValidator(t)
 	vote := func(answer error) error {
 		return v.External(failingClient{err: answer}).SignVote(v.ChainID, &cmtproto.Vote{Height: 20})

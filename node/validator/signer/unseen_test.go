@@ -138,7 +138,8 @@ func TestPrecommitByANodeSharingTheSignerIsDetectedAfterAnOutage(t *testing.T) {
 	}
 }
 
-func TestSignerGetsOneExtraRequestPerSkippedRound(t *testing.T) {
+// The extra requests detect whether another node that shares the signer precommitted in a skipped round, here 3 to 6.
+func TestNodeSendsItsRemoteSignerOneExtraRequestPerSkippedConsensusRound(t *testing.T) {
 	forEachKindOfSigner(t, func(t *testing.T, c signerClient) {
 		for _, round := range []int32{0, 1, 2, 7} {
 			c.check(errors.Join(c.request(prevote, 20, round, 1), c.request(precommit, 20, round, 1)))
