@@ -284,8 +284,8 @@ func TestQuotaUsageFollowsAnAccountToItsNewMember(t *testing.T) {
 	c.wantQuota("of the member, too much", c.pay("carol", 1, "bob", 1), ErrMemberQuota)
 }
 
-// The QuotaReleases counter signals that rejected transactions can be retried. It increases when a sender that exceeded
-// its mempool quota drops to half of that quota.
+// The QuotaReleases counter signals that rejected transactions can be retried. It increases when the usage of an
+// account's or a member's mempool quota falls to half, but only if that quota had rejected a transaction.
 func TestFreedQuotaIsSignalledOnlyIfTheQuotaHadBeenExceeded(t *testing.T) {
 	c := newBanks(t, Options{AccountTxs: 4, MemberTxs: 7}, "alice 0", "alice 1")
 	pay := func(from string, nonce uint64) []byte { return c.pay(from, nonce, "bob", 1) }

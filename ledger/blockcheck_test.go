@@ -189,6 +189,8 @@ func TestBlockCheckEnforcesTheNewAccountLimit(t *testing.T) {
 	}
 }
 
+// This holds only in a block that BlockCheck accepts, because BlockCheck rejects transactions that exceed the limit
+// together.
 func TestOnlyTransactionsThatAloneExceedTheNewAccountLimitFail(t *testing.T) {
 	people := []string{"alice", "bob", "carol"}
 	rapid.Check(t, func(rt *rapid.T) {

@@ -343,8 +343,8 @@ func (g *golden) addOutcome(name string, r ledger.TxResult) {
 	g.hex(name+": digest", digest[:])
 }
 
-// addEvent adds two entries to the golden file: the event's attributes, and the encoded result of a transaction that
-// emits it.
+// addEvent adds an event's attributes to the golden file, with the encoded result and digest of a transaction that
+// emits only that event.
 func (g *golden) addEvent(name string, bodyHash crypto.Hash, e ledger.Event) {
 	var attributes []string
 	for _, a := range e.Attributes() {

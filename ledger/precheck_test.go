@@ -45,8 +45,8 @@ func noise(n int) []ledger.Signature {
 	return make([]ledger.Signature, n)
 }
 
-// A transaction with many payers can be rejected early if it has the wrong number of signatures or lacks the sender's.
-// The ledger must then not read the other payers' accounts.
+// The ledger must read only the sender's account if a transaction lacks the sender's signature, or has more signatures
+// than its payers could ever need. In the other cases, it reads the payers' accounts only until the result is certain.
 func TestBadSignaturesAreRejectedWithFewAccountReads(t *testing.T) {
 	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob", "other 0", "other 1"))
 	net := c.Net

@@ -53,7 +53,7 @@ func TestDocumentedCSVHeadersAndValuesMatchTheCode(t *testing.T) {
 	}
 }
 
-func TestRecognisedCSVHeaderNamesMatchAFixedChecksum(t *testing.T) {
+func TestCSVHeadersThatSupplyPaymentDataMatchAFixedChecksum(t *testing.T) {
 	var all []string
 	for _, c := range columns {
 		all = append(append(all, c.Name), c.Synonyms...)

@@ -385,8 +385,9 @@ func TestFullProofFileMayUseCRLFButMustNotBeReformatted(t *testing.T) {
 	}
 }
 
-// Reading any file allocates little more memory than the file's size.
-func TestReadingAProofAllocatesLittleMoreThanItsFileSize(t *testing.T) {
+// Each file is padded with many tiny list items. Reading it must fail, and allocate at most about 20 times the file's
+// size.
+func TestMalformedProofIsRejectedWithBoundedMemoryUse(t *testing.T) {
 	const length = 1 << 20
 	full := string(mustJSON(t, newHistory(t, 4, 2).full(t, 0)))
 	short := string(mustJSON(t, newChain(t, 1).prove(t, 0)))

@@ -145,7 +145,7 @@ func TestApprovalPagesEscapeUserText(t *testing.T) {
 	f.expect(f.request("GET", "/", ""), http.StatusOK, `<b>ref</b>\u3164`)
 }
 
-func TestDraftsThatTransferControlOfAnAccountOrAssetShowAWarning(t *testing.T) {
+func TestDraftsThatChangeKeysOrIssuersOrGrantAllowancesShowAWarning(t *testing.T) {
 	f := newFixture(t)
 	one, expiry := must(ledger.ParseAmount("1")), ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	for i, op := range []ledger.Operation{

@@ -361,8 +361,8 @@ func (g *team) payCopy(d *modelDraft) {
 	g.apply(file)
 }
 
-// payInvoice pays a draft's invoice directly through the node, with a different nonce. Approvers then act on the draft
-// from a page that was loaded before that payment.
+// payInvoice pays a draft's invoice directly through the node, with a different nonce and from either account.
+// Approvers then act on the draft, possibly from a page that was loaded before that payment.
 func (g *team) payInvoice(d *modelDraft) {
 	if d.file.Body.Op.Kind() != ledger.KindTransfer || !affordable(d.file) || d.withdrawn || d.asked {
 		return

@@ -48,8 +48,8 @@ func successorGenesis(t testing.TB, c *Chain, outage uint64) *ledger.Genesis {
 	}
 }
 
-// succeed builds a successor network: a new chain that starts from the state of old. It checks that the new state can be
-// reconstructed from the genesis events.
+// succeed builds a successor network: a new chain that starts from the state of old. It checks that the genesis events
+// agree with the new state, except for former consensus keys, which the events omit.
 func succeed(t testing.TB, old *Chain, g *ledger.Genesis) *Chain {
 	t.Helper()
 	text, err := json.Marshal(g)

@@ -13,7 +13,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-func TestFutureRoundIsTrackedOnlyAfterOverAThirdOfThePowerVotesInIt(t *testing.T) {
+func TestFutureRoundIsTrackedOnlyAfterOverAThirdOfThePowerHasReachedIt(t *testing.T) {
 	set, keys := types.RandValidatorSet(3, 10)
 	votes := cstypes.NewHeightVoteSet("network", 5, set)
 	later := newLaterRounds("network", &cstypes.RoundState{Votes: votes, Validators: set})

@@ -461,7 +461,7 @@ func TestSignerExitsIfItsHSMIsUnavailable(t *testing.T) {
 }
 
 // A signer without a configured network can sign a member card. It refuses a vote that is submitted as a card.
-func TestSignerRefusesAVoteDisguisedAsAMemberCard(t *testing.T) {
+func TestSignerSignsAMemberCardButRefusesAVoteDisguisedAsOne(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNodeOf(t, CardChain, k.Public(), "")
 	serve(t, k, ed25519.GenPrivKey(), "", e.addressed())
