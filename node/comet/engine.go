@@ -123,7 +123,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.PubKey = env.PubKey
 	e.presence = presence.New()
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), relay.Peers{
-		Meshed: e.presence.Meshed, AcceptsAnyRound: acceptsAnyRound, Admits: e.admits,
+		Self: e.node.NodeInfo().ID(), Meshed: e.presence.Meshed, AcceptsAnyRound: acceptsAnyRound, Admits: e.admits,
 	})
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
 	e.installScreen()

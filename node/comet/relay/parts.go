@@ -9,6 +9,7 @@ import (
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	"github.com/cometbft/cometbft/types"
 )
 
 // CometBFT's gossip sends a block to every peer that has not yet reported a majority for it, so while heights are late,
@@ -27,6 +28,7 @@ const (
 
 // arrival describes a new block that another validator has proposed.
 type arrival struct {
+	header       types.PartSetHeader
 	at           time.Time // of the first part
 	acknowledged bool
 }
@@ -45,7 +47,7 @@ func (r *Reactor) PartAdded(rs *cstypes.RoundState) {
 	at := position{rs.Height, rs.Round}
 	if r.arrivals[at] == nil {
 		maps.DeleteFunc(r.arrivals, func(p position, _ *arrival) bool { return p.height < at.height-1 })
-		r.arrivals[at] = &arrival{at: time.Now()}
+		r.arrivals[at] = &arrival{header: parts.Header(), at: time.Now()}
 	}
 	if r.arrivals[at].acknowledged || !parts.IsComplete() {
 		return
@@ -88,14 +90,17 @@ func (r *Reactor) headStart(to p2p.ID, part *cmtcons.BlockPart, now time.Time) t
 	l.round.update(l.state.GetRoundState(), now) // gossip can see a new round before received does
 	late := r.late()
 	started, arrived := l.round.since.Sub(now), block.at.Sub(now)
-	deadline, brief := started+late, max(started, arrived)+late/2
-	switch {
-	case arrived > deadline: // usually an overloaded network, which duplicates would slow further
-		return brief
-	case part.Part.Proof.Total > maxPushedParts: // the proposer may need its peers' bandwidth
-		return min(brief, deadline)
+	wait := started + late
+	if arrived > wait { // usually an overloaded network, which duplicates would slow further
+		wait = arrived + late
 	}
-	return deadline
+	switch {
+	case part.Part.Proof.Total > maxPushedParts: // the proposer may need its peers' bandwidth
+		return min(wait, max(started, arrived)+late/2)
+	case r.othersRelayFirst(to, block.header):
+		return wait + late
+	}
+	return wait
 }
 
 // InitPeer implements p2p.Reactor.

@@ -60,7 +60,8 @@ func TestBlockRelayDelayDependsOnArrivalTimeAndSize(t *testing.T) {
 	}{
 		"an early block":       {10 * ms, 500 * ms, nil},
 		"a block just in time": {490 * ms, 500 * ms, nil},
-		"a late block":         {600 * ms, 850 * ms, nil},
+		"a late block":         {600 * ms, 1100 * ms, nil},
+		"a late, large block":  {600 * ms, 850 * ms, large},
 		"a large block":        {10 * ms, 260 * ms, large},
 		"a later large block":  {400 * ms, 500 * ms, large},
 		"a short timeout":      {10 * ms, 150 * ms, func(f *fixture, _ *state) { f.reactor.SetProposeTimeout(300 * ms) }},

@@ -7,6 +7,7 @@
 //   - A validator pushes its own votes and small proposals to each peer as soon as the peer is ready (push.go).
 //   - CometBFT's gossip runs on a connection only while pushing is not enough (gossip.go).
 //   - A node acknowledges a block, and gives its proposer a head start before relaying it (parts.go).
+//   - Two of the nodes that have a block relay it to a peer before the others do (holders.go).
 //   - A node that knows the decided block but lacks it tells its peers, which gossip omits (decision.go).
 //   - A peer in an earlier round gets the votes that let it skip to the current round (rounds.go).
 //   - A locked node sends its peers the majority that releases their earlier locks (lock.go).
@@ -52,15 +53,18 @@ type link struct {
 	peer   p2p.Peer
 	state  *consensus.PeerState
 	round  peerRound
-	pushed uint64    // the number of the last own message that was sent or skipped
-	gossip *session  // nil while gossip is stopped
-	needed time.Time // when gossip was last needed
+	holds  types.PartSetHeader // the latest block that the peer has acknowledged
+	pushed uint64              // the number of the last own message that was sent or skipped
+	gossip *session            // nil while gossip is stopped
+	needed time.Time           // when gossip was last needed
 
 	quorum, lock backoff[position] // of announceRound and announceLock
 }
 
 // Peers is what the reactor needs to know about peers.
 type Peers struct {
+	// Self is the ID by which peers know this node.
+	Self p2p.ID
 	// Meshed reports whether a peer and this node both receive every vote from its author. It must not block.
 	Meshed func(p2p.ID) bool
 	// AcceptsAnyRound reports whether a peer can skip rounds any number of times at one height. It must not block.
@@ -145,8 +149,8 @@ func (r *Reactor) Receive(e p2p.Envelope) {
 	}
 }
 
-// received sends a peer that enters a round the messages that it was not ready for. It starts gossip if a large
-// block is proposed, so that peers share its parts. A forged proposal can only start gossip needlessly.
+// received records acknowledgements, and sends a peer that enters a round the messages that it was not ready for. It starts
+// gossip if a large block is proposed, so that peers share its parts. A forged proposal can only start gossip needlessly.
 func (r *Reactor) received(e p2p.Envelope) {
 	switch m := e.Message.(type) {
 	case *cmtcons.NewRoundStep:
@@ -155,6 +159,12 @@ func (r *Reactor) received(e p2p.Envelope) {
 		if l := r.links[e.Src.ID()]; l != nil {
 			l.round.update(l.state.GetRoundState(), time.Now())
 			l.push(r.own)
+		}
+	case *cmtcons.NewValidBlock:
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if l := r.links[e.Src.ID()]; l != nil {
+			l.recordAcknowledgement(m)
 		}
 	case *cmtcons.Proposal:
 		if m.Proposal.BlockID.PartSetHeader.Total > maxPushedParts {

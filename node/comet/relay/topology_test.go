@@ -26,12 +26,13 @@ const latency, gossipSleep = 10 * time.Millisecond, 25 * time.Millisecond
 
 type site struct {
 	*Reactor
-	id     p2p.ID
-	older  bool // behaves like release 0.5.0: relays blocks immediately and sends no acknowledgements
-	meshed bool
-	block  *cstypes.RoundState
-	copies atomic.Int32 // number of times that the node has received the block
-	wires  []*wire
+	id        p2p.ID
+	older     bool // behaves like release 0.5.0: relays blocks immediately and sends no acknowledgements
+	meshed    bool
+	withholds bool // acknowledges the block but never relays it
+	block     *cstypes.RoundState
+	copies    atomic.Int32 // number of times that the node has received the block
+	wires     []*wire
 }
 
 func (s *site) receiveBlock() {
@@ -63,6 +64,7 @@ func (w *wire) Send(e p2p.Envelope) bool {
 	time.AfterFunc(latency, func() {
 		if m, ok := decoded.(*consensus.NewValidBlockMessage); ok {
 			w.back.state.ApplyNewValidBlockMessage(m)
+			w.to.received(p2p.Envelope{Src: w.back, Message: e.Message})
 		} else {
 			w.to.receiveBlock()
 		}
@@ -77,7 +79,7 @@ func (nodes *topology) add(meshed bool, peers ...*site) {
 	s := &site{id: p2p.ID(fmt.Sprint(len(*nodes))), meshed: meshed, block: proposed(100)}
 	inner := &consensus.Reactor{}
 	inner.Logger = log.NewNopLogger()
-	s.Reactor = New(inner, nil, types.Address(s.id), Peers{Meshed: func(id p2p.ID) bool {
+	s.Reactor = New(inner, nil, types.Address(s.id), Peers{Self: s.id, Meshed: func(id p2p.ID) bool {
 		return s.meshed && slices.ContainsFunc(s.wires, func(w *wire) bool { return w.to.id == id && w.to.meshed })
 	}})
 	s.startGossip = func(p2p.Peer) {}
@@ -106,7 +108,7 @@ func (nodes topology) gossipFor(d time.Duration) {
 		for _, w := range s.wires {
 			routines.Go(func() {
 				for end := time.Now().Add(d); time.Now().Before(end); {
-					if peer := w.state.GetRoundState(); s.copies.Load() > 0 && !peer.ProposalBlockParts.IsFull() {
+					if peer := w.state.GetRoundState(); s.copies.Load() > 0 && !s.withholds && !peer.ProposalBlockParts.IsFull() {
 						w.state.SendPartSetHasPart(s.block.ProposalBlockParts.GetPart(0), peer)
 					} else {
 						time.Sleep(gossipSleep)
@@ -131,6 +133,88 @@ func TestFullyConnectedValidatorsReceiveALateBlockOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+// meshWithHolders returns 15 fully connected nodes in random order. The first ones, as many as holders, have the block.
+func meshWithHolders(random *rand.Rand, holders int) (nodes topology) {
+	for range 15 {
+		nodes.add(true, nodes...)
+	}
+	random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	for _, s := range nodes[:holders] {
+		s.receiveBlock()
+	}
+	return nodes
+}
+
+func TestValidatorThatTheProposerOmitsReceivesTheBlockFromTwoPeers(t *testing.T) {
+	for seed := range uint64(20) {
+		clocktest.Run(t, func(t *testing.T) {
+			nodes := meshWithHolders(rand.New(rand.NewPCG(seed, 0)), 14)
+			nodes.gossipFor(3 * lateAfter)
+			if n := nodes[14].copies.Load(); n != 2 {
+				t.Errorf("seed %d: the omitted node received the block %d times", seed, n)
+			}
+		})
+	}
+}
+
+// One node that acknowledges a block and withholds it delays nothing. Any number add at most half of timeout_propose.
+func TestFalseAcknowledgementsDelayABlockOnlyBriefly(t *testing.T) {
+	for seed := range uint64(60) {
+		clocktest.Run(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			faulty, limit := 1, lateAfter
+			if seed%2 == 1 {
+				faulty, limit = 2+random.IntN(11), 2*lateAfter
+			}
+			nodes := meshWithHolders(random, faulty+1+random.IntN(14-faulty))
+			for _, s := range nodes[:faulty] {
+				s.withholds = true
+			}
+			nodes.gossipFor(limit + gossipSleep + latency)
+			for _, s := range nodes {
+				if s.copies.Load() == 0 {
+					t.Errorf("seed %d: with %d faulty nodes, node %s lacks the block after %s", seed, faulty, s.id, limit)
+				}
+			}
+		})
+	}
+}
+
+// A faulty proposer can give different blocks to different nodes.
+func TestOnlyMeshedHoldersOfTheSameWholeBlockPostponeItsRelay(t *testing.T) {
+	block := proposed(100).ProposalBlockParts
+	for name, c := range map[string]struct {
+		parts             *types.PartSet
+		round             int32
+		meshed, postponed bool
+	}{
+		"the same block": {block, 0, true, true},
+		"another block":  {proposed(101).ProposalBlockParts, 0, true, false},
+		"a missing part": {types.NewPartSetFromHeader(block.Header()), 0, true, false},
+		"another round":  {block, 1, true, false},
+		"not meshed":     {block, 0, false, false},
+	} {
+		clocktest.Run(t, func(t *testing.T) {
+			var nodes topology
+			for _, meshed := range []bool{true, c.meshed, c.meshed, true} {
+				nodes.add(meshed, nodes...)
+			}
+			header := c.parts.Header()
+			for _, holder := range nodes[1:3] {
+				holder.wires[0].Send(p2p.Envelope{Message: &cmtcons.NewValidBlock{
+					Height: 7, Round: c.round, BlockPartSetHeader: header.ToProto(), BlockParts: c.parts.BitArray().ToProto(),
+				}})
+			}
+			time.Sleep(2 * latency)
+			nodes[0].PartAdded(nodes[0].block)
+			wait := nodes[0].headStart(nodes[3].id, &cmtcons.BlockPart{Height: 7}, time.Now())
+			if postponed := wait > lateAfter; postponed != c.postponed {
+				t.Errorf("%s: the relay waits for %s", name, wait)
+			}
+		})
+	}
 }
 
 func TestBlockIsRelayedToAllNodesInRandomTopologies(t *testing.T) {
