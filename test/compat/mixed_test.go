@@ -41,7 +41,9 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 		}
 		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, releaseBinary(t, second)) })
 		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, releaseBinary(t, second)) })
-		t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, second), releaseBinary(t, third)) })
+		for _, r := range []released.Release{second, third} {
+			t.Run("protocol 4 with "+r.Name, func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, r), releaseBinary(t, third)) })
+		}
 		t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
 		for _, r := range sinceThird[:len(sinceThird)-1] {
 			t.Run(r.Name+"+current", func(t *testing.T) { testNewestProtocol(t, r, releaseBinary(t, r)) })
