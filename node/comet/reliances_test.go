@@ -102,6 +102,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… gossipDataRoutine( … !peer.IsRunning() … gossipVotesRoutine( … !peer.IsRunning() … queryMaj23Routine( … !peer.IsRunning()`},
 	{"relay.recipient", "consensus/reactor.go", `peerState := NewPeerState(peer) … if ps.SendPartSetHasPart(part, prs) || continueLoop {
 		… func (ps *PeerState) SendPartSetHasPart( … if ps.peer.Send( … Height: prs.Height, … }) { ps.SetHasProposalBlockPart(`},
+	{"relay.link.recordAcknowledgement", "consensus/reactor.go", `func (m *NewValidBlockMessage) ValidateBasic() error { …
+		if err := m.BlockParts.ValidateBasic(); err != nil { … if m.BlockParts.Size() == 0 {`},
 	{"relay.Reactor.PartAdded", "consensus/reactor.go", `case *NewValidBlockMessage: ps.ApplyNewValidBlockMessage(msg) case
 		… if ps.PRS.Round != msg.Round && !msg.IsCommit { return }
 		ps.PRS.ProposalBlockPartSetHeader = msg.BlockPartSetHeader ps.PRS.ProposalBlockParts = msg.BlockParts }`},

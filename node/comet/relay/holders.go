@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"time"
+
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/types"
@@ -13,20 +15,28 @@ import (
 // false acknowledgement delays nothing.
 const promptRelayers = 2
 
+// acknowledgement is a peer's unverified claim that it has a whole block.
+type acknowledgement struct {
+	block    types.PartSetHeader
+	received time.Time
+}
+
 // recordAcknowledgement notes that the peer has a whole block. It reads the peer's state instead of the message's contents,
 // because CometBFT applies only valid messages. The caller must hold Reactor.mu.
-func (l *link) recordAcknowledgement(m *cmtcons.NewValidBlock) {
-	if peer := l.state.GetRoundState(); peer.Height == m.Height && peer.Round == m.Round && peer.ProposalBlockParts.IsFull() {
-		l.holds = peer.ProposalBlockPartSetHeader
+func (l *link) recordAcknowledgement(m *cmtcons.NewValidBlock, now time.Time) {
+	peer := l.state.GetRoundState()
+	block := peer.ProposalBlockPartSetHeader
+	if peer.Height == m.Height && peer.Round == m.Round && peer.ProposalBlockParts.IsFull() && !l.holds.block.Equals(block) {
+		l.holds = acknowledgement{block, now}
 	}
 }
 
-// othersRelayFirst reports whether enough meshed nodes between this node and a peer have acknowledged a block. The caller must
-// hold mu.
-func (r *Reactor) othersRelayFirst(to p2p.ID, block types.PartSetHeader) bool {
+// othersRelayFirst reports whether enough meshed nodes between this node and a peer acknowledged a block before the head start
+// ended. A node that got the block later would begin a new head start. The caller must hold mu.
+func (r *Reactor) othersRelayFirst(to p2p.ID, block types.PartSetHeader, headStartEnd time.Time) bool {
 	holders := 0
 	for id, l := range r.links {
-		if between(r.peers.Self, id, to) && l.holds.Equals(block) && r.peers.Meshed(id) {
+		if between(r.peers.Self, id, to) && l.holds.block.Equals(block) && l.holds.received.Before(headStartEnd) && r.peers.Meshed(id) {
 			holders++
 		}
 	}

@@ -90,14 +90,18 @@ func (r *Reactor) headStart(to p2p.ID, part *cmtcons.BlockPart, now time.Time) t
 	l.round.update(l.state.GetRoundState(), now) // gossip can see a new round before received does
 	late := r.late()
 	started, arrived := l.round.since.Sub(now), block.at.Sub(now)
-	wait := started + late
-	if arrived > wait { // usually an overloaded network, which duplicates would slow further
+	wait, brief := started+late, max(started, arrived)+late/2
+	committed := part.Height < r.progress.height // the peer may be the next proposer
+	if arrived > wait {                          // usually an overloaded network, which duplicates would slow further
+		if committed {
+			return brief
+		}
 		wait = arrived + late
 	}
 	switch {
 	case part.Part.Proof.Total > maxPushedParts: // the proposer may need its peers' bandwidth
-		return min(wait, max(started, arrived)+late/2)
-	case r.othersRelayFirst(to, block.header):
+		return min(wait, brief)
+	case !committed && r.othersRelayFirst(to, block.header, now.Add(wait)):
 		return wait + late
 	}
 	return wait

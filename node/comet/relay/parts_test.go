@@ -58,17 +58,18 @@ func TestBlockRelayDelayDependsOnArrivalTimeAndSize(t *testing.T) {
 		arrives, relayed time.Duration // when the block arrives and is relayed, measured from the start of the peer's round
 		change           func(*fixture, *state)
 	}{
-		"an early block":       {10 * ms, 500 * ms, nil},
-		"a block just in time": {490 * ms, 500 * ms, nil},
-		"a late block":         {600 * ms, 1100 * ms, nil},
-		"a late, large block":  {600 * ms, 850 * ms, large},
-		"a large block":        {10 * ms, 260 * ms, large},
-		"a later large block":  {400 * ms, 500 * ms, large},
-		"a short timeout":      {10 * ms, 150 * ms, func(f *fixture, _ *state) { f.reactor.SetProposeTimeout(300 * ms) }},
-		"a peer is not meshed": {0, 0, func(f *fixture, _ *state) { f.meshed = false }},
-		"a peer catches up":    {0, 0, func(f *fixture, _ *state) { f.reactor.progress.height = 9 }},
-		"an own block":         {0, 0, func(f *fixture, rs *state) { rs.Validators.Proposer = f.self }},
-		"a later round":        {0, 0, func(_ *fixture, rs *state) { rs.Round = headStartRounds }},
+		"an early block":          {10 * ms, 500 * ms, nil},
+		"a block just in time":    {490 * ms, 500 * ms, nil},
+		"a late block":            {600 * ms, 1100 * ms, nil},
+		"a late, large block":     {600 * ms, 850 * ms, large},
+		"a late, committed block": {600 * ms, 850 * ms, func(f *fixture, _ *state) { f.reactor.progress.height = 8 }},
+		"a large block":           {10 * ms, 260 * ms, large},
+		"a later large block":     {400 * ms, 500 * ms, large},
+		"a short timeout":         {10 * ms, 150 * ms, func(f *fixture, _ *state) { f.reactor.SetProposeTimeout(300 * ms) }},
+		"a peer is not meshed":    {0, 0, func(f *fixture, _ *state) { f.meshed = false }},
+		"a peer catches up":       {0, 0, func(f *fixture, _ *state) { f.reactor.progress.height = 9 }},
+		"an own block":            {0, 0, func(f *fixture, rs *state) { rs.Validators.Proposer = f.self }},
+		"a later round":           {0, 0, func(_ *fixture, rs *state) { rs.Round = headStartRounds }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			clocktest.Run(t, func(t *testing.T) {

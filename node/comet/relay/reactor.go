@@ -53,10 +53,10 @@ type link struct {
 	peer   p2p.Peer
 	state  *consensus.PeerState
 	round  peerRound
-	holds  types.PartSetHeader // the latest block that the peer has acknowledged
-	pushed uint64              // the number of the last own message that was sent or skipped
-	gossip *session            // nil while gossip is stopped
-	needed time.Time           // when gossip was last needed
+	holds  acknowledgement // the latest one
+	pushed uint64          // the number of the last own message that was sent or skipped
+	gossip *session        // nil while gossip is stopped
+	needed time.Time       // when gossip was last needed
 
 	quorum, lock backoff[position] // of announceRound and announceLock
 }
@@ -164,7 +164,7 @@ func (r *Reactor) received(e p2p.Envelope) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if l := r.links[e.Src.ID()]; l != nil {
-			l.recordAcknowledgement(m)
+			l.recordAcknowledgement(m, time.Now())
 		}
 	case *cmtcons.Proposal:
 		if m.Proposal.BlockID.PartSetHeader.Total > maxPushedParts {

@@ -182,25 +182,31 @@ func TestFalseAcknowledgementsDelayABlockOnlyBriefly(t *testing.T) {
 	}
 }
 
-// A faulty proposer can give different blocks to different nodes.
-func TestOnlyMeshedHoldersOfTheSameWholeBlockPostponeItsRelay(t *testing.T) {
+// A faulty proposer can give different blocks to different nodes, and at different times.
+func TestRelayIsPostponedOnlyIfOtherNodesCanSendTheBlockInTime(t *testing.T) {
 	block := proposed(100).ProposalBlockParts
 	for name, c := range map[string]struct {
-		parts             *types.PartSet
-		round             int32
-		meshed, postponed bool
+		parts               *types.PartSet // that two other nodes acknowledge
+		round               int32
+		after               time.Duration
+		unmeshed, committed bool
+		postponed           bool
 	}{
-		"the same block": {block, 0, true, true},
-		"another block":  {proposed(101).ProposalBlockParts, 0, true, false},
-		"a missing part": {types.NewPartSetFromHeader(block.Header()), 0, true, false},
-		"another round":  {block, 1, true, false},
-		"not meshed":     {block, 0, false, false},
+		"the same block":       {parts: block, postponed: true},
+		"another block":        {parts: proposed(101).ProposalBlockParts},
+		"a missing part":       {parts: types.NewPartSetFromHeader(block.Header())},
+		"another round":        {parts: block, round: 1},
+		"after the head start": {parts: block, after: lateAfter},
+		"not meshed":           {parts: block, unmeshed: true},
+		"a committed block":    {parts: block, committed: true},
 	} {
 		clocktest.Run(t, func(t *testing.T) {
 			var nodes topology
-			for _, meshed := range []bool{true, c.meshed, c.meshed, true} {
+			for _, meshed := range []bool{true, !c.unmeshed, !c.unmeshed, true} {
 				nodes.add(meshed, nodes...)
 			}
+			nodes[0].receiveBlock()
+			time.Sleep(c.after)
 			header := c.parts.Header()
 			for _, holder := range nodes[1:3] {
 				holder.wires[0].Send(p2p.Envelope{Message: &cmtcons.NewValidBlock{
@@ -208,9 +214,11 @@ func TestOnlyMeshedHoldersOfTheSameWholeBlockPostponeItsRelay(t *testing.T) {
 				}})
 			}
 			time.Sleep(2 * latency)
-			nodes[0].PartAdded(nodes[0].block)
+			if c.committed {
+				nodes[0].progress.height = 8
+			}
 			wait := nodes[0].headStart(nodes[3].id, &cmtcons.BlockPart{Height: 7}, time.Now())
-			if postponed := wait > lateAfter; postponed != c.postponed {
+			if postponed := c.after+wait > lateAfter; postponed != c.postponed {
 				t.Errorf("%s: the relay waits for %s", name, wait)
 			}
 		})
