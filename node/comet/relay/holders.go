@@ -12,7 +12,7 @@ import (
 // therefore form a ring in the order of their IDs. The holders of the block that most closely precede the peer relay it first.
 
 // promptRelayers is the number of nodes that relay a block to a peer as soon as the head start ends. With two, one node's
-// false acknowledgement delays nothing.
+// false acknowledgement cannot delay a new block that was proposed in time.
 const promptRelayers = 2
 
 // acknowledgement is a peer's unverified claim that it has a whole block.
