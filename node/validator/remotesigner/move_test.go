@@ -2,6 +2,7 @@ package remotesigner
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -9,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"fmt"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
