@@ -121,23 +121,44 @@ func (s *storm) connection(ctx context.Context, i int, random *rand.Rand) {
 	v := s.n.validators[i%validators]
 	scheme := []string{"http://", "ws://"}[i/validators%2]
 	method := s.methods[i/validators/2%len(s.methods)]
-	var conn *rpc.Client
-	for _, at := range random.Perm(len(s.txs)) {
-		for ctx.Err() == nil {
-			var err error
-			if conn == nil {
-				conn, err = rpc.DialContext(ctx, scheme+v.rpc)
-			}
-			if err == nil && s.handOver(ctx, conn, method, &s.txs[at]) {
-				break
-			}
+	unsent := random.Perm(len(s.txs))
+	for len(unsent) > 0 && ctx.Err() == nil {
+		// If a WebSocket breaks just after a request is written, go-ethereum's client waits for the response forever.
+		// Each connection therefore ends with the validator's process. A running validator must still answer every call.
+		running, cancel := v.process.Load().whileRunning(ctx)
+		if conn, err := rpc.DialContext(running, scheme+v.rpc); err == nil {
+			unsent = s.sendAll(running, conn, method, unsent)
+			conn.Close()
+		}
+		cancel()
+		pause(ctx, retryDelay)
+	}
+}
+
+// sendAll sends the transactions with the given indexes until ctx ends, and returns the indexes that remain.
+func (s *storm) sendAll(ctx context.Context, conn *rpc.Client, method string, unsent []int) []int {
+	for len(unsent) > 0 && ctx.Err() == nil {
+		if s.handOver(ctx, conn, method, &s.txs[unsent[0]]) {
+			unsent = unsent[1:]
+			s.sent.Add(1)
+		} else {
 			pause(ctx, retryDelay)
 		}
-		s.sent.Add(1)
 	}
-	if conn != nil {
-		conn.Close()
-	}
+	return unsent
+}
+
+// whileRunning returns a context that also ends when the process exits.
+func (p *process) whileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-p.done:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }
 
 // handOver sends one transaction once, and reports whether the validator has it.
