@@ -271,6 +271,11 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 		}
 		x.o.From = nil // apply it only once
 	}
+	open, err := countDifferences(ctx, w)
+	if err != nil {
+		return nil, 0, err
+	}
+	x.metrics.differences.Set(float64(open)) // a restart must not clear the alert
 	if err := refreshHead(ctx, x.src, &x.head); err != nil {
 		return nil, 0, err
 	}

@@ -288,11 +288,11 @@ func (x *Index) record(ctx context.Context, w *store.Writer, c *comparison) erro
 			return err
 		}
 	}
-	var open, runs int64
-	err := w.QueryRow(ctx, "SELECT count(*) FROM differences WHERE resolved = 0").Scan(&open)
+	open, err := countDifferences(ctx, w)
 	if err != nil {
-		return fmt.Errorf("count differences: %w", err)
+		return err
 	}
+	var runs int64
 	err = w.QueryRow(ctx, "SELECT runs FROM reconciliation WHERE id = 1").Scan(&runs)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return fmt.Errorf("read the last comparison: %w", err)
@@ -305,6 +305,14 @@ func (x *Index) record(ctx context.Context, w *store.Writer, c *comparison) erro
 	x.metrics.compared.Add(float64(c.compared))
 	x.metrics.found.Add(float64(len(c.found)))
 	return nil
+}
+
+// countDifferences returns the number of unresolved differences.
+func countDifferences(ctx context.Context, w *store.Writer) (open int64, err error) {
+	if err := w.QueryRow(ctx, "SELECT count(*) FROM differences WHERE resolved = 0").Scan(&open); err != nil {
+		return 0, fmt.Errorf("count differences: %w", err)
+	}
+	return open, nil
 }
 
 func recordDifference(ctx context.Context, w *store.Writer, c *comparison, subject string, d difference) error {

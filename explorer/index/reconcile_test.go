@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
@@ -266,5 +268,37 @@ func TestReconciliationReportsInvalidProofs(t *testing.T) {
 	}
 	if len(c.found) == 0 || !strings.Contains(c.found[0].proven, "no proof") {
 		t.Fatalf("a source that lies: %+v", c.found)
+	}
+}
+
+// A restarted indexer reports the stored differences without waiting for a comparison.
+func TestDifferencesMetricSurvivesARestart(t *testing.T) {
+	chain := explorertest.New(t, 5)
+	chain.Grow(3)
+	db := explorertest.SQLite(t).Open(t)
+	run(t, db, chain.Source(), chain.Top(), Options{})
+	w, err := db.Writer(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := &comparison{compared: 1, found: []difference{{key: ledger.KeyAsset(crypto.Address{1})}}}
+	if err := errors.Join(New(db, chain.Source(), Options{}).record(t.Context(), w, found), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	registry := prometheus.NewRegistry()
+	chain.Grow(1)
+	run(t, db, chain.Source(), chain.Top(), Options{Registry: registry})
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var reported float64
+	for _, family := range families {
+		if family.GetName() == "tally_explorer_differences" {
+			reported = family.Metric[0].Gauge.GetValue()
+		}
+	}
+	if reported != 1 {
+		t.Errorf("after a restart, the metric is %v, want 1", reported)
 	}
 }
