@@ -5,6 +5,8 @@
 #   scrape_configs:
 #     - job_name: tallystick                                # TallystickDown selects this job
 #       static_configs: [{targets: ["127.0.0.1:9464"]}]     # metrics.listen of each node
+#
+# Also list the --metrics-listen address of each standalone explorer as a target.
 groups:
   - name: tallystick
     rules:
@@ -14,7 +16,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          description: "Check that the process is running. `journalctl -u tally` shows why it stopped."
+          description: "Check that the process is running. `journalctl -u tally` shows why a node stopped. A standalone explorer also does not respond while it migrates its database, so read its log first."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/DEPLOYMENT.md#systemd
 
       - alert: TallystickNotReady
@@ -269,13 +271,16 @@ groups:
           description: "Delivery does not resume automatically. `tally doctor` and the node's log give the remedy."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#stuck-webhooks
 
+      # The first condition covers an explorer in a node, and the second a standalone one.
       - alert: TallystickExplorerBehind
-        expr: tallystick_node_explorer_height < tallystick_node_index_height offset 5m
+        expr: |
+          tallystick_node_explorer_height < tallystick_node_index_height offset 5m
+          or tally_explorer_block_age_seconds > 300
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The explorer of {{ $labels.instance }} is more than 5 minutes behind its node"
-          description: "Pages and statements lack recent payments. The log shows whether the database is unavailable, full or being rebuilt."
+          summary: "The explorer of {{ $labels.instance }} is more than 5 minutes behind"
+          description: "Pages and statements lack recent payments. The log shows whether the database is unavailable, full or being rebuilt. For a standalone explorer, also check its clock, and that its nodes are reachable and have new blocks."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/EXPLORER.md#troubleshooting
 
       - alert: TallystickExplorerWrong
@@ -283,5 +288,5 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The explorer of {{ $labels.instance }} differs from the ledger in {{ $value }} places"
-          description: "The explorer's /network#differences page lists the differences. Reindex with `--from 0`, and report a bug if they reappear."
+          description: "The explorer's /network#differences page lists the differences. Reindex with `--from 0`. The alert ends once a later comparison agrees; report a bug if it does not."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/EXPLORER.md#troubleshooting

@@ -112,12 +112,15 @@ tests:
       - {series: 'tallystick_node_index_height{instance="slow"}', values: 10+6x30}
       - {series: 'tallystick_node_index_height{instance="fast"}', values: 200+6000x30}
       - {series: 'tallystick_node_explorer_height{instance="fast"}', values: 0+6000x30}
+      - {series: 'tally_explorer_block_age_seconds{instance="current"}', values: 10x30}
+      - {series: 'tally_explorer_block_age_seconds{instance="stalled"}', values: 10+60x30}
+      - {series: 'tally_explorer_block_age_seconds{instance="unreadable"}', values: Inf+0x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples:
           - {labels: '{alertname="TallystickWebhookStopped"}', value: 1}
-          - {labels: '{alertname="TallystickExplorerBehind"}', value: 2}
+          - {labels: '{alertname="TallystickExplorerBehind"}', value: 4}
 
   # The alerts on the state name the member responsible. A healthy node, or one whose memory is unknown, has none.
   - interval: 1m

@@ -152,6 +152,8 @@ func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 		// These metrics exist only from protocol version 4; see TestDoctorNamesTheMemberThatCausesTheMostStateGrowth.
 		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
 		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
+
+		"tally_explorer_block_age_seconds": true, // see TestStandaloneExplorerReportsTheAgeOfItsLastBlock
 	}
 	net.until("the explorer and the validators have metrics", func() bool { // these metrics are registered after startup
 		families, err := net.nodes[0].registry.Gather()

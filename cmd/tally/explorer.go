@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
@@ -49,6 +50,7 @@ func newExplorer() *cobra.Command {
 	dbFlag := c.Flags().String("db", "", "the `DATABASE`: an SQLite file, "+
 		"or postgres://user@host/name without a password (default $"+databaseVariable+", or explorer.db)")
 	c.Flags().StringVar(&s.listen, "listen", "127.0.0.1:8080", "serve the pages and the API on `ADDRESS` (host:port); empty to only index blocks")
+	c.Flags().StringVar(&s.metricsListen, "metrics-listen", "", "serve Prometheus metrics on `ADDRESS` (host:port), without authentication")
 	site := addSiteFlags(c)
 	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "stop requiring API keys, and show the whole ledger to everyone; "+
 		"needed once if this database was served with --keys-file")
@@ -169,6 +171,7 @@ func databaseOf(flag string) (string, error) {
 // explorerService is a standalone explorer.
 type explorerService struct {
 	database, listen string
+	metricsListen    string   // empty if metrics are not served
 	archives         []string // directories
 	noKeys           bool
 	server           server.Options
@@ -207,11 +210,21 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	}
 	fmt.Fprintf(c.OutOrStdout(), "indexing network %s into %s, from block %d\n", source.Network().ID, db.Name(), first)
 	group, ctx := errgroup.WithContext(ctx)
+	registry := prometheus.NewRegistry()
+	s.index.Registry = registry
 	follower := index.New(db, blocks, s.index)
-	if s.listen != "" {
-		listener, err := net.Listen("tcp", s.listen)
+	queries := query.New(db, follower)
+	if s.metricsListen != "" {
+		listener, err := listenOnFlag("--metrics-listen", s.metricsListen)
 		if err != nil {
-			return exitError(exitFailed, fmt.Errorf("--listen %s: %w", s.listen, err), "stop the process that uses this address, or pass another --listen")
+			return err
+		}
+		group.Go(func() error { return serveExplorerMetrics(ctx, listener, registry, queries) })
+	}
+	if s.listen != "" {
+		listener, err := listenOnFlag("--listen", s.listen)
+		if err != nil {
+			return err
 		}
 		s.server.KeysRequired = apikey.Remember(db.KeysMarker(), s.server.KeysFile, s.noKeys, s.index.Logger)
 		if s.server.KeysRequired && s.server.KeysFile == "" {
@@ -219,7 +232,7 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 				"restart it with --keys-file or, to open the ledger to everyone, once with --no-keys")
 		}
 		fmt.Fprintf(c.OutOrStdout(), "serving http://%s%s\n", listener.Addr(), s.server.BasePath)
-		s.server.Queries, s.server.Log = query.New(db, follower), s.index.Logger
+		s.server.Queries, s.server.Log = queries, s.index.Logger
 		s.server.Proofs, s.server.Mempool = source, source
 		pages := server.New(s.server)
 		group.Go(func() error { return pages.Serve(ctx, listener) })
@@ -227,6 +240,16 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	group.Go(func() error { source.Listen(ctx); return nil })
 	group.Go(func() error { return explorerError(follower.Run(ctx)) })
 	return group.Wait() // the first failure stops the other goroutines
+}
+
+// listenOnFlag listens on the address given by a flag, and names that flag in an error.
+func listenOnFlag(flag, address string) (net.Listener, error) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, exitError(exitFailed, fmt.Errorf("%s %s: %w", flag, address, err),
+			"stop the process that uses this address, or pass another "+flag)
+	}
+	return listener, nil
 }
 
 // checkKeys validates --keys-file, and warns if the explorer would expose the ledger or its users' keys. source

@@ -32,6 +32,7 @@ type Explorer struct {
 type ExplorerStatus struct {
 	NetworkID   string `json:"networkId"`
 	Height      uint64 `json:"height"`
+	BlockTime   int64  `json:"blockTime"`
 	Source      uint64 `json:"source"`
 	Lag         uint64 `json:"lag"`
 	Behind      bool   `json:"behind"`

@@ -1,0 +1,71 @@
+//go:build long
+
+package network
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+)
+
+// The alerts must also work for an explorer that serves no pages, and that starts while its node is down.
+func TestStandaloneExplorerReportsTheAgeOfItsLastBlock(t *testing.T) {
+	t.Parallel()
+	n := New(t, 1, Options{Config: slowBlocks})
+	n.StartAll()
+	nodes := []string{"http://" + n.validators[0].rpc}
+	e := n.NewExplorer("")
+	e.Start(nodes, "--metrics-listen", n.validators[0].metrics)
+	if code, output := e.WaitExit(); code == 0 || !strings.Contains(output, "pass another --metrics-listen") {
+		t.Fatalf("with a port in use, the explorer exited with code %d: %s", code, output)
+	}
+	e.Start(nodes)
+	e.CaughtUp(t)
+	e.Stop()
+	n.Stop(0)
+	e.Start(nodes)
+	blockTime := time.Unix(e.Until("the explorer has restarted", func(ExplorerStatus) bool { return true }).BlockTime, 0)
+	e.Stop()
+
+	address := devnettest.FreeAddress(t)
+	e.Start(nodes, "--listen", "", "--metrics-listen", address)
+	n.Until("the explorer serves the index's metrics", func() error {
+		_, err := scrapeGauge(address, "tally_explorer_differences")
+		return err
+	})
+	for range 2 {
+		n.Until("the metric is the current age of the last block", func() error {
+			least := time.Since(blockTime).Seconds()
+			age, err := scrapeGauge(address, "tally_explorer_block_age_seconds")
+			if most := time.Since(blockTime).Seconds(); err == nil && (age < least || age > most) {
+				return fmt.Errorf("the age is not that of the block at %s", blockTime)
+			}
+			return err
+		})
+	}
+	e.Stop()
+}
+
+// scrapeGauge returns the value of a metric that has no labels.
+func scrapeGauge(address, name string) (value float64, err error) {
+	response, err := http.Get("http://" + address + "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err
+	}
+	_, sample, found := strings.Cut(string(body), "\n"+name+" ")
+	if !found {
+		return 0, fmt.Errorf("there is no metric %s", name)
+	}
+	_, err = fmt.Sscan(sample, &value)
+	return value, err
+}
