@@ -219,6 +219,7 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 		if err != nil {
 			return err
 		}
+		s.index.Logger.Info("serving metrics", "address", listener.Addr())
 		group.Go(func() error { return serveExplorerMetrics(ctx, listener, registry, queries) })
 	}
 	if s.listen != "" {
@@ -246,8 +247,11 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 func listenOnFlag(flag, address string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, exitError(exitFailed, fmt.Errorf("%s %s: %w", flag, address, err),
-			"stop the process that uses this address, or pass another "+flag)
+		hint := "use an address of this machine and a port, such as 127.0.0.1:8080"
+		if errors.Is(err, syscall.EADDRINUSE) {
+			hint = "stop the process that uses this address, or pass another " + flag
+		}
+		return nil, exitError(exitFailed, fmt.Errorf("%s %s: %w", flag, address, err), hint)
 	}
 	return listener, nil
 }

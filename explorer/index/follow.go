@@ -276,6 +276,9 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 		return nil, 0, err
 	}
 	x.metrics.differences.Set(float64(open)) // a restart must not clear the alert
+	if ok {
+		x.metrics.height.Set(float64(height))
+	}
 	if err := refreshHead(ctx, x.src, &x.head); err != nil {
 		return nil, 0, err
 	}
@@ -289,7 +292,6 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 	if err := x.checkHead(ctx, s, height); err != nil {
 		return nil, 0, err
 	}
-	x.metrics.height.Set(float64(height))
 	return s, height + 1, nil
 }
 

@@ -20,22 +20,31 @@ func TestStandaloneExplorerReportsTheAgeOfItsLastBlock(t *testing.T) {
 	n.StartAll()
 	nodes := []string{"http://" + n.validators[0].rpc}
 	e := n.NewExplorer("")
-	e.Start(nodes, "--metrics-listen", n.validators[0].metrics)
-	if code, output := e.WaitExit(); code == 0 || !strings.Contains(output, "pass another --metrics-listen") {
-		t.Fatalf("with a port in use, the explorer exited with code %d: %s", code, output)
+	for address, hint := range map[string]string{
+		n.validators[0].metrics: "pass another --metrics-listen",
+		"127.0.0.1":             "use an address of this machine and a port",
+	} {
+		e.Start(nodes, "--metrics-listen", address)
+		if code, output := e.WaitExit(); code == 0 || !strings.Contains(output, hint) {
+			t.Fatalf("with the address %s, the explorer exited with code %d: %s", address, code, output)
+		}
 	}
 	e.Start(nodes)
 	e.CaughtUp(t)
 	e.Stop()
 	n.Stop(0)
 	e.Start(nodes)
-	blockTime := time.Unix(e.Until("the explorer has restarted", func(ExplorerStatus) bool { return true }).BlockTime, 0)
+	status := e.Until("the explorer has restarted", func(ExplorerStatus) bool { return true })
+	blockTime := time.Unix(status.BlockTime, 0)
 	e.Stop()
 
 	address := devnettest.FreeAddress(t)
 	e.Start(nodes, "--listen", "", "--metrics-listen", address)
-	n.Until("the explorer serves the index's metrics", func() error {
-		_, err := scrapeGauge(address, "tally_explorer_differences")
+	n.Until("the explorer reports its index's height", func() error {
+		height, err := scrapeGauge(address, "tally_explorer_height")
+		if err == nil && height != float64(status.Height) {
+			return fmt.Errorf("the height is %v, want %d", height, status.Height)
+		}
 		return err
 	})
 	for range 2 {
