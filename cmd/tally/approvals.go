@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os/signal"
 	"strings"
@@ -55,9 +54,9 @@ func newApprovalsServe() *cobra.Command {
 		if err := checkApprovalsFlags(s, *accounts); err != nil {
 			return exitError(exitUsage, err, "")
 		}
-		listener, err := net.Listen("tcp", *listen)
+		listener, err := listenOnFlag("--listen", *listen)
 		if err != nil {
-			return exitError(exitFailed, fmt.Errorf("--listen %s: %w", *listen, err), "stop the process that uses this address, or pass another --listen")
+			return err
 		}
 		defer listener.Close()
 		ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)

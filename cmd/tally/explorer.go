@@ -247,7 +247,7 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 func listenOnFlag(flag, address string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		hint := "use an address of this machine and a port, such as 127.0.0.1:8080"
+		hint := "use an address of this machine and a port, as in 127.0.0.1:PORT"
 		if errors.Is(err, syscall.EADDRINUSE) {
 			hint = "stop the process that uses this address, or pass another " + flag
 		}
