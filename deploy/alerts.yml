@@ -288,5 +288,5 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The explorer of {{ $labels.instance }} differs from the ledger in {{ $value }} places"
-          description: "The explorer's /network#differences page lists the differences. Reindex with `--from 0`. Later comparisons then clear the differences; report a bug if they find new ones."
+          description: "The explorer's /network#differences page lists the differences. Reindex with `--from 0`. Later comparisons then clear the differences; report a bug if differences remain or new ones appear."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/EXPLORER.md#troubleshooting
