@@ -11,8 +11,10 @@ import (
 
 func TestProposerBuildsEmptyBlocksWhileBlockTimeIsStale(t *testing.T) {
 	const (
-		limit, day            = time.Hour, 24 * time.Hour
-		self, other, noCommit = "self", "other", ""
+		limit, day = time.Hour, 24 * time.Hour
+		self       = "self"
+		other      = "other"
+		noCommit   = ""
 	)
 	// turn is one step of a test case: this node proposes a block count times under the given conditions.
 	type turn struct {

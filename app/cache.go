@@ -57,6 +57,10 @@ func (c *txCache) bytes() int64 {
 // footprint estimates the memory that tx occupies, in bytes: the raw bytes, a fixed
 // overhead, and the decoded lists.
 func footprint(tx *ledger.Tx) int64 {
-	const fixed, leg, signature = 640, 136, 96
+	const (
+		fixed     = 640
+		leg       = 136
+		signature = 96
+	)
 	return int64(fixed + len(tx.Raw) + leg*tx.Legs() + signature*tx.SignatureCount())
 }

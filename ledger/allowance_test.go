@@ -63,7 +63,11 @@ func TestUnusedAllowanceDoesNotCarryOverToTheNextPeriod(t *testing.T) {
 
 func TestMonthlyAllowanceRenewsOnTheFirstDayOfTheMonth(t *testing.T) {
 	// Unix times of the first of each month in 2027.
-	const february, march, april = 1_801_440_000, 1_803_859_200, 1_806_537_600
+	const (
+		february = 1_801_440_000
+		march    = 1_803_859_200
+		april    = 1_806_537_600
+	)
 	s := newScene(t)
 	s.do("alice", granting(100, monthly))
 	s.do("bob", debiting(100))

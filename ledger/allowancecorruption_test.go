@@ -124,7 +124,13 @@ func useCorruptions() []corruption {
 }
 
 func recoveryCorruptions() []corruption {
-	const member, threshold, keys, votingPeriod, delay = 0, 1, 2, 3, 4
+	const (
+		member       = 0
+		threshold    = 1
+		keys         = 2
+		votingPeriod = 3
+		delay        = 4
+	)
 	invalid := ledger.CodeInvalidField
 	return []corruption{
 		{"recovery", ledger.CodeNotMember, true, recoveryWith(nil)},

@@ -46,7 +46,11 @@ func TestAccessPolicyTableInDocsIsUpToDate(t *testing.T) {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(policies)), func(name string) bool { return policies[name] != policy })
 		table += fmt.Sprintf("| %s | `%s` |\n", policy, strings.Join(names, "`, `"))
 	}
-	const path, begin, end = "../docs/BOUND-KEYS.md", "<!-- begin policies -->\n", "<!-- end policies -->"
+	const (
+		path  = "../docs/BOUND-KEYS.md"
+		begin = "<!-- begin policies -->\n"
+		end   = "<!-- end policies -->"
+	)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,9 @@ const (
 	// FewRows is the number of sentences that a reader can check without a list of the largest.
 	FewRows = 5
 
-	maxTotals, maxLargest, maxUnlisted = 10, 3, 10
+	maxTotals   = 10
+	maxLargest  = 3
+	maxUnlisted = 10
 )
 
 // Legs returns the payments that an operation makes directly.

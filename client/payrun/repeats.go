@@ -16,7 +16,11 @@ type RepeatedRow struct {
 // each of its line items.
 func (p Plan) RepeatedRows() (repeated []RepeatedRow) {
 	type form int
-	const asWords, asGrouped, asUngrouped form = 0, 1, 2
+	const (
+		asWords form = iota
+		asGrouped
+		asUngrouped
+	)
 	type key struct {
 		payment
 		form form

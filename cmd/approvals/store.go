@@ -26,7 +26,9 @@ import (
 const (
 	// A draft's files are named after its body hash: an ordinary transaction file, its state in JSON, and an empty
 	// marker while it is being sent.
-	fileSuffix, stateSuffix, markerSuffix = ".json", ".state", ".send"
+	fileSuffix   = ".json"
+	stateSuffix  = ".state"
+	markerSuffix = ".send"
 
 	maxFinished = 500 // drafts with a final outcome; older ones are deleted
 )

@@ -25,7 +25,12 @@ type routeGroup struct {
 // routes lists every operation. API.admits enforces the denials. query.Reader checks and filters, so that the API and
 // the pages follow the same rules.
 func (s *server) routes() []routeGroup {
-	const allowed, checked, filtered, denied = apikey.Allowed, apikey.Checked, apikey.Filtered, apikey.Denied
+	const (
+		allowed  = apikey.Allowed
+		checked  = apikey.Checked
+		filtered = apikey.Filtered
+		denied   = apikey.Denied
+	)
 	return []routeGroup{
 		{"Network", "Status, statistics, search and live updates", []route{
 			{"/status", filtered, read(s.status), huma.Operation{OperationID: "getStatus", Summary: "Get the index status",

@@ -168,7 +168,11 @@ func TestPrefixSearchReturnsSortedResultsFromAllTableSegments(t *testing.T) {
 //
 //	scripts/postgres go test ./explorer/query -run '^$' -bench Segments -benchtime 20x
 func BenchmarkSegments(b *testing.B) {
-	const count, frequent, rare = 300_000, 1, 1000
+	const (
+		count    = 300_000
+		frequent = 1
+		rare     = 1000
+	)
 	shuffled := rand.New(rand.NewPCG(9, 10)).Perm(count)
 	valueOf := func(i int) uint64 {
 		if shuffled[i]%10 == frequent {

@@ -32,7 +32,11 @@ func (c *rankCounter) Query(ctx context.Context, query string, args ...any) (*sq
 // of rows from the ranks table.
 func TestTopHoldersQueryReadsFewRowsIfTheLargestBalanceChangesOften(t *testing.T) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
-		const holders, batches, page = 2000, 200, 25
+		const (
+			holders = 2000
+			batches = 200
+			page    = 25
+		)
 		ctx, db := t.Context(), d.Open(t)
 		w, k := openRanker(t, db, store.DefaultRankLimits)
 		defer w.Close()

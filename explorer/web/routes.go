@@ -16,7 +16,12 @@ type route struct {
 
 // routes lists every page. Package query does the checking and filtering for the key in the request's context.
 func (s *site) routes() []route {
-	const allowed, checked, filtered, denied = apikey.Allowed, apikey.Checked, apikey.Filtered, apikey.Denied
+	const (
+		allowed  = apikey.Allowed
+		checked  = apikey.Checked
+		filtered = apikey.Filtered
+		denied   = apikey.Denied
+	)
 	indexed := func(f handler) http.Handler { return s.page(s.consistent(f)) }
 	return []route{
 		{"GET /{$}", filtered, indexed(byViewer(s.home, s.myAccounts))},

@@ -70,7 +70,13 @@ func (h *head) encode() []byte {
 // decodeHead decodes a head record. Every version starts with the magic and the version number,
 // so that a newer format can be distinguished from corruption.
 func decodeHead(raw []byte) (head, error) {
-	const versionAt, heightAt, timeAt, rootAt, crcAt = 8, 12, 20, 28, 60
+	const (
+		versionAt = 8
+		heightAt  = 12
+		timeAt    = 20
+		rootAt    = 28
+		crcAt     = 60
+	)
 	if len(raw) < heightAt || string(raw[:versionAt]) != headMagic {
 		return head{}, errors.New("the head record is not recognised: the directory is damaged, or belongs to another program")
 	}

@@ -16,7 +16,11 @@ type fixture struct {
 	last crypto.Hash
 }
 
-var alice, bob, carol = ledgertest.Address("alice"), ledgertest.Address("bob"), ledgertest.Address("carol")
+var (
+	alice = ledgertest.Address("alice")
+	bob   = ledgertest.Address("bob")
+	carol = ledgertest.Address("carol")
+)
 
 func newFixture(t testing.TB) (*fixture, *Content) {
 	t.Helper()

@@ -90,7 +90,11 @@ func newBlock(source Source, done *BlockResults) *Block {
 
 // weight estimates the block's memory use in bytes, including all JSON.
 func (b *Block) weight() int {
-	const fixed, receipt, event = 4 << 10, 2 << 10, 2 << 10
+	const (
+		fixed   = 4 << 10
+		receipt = 2 << 10
+		event   = 2 << 10
+	)
 	total := fixed + event*len(b.Events)
 	for _, r := range b.Receipts {
 		total += receipt + event*len(r.Events)

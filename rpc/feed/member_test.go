@@ -14,7 +14,12 @@ import (
 // each member and for an account.
 type moved struct{ *chain }
 
-var account, former, present, payee = crypto.Address{1}, crypto.Address{2}, crypto.Address{3}, crypto.Address{4}
+var (
+	account = crypto.Address{1}
+	former  = crypto.Address{2}
+	present = crypto.Address{3}
+	payee   = crypto.Address{4}
+)
 
 func (m moved) BlockResults(height ledger.Height) (*BlockResults, error) {
 	transfer := ledger.Event{Type: ledger.EventTransfer, From: account, To: payee}

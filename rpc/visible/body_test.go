@@ -10,7 +10,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-var me, sender, other, myHold, otherHold = crypto.Address{1}, crypto.Address{2}, crypto.Address{3}, crypto.Address{4}, crypto.Address{5}
+var (
+	me        = crypto.Address{1}
+	sender    = crypto.Address{2}
+	other     = crypto.Address{3}
+	myHold    = crypto.Address{4}
+	otherHold = crypto.Address{5}
+)
 
 func TestBodyIsRedactedToTheAPIKeysAccounts(t *testing.T) {
 	mine, theirs := ledger.Leg{From: sender, To: me}, ledger.Leg{From: sender, To: other}

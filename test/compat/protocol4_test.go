@@ -39,7 +39,11 @@ import (
 // have three quarters of the voting power, so the old releases would exit if the current validator accepted such a
 // block. The network then upgrades to protocol 4, and a new node syncs and audits the chain.
 func testMedianSwitch(t *testing.T, oldest, third string) {
-	const faulty, current, newcomer = 2, 3, 4
+	const (
+		faulty   = 2
+		current  = 3
+		newcomer = 4
+	)
 	m := newDated(t, current, 1, 1, 2, 4, 0)
 	relay := m.Corrupt(faulty, 1, byzantine.Member{OnlyAlters: m.swapMedian}, 1)
 	m.useRelease(0, oldest)

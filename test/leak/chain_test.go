@@ -25,14 +25,18 @@ const (
 	savings  = "savings"  // the customer's second account, which also issues the asset POINTS
 
 	// The customer can learn these addresses, but not their balances or other payments.
-	employer, supplier, tenant = "employer", "supplier", "tenant"
-	issuer, member             = "issuer", "member"
+	employer       = "employer"
+	supplier       = "supplier"
+	tenant         = "tenant"
+	issuer, member = "issuer", "member"
 
 	// The customer must not learn even the addresses of these accounts.
-	rival                      = "rival" // another customer, with a separate account-bound API key
-	stranger, merchant, frozen = "stranger", "merchant", "frozen"
-	newcomer, latecomer        = "newcomer", "latecomer" // admitted after genesis
-	signer                     = "signer"                // the employer's signing key
+	rival               = "rival" // another customer, with a separate account-bound API key
+	stranger            = "stranger"
+	merchant            = "merchant"
+	frozen              = "frozen"
+	newcomer, latecomer = "newcomer", "latecomer" // admitted after genesis
+	signer              = "signer"                // the employer's signing key
 
 	missing = "missing" // an account that is never created
 )

@@ -27,7 +27,11 @@ import (
 )
 
 // The secrets of the API keys.
-var staffKey, customerKey, rivalKey = apikey.NewSecret(), apikey.NewSecret(), apikey.NewSecret()
+var (
+	staffKey    = apikey.NewSecret()
+	customerKey = apikey.NewSecret()
+	rivalKey    = apikey.NewSecret()
+)
 
 // validator is a network of one node that commits a block only when the test supplies one. Between blocks, the
 // chain does not change and pending transactions stay pending.

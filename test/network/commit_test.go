@@ -11,7 +11,11 @@ import (
 )
 
 func TestFourValidatorsCommitAPayment(t *testing.T) {
-	const payer, payee, amount = 0, 1, 1234
+	const (
+		payer  = 0
+		payee  = 1
+		amount = 1234
+	)
 	n := New(t, 4, Options{})
 	n.StartAll()
 	c, err := client.Dial(t.Context(), "http://"+n.validators[0].rpc)

@@ -18,7 +18,11 @@ type debitChain struct {
 	blocks []*feed.BlockResults // from height 1
 }
 
-var owner, spender, bank = ledgertest.Address("owner"), ledgertest.Address("spender"), ledgertest.Address("bank")
+var (
+	owner   = ledgertest.Address("owner")
+	spender = ledgertest.Address("spender")
+	bank    = ledgertest.Address("bank")
+)
 
 func newDebitChain(t *testing.T) *debitChain {
 	g := ledgertest.Genesis(ledger.PolicyOpen, "owner", "spender")

@@ -38,7 +38,11 @@ func (p *timedPeer) TrySend(e p2p.Envelope) bool {
 // A slow or silent peer can at most double the time to fetch old headers, plus one timeout. This also holds if the honest
 // peer misses its first request. The clock is simulated.
 func TestFaultyPeerCannotStallTheBackfill(t *testing.T) {
-	const top, known, requests = 210, 10, 2
+	const (
+		top      = 210
+		known    = 10
+		requests = 2
+	)
 	const quick, never = 100 * time.Millisecond, 24 * time.Hour
 	c := chain{chaintest.NewPlanned(t, rand.New(rand.NewPCG(7, 7)), top+2, map[int64]int64{})}
 	for _, honestFirst := range []time.Duration{quick, never} {

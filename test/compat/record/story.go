@@ -205,7 +205,11 @@ func proposalOf(r receipt) uint64 {
 	panic("no proposal was created")
 }
 
-const yes, no, veto = 1, 2, 3
+const (
+	yes  = 1
+	no   = 2
+	veto = 3
+)
 
 func (m *maker) vote(proposal uint64, choice int, banks ...string) {
 	for _, bank := range banks {
