@@ -60,7 +60,7 @@ func TestRowPaidTooLongAgoToSkipAsADuplicateCausesAWarning(t *testing.T) {
 // Each of two payment rows is saved as a draft (an unsigned transaction), and only the first is then paid. A negative
 // Period makes that payment too old to count as a duplicate. The review must still warn about the first row, and only
 // that row.
-func TestRowPaidByASavedTransactionTooLongAgoToSkipAsADuplicateCausesAWarning(t *testing.T) {
+func TestReviewWarnsIfADraftPaidTheRowBeforeTheDuplicatePeriod(t *testing.T) {
 	o := newOffice(t)
 	run := must(Open(o, o.dir, o.plan("sent", "replaced")))
 	body := ledger.Body{Sender: run.Payer, Op: run.Transfer([]int{0})}

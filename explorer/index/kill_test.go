@@ -42,8 +42,8 @@ func kills(t *testing.T) int {
 	return n
 }
 
-// TestIndexerRunsAsAChildProcessForTheKillTest is the child process of TestKilledIndexerResumesAndProducesTheSameRows. It reports that it has started, and indexes a seeded chain
-// slowly enough to be killed at any point.
+// TestIndexerRunsAsAChildProcessForTheKillTest is the child process of TestKilledIndexerResumesAndProducesTheSameRows.
+// It reports that it has started, and indexes a seeded chain slowly enough to be killed at any point.
 func TestIndexerRunsAsAChildProcessForTheKillTest(t *testing.T) {
 	where := os.Getenv(victimWhere)
 	if where == "" {

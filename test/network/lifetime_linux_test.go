@@ -18,10 +18,11 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// TestNetworkLosesNoPaymentsDuringDocumentedOperatorProcedures grows a network from one or four validators to five, and runs the documented operator procedures while
-// payments continue. It waits only for the checks that the documentation prescribes. The chain may halt only while a
-// third of the voting power is missing. It must lose no receipt and pass an audit. A fork is allowed only if the
-// network's sole founder is redeployed with old data, and that node must detect the fork.
+// TestNetworkLosesNoPaymentsDuringDocumentedOperatorProcedures grows a network from one or four validators to five,
+// and runs the documented operator procedures while payments continue. It waits only for the checks that the
+// documentation prescribes. The chain may halt only while a third of the voting power is missing. It must lose no receipt
+// and pass an audit. A fork is allowed only if the network's sole founder is redeployed with old data, and that node must
+// detect the fork.
 //
 // To repeat lifetime 17 of a campaign and keep its nodes' logs:
 //

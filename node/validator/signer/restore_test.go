@@ -138,8 +138,9 @@ func TestResumeFailsIfTheChainIsFarBelowTheLastSignedHeight(t *testing.T) {
 	v.check(v.Blocked())
 }
 
-// A validator is restored from a backup, and the operator resumes voting. If its next vote cannot be signed, Blocked
-// must report that it may have cast votes at that height which the backup lacks. A successful vote clears the error.
+// A validator is restored from a backup, and the operator resumes voting. If signing then fails, Blocked must warn that
+// the validator may already have voted at the current height, and that those votes are missing from the backup. A
+// successful vote clears the error.
 func TestRestoredValidatorWarnsThatItMayHaveVotedBeforeIfItsVoteIsRefused(t *testing.T) {
 	for _, remote := range []bool{false, true} {
 		v := newValidator(t)
