@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
@@ -42,9 +43,10 @@ const (
 	maxRetry   = 30 * firstRetry
 	// restartAfter is the delay before the indexer restarts after an error that only an operator can fix.
 	restartAfter = time.Minute
-	// headerTimeout limits the wait for a request's headers while the database is unavailable.
-	headerTimeout = 10 * time.Second
 )
+
+// requestTimeout limits the wait for a request while the database is unavailable. Tests change it.
+var requestTimeout = 10 * time.Second
 
 // Options are what the explorer needs from its node.
 type Options struct {
@@ -212,15 +214,20 @@ func (h *Host) Height() (height ledger.Height) {
 // awaitDatabase retries opening the database, and answers requests with status 503 meanwhile. It
 // returns nil if ctx ends.
 func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.Store) {
-	unavailable := &http.Server{ReadHeaderTimeout: headerTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	unavailable := &http.Server{ReadTimeout: requestTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "5")
 		w.Header().Set("Cache-Control", "no-store")
 		http.Error(w, "The explorer's database is unavailable. The node is still running; see its log for the cause.", http.StatusServiceUnavailable)
 	})}
+	// Closing the server when the database opens would reset its connections. Instead, it only stops accepting, and each
+	// connection ends after one response.
+	unavailable.SetKeepAlivesEnabled(false)
+	context.AfterFunc(ctx, func() { _ = unavailable.Close() })
+	listener := sharedListener{h.listener}
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = unavailable.Serve(sharedListener{h.listener}) })
+	serving.Go(func() { _ = unavailable.Serve(listener) })
 	defer func() {
-		_ = unavailable.Close()
+		_ = listener.Close()
 		serving.Wait()
 		_ = h.listener.SetDeadline(time.Time{})
 	}()
@@ -241,6 +248,15 @@ func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.
 type sharedListener struct{ *net.TCPListener }
 
 func (l sharedListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }
+
+// Accept reports net.ErrClosed after Close, because an HTTP server would retry after a timeout.
+func (l sharedListener) Accept() (net.Conn, error) {
+	conn, err := l.TCPListener.Accept()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, net.ErrClosed
+	}
+	return conn, err
+}
 
 // RollBack removes the blocks above height from a stopped node's explorer index, if the explorer is enabled. It
 // migrates an earlier release's database first, and logs the progress.
