@@ -22,9 +22,9 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// Released and current validators run in the same networks. Building a release is slow, so those before 0.4.0 are
-// included only in a campaign (a long test run). A campaign also runs each release on two of four validators, so
-// that no block can be committed without that release's vote.
+// Released and current validators run in the same networks. Each release runs on two of four validators, so that no
+// block can be committed without its vote. Building a release is slow, so those before the latest are included only
+// in a campaign (a long test run), which also mixes different releases.
 func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	first := released.All[0]
 	second := released.All[1]
@@ -32,10 +32,10 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	fourth := released.All[3]
 	latest := released.Latest()
 	downgrades := []released.Release{latest}
-	pairs := [][]released.Release{{fourth, latest}}
+	pairs := [][]released.Release{{latest, latest}}
 	if network.InCampaign() {
 		downgrades = sinceSecond
-		pairs = append(pairs, []released.Release{first, second}, []released.Release{first, third})
+		pairs = [][]released.Release{{first, second}, {first, third}, {fourth, latest}}
 		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}
@@ -45,6 +45,7 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 			t.Run("protocol 4 with "+r.Name, func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, r), releaseBinary(t, third)) })
 		}
 		t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
+		t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, fourth)) })
 		for _, r := range sinceThird[:len(sinceThird)-1] {
 			t.Run(r.Name+"+current", func(t *testing.T) { testNewestProtocol(t, r, releaseBinary(t, r)) })
 		}
@@ -55,7 +56,6 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old) })
 	}
-	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, fourth)) })
 	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, releaseBinary(t, latest)) })
 }
 

@@ -11,12 +11,12 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// payReleases returns the releases whose `tally pay` is tested: the latest two, or all in a campaign (a long test run).
+// payReleases returns the releases whose `tally pay` is tested: the latest, or all in a campaign (a long test run).
 func payReleases() []released.Release {
 	if network.InCampaign() {
 		return sinceThird
 	}
-	return released.All[len(released.All)-2:]
+	return []released.Release{released.Latest()}
 }
 
 // Old releases and the current build run `tally pay` on the same generated files. After each command, the exit code and

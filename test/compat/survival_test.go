@@ -44,10 +44,7 @@ const evidenceAge = 20
 // testUpgradedNodesSurvive sends blocks that crash release 0.4.0 to a network of 0.4.0 and current validators. No
 // current validator may exit. Installing the current release must be enough to recover a crashed 0.4.0 validator.
 func testUpgradedNodesSurvive(t *testing.T, binary string) {
-	cases := []struct{ old, holders int }{{3, 2}}
-	if network.InCampaign() {
-		cases = []struct{ old, holders int }{{1, 1}, {2, 2}, {3, 2}, {3, 3}}
-	}
+	cases := []struct{ old, holders int }{{1, 1}, {2, 2}, {3, 2}, {3, 3}}
 	for _, c := range cases {
 		t.Run(fmt.Sprintf("%d old, %d with expired evidence", c.old, c.holders), func(t *testing.T) {
 			t.Parallel()
