@@ -41,6 +41,9 @@ func TestApprovalsServiceKeepsItsDraftsAfterUpgrade(t *testing.T) {
 		} {
 			waitStatus(t, browser, draft, status)
 		}
+		if drafts.TooLate != "" {
+			waitStatus(t, browser, drafts.TooLate, "too late")
+		}
 		if now := n.draftFiles(); len(recorded) == 0 || !maps.Equal(now, recorded) {
 			t.Errorf("opening the drafts changed their files from %v to %v", recorded, now)
 		}

@@ -30,12 +30,13 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	second := released.All[1]
 	third := released.All[2]
 	fourth := released.All[3]
+	fifth := released.All[4]
 	latest := released.Latest()
 	downgrades := []released.Release{latest}
 	pairs := [][]released.Release{{latest, latest}}
 	if network.InCampaign() {
 		downgrades = sinceSecond
-		pairs = [][]released.Release{{first, second}, {first, third}, {fourth, latest}}
+		pairs = [][]released.Release{{first, second}, {first, third}, {fourth, fifth}, {fifth, latest}}
 		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}

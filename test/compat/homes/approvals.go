@@ -19,6 +19,7 @@ type Drafts struct {
 	Paid         string
 	Cancelled    string
 	Cancellation string     // of Cancelled; applied
+	TooLate      string     // a cancellation of a draft that was paid first; empty before 0.6.0
 	Sent         string     // fully signed, but it never reached the node
 	Withdrawn    string     // like Sent, and then withdrawn
 	HalfSigned   string     // by "alice"

@@ -29,7 +29,7 @@ const (
 	Archive    = "archive"     // its blocks below the height of Stopped
 	Snapshot   = "snapshot"    // a file exported a few blocks before that height
 	Signer     = "signer"      // the remote signer that its key was moved to at the end
-	SignerNode = "signer-node" // its home after it used that signer
+	SignerNode = "signer-node" // its home after it used that signer; has a lock record since 0.6.0
 )
 
 // The additional contents of fixtures since 0.3.0.

@@ -48,13 +48,29 @@ func (c clerk) makeDrafts() *homes.Drafts {
 	d.Cancelled = c.post("/new", c.form("2", "INV-2"))
 	c.post(d.Cancelled+"/withdraw", url.Values{})
 	d.Cancellation = c.approve(c.post(d.Cancelled+"/cancel", url.Values{}), `"outcome":"paid"`)
-	c.waitState(d.Cancelled, `"outcome":"failed"`)
+	c.waitState(d.Cancelled, `"replaced":"cancelled"`)
+	d.TooLate = c.cancelTooLate()
 	d.HalfSigned = c.post("/new", c.form("4", "INV-4"))
 	must(c.Sign(d.HalfSigned, "alice"))
 	d.Sent = c.approve(c.post("/new", c.form("8", dropped)), `"sent":true`)
 	d.Withdrawn = c.approve(c.post("/new", c.form("16", dropped)), `"sent":true`)
 	c.post(d.Withdrawn+"/withdraw", url.Values{})
 	return d
+}
+
+// cancelTooLate drafts the cancellation of a signed payment, sends that payment directly to the node, and returns the
+// cancellation.
+func (c clerk) cancelTooLate() string {
+	payment := c.approve(c.post("/new", c.form("32", dropped+"-THEN-PAID")), `"sent":true`)
+	_, signed, err := c.Visit(payment+"/file", nil)
+	must(err)
+	c.write("withdrawn.json", signed)
+	c.post(payment+"/withdraw", url.Values{})
+	cancellation := c.post(payment+"/cancel", url.Values{})
+	c.tally("tx", "send", "withdrawn.json", "--rpc", "http://"+local(rpcPort))
+	c.waitState(payment, `"outcome":"paid"`)
+	c.waitState(cancellation, `"replaced":"late"`)
+	return cancellation
 }
 
 // form opens a payment form and fills it in.

@@ -51,7 +51,7 @@ func (m *maker) exportSnapshot() {
 	}
 }
 
-// useRemoteSigner moves the stopped node's consensus key to a remote signer, commits a payment using that
+// useRemoteSigner moves the stopped node's consensus key to a remote signer, commits payments using that
 // signer, and stops both processes.
 func (m *maker) useRemoteSigner() {
 	home := m.output(homes.Signer)
@@ -71,6 +71,27 @@ func (m *maker) useRemoteSigner() {
 	m.pay("with a remote signer")
 	m.waitIdle()
 	m.stop(os.Interrupt)
+	m.recordLock()
 	must(signer.Process.Signal(os.Interrupt))
 	must(signer.Wait())
+}
+
+// recordLock makes the stopped node write a lock record, and saves a copy. A height that is committed promptly in its
+// first round leaves no record, so the node runs with a timeout that is too short for a remotely signed proposal.
+func (m *maker) recordLock() {
+	file := nodehome.Dir(m.home()).ValidatorLockFile()
+	must(os.RemoveAll(file))
+	m.configure(map[string]string{"consensus.timeout_propose": `"1ms"`})
+	m.start()
+	until("the node has written a lock record", func() bool {
+		m.pay("in a later round")
+		m.waitIdle()
+		_, err := os.Stat(file)
+		return err == nil
+	})
+	m.stop(os.Interrupt)
+	m.configure(map[string]string{"consensus.timeout_propose": `"1s"`})
+	record, err := os.ReadFile(file)
+	must(err)
+	must(os.WriteFile(m.release.Testdata("homes/lock-record.json"), record, 0o644))
 }

@@ -30,6 +30,7 @@ var All = []Release{
 	{"0.3.0", "ad100f14dbd5be6ad406a40cbd18233ee49d99ec", 3},
 	{"0.4.0", "f63a978ee37b5741056c4d2a27be6e64f02fbe50", 4},
 	{"0.5.0", "454ff8634a412b293142b04b0dd0e8d20d52c4f3", 4},
+	{"0.6.0", "473e5ec2436dde9b9872ba0604ad9b1a51ebebd1", 4},
 }
 
 // Latest returns the newest release.
