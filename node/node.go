@@ -176,9 +176,6 @@ func (n *Node) open(c config.Config) error {
 	if err := n.data.OpenIndex(n.engine.Chain, n.Network()); err != nil {
 		return err
 	}
-	if err := n.data.RaiseFormat(); err != nil {
-		return err
-	}
 	g.ReleaseOpening()
 	n.openMonitors()
 	if err := n.openAPI(); err != nil {

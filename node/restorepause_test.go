@@ -64,7 +64,7 @@ func TestEveryRestorePausesVotingBeforeItWritesBlocks(t *testing.T) {
 		check(os.Mkdir(home.ValidatorPauseFile(), 0o700))
 		_, failure := restore()
 		check(errors.Join(os.Remove(home.ValidatorPauseFile()), datadir.FinishRestore(home)))
-		if _, top, err := datadir.BlockRange(home, settings.State); failure == nil || err != nil || top > 0 {
+		if _, top, err := datadir.BlockRange(home); failure == nil || err != nil || top > 0 {
 			t.Errorf("%s: with an unwritable pause, it returned %v and left %d blocks (%v)", name, failure, top, err)
 		}
 		if _, err := restore(); err != nil || !net.pausedByRestore(lost) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/internal/dirlock"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
@@ -26,16 +27,39 @@ const remedy = "move the directory aside and start the node, which rebuilds the 
 
 // openPebble opens a store's database. The store relies on its atomic batches, durable
 // WriteSync and snapshot iterators.
-func openPebble(dir string, bufferBytes int64) (db dbm.DB, err error) {
-	defer pebbledb.Recover(&err, "pebble cannot read its files")
+func openPebble(dir string, bufferBytes int64) (dbm.DB, error) {
 	return pebbledb.Open(dbName, dir, bufferBytes)
+}
+
+// HasOldFormat reports whether Open would raise the Pebble format of the store in dir.
+func HasOldFormat(dir string) bool { return pebbledb.HasOldFormat(dbName, dir) }
+
+// CheckCompatible fails if the store in dir has an unsupported format or belongs to another network. It changes nothing.
+func CheckCompatible(dir string, network *ledger.Network) error {
+	return pebbledb.Inspect(dbName, dir, func(db *pebbledb.DB) error {
+		raw, err := db.Get([]byte{diskHead})
+		if raw == nil {
+			return err
+		}
+		if _, err := decodeHead(raw); err != nil {
+			return err
+		}
+		stored, err := ledger.ReadNetwork(rawTable{db})
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, remedy)
+		}
+		if stored.Hash != network.Hash {
+			return fmt.Errorf("it belongs to another network, %q: use a separate directory for each network", stored.ID)
+		}
+		return nil
+	})
 }
 
 // Open opens the store in dir, creating it if dir is missing or empty. It reads the whole table
 // to build the tree, which takes a few microseconds per key.
 //
 // It returns ErrLocked if any process, including this one, has the store open. It also fails,
-// without changing anything, if dir is not a store, is damaged, has another format, or does not
+// without changing the state, if dir is not a store, is damaged, has another format, or does not
 // match its committed root.
 func Open(dir string, o Options) (*Store, error) {
 	s, err := open(dir, o.withDefaults(), (*Store).load)
@@ -62,7 +86,10 @@ func open(dir string, o Options, load func(*Store) error) (*Store, error) {
 	}
 	s := &Store{dir: dir, o: o, unlock: unlock, seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
 	if s.db, err = o.openDB(dir); err != nil {
-		return nil, errors.Join(fmt.Errorf("database: %w: %s", err, remedy), unlock())
+		if _, damaged := errors.AsType[*pebbledb.FailedError](err); damaged {
+			err = fmt.Errorf("%w: %s", err, remedy)
+		}
+		return nil, errors.Join(err, unlock())
 	}
 	if err := load(s); err != nil {
 		return nil, errors.Join(err, s.db.Close(), unlock())
@@ -104,30 +131,13 @@ func Lock(dir string) (unlock func() error, err error) {
 	return unlock, nil
 }
 
-// checkNames checks the file names in the directory before anything is written there. Pebble creates its
-// CURRENT file before any data file, so data without CURRENT means damage. Pebble itself would treat such a
-// database as new.
+// checkNames rejects a directory that has other files but no database, before anything is written there.
 func checkNames(dir string) error {
-	db := filepath.Join(dir, dbName+dbm.DBFileSuffix)
-	entries, err := os.ReadDir(db)
+	_, err := os.Stat(filepath.Join(dir, dbName+dbm.DBFileSuffix))
 	if errors.Is(err, fs.ErrNotExist) {
 		return checkEmpty(dir)
 	}
-	if err != nil {
-		return err
-	}
-	data := false
-	for _, e := range entries {
-		if e.Name() == "CURRENT" {
-			return nil
-		}
-		extension := filepath.Ext(e.Name())
-		data = data || extension == ".sst" || extension == ".log"
-	}
-	if data {
-		return fmt.Errorf("%s has data but its CURRENT file is missing: %s", db, remedy)
-	}
-	return nil // creation of the database was interrupted
+	return err
 }
 
 // checkEmpty rejects a directory that contains anything except the lock file.

@@ -280,8 +280,8 @@ func TestOpenRejectsDirectoriesThatAreNotAStore(t *testing.T) {
 	}{
 		"somebody's files": {[]string{"photo.jpg"}, "photo.jpg"},
 		"another database": {[]string{"CURRENT", "000001.sst"}, "not a store"},
-		"no CURRENT":       {[]string{"state.db/000004.sst", "state.db/MANIFEST-000001"}, "CURRENT file is missing"},
-		"log, no CURRENT":  {[]string{"state.db/000004.log"}, "CURRENT file is missing"},
+		"no CURRENT":       {[]string{"state.db/000004.sst", "state.db/MANIFEST-000001"}, "CURRENT file or a marker file is missing"},
+		"log, no CURRENT":  {[]string{"state.db/000004.log"}, "CURRENT file or a marker file is missing"},
 		"CURRENT alone":    {[]string{"state.db/CURRENT"}, "database"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -24,7 +24,7 @@ func Resume(c config.Config, home nodehome.Dir, height ledger.Height) error {
 	if err != nil {
 		return err
 	}
-	_, latest, err := datadir.BlockRange(home, c.State)
+	_, latest, err := datadir.BlockRange(home)
 	if err == nil {
 		err = checkNotArchived(c, home, latest, int64(height))
 	}

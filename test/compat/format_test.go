@@ -14,8 +14,8 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// raisedDatabases is the number of Pebble databases that a node migrates: all except the ledger's store.
-const raisedDatabases = 4
+// raisedDatabases is the number of Pebble databases that a node has.
+const raisedDatabases = 5
 
 // wantRaised checks how many of a home's databases have Pebble's format 13.
 func wantRaised(t *testing.T, home string, want int) {

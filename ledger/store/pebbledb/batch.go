@@ -1,7 +1,7 @@
 package pebbledb
 
 import (
-	"github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/v2"
 	dbm "github.com/cosmos/cosmos-db"
 )
 

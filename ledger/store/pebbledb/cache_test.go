@@ -32,7 +32,7 @@ func checkCache(t *testing.T, open func(name, dir string, bufferBytes int64) (*D
 		t.Fatal(err)
 	}
 	// Compact first, so that the table cannot be replaced between the reads.
-	if err := db.pebble.Compact(key, []byte("z"), false); err != nil {
+	if err := db.pebble.Compact(t.Context(), key, []byte("z"), false); err != nil {
 		t.Fatal(err)
 	}
 	before := db.pebble.Metrics().BlockCache.Hits

@@ -1,11 +1,10 @@
 package pebbledb
 
 import (
-	"io"
 	"math"
 
-	"github.com/cockroachdb/pebble"
-	"github.com/cockroachdb/pebble/vfs"
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // Checkpoint copies the database's current content to dir, which must not exist, while writes
@@ -14,7 +13,10 @@ func (d *DB) Checkpoint(dir string) error {
 	if err := d.write(d.pebble.Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
 		return err
 	}
-	return d.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
+	if err := d.pebble.Checkpoint(dir, pebble.WithFlushedWAL()); err != nil {
+		return err
+	}
+	return (&directory{fs: vfs.Default, path: dir}).writeCurrent()
 }
 
 // OpenAtRest is like Open, but disables compactions. Opening and closing a database this way flushes and
@@ -28,14 +30,8 @@ func OpenAtRest(name, dir string) (*DB, error) {
 
 // OpenReadOnly opens an existing database without modifying it, so the disk may be read-only.
 // It takes no lock: the caller must ensure that no other process has the database open.
-func OpenReadOnly(name, dir string) (db *DB, err error) {
-	defer Recover(&err, "pebble cannot read its files")
+func OpenReadOnly(name, dir string) (*DB, error) {
 	o := options(DefaultBufferBytes)
-	o.ReadOnly, o.FS = true, unlocked{o.FS}
+	o.ReadOnly = true
 	return open(name, dir, o)
 }
-
-// unlocked is a file system that does not create a lock file.
-type unlocked struct{ vfs.FS }
-
-func (unlocked) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }

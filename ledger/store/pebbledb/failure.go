@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"sync"
@@ -11,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/v2"
 )
 
 // closeWithin is how long Close waits for a failed database. Pebble cannot close while a
@@ -22,7 +23,7 @@ const closeWithin = time.Second
 // failed or a read found corruption.
 type FailedError struct {
 	Dir     string // the database's directory
-	File    string // the path of the affected table; empty if pebble does not name one
+	File    string // the path of the affected table or manifest; empty if it is unknown
 	Corrupt bool   // the stored data is damaged; otherwise the cause is external, such as a full disk
 	Err     error  // pebble's error
 }
@@ -42,7 +43,7 @@ func (e *FailedError) Error() string {
 func (e *FailedError) Unwrap() error { return e.Err }
 
 // tableNumber matches the number by which pebble's errors refer to a table.
-var tableNumber = regexp.MustCompile(`\btable (\d{6,})\b`)
+var tableNumber = regexp.MustCompile(`\b(?:table|file) (\d{6,})\b`)
 
 // failure records the first error after which a database must not be written.
 //
@@ -62,16 +63,14 @@ type failure struct {
 // watchForFailure makes o report background errors of the database in dir.
 func watchForFailure(dir string, o *pebble.Options) *failure {
 	f := &failure{dir: dir, happened: make(chan struct{})}
-	o.AddEventListener(pebble.EventListener{BackgroundError: func(err error) {
-		if !errors.Is(err, pebble.ErrCancelledCompaction) {
-			f.set(err)
-		}
-	}})
-	o.MaxConcurrentCompactions = func() int {
-		if f.failed() {
-			return -1 // stops the retries; pebble divides by this number, so it must not be 0
-		}
-		return compactions
+	o.EventListener = &pebble.EventListener{
+		BackgroundError: func(err error) {
+			if !errors.Is(err, pebble.ErrCancelledCompaction) {
+				f.set(err)
+			}
+		},
+		// The default ends the process. The read or the compaction also returns the error.
+		DataCorruption: func(pebble.DataCorruptionInfo) {},
 	}
 	return f
 }
@@ -79,10 +78,23 @@ func watchForFailure(dir string, o *pebble.Options) *failure {
 // isCorruption also recognises a table that was truncated while it was open.
 func isCorruption(err error) bool { return pebble.IsCorruptionError(err) || errors.Is(err, io.EOF) }
 
+// isDiskFault reports whether the disk failed to return data that it should have.
+func isDiskFault(err error) bool { return errors.Is(err, syscall.EIO) }
+
+func isSystemError(err error) bool {
+	_, ok := errors.AsType[syscall.Errno](err)
+	return ok
+}
+
+// isEnvironmental reports whether an error comes from the operating system and says nothing about the stored data.
+func isEnvironmental(err error) bool { return isSystemError(err) && !errors.Is(err, fs.ErrNotExist) }
+
 // describe wraps a pebble error with the names of the affected database and file.
 func describe(dir string, err error) *FailedError {
 	e := &FailedError{Dir: dir, Corrupt: isCorruption(err), Err: err}
-	if match := tableNumber.FindStringSubmatch(err.Error()); match != nil {
+	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
+		e.File, e.Err = info.Path, info.Details
+	} else if match := tableNumber.FindStringSubmatch(err.Error()); match != nil {
 		e.File = filepath.Join(dir, match[1]+".sst")
 	}
 	return e
@@ -121,7 +133,7 @@ func (f *failure) report() error {
 
 // checkRead returns the error of a read, and marks the database as failed after corruption or an I/O error.
 func (f *failure) checkRead(err error) error {
-	if err == nil || !isCorruption(err) && !errors.Is(err, syscall.EIO) {
+	if err == nil || !isCorruption(err) && !isDiskFault(err) {
 		return err
 	}
 	f.set(err)
@@ -175,7 +187,7 @@ func (d *DB) Close() error {
 	closed := make(chan error, 1)
 	go func() {
 		d.writes.Wait()
-		closed <- d.pebble.Close()
+		closed <- errors.Join(d.pebble.Close(), d.lock.Close())
 	}()
 	var err error
 	select {
@@ -195,7 +207,10 @@ func (d *DB) Close() error {
 // Recover must be deferred. Pebble, and CometBFT's stores on top of it, panic on some kinds of corruption. Recover
 // converts a panic to an error that starts with the formatted text.
 func Recover(err *error, format string, values ...any) {
-	if r := recover(); r != nil {
+	r := recover()
+	if cause, ok := r.(error); ok {
+		*err = fmt.Errorf("%s: %w", fmt.Sprintf(format, values...), cause)
+	} else if r != nil {
 		*err = fmt.Errorf("%s: %v", fmt.Sprintf(format, values...), r)
 	}
 }

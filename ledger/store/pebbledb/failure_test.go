@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/v2"
 )
 
 // corruptDatabase creates the database "x" with one table, flips a bit in that table's data,
@@ -104,7 +104,7 @@ func TestCloseReturnsACompactionErrorThatWasNotYetReported(t *testing.T) {
 	if err := errors.Join(db.pebble.Set([]byte("k"), nil, pebble.NoSync), db.pebble.Flush()); err != nil {
 		t.Fatal(err)
 	}
-	if err := db.pebble.Compact([]byte("a"), []byte("z"), false); err == nil {
+	if err := db.pebble.Compact(t.Context(), []byte("a"), []byte("z"), false); err == nil {
 		t.Fatal("the corrupt table was compacted")
 	}
 	wantCorrupt(t, "Close", db.Close(), table)

@@ -1,15 +1,17 @@
 package pebbledb
 
 import (
+	"bytes"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/cockroachdb/pebble"
-	"github.com/cockroachdb/pebble/vfs"
+	pebblev1 "github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 func noErrors(t *testing.T, errs ...error) {
@@ -19,56 +21,74 @@ func noErrors(t *testing.T, errs ...error) {
 	}
 }
 
-// oldDatabase creates a database named "x" in pebble's oldest format. One key is in an SSTable, and one is in the
-// write-ahead log.
-func oldDatabase(t *testing.T) (dir string) {
-	dir = t.TempDir()
-	p, err := pebble.Open(filepath.Join(dir, "x.db"), &pebble.Options{})
-	noErrors(t, err)
-	noErrors(t, p.Set([]byte("a"), []byte("a"), nil), p.Compact([]byte("a"), []byte("b"), false), p.Set([]byte("b"), []byte("b"), nil), p.Close())
-	return dir
+// oldDatabase creates a database named "x" with Pebble v1.
+func oldDatabase(t *testing.T, version pebblev1.FormatMajorVersion) (dir string, want twin) {
+	dir, want = t.TempDir(), twin{}
+	want.fillOld(t, seeded(t), dir, &pebblev1.Options{FormatMajorVersion: version})
+	return dir, want
 }
 
-// wantFormat checks that db has the given format version and contains the keys that oldDatabase wrote. It then closes
-// db.
-func wantFormat(t *testing.T, db *DB, want pebble.FormatMajorVersion) {
+// wantOpens opens the database for writing, checks its format and content, and returns MayLackKeys.
+func wantOpens(t *testing.T, dir string, want twin) bool {
 	t.Helper()
-	if got := db.pebble.FormatMajorVersion(); got != want {
-		t.Errorf("the format is %d, want %d", got, want)
+	db, err := Open("x", dir, 0)
+	noErrors(t, err)
+	noErrors(t, compactAll(t, db), want.compare(t, "Pebble v2", db), db.Close())
+	if HasOldFormat("x", dir) || string(imageOf(t, vfs.Default, dir)[currentFile]) != raisedCurrent {
+		t.Error("the format has not been raised")
 	}
-	for _, key := range []string{"a", "b"} {
-		if value, err := db.Get([]byte(key)); string(value) != key {
-			t.Errorf("key %s: %q, %v", key, value, err)
-		}
-	}
-	noErrors(t, db.Close())
+	return db.MayLackKeys()
 }
 
-func TestOpenAndCheckpointPreserveThePebbleFormatVersion(t *testing.T) {
-	for _, want := range []pebble.FormatMajorVersion{pebble.FormatMostCompatible, format} {
-		dir, copied := oldDatabase(t), t.TempDir()
-		db, err := Open("x", dir, 0)
-		noErrors(t, err)
-		if want == format {
-			noErrors(t, db.RaiseFormat())
-		}
-		noErrors(t, db.Checkpoint(filepath.Join(copied, "x.db")))
-		wantFormat(t, db, want)
-		for _, open := range []func(name, dir string) (*DB, error){OpenReadOnly, OpenAtRest} {
-			db, err := open("x", copied)
-			noErrors(t, err)
-			wantFormat(t, db, want)
-		}
+func wantOpensWithV1(t *testing.T, dir string, want twin, readOnly bool) {
+	t.Helper()
+	p, err := pebblev1.Open(databasePath("x", dir), &pebblev1.Options{Logger: fatalLogger{}, ReadOnly: readOnly})
+	noErrors(t, err)
+	it, err := p.NewIter(nil)
+	noErrors(t, err)
+	got := twin{}
+	for it.First(); it.Valid(); it.Next() {
+		got[string(it.Key())] = string(it.Value())
+	}
+	noErrors(t, it.Close(), p.Close())
+	if !maps.Equal(got, want) {
+		t.Error("Pebble v1 reads other data")
 	}
 }
 
-// If pebble's marker files are missing, Open must fail without deleting data. The test includes a checkpoint, because
-// checkpoints also lack the CURRENT file.
+// An interrupted migration of an earlier release can have left any format.
+func TestEveryOldFormatIsReadUnchangedAndSurvivesUpgradesAndDowngrades(t *testing.T) {
+	for version := pebblev1.FormatMostCompatible; version <= pebblev1.FormatFlushableIngest; version++ {
+		dir, want := oldDatabase(t, version)
+		before := imageOf(t, vfs.Default, dir)
+		noErrors(t, Inspect("x", dir, func(db *DB) error { return want.compare(t, "read-only", db) }))
+		if !maps.EqualFunc(before, imageOf(t, vfs.Default, dir), bytes.Equal) {
+			t.Errorf("format %d: reading changed the files", version)
+		}
+		for range 2 {
+			if !wantOpens(t, dir, want) || wantOpens(t, dir, want) {
+				t.Errorf("format %d: keys must be in doubt only at the first opening after Pebble v1", version)
+			}
+			wantOpensWithV1(t, dir, want, false)
+		}
+	}
+}
+
+func TestNewerFormatIsRefusedButNotCalledCorrupt(t *testing.T) {
+	dir, _ := oldDatabase(t, pebblev1.FormatNewest)
+	_, err := Open("x", dir, 0)
+	if _, damaged := errors.AsType[*FailedError](err); damaged || !errors.Is(err, errNewerFormat) {
+		t.Error(err)
+	}
+}
+
+// If pebble's marker files are missing, Open must fail without deleting data.
 func TestOpenFailsWithoutDeletingDataIfAMarkerFileIsMissing(t *testing.T) {
-	migrated, copied := oldDatabase(t), t.TempDir()
+	migrated, want := oldDatabase(t, 1)
+	copied := t.TempDir()
 	db, err := Open("x", migrated, 0)
 	noErrors(t, err)
-	noErrors(t, db.RaiseFormat(), db.Checkpoint(filepath.Join(copied, "x.db")), db.Close())
+	noErrors(t, db.Checkpoint(filepath.Join(copied, "x.db")), db.Close())
 	for _, dir := range []string{migrated, copied} {
 		markers, _ := filepath.Glob(filepath.Join(dir, "x.db", "marker.*"))
 		if len(markers) != 2 {
@@ -85,9 +105,7 @@ func TestOpenFailsWithoutDeletingDataIfAMarkerFileIsMissing(t *testing.T) {
 				noErrors(t, os.WriteFile(marker, nil, 0o600))
 			}
 		}
-		db, err = Open("x", dir, 0)
-		noErrors(t, err)
-		wantFormat(t, db, format)
+		wantOpens(t, dir, want)
 	}
 }
 
@@ -106,9 +124,9 @@ func (c *cutting) after(path string, err error) error {
 	return err
 }
 
-func (c *cutting) Create(path string) (vfs.File, error) {
+func (c *cutting) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	c.unsynced = append(c.unsynced, filepath.Base(path))
-	file, err := c.FS.Create(path)
+	file, err := c.FS.Create(path, category)
 	return file, c.after(path, err)
 }
 
@@ -130,10 +148,10 @@ func (d cuttingDir) Sync() error {
 	return nil
 }
 
-// At each step of RaiseFormat, the test copies the database twice. One copy has all files, as after a process crash.
+// At each step of the migration, the test copies the database twice. One copy has all files, as after a process crash.
 // The other lacks newly created, unsynced files, as after a power loss. Both copies must open.
 func TestDatabaseFormatUpgradeSurvivesPowerLossAtEveryStep(t *testing.T) {
-	dir := oldDatabase(t)
+	dir, want := oldDatabase(t, 1)
 	var images []string
 	capture := func(lost []string) {
 		image := t.TempDir()
@@ -152,14 +170,12 @@ func TestDatabaseFormatUpgradeSurvivesPowerLossAtEveryStep(t *testing.T) {
 	o.FS = files{&cutting{FS: vfs.Default, cut: func(unsynced []string) { capture(nil); capture(unsynced) }}}
 	db, err := open("x", dir, o)
 	noErrors(t, err)
-	noErrors(t, db.RaiseFormat(), db.Close())
-	if len(images) < 4*int(format-1) {
+	noErrors(t, db.Close())
+	if len(images) < 2*5 {
 		t.Fatalf("only %d images", len(images))
 	}
 	for _, image := range images {
-		db, err := Open("x", image, 0)
-		noErrors(t, err)
-		noErrors(t, db.RaiseFormat())
-		wantFormat(t, db, format)
+		wantOpensWithV1(t, image, want, true)
+		wantOpens(t, image, want)
 	}
 }

@@ -12,7 +12,6 @@ func Inspect(name, dir string, read func(*DB) error) (err error) {
 	defer Recover(&err, "pebble cannot read its files")
 	o := options(DefaultBufferBytes)
 	o.ReadOnly = true
-	o.FS = unlocked{o.FS}
 	o.Logger = panickingLogger{}
 	db, err := open(name, dir, o)
 	if err != nil {

@@ -1,18 +1,14 @@
 package pebbledb
 
-import (
-	"github.com/cockroachdb/pebble"
-	"github.com/cockroachdb/pebble/vfs"
-)
+import "github.com/cockroachdb/pebble/v2/vfs"
 
 // OpenInMemory creates a temporary database in memory.
 func OpenInMemory(bufferBytes int64) (*DB, error) {
 	o := options(bufferBytes)
 	o.FS = vfs.NewMem()
-	failure := watchForFailure("in memory", o)
-	p, err := pebble.Open("", o)
-	if err != nil {
-		return nil, err
+	db, err := openPebble("in memory", o)
+	if err == nil {
+		db.scheduler.start()
 	}
-	return &DB{pebble: p, failure: failure}, nil
+	return db, err
 }

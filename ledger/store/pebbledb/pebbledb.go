@@ -1,25 +1,26 @@
 // Package pebbledb implements cosmos-db's DB interface on pebble, tuned for continuous writes.
 // cosmos-db's own implementation has fixed options that suit only small databases. Each reads
 // the other's files.
+//
+// After a failed read or a flipped bit, a call returns the correct result or an error. The exception is damage to the
+// newest write-ahead log, which cannot be told from a power cut, and loses the rest of that log. manifest.go and
+// table.go have the checks that Pebble lacks for this.
 package pebbledb
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/cockroachdb/pebble"
-	"github.com/cockroachdb/pebble/bloom"
-	"github.com/cockroachdb/pebble/vfs"
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/vfs"
 	dbm "github.com/cosmos/cosmos-db"
-
-	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
 const (
@@ -40,14 +41,16 @@ const (
 
 func options(bufferBytes int64) *pebble.Options {
 	o := &pebble.Options{
-		FS:                    files{vfs.Default},
-		Logger:                fatalLogger{},
-		MemTableSize:          uint64(bufferBytes),
-		L0CompactionThreshold: l0Threshold,
-		LBaseMaxBytes:         lBaseBuffers * bufferBytes,
-		Levels:                []pebble.LevelOptions{{TargetFileSize: tableSize}},
+		FormatMajorVersion:         format,
+		FS:                         files{vfs.Default},
+		Logger:                     fatalLogger{},
+		MemTableSize:               uint64(bufferBytes),
+		L0CompactionThreshold:      l0Threshold,
+		LBaseMaxBytes:              lBaseBuffers * bufferBytes,
+		CompactionConcurrencyRange: func() (lower, upper int) { return 1, compactions },
 	}
-	return o.EnsureDefaults()
+	o.TargetFileSizes[0] = tableSize
+	return o
 }
 
 // Settings for databases that keep growing, mostly at the ends of key ranges.
@@ -65,21 +68,40 @@ const (
 	minFilteredCache     = 8 << 20
 )
 
-// Filter is the Bloom filter of OpenCached. Ten bits per prefix give 1% false positives.
-const Filter = bloom.FilterPolicy(10)
+// filter is the Bloom filter of OpenCached. Ten bits per prefix give 1% false positives.
+const filter = bloom.FilterPolicy(10)
 
 func growingOptions(bufferBytes int64) *pebble.Options {
 	o := options(bufferBytes)
 	o.L0CompactionThreshold, o.L0StopWritesThreshold = growingL0Threshold, 2*growingL0Threshold
-	o.Levels[0].TargetFileSize, o.FlushSplitBytes = growingTableSize, growingTableSize
+	o.TargetFileSizes[0], o.FlushSplitBytes = growingTableSize, growingTableSize
 	o.Experimental.LevelMultiplier = growingLevelRatio
+	return o
+}
+
+func cachedOptions(bufferBytes int64, prefix func(key []byte) int) *pebble.Options {
+	o := growingOptions(bufferBytes)
+	comparer := *pebble.DefaultComparer
+	comparer.Split = prefix
+	o.Comparer, o.Levels[0].FilterPolicy = &comparer, filter
+	for level := range o.TargetFileSizes {
+		o.TargetFileSizes[level] = min(int64(growingTableSize)<<level, maxFilteredTableSize)
+	}
+	return o
+}
+
+func denseOptions(bufferBytes int64) *pebble.Options {
+	o := growingOptions(bufferBytes)
+	// The other levels inherit both sizes.
+	o.Levels[0].BlockSize, o.Levels[0].IndexBlockSize = 32<<10, 4<<10
 	return o
 }
 
 // fatalLogger logs only fatal errors.
 type fatalLogger struct{}
 
-func (fatalLogger) Infof(string, ...any) {}
+func (fatalLogger) Infof(string, ...any)  {}
+func (fatalLogger) Errorf(string, ...any) {}
 
 // Fatalf ends the process, unless a write to the log failed. Pebble reports that error on the writer's goroutine,
 // where DB.write turns the panic into a failure, so that the node can explain it.
@@ -99,15 +121,17 @@ var (
 // DB is a pebble database. It must not be used after Close. After a background error or a read
 // that finds corruption, all writes return a *FailedError, including those already waiting.
 type DB struct {
-	pebble  *pebble.DB
-	dropped bool
-	failure *failure
-	writes  sync.WaitGroup // writes that pebble has not finished
+	pebble      *pebble.DB
+	lock        io.Closer
+	scheduler   *scheduler
+	mayLackKeys bool
+	failure     *failure
+	writes      sync.WaitGroup // writes that pebble has not finished
 }
 
 var _ dbm.DB = (*DB)(nil)
 
-// Open opens or creates the database <name>.db in dir and locks it against other processes.
+// Open opens or creates the database <name>.db in dir and locks it against other processes. It raises an old format.
 // Memtables use up to twice bufferBytes, and recently read blocks another quarter; 0 means DefaultBufferBytes.
 func Open(name, dir string, bufferBytes int64) (*DB, error) {
 	o := options(cmp.Or(bufferBytes, DefaultBufferBytes))
@@ -120,66 +144,24 @@ func Open(name, dir string, bufferBytes int64) (*DB, error) {
 // New tables get a Bloom filter of their keys' prefixes, for HasPrefixes. The `prefix` function returns the length of
 // a key's prefix, and must be the same whenever OpenCached opens the database. Other readers ignore the filters.
 func OpenCached(name, dir string, bufferBytes int64, prefix func(key []byte) int) (*DB, error) {
-	o := growingOptions(cmp.Or(bufferBytes, DefaultBufferBytes))
-	comparer := *pebble.DefaultComparer
-	comparer.Split = prefix
-	o.Comparer, o.Levels[0].FilterPolicy = &comparer, Filter
-	for len(o.Levels) < len(pebble.Metrics{}.Levels) {
-		level := o.Level(len(o.Levels))
-		level.TargetFileSize = min(level.TargetFileSize, maxFilteredTableSize)
-		o.Levels = append(o.Levels, level)
-	}
+	o := cachedOptions(cmp.Or(bufferBytes, DefaultBufferBytes), prefix)
 	return openWithCache(name, dir, o, max(o.MemTableSize, minFilteredCache))
 }
 
 // OpenDense is like Open, but is tuned for data that is written once and rarely read, such as blocks. The
 // database uses an eighth less disk space, but each read decompresses eight times as much. Zstandard would save
-// more, but pebble cannot read its own output with the current zstd library.
+// more, but earlier releases could not read it.
 func OpenDense(name, dir string, bufferBytes int64) (*DB, error) {
-	o := growingOptions(cmp.Or(bufferBytes, DefaultBufferBytes))
-	for i := range o.Levels {
-		o.Levels[i].BlockSize = 32 << 10
-	}
+	o := denseOptions(cmp.Or(bufferBytes, DefaultBufferBytes))
 	return openWithCache(name, dir, o, o.MemTableSize/4)
 }
 
 // openWithCache opens a database whose cache has at least cacheBytes for blocks. Pebble charges its two memtables
 // to the cache, so the default cache has no space left for blocks.
 func openWithCache(name, dir string, o *pebble.Options, cacheBytes uint64) (*DB, error) {
-	o.Cache = pebble.NewCache(int64(2*o.MemTableSize + cacheBytes))
-	defer o.Cache.Unref() // an open database has its own reference
+	o.CacheSize = int64(2*o.MemTableSize + cacheBytes)
 	return open(name, dir, o)
 }
-
-func open(name, dir string, o *pebble.Options) (*DB, error) {
-	dir = filepath.Join(dir, name+dbm.DBFileSuffix)
-	before, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) && !o.ReadOnly {
-		err = atomicfile.MkdirAll(dir, 0o755) // pebble does not sync the parent of a new database
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if lostManifestName(before) {
-		return nil, &FailedError{Dir: dir, Corrupt: true, Err: errors.New("its CURRENT file or a marker file is missing")}
-	}
-	failure := watchForFailure(dir, o)
-	p, err := pebble.Open(dir, o)
-	if err != nil {
-		return nil, failure.checkRead(err)
-	}
-	db := &DB{pebble: p, failure: failure}
-	known := Tables(db)
-	db.dropped = slices.ContainsFunc(before, func(f fs.DirEntry) bool {
-		_, found := slices.BinarySearch(known, filepath.Join(dir, f.Name()))
-		return filepath.Ext(f.Name()) == ".sst" && !found
-	})
-	return db, nil
-}
-
-// Dropped reports whether Open removed tables that were not in the manifest. Such tables are either harmless
-// leftovers of an interrupted compaction, or data lost because the manifest is corrupt.
-func (d *DB) Dropped() bool { return d.dropped }
 
 // Tables returns the sorted paths of the tables in an open database's manifest, or nil if it is not a *DB. These files
 // are complete and never change, but a compaction can delete them at any time.

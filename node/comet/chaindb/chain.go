@@ -101,6 +101,9 @@ func (d *Databases) Open(name string) (_ *DB, err error) {
 	} else {
 		db, err = pebbledb.OpenDense(name, d.Dir, d.BufferBytes)
 	}
+	if _, failed := errors.AsType[*pebbledb.FailedError](err); failed && d.Failed != nil {
+		d.Failed(err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open database %s: %w", DBPath(d.Dir, name), err)
 	}
@@ -148,14 +151,6 @@ func (d *Databases) Tables() (paths []string) {
 		paths = append(paths, pebbledb.Tables(db.db)...)
 	}
 	return paths
-}
-
-// RaiseFormat migrates the files of every open database, as pebbledb.DB.RaiseFormat describes.
-func (d *Databases) RaiseFormat() (err error) {
-	for _, db := range d.open {
-		err = errors.Join(err, db.db.RaiseFormat())
-	}
-	return err
 }
 
 // Close closes every database that was opened.

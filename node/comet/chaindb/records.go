@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	cometdb "github.com/cometbft/cometbft-db"
+	cometjson "github.com/cometbft/cometbft/libs/json"
 	cmtstate "github.com/cometbft/cometbft/proto/tendermint/state"
+	"github.com/cometbft/cometbft/types"
 )
 
 // The keys of CometBFT's records in the block database. CometBFT does not export them.
@@ -18,6 +20,7 @@ func seenCommitKey(height int64) []byte { return fmt.Appendf(nil, "SC:%d", heigh
 func validatorsKey(height int64) []byte { return fmt.Appendf(nil, "validatorsKey:%d", height) }
 func resultsKey(height int64) []byte    { return fmt.Appendf(nil, resultsPrefix+"%d", height) }
 func paramsKey(height int64) []byte     { return fmt.Appendf(nil, "consensusParamsKey:%d", height) }
+func genesisKey() []byte                { return []byte("genesisDoc") }
 func lastResultsKey() []byte            { return []byte("lastABCIResponseKey") }
 
 const (
@@ -74,6 +77,15 @@ func EncodedLastResults(states cometdb.DB) ([]byte, error) {
 		return nil, err
 	}
 	return info.ResponseFinalizeBlock.Marshal()
+}
+
+// StoredGenesis returns the genesis document that the chain started from, or nil if it has not started.
+func StoredGenesis(states cometdb.DB) (doc *types.GenesisDoc, err error) {
+	raw, err := states.Get(genesisKey())
+	if len(raw) > 0 {
+		err = cometjson.Unmarshal(raw, &doc)
+	}
+	return doc, err
 }
 
 // readRecord decodes the value of a key. A missing key leaves the record empty.

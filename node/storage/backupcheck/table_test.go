@@ -15,7 +15,7 @@ func TestDamageToAnyByteOfAnSSTableIsDetected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = errors.Join(db.RaiseFormat(), db.Set([]byte("key"), []byte("value")), db.Checkpoint(t.TempDir()+"/flushed"))
+	err = errors.Join(db.Set([]byte("key"), []byte("value")), db.Checkpoint(t.TempDir()+"/flushed"))
 	table := pebbledb.Tables(db)[0]
 	intact, err2 := os.ReadFile(table)
 	unpaced := func(int) error { return nil }

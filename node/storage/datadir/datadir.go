@@ -56,8 +56,11 @@ func Open(o Options) (*Dir, error) {
 		return nil, err
 	}
 	d := &Dir{Options: o, Databases: &chaindb.Databases{Dir: o.Home.DataDir(), BufferBytes: o.Config.State.BufferBytes, Failed: o.Failed}}
+	if err := d.checkBeforeMigration(); err != nil {
+		return nil, disk.Advise(err, o.Home.DataDir())
+	}
 	if err := d.openLedger(); err != nil {
-		return nil, err
+		return nil, disk.Advise(err, o.Home.DataDir())
 	}
 	if err := d.recoverLedger(); err != nil {
 		return nil, errors.Join(err, d.Close())
@@ -78,7 +81,7 @@ func (d *Dir) recoverLedger() error {
 	if d.Ledger.Height() > 0 {
 		return removeStaged(d.Home)
 	}
-	base, _, err := BlockRange(d.Home, d.Config.State)
+	base, _, err := BlockRange(d.Home)
 	if err != nil || base <= 1 {
 		return nil // OpenEngine replays all blocks, or reports what is wrong with them
 	}
@@ -109,9 +112,12 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 		return nil, d.Damaged(err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open the chain in %s: %w", d.Home.DataDir(), err)
+		return nil, disk.Advise(fmt.Errorf("open the chain in %s: %w", d.Home.DataDir(), err), d.Home.DataDir())
 	}
 	if err := d.checkGenesis(engine.StoredGenesis()); err != nil {
+		return nil, err
+	}
+	if err := d.recordGenesis(); err != nil {
 		return nil, err
 	}
 	if o.App.Network() == nil {
@@ -139,14 +145,7 @@ func (d *Dir) OpenIndex(chain chaindb.Chain, network *ledger.Network) (err error
 		o.Start = func() (*index.Start, error) { return d.indexStart(chain) }
 	}
 	d.Index, err = index.Open(d.Home.IndexDir(), o)
-	return err
-}
-
-// RaiseFormat migrates the databases to the current Pebble format. Call it after OpenEngine and OpenIndex, so that
-// a directory which they reject keeps its format. It omits the ledger's store, because releases up to 0.3.0 reject
-// their own checkpoints of a migrated store, and could not make backups after a downgrade.
-func (d *Dir) RaiseFormat() error {
-	return errors.Join(d.Databases.RaiseFormat(), d.Index.RaiseFormat())
+	return disk.Advise(err, d.Home.DataDir())
 }
 
 // Close closes the stores. The ledger is last, because it holds the lock.
@@ -186,9 +185,10 @@ func Remedy(home nodehome.Dir, database string) string {
 	case database == chaindb.DBPath(home.DataDir(), chaindb.EvidenceDB):
 		return "move " + database + " aside and start the node, which creates a new one"
 	}
-	return rejoinAdvice(home) + ", or `tally restore` to restore a backup"
+	return rejoinAdvice(home)
 }
 
 func rejoinAdvice(home nodehome.Dir) string {
-	return "move the contents of " + home.DataDir() + " aside, except priv_validator_*.json, and run `tally join` to fetch the ledger from peers"
+	return "move the contents of " + home.DataDir() + " aside, except priv_validator_*.json, and run `tally join` to fetch the ledger from peers, " +
+		"or `tally restore` to restore a backup"
 }

@@ -36,24 +36,28 @@ func recordedHash(home nodehome.Dir) (string, error) {
 }
 
 // checkGenesis fails unless the genesis file matches the document that CometBFT stored when the
-// chain started. It records the file's hash for tools that do not open CometBFT.
+// chain started.
 func (d *Dir) checkGenesis(stored *types.GenesisDoc) error {
 	want, err1 := cometjson.Marshal(stored)
 	got, err2 := cometjson.Marshal(d.Genesis.Doc)
 	if err := errors.Join(err1, err2); err != nil {
 		return fmt.Errorf("genesis document: %w", err)
 	}
-	hash, err := recordedHash(d.Home)
 	if !bytes.Equal(want, got) {
 		original := fmt.Sprintf("network %q", stored.ChainID)
-		if err == nil {
+		if hash, err := recordedHash(d.Home); err == nil {
 			original += ", hash " + hash
 		}
 		return fmt.Errorf("genesis document %s (network %q, hash %x) is not the one that the chain in %s started from (%s): "+
 			"get the original from another member and check it with `tally genesis verify`, or use a different --home for a different network",
 			d.Home.GenesisFile(), d.Genesis.Doc.ChainID, d.Genesis.Hash, d.Home.DataDir(), original)
 	}
-	if errors.Is(err, fs.ErrNotExist) {
+	return nil
+}
+
+// recordGenesis records the genesis file's hash, for tools that do not open CometBFT.
+func (d *Dir) recordGenesis() error {
+	if _, err := recordedHash(d.Home); errors.Is(err, fs.ErrNotExist) {
 		return atomicfile.WriteFile(d.Home.GenesisHashFile(), 0o644, fmt.Appendf(nil, "%x\n", d.Genesis.Hash))
 	}
 	return nil

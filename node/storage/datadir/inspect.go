@@ -8,7 +8,6 @@ import (
 
 	cometstore "github.com/cometbft/cometbft/store"
 
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
@@ -69,14 +68,14 @@ func Witnessed(home nodehome.Dir, height int64) (bool, error) {
 
 // BlockRange returns the first and last stored heights, or zeros if there are no blocks. The caller
 // holds the lock.
-func BlockRange(home nodehome.Dir, c config.State) (first, last int64, err error) {
-	if !HasBlockStore(home) {
-		return 0, 0, nil
-	}
-	dbs := &chaindb.Databases{Dir: home.DataDir(), BufferBytes: c.BufferBytes}
+func BlockRange(home nodehome.Dir) (first, last int64, err error) {
+	dbs := &chaindb.Databases{Dir: home.DataDir(), ReadOnly: true}
 	defer func() { err = errors.Join(err, dbs.Close()) }()
 	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
 	blocks, err := dbs.Open(chaindb.BlockDB)
+	if errors.Is(err, pebbledb.ErrNoDatabase) {
+		return 0, 0, nil
+	}
 	if err != nil {
 		return 0, 0, err
 	}

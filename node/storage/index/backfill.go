@@ -21,7 +21,7 @@ const backfillLogInterval = 30 * time.Second
 func (x *Index) openSupplement(mayLackKeys bool) error {
 	valid, err := x.loadSupplement(mayLackKeys)
 	if err != nil {
-		return &damageError{fmt.Sprintf("the payment keys cannot be read: %v", err)}
+		return unreadable("the payment keys", err)
 	}
 	if valid {
 		err = x.trimSupplement()
@@ -73,7 +73,7 @@ func (x *Index) trimSupplement() (err error) {
 
 // resetSupplement empties the supplement. The cursor is absent meanwhile, so Open repeats the reset after a crash.
 func (x *Index) resetSupplement() (err error) {
-	if err := x.db.Delete(keySupplement); err != nil {
+	if err := x.db.DeleteSync(keySupplement); err != nil { // must be durable before uncheckedFile is removed
 		return err
 	}
 	for _, letter := range supplementSpaces {

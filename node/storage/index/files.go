@@ -9,6 +9,8 @@ import (
 	"regexp"
 
 	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
 // damagedDir is where a database is moved before it is removed, so that a partly removed
@@ -28,7 +30,7 @@ func markUnchecked(dir string) (existed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return false, file.Close()
+	return false, errors.Join(file.Close(), atomicfile.SyncDir(dir)) // opening removes the reasons for a check
 }
 
 // markChecked removes uncheckedFile, but only if it is an empty file. Anything else at that path is left in

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	dbm "github.com/cosmos/cosmos-db"
@@ -29,17 +30,46 @@ func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys b
 	if mayLackKeys, err = markUnchecked(dir); err != nil {
 		return nil, false, err
 	}
-	if db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes, filteredPrefix); err != nil {
-		return nil, false, fmt.Errorf("open database: %w; if its files are damaged, delete the directory to rebuild the index from the blocks", err)
+	db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes, filteredPrefix)
+	if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
+		return nil, false, &damageError{err.Error()}
 	}
-	return db, mayLackKeys || db.Dropped(), nil
+	if err != nil {
+		return nil, false, fmt.Errorf("open database: %w", err)
+	}
+	return db, mayLackKeys || db.MayLackKeys(), nil
 }
 
 // Tables returns the paths of the database's tables. It is safe to call during Run.
 func (x *Index) Tables() []string { return pebbledb.Tables(x.db) }
 
-// RaiseFormat migrates the database's files, as pebbledb.DB.RaiseFormat describes.
-func (x *Index) RaiseFormat() error { return x.db.(*pebbledb.DB).RaiseFormat() }
+// HasOldFormat reports whether Open would raise the Pebble format of the index in dir.
+func HasOldFormat(dir string) bool { return pebbledb.HasOldFormat(databaseName, dir) }
+
+// CheckCompatible fails if the index in dir belongs to another network or has a newer format. It changes nothing.
+func CheckCompatible(dir string, network *ledger.Network) error {
+	return pebbledb.Inspect(databaseName, dir, func(db *pebbledb.DB) error {
+		raw, err := db.Get(keyMeta)
+		if err != nil {
+			return err
+		}
+		if _, err := (&Index{net: network}).cursor(raw); errors.Is(err, errNewer) || errors.Is(err, errOtherNetwork) {
+			return err
+		}
+		return nil
+	})
+}
+
+var errOtherNetwork = errors.New("it belongs to another network: use a separate directory for each network")
+
+// unreadable reports a failed read as damage, unless the cause is a lack of resources, such as file descriptors.
+func unreadable(what string, cause error) error {
+	err := fmt.Errorf("%s cannot be read: %w", what, cause)
+	if errno, ok := errors.AsType[syscall.Errno](cause); ok && errno.Temporary() {
+		return err
+	}
+	return &damageError{err.Error()}
+}
 
 // damageError describes corruption of the index.
 type damageError struct{ what string }
@@ -80,7 +110,7 @@ func (x *Index) open(dir string, o Options) error {
 func (x *Index) begin(o Options, mayLackKeys bool) error {
 	raw, err := x.db.Get(keyMeta)
 	if err != nil {
-		return &damageError{fmt.Sprintf("the cursor cannot be read: %v", err)}
+		return unreadable("the cursor", err)
 	}
 	m, err := x.cursor(raw)
 	if err != nil {
@@ -92,7 +122,7 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 			err = x.correctTxCount(&m, found[spaceTx])
 		}
 		if err != nil {
-			return &damageError{fmt.Sprintf("in the index database, the keys cannot be read: %v", err)}
+			return unreadable("in the index database, the keys", err)
 		}
 		if differences := compare(&found, m.Counts); differences != "" {
 			return &damageError{differences}
@@ -141,7 +171,7 @@ func (x *Index) cursor(raw []byte) (m metaRecord, err error) {
 		return m, &damageError{fmt.Sprintf("the cursor is damaged: %v", err)}
 	}
 	if network != x.net.Hash {
-		return m, errors.New("it belongs to another network: use a separate directory for each network")
+		return m, errOtherNetwork
 	}
 	return m, err
 }

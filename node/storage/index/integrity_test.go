@@ -112,7 +112,7 @@ func TestDamagedIndexIsDetectedAndRebuilt(t *testing.T) {
 	}
 }
 
-// A bit flip in Pebble's MANIFEST file must never cause silent data loss. Either Open fails, or the index is complete
+// A bit flip in Pebble's MANIFEST file must never cause silent data loss. The index must be complete
 // after it has caught up.
 func TestIndexNeverLosesDataSilentlyIfPebblesManifestIsCorrupt(t *testing.T) {
 	c := newChain(t, 14)
@@ -143,7 +143,7 @@ func TestIndexNeverLosesDataSilentlyIfPebblesManifestIsCorrupt(t *testing.T) {
 		}
 		x, err := Open(dir, c.options())
 		if err != nil {
-			continue
+			t.Fatalf("byte %d: %v", at, err)
 		}
 		if x.Height() < c.blocks[len(c.blocks)-1].Height {
 			rebuilt++

@@ -23,8 +23,7 @@ func (x *Index) Checkpoint(dir string) error {
 	return nil
 }
 
-// Doubt marks the index in dir, so that the next call to Open checks for missing database keys. Call Doubt if the
-// database has lost table files.
+// Doubt marks the index in dir, so that the next call to Open checks for missing database keys.
 func Doubt(dir string) error {
 	_, err := markUnchecked(dir)
 	return err

@@ -30,11 +30,17 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 	for _, dir := range databaseDirs(home) {
 		at := filepath.Join(string(home), filepath.Dir(dir))
 		db, err := pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), at)
+		if errors.Is(err, pebbledb.ErrManifestDamaged) && at == home.IndexDir() { // a restored node rebuilds its index
+			if err := os.RemoveAll(at); err != nil {
+				return nil, 0, err
+			}
+			continue
+		}
 		if err != nil {
 			return nil, 0, fmt.Errorf("open %s: %w", dir, err)
 		}
 		open[dir] = chaindb.NewDB(dir, db)
-		if db.Dropped() && at == home.IndexDir() {
+		if db.MayLackKeys() && at == home.IndexDir() {
 			if err := index.Doubt(at); err != nil {
 				return nil, 0, err
 			}

@@ -52,7 +52,7 @@ func restoreInto(c config.Config, home string, stage func(*emptyHome) (*Block, e
 }
 
 func (h *emptyHome) checkEmpty() error {
-	_, top, err := datadir.BlockRange(h.home, h.config.State)
+	_, top, err := datadir.BlockRange(h.home)
 	if _, damaged := errors.AsType[*pebbledb.FailedError](err); damaged {
 		return fmt.Errorf("%w; move the contents of %s aside, except priv_validator_*.json, and try again", err, h.home.DataDir())
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
@@ -100,7 +101,10 @@ func stageBackup(ctx context.Context, b *backup.Backup, home nodehome.Dir, progr
 		return errors.Join(err, os.RemoveAll(string(staged)))
 	}
 	// An index that is left in the home may be ahead of the backup, so it is always replaced.
-	if err := errors.Join(os.MkdirAll(staged.IndexDir(), 0o700), removeZeroSignState(home), signer.PauseRestored(home.ValidatorPauseFile())); err != nil {
+	if err := os.MkdirAll(staged.IndexDir(), 0o700); err != nil {
+		return err
+	}
+	if err := errors.Join(index.Doubt(staged.IndexDir()), removeZeroSignState(home), signer.PauseRestored(home.ValidatorPauseFile())); err != nil {
 		return err
 	}
 	return datadir.MarkReady(home)

@@ -1,0 +1,68 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/storage/index"
+)
+
+// checkBeforeMigration rejects a directory of another network or a newer release while it is still unchanged, because
+// opening a database raises its Pebble format permanently. It leaves missing and corrupt databases to the code that
+// opens them, which rebuilds them or names the remedy.
+func (d *Dir) checkBeforeMigration() error {
+	if !d.hasOldFormat() {
+		return nil
+	}
+	if unlock, err := store.Lock(d.Home.LedgerDir()); err == nil {
+		defer unlock()
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, check := range []func() error{d.checkStoredGenesis, d.checkStoredLedger, d.checkStoredIndex} {
+		err := check()
+		if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
+			continue
+		}
+		if err != nil && !errors.Is(err, pebbledb.ErrNoDatabase) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Dir) hasOldFormat() bool {
+	return store.HasOldFormat(d.Home.LedgerDir()) || index.HasOldFormat(d.Home.IndexDir()) ||
+		slices.ContainsFunc([]string{chaindb.BlockDB, chaindb.StateDB, chaindb.EvidenceDB}, func(name string) bool {
+			return pebbledb.HasOldFormat(name, d.Home.DataDir())
+		})
+}
+
+func (d *Dir) checkStoredGenesis() error {
+	return pebbledb.Inspect(chaindb.StateDB, d.Home.DataDir(), func(db *pebbledb.DB) error {
+		stored, err := chaindb.StoredGenesis(chaindb.NewDB(chaindb.StateDB, db))
+		if err != nil || stored == nil {
+			return err
+		}
+		return d.checkGenesis(stored)
+	})
+}
+
+func (d *Dir) checkStoredLedger() error {
+	if err := store.CheckCompatible(d.Home.LedgerDir(), d.Genesis.Network); err != nil {
+		return fmt.Errorf("open store %s: %w", d.Home.LedgerDir(), err)
+	}
+	return nil
+}
+
+func (d *Dir) checkStoredIndex() error {
+	if err := index.CheckCompatible(d.Home.IndexDir(), d.Genesis.Network); err != nil {
+		return fmt.Errorf("receipt index in %s: %w", d.Home.IndexDir(), err)
+	}
+	return nil
+}
