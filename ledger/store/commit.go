@@ -24,7 +24,7 @@ func (s *Store) Commit(h ledger.Height, t ledger.UnixTime, st *Staged) error {
 	if err := s.admit(p, h, st); err != nil {
 		return fmt.Errorf("store %s: commit height %d: %w", s.dir, h, err)
 	}
-	r := &record{height: h, root: st.root, committed: s.o.Now()}
+	r := &record{height: h, root: st.root, committed: s.o.Now(), undoSum: st.plan.undoSum}
 	r.keys.Store(&st.plan.keys)
 	r.body.Store(st.plan.undo)
 	next := head{height: h, time: t, root: st.root}
@@ -90,7 +90,7 @@ func finishBatch(p *history, next head, plan *plan) error {
 // CometBFT learns the height from Info and does not replay the block. A crash between the write
 // and the sync leaves either height, intact.
 //
-// Later steps only update memory: the tree, the live keys and the published height. Open rebuilds
+// Later steps only update memory: the tree, the live keys, the checksum and the published height. Open rebuilds
 // them from disk.
 //
 // After a write error, the batch may or may not have persisted, so the store becomes unusable.
@@ -111,6 +111,7 @@ func (s *Store) write(p *history, r *record, st *Staged) error {
 		s.live.apply(c)
 	}
 	s.live.publish()
+	s.tableSum += st.plan.sumChange
 	return nil
 }
 

@@ -8,6 +8,15 @@
 // in memory, and answers most reads. Open rebuilds it from the table and checks it against the
 // committed root. A lost directory can be rebuilt from the chain's blocks.
 //
+// # Corruption
+//
+// A damaged database can lose a row, or return an old one, without an error. Each value from the table is therefore
+// checked against the tree. A pinned state and a reloaded undo record are checked against checksums in memory. A mismatch
+// is returned as a *pebbledb.FailedError, and reported to Options.Failed.
+//
+// Two cases are not checked, and block execution depends on neither. A row that is missing from a scan on disk is detected
+// only by the next Pin or Open. An undo record from before Open is checked only for its presence and encoding.
+//
 // # History
 //
 // Each commit adds one height. The table holds the latest state, and each of the last

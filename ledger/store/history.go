@@ -28,6 +28,7 @@ type record struct {
 	height    ledger.Height
 	root      [32]byte
 	committed time.Time // zero for heights from before the store was opened
+	undoSum   uint64    // Store.hash of the undo record; likewise zero
 
 	// The `body` field is the undo record, or nil while that record is only on disk. The `keys` field is a
 	// Bloom filter of the changed keys, or nil until `body` is first loaded.
@@ -112,8 +113,8 @@ func (s *Store) undoOf(r *record, h ledger.Height) (*undo, error) {
 		return nil, s.missing(r, h)
 	}
 	u, err := decodeUndo(raw)
-	if err != nil {
-		return nil, fmt.Errorf("store %s: height %d: %w", s.dir, r.height, err)
+	if err != nil || r.undoSum != 0 && r.undoSum != s.hash(raw) {
+		return nil, s.corrupt(fmt.Errorf("height %d: %w", r.height, errUndo))
 	}
 	if r.keys.Load() == nil {
 		r.keys.Store(s.filterOf(u))
@@ -127,10 +128,10 @@ func (s *Store) undoOf(r *record, h ledger.Height) (*undo, error) {
 // deleted by a commit, it reports the expiry of the view at height h instead.
 func (s *Store) missing(r *record, h ledger.Height) error {
 	p := s.history.Load()
-	if len(p.records) > HistoryHeights || r.height < p.oldest() {
+	if len(p.records) > HistoryHeights && r.height == p.oldest() || r.height < p.oldest() {
 		return s.errExpired(h)
 	}
-	return fmt.Errorf("store %s: the undo record of height %d is missing: the directory is damaged", s.dir, r.height)
+	return s.corrupt(fmt.Errorf("the undo record of height %d is missing", r.height))
 }
 
 // filterOf builds a Bloom filter of an undo record's keys.

@@ -10,16 +10,18 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// shortLivedPrefixes name the tables that are scanned although most of their keys are soon deleted: the schedule, which
-// every block scans, and the allowances. A database iterator steps over each deleted key until a compaction drops it,
-// which may never happen on a quiet network. The store therefore scans these tables in memory.
-var shortLivedPrefixes = [][]byte{[]byte("due/"), []byte("allowance/")}
+// livePrefixes name the tables whose keys are scanned in memory, for two reasons:
+//
+//   - Block execution scans the schedule and the proposals, and must not miss a row that the database has lost.
+//   - Most keys of the schedule and the allowances are soon deleted. A database iterator steps over each deleted key until
+//     a compaction drops it, which may never happen on a quiet network.
+var livePrefixes = [][]byte{[]byte("due/"), []byte("allowance/"), []byte("proposal/")}
 
-func shortLived(key []byte) bool {
-	return slices.ContainsFunc(shortLivedPrefixes, func(prefix []byte) bool { return bytes.HasPrefix(key, prefix) })
+func hasLivePrefix(key []byte) bool {
+	return slices.ContainsFunc(livePrefixes, func(prefix []byte) bool { return bytes.HasPrefix(key, prefix) })
 }
 
-// liveKeys is the ordered set of the short-lived keys in the table, in their database form. Like the Merkle tree, it is
+// liveKeys is the ordered set of the table's keys within livePrefixes, in their database form. Like the Merkle tree, it is
 // rebuilt by Open and changed only by a commit.
 type liveKeys struct {
 	next      *btree.BTreeG[string]                // owned by Open, then guarded by commitMu
@@ -33,7 +35,7 @@ func newLiveKeys() *liveKeys {
 
 // apply records a change of any state key. Scans see it after the next call to publish.
 func (l *liveKeys) apply(c ledger.Change) {
-	if !shortLived(c.Key) {
+	if !hasLivePrefix(c.Key) {
 		return
 	}
 	if key := string(tableKey(c.Key)); c.Value == nil {

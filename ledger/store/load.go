@@ -125,7 +125,7 @@ type row struct{ key, value []byte }
 // chunkRows is the number of rows per batch that the table reader sends to the tree builder.
 const chunkRows = 1024
 
-// rebuild builds the tree and the live keys from the table, while a separate goroutine reads the next rows.
+// rebuild builds the tree, the live keys and the checksum from the table, while a separate goroutine reads the next rows.
 func (s *Store) rebuild(h ledger.Height) (*smt.Tree, error) {
 	chunks, stop := make(chan []row, 4), make(chan struct{})
 	var readErr error // set before chunks is closed
@@ -155,6 +155,7 @@ func (s *Store) readTable(chunks chan<- []row, stop <-chan struct{}) error {
 		for ; it.Valid() && len(chunk) < chunkRows; it.Next() {
 			r := row{it.Key()[1:], it.Value()}
 			s.live.apply(ledger.Change{Key: r.key, Value: r.value})
+			s.tableSum += s.rowSum(s.hash(r.key), r.value)
 			chunk = append(chunk, r)
 		}
 		select {

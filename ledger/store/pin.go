@@ -11,9 +11,10 @@ import (
 
 // Pinned is the state at the time Pin was called. Unlike a View, it never expires.
 type Pinned struct {
-	store *Store
-	head  head
-	rows  dbm.Iterator
+	store  *Store
+	head   head
+	rows   dbm.Iterator
+	unread uint64 // Store.tableSum, minus the rows that have been read
 }
 
 // Pin captures the latest state for one sequential read, while commits continue. It waits for a
@@ -31,7 +32,7 @@ func (s *Store) Pin() (*Pinned, error) {
 		s.inUse.RUnlock()
 		return nil, fmt.Errorf("store %s: pin height %d: %w", s.dir, p.head.height, err)
 	}
-	return &Pinned{s, p.head, rows}, nil
+	return &Pinned{s, p.head, rows, s.tableSum}, nil
 }
 
 // Height is the height of the pinned state.
@@ -53,17 +54,23 @@ func (p *Pinned) Rows() iter.Seq2[[]byte, []byte] {
 	}
 	return func(yield func(key, value []byte) bool) {
 		for ; p.rows.Valid(); p.rows.Next() {
-			if key, value := row(); !yield(key[1:], value) {
+			key, value := row()
+			if !yield(key[1:], value) {
 				return
 			}
+			p.unread -= p.store.rowSum(p.store.hash(key[1:]), value)
 		}
 	}
 }
 
-// Err returns the error that ended Rows early, if any.
+// Err returns the error that ended Rows early, if any. After the last row, it also fails if the rows were not exactly
+// the state that has Root, and reports that to Options.Failed.
 func (p *Pinned) Err() error {
 	if err := p.rows.Error(); err != nil {
 		return fmt.Errorf("store %s: read height %d: %w", p.store.dir, p.head.height, err)
+	}
+	if !p.rows.Valid() && p.unread != 0 {
+		return p.store.corrupt(fmt.Errorf("the table does not match the state root of height %d", p.head.height))
 	}
 	return nil
 }

@@ -19,13 +19,20 @@ const (
 	// branches is the number of files among which the state tree's leaves are divided if there are more than
 	// maxLeavesInMemory leaves. The next byte of a leaf's path in the tree selects its file.
 	branches = 256
+	// pauseLeaves is the number of leaves between two pauses of PacedRoot.
+	pauseLeaves = 1 << 15
 )
 
 // StreamRoot computes the root of a state of any size in bounded memory. The `fill` callback must pass each key and value
 // to `add`, in ascending key order; `add` rejects the same rows as smt.Build. A large state needs temporary files in the
 // directory `scratch`.
 func StreamRoot(scratch string, fill func(add func(key, value []byte) error) error) ([32]byte, error) {
-	return (&rootHasher{dir: scratch, maxLeaves: maxLeavesInMemory}).root(fill)
+	return PacedRoot(scratch, nil, fill)
+}
+
+// PacedRoot is StreamRoot for background work. It regularly calls `pause`, unless that is nil, and stops if the call fails.
+func PacedRoot(scratch string, pause func() error, fill func(add func(key, value []byte) error) error) ([32]byte, error) {
+	return (&rootHasher{dir: scratch, maxLeaves: maxLeavesInMemory, pause: pause}).root(fill)
 }
 
 // rootHasher computes the hash of a subtree. Leaves that do not fit in memory are spilled to files.
@@ -34,13 +41,16 @@ type rootHasher struct {
 	maxLeaves int    // in memory
 	depth     int    // of this subtree, in bytes of the path
 	leaves    []smt.Leaf
-	parts     []*part // nil while all leaves are in memory
+	parts     []*part      // nil while all leaves are in memory
+	pause     func() error // may be nil
+	added     int          // calls of add
 }
 
 // part is a file of leaves.
 type part struct {
 	*bufio.Writer
-	file *os.File
+	file     *os.File
+	unlinked bool
 }
 
 func (r *rootHasher) root(fill func(add func(key, value []byte) error) error) (root [32]byte, err error) {
@@ -66,6 +76,11 @@ func (r *rootHasher) root(fill func(add func(key, value []byte) error) error) (r
 }
 
 func (r *rootHasher) add(leaf smt.Leaf) error {
+	if r.added++; r.pause != nil && r.added%pauseLeaves == 1 {
+		if err := r.pause(); err != nil {
+			return err
+		}
+	}
 	if r.parts == nil {
 		if len(r.leaves) < r.maxLeaves {
 			r.leaves = append(r.leaves, leaf)
@@ -90,7 +105,8 @@ func (r *rootHasher) spill() error {
 		if err != nil {
 			return err
 		}
-		r.parts = append(r.parts, &part{bufio.NewWriter(file), file})
+		// If the system can unlink an open file, a killed process leaves nothing behind.
+		r.parts = append(r.parts, &part{bufio.NewWriter(file), file, os.Remove(file.Name()) == nil})
 	}
 	for _, leaf := range r.leaves {
 		if err := r.add(leaf); err != nil {
@@ -108,7 +124,7 @@ func (r *rootHasher) sum() (smt.Subtree, error) {
 	}
 	level := make([]smt.Subtree, branches)
 	for i, p := range r.parts {
-		below := &rootHasher{dir: r.dir, maxLeaves: r.maxLeaves, depth: r.depth + 1, leaves: r.leaves[:0]}
+		below := &rootHasher{dir: r.dir, maxLeaves: r.maxLeaves, depth: r.depth + 1, leaves: r.leaves[:0], pause: r.pause}
 		err := below.read(p)
 		if err == nil {
 			level[i], err = below.sum()
@@ -151,7 +167,9 @@ func (r *rootHasher) read(p *part) error {
 // close removes the files.
 func (r *rootHasher) close() (err error) {
 	for _, p := range r.parts {
-		err = errors.Join(err, p.file.Close(), os.Remove(p.file.Name()))
+		if err = errors.Join(err, p.file.Close()); !p.unlinked {
+			err = errors.Join(err, os.Remove(p.file.Name()))
+		}
 	}
 	r.parts = nil
 	return err

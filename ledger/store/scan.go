@@ -11,8 +11,11 @@ import (
 // It may use the store but must not close it.
 //
 // Scan does not block commits. It reads the disk sequentially and bypasses the cache, except within
-// shortLivedPrefixes. For an earlier height, it loads all undo records above that height and compares each key
+// livePrefixes. For an earlier height, it loads all undo records above that height and compares each key
 // against each record.
+//
+// Each row is checked against the tree before it is visited. Outside livePrefixes, Scan cannot detect a row that the
+// database has lost, because the tree is not ordered by key.
 func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) error {
 	s := v.store
 	if !s.inUse.TryRLock() {
@@ -33,7 +36,13 @@ func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) er
 	if err := m.addUndos(v, start[1:]); err != nil { // must follow the creation of the iterator: see View
 		return err
 	}
-	for m.next() {
+	onDisk := !hasLivePrefix(prefix)
+	for m.next() && table.Error() == nil { // after an error, the undo records would continue without the table's rows
+		if onDisk && m.fromTable && !s.inTree(m.key, m.value) {
+			if m.value, err = v.resolve(m.key, m.value, false); err != nil {
+				return err
+			}
+		}
 		if m.value != nil && !visit(m.key, m.value) {
 			break
 		}
@@ -56,7 +65,7 @@ type tableIterator interface {
 
 // iterator opens a range of database keys, whose state keys all have the given prefix.
 func (v *View) iterator(prefix, start, end []byte) (tableIterator, error) {
-	if shortLived(prefix) {
+	if hasLivePrefix(prefix) {
 		return v.store.live.iterator(v, start, end), nil
 	}
 	return v.store.db.Iterator(start, end)
@@ -71,6 +80,7 @@ type merge struct {
 	end   []byte   // exclusive upper bound; empty if there is none
 
 	key, value []byte // the current entry; value is nil if the key is absent
+	fromTable  bool   // the current entry is in none of the undo records
 }
 
 // cursor is a position in an undo record.
@@ -112,7 +122,7 @@ func (m *merge) next() bool {
 	if lowest < 0 {
 		return false
 	}
-	if lowest == len(m.undos) {
+	if m.fromTable = lowest == len(m.undos); m.fromTable {
 		m.value = m.table.Value()
 	} else {
 		_, m.value = m.undos[lowest].undo.entry(m.undos[lowest].i)

@@ -31,7 +31,10 @@ type plan struct {
 	batch dbm.Batch // the changes of the table
 	undo  *undo
 	keys  filter
-	live  []ledger.Change // those of short-lived keys
+	live  []ledger.Change // those within livePrefixes
+
+	undoSum   uint64 // Store.hash of the undo record
+	sumChange uint64 // to add to Store.tableSum
 }
 
 // Stage computes the result of applying changes to the latest state, without modifying the store. The
@@ -142,14 +145,17 @@ func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 			return p, err
 		}
 		p.undo.add(c.Key, old)
-		p.keys.add(s.hash(c.Key))
-		if shortLived(c.Key) {
+		hash := s.hash(c.Key)
+		p.keys.add(hash)
+		p.sumChange += s.rowSum(hash, c.Value) - s.rowSum(hash, old)
+		if hasLivePrefix(c.Key) {
 			p.live = append(p.live, c)
 		}
 	}
 	if len(p.undo.raw) > maxUndoBytes {
 		return p, fmt.Errorf("the undo record has %d bytes: the limit is %d", len(p.undo.raw), maxUndoBytes)
 	}
+	p.undoSum = s.hash(p.undo.raw)
 	return p, nil
 }
 

@@ -57,7 +57,7 @@ type Options struct {
 	// Now is the clock for ProvablePeriod. It defaults to time.Now.
 	Now func() time.Time
 	// Failed, if not nil, is called once with a *pebbledb.FailedError when the database finds
-	// corruption or fails in the background. It must not block or use the store.
+	// corruption, returns wrong data or fails in the background. It must not block or use the store.
 	Failed func(error)
 
 	openDB func(dir string) (dbm.DB, error) // nil is pebble; tests inject failures
@@ -69,6 +69,10 @@ func (o Options) withDefaults() Options {
 	o.ProvablePeriod = cmp.Or(o.ProvablePeriod, DefaultProvablePeriod)
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if failed := o.Failed; failed != nil { // both the database and the store report failures
+		var once sync.Once
+		o.Failed = func(err error) { once.Do(func() { failed(err) }) }
 	}
 	if o.openDB == nil {
 		buffer := o.BufferBytes
@@ -89,11 +93,15 @@ type Store struct {
 	// deadlock with Close.
 	inUse sync.RWMutex
 
-	seed  maphash.Seed // of the undo records' Bloom filters
+	seed  maphash.Seed // of Store.hash
 	cache *cache
 	tree  *smt.Tree
 	live  *liveKeys
 	undos undoMemory
+
+	// tableSum is the sum of rowSum over the state that has the latest root. It is computed from the same rows and changes
+	// as the tree. Unlike the root, it can be recomputed in key order, without scratch space. Guarded by commitMu.
+	tableSum uint64
 
 	history  atomic.Pointer[history] // replaced under commitMu, read freely
 	commitMu sync.Mutex              // held through a commit and by Close

@@ -31,6 +31,9 @@ import (
 //
 // Each key is reverted to h independently, so keys can be read at different times. An undo record is
 // deleted only after the heights below it have expired, and the view checks for expiry last.
+//
+// A commit also publishes its undo record before it changes the tree. If the table and the tree disagree about a key that
+// is in no undo record above h, no commit explains the difference, so the database is corrupt.
 type View struct {
 	store  *Store
 	height ledger.Height
@@ -53,48 +56,59 @@ func (s *Store) At(h ledger.Height) (*View, error) {
 func (v *View) Height() ledger.Height { return v.height }
 
 // Get returns the value of a key, or nil if it is absent. The caller must not modify the value.
-// Errors are ErrUnknownHeight, ErrClosed and disk failures.
+// Errors are ErrUnknownHeight, ErrClosed and disk failures, including a value that contradicts the tree.
 //
 // A read costs one lookup in memory. A value of over smt.MaxKeptValue bytes also costs a search of the tree and,
 // unless it is cached, a disk read.
 // A view n heights below the latest adds about n Bloom filter probes. A key that has changed since
 // then also needs a binary search in an undo record, which may have to be read from disk.
 func (v *View) Get(key []byte) ([]byte, error) {
-	s := v.store
-	value, err := s.tableGet(key)
+	value, verified, err := v.store.tableGet(key)
 	if err != nil {
 		return nil, err
 	}
-	p := s.history.Load() // must follow the table read: see View
+	return v.resolve(key, value, verified)
+}
+
+// resolve returns a key's value at the view's height, given a value from the table and whether it matched the tree.
+func (v *View) resolve(key, value []byte, verified bool) ([]byte, error) {
+	s := v.store
+	p := s.history.Load() // must follow the reads of the table and the tree: see View
 	if p.failed != nil {
 		return nil, p.failed
 	}
 	if n := len(p.records); n == 0 || v.height == 0 {
 		return nil, nil
-	} else if p.records[n-1].height == v.height {
-		return value, nil
+	} else if p.records[n-1].height != v.height {
+		if old, changed, err := s.undone(p, v.height, key); changed || err != nil {
+			return old, err
+		}
 	}
-	return s.undone(p, v.height, s.hash(key), key, value)
+	if !verified {
+		return nil, s.corrupt(fmt.Errorf("key %q does not match the state root of height %d", key, v.height))
+	}
+	return value, nil
 }
 
-// undone reverts a value from the table to its value at height h.
-func (s *Store) undone(p *history, h ledger.Height, hash uint64, key, value []byte) ([]byte, error) {
+// undone reports whether a height above h has changed a key and, if so, returns the key's value at h.
+func (s *Store) undone(p *history, h ledger.Height, key []byte) (old []byte, changed bool, err error) {
 	if h < p.oldest() {
-		return nil, s.check(p, h)
+		return nil, false, s.check(p, h)
 	}
+	hash := s.hash(key)
 	for _, r := range p.above(h) {
 		if keys := r.keys.Load(); keys != nil && !keys.maybe(hash) {
 			continue
 		}
 		u, err := s.undoOf(r, h)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		if old, found := u.find(key); found {
-			return old, nil
+			return old, true, nil
 		}
 	}
-	return value, nil
+	return nil, false, nil
 }
 
 // errExpired returns the error for a view whose undo records are being deleted.
@@ -105,8 +119,8 @@ func (s *Store) errExpired(h ledger.Height) error {
 	return fmt.Errorf("store %s: height %d: %w: it has just expired", s.dir, h, ErrUnknownHeight)
 }
 
-// hash returns the hash of a key for the Bloom filters of the undo records.
-func (s *Store) hash(key []byte) uint64 { return maphash.Bytes(s.seed, key) }
+// hash is the hash function of the Bloom filters and checksums, which exist only in memory.
+func (s *Store) hash(data []byte) uint64 { return maphash.Bytes(s.seed, data) }
 
 // cache holds recently read long values by the hash of their leaf, so an entry never becomes stale.
 type cache = lru.SizeConstrainedCache[[32]byte, []byte]
@@ -116,25 +130,27 @@ func newCache(limitBytes int64) *cache {
 	return lru.NewSizeConstrainedCache[[32]byte, []byte](uint64(limitBytes / 2))
 }
 
-// tableGet returns a key's latest value. During a commit, it returns either the previous or the new value.
-func (s *Store) tableGet(key []byte) ([]byte, error) {
+// tableGet returns a key's latest value. During a commit, it returns either the previous or the new value. `verified` is
+// false if the value does not match the tree, because of a commit or because the database is corrupt.
+func (s *Store) tableGet(key []byte) (value []byte, verified bool, err error) {
 	if value, found := s.tree.Get(key); !found || value != nil {
-		return value, nil
+		return value, true, nil
 	}
 	leaf := s.tree.LeafHash(key)
 	if value, known := s.cache.Get(leaf); known {
-		return value, nil
+		return value, true, nil
 	}
 	if !s.inUse.TryRLock() {
-		return nil, s.history.Load().failed
+		return nil, false, s.history.Load().failed
 	}
-	value, err := s.db.Get(tableKey(key))
+	value, err = s.db.Get(tableKey(key))
 	s.inUse.RUnlock()
 	if err != nil {
-		return nil, fmt.Errorf("store %s: read key %q: %w", s.dir, key, err)
+		return nil, false, fmt.Errorf("store %s: read key %q: %w", s.dir, key, err)
 	}
-	if value != nil && smt.LeafOf(key, value).Hash == leaf { // otherwise a commit has replaced the value
-		s.cache.Add(leaf, value)
+	if value == nil || smt.LeafOf(key, value).Hash != leaf {
+		return value, false, nil
 	}
-	return value, nil
+	s.cache.Add(leaf, value)
+	return value, true, nil
 }

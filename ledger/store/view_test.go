@@ -194,7 +194,7 @@ func TestReadFailsIfItsHeightIsPrunedDuringTheRead(t *testing.T) {
 	for range 2 {
 		commitNext(t, s, []ledger.Change{set("a", "new")})
 	}
-	got, err := s.undone(stale, 1, s.hash([]byte("a")), []byte("a"), []byte("new"))
+	got, _, err := s.undone(stale, 1, []byte("a"))
 	if !errors.Is(err, ErrUnknownHeight) {
 		t.Fatalf("got %q, %v", got, err)
 	}
