@@ -130,7 +130,7 @@ func TestPrunedNetworkKeepsRunningAndAcceptsNewNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := net.start(2)
-	if base := node.data.Index.Base(); !slices.Contains(node.snapshots.Heights(), base) || base < began {
+	if base := node.data.Index.Base(); !slices.ContainsFunc(all, func(s *snapshot.Snapshot) bool { return s.Height == base }) || base < began {
 		t.Errorf("the index began at %d, and begins at %d now that it was made anew; there are snapshots of %v", began, base, node.snapshots.Heights())
 	}
 	// Repair the snapshot. Further pruning may make it the oldest one, from which the final audit starts.

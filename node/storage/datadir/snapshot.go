@@ -39,6 +39,7 @@ func StageSnapshot(home nodehome.Dir, s *snapshot.Proven, c config.State) error 
 	if err := os.Rename(s.Dir, filepath.Join(staged.SnapshotsDir(), snapshot.DirectoryName(s.Height))); err != nil {
 		return err
 	}
+	s.RecordVerified(staged.SnapshotsDir()) // by stageLedger
 	return MarkReady(home)
 }
 
@@ -83,7 +84,7 @@ func (d *Dir) restoreLedger(base int64) error {
 		return err
 	}
 	if newest == nil {
-		return d.Damaged(fmt.Errorf("the committed state is lost, the oldest retained block is %d, and there is no snapshot", base))
+		return d.Damaged(fmt.Errorf("the committed state is lost, the oldest retained block is %d, and there is no snapshot that is intact", base))
 	}
 	d.Log.Warn("the committed state is lost; rebuilding it from the newest snapshot and the later blocks", "snapshot", newest.Height)
 	s, err := newest.Prove(d.Genesis)
@@ -124,18 +125,22 @@ func (d *Dir) indexStart(chain chaindb.Chain) (*index.Start, error) {
 	return &index.Start{Block: at, State: s.State}, nil
 }
 
-// FindSnapshot returns the first intact snapshot at a suitable height, or nil. `order` is slices.All to start
-// with the oldest snapshot, or slices.Backward to start with the newest.
+// FindSnapshot returns the first snapshot at a suitable height that matches its root, or nil. `order` is slices.All to
+// start with the oldest snapshot, or slices.Backward to start with the newest.
 func (d *Dir) FindSnapshot(order func([]*snapshot.Snapshot) iter.Seq2[int, *snapshot.Snapshot], suitable func(ledger.Height) bool) (*snapshot.Snapshot, error) {
 	all, err := snapshot.List(d.Home.SnapshotsDir())
 	for _, s := range order(all) {
 		if !suitable(s.Height) {
 			continue
 		}
-		if s.Intact() {
+		err := s.Check(func() error { return nil })
+		if err == nil {
 			return s, nil
 		}
-		d.Log.Warn("skipping a damaged snapshot", "directory", s.Dir)
+		if !errors.Is(err, snapshot.ErrDamaged) {
+			return nil, err
+		}
+		d.Log.Warn("skipping a damaged snapshot", "directory", s.Dir, "err", err)
 	}
 	return nil, err
 }

@@ -65,7 +65,7 @@ type Options struct {
 	// that it keeps for evidence, so the pruner deletes them directly.
 	BlockDB, StateDB cometdb.DB
 	Index            Index
-	// Snapshots returns the heights of the node's snapshots in ascending order.
+	// Snapshots returns the heights of the node's verified snapshots in ascending order.
 	Snapshots func() []ledger.Height
 	// Headers is the number of earlier headers that a snapshot's proof needs.
 	Headers int64

@@ -127,12 +127,12 @@ func (m *million) write(b *testing.B, dir string, pause func(time.Duration) erro
 	if err == nil {
 		err = w.Proof(func(to io.Writer) error { _, err := io.WriteString(to, "proof"); return err })
 	}
-	if err := errors.Join(err, p.Close(), w.Close()); err != nil {
+	if err := errors.Join(err, p.Err(), p.Close(), w.Close()); err != nil {
 		b.Error(err)
 	}
 }
 
-// BenchmarkMillion writes a snapshot of a million accounts, and restores a store from it.
+// BenchmarkMillion writes a snapshot of a million accounts, checks it, and restores a store from it.
 func BenchmarkMillion(b *testing.B) {
 	m, dir := newMillion(b), filepath.Join(b.TempDir(), "snapshot")
 	b.Run("take", func(b *testing.B) {
@@ -147,6 +147,17 @@ func BenchmarkMillion(b *testing.B) {
 		b.Fatal(err)
 	}
 	m = nil // a node that joins has no other state in memory
+	b.Run("check", func(b *testing.B) {
+		for b.Loop() {
+			s, err := Open(dir) // List skips this name, so the result is never recorded
+			if err == nil {
+				grown(b, func() { err = s.Check(b.Context().Err) })
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
 	b.Run("join", func(b *testing.B) {
 		for b.Loop() {
 			grown(b, func() { restore(b, dir) })

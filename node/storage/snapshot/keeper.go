@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,13 +64,14 @@ type Keeper struct {
 
 	announced ledger.Height // Pruning.Below, as last logged; owned by Run
 
-	mu      sync.Mutex
-	last    ledger.UnixTime // the previous block's time; mu
-	busy    bool            // a snapshot is in progress; mu
-	warned  time.Time       // when an unreadable chunk was last logged; mu
-	closed  bool            // mu
-	failure error           // the most recent one; mu
-	all     []*Snapshot     // ascending; mu
+	mu         sync.Mutex
+	last       ledger.UnixTime    // the previous block's time; mu
+	busy       bool               // a snapshot is in progress; mu
+	warned     time.Time          // when an unreadable chunk was last logged; mu
+	closed     bool               // mu
+	failure    error              // the most recent one; mu
+	all        []*Snapshot        // ascending; mu
+	unverified map[*Snapshot]bool // the members of `all` that were found on disk and have not passed a check; mu
 }
 
 // NewKeeper lists the snapshots in the directory, and removes any incomplete snapshot left by a killed node.
@@ -81,6 +83,10 @@ func NewKeeper(o Options) (*Keeper, error) {
 	_ = atomicfile.RemoveTemporary(o.Dir) // the directory may not exist yet
 	var err error
 	k.all, err = List(o.Dir)
+	k.unverified = map[*Snapshot]bool{}
+	for _, s := range k.all {
+		k.unverified[s] = true
+	}
 	return k, err
 }
 
@@ -102,7 +108,7 @@ func List(dir string) ([]*Snapshot, error) {
 // DirectoryName returns the name of a snapshot's directory. The names sort by height.
 func DirectoryName(height ledger.Height) string { return fmt.Sprintf("%019d", height) }
 
-// All returns the snapshots in ascending order.
+// All returns the snapshots in ascending order, including those that are not verified.
 func (k *Keeper) All() []*Snapshot {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -184,9 +190,12 @@ func (k *Keeper) TakeNow(ctx context.Context, progress func(string)) (name strin
 	return "", ctx.Err()
 }
 
-// Run writes the snapshots until ctx ends.
+// Run verifies the existing snapshots, and writes new ones, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
+	var checks sync.WaitGroup
+	defer checks.Wait()
 	defer k.close()
+	checks.Go(func() { k.runChecks(ctx) })
 	for {
 		k.announcePruning()
 		select {
@@ -232,6 +241,7 @@ func (k *Keeper) save(ctx context.Context, p *store.Pinned) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.RecordVerified(k.Dir) // by Pinned.Err
 	k.Log.Info("took a snapshot", "height", s.Height, "keys", s.Keys, "bytes", s.Bytes, "took", time.Since(began).Round(time.Millisecond))
 	return s, nil
 }
@@ -242,14 +252,34 @@ func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
 	if err != nil {
 		return err
 	}
-	k.mu.Lock()
-	var old []*Snapshot
-	k.all, old = k.Retention.partition(append(k.all[:len(k.all):len(k.all)], s), k.Base())
-	k.mu.Unlock()
-	for _, s := range old {
-		err = errors.Join(err, Remove(s.Dir))
+	for _, old := range k.add(s) {
+		err = errors.Join(err, Remove(old.Dir))
 	}
 	return err
+}
+
+// add lists a new snapshot, and drops and returns the obsolete ones. Only verified snapshots can make another obsolete.
+func (k *Keeper) add(taken *Snapshot) (obsolete []*Snapshot) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	all, base := append(slices.Clip(k.all), taken), k.Base()
+	for _, s := range all {
+		counted := slices.DeleteFunc(slices.Clone(all), func(other *Snapshot) bool { return other != s && k.unverified[other] })
+		if _, old := k.Retention.partition(counted, base); slices.Contains(old, s) {
+			obsolete = append(obsolete, s)
+		}
+	}
+	k.all = all
+	for _, s := range obsolete {
+		k.drop(s)
+	}
+	return obsolete
+}
+
+// drop removes a snapshot from the list. The caller holds mu.
+func (k *Keeper) drop(s *Snapshot) {
+	k.all = slices.DeleteFunc(slices.Clone(k.all), func(other *Snapshot) bool { return other == s })
+	delete(k.unverified, s)
 }
 
 // announcePruning logs the next removal of old blocks, if it has changed.

@@ -69,12 +69,14 @@ func (s *Snapshot) Chunk(i int) ([]byte, error) {
 }
 
 // Has reports whether chunk i exists and matches the manifest.
-func (s *Snapshot) Has(i int) bool {
+func (s *Snapshot) Has(i int) bool { return s.checkChunk(i) == nil }
+
+func (s *Snapshot) checkChunk(i int) error {
 	packed, err := s.Chunk(i)
 	if err == nil {
 		_, err = s.Unpack(i, packed)
 	}
-	return err == nil
+	return err
 }
 
 // Intact reads all chunks, and reports whether they match the manifest.
@@ -147,7 +149,12 @@ func (s *Snapshot) Verify(scratch string) error {
 // itself is verified by Prove. ProvenState needs up to about 100 MiB of memory. For a large state, it also
 // writes temporary files to the directory `scratch`, at 64 bytes per key.
 func (s *Snapshot) ProvenState(scratch string, set func(key, value []byte) error) error {
-	root, err := store.StreamRoot(scratch, func(add func(key, value []byte) error) error {
+	return s.provenState(scratch, nil, set)
+}
+
+// provenState is ProvenState with the pauses of store.PacedRoot.
+func (s *Snapshot) provenState(scratch string, pause func() error, set func(key, value []byte) error) error {
+	root, err := store.PacedRoot(scratch, pause, func(add func(key, value []byte) error) error {
 		return s.State(func(key, value []byte) error {
 			if err := add(key, value); err != nil {
 				return err
@@ -159,10 +166,13 @@ func (s *Snapshot) ProvenState(scratch string, set func(key, value []byte) error
 		return fmt.Errorf("snapshot %s: %w", s.Dir, err)
 	}
 	if root != s.Root {
-		return fmt.Errorf("snapshot %s: the state has root %s, but the manifest has %s", s.Dir, crypto.Hash(root), s.Root)
+		return wrongRootError{fmt.Errorf("snapshot %s: the state has root %s, but the manifest has %s", s.Dir, crypto.Hash(root), s.Root)}
 	}
 	return nil
 }
+
+// wrongRootError means that a snapshot's chunks are intact, but do not contain the state that has its root.
+type wrongRootError struct{ error }
 
 // chunkReader reads consecutive chunks as one stream.
 type chunkReader struct {
