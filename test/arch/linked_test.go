@@ -160,3 +160,9 @@ func TestStorageAndSetupPackagesDoNotDependOnTheNetworkStack(t *testing.T) {
 		t.Errorf("one of %v imports libp2p, probably through CometBFT's node, consensus, blocksync or privval package", light)
 	}
 }
+
+// Pebble's dependency swiss compiles only with the Go versions that it lists.
+func TestPublicPackagesDoNotDependOnPebble(t *testing.T) {
+	public := closureOf(t, "client", "client/proof", "rpc/wire", "ledger", "crypto", "crypto/keystore", "crypto/mnemonic", "crypto/pasted", "crypto/smt")
+	public.expectNone(t, "github.com/cockroachdb/pebble", "github.com/cockroachdb/swiss")
+}

@@ -54,6 +54,9 @@ func (x *Index) loadSupplement(mayLackKeys bool) (valid bool, err error) {
 		}
 		found += n
 	}
+	if found != c.Keys {
+		x.log.Warn("the index of idempotency tags is damaged; rebuilding it from the blocks", "keys", found, "of", c.Keys)
+	}
 	return found == c.Keys, nil
 }
 

@@ -11,7 +11,7 @@ import (
 
 // Pebble v1, which cosmos-db also uses, could lose keys without leaving a trace.
 func TestKeysAreCountedOnceAfterPebbleV1HasWrittenTheIndex(t *testing.T) {
-	c := newChain(t, 11)
+	c := newTaggedChain(t, 11)
 	dir, all := closedIndex(t, c, 30)
 	loseKey := func(db dbm.DB, err error, space byte) {
 		t.Helper()
@@ -28,7 +28,7 @@ func TestKeysAreCountedOnceAfterPebbleV1HasWrittenTheIndex(t *testing.T) {
 		}
 		t.Fatalf("the index has no key in space %c", space)
 	}
-	for _, space := range []byte{spaceReceipt, spaceTx, spaceDebit} {
+	for _, space := range []byte{spaceReceipt, spaceTx, spacePayment} {
 		db, err := dbm.NewPebbleDB(databaseName, dir, nil)
 		loseKey(db, err, space)
 		x, err := Open(dir, c.options())
@@ -38,15 +38,12 @@ func TestKeysAreCountedOnceAfterPebbleV1HasWrittenTheIndex(t *testing.T) {
 		if x.Height() > 0 && x.backfilled.Load() {
 			t.Errorf("space %c: the index claims to be complete", space)
 		}
-		for err = x.catchUp(t.Context(), c); err == nil && !x.backfilled.Load(); {
-			err = x.backfill(c)
-		}
+		check(t, x.catchUp(t.Context(), c))
+		finishBackfill(t, x, c)
 		if !sameTable(dump(t, x.db), all) {
 			t.Errorf("space %c: the key was not restored", space)
 		}
-		if err := errors.Join(err, x.Close()); err != nil {
-			t.Fatal(err)
-		}
+		check(t, x.Close())
 	}
 	db, err := pebbledb.OpenAtRest(databaseName, dir)
 	loseKey(db, err, spaceReceipt)
