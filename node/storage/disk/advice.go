@@ -11,15 +11,15 @@ import (
 	"syscall"
 )
 
-// Advise adds a remedy to a disk or permission error under path. It returns other errors unchanged.
+// Advise adds a remedy to a disk, permission or resource error under path. It returns other errors unchanged.
 func Advise(err error, path string) error {
-	if advice := Advice(err, path); advice != "" {
+	if advice := Advice(err, path); advice != "" && !strings.Contains(err.Error(), advice) {
 		return fmt.Errorf("%w: %s", err, advice)
 	}
 	return err
 }
 
-// Advice returns the remedy for a disk or permission error under path, or "" for any other error.
+// Advice returns the remedy for a disk, permission or resource error under path, or "" for any other error.
 func Advice(err error, path string) string {
 	if named, ok := errors.AsType[*fs.PathError](err); ok && strings.HasPrefix(named.Path, path) {
 		path = named.Path
@@ -27,6 +27,12 @@ func Advice(err error, path string) string {
 	switch {
 	case err == nil:
 		return ""
+	case hasErrno(err, syscall.ENFILE): // before EMFILE, whose text is a prefix of this error's
+		return "the system has run out of file descriptors: stop other programs or raise fs.file-max, then try again"
+	case hasErrno(err, syscall.EMFILE):
+		return "this process has run out of file descriptors: raise its limit with `ulimit -n 65536`, or LimitNOFILE under systemd, then try again"
+	case hasErrno(err, syscall.ENOMEM):
+		return "the system has run out of memory: free some or raise this process's limit, then try again"
 	case hasErrno(err, syscall.ENOSPC), hasErrno(err, syscall.EDQUOT):
 		return "the disk that holds " + path + " is full: free some space or move the directory to a larger disk, then try again"
 	case hasErrno(err, syscall.EROFS):
@@ -43,6 +49,12 @@ func Advice(err error, path string) string {
 		return "the disk that holds " + path + " is failing: check dmesg, and move the directory to another disk"
 	}
 	return ""
+}
+
+// Exhausted reports whether err was caused by a lack of file descriptors or memory. Such an error says nothing about
+// the data that was being read.
+func Exhausted(err error) bool {
+	return err != nil && (hasErrno(err, syscall.EMFILE) || hasErrno(err, syscall.ENFILE) || hasErrno(err, syscall.ENOMEM))
 }
 
 // nearestVisible returns path if it exists. Otherwise it returns the nearest ancestor that this process can

@@ -16,6 +16,9 @@ func TestAdviceSuggestsAFixForEachDiskError(t *testing.T) {
 	dir := t.TempDir()
 	for err, want := range map[error]string{
 		syscall.ENOSPC: "free some space",
+		syscall.EMFILE: "ulimit -n",
+		syscall.ENFILE: "fs.file-max",
+		syscall.ENOMEM: "out of memory",
 		syscall.EROFS:  "remount it",
 		syscall.EIO:    "another disk",
 		&fs.PathError{Op: "open", Path: "x", Err: syscall.EACCES}:             "the current user, " + CurrentUser(),
