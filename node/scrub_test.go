@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/scrub"
 	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 func TestScrubReportsCorruptFilesUntilRepaired(t *testing.T) {
@@ -98,4 +99,40 @@ func corruptBlockTwo(t *testing.T, dir string) (table string) {
 	data[len(data)/2] ^= 1
 	noErrors(t, os.WriteFile(table, data, 0o600))
 	return table
+}
+
+func TestScrubReportsALostBlockUntilABackupIsRestored(t *testing.T) {
+	t.Parallel()
+	net, dir := newTestnet(t, 1), filepath.Join(t.TempDir(), "backup")
+	net.startAll()
+	net.reach(0, 6)
+	net.stop()
+	home := net.files.Home(0)
+	_, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
+	noErrors(t, err)
+	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, home.DataDir())
+	noErrors(t, err)
+	noErrors(t, db.DeleteSync([]byte("P:2:0")), db.Close(), os.WriteFile(home.ScrubFile(), []byte(`{"after":"","damaged":{}}`), 0o600))
+	net.startAll()
+	net.exports(0, "tallystick_storage_damaged_files 1\n")
+	net.commit(0, 0)
+	report, err := doctor.Examine(t.Context(), home, doctor.Options{})
+	noErrors(t, err)
+	if !strings.Contains(report.Text(), "blockstore.db is damaged: block 2: it is missing") {
+		t.Error(report.Text())
+	}
+
+	net.stop()
+	entries, err := os.ReadDir(home.DataDir())
+	noErrors(t, err)
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), "priv_validator_") {
+			noErrors(t, os.RemoveAll(filepath.Join(home.DataDir(), e.Name())))
+		}
+	}
+	_, err = recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{}, quietly)
+	noErrors(t, err)
+	net.start(0)
+	net.until("the history is verified", func() bool { return scrub.Load(home).History.Done })
+	net.exports(0, "tallystick_storage_damaged_files 0\n")
 }

@@ -74,7 +74,7 @@ func (n *Node) startServices() error {
 
 	n.registry.MustRegister(checkpoint.LastBackup(n.home), diskspace.Metric(n.home.DataDir()), n.stateSize)
 	n.startControl()
-	n.spawn(scrub.New(n.data, n.registry).Run)
+	n.spawn(scrub.New(n.data, n.engine.Chain.BlockStore, n.engine.Chain.StateDB, n.registry).Run)
 
 	n.spawnFallible(func(ctx context.Context) error { return diskspace.Watch(ctx, n.home.DataDir(), n.log) })
 	clocks := clock.Monitor{Self: n.ID(), Peers: n.engine.Peers, Owner: n.memberName, Tolerance: n.engine.Config.Consensus.BlockTimeTolerance, Log: n.log}

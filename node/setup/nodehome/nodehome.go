@@ -142,6 +142,9 @@ func (h Dir) SnapshotsDir() string { return filepath.Join(h.DataDir(), "snapshot
 // LinksDir holds the signed blocks that prove each validator set change.
 func (h Dir) LinksDir() string { return filepath.Join(h.DataDir(), "links") }
 
+// ScrubFile holds the progress and findings of background verification.
+func (h Dir) ScrubFile() string { return filepath.Join(h.DataDir(), "scrub.json") }
+
 // JoinDir holds a joining node's downloads until they are installed.
 func (h Dir) JoinDir() string { return filepath.Join(h.DataDir(), "join") }
 

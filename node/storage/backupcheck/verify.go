@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	cometdb "github.com/cometbft/cometbft-db"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 	cosmosdb "github.com/cosmos/cosmos-db"
@@ -88,7 +89,10 @@ func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress b
 	}
 	id := commit.BlockID
 	for height := top; height >= chain.Base() && ctx.Err() == nil; height-- {
-		block, err := committedBlock(chain, height, id, commit)
+		block, err := committedBlock(chain, height, id)
+		if err == nil && height < top {
+			err = checkCommit(chain, height, commit)
+		}
 		if err != nil {
 			return fmt.Errorf("block %d: %w", height, err)
 		}
@@ -100,8 +104,8 @@ func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress b
 	return ctx.Err()
 }
 
-// committedBlock loads the block with the given ID, and checks the block's stored bytes, header and commit.
-func committedBlock(chain sm.BlockStore, height int64, id types.BlockID, commit *types.Commit) (*types.Block, error) {
+// committedBlock loads the block with the given ID, and checks the block's stored bytes and header.
+func committedBlock(chain sm.BlockStore, height int64, id types.BlockID) (*types.Block, error) {
 	block, meta := chain.LoadBlock(height), chain.LoadBlockMeta(height) // LoadBlock checks the body against the header
 	if block == nil || meta == nil {
 		return nil, errors.New("it is missing")
@@ -112,14 +116,57 @@ func committedBlock(chain sm.BlockStore, height int64, id types.BlockID, commit 
 	if !meta.BlockID.Equals(id) || !bytes.Equal(meta.Header.Hash(), id.Hash) {
 		return nil, errors.New("its stored header does not match its commit")
 	}
-	if height < chain.Height() {
-		stored := chain.LoadBlockCommit(height)
-		if stored == nil || stored.Height != commit.Height || stored.Round != commit.Round ||
-			!stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
-			return nil, errors.New("its stored commit differs from the one in the next block")
-		}
-	}
 	return block, nil
+}
+
+// checkCommit compares a block's stored commit with the copy in the next block.
+func checkCommit(chain sm.BlockStore, height int64, commit *types.Commit) error {
+	stored := chain.LoadBlockCommit(height)
+	if stored == nil {
+		return errors.New("its commit is missing")
+	}
+	if stored.Height != commit.Height || stored.Round != commit.Round ||
+		!stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
+		return errors.New("its stored commit differs from the one in the next block")
+	}
+	return nil
+}
+
+// Block checks that one block is complete and, unless it is the first stored block, that it matches its parent's
+// header and commit. It verifies no signatures.
+func Block(chain sm.BlockStore, height int64) (*types.BlockMeta, error) {
+	meta := chain.LoadBlockMeta(height)
+	if meta == nil {
+		return nil, fmt.Errorf("block %d: it is missing", height)
+	}
+	block, err := committedBlock(chain, height, meta.BlockID)
+	if err != nil {
+		return nil, fmt.Errorf("block %d: %w", height, err)
+	}
+	if height == chain.Base() {
+		return meta, nil
+	}
+	if parent := chain.LoadBlockMeta(height - 1); parent == nil || !parent.BlockID.Equals(block.LastBlockID) {
+		return nil, fmt.Errorf("block %d: it does not follow the previous block", height)
+	}
+	if err := checkCommit(chain, height-1, block.LastCommit); err != nil {
+		return nil, fmt.Errorf("block %d: %w", height-1, err)
+	}
+	return meta, nil
+}
+
+// StateStore returns CometBFT's state store for db. It panics if a read fails, as the block store does. The ordinary
+// store would report a validator set as missing, and hide the cause.
+func StateStore(db cometdb.DB) sm.Store { return sm.NewStore(panickingDB{db}, sm.StoreOptions{}) }
+
+type panickingDB struct{ cometdb.DB }
+
+func (d panickingDB) Get(key []byte) ([]byte, error) {
+	value, err := d.DB.Get(key)
+	if err != nil {
+		panic(err)
+	}
+	return value, nil
 }
 
 // Snapshots calls `verify` for every snapshot in dir. Unlike snapshot.List, it fails if a snapshot's manifest is

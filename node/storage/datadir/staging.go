@@ -91,6 +91,10 @@ func moveRestored(home nodehome.Dir) error {
 	if err != nil {
 		return err
 	}
+	// The restored data has not been verified. The renames below make this removal durable.
+	if err := os.Remove(home.ScrubFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	last := func(e fs.DirEntry) int {
 		if e.Name() == filepath.Base(staged.LedgerDir()) {
 			return 1

@@ -3,6 +3,9 @@
 //
 // Files are read one at a time, outside the databases, so the scrubber fills none of their caches and delays no
 // compaction. It saves its position and findings in data/scrub.json, and continues from there after a restart.
+//
+// Releases up to 0.6.0 could lose records without leaving a wrong checksum. The scrubber therefore also checks the
+// retained blocks and their validator sets, once for each data directory; see history.go.
 package scrub
 
 import (
@@ -18,6 +21,8 @@ import (
 	"syscall"
 	"time"
 
+	cometdb "github.com/cometbft/cometbft-db"
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/client/awake"
@@ -26,6 +31,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
 	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
@@ -41,13 +47,12 @@ const (
 type State struct {
 	After   string            `json:"after"`   // the last name that the current pass has verified
 	Damaged map[string]string `json:"damaged"` // the error for each damaged name
+	History History           `json:"history"`
 }
-
-func stateFile(home nodehome.Dir) string { return filepath.Join(home.DataDir(), "scrub.json") }
 
 // Load returns a node's saved state, or an empty state if it cannot be read. The next pass finds any damage again.
 func Load(home nodehome.Dir) (s State) {
-	if data, err := textfile.Read(stateFile(home), textfile.MaxBytes); err != nil || json.Unmarshal(data, &s) != nil || s.Damaged == nil {
+	if data, err := textfile.Read(home.ScrubFile(), textfile.MaxBytes); err != nil || json.Unmarshal(data, &s) != nil || s.Damaged == nil {
 		return State{Damaged: map[string]string{}}
 	}
 	return s
@@ -59,22 +64,31 @@ func Remedy(home nodehome.Dir, name string) string {
 	if filepath.Dir(file) == home.SnapshotsDir() {
 		return "check the disk, run `tally snapshot create`, then delete " + file + " and restart the node"
 	}
+	if isChainDatabase(name) {
+		return "check the disk, stop the node, then " + datadir.Remedy(home, file) +
+			" from before the loss; if no other node has the chain, first read docs/BACKUP.md#lost-blocks-and-validator-sets"
+	}
 	return "check the disk, stop the node, then " + datadir.Remedy(home, filepath.Dir(file))
 }
 
 // Scrubber verifies the files of one node. Its fields belong to the goroutine that calls Run.
 type Scrubber struct {
 	data     *datadir.Dir
+	blocks   sm.BlockStore
+	states   sm.Store
 	state    State
+	saved    time.Time // when save last ran
 	damaged  prometheus.Gauge
 	unrested int // bytes read since the last rest
 }
 
-// New loads the saved state, and registers the metric. The receipt index must be open.
-func New(data *datadir.Dir, registry prometheus.Registerer) *Scrubber {
+// New loads the saved state, and registers the metric. The receipt index must be open, and `blocks` must be the store
+// that the node prunes.
+func New(data *datadir.Dir, blocks sm.BlockStore, states cometdb.DB, registry prometheus.Registerer) *Scrubber {
 	s := &Scrubber{data: data, state: Load(data.Home), damaged: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "tallystick_storage_damaged_files", Help: "Database tables and snapshots that have failed background verification.",
+		Name: "tallystick_storage_damaged_files", Help: "Databases, tables and snapshots that have failed background verification.",
 	})}
+	s.blocks, s.states = blocks, backupcheck.StateStore(states)
 	s.damaged.Set(float64(len(s.state.Damaged)))
 	registry.MustRegister(s.damaged)
 	return s
@@ -87,27 +101,36 @@ func (s *Scrubber) Run(ctx context.Context) {
 	}
 }
 
-// pass verifies the files that were damaged, which may have been repaired, and then those after the saved position.
-// Newer files wait for the next pass, so that a pass ends however fast the node writes.
+// pass verifies the files that were damaged, which may have been repaired, then the history if it is due, and then the
+// files after the saved position. Newer files wait for the next pass, so that a pass ends however fast the node
+// writes.
 func (s *Scrubber) pass(ctx context.Context) {
+	s.saved = time.Now()
 	defer s.save()
 	for _, name := range slices.Sorted(maps.Keys(s.state.Damaged)) {
-		s.check(ctx, name)
+		if !isChainDatabase(name) {
+			s.check(ctx, name)
+		}
 	}
-	saved := time.Now()
-	for _, name := range s.list() {
-		if name <= s.state.After || s.state.Damaged[name] != "" {
+	s.checkHistory(ctx)
+	if s.checkFiles(ctx, s.list(), &s.state.After); ctx.Err() == nil {
+		s.state.After = ""
+	}
+}
+
+// checkFiles verifies the names that follow a saved position, and advances that position.
+func (s *Scrubber) checkFiles(ctx context.Context, names []string, after *string) {
+	for _, name := range names {
+		if name <= *after || s.state.Damaged[name] != "" {
 			continue
 		}
 		if s.check(ctx, name); ctx.Err() != nil {
 			return
 		}
-		if s.state.After = name; time.Since(saved) > saveInterval {
-			saved = time.Now()
+		if *after = name; time.Since(s.saved) > saveInterval {
 			s.save()
 		}
 	}
-	s.state.After = ""
 }
 
 // list returns the sorted names of the complete snapshots, and of the tables that the databases use.
@@ -127,16 +150,24 @@ func (s *Scrubber) list() (names []string) {
 
 // check verifies a file, and records the result. A file that the node no longer uses is not damaged.
 func (s *Scrubber) check(ctx context.Context, name string) {
-	file := filepath.Join(s.data.Home.DataDir(), name)
-	err, before := s.verify(ctx, file), len(s.state.Damaged)
+	err := s.verify(ctx, filepath.Join(s.data.Home.DataDir(), name))
 	used := func() bool { return slices.Contains(s.list(), name) }
 	failed := err != nil && used() && awake.Sleep(ctx, confirmAfter) && used()
+	if !failed {
+		err = nil
+	}
+	s.record(ctx, name, err)
+}
+
+// record reports or clears the damage to a name. An error that says nothing about the data changes neither.
+func (s *Scrubber) record(ctx context.Context, name string, err error) {
+	file, before := filepath.Join(s.data.Home.DataDir(), name), len(s.state.Damaged)
 	switch errno, _ := errors.AsType[syscall.Errno](err); {
 	case ctx.Err() != nil:
-	case !failed:
+	case err == nil:
 		delete(s.state.Damaged, name)
-	case errno.Temporary() || errors.Is(err, fs.ErrPermission):
-		s.data.Log.Warn("cannot verify a stored file", "file", file, "err", err)
+	case errno.Temporary() || disk.Exhausted(err) || errors.Is(err, fs.ErrPermission):
+		s.data.Log.Warn("cannot verify a stored file", "file", file, "err", disk.Advise(err, file))
 	default:
 		s.state.Damaged[name] = err.Error()
 		s.data.Log.Error("a stored file is damaged", "file", file, "err", err, "advice", Remedy(s.data.Home, name))
@@ -172,9 +203,10 @@ func (s *Scrubber) pace(ctx context.Context, bytes int) error {
 
 // save writes the state if it has changed, and then updates the metric.
 func (s *Scrubber) save() {
-	if saved := Load(s.data.Home); saved.After != s.state.After || !maps.Equal(saved.Damaged, s.state.Damaged) {
-		data, _ := json.Marshal(s.state) // it contains only strings
-		if err := atomicfile.WriteFile(stateFile(s.data.Home), 0o600, data); err != nil {
+	s.saved = time.Now()
+	if saved := Load(s.data.Home); saved.After != s.state.After || saved.History != s.state.History || !maps.Equal(saved.Damaged, s.state.Damaged) {
+		data, _ := json.Marshal(s.state) // every State can be encoded
+		if err := atomicfile.WriteFile(s.data.Home.ScrubFile(), 0o600, data); err != nil {
 			s.data.Log.Warn("cannot save the progress of background verification", "err", err)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	cometdb "github.com/cometbft/cometbft-db"
+	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/internal/clocktest"
@@ -50,7 +52,7 @@ func runFor(t *testing.T, data *datadir.Dir, d time.Duration, after string, dama
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	New(data, prometheus.NewRegistry()).Run(ctx)
+	New(data, cometstore.NewBlockStore(cometdb.NewMemDB()), nil, prometheus.NewRegistry()).Run(ctx)
 	if got := Load(data.Home); got.After != after || !slices.Equal(slices.Sorted(maps.Keys(got.Damaged)), damaged) {
 		t.Fatalf("got %+v, want the position %q and the damaged files %q", got, after, damaged)
 	}
@@ -78,7 +80,7 @@ func TestScrubRecoversFromAnInvalidProgressFile(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
 		for _, text := range []string{"", "null", `{"after": 1`, `{"after": "z", "damaged": {"unknown": "x"}}`} {
 			data := withDamaged(t, "snapshots/1")
-			must(t, os.WriteFile(stateFile(data.Home), []byte(text), 0o600))
+			must(t, os.WriteFile(data.Home.ScrubFile(), []byte(text), 0o600))
 			runFor(t, data, passInterval+time.Minute, "", "snapshots/1")
 		}
 	})
