@@ -255,6 +255,9 @@ func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, 
 		return huma.NewError(http.StatusServiceUnavailable, "the request timed out or was cancelled; try again")
 	}
 	s.log.Error("explorer: index query failed", "operation", operation, "err", err)
+	if errors.Is(err, query.ErrCorrupt) {
+		return huma.Error500InternalServerError(query.ErrCorrupt.Error())
+	}
 	return huma.Error500InternalServerError("the index query failed; the explorer's log has the cause")
 }
 

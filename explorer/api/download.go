@@ -3,6 +3,7 @@ package api
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -74,8 +75,12 @@ func (s *server) download(name, contentType string, at query.AsOf, write func(co
 			if c.Context().Err() == nil {
 				s.log.Error("explorer: export failed", "file", name, "err", err)
 			}
-			if file.started {
+			corrupt := errors.Is(err, query.ErrCorrupt)
+			if file.started || corrupt {
 				io.WriteString(file.w, incompleteMark)
+				if corrupt {
+					fmt.Fprintln(file.w, query.ErrCorrupt)
+				}
 				http.NewResponseController(w).Flush()
 			}
 			panic(http.ErrAbortHandler) // the status is already sent, so only an aborted connection can signal truncation

@@ -74,7 +74,7 @@ func scanDerivedEvent(scan store.Scanner) (e Event, err error) {
 	}
 	m := row.movement(Place{}, nil)
 	if m == nil {
-		return e, errCorrupt
+		return e, ErrCorrupt
 	}
 	e.Order, e.Event.Event = m.Order, m.event(ledger.EventType(*row.kind))
 	return e, nil

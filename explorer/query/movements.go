@@ -64,7 +64,7 @@ func scanMovement(scan store.Scanner) (m Movement, err error) {
 	if movement := raw.movement(placeOf(at, ms), tx); movement != nil {
 		return *movement, nil
 	}
-	return m, errCorrupt
+	return m, ErrCorrupt
 }
 
 func (q *reading) movementType(name string) int64 {

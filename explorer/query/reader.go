@@ -110,5 +110,6 @@ func (q *reading) network() *ledger.Network {
 // ErrSchemaChanged means that this process can no longer read the index. Its own text is safe to show to users.
 var ErrSchemaChanged = store.ErrSchemaChanged
 
-// errCorrupt reports a row that the indexer cannot have written.
-var errCorrupt = errors.New("the index contains a corrupt row: reindex with --from 0")
+// ErrCorrupt reports a row that the indexer cannot have written. Its own text is safe to show to any client.
+var ErrCorrupt = errors.New("the explorer's index is corrupt; to rebuild it, the operator must stop the explorer, " +
+	"delete its database (or empty it, on PostgreSQL) and start the explorer again")

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -72,22 +73,22 @@ func (l StatementLine) Debit() bool { return l.Side == "out" || l.Side == "heldO
 // sideNames maps entries.side to its JSON name.
 var sideNames = [...]string{"out", "in", "hold", "unhold", "heldOut"}
 
-// Statement returns a page of an account's statement for one asset.
+// Statement returns a page of an account's statement for one asset. It fails with ErrCorrupt if a line's entry and
+// movement have different amounts, or if the totals contradict the balances.
 func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Statement, error) {
 	return view(ctx, r, func(q *reading) *Statement {
 		q.requireOwn(f.Account)
 		p := q.pin(p)
 		s := &Statement{Account: f.Account, AssetRef: q.known(f.Asset)}
 		l := &list{letter: 's', what: "a statement", from: lines, where: "account = ? AND asset = ?", args: []any{f.Account[:], f.Asset[:]},
-			numbers: []string{"position", "line"}, span: s.period(q, f), columns: "d.side, d.available, d.held, coalesce(t.memo, ''), " + movementColumns,
-			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
+			numbers: []string{"position", "line"}, span: s.period(q, f), columns: lineColumns, joins: lineJoins}
 		shown := page(q, l, p, scanLine)
 		s.Stamp = shown.Stamp
 		s.Items = shown.Items
 		s.Next = shown.Next
 		q.hideMemos(s.Items)
 		if f.SumUpTo > 0 {
-			s.Totals = q.statementTotals(f, l.span)
+			s.Totals = q.statementTotals(f, l.span, s.Opening.Total, s.Closing.Total)
 		}
 		return s
 	})
@@ -148,16 +149,26 @@ func (s *Statement) period(q *reading, f StatementFilter) span {
 // payment to oneself become separate statement lines.
 const lines = "(SELECT *, n * 8 + side AS line FROM entries) e"
 
+// An entry whose movement is missing must be an error. An inner join would omit the line, and end the statement early.
+const lineJoins = "LEFT JOIN movements m ON m.position = d.position AND m.n = d.n " +
+	"JOIN blocks b ON b.height = (d.position >> 20) LEFT JOIN transactions t ON t.position = d.position"
+
+var lineColumns = "d.side, d.amount, d.available, d.held, coalesce(t.memo, ''), d.position, b.time_ms, t.hash, " + spenderColumn + ", " + firstColumns
+
 func scanLine(scan store.Scanner) (line StatementLine, err error) {
 	var side uint64
+	var stored []byte
 	m, err := scanMovement(func(into ...any) error {
-		return scan(append([]any{&side, store.Amount(&line.Available), store.Amount(&line.Held), &line.Memo}, into...)...)
+		return scan(append([]any{&side, &stored, store.Amount(&line.Available), store.Amount(&line.Held), &line.Memo}, into...)...)
 	})
 	if err != nil {
 		return line, err
 	}
 	if side >= uint64(len(sideNames)) {
-		return line, errCorrupt
+		return line, ErrCorrupt
+	}
+	if amount, ok := store.ParseAmountBytes(stored); !ok || amount != m.Amount {
+		return line, fmt.Errorf("the two copies of the amount of payment %s differ: %w", m.ID, ErrCorrupt)
 	}
 	line.Place = m.Place
 	line.Order = m.Order

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"fmt"
+
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -18,8 +20,9 @@ type StatementTotals struct {
 	Out     string `json:"out" pattern:"^[0-9]+$" doc:"The sum of the debits, in the smallest unit; it can exceed 2^128"`
 }
 
-// statementTotals adds up the entries in a period, or returns nil if there are more than f.SumUpTo.
-func (q *reading) statementTotals(f StatementFilter, period span) *StatementTotals {
+// statementTotals adds up the entries in a period, or returns nil if there are more than f.SumUpTo. The sums
+// include lines of other pages, so it checks them against the opening and closing totals.
+func (q *reading) statementTotals(f StatementFilter, period span, opening, closing ledger.Amount) *StatementTotals {
 	const entries = "entries WHERE account = ? AND asset = ? AND position >= ? AND position <= ?"
 	args := []any{f.Account[:], f.Asset[:], period.low, period.high}
 	t := &StatementTotals{Lines: q.countUpTo(f.SumUpTo+1, entries, args...)}
@@ -36,7 +39,7 @@ func (q *reading) statementTotals(f StatementFilter, period span) *StatementTota
 			return err
 		}
 		if uint64(side) >= uint64(len(sideNames)) {
-			return errCorrupt
+			return ErrCorrupt
 		}
 		switch line := (StatementLine{Side: sideNames[side]}); {
 		case line.Credit():
@@ -49,5 +52,8 @@ func (q *reading) statementTotals(f StatementFilter, period span) *StatementTota
 		return nil
 	}, "SELECT side, amount FROM "+entries, args...)
 	t.In, t.Out = in.Dec(), out.Dec()
+	if t.Lines > 0 && !in.Add(in, opening.Uint256()).Eq(out.Add(out, closing.Uint256())) {
+		q.fail(fmt.Errorf("the entries of %s in asset %s do not add up to its balance: %w", f.Account, f.Asset, ErrCorrupt))
+	}
 	return t
 }

@@ -88,7 +88,7 @@ func (q *reading) lastVotes(blocks int) []store.Commit {
 	}
 	for i := range out {
 		if out[i].Set = wanted[sets[i]]; len(out[i].Set) != len(out[i].Votes)*store.ValidatorBytes {
-			q.fail(errCorrupt)
+			q.fail(ErrCorrupt)
 			return nil
 		}
 	}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -79,6 +80,7 @@ type statementSheet struct {
 	Holder    string // the account's name; empty if there is none that the user may see
 	Generated uint64 // the time of printing
 	Complete  bool   // set after the last line has been yielded
+	Corrupt   string // the explanation, if the lines ended early because the index is corrupt
 	lines     iter.Seq2[*query.StatementLine, error]
 	log       *slog.Logger
 }
@@ -89,6 +91,9 @@ func (d *statementSheet) Lines() iter.Seq[*query.StatementLine] {
 		for line, err := range d.lines {
 			if err != nil {
 				d.log.Warn("explorer: a printable statement is incomplete", "err", err)
+				if errors.Is(err, query.ErrCorrupt) {
+					d.Corrupt = query.ErrCorrupt.Error()
+				}
 				return
 			}
 			if !yield(line) {

@@ -242,6 +242,10 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 		return errorPage(http.StatusServiceUnavailable, "Request timed out", "The page took too long to load. Try again in a moment.")
 	}
 	s.log.Error("explorer: index query failed", "path", r.URL.Path, "err", err)
+	if errors.Is(err, query.ErrCorrupt) {
+		return errorPage(http.StatusInternalServerError, "The index is corrupt",
+			"This page cannot be shown, because "+query.ErrCorrupt.Error()+". The ledger is not affected.")
+	}
 	return errorPage(http.StatusInternalServerError, "The index is unavailable",
 		"The explorer could not read its index, and has logged the error. The ledger is not affected. "+
 			"Try again in a moment.")
