@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 // confirmedFor is how long a verified file counts as intact if its size and modification time are unchanged. A
@@ -44,6 +45,9 @@ func (w *Writer) Confirm(first, last ledger.Height) error {
 		damage := w.readBack(a, r)
 		if damage == nil {
 			continue
+		}
+		if disk.Exhausted(damage) {
+			return damage
 		}
 		err := w.locked(func(a *Archive) error {
 			i := a.rangeOf(r.Last)
@@ -107,6 +111,9 @@ func (w *Writer) repairFiles(a *Archive, checksums bool) (unrepaired, err error)
 		var damage error
 		if checksums || stat(a.File(r)) == nil {
 			damage = a.Check(r)
+		}
+		if disk.Exhausted(damage) {
+			return nil, damage
 		}
 		if damage != nil {
 			damage = w.repair(a, s.next, damage)

@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 // Verify checks every file against the manifest, and every block against its parent and its validators'
@@ -57,6 +58,9 @@ func (a *Archive) CheckMetadata() error {
 			a.Dir, manifestName, a.Last())
 	}
 	g, err := genesis.Read(a.GenesisFile())
+	if disk.Exhausted(err) {
+		return err
+	}
 	if err != nil || a.Of(g) != nil {
 		return fmt.Errorf("%s is missing or damaged: replace it with the network's genesis document", a.GenesisFile())
 	}

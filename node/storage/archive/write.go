@@ -288,7 +288,7 @@ func (s *byteCounter) Write(p []byte) (int, error) {
 
 // The `blocks` method writes a range's blocks, validator sets and last commit as protobuf messages.
 func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
-	defer pebbledb.Recover(&err, "cannot archive blocks %d to %d: the node's own copy is damaged", r.First, r.Last)
+	defer pebbledb.Recover(&err, "cannot archive blocks %d to %d: the node's own copy cannot be read", r.First, r.Last)
 	if err := w.validators(messages, r.First); err != nil {
 		return err
 	}

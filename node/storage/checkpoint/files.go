@@ -30,7 +30,11 @@ var databaseFiles = []string{
 // copyFiles puts the files of a home that match patterns into a checkpoint.
 func copyFiles(from, to nodehome.Dir, patterns ...string) error {
 	for _, pattern := range patterns {
-		paths, _ := fs.Glob(os.DirFS(string(from)), pattern) // the pattern is valid
+		home := &listingFS{FS: os.DirFS(string(from))}
+		paths, _ := fs.Glob(home, pattern) // the pattern is valid
+		if home.exhausted != nil {
+			return home.exhausted
+		}
 		for _, path := range paths {
 			if err := copyFile(filepath.Join(string(from), path), filepath.Join(string(to), path)); err != nil {
 				return err
@@ -38,6 +42,22 @@ func copyFiles(from, to nodehome.Dir, patterns ...string) error {
 		}
 	}
 	return nil
+}
+
+// listingFS records a lack of file descriptors or memory, which fs.Glob would treat as an empty directory.
+type listingFS struct {
+	fs.FS
+	exhausted error
+}
+
+func (l *listingFS) Stat(name string) (fs.FileInfo, error) { return fs.Stat(l.FS, name) }
+
+func (l *listingFS) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(l.FS, name)
+	if disk.Exhausted(err) {
+		l.exhausted = err
+	}
+	return entries, err
 }
 
 // copyFile copies a file with its modification time, so that the next backup can tell that the file is unchanged.

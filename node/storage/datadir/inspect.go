@@ -47,7 +47,7 @@ func ReadChain(home nodehome.Dir, use func(chaindb.Chain) error) error {
 }
 
 func openChain(dbs *chaindb.Databases) (_ chaindb.Chain, err error) {
-	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
+	defer pebbledb.Recover(&err, "the databases in %s cannot be read", dbs.Dir)
 	return dbs.Chain()
 }
 
@@ -71,7 +71,7 @@ func Witnessed(home nodehome.Dir, height int64) (bool, error) {
 func BlockRange(home nodehome.Dir) (first, last int64, err error) {
 	dbs := &chaindb.Databases{Dir: home.DataDir(), ReadOnly: true}
 	defer func() { err = errors.Join(err, dbs.Close()) }()
-	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
+	defer pebbledb.Recover(&err, "the databases in %s cannot be read", dbs.Dir)
 	blocks, err := dbs.Open(chaindb.BlockDB)
 	if errors.Is(err, pebbledb.ErrNoDatabase) {
 		return 0, 0, nil

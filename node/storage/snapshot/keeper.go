@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 const (
@@ -98,7 +99,11 @@ func List(dir string) ([]*Snapshot, error) {
 	}
 	var out []*Snapshot
 	for _, e := range entries {
-		if s, err := Open(filepath.Join(dir, e.Name())); err == nil && e.Name() == DirectoryName(s.Height) {
+		s, err := Open(filepath.Join(dir, e.Name()))
+		if disk.Exhausted(err) {
+			return nil, err
+		}
+		if err == nil && e.Name() == DirectoryName(s.Height) {
 			out = append(out, s)
 		}
 	}

@@ -87,7 +87,7 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 }
 
 func homeSource(home nodehome.Dir, chain chaindb.Chain) (s *Home, err error) {
-	defer pebbledb.Recover(&err, "the databases in %s are damaged", home.DataDir())
+	defer pebbledb.Recover(&err, "the databases in %s cannot be read", home.DataDir())
 	s = &Home{Chain: chain.BlockStore, StateDB: chain.StateDB, Databases: map[string]cometdb.DB{
 		chaindb.DBPath(home.DataDir(), chaindb.BlockDB): chain.BlockDB, chaindb.DBPath(home.DataDir(), chaindb.StateDB): chain.StateDB,
 	}}

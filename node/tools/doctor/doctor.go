@@ -162,7 +162,9 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	if errors.Is(e.configErr, fs.ErrNotExist) || errors.Is(e.configErr, fs.ErrPermission) {
 		return nil, e.configErr
 	}
-	if err := e.inspectData(); err != nil {
+	if err := e.inspectData(); disk.Exhausted(err) {
+		return nil, disk.Advise(err, home.DataDir())
+	} else if err != nil {
 		return nil, err
 	}
 	e.readArchive()

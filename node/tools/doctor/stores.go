@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
 	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/scrub"
 )
 
@@ -48,11 +49,15 @@ func inspectStores(home nodehome.Dir) (out []damage, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := db.read(home); err != nil {
-			out = append(out, damage{db, err})
-		}
+		failure := db.read(home)
 		if err := unlock(); err != nil {
 			return nil, err
+		}
+		if disk.Exhausted(failure) {
+			return nil, failure
+		}
+		if failure != nil {
+			out = append(out, damage{db, failure})
 		}
 	}
 	return out, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -38,6 +39,9 @@ func CheckBackup(ctx context.Context, dir string, previous bool, progress backup
 		return nil, err
 	}
 	scratch, remove, err := b.Scratch()
+	if disk.Exhausted(err) {
+		return nil, disk.Advise(err, dir)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("create a scratch directory: %w; set TMPDIR to a writable directory", err)
 	}
@@ -124,7 +128,13 @@ func verifyChain(
 	ctx context.Context, home nodehome.Dir, chain chaindb.Chain, g *genesis.Document, m *backup.Manifest,
 	executed ledger.Height, progress backup.Progress,
 ) (state sm.State, err error) {
-	if last, err := lastStored(chain); err != nil || *last != (Block{m.Height, m.Hash}) {
+	defer pebbledb.Recover(&err, "read the chain") // here, so that the caller closes the databases
+	chain.States = backupcheck.StateStore(chain.StateDB)
+	last, err := lastStored(chain)
+	if disk.Exhausted(err) {
+		return state, err
+	}
+	if err != nil || *last != (Block{m.Height, m.Hash}) {
 		return state, fmt.Errorf("the last stored block is not block %d with hash %s", m.Height, m.Hash)
 	}
 	if state, err = chain.States.Load(); err != nil {

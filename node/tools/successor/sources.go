@@ -123,7 +123,7 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 // inspect passes the chain of a home to `use`.
 func (s *Source) inspect(use func(chaindb.Chain) error) (err error) {
 	err = datadir.Inspect(nodehome.Dir(s.Path), func(chain chaindb.Chain) (err error) {
-		defer pebbledb.Recover(&err, "the databases in %s are damaged", s.Path)
+		defer pebbledb.Recover(&err, "the databases in %s cannot be read", s.Path)
 		return use(chain)
 	})
 	if errors.Is(err, store.ErrLocked) {
