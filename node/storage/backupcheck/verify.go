@@ -123,7 +123,7 @@ func committedBlock(chain sm.BlockStore, height int64, id types.BlockID) (*types
 func checkCommit(chain sm.BlockStore, height int64, commit *types.Commit) error {
 	stored := chain.LoadBlockCommit(height)
 	if stored == nil {
-		return errors.New("its commit is missing")
+		return errors.New("its stored commit is missing")
 	}
 	if stored.Height != commit.Height || stored.Round != commit.Round ||
 		!stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
