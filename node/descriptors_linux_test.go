@@ -29,7 +29,7 @@ func TestALackOfFileDescriptorsIsNotReportedAsDamage(t *testing.T) {
 	net.startAll()
 	net.reach(0, 5)
 	net.stop()
-	blames := regexp.MustCompile(`damaged|corrupt|failed verification|aside, except`)
+	blames := regexp.MustCompile(`damaged|corrupt|failed verification|aside`)
 	for _, command := range []string{"backup", "check", "doctor"} {
 		for limit := 10; ; limit += 2 {
 			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
