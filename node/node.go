@@ -284,7 +284,7 @@ func (n *Node) openAPI() error {
 	g, chain := n.data.Genesis, n.engine.Chain
 	n.backend = &backend.Backend{
 		Net: n.Network(), Genesis: backend.GenesisBlock(g, n.data.Index), Params: g.Params, Protocol: g.Ledger.InitialProtocol(),
-		App: n.app, Store: n.data.Ledger, Index: n.data.Index,
+		App: n.app, Store: n.data.Ledger, Index: n.data.Index, StartHeight: n.data.Ledger.Height(),
 		History: backend.History{
 			Genesis:     g.Text(),
 			Predecessor: g.Ledger.Predecessor,

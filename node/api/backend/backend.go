@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -39,6 +40,7 @@ type Backend struct {
 	Blocks       sm.BlockStore
 	States       sm.Store
 	Failed       func(error)      // stops the node after a disk failure or data corruption
+	StartHeight  ledger.Height    // of the ledger, when the node started
 	Behind       func() bool      // whether the network may have newer blocks than this node
 	StatusReason func() string    // the human-readable status reason
 	Committed    func() time.Time // when the last block was committed
@@ -66,6 +68,10 @@ func (b *Backend) Status(context.Context) (*wire.Status, error) {
 		Version: b.Version, NodeID: b.NodeID, ValidatorAddress: b.Validator,
 		SettlementAsset: b.Net.Settlement, Protocols: b.App.Protocols(), Halted: b.halted(), Predecessor: b.History.Predecessor,
 	}
+	if b.reindexing() {
+		s.CatchingUp = true
+		s.Reason = strings.TrimSuffix("the receipt index is catching up with the stored blocks; "+s.Reason, "; ")
+	}
 	block, err := b.Index.Block(b.Height())
 	if err != nil || block == nil {
 		return s, err
@@ -79,6 +85,13 @@ func (b *Backend) Status(context.Context) (*wire.Status, error) {
 		s.EarliestHeight, s.EarliestBlockTime = uint64(earliest.Height), uint64(earliest.Time)
 	}
 	return s, err
+}
+
+// reindexing reports whether the index lacks blocks from before the start, or is far behind, as during a rebuild. A client
+// that searches the history for an earlier payment must not rely on such a node.
+func (b *Backend) reindexing() bool {
+	committed, indexed := b.Store.Height(), b.Height()
+	return indexed < b.StartHeight || indexed+store.HistoryHeights <= committed
 }
 
 // earliestBlock returns the first block whose receipts are retained, or nil if there is none.
