@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"sync"
 	"syscall"
@@ -18,6 +19,7 @@ type server struct {
 	operations int // the number of changes and syncs so far
 	limit      int // the value of operations at which the power is cut, or -1
 	off        bool
+	fault      readFault
 }
 
 // cutAfter cuts the power after more operations, or immediately if allowed is negative.
@@ -126,13 +128,20 @@ func (n *node) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, o
 // openFlags avoid requests that this file system does not need.
 const openFlags = fuse.FOPEN_KEEP_CACHE | fuse.FOPEN_NOFLUSH
 
-func (n *node) Open(context.Context, uint32) (fs.FileHandle, uint32, syscall.Errno) {
+func (n *node) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
+	// Reads of a Pebble database bypass the page cache, which would hide a readFault by retrying.
+	if flags&syscall.O_ACCMODE == syscall.O_RDONLY && path.Ext(path.Dir(n.Path(nil))) == ".db" {
+		return nil, openFlags | fuse.FOPEN_DIRECT_IO, 0
+	}
 	return nil, openFlags, 0
 }
 
 func (n *node) Read(_ context.Context, _ fs.FileHandle, to []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.fault.strikes(n.Path(nil), int(offset), len(to)) {
+		return nil, syscall.EIO
+	}
 	count := copy(to, n.file.data[min(int(offset), len(n.file.data)):])
 	return fuse.ReadResultData(to[:count]), 0
 }

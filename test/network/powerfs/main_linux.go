@@ -8,6 +8,8 @@
 //
 //	cut N           Allow N more changes or syncs. At the next one, or immediately if N is -1, cut the power and
 //	                print the total number of changes and syncs. All later ones block.
+//	fail N AT FILE  Fail the Nth read that includes byte AT of FILE with EIO. FILE is relative to DIR, and belongs to a
+//	                Pebble database. The file DIR.fault contains "armed" until that read, and then "failed".
 //	save LOSS SEED  Unmount DIR, write the data that survived (see disk_linux.go) to DIR.saved, and exit.
 //
 // If the input ends, it unmounts DIR and exits, so a killed test leaves no mount behind. It is a separate process
@@ -54,7 +56,7 @@ func run(dir string) error {
 		return fmt.Errorf("mount %s: %w", dir, err)
 	}
 	fmt.Println("mounted")
-	kind, seed, err := s.readCommands()
+	kind, seed, err := s.readCommands(dir)
 	if err := errors.Join(err, syscall.Unmount(dir, syscall.MNT_DETACH)); err != nil || kind == "" {
 		return err
 	}
@@ -64,9 +66,16 @@ func run(dir string) error {
 }
 
 // readCommands returns the arguments of the save command, or zero values if the input ends first.
-func (s *server) readCommands() (kind loss, seed uint64, err error) {
+func (s *server) readCommands(dir string) (kind loss, seed uint64, err error) {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
+		fault := readFault{marker: dir + ".fault"}
+		if _, err := fmt.Sscanf(lines.Text(), "fail %d %d %s", &fault.reads, &fault.offset, &fault.path); err == nil {
+			if err := s.arm(fault); err != nil {
+				return "", 0, err
+			}
+			continue
+		}
 		var allowed int
 		if _, err := fmt.Sscanf(lines.Text(), "cut %d", &allowed); err != nil {
 			_, err := fmt.Sscanf(lines.Text(), "save %s %d", &kind, &seed)
