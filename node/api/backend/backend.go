@@ -3,10 +3,10 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -70,7 +70,7 @@ func (b *Backend) Status(context.Context) (*wire.Status, error) {
 	}
 	if b.reindexing() {
 		s.CatchingUp = true
-		s.Reason = strings.TrimSuffix("the receipt index is catching up with the stored blocks; "+s.Reason, "; ")
+		s.Reason = cmp.Or(s.Reason, index.CatchingUp)
 	}
 	block, err := b.Index.Block(b.Height())
 	if err != nil || block == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -20,6 +21,9 @@ const longHalt = time.Hour
 func lastingHalt(e *evidence) []Finding {
 	s := e.status
 	if s == nil || s.Height == 0 || s.Halted != "" || retention.IsGap(s.Reason) || strings.HasPrefix(s.Reason, monitor.CommitStuck) {
+		return nil
+	}
+	if s.Reason == index.CatchingUp { // the status does not show the latest block
 		return nil
 	}
 	last := time.Unix(int64(s.BlockTime), 0)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -37,6 +38,7 @@ func TestDoctorRefersToTheRunbookAfterALongChainHalt(t *testing.T) {
 			}
 		}},
 		"only the clock is wrong": {false, func(e *evidence) { e.status.Reason = "" }},
+		"the index is rebuilt":    {false, func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, index.CatchingUp }},
 		"a peer is ahead":         {false, func(e *evidence) { e.peers = []wire.Peer{{Height: new(uint64(500))}} }},
 		"the peers are pruned":    {false, func(e *evidence) { e.status.Reason = (&retention.Gap{Needed: 10, Earliest: 500}).String() }},
 		"an upgrade is missing":   {false, func(e *evidence) { e.status.Halted = "protocol version 7 is not supported" }},
