@@ -14,10 +14,14 @@ import (
 
 	cosmosdb "github.com/cosmos/cosmos-db"
 
+	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/privval"
+	sm "github.com/cometbft/cometbft/state"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/blockreaders"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 )
 
 // A block from the application's cache must equal the same block loaded from CometBFT's stores.
@@ -161,5 +165,31 @@ func TestNodeStopsWithAnErrorIfADatabaseReadFails(t *testing.T) {
 		}
 	default:
 		t.Error("the node has not failed")
+	}
+}
+
+// Damage to the newest log of the state database can lose both the last state and the last results.
+func TestErrorsAboutLostResultsBlocksAndValidatorsNameARemedy(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	net.startAll()
+	net.commit(0, 0)
+	net.commit(0, 1)
+	net.stop()
+	home := net.files.Home(0)
+	dbs := &chaindb.Databases{Dir: home.DataDir()}
+	chain, err := dbs.Chain()
+	noErrors(t, err)
+	height, _, err := sm.Rollback(chain.BlockStore, chain.States, false)
+	noErrors(t, err, chain.States.SaveFinalizeBlockResponse(height, &abci.ResponseFinalizeBlock{}))
+
+	_, _, noBlock := chaindb.LoadBlock(chain, ledger.Height(height+10))
+	_, noValidators := chaindb.LoadValidatorsFast(chain.States, height+10)
+	noErrors(t, dbs.Close())
+	_, noResults := New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+	for _, err := range []error{noResults, datadir.Advise(noBlock, home), datadir.Advise(noValidators, home)} {
+		if err == nil || !strings.Contains(err.Error(), "`tally restore`") {
+			t.Errorf("the error names no remedy: %v", err)
+		}
 	}
 }

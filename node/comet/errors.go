@@ -10,6 +10,8 @@ import (
 const (
 	textAppAhead    = "is higher than core"
 	textAppTooOld   = "too far below block store base"
+	textNoResults   = "no last ABCI response has been persisted"
+	textOldResults  = "but last stored abci responses was at height"
 	textFutureBlock = "too far in the future"
 	textWALFailed   = "check your file system"
 
@@ -23,11 +25,13 @@ type DamagedError struct{ Err error }
 func (e *DamagedError) Error() string { return e.Err.Error() }
 func (e *DamagedError) Unwrap() error { return e.Err }
 
-// classifyHandshakeError recognises a ledger that is ahead of the block store, or that needs
+// classifyHandshakeError recognises a ledger that is ahead of the block store or of the stored results, or that needs
 // blocks which have been pruned.
 func classifyHandshakeError(err error) error {
-	if strings.Contains(err.Error(), textAppAhead) || strings.Contains(err.Error(), textAppTooOld) {
-		return &DamagedError{err}
+	for _, text := range []string{textAppAhead, textAppTooOld, textNoResults, textOldResults} {
+		if strings.Contains(err.Error(), text) {
+			return &DamagedError{err}
+		}
 	}
 	return err
 }

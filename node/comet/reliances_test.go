@@ -52,6 +52,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	// Errors, logs and metrics.
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
+	{"comet.classifyHandshakeError", "state/store.go", textNoResults + ` … ` + textOldResults},
+	{"chaindb.IsMissing", "state/store.go", `couldn't find validators at height`},
 	{"comet.panicAdvice", "state/validation.go", textFutureBlock},
 	{"comet.contradictsGenesis", "state/validation.go", textWrongHeader + `AppHash`},
 	{"comet.contradictsGenesis", "state/validation.go", textNotGenesisTime},

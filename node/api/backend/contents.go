@@ -89,7 +89,7 @@ func (b *Backend) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 		return nil, gone
 	}
 	if err == nil && commit == nil {
-		err = errors.New("the commit is missing")
+		err = fmt.Errorf("the commit is %w", chaindb.ErrMissing)
 	}
 	if err != nil {
 		return nil, b.fail(fmt.Errorf("read the votes for block %d: %w", height, err))

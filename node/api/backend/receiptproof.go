@@ -129,7 +129,7 @@ func (b *Backend) loadCommit(next *types.BlockMeta) (*types.LightBlock, error) {
 		commit = chainproof.CommitFor(next.Header.ChainID, set, next.BlockID, height, commit)
 	}
 	if commit == nil || !bytes.Equal(set.Hash(), next.Header.ValidatorsHash) {
-		return nil, fmt.Errorf("the commit of block %d is missing or does not match its %d validators", height, len(set.Validators))
+		return nil, fmt.Errorf("the commit of block %d is %w, or does not match its %d validators", height, chaindb.ErrMissing, len(set.Validators))
 	}
 	return &types.LightBlock{SignedHeader: &types.SignedHeader{Header: &next.Header, Commit: commit}, ValidatorSet: set}, nil
 }

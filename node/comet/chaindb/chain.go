@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	sm "github.com/cometbft/cometbft/state"
 	cometstore "github.com/cometbft/cometbft/store"
@@ -24,6 +25,18 @@ const (
 	StateDB    = "state"
 	EvidenceDB = "evidence"
 )
+
+// ErrMissing means that a record of a committed block is not in the block store.
+var ErrMissing = errors.New("missing from the block store")
+
+// IsMissing reports whether an error was caused by a block, commit or validator set that is not stored.
+func IsMissing(err error) bool {
+	_, noSet := errors.AsType[sm.ErrNoValSetForHeight](err)
+	return noSet || errors.Is(err, ErrMissing) || err != nil && strings.Contains(err.Error(), textNoValidators)
+}
+
+// textNoValidators is part of CometBFT's error if the record of a validator set refers to a missing one.
+const textNoValidators = "couldn't find validators at height"
 
 // Chain is CometBFT's stored history: the blocks, and the validators and results of each height.
 type Chain struct {
@@ -65,7 +78,7 @@ func LoadBlock(s sm.BlockStore, height ledger.Height) (meta *types.BlockMeta, bl
 	defer pebbledb.Recover(&err, "read block %d from the block store", height)
 	meta, block = s.LoadBlockMeta(int64(height)), s.LoadBlock(int64(height))
 	if meta == nil || block == nil {
-		return nil, nil, fmt.Errorf("block %d is committed but missing from the block store, which has blocks %d to %d", height, s.Base(), s.Height())
+		return nil, nil, fmt.Errorf("block %d is committed but %w, which has blocks %d to %d", height, ErrMissing, s.Base(), s.Height())
 	}
 	return meta, block, nil
 }

@@ -173,6 +173,8 @@ func (d *Dir) Damaged(cause error) error {
 func Advise(err error, home nodehome.Dir) error {
 	if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
 		err = fmt.Errorf("%w; check the disk, then %s", err, Remedy(home, failed.Dir))
+	} else if chaindb.IsMissing(err) {
+		err = fmt.Errorf("%w; check the disk, then %s", err, rejoinAdvice(home))
 	}
 	return disk.Advise(err, home.DataDir())
 }
@@ -180,7 +182,7 @@ func Advise(err error, home nodehome.Dir) error {
 // Remedy tells the operator of a stopped node how to replace the corrupt database in a directory.
 func Remedy(home nodehome.Dir, database string) string {
 	switch dir := filepath.Dir(database); {
-	case dir == home.LedgerDir(), dir == home.IndexDir():
+	case dir == home.LedgerDir(), dir == home.IndexDir(), filepath.Dir(dir) == home.IndexDir(): // the last is the state of a replay
 		return "move " + dir + " aside and start the node, which rebuilds it from the blocks"
 	case database == chaindb.DBPath(home.DataDir(), chaindb.EvidenceDB):
 		return "move " + database + " aside and start the node, which creates a new one"

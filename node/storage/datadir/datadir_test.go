@@ -96,3 +96,11 @@ func noErrors(t *testing.T, errs ...error) {
 		t.Fatal(err)
 	}
 }
+
+func TestDamagedReplayStateDoesNotRequireRejoining(t *testing.T) {
+	home := nodehome.Dir(t.TempDir())
+	dir := filepath.Join(home.IndexDir(), "rerun")
+	if remedy := Remedy(home, filepath.Join(dir, "state.db")); !strings.HasPrefix(remedy, "move "+dir+" aside") {
+		t.Error(remedy)
+	}
+}
