@@ -40,7 +40,6 @@ var reviewedReads = map[string]string{
 	"node/storage/archive.read":            "it streams messages of at most maxMessageBytes",
 	"node/storage/backup.hashFile":         "it streams a regular file",
 	"node/storage/backupcheck.checkFooter": "it reads a footer of fixed size",
-	"node/storage/backupcheck.Table":       "it reads one block of the table at a time",
 	"node/storage/checkpoint.copyFile":     "it streams a regular file",
 	"node/storage/checkpoint.poll":         "it creates an empty file",
 	"node/storage/snapshot.OpenFile":       "it streams entries through readEntry",
