@@ -1,10 +1,11 @@
 package pebbledb
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/record"
 )
 
 // Checkpoint copies the database's current content to dir, which must not exist, while writes
@@ -13,10 +14,15 @@ func (d *DB) Checkpoint(dir string) error {
 	if err := d.write(d.pebble.Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
 		return err
 	}
-	if err := d.pebble.Checkpoint(dir, pebble.WithFlushedWAL()); err != nil {
+	err := d.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
+	if record.IsInvalidRecord(err) {
+		// The database does not fail, because it works while it is open, and its data may be unavailable afterwards.
+		return &FailedError{Dir: d.failure.dir, Corrupt: true, Err: fmt.Errorf("%w, so it may not open again", errManifestDamaged)}
+	}
+	if err != nil {
 		return err
 	}
-	return (&directory{fs: vfs.Default, path: dir}).writeCurrent()
+	return (&directory{fs: d.fs, path: dir}).writeCurrent()
 }
 
 // OpenAtRest is like Open, but disables compactions. Opening and closing a database this way flushes and

@@ -2,6 +2,8 @@ package pebbledb
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -18,4 +20,18 @@ func TestWritesDoNotStallWhenCompactionsAreDisabled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+func TestCheckpointReportsADamagedManifestAndLeavesTheDatabaseUsable(t *testing.T) {
+	dir := t.TempDir()
+	db, err := Open("x", dir, 0)
+	noErrors(t, err)
+	manifest, err := os.OpenFile(filepath.Join(dir, "x.db", firstManifest), os.O_WRONLY, 0)
+	noErrors(t, err)
+	_, err = manifest.WriteString("junk")
+	noErrors(t, err, manifest.Close())
+	if err := db.Checkpoint(filepath.Join(dir, "copy")); !IsCorrupt(err) {
+		t.Errorf("got %v, want corruption", err)
+	}
+	noErrors(t, db.SetSync([]byte("key"), []byte("value")), db.Close())
 }

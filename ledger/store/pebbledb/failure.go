@@ -42,6 +42,12 @@ func (e *FailedError) Error() string {
 // Unwrap returns pebble's error.
 func (e *FailedError) Unwrap() error { return e.Err }
 
+// IsCorrupt reports whether an error is a *FailedError for damaged data.
+func IsCorrupt(err error) bool {
+	failed, ok := errors.AsType[*FailedError](err)
+	return ok && failed.Corrupt
+}
+
 // tableNumber matches the number by which pebble's errors refer to a table.
 var tableNumber = regexp.MustCompile(`\b(?:table|file) (\d{6,})\b`)
 

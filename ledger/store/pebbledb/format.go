@@ -112,10 +112,17 @@ func (d *directory) readText(name string) (string, error) {
 	return string(text), err
 }
 
-// lastWrittenByV2 reports whether the latest OPTIONS file has a setting that Pebble v1 does not know.
-func (d *directory) lastWrittenByV2() bool {
-	text, err := d.readText(fmt.Sprintf("OPTIONS-%06d", d.lastOptions()))
-	return err == nil && strings.Contains(text, "key_schema=")
+// lastWrittenByV1 reports whether the database exists, and its latest OPTIONS file lacks a setting that Pebble v2 writes.
+func (d *directory) lastWrittenByV1() bool {
+	text, _ := d.readText(fmt.Sprintf("OPTIONS-%06d", d.lastOptions())) // after an error, assume v1
+	return d.manifest != "" && !strings.Contains(text, "key_schema=")
+}
+
+// LastWrittenByV1 reports whether a release up to 0.6.0 was the last to open the database <name>.db in dir for writing. It
+// returns false if the directory is missing or unreadable.
+func LastWrittenByV1(name, dir string) bool {
+	d, err := readDirectory(vfs.Default, databasePath(name, dir))
+	return err == nil && d.lastWrittenByV1()
 }
 
 // HasOldFormat reports whether opening the database <name>.db in dir for writing would raise its format. It returns false

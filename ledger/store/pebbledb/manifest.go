@@ -8,7 +8,6 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
@@ -16,9 +15,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/wal"
 )
 
-// ErrManifestDamaged means that a database's manifest has lost records that its data depends on. The database's files
-// have not been changed.
-var ErrManifestDamaged = errors.New("its manifest is damaged")
+// errManifestDamaged means that a database's manifest has lost records that its data depends on.
+var errManifestDamaged = errors.New("its manifest is damaged")
 
 // errLogGap means that writes are missing before the end of the newest log.
 var errLogGap = errors.New("its write-ahead logs are incomplete")
@@ -94,7 +92,7 @@ func (d *directory) checkTorn(m manifestPrefix, logs wal.Logs) error {
 
 func (d *directory) damaged(m manifestPrefix, reason string) error {
 	return &FailedError{Dir: d.path, File: filepath.Join(d.path, d.manifest), Corrupt: true,
-		Err: fmt.Errorf("%w: record %d is invalid, and %s", ErrManifestDamaged, m.records+1, reason)}
+		Err: fmt.Errorf("%w: record %d is invalid, and %s", errManifestDamaged, m.records+1, reason)}
 }
 
 func (d *directory) readManifest() (m manifestPrefix, err error) {
@@ -151,10 +149,7 @@ func (m *manifestPrefix) add(edit *bytes.Buffer) {
 // if the numbers are not consecutive.
 func (d *directory) lastLogged(logs wal.Logs) (last pebble.SeqNum, err error) {
 	for i, log := range logs {
-		last, err = followLog(log, last)
-		if err == nil && last == 0 && i < len(logs)-1 { // no earlier write could reveal a gap
-			err = d.checkEmptyLog(log.Num.String() + ".log")
-		}
+		last, err = d.followLog(log, last, i < len(logs)-1)
 		if err != nil {
 			return 0, err
 		}
@@ -162,26 +157,37 @@ func (d *directory) lastLogged(logs wal.Logs) (last pebble.SeqNum, err error) {
 	return last, nil
 }
 
-// checkEmptyLog fails unless a closed log starts with its end mark, which has zeros in place of a checksum.
-func (d *directory) checkEmptyLog(name string) error {
-	content, err := d.readText(name)
-	if err == nil && content != "" && !strings.HasPrefix(content, "\x00\x00\x00\x00") {
-		return fmt.Errorf("%w: the first write of %s is invalid", errLogGap, name)
+// checkEndMark fails unless a closed log has its end mark, which has zeros in place of a checksum, where reading ended.
+func (d *directory) checkEndMark(end wal.Offset) error {
+	file, err := d.fs.Open(end.PhysicalFile)
+	if err != nil {
+		return err
 	}
-	return err
+	defer file.Close()
+	var checksum [4]byte
+	if _, err := file.ReadAt(checksum[:], end.Physical); err != nil && err != io.EOF {
+		return err
+	}
+	if checksum != [4]byte{} {
+		return fmt.Errorf("%w: a write of %s is invalid", errLogGap, filepath.Base(end.PhysicalFile))
+	}
+	return nil
 }
 
-// followLog is one step of lastLogged.
-func followLog(log wal.LogicalLog, last pebble.SeqNum) (pebble.SeqNum, error) {
+// followLog is one step of lastLogged. Every log except the newest has been closed.
+func (d *directory) followLog(log wal.LogicalLog, last pebble.SeqNum, closed bool) (pebble.SeqNum, error) {
 	batches := log.OpenForRead()
 	defer batches.Close()
 	for {
 		var raw [batchrepr.HeaderLen]byte
-		r, _, err := batches.NextRecord()
+		r, at, err := batches.NextRecord()
 		if err == nil {
 			_, err = io.ReadFull(r, raw[:])
 		}
 		if errors.Is(err, io.EOF) || record.IsInvalidRecord(err) {
+			if closed {
+				return last, d.checkEndMark(at)
+			}
 			return last, nil
 		}
 		if err != nil {

@@ -20,17 +20,19 @@ import (
 // and deletes the others. The histories therefore leave every pattern of missing logs.
 func TestDamagedManifestIsRefusedBeforeAnythingIsDeleted(t *testing.T) {
 	random, dir, refused := seeded(t), t.TempDir(), 0
-	// w is a write, g is enough writes for five logs, f is a flush, c is a compaction and r is a restart.
-	histories := []string{"wf", "wfw", "wr", "wrw", "wrwf", "wrwfwf", "wfwfc", "wfwfwfcw", "gf", "gfw", "wrgfwf"}
+	histories := []string{"wf", "wfw", "wr", "wrw", "wrwf", "wrwfwf", "wfwfc", "wfwfwfcw", "gf", "gfw", "wrgfwf", "wbl", "wbb"}
 	for range cases(5) {
 		history := []byte("w")
 		for range 8 {
-			history = append(history, "wwwffcr"[random.IntN(7)])
+			history = append(history, "wwwlffcbr"[random.IntN(9)])
 		}
 		histories = append(histories, string(history))
 	}
 	for _, history := range histories {
 		im, want := replayHistory(t, dir, history)
+		if checkDamaged(t, history, options, dir, im, want) {
+			t.Fatalf("history %s: an intact database is refused", history)
+		}
 		name := slices.Max(im.named("MANIFEST"))
 		for at := len(im[name]) - 1; at >= 0; at -= 1 + random.IntN(40) {
 			zeroed := append(slices.Clone(im[name][:at]), make([]byte, len(im[name])-at)...)
@@ -46,6 +48,8 @@ func TestDamagedManifestIsRefusedBeforeAnythingIsDeleted(t *testing.T) {
 	}
 }
 
+// replayHistory takes one step for each letter: w is a write, l a write that needs a new log, g enough writes for five logs,
+// f a flush, c a compaction, b a backup and r a restart.
 func replayHistory(t *testing.T, dir, history string) (image, twin) {
 	disk, want := image{}.mount(t, dir), twin{}
 	start := func() *DB {
@@ -68,6 +72,10 @@ func replayHistory(t *testing.T, dir, history string) (image, twin) {
 			noErrors(t, db.Set(twinKey(i), []byte(history)))
 		case 'f':
 			noErrors(t, db.pebble.Flush())
+		case 'b':
+			noErrors(t, db.Checkpoint(filepath.Join(dir, fmt.Sprint("backup", i))))
+		case 'l':
+			noErrors(t, db.Set(twinKey(i), make([]byte, 2<<20)), db.Delete(twinKey(i)))
 		case 'c':
 			noErrors(t, compactAll(t, db))
 		case 'r':
@@ -84,6 +92,9 @@ func TestFlippedBitInAnOlderLogIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	im, want := replayHistory(t, dir, "wwg")
 	log := im.named(".log")[0]
+	for _, later := range im.named(".log")[1:] { // so that no later write reveals a gap
+		im[later] = nil
+	}
 	for at := range 80 {
 		if !checkDamaged(t, fmt.Sprintf("byte %d", at), options, dir, im.flipped(log, 8*at), want) {
 			t.Fatalf("byte %d: the database opens", at)
@@ -106,6 +117,24 @@ func (im image) tear(random *rand.Rand, name string, durable int) image {
 	return im.with(name, content)
 }
 
+// betweenCuts holds a lock during the operations of a MemFS that can deadlock with a concurrent CrashClone.
+type betweenCuts struct {
+	vfs.FS
+	mu *sync.Mutex
+}
+
+func (b betweenCuts) Link(old, name string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.FS.Link(old, name)
+}
+
+func (b betweenCuts) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.FS.ReuseForWrite(old, name, category)
+}
+
 // The power fails at random operations, and during every write to a manifest, while Pebble flushes and compacts in the
 // background. Each life continues from a cut of the previous one.
 func TestPowerLossIsNeverTakenForDamage(t *testing.T) {
@@ -124,7 +153,10 @@ func TestPowerLossIsNeverTakenForDamage(t *testing.T) {
 		disk, synced := last.im.mount(t, dir), last.synced
 		o := options(32 << 10)
 		o.L0CompactionThreshold, o.MaxManifestFileSize = 2, []int64{1 << 20, 400}[random.IntN(2)]
-		o.FS = files{errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		o.FS = files{errorfs.Wrap(betweenCuts{disk, &mu}, errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if !strings.HasPrefix(op.Path, databasePath("x", dir)) {
+				return nil
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			crash := func(percent int) image {
@@ -143,6 +175,9 @@ func TestPowerLossIsNeverTakenForDamage(t *testing.T) {
 		noErrors(t, err)
 		for i := last.synced; i < last.synced+30; i++ { // some values are too large for a memtable
 			noErrors(t, db.Set([]byte("filler"), make([]byte, 20<<(i%11))), db.SetSync(twinKey(i), []byte{}))
+			for n := 0; n < 2 && i%10 == 0; n++ { // a checkpoint logs an empty record
+				noErrors(t, db.Checkpoint(filepath.Join(dir, fmt.Sprint("backup", i, n))))
+			}
 			mu.Lock()
 			synced++
 			mu.Unlock()

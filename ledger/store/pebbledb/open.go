@@ -67,7 +67,7 @@ func checkAndOpen(path string, o *pebble.Options) (db *DB, err error) {
 	} else if d.format < format {
 		o.FS = asRaised{o.FS, d.manifest}
 	}
-	fromV1 := d.manifest != "" && !d.lastWrittenByV2()
+	fromV1 := d.lastWrittenByV1()
 	if db, err = openPebble(path, o); err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 // file, Pebble would retry indefinitely, end the process, or free caches that its goroutines are still using.
 // The caller holds any lock, and starts the scheduler.
 func openPebble(path string, o *pebble.Options) (*DB, error) {
-	db := &DB{failure: watchForFailure(path, o), lock: noLock}
+	db := &DB{failure: watchForFailure(path, o), fs: o.FS, lock: noLock}
 	db.scheduler = newScheduler(db.failure)
 	disk := &opening{FS: unlocked{o.FS}, result: make(chan error), succeeded: make(chan struct{})}
 	o.FS, o.Experimental.CompactionScheduler = disk, db.scheduler

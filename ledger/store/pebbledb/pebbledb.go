@@ -122,6 +122,7 @@ var (
 // that finds corruption, all writes return a *FailedError, including those already waiting.
 type DB struct {
 	pebble      *pebble.DB
+	fs          vfs.FS
 	lock        io.Closer
 	scheduler   *scheduler
 	mayLackKeys bool

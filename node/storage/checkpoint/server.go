@@ -45,7 +45,7 @@ func (s *Server) Handle(ctx context.Context, _ control.Request, report control.R
 		err = create(s.Data, nodehome.Dir(dir))
 	}
 	if err != nil {
-		return "", fmt.Errorf("the node could not create a checkpoint: %w", err)
+		return "", fmt.Errorf("the node could not create a checkpoint: %w", datadir.Advise(err, s.Data.Home))
 	}
 	s.Data.Log.Info("created a checkpoint for a backup", "height", s.Data.Ledger.Height(), "took", time.Since(began).Round(time.Millisecond))
 	return filepath.Base(dir), nil

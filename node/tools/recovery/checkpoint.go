@@ -30,7 +30,7 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 	for _, dir := range databaseDirs(home) {
 		at := filepath.Join(string(home), filepath.Dir(dir))
 		db, err := pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), at)
-		if errors.Is(err, pebbledb.ErrManifestDamaged) && at == home.IndexDir() { // a restored node rebuilds its index
+		if pebbledb.IsCorrupt(err) && at == home.IndexDir() { // a restored node rebuilds its index
 			if err := os.RemoveAll(at); err != nil {
 				return nil, 0, err
 			}
