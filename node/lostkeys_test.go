@@ -10,12 +10,14 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 func TestLostIndexKeysFailNoBackupAndAreRebuiltAfterARestore(t *testing.T) {
 	t.Parallel()
-	for name, damage := range map[string]func(t *testing.T, index string){"receipt": deleteFirstReceipt, "manifest": damageManifest} {
+	for name, damage := range map[string]func(t *testing.T, index string){"receipt": deleteFirstReceipt, "manifest": damageIndexManifest} {
 		t.Run(name, func(t *testing.T) {
 			net, backup := newTestnet(t, 1), t.TempDir()
 			net.startAll()
@@ -50,8 +52,26 @@ func deleteFirstReceipt(t *testing.T, index string) {
 	noErrors(t, db.DeleteSync(receipts.Key()), receipts.Close(), db.Close())
 }
 
-func damageManifest(t *testing.T, index string) {
-	manifests, err := filepath.Glob(filepath.Join(index, "index.db", "MANIFEST-*"))
+func TestBlocksAreArchivedAlthoughTheStateDatabaseCannotBeOpened(t *testing.T) {
+	t.Parallel()
+	net, dir := newTestnet(t, 1), t.TempDir()
+	net.startAll()
+	paid := net.commit(0, 0)
+	net.stop()
+	home := net.files.Home(0)
+	damageManifest(t, filepath.Join(home.DataDir(), "state.db"))
+	noErrors(t, archiver.Create(t.Context(), home, dir, archiver.Options{Final: true}))
+	if last, err := archive.LastHeight(dir); err != nil || last < paid {
+		t.Errorf("the archive ends at block %d, before block %d: %v", last, paid, err)
+	}
+}
+
+func damageIndexManifest(t *testing.T, index string) {
+	damageManifest(t, filepath.Join(index, "index.db"))
+}
+
+func damageManifest(t *testing.T, database string) {
+	manifests, err := filepath.Glob(filepath.Join(database, "MANIFEST-*"))
 	noErrors(t, err)
 	content, err := os.ReadFile(slices.Max(manifests))
 	noErrors(t, err)

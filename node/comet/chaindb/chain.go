@@ -123,11 +123,24 @@ func (d *Databases) Open(name string) (_ *DB, err error) {
 	if d.Failed != nil {
 		db.OnFailure(d.Failed)
 	}
+	return d.add(name, db), nil
+}
+
+// OpenEmpty uses an empty database in memory in place of the named one, which must not be open.
+func (d *Databases) OpenEmpty(name string) error {
+	db, err := pebbledb.OpenInMemory(pebbledb.DefaultBufferBytes)
+	if err == nil {
+		d.add(name, db)
+	}
+	return err
+}
+
+func (d *Databases) add(name string, db *pebbledb.DB) *DB {
 	if d.open == nil {
 		d.open = map[string]*DB{}
 	}
 	d.open[name] = NewDB(name, db)
-	return d.open[name], nil
+	return d.open[name]
 }
 
 // Opened returns the named database, or nil if Open has not opened it.

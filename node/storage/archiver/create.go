@@ -3,6 +3,7 @@
 package archiver
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -52,7 +53,7 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, dir 
 	return &archive.Writer{
 		Dir:           dir,
 		RangeBlocks:   RangeBlocks,
-		Chain:         chain,
+		Chain:         foundedChain{chain, g.Founders()},
 		Network:       g.Doc.ChainID,
 		Genesis:       []byte(g.Text()),
 		CopyStateFile: g.CopyStateFile,
@@ -68,6 +69,23 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, dir 
 			return disk.CheckSpare(dir, "archives", "free some space or use another disk; the completed files are kept")
 		},
 	}, nil
+}
+
+// foundedChain uses the genesis validators in place of a lost validator set, if the block's header has their hash. A sole
+// validator can then save its blocks without its state database.
+type foundedChain struct {
+	chaindb.Chain
+	founders *types.ValidatorSet
+}
+
+func (c foundedChain) LoadValidators(height int64) (*types.ValidatorSet, error) {
+	set, err := c.Chain.LoadValidators(height)
+	if chaindb.IsMissing(err) {
+		if meta := c.LoadBlockMeta(height); meta != nil && bytes.Equal(meta.Header.ValidatorsHash, c.founders.Hash()) {
+			return c.founders, nil
+		}
+	}
+	return set, err
 }
 
 // Options are the optional settings of Create.
@@ -105,7 +123,7 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
 	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed}
 	offline := func() error {
-		return datadir.Inspect(home, func(chain chaindb.Chain) error {
+		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
 			if o.Final {
 				chain.BlockStore = finalBlocks{chain.BlockStore}
 			}

@@ -29,11 +29,40 @@ func Lock(home nodehome.Dir) (unlock func() error, err error) {
 // Inspect locks the data directory of a stopped node and passes the node's chain, read-only, to `use`. Inspect
 // creates no database files, so it is safe to run as root. The error is store.ErrLocked if a node is running.
 func Inspect(home nodehome.Dir, use func(chaindb.Chain) error) error {
+	return whileLocked(home, func() error { return ReadChain(home, use) })
+}
+
+// InspectBlocks is like Inspect, but substitutes an empty state database for one that is corrupt or missing, so that
+// intact blocks can be saved. Reads of validator sets then fail.
+func InspectBlocks(home nodehome.Dir, use func(chaindb.Chain) error) error {
+	return whileLocked(home, func() (err error) {
+		dbs := &chaindb.Databases{Dir: home.DataDir(), ReadOnly: true}
+		defer func() { err = errors.Join(err, dbs.Close()) }()
+		_, lost := dbs.Open(chaindb.StateDB)
+		if pebbledb.IsCorrupt(lost) || errors.Is(lost, pebbledb.ErrNoDatabase) {
+			if err := dbs.OpenEmpty(chaindb.StateDB); err != nil {
+				return err
+			}
+		} else if lost != nil {
+			return lost
+		}
+		chain, err := openChain(dbs)
+		if err != nil {
+			return err
+		}
+		if err := use(chain); err != nil {
+			return errors.Join(err, lost)
+		}
+		return nil
+	})
+}
+
+func whileLocked(home nodehome.Dir, read func() error) error {
 	unlock, err := Lock(home)
 	if err != nil {
 		return disk.Advise(err, home.DataDir())
 	}
-	return errors.Join(ReadChain(home, use), unlock())
+	return errors.Join(read(), unlock())
 }
 
 // ReadChain is Inspect without the lock, for a private copy of a home.
