@@ -15,6 +15,8 @@ import (
 	"github.com/cometbft/cometbft/p2p/mock"
 	"github.com/cometbft/cometbft/types"
 
+	cosmosdb "github.com/cosmos/cosmos-db"
+
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/scrub"
@@ -110,9 +112,9 @@ func TestScrubReportsALostBlockUntilABackupIsRestored(t *testing.T) {
 	home := net.files.Home(0)
 	_, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
 	noErrors(t, err)
-	db, err := pebbledb.OpenAtRest(chaindb.BlockDB, home.DataDir())
+	db, err := cosmosdb.NewPebbleDB(chaindb.BlockDB, home.DataDir(), nil) // Pebble v1, as after a downgrade
 	noErrors(t, err)
-	noErrors(t, db.DeleteSync([]byte("P:2:0")), db.Close(), os.WriteFile(home.ScrubFile(), []byte(`{"after":"","damaged":{}}`), 0o600))
+	noErrors(t, db.DeleteSync([]byte("P:2:0")), db.Close(), os.WriteFile(home.ScrubFile(), []byte(`{"history":{"done":true}}`), 0o600))
 	net.startAll()
 	net.exports(0, "tallystick_storage_damaged_files 1\n")
 	net.commit(0, 0)

@@ -62,6 +62,9 @@ func Open(o Options) (*Dir, error) {
 	if err := d.openLedger(); err != nil {
 		return nil, disk.Advise(err, o.Home.DataDir())
 	}
+	if err := d.restartVerification(); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
 	if err := d.recoverLedger(); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
@@ -192,5 +195,5 @@ func Remedy(home nodehome.Dir, database string) string {
 
 func rejoinAdvice(home nodehome.Dir) string {
 	return "move the contents of " + home.DataDir() + " aside, except priv_validator_*.json, and run `tally join` to fetch the ledger from peers, " +
-		"or `tally restore` to restore a backup"
+		"or `tally restore` to restore a backup (if no other node has the chain, first see \"Corrupt database\" in docs/TROUBLESHOOTING.md)"
 }

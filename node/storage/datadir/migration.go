@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
@@ -25,11 +27,7 @@ func (d *Dir) checkBeforeMigration() error {
 		return err
 	}
 	for _, check := range []func() error{d.checkStoredGenesis, d.checkStoredLedger, d.checkStoredIndex} {
-		err := check()
-		if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
-			continue
-		}
-		if err != nil && !errors.Is(err, pebbledb.ErrNoDatabase) {
+		if err := check(); err != nil && !pebbledb.IsCorrupt(err) && !errors.Is(err, pebbledb.ErrNoDatabase) {
 			return err
 		}
 	}
@@ -65,4 +63,16 @@ func (d *Dir) checkStoredIndex() error {
 		return fmt.Errorf("receipt index in %s: %w", d.Home.IndexDir(), err)
 	}
 	return nil
+}
+
+// restartVerification makes the scrubber check the blocks again if an earlier release has run since its last check.
+// Call it before the block store is opened for writing, which removes the trace of that release.
+func (d *Dir) restartVerification() error {
+	if !pebbledb.LastWrittenByV1(chaindb.BlockDB, d.Home.DataDir()) {
+		return nil
+	}
+	if err := os.Remove(d.Home.ScrubFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return atomicfile.SyncDir(d.Home.DataDir())
 }

@@ -22,8 +22,8 @@ const (
 // lookupBytes is added to each block's size for pacing, because even an empty block needs several lookups.
 const lookupBytes = 16 << 10
 
-// History is the progress of the check of blocks and validator sets. Earlier releases do not write it, and a restore
-// deletes it, so the check runs after an upgrade and after a restore.
+// History is the progress of the check of blocks and validator sets. Package datadir deletes it after an upgrade
+// from Pebble v1 and after a restore, so that the check runs again.
 type History struct {
 	After  string `json:"after"`  // the last table that was verified before reading blocks
 	Height int64  `json:"height"` // the last height that passed

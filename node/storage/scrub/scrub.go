@@ -170,7 +170,7 @@ func (s *Scrubber) record(ctx context.Context, name string, err error) {
 		s.data.Log.Warn("cannot verify a stored file", "file", file, "err", disk.Advise(err, file))
 	default:
 		s.state.Damaged[name] = err.Error()
-		s.data.Log.Error("a stored file is damaged", "file", file, "err", err, "advice", Remedy(s.data.Home, name))
+		s.data.Log.Error("a stored file is damaged", "file", file, "err", err.Error(), "advice", Remedy(s.data.Home, name))
 	}
 	if len(s.state.Damaged) != before {
 		s.save()
