@@ -18,7 +18,7 @@ func (s *Store) load() error {
 	}
 	s.live = newLiveKeys()
 	if s.tree, err = s.rebuild(h.height); err != nil {
-		return fmt.Errorf("height %d: %w: %s", h.height, err, remedy)
+		return fmt.Errorf("height %d: %w", h.height, withRemedy(err))
 	}
 	s.live.publish()
 	return h.checkRoot(s.tree.Root())
@@ -28,7 +28,7 @@ func (s *Store) load() error {
 func (s *Store) loadHistory() (h head, err error) {
 	raw, err := s.db.Get([]byte{diskHead})
 	if err != nil {
-		return h, fmt.Errorf("read the head record: %w: %s", err, remedy)
+		return h, fmt.Errorf("read the head record: %w", withRemedy(err))
 	}
 	if raw == nil {
 		err = s.checkNoData()
@@ -83,12 +83,12 @@ func (s *Store) loadRecords(h head) ([]*record, error) {
 			err = fmt.Errorf("the root of height %d is missing", records[n-1].height+1)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("history: %w: %s", err, remedy)
+			return nil, fmt.Errorf("history: %w", withRemedy(err))
 		}
 		records = append(records, r)
 	}
 	if err := it.Error(); err != nil {
-		return nil, fmt.Errorf("history: %w: %s", err, remedy)
+		return nil, fmt.Errorf("history: %w", withRemedy(err))
 	}
 	return records, s.checkRecords(h, records)
 }

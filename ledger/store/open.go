@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	dbm "github.com/cosmos/cosmos-db"
 
@@ -24,6 +25,15 @@ const memoryBufferBytes = 4 << 20
 
 // remedy is the advice in errors about a damaged store.
 const remedy = "move the directory aside and start the node, which rebuilds the state from its blocks"
+
+// withRemedy adds the remedy to the error of a read, unless the system refused the read for a reason other than a disk fault.
+func withRemedy(err error) error {
+	_, damaged := errors.AsType[*pebbledb.FailedError](err)
+	if _, system := errors.AsType[syscall.Errno](err); system && !damaged {
+		return err
+	}
+	return fmt.Errorf("%w: %s", err, remedy)
+}
 
 // openPebble opens a store's database. The store relies on its atomic batches, durable
 // WriteSync and snapshot iterators.
@@ -46,7 +56,7 @@ func CheckCompatible(dir string, network *ledger.Network) error {
 		}
 		stored, err := ledger.ReadNetwork(rawTable{db})
 		if err != nil {
-			return fmt.Errorf("%w: %s", err, remedy)
+			return withRemedy(err)
 		}
 		if stored.Hash != network.Hash {
 			return fmt.Errorf("it belongs to another network, %q: use a separate directory for each network", stored.ID)

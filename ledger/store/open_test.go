@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	dbm "github.com/cosmos/cosmos-db"
@@ -410,3 +411,14 @@ func FuzzDecodeHead(tf *testing.F) {
 		}
 	})
 }
+
+func TestALackOfFileDescriptorsDoesNotAdviseARebuild(t *testing.T) {
+	_, err := Open(t.TempDir(), Options{openDB: func(string) (dbm.DB, error) { return exhaustedDB{dbm.NewMemDB()}, nil }})
+	if !errors.Is(err, syscall.EMFILE) || strings.Contains(err.Error(), remedy) {
+		t.Error(err)
+	}
+}
+
+type exhaustedDB struct{ dbm.DB }
+
+func (exhaustedDB) Get([]byte) ([]byte, error) { return nil, syscall.EMFILE }

@@ -3,10 +3,10 @@ package index
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	dbm "github.com/cosmos/cosmos-db"
@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 // databaseName is the name of the database in the index's directory.
@@ -30,11 +31,7 @@ func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys b
 	if mayLackKeys, err = markUnchecked(dir); err != nil {
 		return nil, false, err
 	}
-	db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes, filteredPrefix)
-	if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
-		return nil, false, &damageError{err.Error()}
-	}
-	if err != nil {
+	if db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes, filteredPrefix); err != nil {
 		return nil, false, fmt.Errorf("open database: %w", err)
 	}
 	return db, mayLackKeys || db.MayLackKeys(), nil
@@ -62,10 +59,10 @@ func CheckCompatible(dir string, network *ledger.Network) error {
 
 var errOtherNetwork = errors.New("it belongs to another network: use a separate directory for each network")
 
-// unreadable reports a failed read as damage, unless the cause is a lack of resources, such as file descriptors.
+// unreadable reports a failed read as damage, unless the cause is a lack of permission, file descriptors or memory.
 func unreadable(what string, cause error) error {
 	err := fmt.Errorf("%s cannot be read: %w", what, cause)
-	if errno, ok := errors.AsType[syscall.Errno](cause); ok && errno.Temporary() {
+	if disk.Exhausted(cause) || errors.Is(cause, fs.ErrPermission) {
 		return err
 	}
 	return &damageError{err.Error()}
@@ -238,7 +235,8 @@ func compare(found *keyCounts, counted []uint64) string {
 // rebuild empties the index if the error `cause` reports damage or an outdated format. It returns any other error
 // unchanged.
 func (x *Index) rebuild(dir string, o Options, cause error) error {
-	damage, damaged := errors.AsType[*damageError](cause)
+	_, damaged := errors.AsType[*damageError](cause)
+	damaged = damaged || pebbledb.IsCorrupt(cause)
 	older, outdated := errors.AsType[*olderError](cause)
 	if !damaged && !outdated {
 		return cause
@@ -251,7 +249,7 @@ func (x *Index) rebuild(dir string, o Options, cause error) error {
 		o.Start = func() (*Start, error) { return start, nil }
 	}
 	if damaged {
-		x.log.Warn("the receipt index is damaged; rebuilding it from the blocks", "directory", dir, "found", damage.what)
+		x.log.Warn("the receipt index is damaged; rebuilding it from the blocks", "directory", dir, "found", cause.Error())
 	} else {
 		x.log.Info("the receipt index was written by an earlier version; rebuilding it from the blocks; each block can be queried once it is reindexed",
 			"directory", dir, "format", older.format, "newFormat", formatVersion)

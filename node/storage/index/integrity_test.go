@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
 // closedIndex adds blocks to the chain, indexes them and closes the index. It returns the directory and all keys and
@@ -297,4 +298,18 @@ func firstTx(c *chain) *ledger.Tx {
 		}
 	}
 	panic("the chain is empty")
+}
+
+// Pebble reads footers in the background, so any step of Open can be the first to fail.
+func TestCorruptionFoundAtAnyStepOfOpeningRebuildsTheIndex(t *testing.T) {
+	c := newChain(t, 11)
+	dir, _ := closedIndex(t, c, 3)
+	x, err := Open(dir, c.options())
+	check(t, err)
+	check(t, x.Close())
+	check(t, x.rebuild(dir, c.options(), &pebbledb.FailedError{Corrupt: true, Err: errors.New("bad magic number")}))
+	defer x.Close()
+	if x.Height() != 0 {
+		t.Errorf("the index is still at height %d", x.Height())
+	}
 }

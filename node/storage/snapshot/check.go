@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -39,7 +38,7 @@ var ErrDamaged = errors.New("the snapshot is damaged")
 func (s *Snapshot) Check(pause func() error) error {
 	for i := range s.Chunks() {
 		if err := s.checkChunk(i); err != nil {
-			if errno, _ := errors.AsType[syscall.Errno](err); errno.Temporary() {
+			if disk.Exhausted(err) || errors.Is(err, fs.ErrPermission) {
 				return err
 			}
 			return fmt.Errorf("%w: %w", ErrDamaged, err)
