@@ -103,9 +103,10 @@ func testDowngrade(t *testing.T, old string) {
 
 	startAndPay(old)
 	wantReceipts(receipts)
+	run(current, "backup", "--home", home, backup+"-downgraded") // the old release can no longer back up a running node
+	m.Stop(0)
 	run(old, "backup", "--home", home, backup+"-downgraded")
 	run(old, "restore", "--check", backup+"-downgraded")
-	m.Stop(0)
 
 	check(t, os.RemoveAll(m.Home(0).DataDir()))
 	run(old, "restore", "--check", backup)
