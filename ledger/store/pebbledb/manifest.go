@@ -24,6 +24,9 @@ var errLogGap = errors.New("its write-ahead logs are incomplete")
 // firstManifest is the manifest of a new database.
 const firstManifest = "MANIFEST-000001"
 
+// firstSeq is the sequence number of a database's first write.
+const firstSeq = 10
+
 // manifestPrefix summarises the records of a manifest, up to the first invalid one.
 type manifestPrefix struct {
 	records  int
@@ -38,6 +41,8 @@ type manifestPrefix struct {
 // ignored records list. That is correct after a power cut, because Pebble deletes nothing on the strength of a record
 // until the record is durable. A torn record therefore differs from a damaged one in that all the files which the
 // earlier records need still exist. Pebble checks that for tables, and this function checks it for logs.
+//
+// A file that was truncated exactly between two records is detected only if a later write in a log reveals the gap.
 func (d *directory) checkRecoverable() error {
 	m, err := d.readManifest()
 	if err != nil {
@@ -55,9 +60,7 @@ func (d *directory) checkRecoverable() error {
 	if !m.complete {
 		return d.checkTorn(m, logs)
 	}
-	if len(logs) > 1 { // one flipped bit can turn a record of an older log into its end mark
-		_, err = d.lastLogged(logs)
-	}
+	_, err = d.lastLogged(m, logs)
 	return err
 }
 
@@ -68,7 +71,7 @@ func (d *directory) checkTorn(m manifestPrefix, logs wal.Logs) error {
 	if len(logs) > 0 && uint64(logs[0].Num) > max(m.firstLog, d.lastOptions()) {
 		return d.damaged(m, "the log that the earlier records need has been deleted")
 	}
-	logged, err := d.lastLogged(logs)
+	logged, err := d.lastLogged(m, logs)
 	if errors.Is(err, errLogGap) {
 		return d.damaged(m, err.Error())
 	}
@@ -146,10 +149,10 @@ func (m *manifestPrefix) add(edit *bytes.Buffer) {
 }
 
 // lastLogged returns the sequence number of the last write in the logs, or 0 if they are empty. It returns errLogGap
-// if the numbers are not consecutive.
-func (d *directory) lastLogged(logs wal.Logs) (last pebble.SeqNum, err error) {
+// if the numbers are not consecutive, or leave a gap after the manifest's.
+func (d *directory) lastLogged(m manifestPrefix, logs wal.Logs) (last pebble.SeqNum, err error) {
 	for i, log := range logs {
-		last, err = d.followLog(log, last, i < len(logs)-1)
+		last, err = d.followLog(m, log, last, i < len(logs)-1)
 		if err != nil {
 			return 0, err
 		}
@@ -158,6 +161,7 @@ func (d *directory) lastLogged(logs wal.Logs) (last pebble.SeqNum, err error) {
 }
 
 // checkEndMark fails unless a closed log has its end mark, which has zeros in place of a checksum, where reading ended.
+// One flipped bit can make Pebble take a record for that mark.
 func (d *directory) checkEndMark(end wal.Offset) error {
 	file, err := d.fs.Open(end.PhysicalFile)
 	if err != nil {
@@ -175,7 +179,7 @@ func (d *directory) checkEndMark(end wal.Offset) error {
 }
 
 // followLog is one step of lastLogged. Every log except the newest has been closed.
-func (d *directory) followLog(log wal.LogicalLog, last pebble.SeqNum, closed bool) (pebble.SeqNum, error) {
+func (d *directory) followLog(m manifestPrefix, log wal.LogicalLog, last pebble.SeqNum, closed bool) (pebble.SeqNum, error) {
 	batches := log.OpenForRead()
 	defer batches.Close()
 	for {
@@ -194,7 +198,7 @@ func (d *directory) followLog(log wal.LogicalLog, last pebble.SeqNum, closed boo
 			return 0, err
 		}
 		batch, _ := batchrepr.ReadHeader(raw[:])
-		if last != 0 && batch.SeqNum != last+1 {
+		if last != 0 && batch.SeqNum != last+1 || last == 0 && batch.SeqNum > max(m.lastSeq+1, firstSeq) {
 			return 0, fmt.Errorf("%w: writes are missing before %s.log", errLogGap, log.Num)
 		}
 		last = batch.SeqNum + pebble.SeqNum(batch.Count) - 1

@@ -102,6 +102,16 @@ func TestFlippedBitInAnOlderLogIsRefused(t *testing.T) {
 	}
 }
 
+func TestTruncatedManifestOrOlderLogLosesNothingSilently(t *testing.T) {
+	dir := t.TempDir()
+	im, want := replayHistory(t, dir, "wfwfwfw")
+	for size := range im[firstManifest] {
+		checkDamaged(t, fmt.Sprintf("%d bytes", size), options, dir, im.with(firstManifest, im[firstManifest][:size]), want)
+	}
+	im, want = replayHistory(t, dir, "wwl")
+	checkDamaged(t, "an empty log", options, dir, im.with(im.named(".log")[0], nil), want)
+}
+
 // tear returns the image with the manifest's bytes from `durable` onwards partly missing, zeroed or garbled.
 func (im image) tear(random *rand.Rand, name string, durable int) image {
 	content := slices.Clone(im[name])
