@@ -193,7 +193,10 @@ func Remedy(home nodehome.Dir, database string) string {
 	return rejoinAdvice(home)
 }
 
+// OnlyCopyAdvice follows advice to replace the blocks of a node.
+const OnlyCopyAdvice = `(if no other node has the chain, first see "Corrupt database" in docs/TROUBLESHOOTING.md)`
+
 func rejoinAdvice(home nodehome.Dir) string {
 	return "move the contents of " + home.DataDir() + " aside, except priv_validator_*.json, and run `tally join` to fetch the ledger from peers, " +
-		"or `tally restore` to restore a backup (if no other node has the chain, first see \"Corrupt database\" in docs/TROUBLESHOOTING.md)"
+		"or `tally restore` to restore a backup " + OnlyCopyAdvice
 }

@@ -145,7 +145,7 @@ func sourceDamaged(ctx context.Context, home nodehome.Dir, err error) error {
 		return err
 	}
 	return fmt.Errorf("the data of the node in %s failed verification and was not backed up: %w; "+
-		"stop the node and recover it with `tally restore` or `tally join`", home, err)
+		"stop the node and recover it with `tally restore` or `tally join` %s", home, err, datadir.OnlyCopyAdvice)
 }
 
 // NotInBackup lists the node's files that a backup omits: secrets, and files at configurable paths.
