@@ -53,7 +53,7 @@ func TestOpenFailsAndLosesNothingIfTheDiskFillsAtAnyWrite(t *testing.T) {
 			if _, damaged := errors.AsType[*FailedError](err); damaged || !errors.Is(err, syscall.ENOSPC) {
 				t.Fatalf("after %d writes: %v", writes, err)
 			}
-			db, err = tune.open(disk, dir)
+			db, err = tune.open(imageOf(t, disk, dir).mount(t, dir), dir) // the failed attempt may still be deleting obsolete logs
 			noErrors(t, err)
 			noErrors(t, want.compare(t, "after freeing space", db), db.Close())
 		}
