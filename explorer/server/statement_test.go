@@ -48,23 +48,25 @@ func TestCorruptStatementsAreRefusedInEveryFormat(t *testing.T) {
 		"UPDATE entries" + wrong + first:   {"/api/v1" + page + "?"}, // only the totals include the line
 		"DELETE FROM movements" + first:    {page + "?"},
 	} {
-		explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
-			s := httptest.NewServer(New(Options{Queries: indextest.Indexed(t, d, chain), Log: slog.New(slog.DiscardHandler)}))
-			defer s.Close()
-			d.Exec(t, damage)
-			for _, path := range slices.Concat(paths, exports) {
-				response, err := s.Client().Get(s.URL + path + "asset=" + leg.Asset.String())
-				if err != nil {
-					t.Fatal(err)
+		t.Run(strings.Fields(damage)[0], func(t *testing.T) {
+			explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
+				s := httptest.NewServer(New(Options{Queries: indextest.Indexed(t, d, chain), Log: slog.New(slog.DiscardHandler)}))
+				defer s.Close()
+				d.Exec(t, damage)
+				for _, path := range slices.Concat(paths, exports) {
+					response, err := s.Client().Get(s.URL + path + "asset=" + leg.Asset.String())
+					if err != nil {
+						t.Fatal(err)
+					}
+					body, _ := io.ReadAll(response.Body) // a download is aborted
+					response.Body.Close()
+					has := func(text string) bool { return strings.Contains(string(body), text) }
+					refused := response.StatusCode == http.StatusInternalServerError || has("is incomplete")
+					if !refused || !has("to rebuild it") || has("End of statement") || has(",balance so far,") || has("two copies") {
+						t.Errorf("%s: %s: status %d, ending in %s", damage, path, response.StatusCode, body[max(0, len(body)-300):])
+					}
 				}
-				body, _ := io.ReadAll(response.Body) // a download is aborted
-				response.Body.Close()
-				has := func(text string) bool { return strings.Contains(string(body), text) }
-				refused := response.StatusCode == http.StatusInternalServerError || has("is incomplete")
-				if !refused || !has("to rebuild it") || has("End of statement") || has(",balance so far,") || has("two copies") {
-					t.Errorf("%s: %s: status %d, ending in %s", damage, path, response.StatusCode, body[max(0, len(body)-300):])
-				}
-			}
+			})
 		})
 	}
 }
