@@ -66,6 +66,14 @@ func TestConcurrentSubmissionsAreLimitedAndSharedFairlyAmongConnections(t *testi
 	var post sync.WaitGroup
 	post.Go(func() { h.post(request("ledger_sendRawTransaction", posted)) })
 	eventually(t, "the others wait as well", waiting(3))
+	for released := 1; released <= 3; released++ { // one at a time, so that the order does not depend on Go's scheduler
+		node.open <- struct{}{}
+		eventually(t, "the next transaction is admitted", func() bool {
+			node.mu.Lock()
+			defer node.mu.Unlock()
+			return len(node.order) >= admittedAtOnce()+released
+		})
+	}
 	close(node.open)
 	post.Wait()
 	for range calls {
