@@ -50,9 +50,9 @@ func NewChain(blocks, states *DB) Chain {
 	return Chain{cometstore.NewBlockStore(blocks), sm.NewStore(states, sm.StoreOptions{}), blocks, states}
 }
 
-// LoadValidators returns the validator set of a height, with its proposer priorities.
+// LoadValidators returns the validator set of a height, without valid proposer priorities.
 func (c Chain) LoadValidators(height int64) (*types.ValidatorSet, error) {
-	return c.States.LoadValidators(height)
+	return LoadValidatorsFast(c.States, height)
 }
 
 // ValidatorsSince returns a height from which the validator set stayed the same up to the given height.
@@ -62,7 +62,7 @@ func (c Chain) ValidatorsSince(height int64) (int64, error) {
 
 // LoadValidatorsFast returns the validator set at height, without valid proposer priorities. CometBFT's
 // LoadValidators recomputes the priorities for every height since the set was last stored, up to 100,000
-// heights. That is too expensive for a public API call. CometBFT's state store has a fast method, but the
+// heights. That is too expensive for each block or API call. CometBFT's state store has a fast method, but the
 // sm.Store interface omits it.
 func LoadValidatorsFast(s sm.Store, height int64) (*types.ValidatorSet, error) {
 	if fast, ok := s.(interface {

@@ -113,7 +113,7 @@ func TestFastValidatorLoadingDoesNotRecomputeProposerPriorities(t *testing.T) {
 	c := storedChain(t, 1)
 	stored, err := c.LoadValidators(1)
 	must(t, err)
-	slow, err := c.LoadValidators(2)
+	slow, err := c.States.LoadValidators(2)
 	must(t, err)
 	fast, err := LoadValidatorsFast(c.States, 2)
 	must(t, err)
