@@ -86,6 +86,8 @@ type Options struct {
 	// CatchingUp reports whether the node is fetching blocks with block sync instead of
 	// taking part in consensus. If it is nil, the node is never catching up.
 	CatchingUp func() bool
+	// Decided, if set, reports whether the network is known to have committed a height. It must not block.
+	Decided func(height int64) bool
 	// Snapshots lists the snapshots available to peers, and SnapshotChunk returns one
 	// chunk of a snapshot. If they are nil, no snapshots are served.
 	Snapshots     func() []*abci.Snapshot

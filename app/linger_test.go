@@ -56,3 +56,11 @@ func TestProposerWaitsLessOftenIfNoSecondTransactionArrives(t *testing.T) {
 		t.Errorf("it waits %s though the last block is long ago", wait)
 	}
 }
+
+func TestProposerThatIsBehindDoesNotWaitForTransactions(t *testing.T) {
+	c := newChain(t, Options{Linger: time.Hour, Decided: func(int64) bool { return true }}, nil)
+	c.block(c.pay("bob", 0, "alice", 1))
+	alone := c.pay("dave", 0, "bob", 1)
+	c.offer(alone)
+	wantTxs(t, "at a decided height", c.prepare(), alone)
+}

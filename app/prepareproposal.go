@@ -29,7 +29,9 @@ func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrep
 	if err := a.checkNextBlock(); err != nil {
 		return nil, err
 	}
-	a.linger(ctx)
+	if a.options.Decided == nil || !a.options.Decided(req.Height) { // otherwise waiting would only delay catching up
+		a.linger(ctx)
+	}
 	a.fill(ctx)
 	defer a.leave()
 	if err := a.enter(); err != nil {

@@ -204,6 +204,7 @@ func (n *Node) appOptions() app.Options {
 	o.Committed, o.StateGrew = n.committed, n.stateSize.Add
 	o.MembersChanged = func() { n.filter.MembersChanged() }
 	o.CatchingUp = func() bool { return n.engine != nil && n.engine.Syncing() }
+	o.Decided = func(height int64) bool { return n.engine != nil && n.engine.ProvenHeight() >= height }
 	o.HoldHistory = func(addresses []crypto.Address) int { return native.HoldHistory(n.backend)(addresses) }
 	o.Snapshots = func() []*abci.Snapshot { return n.snapshots.Offers() }
 	o.SnapshotChunk = func(height uint64, chunk uint32) []byte { return n.snapshots.Chunk(height, chunk) }

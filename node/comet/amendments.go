@@ -27,8 +27,11 @@ func (e *Engine) admits(message p2p.Envelope) bool {
 	if !e.screen.Admits(message) {
 		return false
 	}
-	if m, is := message.Message.(*cmtcons.Vote); is {
+	switch m := message.Message.(type) {
+	case *cmtcons.Vote:
 		e.amended.ExpectVote(m.Vote)
+	case *cmtcons.NewRoundStep:
+		e.fetcher.Announced(message.Src, max(m.Height, 1)-1)
 	}
 	return true
 }

@@ -8,12 +8,13 @@ import (
 
 // Fragments of CometBFT's messages, which it does not export as error values.
 const (
-	textAppAhead    = "is higher than core"
-	textAppTooOld   = "too far below block store base"
-	textNoResults   = "no last ABCI response has been persisted"
-	textOldResults  = "but last stored abci responses was at height"
-	textFutureBlock = "too far in the future"
-	textWALFailed   = "check your file system"
+	textAppAhead        = "is higher than core"
+	textAppTooOld       = "too far below block store base"
+	textNoResults       = "no last ABCI response has been persisted"
+	textOldResults      = "but last stored abci responses was at height"
+	textFutureBlock     = "too far in the future"
+	textWALFailed       = "check your file system"
+	textIngestWALFailed = "unable to write end height message to WAL"
 
 	textWrongHeader    = "wrong Block.Header."
 	textNotGenesisTime = "is not equal to genesis time"
@@ -41,6 +42,9 @@ func panicAdvice(reason string, tolerance time.Duration) string {
 	if strings.Contains(reason, textFutureBlock) {
 		return fmt.Sprintf("; if this machine's clock is more than %s behind the network's, correct it, preferably with NTP, and restart the node; "+
 			"otherwise most validators' clocks are or were ahead: once they are corrected, retry until this node stays up", tolerance)
+	}
+	if strings.Contains(reason, textIngestWALFailed) {
+		return "; " + textWALFailed + " and restart the node" // as CometBFT advises for other writes
 	}
 	return ""
 }

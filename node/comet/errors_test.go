@@ -24,11 +24,12 @@ func TestHeightMismatchInTheABCIHandshakeIsReportedAsDamagedData(t *testing.T) {
 	}
 }
 
-func TestErrorSuggestsCheckingTheClockIfAFutureBlockCausesAPanic(t *testing.T) {
+func TestPanicFromTheClockOrTheWALGetsItsOwnAdvice(t *testing.T) {
 	for reason, want := range map[string]string{
 		"block time 2026-01-02 is too far in the future (wall clock 2026-01-01 + tolerance 1m0s)": "clock is more than 1m0s " +
 			"behind the network's, correct it, " +
 			"preferably with NTP, and restart the node; otherwise most validators' clocks are or were ahead",
+		"unable to write end height message to WAL for height 7: no space left on device": "check your file system",
 		"wrong Block.Header.AppHash": "",
 	} {
 		if got := panicAdvice(reason, time.Minute); !strings.Contains(got, want) || (got == "") != (want == "") {

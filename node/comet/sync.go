@@ -21,7 +21,8 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 		Blocks: e.Chain.BlockStore, Executor: e.newExecutor(pool, e.screen.SyncPool()), State: e.Consensus.GetState(), HaveThird: e.haveThird,
 		MaxBlockSize: e.screen.MaxBlockSize, BlockSizeCeiling: e.screen.BlockSize(ledger.BlockBytesCeiling),
 		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log, Needed: e.Syncing, Explain: e.genesis.explain,
-		Ends: func(state sm.State, caughtUp bool, idle time.Duration) bool { return e.endsSync(state, caughtUp, idle) },
+		Consensus: newIngester(e, fail),
+		Ends:      func(state sm.State, caughtUp bool, idle time.Duration) bool { return e.endsSync(state, caughtUp, idle) },
 		Done: func(state sm.State, skipWAL bool) {
 			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus
 				e.amended.SkipWAL()
@@ -37,9 +38,9 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 			})
 		},
 	}
-	reactor := blocksync.New(o)
-	reactor.SetLogger(e.Log)
-	e.SetReactor(BlockSyncReactor, reactor)
+	e.fetcher = blocksync.New(o)
+	e.fetcher.SetLogger(e.Log)
+	e.SetReactor(BlockSyncReactor, e.fetcher)
 }
 
 // EndSyncWhen sets the rule that ends block sync. It must be called before Start.

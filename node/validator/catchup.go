@@ -20,7 +20,7 @@ import (
 // A validator that can commit alone always asks, because an old copy of its data looks complete.
 
 // defaultPeersWait is how long block sync waits for a silent peer, if the node has blocks or its operator's consent. Without
-// consent, voting stays paused, and a later peer's blocks arrive through consensus, which is slower.
+// consent, voting stays paused, and a later peer's blocks are fetched while consensus runs.
 const defaultPeersWait = 5 * time.Second
 
 // share is a validator's part of the voting power.

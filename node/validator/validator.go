@@ -135,6 +135,7 @@ func (v *Validator) installSigner() error {
 	if err := v.signer.Open(v.consensus()); err != nil {
 		return err
 	}
+	e.OnFetchedCommit(func(c *types.Commit) { v.signer.See(signer.VoteIn(c, e.PubKey.Address())) })
 	peers := signer.NewPeers(e.PubKey.Address(), v.signer.See, func(a types.Address) *types.Vote {
 		defer chaindb.OnDatabaseFailure(func(error) { runtime.Goexit() }) // the node is stopping, and nil would mean that there is no vote
 		return v.signer.OrRecorded(signer.Newest(e.Consensus.GetRoundState(), e.Chain.BlockStore, a), a)

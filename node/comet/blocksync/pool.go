@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/types"
 )
 
 const (
@@ -35,6 +36,7 @@ type pool struct {
 	blocks   map[int64]*fetched
 	// progressed is when a block was last executed, or a node first reported its blocks.
 	progressed time.Time
+	following  bool // consensus is running, and the rules of sources.go apply
 }
 
 // source is a node that has reported its blocks. Its latency and fault remain if it reconnects.
@@ -50,11 +52,37 @@ type source struct {
 	received int64 // the connection's count of bytes when transferTime last read it
 	credited int64 // the bytes received while requests were outstanding, since a block was last executed
 
-	rejected *rejection // the source is ignored if this is not nil
+	rejected *rejection    // the source is ignored if this is not nil
+	penalty  time.Duration // how long the latest rejection lasts while following
+
+	// These fields matter only while following.
+	interrupted int64         // the block that the source was sending when its last connection ended
+	probed      int64         // the latest block that was requested only for its commit
+	commit      *types.Commit // the highest unverified commit that the source has sent, or nil
+	proven      int64         // the height of its highest verified commit
+}
+
+// ask records a request.
+func (s *source) ask(height int64, now time.Time) {
+	if len(s.asked) == 0 {
+		s.waiting = now
+	}
+	s.asked[height] = now
+}
+
+// oldestRequest returns the height that an honest source answers next, or 0.
+func (s *source) oldestRequest() (oldest int64) {
+	for height, at := range s.asked {
+		if oldest == 0 || at.Before(s.asked[oldest]) || at.Equal(s.asked[oldest]) && height < oldest {
+			oldest = height
+		}
+	}
+	return oldest
 }
 
 // rejection describes a block that could not be verified.
 type rejection struct {
+	from   *source
 	height int64
 	sum    [sha256.Size]byte
 	reason error
@@ -63,6 +91,7 @@ type rejection struct {
 // fetched is an unverified block.
 type fetched struct {
 	*Block
+	height  int64
 	from    *source
 	partial bool // the block exceeded the budget, and only its last commit is needed so far
 }
@@ -86,6 +115,7 @@ func (p *pool) claim(peer p2p.Peer, base, height int64, now time.Time) {
 		s.peer = peer
 		s.asked = map[int64]time.Time{}
 		s.received = 0
+		s.commit, s.proven = nil, 0
 	}
 	s.base, s.height = base, height
 }
@@ -104,7 +134,7 @@ func (p *pool) sourceOf(peer p2p.Peer) *source {
 func (p *pool) disconnect(peer p2p.Peer) {
 	if s := p.sourceOf(peer); s != nil {
 		if len(s.asked) > 0 {
-			s.latency = max(s.latency, p.patience())
+			s.latency, s.interrupted = max(s.latency, p.patience()), s.oldestRequest()
 		}
 		s.peer, s.asked = nil, nil
 	}
@@ -127,14 +157,14 @@ func (p *pool) add(peer p2p.Peer, height int64, b *Block, now time.Time) bool {
 	s.waiting, s.latency = now, now.Sub(s.asked[height])
 	delete(s.asked, height)
 	switch size := int64(b.Size()); {
-	case height < p.next || p.blocks[height] != nil || s.rejected != nil:
+	case height < p.next || height >= p.next+window || p.blocks[height] != nil || s.rejected != nil:
 	case height == p.next && size > p.maxSize():
-		p.reject(&fetched{Block: b, from: s}, height, errors.New("a block is larger than maxBlockBytes allows"))
+		p.reject(&fetched{Block: b, height: height, from: s}, errors.New("a block is larger than maxBlockBytes allows"))
 	case height <= p.next+1 && size <= p.maxSize() || size <= p.spare():
-		p.blocks[height] = &fetched{Block: b, from: s}
+		p.blocks[height] = &fetched{Block: b, height: height, from: s}
 	case height == p.next+1: // its size may be valid, because the next block can raise maxBlockBytes
 		short, _ := b.withoutBody() // the caller has decoded the head
-		p.blocks[height] = &fetched{Block: short, from: s, partial: true}
+		p.blocks[height] = &fetched{Block: short, height: height, from: s, partial: true}
 	default:
 		p.expected = max(p.expected, size)
 	}
@@ -151,28 +181,21 @@ func (p *pool) spare() int64 {
 }
 
 // reject discards the blocks of a block's source, and requests no more from it.
-func (p *pool) reject(b *fetched, height int64, reason error) {
-	b.from.rejected = &rejection{height, sha256.Sum256(b.Encoded), reason}
+func (p *pool) reject(b *fetched, reason error) {
+	b.from.rejected = &rejection{b.from, b.height, sha256.Sum256(b.Encoded), reason}
+	b.from.penalty = min(max(2*b.from.penalty, firstPenalty), maxPenalty)
+	b.from.proven = 0
 	maps.DeleteFunc(p.blocks, func(_ int64, other *fetched) bool { return other.from == b.from })
 }
 
-// advance records that the next block has been executed. It returns the sources whose copy of that block was rejected.
-func (p *pool) advance(size int, now time.Time) (suspects []*source) {
+// advance records that the next block has been executed. It returns the rejected copies of that block.
+func (p *pool) advance(size int, now time.Time) (suspects []*rejection) {
 	for _, s := range p.sources {
 		s.credited = 0
-		if s.rejected != nil && s.rejected.height == p.next {
-			suspects = append(suspects, s)
-		}
 	}
-	delete(p.blocks, p.next)
-	p.next = p.next + 1
 	p.expected = int64(size)
 	p.lastSize = int64(size)
-	p.progressed = now
-	if b := p.blocks[p.next]; b != nil && b.partial {
-		delete(p.blocks, p.next)
-	}
-	return suspects
+	return p.moveTo(p.next+1, now)
 }
 
 // end releases the blocks, and makes the pool discard late responses.
@@ -203,40 +226,50 @@ func (p *pool) transferTime() (total time.Duration) {
 // schedule requests the missing blocks that no responsive peer has been asked for. The `request` function reports whether
 // it has sent a request.
 func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64) bool) {
-	var responsive []*source
-	coming, patience := map[int64]bool{}, p.patience()
-	for _, s := range p.sources {
-		if s.peer != nil && s.rejected == nil && (len(s.asked) == 0 || now.Sub(s.waiting) < patience) {
-			responsive = append(responsive, s)
-			for height, asked := range s.asked {
-				// A peer could answer the other requests, and withhold the blocks that are needed now.
-				if height > p.next+1 || min(now.Sub(asked), now.Sub(p.progressed)) < patience {
-					coming[height] = true
-				}
+	responsive, patience := p.responsive(now), p.patience()
+	coming := map[int64]time.Time{} // the latest request for each height
+	for _, s := range responsive {
+		for height, asked := range s.asked {
+			// A peer could answer the other requests, and withhold the blocks that are needed now.
+			withheld := height <= p.next+1 && min(now.Sub(asked), now.Sub(p.progressed)) >= patience
+			if height >= p.next && p.blocks[height] == nil && !withheld && asked.After(coming[height]) {
+				coming[height] = asked
 			}
 		}
 	}
 	spare := p.spare() - int64(len(coming))*p.expected
-	for height := p.next; height < p.next+window && (height <= p.next+1 || spare >= p.expected); height++ {
-		if p.blocks[height] != nil || coming[height] {
+	for height := p.next; height < p.next+window; height++ {
+		asked, isComing := coming[height]
+		urgent := height <= p.next+1
+		if p.blocks[height] != nil || !isComing && !urgent && spare < p.expected {
 			continue
 		}
-		if s := quickest(responsive, height); s != nil && (len(s.asked) < requestsPerPeer || height <= p.next+1) && request(s.peer, height) {
-			if len(s.asked) == 0 {
-				s.waiting = now
-			}
-			s.asked[height] = now
+		s := p.quickest(responsive, height)
+		if s == nil || isComing && !p.overdue(now.Sub(asked), s) || len(s.asked) >= requestsPerPeer && !urgent || !request(s.peer, height) {
+			continue
+		}
+		if s.ask(height, now); !isComing {
 			spare -= p.expected
 		}
 	}
 }
 
+// responsive returns the sources that have not been rejected, and have not kept the pool waiting.
+func (p *pool) responsive(now time.Time) (sources []*source) {
+	for _, s := range p.sources {
+		if s.peer != nil && s.rejected == nil && (len(s.asked) == 0 || now.Sub(s.waiting) < p.patience()) {
+			sources = append(sources, s)
+		}
+	}
+	return sources
+}
+
 // quickest returns the source that is likely to supply a block first, or nil. A peer that delays its responses is
 // therefore used only if no other has the block.
-func quickest(sources []*source, height int64) (best *source) {
+func (p *pool) quickest(sources []*source, height int64) (best *source) {
 	delay := func(s *source) time.Duration { return time.Duration(len(s.asked)+1) * (s.latency + time.Millisecond) }
 	for _, s := range sources {
-		if s.base <= height && height <= s.height && s.asked[height].IsZero() && (best == nil || delay(s) < delay(best)) {
+		if p.offers(s, height) && (best == nil || delay(s) < delay(best)) {
 			best = s
 		}
 	}

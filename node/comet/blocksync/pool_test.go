@@ -69,7 +69,7 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 		}
 		for p.blocks[p.next] != nil && p.blocks[p.next+1] != nil {
 			if first := p.blocks[p.next]; first.Block != valid {
-				p.reject(first, p.next, errors.New("invalid"))
+				p.reject(first, errors.New("invalid"))
 			} else {
 				p.advance(valid.Size(), now)
 			}

@@ -1,10 +1,11 @@
-// Package blocksync fetches the blocks that a node lacks when it starts, and serves blocks to its peers. It replaces
+// Package blocksync fetches the blocks that a node lacks, and serves blocks to its peers. The first sync runs before
+// consensus (sync.go), and later blocks are passed to running consensus (follow.go). The package replaces
 // CometBFT's reactor, and uses the same channel and messages.
 //
 // CometBFT's reactor decodes and keeps any number of bytes before it verifies them, and disconnects two peers when one
 // has sent a false block. This reactor keeps blocks encoded, within a budget (pool.go). Block H+1 contains the commit
 // for block H, which can be verified first and covers every byte of block H. Each failure therefore has one sender, and a
-// block is decoded only after it has been verified (sync.go).
+// block is decoded only after it has been verified (verify.go).
 package blocksync
 
 import (
@@ -41,15 +42,17 @@ type EndRule func(state sm.State, caughtUp bool, idle time.Duration) bool
 
 // Options are the inputs of a Reactor.
 type Options struct {
-	Blocks   sm.BlockStore
+	Blocks sm.BlockStore
+	// Executor validates blocks alongside consensus, so it must not read the round state.
 	Executor *sm.BlockExecutor
 	// State is the state after the latest stored block.
 	State sm.State
-	// Needed is called at the start. If it is nil or returns false, the reactor only serves blocks.
+	// Needed is called at the start, and reports whether consensus waits for a first sync.
 	Needed func() bool
 	Ends   EndRule
 	// Done starts consensus.
-	Done func(state sm.State, skipWAL bool)
+	Done      func(state sm.State, skipWAL bool)
+	Consensus Consensus
 	// HaveThird reports whether the members that list the given nodes have more than a third of the voting power.
 	HaveThird func(nodes []p2p.ID) bool
 	// MaxBlockSize bounds the encoded size of the next block. BlockSizeCeiling bounds that of any block.
@@ -70,9 +73,10 @@ type Reactor struct {
 	p2p.BaseReactor
 	o Options
 
-	wake    chan struct{} // signals that the pool has changed
-	stop    chan struct{}
-	syncing sync.WaitGroup
+	wake     chan struct{} // signals that the pool has changed
+	stop     chan struct{}
+	stopOnce sync.Once
+	syncing  sync.WaitGroup
 
 	mu      sync.Mutex // guards the fields below
 	pool    *pool
@@ -105,15 +109,18 @@ func (r *Reactor) allow(size int64) {
 
 // OnStart implements service.Service.
 func (r *Reactor) OnStart() error {
-	if r.o.Needed != nil && r.o.Needed() {
-		r.syncing.Go(r.sync)
-	}
+	needed := r.o.Needed()
+	r.syncing.Go(func() { r.sync(needed) })
 	return nil
 }
 
-// OnStop implements service.Service. It waits for the block that is being executed.
-func (r *Reactor) OnStop() {
-	close(r.stop)
+// OnStop implements service.Service.
+func (r *Reactor) OnStop() { r.StopFetching() }
+
+// StopFetching waits for the block that is being executed. It must be called before consensus is stopped, which panics if
+// it is ingesting a block.
+func (r *Reactor) StopFetching() {
+	r.stopOnce.Do(func() { close(r.stop) })
 	r.syncing.Wait()
 }
 
@@ -194,7 +201,11 @@ func (r *Reactor) receiveBlock(from p2p.Peer, b *Block) error {
 		return err
 	}
 	requested := false
-	r.update(func() { requested = r.pool.add(from, head.Header.Height, b, time.Now()) })
+	r.update(func() {
+		if requested = r.pool.add(from, head.Header.Height, b, time.Now()); requested {
+			r.pool.noteCommit(from, head.LastCommit)
+		}
+	})
 	if !requested && from.IsRunning() { // a disconnection cancels the requests
 		return errors.New("the peer sent a block that was not requested")
 	}
@@ -206,8 +217,10 @@ func (r *Reactor) update(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
-	reactor.TrySend(r.wake, struct{}{})
+	r.notify()
 }
+
+func (r *Reactor) notify() { reactor.TrySend(r.wake, struct{}{}) }
 
 func (r *Reactor) status() proto.Message {
 	return &bcproto.StatusResponse{Base: r.o.Blocks.Base(), Height: r.o.Blocks.Height()}

@@ -42,6 +42,7 @@ type view struct {
 	total     uint64         // the voting power of all validators
 	own       uint64         // the voting power of this node's member
 	others    []memberHeight // one for each other member with a connected node
+	verified  ledger.Height  // of the highest commit that this node has fetched and verified
 	gap       *retention.Gap // not nil if peers report that they have pruned the next block
 }
 
@@ -157,10 +158,13 @@ func (o *observer) compare(v *view) Status {
 	return Status{Stalled, fmt.Sprintf("the network has committed no block for %s", max(age, v.quiet).Round(time.Second))}
 }
 
-// proven returns the highest height that is reported by nodes with more than a third of the voting power. It
-// returns 0 if too few nodes are connected.
+// proven returns the highest height that has a verified commit, or is reported by nodes with more than a third of the voting
+// power. It returns 0 if there is none.
 func (v *view) proven() ledger.Height {
 	var highest ledger.Height
+	if 3*v.together() < v.total { // otherwise a later commit can only belong to an abandoned history
+		highest = v.verified
+	}
 	for _, candidate := range v.others {
 		var power uint64
 		for _, c := range v.others {

@@ -57,6 +57,10 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 		v.diverged = 1
 		return &v
 	}
+	verified := func(v *view) *view {
+		v.own, v.verified = 0, v.others[0].height-1
+		return v
+	}
 	newcomer := seen(time.Second, 900, 900, 900)
 	newcomer.height = 0
 	for name, c := range map[string]struct {
@@ -71,6 +75,11 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 		"on an abandoned history":           {forked(*started), Behind, "history differs from that of 1 of its peers"},
 		"abandoned while it was running":    {forked(*seen(time.Hour)), Behind, "history differs"},
 		"a peer is on another history":      {forked(*seen(time.Second, 100, 100)), Current, ""},
+		"its only peer claims a lead":       {seen(5*time.Second, 155), Current, ""},
+		"its only peer has proven a lead":   {verified(seen(5*time.Second, 155)), Behind, "peers are at block 154"},
+		"a proven lead of a second":         {verified(seen(time.Second, 130)), Current, ""},
+		"a proven lead of three blocks":     {verified(seen(5*time.Second, 104)), Current, ""},
+		"a commit of an abandoned history":  {verified(seen(5*time.Second, 155, 100, 100)), Current, ""},
 		"all is well":                       {seen(time.Second, 100, 101, 99), Current, ""},
 		"idle between two heartbeats":       {seen(20*time.Second, 100, 100, 100), Current, ""},
 		"blocks are fetched":                {syncing, Behind, "fetching"},

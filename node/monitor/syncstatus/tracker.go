@@ -108,6 +108,7 @@ func (t *Tracker) view() (*view, error) {
 	if meta := t.o.Engine.Chain.LoadBlockMeta(int64(v.height)); meta != nil {
 		v.blockTime = meta.Header.Time
 	}
+	v.verified = ledger.Height(t.o.Engine.ProvenHeight())
 	heights := map[ledger.NodeID]ledger.Height{}
 	for _, p := range t.o.Engine.Peers() {
 		var id ledger.NodeID

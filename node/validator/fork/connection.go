@@ -212,7 +212,9 @@ func (c *connection) receive(d delivery) {
 	case *bcproto.StatusResponse:
 		c.announce(m.Height)
 	}
-	if len(c.queue.messages) == 0 && c.admits(d.Message) {
+	// A fetched block is checked against its parent, so it need not wait for the comparison that a queued vote needs.
+	_, fetched := d.Message.(*blocksync.Block)
+	if (fetched || len(c.queue.messages) == 0) && c.admits(d.Message) {
 		d.deliver()
 		return
 	}
