@@ -35,17 +35,19 @@ var emptyHistory = []byte{2, 0, 0, 0, 0, 0, 0, 0, 0}
 // censor withholds. As with TCP, messages are lost only if the connection ends.
 type connection struct {
 	service.BaseService
-	owner    *process
-	remote   *member
-	other    *connection // nil if the adversary acts for the remote member
-	info     p2p.DefaultNodeInfo
-	values   sync.Map
-	received atomic.Int64 // the number of messages
-	wake     chan struct{}
+	owner         *process
+	remote        *member
+	other         *connection // nil if the adversary acts for the remote member
+	info          p2p.DefaultNodeInfo
+	values        sync.Map
+	received      atomic.Int64 // the number of messages
+	wake          chan struct{}
+	blockRequests chan int64 // for the faulty remote member; nil unless it serves blocks
 
 	mu              sync.Mutex // guards the fields below
 	queue, withheld []packet
 	stalledUntil    time.Time
+	delay           time.Duration // in addition to the random latency
 }
 
 type packet struct {
@@ -96,6 +98,8 @@ func (c *connection) Send(e p2p.Envelope) bool {
 		c.other.enqueue(e.ChannelID, e.Message)
 	case e.ChannelID == fork.Channel:
 		c.enqueueEncoded(fork.Channel, emptyHistory)
+	default:
+		c.recordBlockRequest(e.Message)
 	}
 	return true
 }
@@ -123,7 +127,7 @@ func (c *connection) enqueueEncoded(channel byte, encoded []byte) {
 		if len(c.queue) == maxQueued {
 			panic(fmt.Sprintf("%s sends %T without a pause", c.remote.name, decoded))
 		}
-		c.queue = append(c.queue, packet{channel, decoded, time.Now().Add(time.Millisecond + rand.N(maxLatency))})
+		c.queue = append(c.queue, packet{channel, decoded, time.Now().Add(c.delay + time.Millisecond + rand.N(maxLatency))})
 	})
 }
 

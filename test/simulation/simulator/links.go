@@ -63,6 +63,7 @@ func (w *world) connect(a, b *member) {
 			first.info.Channels = append(first.info.Channels, presence.Channel)
 		}
 	}
+	w.applyDistance(l)
 	for _, c := range l.ends {
 		c.owner.accepted <- c
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // scenario generates a period of faults. It may miss its aim, and the same checks apply to every episode. Only
-// selectiveProposer adds a check.
+// selectiveProposer and farBehind add checks.
 type scenario struct {
 	name   string
 	weight int // its share of the episodes
@@ -27,6 +27,7 @@ var scenarios = []scenario{
 	{"restarts", 12, (*world).restarts},
 	{"outages", 3, (*world).outages},
 	{hourOutage, 0, (*world).hourOutage},
+	{farBehind, 0, (*world).farBehind},
 	{"twins", 2, (*world).runTwins},
 	{"locked-restart", 8, (*world).lockedRestart},
 	{"cited-majority", 5, (*world).citedMajority},

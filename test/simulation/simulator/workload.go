@@ -18,9 +18,7 @@ const legsPerPart = 700
 func (w *world) submitWorkload() {
 	via := oneOf(w.dice, w.honest...).process
 	if open := must(ledger.ReadOpenProposals(must(via.node.Backend().State()))); len(open) > 0 {
-		for _, voter := range slices.Concat(w.honest[1:], w.faulty) {
-			via.submit(voter.admin, &ledger.CastVote{Proposal: uint64(open[0]), Choice: ledger.ChoiceYes})
-		}
+		w.approve(via, uint64(open[0]))
 		return
 	}
 	for _, m := range w.faulty {
@@ -58,6 +56,13 @@ func (w *world) setPower(via *process, m *member, power uint64) {
 	w.log.note(via.name, "receives a proposal to set %s's power to %d", m.name, power)
 	action := &ledger.SetPowerAction{Member: m.admin.Address(), Power: power}
 	via.submit(w.honest[0].admin, &ledger.Propose{Actions: []ledger.Action{action}, VotingPeriod: 3600})
+}
+
+// approve submits the votes of all members except the author of a proposal.
+func (w *world) approve(via *process, proposal uint64) {
+	for _, voter := range slices.Concat(w.honest[1:], w.faulty) {
+		via.submit(voter.admin, &ledger.CastVote{Proposal: proposal, Choice: ledger.ChoiceYes})
+	}
 }
 
 // submit ignores a rejection, which is normal if an earlier transaction is pending. The counts show what was committed.

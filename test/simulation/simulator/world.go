@@ -84,6 +84,7 @@ type world struct {
 	cut            map[[2]*member]bool // pairs that cannot connect, with the same keys as links
 	adversary      *adversary          // nil while the faulty members are silent
 	tinyWAL        bool
+	distant        *member   // its new links are slow; usually nil
 	lastMove       time.Time // when an honest validator last changed its step
 }
 
@@ -95,6 +96,9 @@ func run(o options, log *journal) {
 		s := w.chooseScenario(o.scenario)
 		if w.profile.hourOutage && episode == o.episodes && o.scenario == "" {
 			s = w.chooseScenario(hourOutage)
+		}
+		if o.seed%farBehindEvery == 1 && episode == o.episodes/2 && o.scenario == "" {
+			s = w.chooseScenario(farBehind)
 		}
 		log.beginEpisode()
 		log.note("", "EPISODE %d: %s; network %+v; powers %v", episode, s.name, w.profile, w.roster.powers(w.leader().Validators))
