@@ -27,12 +27,17 @@ func BenchmarkLatency(b *testing.B) {
 	for _, roundTrip := range []time.Duration{80 * time.Millisecond, 150 * time.Millisecond, 300 * time.Millisecond} {
 		latencies = append(latencies, Latency{RoundTrip: roundTrip, Loss: 0.001}, Latency{RoundTrip: roundTrip, Loss: 0.01})
 	}
-	for _, d := range latencies {
-		b.Run(fmt.Sprintf("%s/loss=%g%%", d.RoundTrip, 100*d.Loss), func(b *testing.B) {
+	for _, d := range append(latencies, Latency{RoundTrip: 300 * time.Millisecond, Only: []int{3}}) {
+		name := fmt.Sprintf("%s/loss=%g%%", d.RoundTrip, 100*d.Loss)
+		if len(d.Only) > 0 {
+			name = "one-at-" + name
+		}
+		b.Run(name, func(b *testing.B) {
 			n := New(b, 4, Options{Hosts: true, Latency: d, Config: usualTiming})
 			n.StartAll()
-			p := payments{n: n}
+			p := payments{n: n, via: 4 - len(d.Only)}
 			b.Run("idle", func(b *testing.B) { p.measure(b, 1) })
+			b.Run("20 a second", func(b *testing.B) { p.measure(b, 40) })
 			b.Run("200 a second", func(b *testing.B) { p.measure(b, 400) })
 		})
 	}
@@ -41,9 +46,10 @@ func BenchmarkLatency(b *testing.B) {
 // usualTiming is an Options.Config that restores the default timing.
 func usualTiming(_ int, c *config.Config) { c.Consensus = config.Default().Consensus }
 
-// payments sends transfers from all accounts, to each validator in turn.
+// payments sends transfers from all accounts, to each of the first validators in turn.
 type payments struct {
 	n    *Network
+	via  int // the number of those validators
 	sent int
 }
 
@@ -68,7 +74,7 @@ func (p *payments) measure(b *testing.B, count int) {
 			all.Go(func() {
 				raw := p.n.Transfer(loadAccounts+i%accounts, ledger.Nonce(i/accounts), 1, 0)
 				sent := time.Now()
-				_, err := p.n.RPC(i%len(p.n.validators)).Call(context.Background(), Ask("ledger_sendRawTransactionSync", wire.Bytes(raw), 30_000))
+				_, err := p.n.RPC(i%p.via).Call(context.Background(), Ask("ledger_sendRawTransactionSync", wire.Bytes(raw), 30_000))
 				mu.Lock()
 				defer mu.Unlock()
 				took = append(took, time.Since(sent))
@@ -95,14 +101,20 @@ func (p *payments) measure(b *testing.B, count int) {
 }
 
 // furtherRounds returns the number of rounds above round 0 that a validator has started.
-func (n *Network) furtherRounds() (count float64) {
+func (n *Network) furtherRounds() float64 {
 	n.t.Helper()
-	metrics, err := n.Monitor(0, "/metrics")
+	return n.sumOfSamples(0, "cometbft_consensus_round_increment_total{")
+}
+
+// sumOfSamples adds the metrics of node i whose lines start with a prefix.
+func (n *Network) sumOfSamples(i int, prefix string) (count float64) {
+	n.t.Helper()
+	metrics, err := n.Monitor(i, "/metrics")
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	for line := range strings.Lines(string(metrics)) {
-		if strings.HasPrefix(line, "cometbft_consensus_round_increment_total{") {
+		if strings.HasPrefix(line, prefix) {
 			value, err := strconv.ParseFloat(strings.Fields(line)[1], 64)
 			if err != nil {
 				n.t.Fatal(err)
