@@ -218,10 +218,10 @@ func TestNodeStopsIfItFetchesABlockAfterConsensusHasPanicked(t *testing.T) {
 	l.prevote()
 	l.vote(cmtproto.PrecommitType, invalid.id)
 	l.until("consensus panics", l.failed)
-	ingesting := make(chan struct{})
-	l.nodes[0].engine.OnFetchedCommit(func(*types.Commit) { close(ingesting) })
+	var ingesting atomic.Bool
+	l.nodes[0].engine.OnFetchedCommit(func(*types.Commit) { ingesting.Store(true) })
 	l.announce(10)
-	<-ingesting
+	l.until("the node passes a block to consensus", ingesting.Load)
 	l.stop(0)
 }
 

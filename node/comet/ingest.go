@@ -42,6 +42,9 @@ func newIngester(e *Engine, fail func(error)) ingester {
 // State implements blocksync.Consensus.
 func (i ingester) State() sm.State { return i.e.Consensus.GetState() }
 
+// Outdated implements blocksync.Consensus.
+func (i ingester) Outdated() bool { return i.e.app.Outdated() != nil }
+
 // Ingest implements blocksync.Consensus.
 func (i ingester) Ingest(state sm.State, block *types.Block, parts *types.PartSet, commit *types.Commit) error {
 	e := i.e
@@ -77,9 +80,6 @@ func (i ingester) Ingest(state sm.State, block *types.Block, parts *types.PartSe
 
 // Invalid implements blocksync.Consensus. The advice is the same as if consensus had received the block.
 func (i ingester) Invalid(height int64, reason error) {
-	if i.e.app.Outdated() != nil {
-		return // a node that has halted for an upgrade keeps serving
-	}
 	advice := cmp.Or(panicAdvice(reason.Error(), i.e.Config.Consensus.BlockTimeTolerance), "; restart the node"+panicRunbook)
 	i.fail(fmt.Errorf("consensus stopped at height %d: +2/3 committed an invalid block: %s%s", height, shorten(reason.Error()), advice))
 }

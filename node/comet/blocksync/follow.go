@@ -22,6 +22,8 @@ import (
 type Consensus interface {
 	// State returns the state after the latest block. It waits while a block is being executed.
 	State() sm.State
+	// Outdated reports whether the next block may need a later release.
+	Outdated() bool
 	// Ingest commits the valid block that follows a state, unless consensus has committed it meanwhile. Any error other than
 	// ErrNoConsensus means that the commit is unusable.
 	Ingest(sm.State, *types.Block, *types.PartSet, *types.Commit) error
@@ -29,7 +31,7 @@ type Consensus interface {
 	Invalid(height int64, reason error)
 }
 
-// ErrNoConsensus means that consensus has ended, for example at an upgrade.
+// ErrNoConsensus means that consensus has ended.
 var ErrNoConsensus = errors.New("consensus is not running")
 
 // Announced records the latest block that a peer has announced in consensus. The first sync ignores announcements, because
@@ -81,7 +83,14 @@ func (s *run) follow() {
 // is left to consensus: while CometBFT ingests it, it announces a last commit, for which peers would disconnect the node.
 func (s *run) moveOn() {
 	committed := s.o.Blocks.Height()
+	var latest *types.BlockMeta
+	if committed >= s.pool.next { // only this goroutine changes that field
+		latest = s.o.Blocks.LoadBlockMeta(committed)
+	}
 	s.mu.Lock()
+	if latest != nil {
+		s.pool.expected, s.pool.lastSize = int64(latest.BlockSize), int64(latest.BlockSize)
+	}
 	suspects := s.pool.moveTo(max(committed, s.state.InitialHeight)+1, time.Now())
 	s.mu.Unlock()
 	for _, suspect := range suspects {
@@ -130,6 +139,9 @@ func (s *run) ingest(first, second *fetched) bool {
 		if s.state.LastBlockHeight >= first.height { // consensus was quicker
 			s.notify()
 		}
+		return true
+	}
+	if s.o.Consensus.Outdated() { // a halt within Ingest would leave an inconsistent round state, which the node keeps gossiping
 		return true
 	}
 	parts, commit := s.verify(first, second)

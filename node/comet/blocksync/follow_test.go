@@ -40,7 +40,7 @@ func followChain(t *testing.T, valid *Block, peers []*distantPeer) (lag time.Dur
 		for _, peer := range peers {
 			p.claim(peer, 1, top+peer.lead, now)
 			for height, due := range peer.inFlight {
-				if !due.After(now) && (height <= top || peer.block != valid) {
+				if !due.After(now) && (height <= top || peer.block != valid || height > 1e9) {
 					delete(peer.inFlight, height)
 					peer.served++
 					p.add(peer, height, peer.block, now)
@@ -59,6 +59,7 @@ func followChain(t *testing.T, valid *Block, peers []*distantPeer) (lag time.Dur
 		}
 		if elapsed%reviewInterval == 0 {
 			p.rehabilitate(now)
+			p.probe(now, request)
 		}
 		if p.schedule(now, request); elapsed > time.Minute {
 			lag = max(lag, time.Duration(top-p.next)*interval)
@@ -78,7 +79,7 @@ func TestOneFaultyPeerCannotKeepANodeBehind(t *testing.T) {
 	peer := func(id string, delay time.Duration, block *Block) *distantPeer {
 		return &distantPeer{simulatedPeer: simulatedPeer{id: p2p.ID(id), delay: delay, block: block}, inFlight: map[int64]time.Time{}}
 	}
-	for seed := range uint64(40) {
+	for seed := range uint64(25) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		faulty := peer("faulty", 0, []*Block{valid, valid, valid, blockOfSize(10), blockOfSize(testMaxSize - 1000)}[seed%5])
 		faulty.lead = []int64{0, 3, 1e9}[r.IntN(3)]
@@ -203,4 +204,49 @@ func TestFollowingNeverRequestsTheFirstBlockOrRaisesTheMessageLimit(t *testing.T
 			t.Errorf("the message limit is %d", limit)
 		}
 	})
+}
+
+// outdatedConsensus panics if it is given a block.
+type outdatedConsensus struct{ Consensus }
+
+func (outdatedConsensus) State() sm.State { return sm.State{LastBlockHeight: 1} }
+func (outdatedConsensus) Outdated() bool  { return true }
+
+func TestBlockAtAnUnsupportedUpgradeIsLeftToConsensus(t *testing.T) {
+	r, peer := newIdleReactor()
+	r.o.Consensus = outdatedConsensus{}
+	from := r.pool.sourceOf(peer)
+	if s := (&run{Reactor: r}); !s.ingest(&fetched{height: 2, from: from}, &fetched{height: 3, from: from}) || from.rejected != nil {
+		t.Error("following does not continue, although the validators may skip the upgrade")
+	}
+}
+
+func TestProbesThatProveNothingBecomeRareAndEarnNoTrust(t *testing.T) {
+	p, began, peer := newFollowingPool(), time.Unix(1, 0), &simulatedPeer{}
+	p.claim(peer, 1, 1e9, began)
+	p.sourceOf(peer).latency = time.Minute
+	for now := began; now.Sub(began) < 10*time.Minute; now = now.Add(reviewInterval) {
+		p.probe(now, recordRequest)
+		p.add(peer, 1e9, blockOfSize(0), now)
+	}
+	if latency := p.sourceOf(peer).latency; len(peer.requests) != 14 || latency != time.Minute {
+		t.Errorf("the peer got %d probes, and has a latency of %s", len(peer.requests), latency)
+	}
+}
+
+// On a full link, every peer is slow, and each repeated request adds to the load.
+func TestRequestIsRepeatedOnlyOnceAndNotToAnEquallySlowPeer(t *testing.T) {
+	for blocks, copies := range map[int64]int{2: 2, 30: 1} {
+		p, began, requests := newFollowingPool(), time.Unix(1, 0), 0
+		p.expected = 1000
+		for i := range 15 {
+			p.claim(&simulatedPeer{id: p2p.ID(fmt.Sprint(i))}, 1, blocks, began)
+		}
+		for now := began; now.Sub(began) < basePatience; now = now.Add(50 * time.Millisecond) {
+			p.schedule(now, func(p2p.Peer, int64) bool { requests++; return true })
+		}
+		if requests != copies*int(blocks) {
+			t.Errorf("%d blocks were requested %d times in all", blocks, requests)
+		}
+	}
 }

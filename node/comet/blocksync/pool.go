@@ -56,8 +56,10 @@ type source struct {
 	penalty  time.Duration // how long the latest rejection lasts while following
 
 	// These fields matter only while following.
-	interrupted int64         // the block that the source was sending when its last connection ended
-	probed      int64         // the latest block that was requested only for its commit
+	interrupted int64 // the block that the source was sending when its last connection ended
+	probed      int64 // the latest block that was requested only for its commit
+	nextProbe   time.Time
+	probeDelay  time.Duration // doubles while probes prove nothing
 	commit      *types.Commit // the highest unverified commit that the source has sent, or nil
 	proven      int64         // the height of its highest verified commit
 }
@@ -154,7 +156,7 @@ func (p *pool) add(peer p2p.Peer, height int64, b *Block, now time.Time) bool {
 	if s == nil || s.asked[height].IsZero() {
 		return false
 	}
-	s.waiting, s.latency = now, now.Sub(s.asked[height])
+	p.timeResponse(s, height, now)
 	delete(s.asked, height)
 	switch size := int64(b.Size()); {
 	case height < p.next || height >= p.next+window || p.blocks[height] != nil || s.rejected != nil:
@@ -227,13 +229,15 @@ func (p *pool) transferTime() (total time.Duration) {
 // it has sent a request.
 func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64) bool) {
 	responsive, patience := p.responsive(now), p.patience()
-	coming := map[int64]time.Time{} // the latest request for each height
+	coming := map[int64][]time.Time{} // when each height was requested
+	latencies := map[*source]time.Duration{}
 	for _, s := range responsive {
+		latencies[s] = p.latency(s, now)
 		for height, asked := range s.asked {
 			// A peer could answer the other requests, and withhold the blocks that are needed now.
 			withheld := height <= p.next+1 && min(now.Sub(asked), now.Sub(p.progressed)) >= patience
-			if height >= p.next && p.blocks[height] == nil && !withheld && asked.After(coming[height]) {
-				coming[height] = asked
+			if height >= p.next && p.blocks[height] == nil && !withheld {
+				coming[height] = append(coming[height], asked)
 			}
 		}
 	}
@@ -241,11 +245,11 @@ func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64)
 	for height := p.next; height < p.next+window; height++ {
 		asked, isComing := coming[height]
 		urgent := height <= p.next+1
-		if p.blocks[height] != nil || !isComing && !urgent && spare < p.expected {
+		if p.blocks[height] != nil || len(asked) > 1 || !isComing && !urgent && spare < p.expected {
 			continue
 		}
-		s := p.quickest(responsive, height)
-		if s == nil || isComing && !p.overdue(now.Sub(asked), s) || len(s.asked) >= requestsPerPeer && !urgent || !request(s.peer, height) {
+		s := p.quickest(latencies, height)
+		if s == nil || isComing && !p.overdue(now.Sub(asked[0]), latencies[s]) || len(s.asked) >= requestsPerPeer && !urgent || !request(s.peer, height) {
 			continue
 		}
 		if s.ask(height, now); !isComing {
@@ -266,9 +270,11 @@ func (p *pool) responsive(now time.Time) (sources []*source) {
 
 // quickest returns the source that is likely to supply a block first, or nil. A peer that delays its responses is
 // therefore used only if no other has the block.
-func (p *pool) quickest(sources []*source, height int64) (best *source) {
-	delay := func(s *source) time.Duration { return time.Duration(len(s.asked)+1) * (s.latency + time.Millisecond) }
-	for _, s := range sources {
+func (p *pool) quickest(latencies map[*source]time.Duration, height int64) (best *source) {
+	delay := func(s *source) time.Duration {
+		return time.Duration(len(s.asked)+1) * (latencies[s] + time.Millisecond)
+	}
+	for s := range latencies {
 		if p.offers(s, height) && (best == nil || delay(s) < delay(best)) {
 			best = s
 		}

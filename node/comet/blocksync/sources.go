@@ -15,12 +15,14 @@ const (
 	// A source whose block was rejected is ignored for firstPenalty. Each further rejection doubles that, up to maxPenalty.
 	firstPenalty = 10 * time.Second
 	maxPenalty   = time.Hour
-	// latencyLifetime is how long a measured latency counts against a source that has not been asked since.
-	latencyLifetime = 10 * time.Second
+	// A latency is forgotten once its source has not been asked for latencyLifetime times the pool's patience.
+	latencyLifetime = 10
 	// minHedgeDelay is the least time after which a request is repeated to a second source.
 	minHedgeDelay = 250 * time.Millisecond
 	// probeBeyond is the lead, in blocks, above which the node asks a source to prove its height.
 	probeBeyond = 4
+	// maxProbeDelay limits the interval between probes that prove nothing, as after a change of validators.
+	maxProbeDelay = time.Minute
 )
 
 // moveTo discards the blocks below a height, which consensus has committed. It returns the rejected copies of those blocks.
@@ -45,7 +47,7 @@ func (p *pool) rehabilitate(now time.Time) {
 		if idle >= s.penalty {
 			s.rejected = nil
 		}
-		if idle >= latencyLifetime && len(s.asked) == 0 {
+		if idle >= latencyLifetime*p.patience() && len(s.asked) == 0 {
 			s.latency = 0
 		}
 	}
@@ -63,21 +65,45 @@ func (p *pool) offers(s *source, height int64) bool {
 	return s.base <= height && height <= s.height && s.asked[height].IsZero() && len(s.asked) < window
 }
 
-// overdue reports whether a request of the given age should be repeated to another source. A source can delay every block
-// by slightly less than the pool's patience, which does not matter in the first sync but would keep a node behind.
-func (p *pool) overdue(age time.Duration, other *source) bool {
-	return p.following && age > minHedgeDelay+2*other.latency+p.patience()-basePatience
+// timeResponse records a source's response. While following, a source cannot hide its delays behind one quick response,
+// or behind those to probes, which it can forge.
+func (p *pool) timeResponse(s *source, height int64, now time.Time) {
+	switch took := now.Sub(s.asked[height]); {
+	case !p.following:
+		s.waiting, s.latency = now, took
+	case height != s.probed:
+		s.waiting, s.latency = now, max(took, s.latency/8*7)
+	}
 }
 
-// probe requests the latest block of each source whose lead is mostly unproven, for the commit in that block. A node that
+// latency returns how long a source is likely to need for a block. While following, its unanswered requests count too.
+func (p *pool) latency(s *source, now time.Time) time.Duration {
+	if p.following && len(s.asked) > 0 {
+		return max(s.latency, now.Sub(s.asked[s.oldestRequest()]))
+	}
+	return s.latency
+}
+
+// overdue reports whether a request should be repeated to a second source, which has the given latency. A source can delay
+// every block by slightly less than the pool's patience, which does not matter in the first sync but would keep a node behind.
+func (p *pool) overdue(age, latency time.Duration) bool {
+	return p.following && age > minHedgeDelay+2*latency+p.patience()-basePatience
+}
+
+// probe requests the latest block of one source whose lead is mostly unproven, for the commit in that block. A node that
 // executes blocks as fast as they arrive would otherwise have no proof that it is behind.
 func (p *pool) probe(now time.Time, request func(peer p2p.Peer, height int64) bool) {
 	proven := p.proven() - p.next
 	for _, s := range p.responsive(now) {
-		lead := s.height - p.next
-		if lead > probeBeyond && proven < lead/2 && s.asked[s.probed].IsZero() && p.offers(s, s.height) && request(s.peer, s.height) {
+		if s.proven >= s.probed-1 || s.height < p.next+probeBeyond {
+			s.probeDelay = 0
+		}
+		lead, due := s.height-p.next, s.asked[s.probed].IsZero() && now.After(s.nextProbe)
+		if due && lead > probeBeyond && proven < lead/2 && p.offers(s, s.height) && request(s.peer, s.height) {
 			s.ask(s.height, now)
-			s.probed = s.height
+			s.probeDelay = min(max(2*s.probeDelay, p.patience()), maxProbeDelay)
+			s.probed, s.nextProbe = s.height, now.Add(s.probeDelay)
+			return
 		}
 	}
 }

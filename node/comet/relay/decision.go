@@ -13,6 +13,9 @@ import (
 
 // announceDecision asks every peer for the missing parts, and gives the precommits to the peers at the same height.
 func (r *Reactor) announceDecision(rs *cstypes.RoundState) {
+	if !rs.Votes.Precommits(rs.CommitRound).HasTwoThirdsMajority() { // consensus has ended while it ingested a fetched block
+		return
+	}
 	header := rs.ProposalBlockParts.Header()
 	messages := []p2p.Envelope{
 		{ChannelID: consensus.StateChannel, Message: &cmtcons.NewValidBlock{
