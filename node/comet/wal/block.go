@@ -15,15 +15,17 @@ func blockPart(m *cmtcons.WALMessage) *cmtcons.BlockPart {
 	return message.GetBlockPart()
 }
 
-// HasBlockPart reports whether the WAL has a part of a block at the given height.
-func HasBlockPart(head string, height int64) (found bool, err error) {
+// EndsWithBlock reports whether the WAL has a part of a block at the given height, and no end of a later height.
+func EndsWithBlock(head string, height int64) (bool, error) {
+	found, later := false, false
 	files, err := Files(head)
 	for i := 0; err == nil && !found && i < len(files); i++ {
-		err = Scan(files[i], func(m *cmtcons.WALMessage, _ bool) {
+		err = Scan(files[i], func(m *cmtcons.WALMessage, nested bool) {
 			found = found || blockPart(m) != nil && blockPart(m).Height == height
+			later = later || !nested && m.GetEndHeight().GetHeight() > height
 		}, nil)
 	}
-	return found, err
+	return found && !later, err
 }
 
 // Block returns the parts of a block, or nil if one is missing. Consensus may have the WAL open. The search does not

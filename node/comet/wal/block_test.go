@@ -52,3 +52,14 @@ func TestPartSetHeaderComputedFromABlockPartMatchesCometBFT(t *testing.T) {
 		}
 	}
 }
+
+// Damage to its newest log can shorten the block store, whose last block must then not pass for the end of the chain.
+func TestWALDoesNotEndWithABlockIfALaterHeightHasEnded(t *testing.T) {
+	for ended, want := range map[int64]bool{8: true, 9: false} {
+		head := write(t, encode(t, ended))
+		must(t, os.WriteFile(head+".003", partRecord(t, partsOf(1), 0), 0o600))
+		if got, err := EndsWithBlock(head, 8); got != want || err != nil {
+			t.Errorf("after height %d: got %t, %v", ended, got, err)
+		}
+	}
+}

@@ -20,7 +20,7 @@ func TestLargeWALNeedsLittleMemory(t *testing.T) {
 			})
 		})
 	}
-	check("HasBlockPart", func() (any, error) { return HasBlockPart(head, 9) })
+	check("EndsWithBlock", func() (any, error) { return EndsWithBlock(head, 9) })
 	check("Block", func() (any, error) { return Block(head, 8, partsOf(1).Header()) })
 	check("Replay", func() (any, error) {
 		stream, err := Replay(head, 7, admitAll)

@@ -86,13 +86,13 @@ func HasBlockStore(home nodehome.Dir) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Witnessed reports whether a stopped node received the block at a height through consensus, and its voting is not
-// paused. Otherwise its data may have been restored or partly synced, and says nothing about where the chain ended.
+// Witnessed reports whether a stopped node received the block at a height through consensus, committed no later one, and is not
+// paused. Otherwise its data may have been restored, damaged or partly synced, and says nothing about where the chain ended.
 func Witnessed(home nodehome.Dir, height int64) (bool, error) {
 	if _, err := os.Stat(home.ValidatorPauseFile()); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-	return wal.HasBlockPart(home.ConsensusLogFile(), height)
+	return wal.EndsWithBlock(home.ConsensusLogFile(), height)
 }
 
 // BlockRange returns the first and last stored heights, or zeros if there are no blocks. The caller
