@@ -84,7 +84,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},
 	{"remotesigner.writeRecord", "privval/file.go",
 		`func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
-	{"signer.Signer.Missed, comet.Logger.Reported", "consensus/state.go",
+	{"signer.Signer.Retry, comet.Logger.Reported", "consensus/state.go",
 		`"failed signing vote", "height", cs.Height, "round", cs.Round, "vote", vote, "err", err) return }`},
 	{"signer.votesIn", "types/vote_set.go", `GetByIndex(valIndex int32) *Vote { if voteSet == nil { return nil } voteSet.mtx.Lock()`},
 	{"signer.votesIn", "types/vote_set.go", `Size() int { if voteSet == nil { return 0 }`},
@@ -173,7 +173,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"amend.Consensus.stepEntered", "consensus/state.go", `if ti.Height != rs.Height || ti.Round < rs.Round || (ti.Round == rs.Round && ti.Step < rs.Step) {`},
 	{"amend.Consensus.queueRecorded", "consensus/ticker.go", `if newti.Round < ti.Round { continue … if ti.Step > 0 && newti.Step <= ti.Step { continue`},
-	{"signer.isRefusal", "privval/retry_signer_client.go", `err = sc.next.SignVote(chainID, vote) … if _, ok := err.(*RemoteSignerError); ok { return err }`},
+	{"signer.mayHaveClaims", "types/vote_set.go", `json:"peer_maj_23s"`},
+	{"signer.externalError", "privval/retry_signer_client.go", `err = sc.next.SignVote(chainID, vote) … if _, ok := err.(*RemoteSignerError); ok { return err }`},
 	{"amend.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
 	{"amend.partHook", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
 		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},

@@ -54,7 +54,7 @@ func (m *Monitor) registerMetrics() {
 	gauge("peers_configured", "Peers in the configuration.", func() float64 { return float64(len(m.Peers)) })
 	gauge("catching_up", "1 while the network may have newer blocks than this node.", func() float64 { return oneIf(m.condition.Get().catchingUp) })
 	gauge("ready", "1 while /readyz returns 200.", func() float64 { return oneIf(len(m.Unready()) == 0) })
-	gauge("votes_held", "1 while this validator's voting is paused or its signer is disconnected.", func() float64 {
+	gauge("votes_held", "1 while this validator's voting is paused or its signer is disconnected or failing.", func() float64 {
 		return oneIf(m.condition.Get().votingPaused)
 	})
 	gauge("commit_blocked_seconds", "How long the current commit has made no progress; 0 if none is blocked.",

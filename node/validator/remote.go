@@ -12,12 +12,15 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
+	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // signerTimeout is how long a starting node waits for its remote signer.
@@ -33,7 +36,7 @@ func (v *Validator) loadKey() (key *privval.FilePV, lost, err error) {
 	if err := CheckConfig(v.o.Data.Config, v.o.Data.Home); err != nil {
 		return nil, nil, err
 	}
-	v.remote, err = listenForSigner(s, v.o.NodeKey, v.o.Data.Genesis.Doc.ChainID, v.log, v.castMissedVote)
+	v.remote, err = listenForSigner(s, v.o.NodeKey, v.o.Data.Genesis.Doc.ChainID, v.log)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -72,24 +75,34 @@ func waitForSigner(c *remotesigner.Client) error {
 	return c.WaitReady(ctx)
 }
 
-func listenForSigner(s config.Signer, key *p2p.NodeKey, chainID string, log *slog.Logger, reconnected func()) (*remotesigner.Client, error) {
+func listenForSigner(s config.Signer, key *p2p.NodeKey, chainID string, log *slog.Logger) (*remotesigner.Client, error) {
 	return remotesigner.Listen(remotesigner.ClientOptions{
-		Listen: s.Listen, NodeKey: key.PrivKey, ChainID: chainID, Public: s.ConsensusKey(), Signer: p2p.ID(s.ID), Log: log, OnConnect: reconnected,
+		Listen: s.Listen, NodeKey: key.PrivKey, ChainID: chainID, Public: s.ConsensusKey(), Signer: p2p.ID(s.ID), Log: log,
 	})
 }
 
-// castMissedVote gives consensus the vote that could not be signed while the signer was disconnected.
-func (v *Validator) castMissedVote() {
-	go func() {
-		select {
-		case <-v.attached:
-		case <-v.o.Stopping:
-			return
+// castMissedVotes gives consensus the votes that the signer did not sign at the first request, until ctx ends.
+func (v *Validator) castMissedVotes(ctx context.Context) {
+	defer chaindb.OnDatabaseFailure(v.o.Fail)
+	v.signer.Retry(ctx, func(vote *types.Vote) {
+		_, _ = v.engine.Consensus.AddVote(vote, "") // never fails
+	})
+}
+
+// signerProblem describes a disconnected or failing signer, or returns "".
+func (v *Validator) signerProblem() string {
+	err := v.signer.Failing()
+	if v.remote != nil && !v.remote.Connected() {
+		cause := fmt.Sprintf("no signer that matches signer.key and signer.id has connected to signer.listen (%s)", v.remote.Address())
+		if errors.Is(err, signer.ErrDisconnected) {
+			cause = "it closed its connection to signer.listen during a request, so check the signer's log"
 		}
-		if vote := v.signer.Missed(); vote != nil {
-			_, _ = v.engine.Consensus.AddVote(vote, "") // never fails
-		}
-	}()
+		return signer.RemoteProblem + "is disconnected; " + cause
+	}
+	if err != nil {
+		return fmt.Sprintf("%sis failing (%v); check the signer's log while the node retries", signer.RemoteProblem, err)
+	}
+	return ""
 }
 
 // CardSigner waits for a stopped node's remote signer to connect, and returns a key that signs member cards
@@ -99,7 +112,7 @@ func CardSigner(c config.Config, home nodehome.Dir, log *slog.Logger) (key crypt
 	if err != nil {
 		return nil, nil, err
 	}
-	client, err := listenForSigner(c.Signer, node, remotesigner.CardChain, log, nil)
+	client, err := listenForSigner(c.Signer, node, remotesigner.CardChain, log)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: the node must be stopped", err)
 	}

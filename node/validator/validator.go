@@ -64,7 +64,7 @@ type Validator struct {
 	remote    *remotesigner.Client // nil if the key is in the home directory
 	committed chan ledger.Height   // capacity 1
 
-	attached     chan struct{} // closed when Attach has set the fields below
+	// Attach sets these fields.
 	engine       *comet.Engine
 	guard        *fork.Guard
 	votes        voteLog
@@ -74,7 +74,7 @@ type Validator struct {
 // Open loads the consensus key and the last-sign state, and updates the state from the WAL. With a
 // remote signer, it waits for the signer to connect.
 func Open(o Options) (*Validator, error) {
-	v := &Validator{o: o, log: o.Data.Log, committed: make(chan ledger.Height, 1), attached: make(chan struct{})}
+	v := &Validator{o: o, log: o.Data.Log, committed: make(chan ledger.Height, 1)}
 	if err := v.openSigner(); err != nil {
 		return nil, errors.Join(err, v.Close())
 	}
@@ -112,7 +112,6 @@ func (v *Validator) Signer() types.PrivValidator { return v.signer }
 // Attach installs double-sign protection and fork protection in an engine that has not started. The `owner`
 // function returns the name of the member that runs a given node.
 func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r *prometheus.Registry) error {
-	defer close(v.attached)
 	v.engine = e
 	if err := v.installForkGuard(owner, r); err != nil {
 		return err
@@ -159,8 +158,10 @@ type SyncStatus interface {
 }
 
 // Run checks this validator's signatures in new commits until ctx ends. It also saves the lock record of a slow round,
-// and logs a message if the chain is halted while voting is paused.
+// retries missed votes, and logs a message if the chain is halted while voting is paused.
 func (v *Validator) Run(ctx context.Context, status SyncStatus) {
+	go v.castMissedVotes(ctx)
+	defer v.signer.StopRetries()
 	v.reportMissingBlocks()
 	markStarted := sync.OnceFunc(v.markStarted)
 	logged, checked := "", int64(0)
@@ -205,11 +206,15 @@ func (v *Validator) Paused() string {
 	if err := v.missingBlocks(); err != nil {
 		return "this validator is not voting: " + err.Error()
 	}
-	if v.remote != nil && !v.remote.Connected() {
-		return fmt.Sprintf("this validator cannot vote: its remote signer is disconnected; "+
-			"no signer that matches signer.key and signer.id has connected to signer.listen (%s)",
-			v.remote.Address())
+	problem, pause := v.signerProblem(), v.explainPause()
+	if problem != "" && pause != "" {
+		return problem + "; " + pause
 	}
+	return problem + pause
+}
+
+// explainPause describes a pause by double-sign protection, or returns "".
+func (v *Validator) explainPause() string {
 	if err := v.signer.Blocked(); err != nil {
 		return "voting is paused: " + err.Error()
 	}

@@ -83,6 +83,8 @@ func halted(e *evidence) []Finding {
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
 	case e.chainReason() == "" || strings.HasSuffix(s.Reason, signer.LostVotesRemedy): // reported by pausedVoting
 		return nil
+	case strings.Contains(e.chainReason(), signer.RemoteProblem):
+		return []Finding{e.failingSigner()}
 	case !e.stalled():
 		if e.pauseReason() != "" || e.rotatedKeyProblem() != "" {
 			return nil // reported by pausedVoting or rotatedKey

@@ -25,6 +25,7 @@ import (
 	"github.com/tallystick/tallystick/node/peers/retention"
 	"github.com/tallystick/tallystick/node/setup/mediantime"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -82,6 +83,10 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 		}},
 		"its remote signer is disconnected": {"chain", "start the validator's signer", func(e *evidence) {
 			e.status.Reason, e.status.BlockTime = "its remote signer is disconnected", uint64(e.now.Unix())
+		}},
+		"its failing signer halts the chain": {"chain", "once the signer works", func(e *evidence) {
+			e.status.Reason = "votes are missing from Bank A; " + signer.RemoteProblem + "is failing (no leader)"
+			e.status.BlockTime = uint64(e.now.Add(-time.Minute).Unix())
 		}},
 		"the chain stands still": {"chain", "contact the operators", func(e *evidence) {
 			e.status.Reason, e.status.BlockTime = "votes are missing from Bank B", uint64(e.now.Add(-time.Minute).Unix())

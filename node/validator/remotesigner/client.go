@@ -50,7 +50,7 @@ var errUnknownSigner = fmt.Errorf("%w", ErrWrongSigner)
 // ErrUnreachable means that the signer is disconnected or not responding.
 var ErrUnreachable = signer.ErrUnreachable
 
-// ClientOptions configure a Client. Signer and OnConnect are optional.
+// ClientOptions configure a Client. Signer is optional.
 type ClientOptions struct {
 	// Listen is the host:port to which signers connect.
 	Listen string
@@ -64,8 +64,6 @@ type ClientOptions struct {
 	// accepted.
 	Signer p2p.ID
 	Log    *slog.Logger
-	// OnConnect is called whenever a signer connects. It must not block.
-	OnConnect func()
 }
 
 // Client is the node's side of the protocol, and implements types.PrivValidator. It is safe for concurrent
@@ -97,9 +95,6 @@ func Listen(o ClientOptions) (*Client, error) {
 	listener, err := net.Listen("tcp", o.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen for the remote signer: %w", err)
-	}
-	if o.OnConnect == nil {
-		o.OnConnect = func() {}
 	}
 	c := &Client{
 		ClientOptions: o, listener: listener, handshakes: make(chan struct{}, maxHandshakes),
@@ -184,7 +179,6 @@ func (c *Client) admit(raw net.Conn) {
 		}
 	}
 	c.Log.Info("remote signer connected", "signer", link.other, "from", link.RemoteAddr().String())
-	c.OnConnect()
 }
 
 // use makes a checked connection the active one, and returns nil. If another connection is active, it instead
@@ -359,7 +353,8 @@ func (c *Client) WaitReady(ctx context.Context) error {
 
 // request sends a request, and retries if the connection breaks. Retrying is safe, because a signer returns
 // the same signature for a repeated request. The method holds no lock while it waits for a signer, because
-// admitting a new connection requires pinging the old one. Every error wraps ErrUnreachable.
+// admitting a new connection requires pinging the old one. Every error wraps ErrUnreachable, and is
+// signer.ErrDisconnected if the signer closed the connection instead of answering.
 func (c *Client) request(m cmtprivval.Message) (link *connection, answer cmtprivval.Message, err error) {
 	c.mu.Lock()
 	deadline := time.Now().Add(reconnectTimeout)
@@ -369,8 +364,12 @@ func (c *Client) request(m cmtprivval.Message) (link *connection, answer cmtpriv
 	c.mu.Unlock()
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	for {
-		if link, err = c.current(ctx, true); err != nil {
+	for closed := false; ; closed = true {
+		link, err = c.current(ctx, true)
+		if closed && ctx.Err() != nil {
+			return nil, answer, signer.ErrDisconnected
+		}
+		if err != nil {
 			if !errors.Is(err, ErrUnreachable) {
 				err = fmt.Errorf("%w: %w", ErrUnreachable, err)
 			}

@@ -18,6 +18,11 @@
 // prevotes behind each such vote itself, whatever consensus has concluded (lock.go). It keeps the lock in a record that
 // peers cannot grow or displace (lockrecord.go), and rebuilds a missing record if that is safe (lockrecovery.go).
 //
+// # Remote signers
+//
+// A vote that a remote signer fails to sign is repeated until it succeeds (retry.go), and never replaced (remote.go). The
+// node avoids the requests that tmkms refuses (oneblock.go), and probes for precommits that it has not seen (unseen.go).
+//
 // # Paused voting
 //
 // If the network has a vote that is missing from the local WAL, the node's data is stale. The validator may

@@ -3,6 +3,8 @@ package signer
 import (
 	"errors"
 	"fmt"
+	"io"
+	"syscall"
 
 	"github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/privval"
@@ -48,88 +50,75 @@ func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error
 	return err
 }
 
-// External wraps CometBFT's client of such a signer, so that it observes the locking rule and the pause, and so that
-// Blocked reports its refusals.
-func (s *Signer) External(client types.PrivValidator) types.PrivValidator { return external{client, s} }
-
-type external struct {
-	types.PrivValidator
-	s *Signer
+// External wraps CometBFT's client of such a signer, so that every request passes through the Signer. Call it before
+// consensus starts.
+func (s *Signer) External(client types.PrivValidator) types.PrivValidator {
+	s.external = externalClient{client}
+	return externalKey{s}
 }
 
+type externalKey struct{ *Signer }
+
 // GetPubKey implements types.PrivValidator. Consensus calls it at every height, and the signer may have changed its key.
-func (e external) GetPubKey() (crypto.PubKey, error) {
-	key, err := e.PrivValidator.GetPubKey()
+func (e externalKey) GetPubKey() (crypto.PubKey, error) {
+	key, err := e.external.GetPubKey()
 	if err == nil {
-		e.s.mu.Lock()
-		defer e.s.mu.Unlock()
-		e.s.public = key
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.public = key
 	}
 	return key, err
 }
 
-// isRefusal reports whether CometBFT's client has received an error from the signer.
-func isRefusal(err error) bool {
-	_, refused := errors.AsType[*privval.RemoteSignerError](err)
-	return refused
+// signExternally is signOnce without a last-sign state. The caller must hold mu.
+func (s *Signer) signExternally(r Request, send func(types.PrivValidator) error) error {
+	if err := s.probe(r); err != nil {
+		return err
+	}
+	if err := s.syncWALDir(); err != nil {
+		return err
+	}
+	if err := s.approve(r, s.lock.Request.HRS); err != nil {
+		return err
+	}
+	if err := s.askRemote(send); err != nil {
+		return err
+	}
+	s.latest = r.HRS
+	return nil
 }
 
-// approve is Signer.approve with the checks that precede it. Only the consensus goroutine makes requests, so none can
-// intervene during a probe.
-func (e external) approve(r Request) error {
-	e.s.mu.Lock()
-	defer e.s.mu.Unlock()
-	if err := e.s.checkMaySign(HRS{Height: r.Height}); err != nil {
-		return err
-	}
-	e.s.viewRound()
-	if err := e.s.probe(r, e.s.latest, e.signProbe); err != nil {
-		return err
-	}
-	if err := e.s.syncWALDir(); err != nil {
-		return err
-	}
-	e.s.refused = e.s.approve(r, e.s.lock.Request.HRS)
-	return e.s.refused
-}
-
-// signProbe releases mu during the request, because the client retries for seconds.
-func (e external) signProbe(vote *cmtproto.Vote) (refused bool, err error) {
-	e.s.mu.Unlock()
-	defer e.s.mu.Lock()
-	err = e.PrivValidator.SignVote(e.s.ChainID, vote)
-	return isRefusal(err), err
-}
+// externalClient makes CometBFT's client behave like Options.Remote. That client replaces the whole message with the
+// response, in which Horcrux sets only the timestamp and the signature.
+type externalClient struct{ types.PrivValidator }
 
 // SignVote implements types.PrivValidator.
-func (e external) SignVote(chainID string, vote *cmtproto.Vote) error {
-	if err := checkEncodable(VoteHRS(vote), vote.BlockID, vote.Timestamp); err != nil {
-		return err
+func (c externalClient) SignVote(chainID string, vote *cmtproto.Vote) error {
+	response := *vote
+	if err := c.PrivValidator.SignVote(chainID, &response); err != nil {
+		return externalError(err)
 	}
-	if err := e.approve(voteRequest(vote)); err != nil {
-		return err
-	}
-	err := e.PrivValidator.SignVote(chainID, vote) // without the lock, because the client retries for seconds
-	e.s.mu.Lock()
-	defer e.s.mu.Unlock()
-	if err == nil {
-		e.s.latest = VoteHRS(vote)
-	} else if isRefusal(err) {
-		e.s.refused = err
-	}
-	return err
+	vote.Timestamp, vote.Signature = response.Timestamp, response.Signature
+	return nil
 }
 
 // SignProposal implements types.PrivValidator.
-func (e external) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
-	if err := e.approve(Request{HRS: ProposalHRS(proposal)}); err != nil {
-		return err
+func (c externalClient) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
+	response := *proposal
+	if err := c.PrivValidator.SignProposal(chainID, &response); err != nil {
+		return externalError(err)
 	}
-	if err := e.PrivValidator.SignProposal(chainID, proposal); err != nil {
-		return err
-	}
-	e.s.mu.Lock()
-	defer e.s.mu.Unlock()
-	e.s.latest = ProposalHRS(proposal)
+	proposal.Timestamp, proposal.Signature = response.Timestamp, response.Signature
 	return nil
+}
+
+// externalError classifies an error of CometBFT's client, which keeps writing to a connection that the signer has closed.
+func externalError(err error) error {
+	if refusal, is := errors.AsType[*privval.RemoteSignerError](err); is {
+		return fmt.Errorf("the remote signer refused to sign: %.500q", refusal.Description)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
+		return ErrDisconnected
+	}
+	return fmt.Errorf("%w: %w", ErrUnreachable, err)
 }

@@ -14,7 +14,7 @@ import (
 //
 // In round 0, the precommit is the last signature, so the last-sign state shows the lock. The record is therefore
 // first saved before a signature in a later round, which overwrites that state, or once round 0 is slow. From then on,
-// it is saved before every signature of the height.
+// it is saved before every signature of the height. A remote signer can need it earlier; see remote.go.
 
 // slowRound is the time after the first signature of a height from which the record is saved even in round 0. Peers
 // could otherwise push the validator's votes and its locked block out of the WAL.
@@ -37,14 +37,17 @@ type lockState struct {
 	since   time.Time              // when `counted` was set
 }
 
-// roundView is the part of Consensus.Round that approve needs. Another goroutine can use it to retry the request.
+// roundView is the part of Consensus.Round that a request needs. Another goroutine can use it to retry the request.
 type roundView struct {
-	votes  *cstypes.HeightVoteSet
-	locked *types.PartSet
+	votes    *cstypes.HeightVoteSet
+	locked   *types.PartSet
+	proposal *types.Proposal
 }
 
 // viewRound must be called when consensus makes a request. The caller must hold mu.
-func (s *Signer) viewRound() { s.view = roundView{s.round.Votes, s.round.LockedBlockParts} }
+func (s *Signer) viewRound() {
+	s.view = roundView{s.round.Votes, s.round.LockedBlockParts, s.round.Proposal}
+}
 
 // voteRequest converts a vote that has passed checkEncodable.
 func voteRequest(vote *cmtproto.Vote) Request {
@@ -58,6 +61,9 @@ func voteRequest(vote *cmtproto.Vote) Request {
 // After a crash before the signature, the record has a request that was approved but never signed. Consensus makes that
 // request again. Until then, its lock is as safe as a signed one, because the block had a majority.
 func (s *Signer) approve(r Request, previous HRS) error {
+	if err := s.checkRepeat(r); err != nil {
+		return err
+	}
 	next := s.lock
 	switch order := r.Compare(next.Request.HRS); {
 	case order < 0:
@@ -70,14 +76,8 @@ func (s *Signer) approve(r Request, previous HRS) error {
 	if next.counted == nil {
 		next.counted, next.since = s.view.votes, time.Now()
 	}
-	if r.needsMajority(next.Lock) {
-		validators, err := s.validators(r.Height)
-		if err != nil {
-			return fmt.Errorf("check the %s: %w", r.HRS, err)
-		}
-		if err := (lockRule{s.ChainID, validators, next.majorityPrevotes}).check(r, next.Lock); err != nil {
-			return err
-		}
+	if err := s.checkLock(r, &next); err != nil {
+		return err
 	}
 	next.Request = r
 	next.Previous = previous
@@ -89,6 +89,18 @@ func (s *Signer) approve(r Request, previous HRS) error {
 		return s.saveLock()
 	}
 	return nil
+}
+
+// checkLock applies the locking rule to a request at the height of l.
+func (s *Signer) checkLock(r Request, l *lockState) error {
+	if !r.needsMajority(l.Lock) {
+		return nil
+	}
+	validators, err := s.validators(r.Height)
+	if err != nil {
+		return fmt.Errorf("check the %s: %w", r.HRS, err)
+	}
+	return lockRule{s.ChainID, validators, l.majorityPrevotes}.check(r, l.Lock)
 }
 
 // SaveSlowRound saves the lock record if its height has not been committed promptly. Call it regularly.

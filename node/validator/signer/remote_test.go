@@ -87,7 +87,7 @@ func TestMissedVoteIsSignedWhenTheSignerReconnects(t *testing.T) {
 	v := newValidator(t)
 	f := &forgetful{t: t, key: v.key, away: true}
 	v.Remote = f
-	if late := v.Missed(); late != nil {
+	if late := v.signMissed(); late != nil {
 		t.Errorf("there is a vote that nobody asked for: %v", late)
 	}
 	for _, kind := range []cmtproto.SignedMsgType{cmtproto.PrevoteType, precommit} {
@@ -96,11 +96,11 @@ func TestMissedVoteIsSignedWhenTheSignerReconnects(t *testing.T) {
 		}
 	}
 	f.away = false
-	late := v.Missed()
+	late := v.signMissed()
 	if late == nil || late.Type != precommit || late.Height != 5 || late.Round != 1 || late.Verify(chainID, v.key.PubKey()) != nil {
 		t.Fatalf("the late vote is %v", late)
 	}
-	if again := v.Missed(); again != nil {
+	if again := v.signMissed(); again != nil {
 		t.Errorf("it is late twice: %v", again)
 	}
 	f.away = true
@@ -111,7 +111,7 @@ func TestMissedVoteIsSignedWhenTheSignerReconnects(t *testing.T) {
 	if _, err := v.vote(precommit, 7, 0, 1); err != nil {
 		t.Fatal(err)
 	}
-	if late := v.Missed(); late != nil {
+	if late := v.signMissed(); late != nil {
 		t.Errorf("a vote is cast after a later one: %v", late)
 	}
 }

@@ -10,20 +10,20 @@ import (
 	gogotypes "github.com/cosmos/gogoproto/types"
 )
 
-// ErrUnreachable means that the remote signer is disconnected or not responding. Options.Remote returns it.
-var ErrUnreachable = errors.New("the remote signer is unreachable")
-
 // signVote signs a vote with the local or remote key and saves the last-sign state. The caller must hold
 // mu.
 func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
 	if err := checkEncodable(VoteHRS(vote), vote.BlockID, vote.Timestamp); err != nil {
 		return err
 	}
-	asked := *vote
+	r := voteRequest(vote)
+	if s.mustVoteNil(r) {
+		return ErrSecondBlock
+	}
 	message := func() []byte { return types.VoteSignBytes(chainID, vote) }
-	err := s.signOnce(voteRequest(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
-	if s.missed, s.refused = nil, err; errors.Is(err, ErrUnreachable) {
-		s.missed, s.refused = &asked, nil
+	err := s.signOnce(r, message, &vote.Signature, &vote.Timestamp, func(key types.PrivValidator) error { return key.SignVote(chainID, vote) })
+	if s.refused = err; errors.Is(err, ErrUnreachable) {
+		s.refused = nil
 		return fmt.Errorf("%w: %w", ErrPaused, err) // the remote signer client has already logged this
 	}
 	return err
@@ -34,9 +34,13 @@ func (s *Signer) signProposal(chainID string, proposal *cmtproto.Proposal) error
 	if err := checkEncodable(ProposalHRS(proposal), proposal.BlockID, proposal.Timestamp); err != nil {
 		return err
 	}
+	block, _ := types.BlockIDFromProto(&proposal.BlockID) // it has passed checkEncodable
+	if err := s.checkProposal(ProposalHRS(proposal), *block); err != nil {
+		return err
+	}
 	message := func() []byte { return types.ProposalSignBytes(chainID, proposal) }
 	return s.signOnce(Request{HRS: ProposalHRS(proposal)}, message, &proposal.Signature, &proposal.Timestamp,
-		func() error { return s.Remote.SignProposal(chainID, proposal) })
+		func(key types.PrivValidator) error { return key.SignProposal(chainID, proposal) })
 }
 
 // checkEncodable rejects the values for which CometBFT panics when it computes the sign bytes.
@@ -54,7 +58,10 @@ func checkEncodable(at HRS, block cmtproto.BlockID, when time.Time) error {
 // signOnce accepts at most one signature per height, round and step, regardless of a remote signer's own
 // state. It saves the signature before returning it, and serves repeated requests from that copy. The `message`
 // function returns the sign bytes with the current timestamp, which the signer may change. The caller must hold mu.
-func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, when *time.Time, signRemotely func() error) error {
+func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, when *time.Time, send func(types.PrivValidator) error) error {
+	if s.external != nil {
+		return s.signExternally(r, send)
+	}
 	record, at := &s.file.LastSignState, r.HRS
 	if at == RecordHRS(record) {
 		return SignAgain(record, message(), signature, when)
@@ -62,7 +69,7 @@ func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, w
 	if _, err := record.CheckHRS(at.Height, at.Round, at.Step); err != nil {
 		return err
 	}
-	if err := s.probeRemote(r, RecordHRS(record)); err != nil {
+	if err := s.probe(r); err != nil {
 		return err
 	}
 	err := s.approve(r, RecordHRS(record))
@@ -70,7 +77,7 @@ func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, w
 		return err
 	}
 	if s.Remote != nil {
-		err = signRemotely()
+		err = s.askRemote(send)
 	} else {
 		*signature, err = s.file.Key.PrivKey.Sign(message())
 	}
@@ -83,21 +90,4 @@ func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, w
 		return err
 	}
 	return nil
-}
-
-// Missed retries the latest vote that failed because the remote signer was unreachable. It returns nil if
-// there is none or signing fails. Consensus never retries a vote, but the network may be waiting for it.
-func (s *Signer) Missed() *types.Vote {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	vote := s.missed
-	s.missed = nil
-	if vote == nil || s.castVote(s.ChainID, vote) != nil {
-		return nil
-	}
-	late, err := types.VoteFromProto(vote)
-	if err != nil {
-		return nil
-	}
-	return late
 }

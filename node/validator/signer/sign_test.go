@@ -24,7 +24,7 @@ func TestUnencodableMessagesAreRefused(t *testing.T) {
 			vote := v.ask(prevote, 1, round, 1).ToProto()
 			spoil(vote)
 			proposal := &cmtproto.Proposal{Height: 1, Round: round, BlockID: vote.BlockID, Timestamp: vote.Timestamp}
-			for _, err := range []error{v.SignVote(chainID, vote), v.SignProposal(chainID, proposal), v.External(types.NewMockPV()).SignVote(chainID, vote)} {
+			for _, err := range []error{v.SignVote(chainID, vote), v.SignProposal(chainID, proposal), newValidator(t).External(types.NewMockPV()).SignVote(chainID, vote)} {
 				if err == nil || !strings.Contains(err.Error(), "cannot be encoded") {
 					t.Errorf("%s in round %d: got %v", name, round, err)
 				}

@@ -80,10 +80,14 @@ type Signer struct {
 	validators func(height int64) (*types.ValidatorSet, error)
 	round      *cstypes.RoundState
 
+	external types.PrivValidator // CometBFT's client of a signer, or nil; set by External
+
 	cast ownSignatures
 
 	stale     atomic.Bool                     // the latest result of Stale
 	listening atomic.Pointer[<-chan struct{}] // cancels the delay before the first signature; nil afterwards
+
+	requesting sync.Mutex // held throughout each request for a signature; acquired before mu
 
 	mu      sync.Mutex      // guards the fields below; held during disk writes
 	file    *privval.FilePV // holds the key and the last-sign state; its methods are not used
@@ -92,16 +96,19 @@ type Signer struct {
 	latest  HRS             // the last signature of an external signer
 	hold    *VoteHold       // nil unless voting is paused
 	fatal   error           // why signing has stopped permanently, such as a duplicate key
-	missed  *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
 	refused error           // why a last-sign state or the remote signer refused the latest vote, or nil
 	synced  fs.FileInfo     // the WAL's current file when syncWALDir last synced, or nil
+
+	retry      retryState
+	failure    *remoteError // of the latest request to a remote or external signer, or nil
+	firstAsked int64        // the height of this process's first such request, or 0
 }
 
 var _ types.PrivValidator = (*Signer)(nil)
 
 // New takes the key and last-sign state of CometBFT's file signer. Call ReadWAL and then Open before consensus starts.
 func New(file *privval.FilePV, o Options) *Signer {
-	return &Signer{Options: o, file: file, address: file.Key.Address, public: file.Key.PubKey}
+	return &Signer{Options: o, file: file, address: file.Key.Address, public: file.Key.PubKey, retry: retryState{wake: make(chan struct{}, 1)}}
 }
 
 // ReadWAL advances the last-sign state to the latest vote in the consensus WAL, whose current file is `head`.
@@ -231,14 +238,17 @@ func (s *Signer) listen() {
 // SignVote implements types.PrivValidator.
 func (s *Signer) SignVote(chainID string, vote *cmtproto.Vote) error {
 	s.listen()
+	s.requesting.Lock()
+	defer s.requesting.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.viewRound()
 	return s.castVote(chainID, vote)
 }
 
-// castVote signs a vote unless voting is paused. The caller must hold mu.
-func (s *Signer) castVote(chainID string, vote *cmtproto.Vote) error {
+// castVote signs a vote unless voting is paused, and schedules any retry. The caller must hold `requesting` and mu.
+func (s *Signer) castVote(chainID string, vote *cmtproto.Vote) (err error) {
+	defer func(asked cmtproto.Vote) { s.retry.note(asked, err) }(*vote)
 	at := VoteHRS(vote)
 	if err := s.checkMaySign(at); err != nil {
 		return err
@@ -259,6 +269,8 @@ func (s *Signer) castVote(chainID string, vote *cmtproto.Vote) error {
 // SignProposal implements types.PrivValidator.
 func (s *Signer) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
 	s.listen()
+	s.requesting.Lock()
+	defer s.requesting.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.checkMaySign(ProposalHRS(proposal)); err != nil {
@@ -280,7 +292,7 @@ func (s *Signer) checkMaySign(at HRS) error {
 	}
 	// Even a repeated vote must record the height for Resume, because a halted chain may request no other vote.
 	err := s.checkHold(at.Height)
-	if errors.Is(err, ErrPaused) && at == RecordHRS(&s.file.LastSignState) {
+	if errors.Is(err, ErrPaused) && s.external == nil && at == RecordHRS(&s.file.LastSignState) {
 		return nil // signOnce returns the stored signature or refuses
 	}
 	return err

@@ -1,11 +1,11 @@
 package signer
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
 )
 
 // A remote or external signer can have signed a precommit that this node has not seen: for another node, or before this
@@ -14,7 +14,7 @@ import (
 // signature. If the signer signs it, the key has no other precommit in that round or a later one.
 
 // unseenReason is the reason of the pause after a refused probe. A signer can also refuse because of a temporary fault,
-// so the node repeats the probe at each request, and the pause ends with the height at the latest.
+// so the node repeats the probe at each request and retry, and the pause ends with the height at the latest.
 const unseenReason = "its signer refuses to vote in an earlier round, so it may have signed a precommit that this node has no record of"
 
 // provisional reports whether a probe can end the pause. The pause may be nil.
@@ -39,11 +39,11 @@ func (s *Signer) nextProbe(height int64, last HRS) Request {
 	return probe
 }
 
-// probe has the signer sign each precommit that request r skips after the signature `last`, unless the operators have
-// resumed voting. It omits no round, because another node could use the signer between any two requests. `sign` makes a
-// request, and reports whether an error is the signer's refusal. The caller must hold mu.
-func (s *Signer) probe(r Request, last HRS, sign func(*cmtproto.Vote) (refused bool, err error)) error {
-	if r.Height < s.lock.Request.Height || s.hold != nil && s.hold.Resumed >= r.Height {
+// probe has a remote or external signer sign each precommit that request r skips, unless the operators have resumed
+// voting. It omits no round, because another node could use the signer between any two requests. The caller must hold mu.
+func (s *Signer) probe(r Request) error {
+	last := s.lastSigned()
+	if s.remoteKey() == nil || r.Height < s.lock.Request.Height || s.hold != nil && s.hold.Resumed >= r.Height {
 		return nil
 	}
 	for p := s.nextProbe(r.Height, last); p.Round < r.Round; p = s.nextProbe(r.Height, p.HRS) {
@@ -55,19 +55,17 @@ func (s *Signer) probe(r Request, last HRS, sign func(*cmtproto.Vote) (refused b
 		if err != nil {
 			return err
 		}
-		refused, err := sign(&cmtproto.Vote{
+		vote := &cmtproto.Vote{
 			Type: cmtproto.PrecommitType, Height: p.Height, Round: p.Round, BlockID: p.BlockID.ToProto(),
 			Timestamp: p.Time, ValidatorAddress: s.public.Address(),
-		})
-		if refused {
+		}
+		err = s.askRemote(func(key types.PrivValidator) error { return key.SignVote(s.ChainID, vote) })
+		if mayBeRefusal(err) {
 			return s.pauseForRefusal(r.Height, err)
 		}
 		if err != nil {
 			return err
 		}
-	}
-	if s.hold.provisional() && r.Round > s.lock.Request.Round {
-		return s.release(r.Height)
 	}
 	return nil
 }
@@ -81,15 +79,4 @@ func (s *Signer) pauseForRefusal(height int64, refusal error) error {
 		s.waitsAt(height)
 	}
 	return fmt.Errorf("%w: %w", ErrPaused, refusal)
-}
-
-// probeRemote calls probe for Options.Remote, if there is one. The caller must hold mu.
-func (s *Signer) probeRemote(r Request, last HRS) error {
-	if s.Remote == nil {
-		return nil
-	}
-	return s.probe(r, last, func(vote *cmtproto.Vote) (bool, error) {
-		err := s.Remote.SignVote(s.ChainID, vote)
-		return err != nil && !errors.Is(err, ErrUnreachable), err
-	})
 }

@@ -173,7 +173,7 @@ func (s *Signer) release(height int64) error {
 }
 
 // Stale reports whether the validator may have cast votes that it has no record of, and the operators have not
-// overridden the pause. It never waits for the disk or a remote signer, but repeats its previous result instead.
+// overridden the pause. It never waits for the disk, but repeats its previous result instead.
 func (s *Signer) Stale() bool {
 	if s.mu.TryLock() {
 		s.stale.Store(s.isStale())

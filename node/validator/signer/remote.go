@@ -1,0 +1,136 @@
+package signer
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cometbft/cometbft/types"
+)
+
+// This file makes the requests to a signer in another process: Options.Remote, or the client that External wraps. A request
+// that fails may still have been signed, whatever the error says. The node can therefore repeat it, but never replace it.
+
+var (
+	// ErrUnreachable means that the remote signer is disconnected or not responding. Options.Remote returns it.
+	ErrUnreachable = errors.New("the remote signer is unreachable")
+	// ErrDisconnected is an ErrUnreachable that may be a refusal, because tmkms disconnects if a request is outdated.
+	ErrDisconnected = fmt.Errorf("%w: it closed the connection during the request", ErrUnreachable)
+)
+
+// RemoteProblem begins the part of a node's status that reports a disconnected or failing signer.
+const RemoteProblem = "this validator cannot vote: its remote signer "
+
+// remoteError is a failure of the signer or its connection, as opposed to a refusal by this package.
+type remoteError struct {
+	error
+	at HRS
+}
+
+func (e *remoteError) Unwrap() error { return e.error }
+
+// mayBeRefusal reports whether the signer's last-sign state may have caused an error.
+func mayBeRefusal(err error) bool {
+	_, remote := errors.AsType[*remoteError](err)
+	return remote && (!errors.Is(err, ErrUnreachable) || errors.Is(err, ErrDisconnected))
+}
+
+// remoteKey returns the client of the signer, or nil if the key is local.
+func (s *Signer) remoteKey() types.PrivValidator {
+	if s.external != nil {
+		return s.external
+	}
+	return s.Remote
+}
+
+// lastSigned returns the latest signature that this node has received, other than a probe. The caller must hold mu.
+func (s *Signer) lastSigned() HRS {
+	if s.external != nil {
+		return s.latest
+	}
+	return RecordHRS(&s.file.LastSignState)
+}
+
+// checkRepeat refuses a second value at the step of the latest request. The record lacks the value of a proposal, so a
+// proposal is never requested twice. The caller must hold mu.
+func (s *Signer) checkRepeat(r Request) error {
+	if first := s.lock.Request; s.remoteKey() != nil && r.HRS == first.HRS && (r.Step == StepProposal || !r.BlockID.Equals(first.BlockID)) {
+		return fmt.Errorf("the remote signer may have already signed a different %s", r.HRS)
+	}
+	return nil
+}
+
+// askRemote sends the lock record's request to the signer. The caller must hold `requesting` and mu. The request can take
+// seconds, so mu is released meanwhile, and the signature is discarded if a pause has begun.
+func (s *Signer) askRemote(send func(types.PrivValidator) error) error {
+	at, last, key := s.lock.Request.HRS, s.lastSigned(), s.remoteKey()
+	s.firstAsked = cmp.Or(s.firstAsked, at.Height)
+	if !s.lock.saved && s.replayMayDiffer() {
+		if err := s.saveRequest(); err != nil {
+			return err
+		}
+	}
+	s.mu.Unlock()
+	failure := send(key)
+	s.mu.Lock()
+	switch {
+	case s.fatal != nil:
+		return s.fatal
+	case s.retry.running && s.retry.stopped, s.lastSigned() != last:
+		return ErrPaused
+	}
+	if err := s.checkHold(at.Height); err != nil {
+		return err
+	}
+	if failure != nil {
+		s.failure = &remoteError{failure, at}
+		if err := s.saveRequest(); err != nil {
+			return err
+		}
+		return s.failure
+	}
+	if s.failure = nil; s.hold.provisional() {
+		return s.release(at.Height) // no request can pass a refused probe
+	}
+	return nil
+}
+
+// saveRequest makes sure that a restarted node knows the latest request. The caller must hold mu.
+func (s *Signer) saveRequest() error {
+	if s.lock.saved || s.lock.counted == nil { // in the second case, the node found the request at its start
+		return nil
+	}
+	return s.saveLock()
+}
+
+// replayMayDiffer reports whether the WAL might lead to another vote than the latest request, which is in round 0, after a
+// crash during that request. The WAL can be incomplete at the height of a start, or once the round is slow. It also omits
+// peers' claims of a majority, without which a faulty validator's second vote does not count. The caller must hold mu.
+func (s *Signer) replayMayDiffer() bool {
+	l := &s.lock
+	if l.counted == nil || l.Request.Height == s.firstAsked || time.Since(l.since) >= slowRound {
+		return true
+	}
+	return l.Request.Step == StepPrecommit && (mayHaveClaims(l.counted.Prevotes(0)) || mayHaveClaims(l.counted.Precommits(0)))
+}
+
+// mayHaveClaims reports whether a peer may have claimed a majority in a set. Only the set's JSON form shows the claims.
+func mayHaveClaims(set *types.VoteSet) bool {
+	var form struct {
+		Claims map[string]json.RawMessage `json:"peer_maj_23s"`
+	}
+	encoded, err := set.MarshalJSON()
+	return err != nil || json.Unmarshal(encoded, &form) != nil || len(form.Claims) > 0
+}
+
+// Failing returns the signer's error if the latest request has failed, and was for the latest block or the next one.
+func (s *Signer) Failing() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failure == nil || s.failure.at.Height < s.chain.Height() {
+		return nil
+	}
+	return s.failure
+}
