@@ -69,9 +69,12 @@ func TestConsensusStaysSafeAndLiveUnderSimulatedFaults(t *testing.T) {
 				t.Errorf("the episodes had no %s", name)
 			}
 		}
+		if remote := s.counts[report.RemoteEpisodes]; len(s.failed) == 0 && 3*remote < s.finished {
+			t.Errorf("only %d episodes had remote signers, want a third", remote)
+		}
 	}
-	t.Logf("%d episodes simulated, %d failed, %d signatures checked, %.3f s of CPU time per episode",
-		s.finished, len(s.failed), s.counts["signatures checked"], s.cpu.Seconds()/float64(s.finished))
+	t.Logf("%d episodes simulated, %d with remote signers, %d failed, %d signatures checked, %.3f s of CPU time per episode",
+		s.finished, s.counts[report.RemoteEpisodes], len(s.failed), s.counts["signatures checked"], s.cpu.Seconds()/float64(s.finished))
 }
 
 func TestInjectedConsensusBugsAreNoticed(t *testing.T) {

@@ -37,6 +37,9 @@ func Failf(kind Kind, format string, args ...any) *Failure {
 
 func (f *Failure) String() string { return string(f.Kind) + ": " + f.Reason }
 
+// RemoteEpisodes is the key in Report.Counts for the episodes in which the honest validators use remote signers.
+const RemoteEpisodes = "episodes with remote signers"
+
 // Report is the result of one network.
 type Report struct {
 	Episodes int            // including the episode that failed

@@ -29,6 +29,7 @@ const (
 func (w *world) heal() {
 	w.log.note("", "HEALING")
 	w.adversary = nil
+	w.setSignerFaults(0)
 	for _, m := range w.faulty {
 		m.stayDown = w.chance(70) // otherwise it stays connected
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/test/simulation/report"
 )
 
@@ -34,6 +35,7 @@ type member struct {
 	admin  *crypto.PrivateKey
 	config config.Config
 	home   nodehome.Dir
+	remote *remoteSigner // nil if the node has the key
 
 	process  *process           // nil while the node is down
 	stayDown bool               // otherwise a stopped node starts at the next tick
@@ -53,6 +55,7 @@ type process struct {
 	// attach sets these fields.
 	engine       *comet.Engine
 	paused       func() string
+	signer       *signer.Signer
 	key          types.PrivValidator
 	reactors     map[byte]p2p.Reactor
 	messageTypes map[byte]proto.Message
@@ -81,6 +84,9 @@ func (w *world) start(m *member) {
 	p.node, err = node.New(m.config, string(m.home), node.Options{Logger: p.logger()})
 	w.require(m, "open", err)
 	p.attach()
+	if m.remote != nil {
+		p.signer.Remote = remoteClient{m.remote, p}
+	}
 	if m.honest {
 		p.engine.Consensus.SetPrivValidator(checkedSigner{p})
 	} else { // a twin signs whatever its consensus asks for
@@ -176,7 +182,7 @@ func (w *world) observe(m *member) {
 	}
 	p.nextReview = time.Now().Add(time.Second / 2)
 	// No honest validator loses a file other than old parts of its WAL, so none has a reason to pause.
-	if reason := p.paused(); reason != "" {
+	if reason := p.paused(); reason != "" && !p.excusesPause() {
 		w.log.fail(report.Failf(report.Pause, "%s: %s", m.name, reason))
 	}
 	if w.tinyWAL {

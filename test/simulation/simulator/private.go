@@ -24,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/validator"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // This file holds all access to the internals of Go's runtime, CometBFT and the node. None of their code is patched.
@@ -70,6 +71,7 @@ func fieldAs[T any](owner any, path ...string) T { return field(owner, path...).
 func (p *process) attach() {
 	p.engine = fieldAs[*comet.Engine](p.node, "engine")
 	p.paused = fieldAs[*validator.Validator](p.node, "validator").Paused
+	p.signer = fieldAs[*signer.Signer](p.node, "validator", "signer")
 	p.key = fieldAs[types.PrivValidator](p.engine.Consensus, "privValidator")
 
 	sw := p.engine.Switch()

@@ -16,6 +16,7 @@ import (
 // selectiveProposer makes a faulty proposer give its block to only some validators, in a full mesh or a random connected
 // graph. No message between honest nodes is withheld, so the others must get the block in time.
 func (w *world) selectiveProposer() {
+	w.setSignerFaults(0)
 	topology := "a full mesh"
 	if w.chance(40) {
 		topology = "a random graph"

@@ -33,6 +33,7 @@ var scenarios = []scenario{
 	{"cited-majority", 5, (*world).citedMajority},
 	{"skipped-majority", 6, (*world).skippedMajority},
 	{"rival-locks", 6, (*world).rivalLocks},
+	{"rival-proposals", 3, (*world).rivalProposals},
 	{"hidden-decision", 8, (*world).hiddenDecision},
 	{"selective-proposer", 4, (*world).selectiveProposer},
 }

@@ -90,6 +90,9 @@ func (s checkedSigner) record(m checker.Message, err error) error {
 		if m.Step == checker.Proposal {
 			s.proposals.Add(1)
 		}
+	case errors.Is(err, errRemote): // remoteClient has checked the request
+	case errors.Is(err, signer.ErrSecondBlock):
+		s.log.count(m.Step.String() + "s for a second block replaced by nil")
 	case errors.Is(err, signer.ErrPaused):
 		s.log.fail(report.Failf(report.Pause, "%s was not signed: %v", m, err))
 	case s.replaying() || m.Step == checker.Proposal: // a restarted proposer may have built another block

@@ -31,11 +31,13 @@ type profile struct {
 	defaultTimeouts bool // otherwise they are shorter, which saves polling
 	punishes        bool // evidence removes a faulty member's power until the next episode
 	hourOutage      bool // the last episode is an outage of an hour
+	remoteSigners   bool // the honest members' keys are in remote signers
 }
 
 // profileOf spreads the expensive profiles evenly over consecutive seeds.
 func profileOf(seed uint64) profile {
 	p := profile{honest: 3, faulty: 1, defaultTimeouts: seed%20 == 3, hourOutage: seed%40 == 3, punishes: seed%20 == 4}
+	p.remoteSigners = seed%7%2 == 1
 	if seed%25 == 2 {
 		p.honest, p.faulty = 5, 2
 	}
@@ -91,6 +93,7 @@ type world struct {
 // run does not return.
 func run(o options, log *journal) {
 	w := newWorld(o, log)
+	w.addRemoteSigners()
 	w.heal()
 	for episode := 1; episode <= o.episodes; episode++ {
 		s := w.chooseScenario(o.scenario)
@@ -109,6 +112,7 @@ func run(o options, log *journal) {
 		}
 		w.tinyWAL = w.chance(25)
 		w.submitWorkload()
+		w.disturbSigners()
 		s.run(w)
 		w.heal()
 	}
