@@ -1,0 +1,88 @@
+//go:build long
+
+package network
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	cometlog "github.com/cometbft/cometbft/libs/log"
+	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+)
+
+// electingSigner returns errors on demand, as Horcrux does while it elects a leader.
+type electingSigner struct {
+	*privval.FilePV
+	electing atomic.Bool
+	failures atomic.Int64
+}
+
+func (s *electingSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
+	if s.electing.Load() {
+		s.failures.Add(1)
+		return errors.New("no leader")
+	}
+	return s.FilePV.SignVote(chainID, vote)
+}
+
+// useElectingSigner moves the key of the stopped validator 0 to a signer.
+func (s *installation) useElectingSigner(setting string) *electingSigner {
+	home, address := s.Home(0), devnettest.FreeAddress(s.t)
+	c, err := config.Load(home.ConfigFile())
+	s.check(err)
+	key, err := nodehome.ReadValidatorKey(home)
+	s.check(err)
+	if setting == "signer.listen" {
+		c.Signer = config.Signer{Listen: address, Key: fmt.Sprintf("0x%x", key.PubKey.Bytes())}
+		s.check(os.Remove(home.ValidatorKeyFile()))
+	} else {
+		c.Comet = map[string]any{setting: "tcp://" + address}
+	}
+	s.check(config.Write(home.ConfigFile(), c))
+	const redial = 100 * time.Millisecond
+	endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, stallTimeout, ed25519.GenPrivKey()),
+		privval.SignerDialerEndpointRetryWaitInterval(redial), privval.SignerDialerEndpointConnRetries(int(stallTimeout/redial)))
+	signer := &electingSigner{FilePV: privval.NewFilePV(key.PrivKey, "", filepath.Join(s.t.TempDir(), "state"))}
+	server := privval.NewSignerServer(endpoint, s.Ledger.ID, signer)
+	s.check(server.Start())
+	s.t.Cleanup(func() { _ = server.Stop() })
+	return signer
+}
+
+func TestFailingSignerIsReportedAndTheChainResumesWithoutARestart(t *testing.T) {
+	t.Parallel()
+	for _, setting := range []string{"signer.listen", "priv_validator_laddr"} {
+		t.Run(setting, func(t *testing.T) {
+			s := &installation{Network: New(t, 1, Options{Config: slowBlocks})}
+			signer, home := s.useElectingSigner(setting), string(s.Home(0))
+			s.StartAll()
+			s.WaitHeight(0, 2)
+			signer.electing.Store(true)
+			s.Until("the node retries", func() error {
+				if n := signer.failures.Load(); n < 3 {
+					return fmt.Errorf("it has made %d requests", n)
+				}
+				return nil
+			})
+			s.tallyWith(nil, 0, "cannot vote: its remote signer is", "status", "--home", home)
+			report, _ := s.tallyWith(nil, 10, "once the signer works", "doctor", "--home", home, "--json")
+			t.Log(report)
+			halted := s.Height()
+			signer.electing.Store(false)
+			s.WaitHeight(0, halted+2)
+			s.tally(0, "health", "--home", home, "--voting")
+			s.Kill(0)
+		})
+	}
+}
