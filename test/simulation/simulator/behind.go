@@ -46,6 +46,7 @@ func (w *world) farBehind() {
 	byPower := slices.SortedFunc(slices.Values(w.honest), func(a, b *member) int { return cmp.Compare(powerOf(a), powerOf(b)) })
 	m, strongest := byPower[0], byPower[len(byPower)-1]
 	w.attack(func(*round, *member) view { return view{proposal: fresh, prevotes: complete, precommits: complete} })
+	w.setSignerFaults(0)
 	m.side = 1
 	for range 4 + w.IntN(3) {
 		w.commitChange(strongest, uint64(powerOf(strongest))+ledger.MinFoundingPower/10)
