@@ -98,6 +98,12 @@ func (n *node) call(ctx context.Context, result any, method string, args ...any)
 		e.unsent = true
 		return e
 	}
+	if b, ok := result.(*batch); ok {
+		if err := b.send(ctx, conn, method); err != nil {
+			return cmp.Or(refusedKey(n.url, n.key != "", err), asError(ctx, n.url, err))
+		}
+		return nil
+	}
 	var raw json.RawMessage
 	if err := conn.CallContext(ctx, &raw, method, args...); err != nil {
 		return cmp.Or(refusedKey(n.url, n.key != "", err), asError(ctx, n.url, err))
