@@ -14,9 +14,10 @@ import (
 
 // Limits on reading ahead.
 const (
-	prefetchBlocks = 64
+	prefetchBlocks = 512
 	prefetchBytes  = 8 << 20 // total stored size of buffered blocks; a larger block is buffered alone
 	inFlightBytes  = 1 << 20 // estimated total size of concurrent requests
+	eventBytes     = 256     // counted for each block-level event, which the stored size omits
 )
 
 // prefetcher fetches blocks in order, before the index needs them.
@@ -76,16 +77,17 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 			}
 			continue
 		}
-		// After a large block, the index needs to know whether it is behind.
-		if uint64(next)%256 == 255 || uint64(next) >= head.Load() && work(b) >= busyWork {
-			if err := refreshHead(ctx, src, head); err != nil {
+		// Blocks beyond the known head are requested one at a time, so the head must not stay outdated. After a large
+		// block, the index needs to know whether it is behind.
+		if known := ledger.Height(head.Load()); next%256 == 255 || next > known || next == known && work(b) >= busyWork {
+			if err := requests.refreshHead(ctx, head); err != nil {
 				return err
 			}
 		}
 		if uint64(next) > head.Load() {
 			head.Store(uint64(next))
 		}
-		got := &fetched{b, min(int64(b.SizeBytes)+1, prefetchBytes)}
+		got := &fetched{b, min(int64(b.SizeBytes)+eventBytes*int64(len(b.Events))+1, prefetchBytes)}
 		width.received(got.weight)
 		if err := f.memory.Acquire(ctx, got.weight); err != nil {
 			return err
@@ -184,6 +186,18 @@ func (a *blockRequests) first() (b *explorer.Block, alone bool, err error) {
 	a.inFlight = a.inFlight[1:]
 	<-q.ended
 	return q.block, alone, q.err
+}
+
+// blockRequests.refreshHead is like refreshHead. The in-flight requests may use up the source's rate limit, so after a failure
+// it waits for them and tries again.
+func (a *blockRequests) refreshHead(ctx context.Context, head *atomic.Uint64) error {
+	if err := refreshHead(ctx, a.src, head); err == nil || len(a.inFlight) == 0 {
+		return err
+	}
+	for _, q := range a.inFlight {
+		<-q.ended
+	}
+	return refreshHead(ctx, a.src, head)
 }
 
 // reset cancels all in-flight requests, waits for them, and restarts from height `next`.

@@ -31,7 +31,8 @@ var ErrBoundKey = errors.New("the explorer needs the whole ledger, but its API k
 
 // Source implements explorer.Source.
 type Source struct {
-	nodes *client.Client
+	nodes  *client.Client
+	blocks *client.BlockReader[wire.BlockContents]
 
 	mu       sync.Mutex
 	head     ledger.Height // the highest height that any node has reported; guarded by mu
@@ -39,7 +40,9 @@ type Source struct {
 }
 
 // New returns a source that reads from nodes. The caller must close nodes.
-func New(nodes *client.Client) *Source { return &Source{nodes: nodes, advanced: make(chan struct{})} }
+func New(nodes *client.Client) *Source {
+	return &Source{nodes: nodes, blocks: nodes.ContentsReader(), advanced: make(chan struct{})}
+}
 
 // Network implements explorer.Source.
 func (s *Source) Network() *ledger.Network { return s.nodes.Network() }
@@ -140,7 +143,7 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 			return b, err
 		}
 	}
-	contents, err := s.nodes.ContentsOfAny(ctx, height)
+	contents, err := s.blocks.Read(ctx, height, head)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
 		return nil, fmt.Errorf("%w: %w", explorer.ErrPruned, err)
 	}

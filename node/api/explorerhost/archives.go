@@ -25,7 +25,8 @@ const recentBlocks = 16
 // ArchiveSource reads blocks from a node, and gets the blocks that the node has pruned by replaying archives.
 type ArchiveSource struct {
 	explorer.Source
-	dirs []string
+	dirs   []string
+	pruned prunedRange
 
 	lock   chan struct{}       // a cancellable mutex that guards the fields below
 	replay *replay.Archives    // nil unless a replay is in progress
@@ -41,8 +42,11 @@ func WithArchives(node explorer.Source, dirs ...string) *ArchiveSource {
 // Block implements explorer.Source. The first request for an archived block is slow, because it replays
 // all earlier blocks.
 func (s *ArchiveSource) Block(ctx context.Context, height ledger.Height) (*explorer.Block, error) {
-	b, err := s.Source.Block(ctx, height)
-	if !errors.Is(err, explorer.ErrPruned) || len(s.dirs) == 0 {
+	if len(s.dirs) == 0 {
+		return s.Source.Block(ctx, height)
+	}
+	b, err := s.pruned.block(ctx, s.Source, height)
+	if !errors.Is(err, explorer.ErrPruned) {
 		s.passed(height)
 		return b, err
 	}
@@ -69,6 +73,7 @@ func (s *ArchiveSource) Block(ctx context.Context, height ledger.Height) (*explo
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil:
+		s.pruned.forget()
 		return nil, archiveError(err)
 	}
 	return s.recent[height-s.recent[0].Height], nil
@@ -104,6 +109,7 @@ func (s *ArchiveSource) end() {
 	if s.replay != nil {
 		s.replay.Close()
 	}
+	s.pruned.forget()
 	s.replay = nil
 	s.voters = nil
 	s.recent = nil
