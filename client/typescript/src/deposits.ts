@@ -207,7 +207,7 @@ class Follower {
         checked = true;
       }
       const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
-      if (isNew && receipt) await this.#holds.complete(receipt, deposits);
+      if (isNew && receipt) await this.#holds.complete(receipt, deposits, () => socket.buffered(/"hold(Created|Captured)"/));
       const isDue = deposits.length > 0 || performance.now() - this.#reportedAt >= progressIntervalMs;
       if (isNew && receipt) this.position = { ...cursor, hash: shortHash(receipt.blockHash) };
       else if (isNew && isDue) this.position = { ...cursor, hash: await hashAt(socket, cursor.height) };

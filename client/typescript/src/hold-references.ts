@@ -4,9 +4,10 @@ import { asNodeError, type Nodes, readRounds, retryAfterMs } from "./nodes.js";
 import type { Receipt } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
 import { type Endpoint, isNotOffered, type Method, type Params, type Result } from "./transport.js";
-import { Backoff } from "./waiting.js";
+import { Backoff, settleAll } from "./waiting.js";
 
 const maxCached = 65_536; // many times the number of holds in one transaction
+const maxLookups = 16; // at once
 const maxOutageMs = 60_000; // how long deposits wait for a node, if another has pruned the hold's creation
 const outageMemoryMs = 600_000; // failures that are further apart belong to separate outages
 
@@ -15,6 +16,7 @@ type Place = Pick<Receipt, "height" | "index">;
 interface Capture extends Place {
   hold: string;
   to: string;
+  signal?: AbortSignal; // ends the lookup
 }
 
 /** A hold's reference, or the reason why a node can never return it. */
@@ -25,11 +27,13 @@ export class HoldReferences {
   // receipt with many holds is downloaded once.
   readonly #known = new Map<string, string | Place>();
   // These last until a receipt is complete, so that a retry continues the work and the next receipt asks again.
-  readonly #missing = new Set<string>();
+  readonly #missing = new Map<string, Place>(); // the receipt for which each hold was not found
   readonly #notOffered = new Set<string>();
   readonly #abandoned = new Set<string>(); // the URLs of failed nodes that no longer withhold a deposit
   readonly #failedOnce = new Set<string>(); // the URLs of nodes that have failed since their last answer
   readonly #outages = new Map<string, { first: number; last: number }>(); // the times of each node's failures, by its URL
+  #width = 1; // how many lookups may run at once
+  #redundant = 0; // how many of those downloaded a receipt that another had already found
 
   constructor(
     private readonly nodes: Nodes,
@@ -39,21 +43,67 @@ export class HoldReferences {
 
   /**
    * Sets `holdReference` in a receipt's deposits. It stays undefined only if the nodes that answer have pruned the hold's
-   * creation, or do not offer the methods. Any other failure is a NodeError.
+   * creation, or do not offer the methods. Any other failure is a NodeError. `upcoming` returns later receipts, whose holds
+   * may be looked up at the same time.
    */
-  async complete(receipt: Receipt, deposits: { hold?: string; to: string; holdReference?: string }[]): Promise<void> {
+  async complete(
+    receipt: Receipt,
+    deposits: { hold?: string; to: string; holdReference?: string }[],
+    upcoming: () => Iterable<Receipt> = () => [],
+  ): Promise<void> {
     this.#abandoned.clear(); // a retry may need those nodes
     const place = { height: receipt.height, index: receipt.index };
     this.#learn(receipt.events, place);
     for (const deposit of deposits) {
       const { hold, to } = deposit;
       if (!hold) continue;
-      deposit.holdReference = this.#missing.has(hold) ? undefined : await this.#find({ ...place, hold, to });
-      if (deposit.holdReference === undefined) this.#missing.add(hold);
+      if (this.#needsLookup(hold)) await this.#findSeveral(this.#captures(receipt, upcoming));
+      deposit.holdReference = this.#missing.has(hold) ? undefined : await this.#find({ ...place, hold, to, signal: this.signal });
+      if (deposit.holdReference === undefined) this.#missing.set(hold, place);
       else this.#known.set(hold, deposit.holdReference);
     }
-    this.#missing.clear();
+    for (const [hold, at] of this.#missing) if (!isBefore(place, at)) this.#missing.delete(hold);
     this.#notOffered.clear();
+  }
+
+  #needsLookup(hold: string): boolean {
+    return typeof this.#known.get(hold) !== "string" && !this.#missing.has(hold);
+  }
+
+  // captures yields the captures that need a lookup, in order.
+  *#captures(current: Receipt, upcoming: () => Iterable<Receipt>): Generator<Capture, void> {
+    for (const receipts of [[current], upcoming()]) {
+      for (const { height, index, events } of receipts) {
+        this.#learn(events, { height, index });
+        for (const event of events) {
+          if (event.type !== "holdCaptured" || !this.accounts.has(event.to) || !this.#needsLookup(event.hold)) continue;
+          yield { height, index, hold: event.hold, to: event.to };
+        }
+      }
+    }
+  }
+
+  // findSeveral looks up the next holds concurrently, and records only certain answers. A lookup that fails is repeated alone
+  // in its turn, so it cannot withhold an earlier deposit. The width shrinks to the number of lookups that were useful.
+  async #findSeveral(captures: Iterable<Capture>): Promise<void> {
+    const width = this.#width;
+    this.#width = Math.min(Math.ceil(1.5 * width), maxLookups);
+    if (width === 1 || this.#abandoned.size > 0) return;
+    const group = new Map<string, Capture>();
+    for (const capture of captures) {
+      if (!group.has(capture.hold)) group.set(capture.hold, capture);
+      if (group.size === width) break;
+    }
+    if (group.size < 2) return;
+    this.#redundant = 0;
+    const results = await settleAll([...group.values()], this.signal, async (capture, signal) => {
+      const reference = await this.#find({ ...capture, signal }, true);
+      if (reference === undefined) this.#missing.set(capture.hold, capture);
+      else this.#known.set(capture.hold, reference);
+    });
+    this.signal?.throwIfAborted();
+    const useful = results.filter(({ status }) => status === "fulfilled").length - this.#redundant;
+    if (useful < group.size) this.#width = Math.max(useful, 1);
   }
 
   #learn(events: Receipt["events"], place?: Place): void {
@@ -68,13 +118,13 @@ export class HoldReferences {
     }
   }
 
-  async #find(capture: Capture): Promise<string | undefined> {
+  async #find(capture: Capture, isEarly = false): Promise<string | undefined> {
     const known = this.#known.get(capture.hold);
     if (typeof known === "string") return known;
     for (let round = 1, backoff = new Backoff(); ; round++) {
       const errors: NodeError[] = [];
       const answers: Answer[] = [];
-      for await (const endpoint of this.nodes.readers(errors, this.signal, this.#abandoned)) {
+      for await (const endpoint of this.nodes.readers(errors, capture.signal, this.#abandoned)) {
         const answer = await this.#findOn(endpoint, capture).catch(asNodeError);
         if (answer instanceof NodeError) {
           errors.push(answer);
@@ -85,7 +135,11 @@ export class HoldReferences {
         if (typeof answer !== "string") return answer.reference;
         answers.push(answer);
       }
-      this.signal?.throwIfAborted();
+      capture.signal?.throwIfAborted();
+      if (errors.length > 0) {
+        if (isEarly) throw errors[0];
+        this.#width = 1;
+      }
       const obstacles = errors.filter((error) => this.#isObstacle(error, answers));
       const obstacle = obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
       if (!obstacle) {
@@ -94,7 +148,7 @@ export class HoldReferences {
         return undefined;
       }
       if (!obstacle.temporary || round === readRounds) throw obstacle;
-      await backoff.pause(this.signal, retryAfterMs(errors));
+      await backoff.pause(capture.signal, retryAfterMs(errors));
     }
   }
 
@@ -113,15 +167,15 @@ export class HoldReferences {
   }
 
   async #findOn(endpoint: Endpoint, capture: Capture): Promise<Answer> {
-    let { height } = await this.nodes.recentStatus(endpoint, this.signal);
-    if (height < capture.height) ({ height } = await this.nodes.status(endpoint, this.signal));
-    const open = await this.#callIfOffered(endpoint, "ledger_getHold", [capture.hold]);
+    let { height } = await this.nodes.recentStatus(endpoint, capture.signal);
+    if (height < capture.height) ({ height } = await this.nodes.status(endpoint, capture.signal));
+    const open = await this.#callIfOffered(endpoint, "ledger_getHold", [capture.hold], capture.signal);
     if (open) return open;
     const answer = await this.#search(endpoint, capture).catch(async (error): Promise<Answer> => {
       const { code, rpcCode } = asNodeError(error);
       if (code === "unknownHeight") throw lagging(endpoint, capture);
       // A bound API key gets notPermitted for a hold that the node does not know, but also if the key has lost the account.
-      if (code === "notPermitted") await endpoint.call("ledger_getAuthority", [capture.to], this.signal);
+      if (code === "notPermitted") await endpoint.call("ledger_getAuthority", [capture.to], capture.signal);
       else if (rpcCode !== rpcCodes.notFound) throw error;
       return "pruned";
     });
@@ -135,8 +189,9 @@ export class HoldReferences {
     // This is the cursor of a page that ends with that transaction.
     for (let cursor: string | null = `${height}.${index + 1}`; cursor !== null; ) {
       const params: Params<"ledger_getHistory"> = [capture.hold, { cursor }];
-      const page = await this.#callIfOffered(endpoint, "ledger_getHistory", params);
+      const page = await this.#callIfOffered(endpoint, "ledger_getHistory", params, capture.signal);
       if (!page) return "notOffered";
+      if (!this.#needsLookup(capture.hold)) this.#redundant++;
       for (const { events, receipt } of page.items) {
         if (receipt) this.#learn(receipt.events, { height: receipt.height, index: receipt.index });
         else this.#learn(events);
@@ -150,16 +205,21 @@ export class HoldReferences {
   }
 
   // A gateway can answer alike during an outage, so a refusal counts only if it is repeated after another call has passed.
-  async #callIfOffered<M extends Method>(endpoint: Endpoint, method: M, params: Params<M>): Promise<Result<M> | undefined> {
+  async #callIfOffered<M extends Method>(
+    endpoint: Endpoint,
+    method: M,
+    params: Params<M>,
+    signal?: AbortSignal,
+  ): Promise<Result<M> | undefined> {
     const name = `${method} ${endpoint.url}`;
     for (let isRepeat = false; !this.#notOffered.has(name); isRepeat = true) {
       try {
-        return await endpoint.call(method, params, this.signal);
+        return await endpoint.call(method, params, signal);
       } catch (error) {
         if (!isNotOffered(asNodeError(error))) throw error;
       }
       if (isRepeat) this.#notOffered.add(name);
-      else await this.nodes.status(endpoint, this.signal);
+      else await this.nodes.status(endpoint, signal);
     }
     return undefined;
   }

@@ -1,7 +1,7 @@
 // One subscription to receipts, over one WebSocket.
 import { openWebSocket } from "#websocket";
 import { isObject } from "./json.js";
-import type { Cursor, Notice } from "./openrpc.js";
+import type { Cursor, Notice, Receipt } from "./openrpc.js";
 import type { Endpoint } from "./transport.js";
 
 const silenceLimitMs = 30_000; // a node with new blocks sends a notice at least every ten seconds
@@ -63,6 +63,19 @@ export class Socket {
         throw this.endpoint.invalidAnswer("a notice has no cursor");
       }
       yield notice;
+    }
+  }
+
+  /** Yields the receipts that `subscribe` has not yielded yet, if they have arrived and their JSON matches a pattern. */
+  *buffered(pattern: RegExp): Generator<Receipt, void> {
+    for (const text of this.#buffer) {
+      if (!pattern.test(text)) continue;
+      try {
+        const { receipt } = (this.endpoint.parse(text, "a WebSocket message").params as { result: Notice }).result;
+        if (receipt) yield receipt;
+      } catch {
+        return; // subscribe handles an invalid message in its turn
+      }
     }
   }
 

@@ -85,6 +85,25 @@ export async function alongside<T>(first: Promise<unknown>, second: Promise<T>):
   return second;
 }
 
+/** Runs a task for each item at once. Each gets its own signal, because Node.js warns if one has more than ten listeners. */
+export async function settleAll<T>(
+  items: T[],
+  parent: AbortSignal | undefined,
+  task: (item: T, signal: AbortSignal) => Promise<void>,
+): Promise<PromiseSettledResult<void>[]> {
+  parent?.throwIfAborted();
+  const runs = items.map((item) => ({ item, controller: new AbortController() }));
+  const abort = () => {
+    for (const { controller } of runs) controller.abort(parent?.reason);
+  };
+  parent?.addEventListener("abort", abort);
+  try {
+    return await Promise.allSettled(runs.map(({ item, controller }) => task(item, controller.signal)));
+  } finally {
+    parent?.removeEventListener("abort", abort);
+  }
+}
+
 /** Lets concurrent callers share the task that is running for a key. The task is aborted when its last caller has left. */
 export class SharedTasks {
   readonly #running = new Map<string, { result: Promise<unknown>; controller: AbortController; callers: number }>();

@@ -1,0 +1,103 @@
+// Catching up on captures whose holds were created before the cursor.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { connect } from "@tallystick/client";
+import { WebSocketServer } from "ws";
+import { network, serve, status, address as to } from "./fake-node.mjs";
+
+const holds = Array.from({ length: 100 }, (_, i) => `order ${i}`);
+const blockHash = `0x${"2".repeat(64)}`;
+const created = (...holds) => ({
+  items: [{ events: holds.map((hold) => ({ type: "holdCreated", hold, to, reference: hold })) }],
+  next: null,
+});
+const refuse = (code, name) => Promise.reject({ code, data: { name } });
+
+// serveCaptures sends the notices before it confirms the subscription, so that all have arrived when the client starts to read.
+async function serveCaptures(t, perReceipt) {
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 }).on("connection", (socket) => {
+    socket.on("message", (text) => {
+      const { id, method } = JSON.parse(text);
+      for (let index = 0; method === "ledger_subscribe" && index < holds.length; index += perReceipt) {
+        const events = holds.slice(index, index + perReceipt).map((hold) => ({ type: "holdCaptured", hold, to, amount: "1" }));
+        const result = { cursor: { height: 9, index }, receipt: { height: 9, index, blockHash, events } };
+        socket.send(JSON.stringify({ method: "ledger_subscription", params: { result } }));
+      }
+      socket.send(
+        JSON.stringify({
+          id,
+          result: { ledger_status: network, ledger_getBlock: { height: 9, hash: blockHash } }[method] ?? "0x1",
+        }),
+      );
+    });
+  });
+  await once(server, "listening");
+  t.after(() => server.close());
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+// catchUp reads every capture. The searches that are running in one turn of the event loop count as one round trip.
+async function catchUp(t, history, { perReceipt = 1, limit = holds.length } = {}) {
+  const seen = { references: [], trips: 0, searches: 0, widest: 0, refused: 0 };
+  let running = 0;
+  const node = {
+    ledger_status: () => ({ ...status, height: 9 }),
+    ledger_getBlock: () => null,
+    ledger_getHold: () => null,
+    async ledger_getHistory(hold) {
+      seen.searches++;
+      if (running === limit) {
+        seen.refused++;
+        return refuse(-32002, "busy");
+      }
+      if (running++ === 0) seen.trips++;
+      seen.widest = Math.max(seen.widest, running);
+      await new Promise(setImmediate);
+      running--;
+      return history(hold);
+    },
+  };
+  serve(t, { 127: node });
+  const client = await connect({ nodes: [await serveCaptures(t, perReceipt)], network });
+  try {
+    for await (const { deposits } of client.deposits({ accounts: [to], fromHeight: 9 })) {
+      if (seen.references.push(...deposits.map(({ holdReference }) => holdReference)) === holds.length) break;
+    }
+  } catch (error) {
+    seen.error = error.code;
+  }
+  return seen;
+}
+
+for (const perReceipt of [1, 50]) {
+  test(`captures share round trips and stay in order, with ${perReceipt} in each receipt`, async (t) => {
+    const { references, trips, searches, widest } = await catchUp(t, created, { perReceipt });
+    assert.deepEqual([references, searches, widest], [holds, holds.length, 16]);
+    assert.ok(trips <= 15, `${trips} round trips`);
+  });
+}
+
+test("captures of pruned holds share round trips", async (t) => {
+  const { references, trips } = await catchUp(t, () => refuse(-32001, "notKept"));
+  assert.deepEqual(references, Array(holds.length).fill(undefined));
+  assert.ok(trips <= 15, `${trips} round trips`);
+});
+
+test("holds that were created together are not searched for one by one", async (t) => {
+  const groupOf = (hold) => Math.floor(holds.indexOf(hold) / 10);
+  const { references, searches } = await catchUp(t, (hold) => created(...holds.filter((h) => groupOf(h) === groupOf(hold))));
+  assert.deepEqual(references, holds);
+  assert.ok(searches <= 15, `${searches} searches`);
+});
+
+test("a key's concurrency limit loses no reference", async (t) => {
+  const { references, refused } = await catchUp(t, created, { limit: 10 });
+  assert.deepEqual(references, holds);
+  assert.ok(refused > 0 && refused < holds.length, `${refused} refusals`);
+});
+
+test("a failed lookup withholds its own deposit, and no earlier one", async (t) => {
+  const { references, error } = await catchUp(t, (hold) => (hold === holds[40] ? refuse(-32000, "keyUnknown") : created(hold)));
+  assert.deepEqual([references, error], [holds.slice(0, 40), "keyUnknown"]);
+});
