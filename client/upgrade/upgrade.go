@@ -22,6 +22,12 @@ import (
 // sampleBlocks is the number of recent blocks over which the block interval is averaged.
 const sampleBlocks = 1000
 
+// The extremes of the time between blocks, with the default settings.
+const (
+	busyBlocksPerSecond = 35
+	idleInterval        = 10 * time.Second
+)
+
 // Chain is a node's view of the chain.
 type Chain struct {
 	Height    uint64
@@ -70,16 +76,32 @@ func (c Chain) CheckNotice(height uint64, notice, approval time.Duration) error 
 	if height >= lowest {
 		return nil
 	}
-	return fmt.Errorf("upgrade height %d is too soon: the chain is at height %d with a block every %s, so the minimum is %d: %s",
-		height, c.Height, c.Interval.Round(time.Millisecond), lowest, reason)
+	return fmt.Errorf("upgrade height %d is too soon: the chain is at height %d with a block every %s, so the minimum is %d: %s; %s",
+		height, c.Height, c.Interval.Round(time.Millisecond), lowest, reason, c.extremes(lowest))
+}
+
+// extremes says when a busy and an idle chain would reach a height. The range includes the chain's current rate.
+func (c Chain) extremes(height uint64) string {
+	busy, idle := min(c.Interval, time.Second/busyBlocksPerSecond), max(c.Interval, idleInterval)
+	return fmt.Sprintf("height %d could arrive in %s under load (a block every %s), or in %s if idle (every %s)",
+		height, c.timeUntil(height, busy), busy.Round(time.Millisecond), c.timeUntil(height, idle), idle.Round(time.Second))
+}
+
+// timeUntil describes the time that the chain needs to reach a height, with the given interval between blocks.
+func (c Chain) timeUntil(height uint64, interval time.Duration) string {
+	left := float64(height-min(c.Height, height)) * float64(interval)
+	if left > math.MaxInt64/2 { // too long for a Duration
+		return fmt.Sprintf("%.0f days", left/float64(24*time.Hour))
+	}
+	return clearsign.RoundDuration(time.Duration(left))
 }
 
 // Warning estimates when an upgrade takes effect, and warns if this binary or the node
 // does not support its version.
 func (c Chain) Warning(u *ledger.ScheduleUpgradeAction) string {
-	left := time.Duration(math.Min(float64(u.Height-min(c.Height, u.Height))*float64(c.Interval), math.MaxInt64/2))
 	text := fmt.Sprintf("upgrade     height %d will be reached in about %s at one block every %s, or sooner if blocks speed up\n",
-		u.Height, clearsign.RoundDuration(left), c.Interval.Round(time.Millisecond))
+		u.Height, c.timeUntil(u.Height, c.Interval), c.Interval.Round(time.Millisecond))
+	text += "            " + c.extremes(u.Height) + "\n"
 	var outdated []string
 	if !slices.Contains(ledger.Protocols(), u.Version) {
 		outdated = append(outdated, "this binary")

@@ -108,3 +108,21 @@ func TestUpgradeWarningSaysWhetherClientOrNodeLacksTheNewProtocol(t *testing.T) 
 		}
 	}
 }
+
+func TestArrivalOfAnUpgradeIsGivenForABusyAndAnIdleChain(t *testing.T) {
+	const day = 24 * time.Hour
+	for interval, want := range map[time.Duration]string{
+		10 * time.Second:      "in 33 minutes under load (a block every 29ms), or in 8 days if idle (every 10s)",
+		50 * time.Millisecond: "in 5 days under load (a block every 29ms), or in 1600 days if idle (every 10s)",
+		time.Millisecond:      "in 8 days under load (a block every 1ms), or in 80000 days if idle (every 10s)",
+		time.Minute:           "in 5 minutes under load (a block every 29ms), or in 8 days if idle (every 1m0s)",
+	} {
+		chain := Chain{Height: 1000, Interval: interval}
+		if got := chain.Warning(&ledger.ScheduleUpgradeAction{Height: 1000 + uint64(8*day/interval)}); !strings.Contains(got, want) {
+			t.Errorf("the warning lacks %q: %s", want, got)
+		}
+		if err := chain.CheckNotice(1010, day, 7*day); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error lacks %q: %v", want, err)
+		}
+	}
+}
