@@ -9,6 +9,7 @@ import (
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
@@ -20,20 +21,56 @@ import (
 // Remote is a Source that reads from running nodes.
 type Remote struct{ Nodes *client.Client }
 
-// remoteAhead is the number of concurrent block requests.
+// remoteAhead is the number of blocks that are read concurrently. Small blocks also arrive in batches.
 const remoteAhead = 8
 
 // remoteTries is the number of attempts, at least a second apart, if a node is unreachable or busy.
 const remoteTries = 30
 
+// Limits on the blocks that wait to be audited, so that the audit has work while the next batch is in transit.
+const (
+	queuedBlocks = 256
+	queuedBytes  = 4 << 20 // a larger block is queued alone
+)
+
 // Blocks implements Source.
 func (s Remote) Blocks(ctx context.Context, from, to ledger.Height, use func(*archive.Block) error) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	type queued struct {
+		block *archive.Block
+		bytes int64
+	}
+	queue, memory := make(chan queued, queuedBlocks), semaphore.NewWeighted(queuedBytes)
+	var readErr error // set before the queue is closed
+	go func() {
+		defer close(queue)
+		readErr = s.read(ctx, from, to, func(b *archive.Block) error {
+			bytes := int64(min(b.Size(), queuedBytes))
+			if err := memory.Acquire(ctx, bytes); err != nil {
+				return err
+			}
+			return send(ctx, queue, queued{b, bytes})
+		})
+	}()
+	for q := range queue {
+		if err := use(q.block); err != nil {
+			return err
+		}
+		memory.Release(q.bytes)
+	}
+	return readErr
+}
+
+// read reads blocks concurrently, and passes them to `use` in order.
+func (s Remote) read(ctx context.Context, from, to ledger.Height, use func(*archive.Block) error) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	type answer struct {
 		block *archive.Block
 		err   error
 	}
+	blocks := s.Nodes.SignedBlockReader()
 	answers := make(chan chan answer, remoteAhead)
 	go func() {
 		defer close(answers)
@@ -43,7 +80,7 @@ func (s Remote) Blocks(ctx context.Context, from, to ledger.Height, use func(*ar
 				return
 			}
 			go func() {
-				b, err := s.block(ctx, height)
+				b, err := remoteBlock(ctx, blocks, height, to)
 				one <- answer{b, err}
 			}()
 		}
@@ -60,8 +97,8 @@ func (s Remote) Blocks(ctx context.Context, from, to ledger.Height, use func(*ar
 	return ctx.Err()
 }
 
-func (s Remote) block(ctx context.Context, height ledger.Height) (*archive.Block, error) {
-	signed, err := s.Nodes.SignedBlock(ctx, height)
+func remoteBlock(ctx context.Context, blocks *client.BlockReader[wire.SignedBlock], height, last ledger.Height) (*archive.Block, error) {
+	signed, err := blocks.Read(ctx, height, last)
 	for tries := 1; err != nil && tries < remoteTries; tries++ {
 		e, is := errors.AsType[*client.Error](err)
 		if !is || !e.Temporary() {
@@ -70,7 +107,7 @@ func (s Remote) block(ctx context.Context, height ledger.Height) (*archive.Block
 		if !awake.Sleep(ctx, max(e.RetryAfter, time.Second)) {
 			return nil, ctx.Err()
 		}
-		signed, err = s.Nodes.SignedBlock(ctx, height)
+		signed, err = blocks.Read(ctx, height, last)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read block %d: %w", height, err)
