@@ -37,7 +37,7 @@ func TestConfigComparisonReportsWhichChangesNeedARestart(t *testing.T) {
 	after.RPC.MaxBatch = 7
 	after.RPC.Rate = 5
 	after.Log.Level = "debug"
-	after.P2P.Peers = []string{strings.Repeat("a", 40) + "@a.example:1"}
+	after.P2P.ReplacedNodes = []string{strings.Repeat("a", 40) + "=" + strings.Repeat("b", 40)}
 	after.Comet = map[string]any{"p2p": map[string]any{"send_rate": int64(1)}}
 	var live, restart []string
 	for _, c := range Changes(before, after) {
@@ -47,7 +47,7 @@ func TestConfigComparisonReportsWhichChangesNeedARestart(t *testing.T) {
 			restart = append(restart, c.Key)
 		}
 	}
-	if !slices.Equal(live, []string{"rpc.rate=5", `log.level="debug"`}) || !slices.Equal(restart, []string{"p2p.peers", "rpc.max_batch", "comet"}) {
+	if !slices.Equal(live, []string{"rpc.rate=5", `log.level="debug"`}) || !slices.Equal(restart, []string{"p2p.replaced_nodes", "rpc.max_batch", "comet"}) {
 		t.Errorf("live %v, restart %v", live, restart)
 	}
 }

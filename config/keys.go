@@ -48,7 +48,7 @@ func (c *Config) settings() []setting {
 			&c.P2P.Listen, goodListen),
 		text("p2p.external", "", "The address that peers should dial, if it differs from p2p.listen.",
 			"an empty string or "+dialForm, &c.P2P.External, optional(goodDial)),
-		list("p2p.peers", "The peers to stay connected to. List each node once.", peerForm, &c.P2P.Peers, maxPeers, peerID),
+		live(list("p2p.peers", "The peers to stay connected to. List each node once.", peerForm, &c.P2P.Peers, maxPeers, peerID)),
 		list("p2p.replaced_nodes", "Nodes that have lost their node key. The new ID is accepted and served for as long as\n"+
 			"an active member lists the old ID.",
 			`"oldID=newID" with two different IDs of 40 lower-case hexadecimal digits`, &c.P2P.ReplacedNodes, maxPeers, replacingID),

@@ -95,6 +95,7 @@ type Node struct {
 	registry *prometheus.Registry
 
 	// The components, in the order in which New opens them.
+	peers     *peers.List
 	api       *api.Server
 	data      *datadir.Dir
 	stateSize *statesize.Tracker
@@ -155,8 +156,10 @@ func (n *Node) open(c config.Config) error {
 		return err
 	}
 	n.id = key.ID()
+	n.peers = peers.NewList(n.id, c.P2P.Peers)
 	if n.api, err = api.New(api.Options{
 		Config: c, Home: n.home, Version: n.options.Version, LocalPages: n.options.LocalPages, Reload: n.options.Reload, Registry: n.registry, Log: n.log,
+		SetPeers: n.peers.Set,
 	}); err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
@@ -226,7 +229,7 @@ func (n *Node) committed(height ledger.Height) {
 // openConsensus loads the consensus key and opens CometBFT, which replays the missing blocks.
 func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started time.Time) (err error) {
 	if n.validator, err = validator.Open(validator.Options{
-		Data: n.data, NodeKey: key, Peers: peers.Configured(n.data.Config.P2P, n.id), PeersWait: n.options.peersWait,
+		Data: n.data, NodeKey: key, Peers: n.peers.EverListed, PeersWait: n.options.peersWait,
 		NewChainUntil: n.options.NewChainUntil,
 		PeerHeights:   func() map[string]ledger.Height { return peers.Heights(n.engine) },
 		Started:       started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
@@ -234,7 +237,7 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 		return err
 	}
 	n.filter = peers.NewFilter(peers.FilterOptions{
-		Client: n.app.ClientCreator(), Peers: n.data.Config.P2P.Peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
+		Client: n.app.ClientCreator(), Peers: n.peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
 		CatchingUp: n.listsMayBeOutdated, Syncing: func() bool { return n.engine.Syncing() },
 		Uncompared: n.validator.MayHaveForkedFrom, Replaced: n.data.Config.P2P.ReplacedNodes,
 	})
@@ -268,13 +271,12 @@ func (n *Node) memberName(nodeID string) string {
 }
 
 func (n *Node) openMonitors() {
-	configured := peers.Configured(n.data.Config.P2P, n.id)
 	n.sync = syncstatus.New(syncstatus.Options{
-		Engine: n.engine, Height: n.data.Ledger.Height, Voters: n.app.Voters, GenesisTime: n.data.Genesis.Doc.GenesisTime, Peers: len(configured), Log: n.log,
+		Engine: n.engine, Height: n.data.Ledger.Height, Voters: n.app.Voters, GenesisTime: n.data.Genesis.Doc.GenesisTime, Peers: n.peers.IDs, Log: n.log,
 		Diverged: n.validator.DivergedPeers, Behind: n.validator.Behind,
 	})
 	n.monitor = monitor.New(monitor.Options{
-		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: configured, Paused: n.validator.Paused,
+		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: n.peers.IDs, Paused: n.validator.Paused,
 		Unsure: n.validator.Unsure, NotVoting: n.validator.NotVoting,
 		Failure: func() error { return n.failureOr(nil) }, Stopping: n.quiet.Load, Registry: n.registry,
 	})
@@ -325,7 +327,7 @@ func (n *Node) Start(ctx context.Context) error {
 			return fmt.Errorf("wait for the genesis time: %w", ctx.Err())
 		}
 	}
-	if len(c.P2P.Peers) == 0 && g.Founders().Size() > 1 {
+	if len(n.peers.IDs()) == 0 && g.Founders().Size() > 1 {
 		n.log.Warn("p2p.peers is empty, so this node receives no blocks unless another node connects to it", "home", string(n.home))
 	}
 	if err := n.failureOr(n.startConsensus()); err != nil {
@@ -389,7 +391,7 @@ func (n *Node) startConsensus() (err error) {
 	})
 	// Stop does not wait for these two goroutines, because a dial cannot be cancelled and engine.Wait may
 	// never return.
-	go peers.Dial(n.tasksCtx, n.engine.Switch(), n.home.PeersFile(), n.id, n.data.Config.P2P.Peers, n.log)
+	go peers.Dial(n.tasksCtx, n.engine.Switch(), n.home.PeersFile(), n.peers, n.log)
 	go func() {
 		if err := n.engine.Wait(); err != nil {
 			n.fail(err)

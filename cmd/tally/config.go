@@ -85,7 +85,7 @@ func newConfigAddPeers() *cobra.Command {
 		Long: "Add the nodes listed in each FILE to p2p.peers in the config.toml of --home. " +
 			"Each FILE is a member card or a genesis document. " +
 			"A peer that is already listed gets the address from the card. " +
-			"Other settings are unchanged. The node connects to the new peers after its next start.",
+			"Other settings are unchanged. Send a running node SIGHUP to apply the change.",
 		Example: "  tally config add-peers --home /srv/tally bank-e.json",
 	}
 	return localCommand(c, func(n localNode, files []string) error {

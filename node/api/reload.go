@@ -75,6 +75,7 @@ func (s *Server) Reload(c config.Config) error {
 		_ = level.UnmarshalText([]byte(c.Log.Level)) // validated above
 	}
 	s.RPC.SetAccess(access)
+	s.o.SetPeers(c.P2P.Peers)
 	warnOfPlaintextKeys(c.RPC, s.o.Log)
 	warnOfReloadedExplorer(s.o.Config.Explorer, c, s.o.Home, s.o.Log)
 	s.logChanges(c, access, hadTLS != hasTLS)

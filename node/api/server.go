@@ -44,6 +44,7 @@ type Options struct {
 	Version    string
 	LocalPages bool // also accept requests from pages served on the client's own machine
 	Reload     Reload
+	SetPeers   func([]string) // applies a reloaded p2p.peers
 	Registry   *prometheus.Registry
 	Log        *slog.Logger
 }

@@ -29,7 +29,8 @@ const (
 	// peerBytesPerSecond limits the traffic with one peer in each direction. The limit is high enough not to
 	// slow a local network, but bounds the load that one peer can cause.
 	peerBytesPerSecond = 512 << 20
-	// maxPeers limits the connections with peers that are not listed in p2p.peers.
+	// maxPeers limits the connections with peers that were not listed in p2p.peers at the start. A reload cannot exempt
+	// others, because CometBFT's map of unconditional peers has no lock. The node's own dials are not limited.
 	maxPeers = 64
 )
 

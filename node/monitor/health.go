@@ -114,7 +114,7 @@ func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []st
 	if at, has := m.Data.Ledger.Height(), m.Data.Index.Height(); at > has+maxIndexLag {
 		reasons = append(reasons, fmt.Sprintf("the receipt index is at height %d of %d", has, at))
 	}
-	if want := len(m.Peers); want > 0 && m.Engine.Switch().Peers().Size() == 0 {
+	if want := len(m.Peers()); want > 0 && m.Engine.Switch().Peers().Size() == 0 {
 		reasons = append(reasons, fmt.Sprintf("none of the %d configured peers is connected", want))
 	}
 	if m.Data.Ledger.Height() == 0 && !retention.IsGap(now.Reason) {

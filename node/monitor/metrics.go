@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -46,12 +47,12 @@ func (m *Monitor) registerMetrics() {
 	m.Registry.MustRegister(m.peerAway, m.recoveries, m.signing)
 	gauge("index_height", "Height that the receipt index has reached.", func() float64 { return float64(m.Data.Index.Height()) })
 	gauge("peers_connected", "Configured peers that are connected.", func() (connected float64) {
-		for _, id := range m.Peers {
+		for _, id := range m.Peers() {
 			connected += oneIf(m.connected(id))
 		}
 		return connected
 	})
-	gauge("peers_configured", "Peers in the configuration.", func() float64 { return float64(len(m.Peers)) })
+	gauge("peers_configured", "Peers in the configuration.", func() float64 { return float64(len(m.Peers())) })
 	gauge("catching_up", "1 while the network may have newer blocks than this node.", func() float64 { return oneIf(m.condition.Get().catchingUp) })
 	gauge("ready", "1 while /readyz returns 200.", func() float64 { return oneIf(len(m.Unready()) == 0) })
 	gauge("votes_held", "1 while this validator's voting is paused or its signer is disconnected or failing.", func() float64 {
@@ -69,16 +70,19 @@ func (m *Monitor) connected(id string) bool { return m.Engine.Switch().Peers().H
 
 // WatchPeers updates PeerAwayMetric until ctx ends.
 func (m *Monitor) WatchPeers(ctx context.Context) {
-	away := map[string]bool{}
+	var before []string
 	for awake.Sleep(ctx, checkInterval) {
-		for _, id := range m.Peers {
-			connected := m.connected(id)
-			if connected {
+		away := slices.DeleteFunc(m.Peers(), m.connected)
+		for _, id := range before {
+			if !slices.Contains(away, id) {
 				m.peerAway.DeleteLabelValues(id)
-			} else if !away[id] {
+			}
+		}
+		for _, id := range away {
+			if !slices.Contains(before, id) {
 				m.peerAway.WithLabelValues(id).Set(float64(time.Now().Unix()))
 			}
-			away[id] = !connected
 		}
+		before = away
 	}
 }

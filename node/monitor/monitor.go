@@ -40,11 +40,11 @@ type Options struct {
 	App       *app.Application
 	Engine    *comet.Engine
 	Sync      *syncstatus.Tracker
-	Peers     []string      // the IDs of the configured peers
-	Paused    func() string // why this validator is not voting, or ""
-	Unsure    func() bool   // this validator has lost votes, and the chain seems to need it
-	NotVoting func() string // like Paused, but "" only if the validator is known to vote
-	Failure   func() error  // why the node must stop, or nil
+	Peers     func() []string // the IDs of the configured peers
+	Paused    func() string   // why this validator is not voting, or ""
+	Unsure    func() bool     // this validator has lost votes, and the chain seems to need it
+	NotVoting func() string   // like Paused, but "" only if the validator is known to vote
+	Failure   func() error    // why the node must stop, or nil
 	Stopping  func() bool
 	Registry  *prometheus.Registry
 }

@@ -38,7 +38,7 @@ func TestPeerThatReconnectsTooOftenIsRefusedTemporarilyToLimitMemory(t *testing.
 	} {
 		clocktest.Run(t, func(t *testing.T) {
 			f := NewFilter(FilterOptions{
-				Peers: []string{"a@host:1", "b@host:2"}, Nodes: ungoverned, CatchingUp: caughtUp,
+				Peers: NewList("", []string{"a@host:1", "b@host:2"}), Nodes: ungoverned, CatchingUp: caughtUp,
 				Diverged: func(string) bool { return false }, Log: slog.New(slog.DiscardHandler),
 			})
 			closed := 0

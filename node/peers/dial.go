@@ -36,30 +36,48 @@ type dialer interface {
 	Peers() p2p.IPeerSet
 }
 
-// Dial keeps this node, whose ID is `self`, connected to peers (nodeID@host:port) until ctx ends. It returns
+// Dial keeps this node connected to the peers in the list, and follows its changes, until ctx ends. It returns
 // when all attempts have ended. addressFile stores the last working address of each peer.
-func Dial(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, log *slog.Logger) {
-	dial(ctx, d, addressFile, self, peers, yieldToPeer, log)
+func Dial(ctx context.Context, d dialer, addressFile string, list *List, log *slog.Logger) {
+	dial(ctx, d, addressFile, list, yieldToPeer, log)
 }
 
 // DialAtOnce is Dial for a node that accepts no connections, and so has no reason to wait for a peer to dial first.
-func DialAtOnce(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, log *slog.Logger) {
-	dial(ctx, d, addressFile, self, peers, 0, log)
+func DialAtOnce(ctx context.Context, d dialer, addressFile string, list *List, log *slog.Logger) {
+	dial(ctx, d, addressFile, list, 0, log)
 }
 
-func dial(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, yield time.Duration, log *slog.Logger) {
+func dial(ctx context.Context, d dialer, addressFile string, list *List, yield time.Duration, log *slog.Logger) {
 	known := loadAddresses(addressFile, log)
 	var wg sync.WaitGroup
-	for i, id := range comet.PeerIDs(peers) {
-		var wait time.Duration
-		if self > p2p.ID(id) {
-			wait = yield
+	defer wg.Wait()
+	running := map[string]context.CancelFunc{} // by entry
+	for {
+		entries, changed := list.watch()
+		for entry, cancel := range running {
+			if !slices.Contains(entries, entry) {
+				cancel()
+				delete(running, entry)
+			}
 		}
-		if p2p.ID(id) != self {
-			wg.Go(func() { keepPeer(ctx, d, known, p2p.ID(id), peers[i], wait, log) })
+		for _, entry := range entries {
+			if running[entry] != nil {
+				continue
+			}
+			var wait time.Duration
+			if list.self > idOf(entry) {
+				wait = yield
+			}
+			ctx, cancel := context.WithCancel(ctx)
+			running[entry] = cancel
+			wg.Go(func() { keepPeer(ctx, d, known, idOf(entry), entry, wait, log) })
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
 		}
 	}
-	wg.Wait()
 }
 
 // errRejected means that a peer has rejected this node's connection.
@@ -86,6 +104,9 @@ func keepPeer(ctx context.Context, d dialer, known *addresses, id p2p.ID, peer s
 		// A dial counts as a failure if the peer accepts and then disconnects at once, so the backoff is
 		// reset only when a later check finds the peer connected.
 		err := dialPeer(ctx, d, known, peer)
+		if ctx.Err() != nil {
+			return
+		}
 		problem := err
 		if err == nil && answered {
 			problem = errRejected

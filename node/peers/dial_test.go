@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -31,6 +32,7 @@ type fakeSwitch struct {
 	hangsUp      bool // peers accept the connection and close it at once
 	connected    map[p2p.ID]bool
 	dials        []time.Time
+	ports        []uint16 // of the dials
 }
 
 func newFakeSwitch() *fakeSwitch {
@@ -49,6 +51,7 @@ func (s *fakeSwitch) DialPeerWithAddress(a *p2p.NetAddress) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dials = append(s.dials, time.Now())
+	s.ports = append(s.ports, a.Port)
 	if !s.up[a.ID] {
 		return errors.New("connection refused")
 	}
@@ -82,7 +85,7 @@ func dialAndTell(t *testing.T, peer string, log slog.Handler, f func(t *testing.
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			Dial(ctx, s, filepath.Join(t.TempDir(), "peers.json"), selfID, []string{peer + "@127.0.0.1:26656"}, slog.New(log))
+			Dial(ctx, s, filepath.Join(t.TempDir(), "peers.json"), NewList(selfID, []string{peer + "@127.0.0.1:26656"}), slog.New(log))
 		}()
 		f(t, s)
 		cancel()
@@ -203,10 +206,32 @@ func TestDialAtOnceDialsAllPeersWithoutDelay(t *testing.T) {
 		s := newFakeSwitch()
 		s.up[lowID], s.up[highID] = true, true
 		peers := []string{lowID + "@127.0.0.1:26656", highID + "@127.0.0.1:26657"}
-		go DialAtOnce(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), selfID, peers, slog.New(slog.DiscardHandler))
+		go DialAtOnce(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), NewList(selfID, peers), slog.New(slog.DiscardHandler))
 		time.Sleep(time.Millisecond)
 		if !s.Has(lowID) || !s.Has(highID) {
 			t.Errorf("connected to the lower ID: %t; to the higher ID: %t", s.Has(lowID), s.Has(highID))
+		}
+	})
+}
+
+func TestOnlyTheCurrentEntriesAreDialled(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
+		s, list := newFakeSwitch(), NewList(selfID, nil)
+		go Dial(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), list, slog.New(slog.DiscardHandler))
+		for _, ports := range [][]uint16{{1}, {2}, nil, {2}} {
+			var entries []string
+			for _, port := range ports {
+				entries = append(entries, fmt.Sprintf("%s@127.0.0.1:%d", highID, port))
+			}
+			list.Set(entries)
+			time.Sleep(time.Second)
+			s.change(func() { s.ports = nil })
+			time.Sleep(time.Minute)
+			s.change(func() {
+				if got := slices.Compact(s.ports); !slices.Equal(got, ports) {
+					t.Errorf("dialled the ports %v, want %v", got, ports)
+				}
+			})
 		}
 	})
 }

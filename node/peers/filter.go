@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -30,14 +29,15 @@ const (
 	// is needed because, once a node has caught up, it stops admitting configured peers that no member lists.
 	reviewInterval = 5 * time.Second
 
-	notListed = "no active member lists the node"
-	nowListed = "a member now lists the node, so it receives data once it has reconnected"
+	notListed  = "no active member lists the node"
+	notDialled = "the node was removed from p2p.peers"
+	nowListed  = "a member now lists the node, so it receives data once it has reconnected"
 )
 
 // FilterOptions are the inputs of a Filter.
 type FilterOptions struct {
 	Client   proxy.ClientCreator // the application's ABCI client creator
-	Peers    []string            // p2p.peers
+	Peers    *List               // p2p.peers
 	Replaced []string            // p2p.replaced_nodes
 	// Nodes returns the nodes of the active members. The result `governed` is false on a network without members.
 	Nodes      func() (nodes map[ledger.NodeID]bool, governed bool, err error)
@@ -59,11 +59,10 @@ type FilterOptions struct {
 // A halted chain cannot list a new node key, so the operator can let a new ID replace a listed one. That permission ends when
 // the old ID is no longer listed, so it cannot outlast a membership.
 type Filter struct {
-	o          FilterOptions
-	configured []string
-	replaces   map[string]string // the old node ID, by new ID
-	changed    chan struct{}     // capacity 1
-	closed     *closedConnections
+	o        FilterOptions
+	replaces map[string]string // the old node ID, by new ID
+	changed  chan struct{}     // capacity 1
+	closed   *closedConnections
 
 	mu     sync.Mutex           // guards logged
 	logged map[string]time.Time // when each rejected node was last logged
@@ -77,7 +76,7 @@ func NewFilter(o FilterOptions) *Filter {
 		replaces[id] = old
 	}
 	return &Filter{
-		o: o, configured: comet.PeerIDs(o.Peers), replaces: replaces,
+		o: o, replaces: replaces,
 		changed: make(chan struct{}, 1), closed: newClosedConnections(), logged: map[string]time.Time{},
 	}
 }
@@ -114,7 +113,7 @@ func (f *Filter) refusalOf(id string) string {
 
 // refusal checks a node against the members' lists.
 func (f *Filter) refusal(id string, nodes map[ledger.NodeID]bool, governed bool) string {
-	configured := slices.Contains(f.configured, id)
+	configured := f.o.Peers.has(id)
 	if !governed {
 		if configured {
 			return ""
@@ -172,13 +171,16 @@ func (f *Filter) banned(served map[string]bool) map[string]string {
 }
 
 // Enforce disconnects peers that lose their authorisation, until ctx ends. CometBFT consults the
-// filter only when a peer connects.
+// filter only when a peer connects. Enforce also closes the connections that this node has made to peers that are no longer
+// configured.
 func (f *Filter) Enforce(ctx context.Context, sw p2p.Switcher) {
 	for tick := time.Tick(reviewInterval); ; {
+		_, reloaded := f.o.Peers.watch()
 		select {
 		case <-ctx.Done():
 			return
 		case <-f.changed:
+		case <-reloaded:
 		case <-tick:
 		}
 		peers := sw.Peers().Copy()
@@ -189,9 +191,13 @@ func (f *Filter) Enforce(ctx context.Context, sw p2p.Switcher) {
 		}
 		banned := f.banned(served)
 		for _, peer := range peers {
-			if reason, ok := banned[string(peer.ID())]; ok {
+			reason := banned[string(peer.ID())]
+			if peer.IsOutbound() && f.o.Peers.removed(string(peer.ID())) {
+				reason = notDialled
+			}
+			if reason != "" {
 				level := slog.LevelWarn
-				if reason == nowListed {
+				if reason == nowListed || reason == notDialled {
 					level = slog.LevelInfo
 				}
 				f.o.Log.Log(ctx, level, "disconnecting a node", "nodeId", peer.ID(), "reason", reason)
@@ -229,7 +235,7 @@ func (f *Filter) logRefused(id, reason string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.logged, func(_ string, at time.Time) bool { return time.Since(at) >= logAgainAfter })
-	if _, recent := f.logged[id]; recent || len(f.logged) >= maxLogged && !slices.Contains(f.configured, id) {
+	if _, recent := f.logged[id]; recent || len(f.logged) >= maxLogged && !f.o.Peers.has(id) {
 		return
 	}
 	f.logged[id] = time.Now()

@@ -92,7 +92,7 @@ func TestReplacementNodeIsAcceptedWhileItsOldIDIsRegistered(t *testing.T) {
 	}
 	for _, c := range []struct{ listed, halted bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
 		f := NewFilter(FilterOptions{
-			Peers: []string{lowID + "@a:1", selfID + "@b:1"}, Replaced: []string{highID + "=" + lowID},
+			Peers: NewList("", []string{lowID + "@a:1", selfID + "@b:1"}), Replaced: []string{highID + "=" + lowID},
 			Nodes:      func() (map[ledger.NodeID]bool, bool, error) { return map[ledger.NodeID]bool{old: c.listed}, true, nil },
 			CatchingUp: func() bool { return c.halted }, Syncing: caughtUp, Diverged: func(string) bool { return false },
 		})
@@ -183,11 +183,19 @@ func TestRejectedPeersCannotFloodTheLogByChangingTheirNodeIDs(t *testing.T) {
 func newFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *Filter {
 	return NewFilter(FilterOptions{
 		Client:     c,
-		Peers:      peers,
+		Peers:      NewList("", peers),
 		Nodes:      nodes,
 		CatchingUp: catchingUp,
 		Syncing:    catchingUp,
 		Diverged:   func(string) bool { return false },
 		Log:        log,
 	})
+}
+
+func TestFilterFollowsTheListOnANetworkWithoutMembers(t *testing.T) {
+	f := newFilter(&askedApp{}, []string{lowID + "@a:1"}, ungoverned, caughtUp, slog.New(slog.DiscardHandler))
+	f.o.Peers.Set([]string{highID + "@b:1"})
+	if got := f.banned(map[string]bool{lowID: true, highID: true}); len(got) != 1 || got[lowID] == "" {
+		t.Errorf("to be disconnected: %v", got)
+	}
 }

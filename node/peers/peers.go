@@ -1,5 +1,5 @@
 // Package peers connects a node to the other nodes. There is no peer discovery: a node dials the
-// peers in its configuration (dial.go) and admits the nodes of active members (filter.go).
+// peers in its configuration (list.go, dial.go) and admits the nodes of active members (filter.go).
 //
 // The subpackages are the reactors that run on each connection alongside CometBFT's.
 package peers
@@ -7,14 +7,11 @@ package peers
 import (
 	"context"
 	"log/slog"
-	"slices"
 
-	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/peers/gossip"
@@ -25,14 +22,6 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
-
-// Configured returns the distinct node IDs in p2p.peers, except this node's own ID. All nodes can therefore
-// use the same p2p.peers list.
-func Configured(c config.P2P, self p2p.ID) []string {
-	ids := comet.PeerIDs(c.Peers)
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == string(self) })
-}
 
 // Heights returns the latest height of each connected peer that has reported one, by node ID. The heights are unverified.
 func Heights(e *comet.Engine) map[string]ledger.Height {

@@ -93,7 +93,7 @@ func (s standing) awaitsPeers() bool {
 }
 
 func (v *Validator) standingAt(height int64, set *types.ValidatorSet) standing {
-	s := standing{share: v.shareIn(set), stale: v.signer.Stale(), height: height, silent: slices.Clone(v.o.Peers)}
+	s := standing{share: v.shareIn(set), stale: v.signer.Stale(), height: height, silent: v.o.Peers()}
 	s.unconfirmed = s.stale && v.signer.AwaitsFirstBlock()
 	for id, reported := range v.o.PeerHeights() {
 		s.hear(id, reported)
@@ -116,14 +116,10 @@ func (v *Validator) staleStanding() standing {
 
 // controlSync decides when the engine, which has not started, leaves block sync.
 func (v *Validator) controlSync() {
-	hasPeers := len(v.o.Peers) > 0 // emptying p2p.peers does not end an earlier pause
 	first := v.engine.Consensus.GetState()
 	v.startedAlone = v.shareIn(first.Validators).commitsAlone()
 	resumed := v.startedAlone && v.signer.Resumed()
-	if hasPeers && v.shareIn(first.Validators).own > 0 && v.guard.Floor().Height == 0 {
-		v.signer.PauseFirstBlock(v.startedAlone)
-	}
-	if hasPeers || v.signer.AwaitsFirstBlock() && v.hasConsent() {
+	if v.noticePeers(first) || v.signer.AwaitsFirstBlock() && v.hasConsent() {
 		v.engine.RequireSync()
 	}
 	if v.signer.AwaitsFirstBlock() && !v.o.NewChainUntil.IsZero() && !v.hasConsent() {
@@ -135,6 +131,7 @@ func (v *Validator) controlSync() {
 		if v.startedAlone && state.LastBlockHeight > first.LastBlockHeight && !v.signer.Stale() {
 			v.signer.SeeChain() // the fetched blocks have votes that the validator has forgotten
 		}
+		hasPeers := v.noticePeers(state)
 		s := v.standingAt(state.LastBlockHeight, state.Validators)
 		s.resumed = resumed
 		switch {
@@ -152,6 +149,18 @@ func (v *Validator) controlSync() {
 	})
 }
 
+// noticePeers reports whether a peer has been listed. When the first one is, at the start or by a reload during block sync,
+// a founder on an empty volume begins to wait for its peers. Emptying p2p.peers does not end that pause.
+func (v *Validator) noticePeers(state sm.State) bool {
+	if len(v.o.Peers()) == 0 {
+		return false
+	}
+	if !v.asksPeers.Swap(true) && v.shareIn(state.Validators).own > 0 && v.guard.Floor().Height == 0 {
+		v.signer.PauseFirstBlock(v.startedAlone)
+	}
+	return true
+}
+
 func (v *Validator) hasConsent() bool { return time.Now().Before(v.o.NewChainUntil) }
 
 // Unsure reports whether the chain seems to wait for this validator, but may have continued with votes that the
@@ -164,7 +173,7 @@ func (v *Validator) Behind() string {
 	case s.peerAhead():
 		return fmt.Sprintf("the peer %s reports block %d, but this node is at block %d", s.leader, s.highest, s.height)
 	case s.awaitsPeers():
-		return "newer blocks may exist, because these nodes in p2p.peers have not answered: " + strings.Join(s.silent, ", ")
+		return "newer blocks may exist, because these nodes, which p2p.peers has listed since this node started, have not answered: " + strings.Join(s.silent, ", ")
 	}
 	return ""
 }

@@ -117,7 +117,7 @@ func (v *Validator) reportMissingBlocks() {
 	if missing == nil {
 		return
 	}
-	if len(v.o.Peers) == 0 && v.engine.Consensus.GetRoundState().Validators.Size() == 1 {
+	if len(v.o.Peers()) == 0 && v.engine.Consensus.GetRoundState().Validators.Size() == 1 {
 		v.o.Fail(missing)
 		return
 	}

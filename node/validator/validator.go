@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -42,7 +43,7 @@ const (
 type Options struct {
 	Data      *datadir.Dir
 	NodeKey   *p2p.NodeKey
-	Peers     []string        // the IDs of the configured peers
+	Peers     func() []string // a new slice of every ID that p2p.peers has listed since the start
 	Started   time.Time       // when this node began to open
 	Stopping  <-chan struct{} // closed when the node begins to stop
 	Fail      func(error)     // stops the node
@@ -63,6 +64,7 @@ type Validator struct {
 	signer    *signer.Signer
 	remote    *remotesigner.Client // nil if the key is in the home directory
 	committed chan ledger.Height   // capacity 1
+	asksPeers atomic.Bool          // a peer was listed before block sync ended
 
 	// Attach sets these fields.
 	engine       *comet.Engine
@@ -224,12 +226,12 @@ func (v *Validator) explainPause() string {
 		return ""
 	case s.peerAhead():
 		return fmt.Sprintf("voting is paused at height %d: %s; do not resume voting while a peer has later blocks", height, reason)
-	case s.unconfirmed && len(v.o.Peers) > 0:
+	case s.unconfirmed && v.asksPeers.Load():
 		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
 			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help` or `tally start --new-chain-until`"
 	case s.awaitsPeers():
 		reason += "; first connect the silent peers, or make sure that they have no later blocks"
-	case s.commitsAlone() && len(v.o.Peers) == 0:
+	case s.commitsAlone() && !v.asksPeers.Load():
 		reason += "; if other nodes have joined since, add them to p2p.peers and restart this node, because they may have later blocks"
 	}
 	return fmt.Sprintf("voting is paused at height %d until a few blocks are committed without this validator: %s; "+

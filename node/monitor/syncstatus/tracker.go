@@ -41,9 +41,9 @@ type Options struct {
 	Height      func() ledger.Height // the committed height
 	Voters      func() ([]app.Voter, error)
 	GenesisTime time.Time
-	Peers       int           // the number of configured peers
-	Diverged    func() int    // the number of peers with a different history
-	Behind      func() string // why a validator that has lost votes may lack blocks, or ""
+	Peers       func() []string // the IDs of the configured peers
+	Diverged    func() int      // the number of peers with a different history
+	Behind      func() string   // why a validator that has lost votes may lack blocks, or ""
 	Log         *slog.Logger
 }
 
@@ -125,7 +125,7 @@ func (t *Tracker) view() (*view, error) {
 		return v, nil
 	}
 	// On a network without members, each configured node counts as one validator.
-	v.own, v.total = 1, uint64(t.o.Peers+1)
+	v.own, v.total = 1, uint64(len(t.o.Peers())+1)
 	for _, height := range heights {
 		v.others = append(v.others, memberHeight{1, height})
 	}

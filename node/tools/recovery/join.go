@@ -139,7 +139,8 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 		DefaultNodeID:   key.ID(), ListenAddr: settings.P2P.ListenAddress, Network: h.genesis.Doc.ChainID,
 		Version: version.TMCoreSemVer, Moniker: settings.Moniker,
 	}
-	for _, id := range peers.Configured(h.config.P2P, key.ID()) {
+	list := peers.NewList(key.ID(), h.config.P2P.Peers)
+	for _, id := range list.IDs() {
 		o.Peers = append(o.Peers, p2p.ID(id))
 	}
 	reactor, ranges := statesync.NewReactor(), retention.NewListener()
@@ -158,7 +159,7 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var dialling sync.WaitGroup
-	dialling.Go(func() { peers.DialAtOnce(ctx, sw, h.home.PeersFile(), key.ID(), h.config.P2P.Peers, o.Log) })
+	dialling.Go(func() { peers.DialAtOnce(ctx, sw, h.home.PeersFile(), list, o.Log) })
 	err = reactor.Fetch(ctx, o)
 	cancel()
 	err = errors.Join(err, sw.Stop()) // unblocks a dial that is in progress

@@ -50,8 +50,8 @@ type Options struct {
 	LockFile string
 	// Floor covers the blocks that this node is known to have lost.
 	Floor Floor
-	// Peers has the IDs of the configured peers.
-	Peers []string
+	// Peers is optional, and returns the IDs of the configured peers.
+	Peers func() []string
 	// Owner names the member that operates a node, for the log.
 	Owner func(nodeID string) string
 	Log   *slog.Logger
@@ -245,7 +245,7 @@ func (g *Guard) forget(id p2p.ID, matched bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.diverged, id)
-	if matched && slices.Contains(g.options.Peers, string(id)) {
+	if matched && g.options.Peers != nil && slices.Contains(g.options.Peers(), string(id)) {
 		g.matched[id] = time.Now()
 	}
 }

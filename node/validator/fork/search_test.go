@@ -46,7 +46,7 @@ func TestPeerCountsAsOnTheSameChainOnlyIfItsLatestBlockWasChecked(t *testing.T) 
 	for height, matched := range map[int64]bool{0: true, 2: true, 3: true, 4: false} {
 		clocktest.Run(t, func(t *testing.T) {
 			g := newGuard(t, ours)
-			g.options.Peers = []string{string(peerID)}
+			g.options.Peers = func() []string { return []string{string(peerID)} }
 			connect(t, g, ours.extended(t, "ours", height), false).respond()
 			if g.Matched(string(peerID)) != matched {
 				t.Errorf("a peer at height %d is matched: %t", height, !matched)
