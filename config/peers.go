@@ -10,9 +10,24 @@ import (
 	"github.com/tallystick/tallystick/config/tomlfile"
 )
 
-// AddPeers adds nodes to p2p.peers in the file at path, or updates their addresses, and leaves
-// the rest of the file unchanged. It verifies the edit and then replaces the file atomically.
+// AddPeers adds nodes to p2p.peers in the file at path, or updates their addresses.
 func AddPeers(path string, peers []string) error {
+	return editPeers(path, func(old []string) []string { return joinPeers(old, peers) })
+}
+
+// AddNewPeers is like AddPeers, but a node that is already listed keeps its address. It returns the resulting entry of
+// each of the peers.
+func AddNewPeers(path string, peers []string) ([]string, error) {
+	err := editPeers(path, func(old []string) []string {
+		peers = joinPeers(peers, old)[:len(peers)]
+		return joinPeers(old, peers)
+	})
+	return peers, err
+}
+
+// editPeers changes p2p.peers in the file at path, and leaves the rest of the file unchanged. It verifies the edit and
+// then replaces the file atomically.
+func editPeers(path string, edit func(old []string) []string) error {
 	data, err := readFile(path)
 	if err != nil {
 		return err
@@ -21,7 +36,7 @@ func AddPeers(path string, peers []string) error {
 	if err != nil {
 		return fmt.Errorf("config file %s: %w", path, err)
 	}
-	all := joinPeers(old, peers)
+	all := edit(old)
 	if slices.Equal(old, all) {
 		return nil
 	}

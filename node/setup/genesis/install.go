@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -71,7 +72,12 @@ func Install(home nodehome.Dir, path string, joins bool) (*Installed, error) {
 			done.Peers = append(done.Peers, c.Peer())
 		}
 	}
-	if err := config.AddPeers(home.ConfigFile(), done.Peers); err != nil {
+	if _, missing := os.Stat(home.GenesisFile()); missing != nil && !joins {
+		err = config.AddPeers(home.ConfigFile(), done.Peers) // the cards correct any earlier attempt at founding
+	} else {
+		done.Peers, err = config.AddNewPeers(home.ConfigFile(), done.Peers) // founders may have moved since
+	}
+	if err != nil {
 		return nil, err
 	}
 	return done, g.writeInto(home)
@@ -99,14 +105,18 @@ func ReadForJoin(home nodehome.Dir, path string) (*Document, error) {
 }
 
 // Join copies the genesis document at path into a joining node's home, and adds the founders' nodes to
-// p2p.peers.
+// p2p.peers. A node that is already listed keeps its address, because it may have moved since the founding.
 func Join(home nodehome.Dir, path string) error {
 	g, err := ReadForJoin(home, path)
 	if err != nil {
 		return err
 	}
 	if len(g.Cards) > 0 {
-		if _, err := AddPeers(home, []string{path}); err != nil {
+		peers, err := peersIn(home, []string{path})
+		if err != nil {
+			return err
+		}
+		if _, err := config.AddNewPeers(home.ConfigFile(), peers); err != nil {
 			return err
 		}
 	}
@@ -115,6 +125,15 @@ func Join(home nodehome.Dir, path string) error {
 
 // AddPeers adds the nodes in the given cards or genesis documents to p2p.peers, and returns those peers.
 func AddPeers(home nodehome.Dir, files []string) ([]string, error) {
+	peers, err := peersIn(home, files)
+	if err != nil {
+		return nil, err
+	}
+	return peers, config.AddPeers(home.ConfigFile(), peers)
+}
+
+// peersIn returns the nodes in the given cards or genesis documents, except the node in home.
+func peersIn(home nodehome.Dir, files []string) ([]string, error) {
 	identity, err := nodehome.ReadIdentity(home)
 	if err != nil {
 		return nil, err
@@ -131,7 +150,7 @@ func AddPeers(home nodehome.Dir, files []string) ([]string, error) {
 			}
 		}
 	}
-	return peers, config.AddPeers(home.ConfigFile(), peers)
+	return peers, nil
 }
 
 // cardsIn returns the cards in a card file or a genesis document.
