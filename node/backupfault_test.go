@@ -131,7 +131,7 @@ func (f *backupFixture) lostHome(t *testing.T) nodehome.Dir {
 
 func (f *backupFixture) sourceBehind(t *testing.T) {
 	dir, home := copyOfDir(t, f.backup.Dir), f.lostHome(t)
-	_, _, err := recovery.Backup(t.Context(), string(f.home), dir, quietly)
+	latest, _, err := recovery.Backup(t.Context(), string(f.home), dir, quietly)
 	noErrors(t, err)
 	_, err = recovery.CheckBackup(t.Context(), dir, true, quietly)
 	noErrors(t, err)
@@ -143,6 +143,10 @@ func (f *backupFixture) sourceBehind(t *testing.T) {
 	}
 	_, _, err = recovery.Backup(t.Context(), string(home), dir, quietly)
 	errorContains(t, err, "behind the existing backup")
+	recorded, err := os.ReadFile(string(checkpoint.LastBackup(home)))
+	if want := latest.Time.Format(time.RFC3339) + "\n"; string(recorded) != want {
+		t.Errorf("after a refusal, the alert counts from %q, want %q: %v", recorded, want, err)
+	}
 }
 
 func (f *backupFixture) laterBlocks(t *testing.T) {

@@ -141,6 +141,7 @@ func join(c *cobra.Command, settings config.Config, home string, only, newest bo
 	case err != nil:
 		return resumable(c, err)
 	}
+	p.notify("If this node has a backup, keep it and use a new directory for `tally backup`, because the node now lacks the earlier blocks.")
 	return show(c, joined, "\nRestored the snapshot.\n"+checkHashText(joined))
 }
 

@@ -59,6 +59,11 @@ func Backup(ctx context.Context, home, dir string, progress backup.Progress) (b 
 		return nil, 0, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
+	if w.Current != nil {
+		// A recovered node has lost the time of its last backup. Without it, no alert would report that this run and all
+		// later ones fail. An error here must not prevent the backup, and recurs below.
+		_ = checkpoint.LastBackup(from).RecordIfUnknown(w.Current.Time)
+	}
 	if b, copied, err = writeGeneration(ctx, from, w, next, progress); err != nil {
 		return nil, copied, err
 	}
