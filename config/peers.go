@@ -25,6 +25,22 @@ func AddNewPeers(path string, peers []string) ([]string, error) {
 	return peers, err
 }
 
+// RemovePeers deletes the nodes with the given IDs from p2p.peers in the file at path, and returns their entries.
+func RemovePeers(path string, ids []string) ([]string, error) {
+	removed := []string{}
+	err := editPeers(path, func(old []string) (kept []string) {
+		for _, peer := range old {
+			if id, _, _ := strings.Cut(peer, "@"); slices.Contains(ids, id) {
+				removed = append(removed, peer)
+			} else {
+				kept = append(kept, peer)
+			}
+		}
+		return kept
+	})
+	return removed, err
+}
+
 // editPeers changes p2p.peers in the file at path, and leaves the rest of the file unchanged. It verifies the edit and
 // then replaces the file atomically.
 func editPeers(path string, edit func(old []string) []string) error {

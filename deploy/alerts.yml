@@ -63,7 +63,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is connected to {{ $value }} peers, fewer than configured"
-          description: "`tally peers` lists the missing peers. Check whether they are down, have changed address, or are blocked by a firewall."
+          description: "`tally peers` lists the missing peers. Check whether they are down, have changed address, or are blocked by a firewall. Delete a retired node with `tally config remove-peers`, and run `systemctl reload tally`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#host-and-network-failures
 
       - alert: TallystickVotesHeld

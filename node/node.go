@@ -297,7 +297,7 @@ func (n *Node) openAPI() error {
 			},
 		},
 		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,
-		Committed: n.sync.LastCommit, Connected: n.engine.Peers, ValidatorOf: n.engine.ValidatorOf,
+		Committed: n.sync.LastCommit, Configured: n.peers.Peers, Connected: n.engine.Peers, ValidatorOf: n.engine.ValidatorOf,
 		Version: n.options.Version, NodeID: n.ID(), Validator: n.engine.PubKey.Address(),
 	}
 	return n.api.SetBackend(n.backend)

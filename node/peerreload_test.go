@@ -9,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // reloadPeers reloads the settings of node i with another value of p2p.peers.
@@ -33,7 +34,13 @@ func TestReloadAddsMovesAndRemovesAPeer(t *testing.T) {
 	n.withoutPeers()
 	node := n.start(0)
 	n.start(1)
-	noErrors(t, n.reloadPeers(0, id+"@"+devnettest.FreeAddress(t)), n.reloadPeers(0, entry))
+	noErrors(t, n.reloadPeers(0, id+"@"+devnettest.FreeAddress(t)))
+	n.until("the peer is reported as missing", func() bool {
+		var peers wire.Peers
+		n.ask(0, &peers, "ledger_peers")
+		return len(peers.Missing) == 1 && peers.Missing[0].NodeID == id && peers.Missing[0].Reason != ""
+	})
+	noErrors(t, n.reloadPeers(0, entry))
 	n.reach(0, 2)
 
 	errorContains(t, n.reloadPeers(0, "no address"), "p2p.peers")

@@ -473,6 +473,8 @@ func (m *memory) Pending(q native.PendingQuery) (*native.Pending, error) {
 	return out, m.fail
 }
 
+func (*memory) MissingPeers([]wire.Peer) []wire.MissingPeer { return []wire.MissingPeer{} }
+
 func (m *memory) Peers() ([]wire.Peer, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

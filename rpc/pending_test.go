@@ -82,7 +82,7 @@ func TestPeerListIncludesUnregisteredPeers(t *testing.T) {
 		t.Errorf("%+v", peers)
 	}
 	h.node.peers = nil
-	if a := h.call(t, "ledger_peers"); !strings.Contains(string(a.Result), `"items":[]`) {
+	if a := h.call(t, "ledger_peers"); !strings.Contains(string(a.Result), `"items":[],"missing":[]`) {
 		t.Errorf("nobody: %s", a.Result)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -93,6 +96,50 @@ func newConfigAddPeers() *cobra.Command {
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}
+		adviseReload(c)
 		return show(c, map[string]any{"peers": peers}, fmt.Sprintf("  peer    %s\n", strings.Join(peers, "\n  peer    ")))
 	})
+}
+
+func newConfigRemovePeers() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "remove-peers NODE-ID...",
+		Short: "Remove nodes from p2p.peers",
+		Long: "Remove each NODE-ID from p2p.peers in the config.toml of --home. " +
+			"Other settings are unchanged. Send a running node SIGHUP to apply the change.",
+		Example: "  tally config remove-peers --home /srv/tally 8c1f…",
+	}
+	return localCommand(c, func(n localNode, arguments []string) error {
+		var ids []string
+		for _, argument := range arguments {
+			var id ledger.NodeID
+			if err := id.UnmarshalText([]byte(argument)); err != nil {
+				return exitError(exitUsage, fmt.Errorf("%q is not a node ID", argument), "use the 40 hexadecimal digits that `tally peers` shows")
+			}
+			ids = append(ids, id.String())
+		}
+		removed, err := config.RemovePeers(n.dir().ConfigFile(), ids)
+		if err != nil {
+			return exitError(exitConfig, err, "")
+		}
+		var t strings.Builder
+		for _, id := range ids {
+			if i := slices.IndexFunc(removed, func(peer string) bool { return strings.HasPrefix(peer, id) }); i >= 0 {
+				fmt.Fprintf(&t, "  removed %s\n", removed[i])
+			} else {
+				warn(c, "%s was not in p2p.peers", id)
+			}
+		}
+		adviseReload(c)
+		return show(c, map[string]any{"removed": removed}, t.String())
+	})
+}
+
+// adviseReload says how an edit of p2p.peers takes effect.
+func adviseReload(c *cobra.Command) {
+	if _, set := os.LookupEnv(peersVariable); set {
+		warn(c, "%s overrides p2p.peers in config.toml: change the variable too, and restart the node", peersVariable)
+	} else if !asJSON(c) {
+		newProgress(c).notify("If the node is running, send it SIGHUP (`systemctl reload tally`) to apply the change.")
+	}
 }

@@ -191,7 +191,7 @@ func elapsedText(ms uint64) string {
 func newPeers() *cobra.Command {
 	return readCommand(&cobra.Command{
 		Use:     "peers",
-		Short:   "List a node's connected peers and the validators' releases",
+		Short:   "List a node's connected and missing peers, and the validators' releases",
 		Example: "  tally peers\n  tally peers --rpc http://node1:8545 --json",
 	}, readPeers, peersText)
 }
@@ -231,5 +231,16 @@ func peersText(peers peerList) string {
 		fmt.Fprintf(&t, "%s  %s  %s  %s, %s, %s, connected for %s  (%s)\n", p.NodeID, p.Moniker, p.Address,
 			p.Direction, height, upgrade.ReleaseText(p.Release), elapsedText(p.ConnectedMs), owner)
 	}
-	return cmp.Or(t.String(), "no peers\n") + "\n" + supportText(peers.Support, peers.supportErr)
+	return cmp.Or(t.String(), "no peers\n") + "\n" + missingPeersText(peers.Missing) + supportText(peers.Support, peers.supportErr)
+}
+
+func missingPeersText(missing []wire.MissingPeer) string {
+	if missing == nil {
+		return "missing     unknown, because the node's release does not report missing peers\n"
+	}
+	var t strings.Builder
+	for _, p := range missing {
+		fmt.Fprintf(&t, "missing     %s@%s  (%s): %s\n", p.NodeID, p.Address, cmp.Or(p.MemberName, "no known member"), cmp.Or(p.Reason, "not connected"))
+	}
+	return t.String()
 }

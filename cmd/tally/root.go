@@ -162,7 +162,7 @@ func addCommands(root *cobra.Command) {
 		group("proposal", "Propose and vote on changes to the network", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
 			newProposalList(), newProposalParams()))
 	section("Running a node", newInit(), adopt(nodecmd.Start("tally", nodeOptions())), newJoin(),
-		group("config", "Show and check a node's configuration, and add peers", newConfigShow(), newConfigCheck(), newConfigAddPeers()),
+		group("config", "Show and check a node's configuration, and change its peers", newConfigShow(), newConfigCheck(), newConfigAddPeers(), newConfigRemovePeers()),
 		group("apikey", "Create, list and revoke API keys for a node's clients", newAPIKeyNew(), newAPIKeyList(), newAPIKeyRevoke()),
 		group("signer", "Run a remote signer for a validator's consensus key", mapItems(signing.Commands("tally signer", nil), adopt)...))
 	section("Monitoring and diagnostics", newStatus(), newPeers(), newHealth(), newDoctor(), newBench())

@@ -70,7 +70,7 @@ func dial(ctx context.Context, d dialer, addressFile string, list *List, yield t
 			}
 			ctx, cancel := context.WithCancel(ctx)
 			running[entry] = cancel
-			wg.Go(func() { keepPeer(ctx, d, known, idOf(entry), entry, wait, log) })
+			wg.Go(func() { keepPeer(ctx, d, known, list, entry, wait, log) })
 		}
 		select {
 		case <-ctx.Done():
@@ -80,18 +80,19 @@ func dial(ctx context.Context, d dialer, addressFile string, list *List, yield t
 	}
 }
 
-// errRejected means that a peer has rejected this node's connection.
-var errRejected = errors.New("the peer accepts the connection and disconnects at once: the peer does not know this node, has a different history, " +
+// ErrRejected means that a peer has rejected this node's connection.
+var ErrRejected = errors.New("the peer accepts the connection and disconnects at once: the peer does not know this node, has a different history, " +
 	"or is connected to another node that has this node's key (a copied home directory must not run at the same time as the original)")
 
 // keepPeer dials one peer whenever it is not connected, starting after `wait`.
-func keepPeer(ctx context.Context, d dialer, known *addresses, id p2p.ID, peer string, wait time.Duration, log *slog.Logger) {
+func keepPeer(ctx context.Context, d dialer, known *addresses, list *List, peer string, wait time.Duration, log *slog.Logger) {
 	log = log.With("peer", peer)
 	backoff := firstRedial
 	warned := false
 	answered := false // whether the last dial succeeded
 	for awake.Sleep(ctx, wait) {
-		if d.Peers().Has(id) {
+		if d.Peers().Has(idOf(peer)) {
+			list.setFailure(peer, nil)
 			if warned {
 				log.Info("peer is connected again")
 			}
@@ -109,9 +110,10 @@ func keepPeer(ctx context.Context, d dialer, known *addresses, id p2p.ID, peer s
 		}
 		problem := err
 		if err == nil && answered {
-			problem = errRejected
+			problem = ErrRejected
 		}
 		answered = err == nil
+		list.setFailure(peer, problem)
 		if problem != nil && backoff == maxRedial && !warned {
 			log.Warn("cannot reach a peer; retrying", "err", problem)
 			warned = true

@@ -134,7 +134,7 @@ func TestDisconnectedPeerIsRedialledAtOnce(t *testing.T) {
 func TestRedialBacksOffIfThePeerClosesEveryConnection(t *testing.T) {
 	var log bytes.Buffer
 	defer func() {
-		if told := strings.Count(log.String(), errRejected.Error()); told != 1 {
+		if told := strings.Count(log.String(), ErrRejected.Error()); told != 1 {
 			t.Errorf("told %d times of a peer that hangs up, want once:\n%s", told, log.String())
 		}
 	}()
@@ -232,6 +232,20 @@ func TestOnlyTheCurrentEntriesAreDialled(t *testing.T) {
 					t.Errorf("dialled the ports %v, want %v", got, ports)
 				}
 			})
+		}
+	})
+}
+
+func TestListHasTheOutcomeOfTheLatestDial(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
+		s, list := newFakeSwitch(), NewList(selfID, []string{highID + "@127.0.0.1:1"})
+		go Dial(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), list, slog.New(slog.DiscardHandler))
+		for _, c := range []struct{ up, rejects bool }{{false, false}, {true, true}, {true, false}} {
+			s.change(func() { s.up[highID], s.hangsUp = c.up, c.rejects })
+			time.Sleep(time.Minute)
+			if err := list.Peers()[0].Failure; errors.Is(err, ErrRejected) != c.rejects || (err == nil) != s.Has(highID) {
+				t.Errorf("%+v: %v", c, err)
+			}
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,15 +16,16 @@ import (
 type List struct {
 	self p2p.ID
 
-	mu      sync.Mutex    // guards the fields below; the slices are replaced, never modified
-	entries []string      // nodeID@host:port, sorted
-	ever    []string      // every ID that has been listed, sorted
-	changed chan struct{} // closed and replaced by Set
+	mu       sync.Mutex       // guards the fields below; the slices are replaced, never modified
+	entries  []string         // nodeID@host:port, sorted
+	ever     []string         // every ID that has been listed, sorted
+	changed  chan struct{}    // closed and replaced by Set
+	failures map[string]error // of the latest dial, by entry
 }
 
 // NewList returns the list of the node `self`. The entries are a valid value of p2p.peers.
 func NewList(self p2p.ID, entries []string) *List {
-	l := &List{self: self, changed: make(chan struct{})}
+	l := &List{self: self, changed: make(chan struct{}), failures: map[string]error{}}
 	l.Set(entries)
 	return l
 }
@@ -34,6 +36,7 @@ func (l *List) Set(entries []string) {
 	defer l.mu.Unlock()
 	l.entries = slices.DeleteFunc(slices.Sorted(slices.Values(entries)), func(entry string) bool { return idOf(entry) == l.self })
 	l.ever = slices.Compact(slices.Sorted(slices.Values(append(comet.PeerIDs(l.entries), l.ever...))))
+	maps.DeleteFunc(l.failures, func(entry string, _ error) bool { return !slices.Contains(l.entries, entry) })
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
@@ -49,6 +52,29 @@ func (l *List) EverListed() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.ever)
+}
+
+// Peer is an entry of a List.
+type Peer struct {
+	ID, Address string
+	Failure     error // of the latest dial; nil if none has failed since the peer was listed or last connected
+}
+
+// Peers returns the entries, sorted by node ID.
+func (l *List) Peers() (peers []Peer) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, entry := range l.entries {
+		id, address, _ := strings.Cut(entry, "@")
+		peers = append(peers, Peer{id, address, l.failures[entry]})
+	}
+	return peers
+}
+
+func (l *List) setFailure(entry string, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.failures[entry] = err
 }
 
 func (l *List) has(id string) bool { return slices.Contains(l.IDs(), id) }

@@ -88,6 +88,8 @@ type Peers interface {
 	Status(ctx context.Context) (*wire.Status, error)
 	// Peers lists the peers, sorted by node ID. The member fields are left empty.
 	Peers() ([]wire.Peer, error)
+	// MissingPeers lists the configured peers that are not among the connected ones, in the same way.
+	MissingPeers(connected []wire.Peer) []wire.MissingPeer
 }
 
 // Backend is the interface to the node that the native methods need.

@@ -80,23 +80,27 @@ func (a *API) peers(ctx context.Context, _ *jsonrpc.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	missing := a.node.MissingPeers(peers)
 	r, err := a.node.State()
 	if err == nil {
-		err = nameMembers(r, peers)
+		err = nameMembers(r, peers, missing)
 	} else if errors.Is(err, ErrCatchingUp) { // the peer list matters most while catching up
 		err = nil
 	}
-	return &wire.Peers{NodeID: status.NodeID, Items: peers}, err
+	return &wire.Peers{NodeID: status.NodeID, Items: peers, Missing: missing}, err
 }
 
 // nameMembers sets the member that each peer belongs to. If several members may run a peer, it sets only their names.
-func nameMembers(r ledger.Reader, peers []wire.Peer) error {
+func nameMembers(r ledger.Reader, peers []wire.Peer, missing []wire.MissingPeer) error {
 	var members []nodeowner.Member
 	err := forEachMember(r, func(address crypto.Address, m *ledger.Member) {
 		members = append(members, nodeowner.Member{Admin: address, Name: m.Name, Active: m.Status == ledger.MemberActive, Key: m.Key, Nodes: m.Nodes})
 	})
 	if err != nil {
 		return err
+	}
+	for i, p := range missing {
+		missing[i].MemberName = nodeowner.Names(nodeowner.Of(members, p.NodeID, nil))
 	}
 	for i, p := range peers {
 		owners := nodeowner.Of(members, p.NodeID, *cmp.Or(p.ValidatorAddress, &wire.Bytes{}))

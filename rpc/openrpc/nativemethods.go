@@ -308,7 +308,7 @@ var nativeDocs = map[string]methodDoc{
 		result: returns("page", schemaOf[wire.PendingPage]()),
 	},
 	"ledger_peers": {
-		summary:     "List this node's connected peers.",
+		summary:     "List this node's connected and missing peers.",
 		description: "On a network with members, only nodes that a member has registered can connect.",
 		result:      returns("peers", schemaOf[wire.Peers]()),
 	},

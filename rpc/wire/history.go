@@ -144,4 +144,15 @@ type Release struct {
 type Peers struct {
 	NodeID string `json:"nodeId"` // ID of the responding node
 	Items  []Peer `json:"items"`
+	// Missing lists the disconnected peers in p2p.peers. It is nil if unknown, as with releases up to 0.6.0.
+	Missing []MissingPeer `json:"missing,omitzero"`
+}
+
+// MissingPeer is a configured peer that is not connected.
+type MissingPeer struct {
+	NodeID     string `json:"nodeId"`
+	Address    string `json:"address"`    // host:port, as in p2p.peers
+	MemberName string `json:"memberName"` // empty if no member lists the node
+	Reason     string `json:"reason"`     // why the latest dial failed; empty if unknown
+	Rejects    bool   `json:"rejects"`    // the peer is reachable, but closes every connection at once
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/feed"
@@ -44,6 +45,7 @@ type Backend struct {
 	Behind       func() bool      // whether the network may have newer blocks than this node
 	StatusReason func() string    // the human-readable status reason
 	Committed    func() time.Time // when the last block was committed
+	Configured   func() []peers.Peer
 	Connected    func() []p2p.Peer
 	ValidatorOf  func(p2p.ID) []byte
 	Version      string

@@ -1,14 +1,17 @@
 package backend
 
 import (
+	"errors"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
 	cmttypes "github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -42,6 +45,22 @@ func (b *Backend) peerOf(p p2p.Peer) wire.Peer {
 	// A peer reports the height on which it is running consensus, which is one above its last block.
 	if state, ok := p.Get(cmttypes.PeerStateKey).(*consensus.PeerState); ok && state.GetHeight() > 0 {
 		out.Height = new(uint64(state.GetHeight() - 1))
+	}
+	return out
+}
+
+func (b *Backend) MissingPeers(connected []wire.Peer) []wire.MissingPeer {
+	out := []wire.MissingPeer{}
+	for _, p := range b.Configured() {
+		if slices.ContainsFunc(connected, func(c wire.Peer) bool { return c.NodeID == p.ID }) {
+			continue
+		}
+		missing := wire.MissingPeer{NodeID: p.ID, Address: p.Address, Rejects: errors.Is(p.Failure, peers.ErrRejected)}
+		if p.Failure != nil {
+			// The error has a line for each address, and can quote the peer's handshake.
+			missing.Reason = strings.Join(strings.FieldsFunc(p.Failure.Error(), func(r rune) bool { return !unicode.IsPrint(r) }), "; ")
+		}
+		out = append(out, missing)
 	}
 	return out
 }
