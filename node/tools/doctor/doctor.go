@@ -138,6 +138,7 @@ var checks = []struct {
 	{"votes", pausedVoting},
 	{"votes", unregisteredKey},
 	{"votes", missingOwnVotes},
+	{"members", rejectedNode},
 	{"members", missingValidators},
 	{"members", missingPeers},
 	{"members", noListedPeer},

@@ -229,9 +229,9 @@ func missingValidators(e *evidence) (out []Finding) {
 // The `missing` method reports whether a validator has stopped signing. If the validator's node is a configured
 // peer and is disconnected, a few missed blocks are conclusive. Otherwise more missed blocks are required, because
 // the validator may be slow to vote or may have just joined. The result is false if the examined node is itself
-// behind, because that node's view is out of date.
+// behind or unlisted, because that node's view is out of date.
 func (e *evidence) missing(v *wire.Validator) bool {
-	if e.status.CatchingUp || e.status.Halted != "" {
+	if e.status.CatchingUp || e.status.Halted != "" || e.unlisted() {
 		return false
 	}
 	lost := e.unreachable(v) && slices.ContainsFunc(e.settings.P2P.Peers, func(address string) bool {
@@ -280,43 +280,6 @@ func (e *evidence) costOfMissing() string {
 		text += ", so losing one more validator could halt it"
 	}
 	return text
-}
-
-// missingPeers finds disconnected peers in p2p.peers, except those that missingValidators reports.
-func missingPeers(e *evidence) (out []Finding) {
-	if e.validators == nil {
-		return nil
-	}
-	for _, address := range e.settings.P2P.Peers {
-		id, _, _ := strings.Cut(address, "@")
-		if id == e.status.NodeID || slices.ContainsFunc(e.peers, func(p wire.Peer) bool { return p.NodeID == id }) {
-			continue // founders share one list, which includes this node
-		}
-		missing := "is not connected"
-		if since, known := e.disconnectedAt[id]; known {
-			missing = "has been disconnected since " + since.UTC().Format(time.RFC3339)
-		}
-		f := Finding{Severity: Warning, Problem: "the peer " + address + " " + missing, Cost: "this node receives blocks from fewer peers",
-			Remedy: checkPeer}
-		switch owners := e.ownersOf(id); {
-		case len(owners) == 0 && (e.status.CatchingUp || e.pauseReason() != ""): // the members' lists may be outdated
-			f.Cost = "the peer may have blocks that this node lacks"
-		case len(e.members) > 0 && (len(owners) == 0 || !owners[0].Active):
-			f.Problem += ", and no active member lists it"
-			f.Cost = "the peer cannot connect; if it belongs to a current member, this node may be on a different history"
-			f.Remedy = compareHistory + ". Only if the hashes match, remove the peer from p2p.peers, " +
-				"or ask its member to list it with `tally member nodes set`; for a new node key, see \"Replacing a node key\" in docs/KEYS.md"
-		case len(owners) > 0:
-			if e.validators != nil && slices.ContainsFunc(e.validators.Items, func(v wire.Validator) bool {
-				return e.mayRun(&v, id) && e.unreachable(&v) && e.missing(&v)
-			}) {
-				continue // reported by missingValidators
-			}
-			f.Problem = fmt.Sprintf("the node of %s (%s) %s", nodeowner.Names(owners), address, missing)
-		}
-		out = append(out, f)
-	}
-	return out
 }
 
 // faultyMembers finds the members whose messages the node has rejected since it started.

@@ -34,8 +34,8 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 	t.Parallel()
 	self, other := strings.Repeat("a", 40), strings.Repeat("b", 40)
 	admin := crypto.Address{19: 1}
-	var otherID ledger.NodeID
-	if err := otherID.UnmarshalText([]byte(other)); err != nil {
+	var selfID, otherID ledger.NodeID
+	if err := errors.Join(selfID.UnmarshalText([]byte(self)), otherID.UnmarshalText([]byte(other))); err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
@@ -129,7 +129,7 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 			e.members[0].NodeIDs, e.clockOffsets = ledger.NodeIDs{otherID}, map[string]time.Duration{other: time.Minute}
 		}},
 		"two members list a disconnected node": {"members", "the node of Bank A or Bank B", func(e *evidence) {
-			e.members[0].NodeIDs, e.peers = ledger.NodeIDs{otherID}, nil
+			e.members[0].NodeIDs, e.peers = ledger.NodeIDs{selfID, otherID}, nil
 		}},
 		"a member in recovery lists this node": {"recovery", "confirm over a separate channel", func(e *evidence) {
 			_ = os.MkdirAll(e.home.KeysDir(), 0o700) // if this fails, LoadOrGenNodeKey returns an error
@@ -176,10 +176,22 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 		"it stands among its own peers": {"", "", func(e *evidence) {
 			e.settings.P2P.Peers = append(e.settings.P2P.Peers, self+"@bank-a.example:26656")
 		}},
-		"a peer that nobody lists": {"members", "Only if the hashes match, remove", func(e *evidence) {
+		"a peer that nobody lists": {"members", "awaits admission, wait", func(e *evidence) {
 			e.settings.P2P.Peers = append(e.settings.P2P.Peers, strings.Repeat("c", 40)+"@bank-c.example:26656")
 		}},
-		"a peer whose member was removed": {"members", "no active member lists it", func(e *evidence) { e.peers, e.members[1].Status = nil, "removed" }},
+		"a peer whose member was removed":  {"members", "no active member lists it", func(e *evidence) { e.peers, e.members[1].Status = nil, "removed" }},
+		"a peer whose member is suspended": {"members", "Bank B is suspended", func(e *evidence) { e.peers, e.members[1].Status = nil, "suspended" }},
+		"its own member was removed":       {"members", "no active member lists this node", func(e *evidence) { e.peers, e.members[0].Status = nil, "removed" }},
+		"its peers reject it": {"members", "reachable, but reject this node", func(e *evidence) {
+			e.peers, e.absent = nil, []wire.MissingPeer{{NodeID: other, Address: "bank-b.example:26656", Rejects: true}}
+		}},
+		"a peer was added without a reload": {"members", "SIGHUP", func(e *evidence) { e.peers, e.absent = nil, []wire.MissingPeer{} }},
+		"a peer was moved without a reload": {"members", "SIGHUP", func(e *evidence) {
+			e.peers, e.absent = nil, []wire.MissingPeer{{NodeID: other, Address: "old.example:26656"}}
+		}},
+		"a peer was deleted without a reload": {"members", "differs between the running node", func(e *evidence) {
+			e.absent = []wire.MissingPeer{{NodeID: strings.Repeat("c", 40), Address: "bank-c.example:26656"}}
+		}},
 		"it is not ready for a reason": {"readiness", "the receipt index", func(e *evidence) {
 			e.ready = &monitor.Health{Reasons: []string{"the receipt index is at height 3 of 9"}}
 		}},
@@ -207,7 +219,7 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 					Protocols:        []uint64{1},
 				},
 				members: []wire.Member{
-					{Member: admin, Name: "Bank A", Status: "active", Power: 10, ConsensusAddress: wire.Bytes{1}},
+					{Member: admin, Name: "Bank A", Status: "active", Power: 10, ConsensusAddress: wire.Bytes{1}, NodeIDs: ledger.NodeIDs{selfID}},
 					{
 						Member:           crypto.Address{19: 2},
 						Name:             "Bank B",
@@ -323,6 +335,15 @@ func TestDoctorReportsTheShareOfMissingVotingPower(t *testing.T) {
 		}
 		if got := e.costOfMissing(); got != c.want {
 			t.Errorf("%d of %d are missing: %s", c.missing, c.of, got)
+		}
+	}
+}
+
+func TestUnlistedPeerSuggestsAForkOnlyIfHistoriesDiffer(t *testing.T) {
+	for metrics, want := range map[string]bool{"": false, "tallystick_diverged_peers 1\n": true} {
+		e := &evidence{home: nodehome.Dir(t.TempDir()), responses: responses{metrics: metrics}}
+		if remedy := e.unlistedPeerRemedy("a"); strings.Contains(remedy, "FORKS") != want {
+			t.Errorf("with the metrics %q: %s", metrics, remedy)
 		}
 	}
 }

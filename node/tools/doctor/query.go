@@ -42,7 +42,8 @@ type responses struct {
 	validators     *wire.Validators
 	members        []wire.Member
 	peers          []wire.Peer
-	protocol       uint64 // the active version
+	absent         []wire.MissingPeer // by the node's own list of peers; nil if its release does not report them
+	protocol       uint64             // the active version
 	upgrade        *wire.Upgrade
 	support        *upgrade.Support
 	signed         map[uint64]time.Time // by height, for the last block that each missing validator signed
@@ -175,9 +176,15 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 		return err
 	}
 	e.status = status
-	// Before block 1 there is no state, and a stuck commit can block the remaining RPC calls.
-	if status.Height == 0 || strings.HasPrefix(status.Reason, monitor.CommitStuck) {
+	if strings.HasPrefix(status.Reason, monitor.CommitStuck) { // the remaining calls could block
 		return nil
+	}
+	if status.Height == 0 { // there is no state yet
+		peers, err := c.Peers(ctx)
+		if err == nil {
+			e.peers, e.absent = peers.Items, peers.Missing
+		}
+		return err
 	}
 	params, paramsErr := c.Params(ctx)
 	peers, peersErr := c.Peers(ctx)
@@ -188,7 +195,7 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 	}
 	e.protocol = params.Protocol
 	e.upgrade = params.Upgrade
-	e.peers = peers.Items
+	e.peers, e.absent = peers.Items, peers.Missing
 	e.members = members
 	e.validators = validators
 	e.support = upgrade.NewSupport(upgrade.NextProtocol(params), status, peers.Items, members, validators)
