@@ -77,9 +77,12 @@ func (n *Node) startServices() error {
 	n.spawn(scrub.New(n.data, n.engine.Chain.BlockStore, n.engine.Chain.StateDB, n.registry).Run)
 
 	n.spawnFallible(func(ctx context.Context) error { return diskspace.Watch(ctx, n.home.DataDir(), n.log) })
-	clocks := clock.Monitor{Self: n.ID(), Peers: n.engine.Peers, Owner: n.memberName, Tolerance: n.engine.Config.Consensus.BlockTimeTolerance, Log: n.log}
-	n.spawn(func(ctx context.Context) { clocks.Run(ctx, n.registry) })
+	n.spawn(func(ctx context.Context) { n.clocks().Run(ctx, n.registry) })
 	return nil
+}
+
+func (n *Node) clocks() clock.Monitor {
+	return clock.Monitor{Self: n.ID(), Peers: n.engine.Peers, Owner: n.memberName, Tolerance: n.engine.Config.Consensus.BlockTimeTolerance, Log: n.log}
 }
 
 // startControl serves the commands that need the running node's databases.

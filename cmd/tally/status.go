@@ -34,28 +34,35 @@ var errNoReport = errors.New("did not return a node's health report")
 func newHealth() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
-		Short: "Check whether a node is healthy, ready or voting",
+		Short: "Check whether a node is healthy, ready or voting, or can be stopped",
 		Long: "Check whether a running node is healthy or, with --ready, whether it is ready for clients. " +
 			"The exit code is 0 if it is, and 4 if it is not.\n\n" +
 			"With --voting, the node must also be a validator that is voting on the network's blocks. A ready validator may have paused voting, " +
-			"so wait for this check before you stop another validator.",
+			"so wait for this check before you stop another validator.\n\n" +
+			"With --can-stop, the node watches the other validators' new votes for up to --timeout, which then defaults to two minutes. " +
+			"The exit code is 0 if the chain would continue without this node, and 4 if it would not or the answer is unknown. " +
+			"Operators must still take turns, because two who ask at the same time can both get a yes.",
 		Example: "  tally health --home /srv/tally\n  tally health --home /srv/tally --voting\n  tally health --url http://127.0.0.1:9464 --ready\n" +
-			"  tally health --rpc http://node1:8545 --ready",
+			"  tally health --rpc http://node1:8545 --ready\n  tally health --home /srv/tally --can-stop",
 	}
 	home := nodecmd.HomeFlag(c)
 	url := c.Flags().String("url", "", "the `URL` of the node's metrics server; defaults to the address configured in --home")
 	ready := c.Flags().Bool("ready", false, "check whether the node is ready for clients")
 	voting := c.Flags().Bool("voting", false, "check whether the node is ready and its validator is voting")
+	canStop := c.Flags().Bool("can-stop", false, "check whether the chain would continue without this node")
 	f := addOptionalNodeFlags(c)
 	rpc, timeout := c.Flags().Lookup("rpc"), c.Flags().Lookup("timeout")
 	rpc.Usage = "check the node at this JSON-RPC `URL` instead of using its metrics server"
 	f.timeout, timeout.DefValue = healthTimeout, healthTimeout.String()
 	c.MarkFlagsMutuallyExclusive("url", "rpc")
+	for _, other := range []string{"rpc", "ready", "voting"} {
+		c.MarkFlagsMutuallyExclusive("can-stop", other)
+	}
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		if *voting && c.Flags().Changed("rpc") {
 			return exitError(exitUsage, errors.New("--voting needs the node's metrics server, not --rpc"), "use --home or --url")
 		}
-		if len(f.urls) > 0 && !*voting {
+		if len(f.urls) > 0 && !*voting && !*canStop {
 			return f.health(c, *ready)
 		}
 		base := strings.TrimSuffix(*url, "/")
@@ -64,6 +71,9 @@ func newHealth() *cobra.Command {
 			if base, err = metricsURL(*home); err != nil {
 				return err
 			}
+		}
+		if *canStop {
+			return checkCanStop(c, base, f.timeout)
 		}
 		path := "/healthz"
 		if *voting {

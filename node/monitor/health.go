@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/tallystick/tallystick/node/monitor/stopcheck"
 	"github.com/tallystick/tallystick/node/monitor/syncstatus"
 	"github.com/tallystick/tallystick/node/peers/retention"
 )
@@ -24,15 +25,18 @@ const (
 	notStarted = "not started yet"
 )
 
-// Health is the body of /healthz, /readyz and /votingz.
+// Health is the body of /healthz, /readyz, /votingz and /canstopz.
 type Health struct {
 	OK      bool     `json:"ok"`      // true with status 200, false with 503
 	Height  uint64   `json:"height"`  // the highest height that the node serves
 	Reasons []string `json:"reasons"` // the problems; empty if OK
+
+	Answer stopcheck.Answer `json:"answer,omitempty"` // only from /canstopz
 }
 
 // Handler serves /metrics, /healthz, /readyz, /votingz and, if enabled, the profiler. /healthz fails if the process should
 // be restarted, /readyz if clients should not be sent to this node, and /votingz if the network cannot rely on its vote.
+// It also serves /canstopz, which succeeds if the chain would continue without this node.
 func (m *Monitor) Handler() http.Handler {
 	mux := http.NewServeMux()
 	metrics := promhttp.InstrumentMetricHandler(m.Registry, promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
@@ -40,9 +44,10 @@ func (m *Monitor) Handler() http.Handler {
 		m.Engine.FlushMetrics()
 		metrics.ServeHTTP(w, r)
 	})
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unhealthy()) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unready()) })
-	mux.HandleFunc("GET /votingz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.VotingProblems()) })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, Health{Reasons: m.Unhealthy()}) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, Health{Reasons: m.Unready()}) })
+	mux.HandleFunc("GET /votingz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, Health{Reasons: m.VotingProblems()}) })
+	mux.HandleFunc("GET /canstopz", m.serveCanStop)
 	if c := m.Data.Config.Metrics; c.Pprof && c.Listen != "" {
 		m.Data.Log.Warn("metrics.pprof is enabled: anyone who can reach metrics.listen can profile this node", "listen", c.Listen)
 		// pprof.Cmdline is omitted, because a command line can contain secrets.
@@ -53,8 +58,9 @@ func (m *Monitor) Handler() http.Handler {
 	return mux
 }
 
-func (m *Monitor) report(w http.ResponseWriter, reasons []string) {
-	h := Health{OK: len(reasons) == 0, Height: uint64(m.Data.Index.Height()), Reasons: append([]string{}, reasons...)}
+// report completes a result from its reasons, and sends it.
+func (m *Monitor) report(w http.ResponseWriter, h Health) {
+	h.OK, h.Height, h.Reasons = len(h.Reasons) == 0, uint64(m.Data.Index.Height()), append([]string{}, h.Reasons...)
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	if !h.OK {
@@ -75,7 +81,10 @@ func (m *Monitor) Unhealthy() []string {
 }
 
 // Unready lists the reasons not to send this node any clients. It answers even if a commit is stuck.
-func (m *Monitor) Unready() []string {
+func (m *Monitor) Unready() []string { return append(m.notRunning(), m.condition.Get().unready...) }
+
+// notRunning lists the signs that the node has failed, is stopping or is stuck. It never blocks.
+func (m *Monitor) notRunning() []string {
 	reasons := m.Unhealthy()
 	if m.Stopping() {
 		reasons = append(reasons, "stopping")
@@ -83,7 +92,7 @@ func (m *Monitor) Unready() []string {
 	if why := m.commitStuck(); why != "" {
 		reasons = append(reasons, why)
 	}
-	return append(reasons, m.condition.Get().unready...)
+	return reasons
 }
 
 // VotingProblems lists the reasons not to rely on this node's vote, which include those of Unready.

@@ -2,8 +2,8 @@
 // Nothing here waits long for a lock or the disk, because the answers are needed most when a commit
 // is stuck.
 //
-// The subpackages each watch one thing: clock, diskspace, liveness (the validators' votes), statesize and
-// syncstatus.
+// The subpackages each watch one thing: clock, diskspace, liveness (the validators' votes), statesize,
+// stopcheck (whether the chain needs this validator) and syncstatus.
 package monitor
 
 import (
@@ -47,6 +47,8 @@ type Options struct {
 	Failure   func() error    // why the node must stop, or nil
 	Stopping  func() bool
 	Registry  *prometheus.Registry
+	// ClockAhead returns how far the local clock is ahead of the peers' clocks.
+	ClockAhead func() time.Duration
 }
 
 // Monitor holds the observations behind readiness and metrics.

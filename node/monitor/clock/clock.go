@@ -54,7 +54,7 @@ func (m Monitor) Run(ctx context.Context, r prometheus.Registerer) {
 	}, []string{"node"})
 	r.MustRegister(ahead, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "tallystick_node_clock_offset_seconds", Help: "Seconds by which this machine's clock is ahead of the median of the nodes' clocks.",
-	}, func() float64 { return m.skews(m.peerOffsets())[ownClock].Seconds() }))
+	}, func() float64 { return m.Ahead().Seconds() }))
 	suspects, exported := suspects{}, map[string]float64{}
 	for awake.Sleep(ctx, time.Second) {
 		for id, skew := range suspects.observe(m.skews(m.peerOffsets()), time.Now()) {
@@ -72,6 +72,9 @@ func (m Monitor) Run(ctx context.Context, r prometheus.Registerer) {
 		exported = wrong
 	}
 }
+
+// Ahead returns how far this machine's clock is ahead of the median.
+func (m Monitor) Ahead() time.Duration { return m.skews(m.peerOffsets())[ownClock] }
 
 func (m Monitor) warn(id string, skew time.Duration) {
 	if id == ownClock {

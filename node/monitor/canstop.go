@@ -1,0 +1,37 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/node/monitor/stopcheck"
+)
+
+// DefaultStopWait and maxStopWait are the default and the limit of the time for which /canstopz waits for votes.
+const (
+	DefaultStopWait = 2 * time.Minute
+	maxStopWait     = 24 * time.Hour
+)
+
+// serveCanStop reports whether the chain would continue without this node.
+func (m *Monitor) serveCanStop(w http.ResponseWriter, r *http.Request) {
+	wait, err := time.ParseDuration(cmp.Or(r.URL.Query().Get("wait"), DefaultStopWait.String()))
+	if err != nil || wait <= 0 {
+		http.Error(w, "wait must be a positive duration, such as 90s", http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), min(wait, maxStopWait))
+	defer cancel()
+	answer, reason := stopcheck.Node{
+		App: m.App, Ledger: m.Data.Ledger, Engine: m.Engine, Sync: m.Sync, ClockAhead: m.ClockAhead,
+		Problem: func() string { return strings.Join(m.notRunning(), "; ") },
+	}.Check(ctx)
+	h := Health{Answer: answer}
+	if answer != stopcheck.Yes {
+		h.Reasons = []string{reason}
+	}
+	m.report(w, h)
+}
