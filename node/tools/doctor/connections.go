@@ -83,7 +83,7 @@ func missingPeers(e *evidence) (out []Finding) {
 			f.Cost = "the peer may have blocks that this node lacks"
 		case !e.listed(p.NodeID):
 			f.Problem += ", and no active member lists it"
-			f.Cost, f.Remedy = "the peer cannot connect, which raises TallystickPeersMissing", e.unlistedPeerRemedy(p.NodeID)
+			f.Cost, f.Remedy = "the peer cannot connect", e.unlistedPeerRemedy(p.NodeID)
 		case slices.ContainsFunc(e.validators.Items, func(v wire.Validator) bool { return e.mayRun(&v, p.NodeID) && e.unreachable(&v) && e.missing(&v) }):
 			continue // reported by missingValidators
 		case len(owners) > 0:
