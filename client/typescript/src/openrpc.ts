@@ -929,6 +929,15 @@ export type Metadata = {
   hash: Hash;
 };
 
+/** A configured peer that is not connected. `memberName` is empty if no member lists the node. `reason` says why the latest dial failed, and is empty if unknown. `rejects` is true if the peer is reachable, but closes every connection at once. */
+export type MissingPeer = {
+  nodeId: string;
+  address: string;
+  memberName: string;
+  reason: string;
+  rejects: boolean;
+};
+
 /** The two identifiers to which a signature is bound. */
 export type NetworkIDs = {
   networkId: string;
@@ -1032,10 +1041,11 @@ export type Peer = {
   validatorAddress?: Bytes;
 };
 
-/** The connected peers, sorted by node ID. `nodeId` identifies the responding node. */
+/** The connected peers, sorted by node ID. `nodeId` identifies the responding node. `missing` lists the disconnected peers in its `p2p.peers`, and is omitted by releases up to 0.6.0. */
 export type Peers = {
   nodeId: string;
   items: Array<Peer>;
+  missing?: Array<MissingPeer>;
 };
 
 /** Selects the transactions sent by this account; if omitted, all transactions. */
@@ -1711,7 +1721,7 @@ export type Methods = {
   ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page]; result: HistoryPage };
   /** List this node's pending transactions in order of arrival, with the reason why each is pending. */
   ledger_pending: { params: [filter?: PendingFilter, page?: Page]; result: PendingPage };
-  /** List this node's connected peers. */
+  /** List this node's connected and missing peers. */
   ledger_peers: { params: []; result: Peers };
   /** Simulate an unsigned transaction as if it had all required signatures. */
   ledger_simulate: { params: [tx: UnsignedTransaction, height?: StateHeight]; result: Simulation };
