@@ -23,7 +23,9 @@ func TestReloadWarnsThatNewExplorerKeysAreNotInEffect(t *testing.T) {
 	var log strings.Builder
 	c := config.Default()
 	c.Explorer.Listen = "127.0.0.1:0"
-	s, err := New(Options{Config: c, Home: nodehome.Dir(t.TempDir()), Registry: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(&log, nil))})
+	s, err := New(Options{
+		Config: c, SetPeers: func([]string) {}, Home: nodehome.Dir(t.TempDir()), Registry: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(&log, nil)),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
