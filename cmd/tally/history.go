@@ -191,7 +191,7 @@ func elapsedText(ms uint64) string {
 func newPeers() *cobra.Command {
 	return readCommand(&cobra.Command{
 		Use:     "peers",
-		Short:   "List a node's connected and missing peers, and the validators' releases",
+		Short:   "List a node's peers and the validators' releases",
 		Example: "  tally peers\n  tally peers --rpc http://node1:8545 --json",
 	}, readPeers, peersText)
 }

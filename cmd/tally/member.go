@@ -115,7 +115,7 @@ func newMemberRotateKey() *cobra.Command {
 		Long: "Replace the consensus key of your member's validator with a key that has never been used. " +
 			"The new key takes effect two blocks after the transaction. " +
 			"Until then, the validator votes with the old key.\n\n" +
-			"  1. Check that `tally health --can-stop` succeeds on the node, or agree on a short halt.\n" +
+			"  1. Check that `tally health --can-stop` succeeds, or agree on a short halt.\n" +
 			"  2. Create the key with `tally init --home NEXT`.\n" +
 			"  3. Run `tally signer prove --home NEXT > proof.json`.\n" +
 			"  4. Run this command with --proof proof.json.\n" +

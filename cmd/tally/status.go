@@ -34,7 +34,7 @@ var errNoReport = errors.New("did not return a node's health report")
 func newHealth() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
-		Short: "Check whether a node is healthy, ready or voting, or can be stopped",
+		Short: "Check whether a node is healthy, ready, voting or can stop",
 		Long: "Check whether a running node is healthy or, with --ready, whether it is ready for clients. " +
 			"The exit code is 0 if it is, and 4 if it is not.\n\n" +
 			"With --voting, the node must also be a validator that is voting on the network's blocks. A ready validator may have paused voting, " +
