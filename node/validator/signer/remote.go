@@ -67,10 +67,8 @@ func (s *Signer) checkRepeat(r Request) error {
 func (s *Signer) askRemote(send func(types.PrivValidator) error) error {
 	at, last, key := s.lock.Request.HRS, s.lastSigned(), s.remoteKey()
 	s.firstAsked = cmp.Or(s.firstAsked, at.Height)
-	if !s.lock.saved && s.replayMayDiffer() {
-		if err := s.saveRequest(); err != nil {
-			return err
-		}
+	if err := s.prepareForCrash(); err != nil {
+		return err
 	}
 	s.mu.Unlock()
 	failure := send(key)
@@ -95,6 +93,19 @@ func (s *Signer) askRemote(send func(types.PrivValidator) error) error {
 		return s.release(at.Height) // no request can pass a refused probe
 	}
 	return nil
+}
+
+// prepareForCrash saves the latest request if a restarted node might otherwise replace it. The caller must hold mu.
+func (s *Signer) prepareForCrash() (err error) {
+	switch {
+	case s.lock.saved:
+	case s.replayMayDiffer():
+		err = s.saveRequest()
+	case s.lock.Request.Step == StepProposal: // the WAL does not have the block yet
+		err = s.saveLock()
+		s.lock.saved = false // the votes of round 0 still need no record, and openLock recognises an outdated one
+	}
+	return err
 }
 
 // saveRequest makes sure that a restarted node knows the latest request. The caller must hold mu.

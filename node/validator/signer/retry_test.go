@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"syscall"
 	"testing"
 
@@ -32,14 +33,17 @@ type strictSigner struct {
 	last       HRS
 }
 
+func newStrictSigner(v *validator, external bool) *strictSigner {
+	v.chain[19] = &types.Commit{}
+	k := &strictSigner{MockPV: types.MockPV{PrivKey: v.key}, v: v, external: external, during: func() {}, asked: map[HRS]string{}}
+	k.restartNode()
+	return k
+}
+
 func forEachConnection(t *testing.T, test func(*testing.T, *strictSigner)) {
 	for _, external := range []bool{false, true} {
 		t.Run(fmt.Sprintf("external=%t", external), func(t *testing.T) {
-			v := newValidator(t)
-			v.chain[19] = &types.Commit{}
-			k := &strictSigner{MockPV: types.MockPV{PrivKey: v.key}, v: v, external: external, during: func() {}, asked: map[HRS]string{}}
-			k.restartNode()
-			test(t, k)
+			test(t, newStrictSigner(newValidator(t), external))
 		})
 	}
 }
@@ -238,4 +242,29 @@ func TestRoundZeroRequestIsRecordedOnlyIfItFailsOrTheWALMayNotExplainIt(t *testi
 			}
 		})
 	})
+}
+
+func TestProposalIsNotReplacedAfterACrashDuringItsRequest(t *testing.T) {
+	forEachConnection(t, func(t *testing.T, k *strictSigner) {
+		k.v.check(k.request(HRS{20, 0, StepPrecommit}, 1))
+		k.v.chain[20] = &types.Commit{}
+		before, err := os.ReadFile(k.v.StateFile)
+		k.v.check(errors.Join(err, k.request(HRS{21, 0, StepProposal}, 1)))
+		k.v.put(before)
+		k.restartNode()
+		k.v.fails(k.request(HRS{21, 0, StepProposal}, 2), "may have already signed")
+		k.v.check(k.request(HRS{21, 0, StepPrevote}, 0))
+	})
+}
+
+func TestRecordOfAProposalDoesNotHideALaterLock(t *testing.T) {
+	v := newValidator(t)
+	k := newStrictSigner(v, false)
+	v.check(k.request(HRS{20, 0, StepPrecommit}, 1))
+	v.chain[20] = &types.Commit{}
+	for _, step := range []int8{StepProposal, StepPrevote, StepPrecommit} {
+		v.check(k.request(HRS{21, 0, step}, 1))
+	}
+	k.restartNode()
+	v.forbids(21, 1, 2)
 }

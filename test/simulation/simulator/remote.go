@@ -132,8 +132,7 @@ func (c remoteClient) request(at signer.HRS, m checker.Message, message []byte) 
 // handle checks every request and every signature, including probes, retries and those whose response is lost.
 func (c remoteClient) handle(at signer.HRS, m checker.Message) error {
 	log := c.p.log
-	unrecorded := m.Step == checker.Proposal && m.Round == 0 // after a crash, the node may have built another block
-	if first, repeated := c.asked[at]; repeated && first != m.Value && !unrecorded {
+	if first, repeated := c.asked[at]; repeated && first != m.Value {
 		log.fail(report.Failf(report.DoubleSign, "%s was requested after a request for %s", m, first))
 	}
 	c.asked[at] = m.Value
@@ -141,9 +140,7 @@ func (c remoteClient) handle(at signer.HRS, m checker.Message) error {
 		return c.fault
 	}
 	if err := c.refusal(at, m.Value); err != nil {
-		if !unrecorded {
-			log.fail(report.Failf(report.Refusal, "the %s signer refused %s: %v", c.name, m, err))
-		}
+		log.fail(report.Failf(report.Refusal, "the %s signer refused %s: %v", c.name, m, err))
 		return err
 	}
 	c.last, c.lastValue = at, m.Value
