@@ -76,7 +76,7 @@ func (s *Signer) askRemote(send func(types.PrivValidator) error) error {
 	switch {
 	case s.fatal != nil:
 		return s.fatal
-	case s.retry.running && s.retry.stopped, s.lastSigned() != last:
+	case s.retry.running && s.retry.stopped, s.lastSigned() != last && s.lastSigned().Compare(at) >= 0:
 		return ErrPaused
 	}
 	if err := s.checkHold(at.Height); err != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -267,4 +268,13 @@ func TestRecordOfAProposalDoesNotHideALaterLock(t *testing.T) {
 	}
 	k.restartNode()
 	v.forbids(21, 1, 2)
+}
+
+// An unknown vote that is too old for a pause still advances the last-sign state.
+func TestOldOwnVoteThatArrivesDuringARequestDoesNotDiscardTheSignature(t *testing.T) {
+	v := newValidator(t)
+	k := newStrictSigner(v, false)
+	old := types.MakeVoteNoError(t, k.MockPV, chainID, 0, 10, 0, precommit, block(1), time.Unix(1, 0))
+	k.during = func() { v.See(old) }
+	v.check(k.request(HRS{20, 0, StepPrevote}, 1))
 }
