@@ -29,6 +29,7 @@ type strictSigner struct {
 
 	fault      error  // the response to every request, or nil
 	signsFirst bool   // the fault occurs after signing
+	mayRefuse  bool   // a refusal does not fail the test
 	during     func() // runs during each request
 	asked      map[HRS]string
 	last       HRS
@@ -66,6 +67,9 @@ func (k *strictSigner) handle(at HRS, value string) error {
 	}
 	before, sameRound := k.asked[k.last], at.Height == k.last.Height && at.Round == k.last.Round
 	if at.Compare(k.last) < 0 || sameRound && before != "" && value != "" && before != value {
+		if k.mayRefuse {
+			return &privval.RemoteSignerError{Description: "double signing requested"}
+		}
 		k.v.t.Fatalf("tmkms would refuse the %s after the %s", at, k.last)
 	}
 	if k.asked[at] = value; k.fault == nil || k.signsFirst {
@@ -277,4 +281,24 @@ func TestOldOwnVoteThatArrivesDuringARequestDoesNotDiscardTheSignature(t *testin
 	old := types.MakeVoteNoError(t, k.MockPV, chainID, 0, 10, 0, precommit, block(1), time.Unix(1, 0))
 	k.during = func() { v.See(old) }
 	v.check(k.request(HRS{20, 0, StepPrevote}, 1))
+}
+
+// The test follows "tmkms refuses a second block" in docs/TROUBLESHOOTING.md, from the record that release 0.6.0 leaves.
+func TestRecordedVoteForASecondBlockIsCastOnceTheSignerForgetsTheFirst(t *testing.T) {
+	refused := HRS{20, 0, StepPrecommit}
+	for _, next := range []HRS{refused, {20, 1, StepPrevote}} {
+		forEachConnection(t, func(t *testing.T, k *strictSigner) {
+			k.mayRefuse = true
+			k.v.check(k.request(HRS{20, 0, StepPrevote}, 1))
+			k.v.majority(20, 0, block(2))
+			k.v.check(k.v.approve(Request{refused, block(2), time.Unix(1, 0).UTC()}, k.last))
+			k.restartNode()
+			k.v.fails(k.request(next, 2), "double signing")
+			if late := k.v.signMissed(); late != nil {
+				t.Fatalf("the node casts %v", late)
+			}
+			k.asked[k.last] = ""
+			k.recovers(next, 2)
+		})
+	}
 }
