@@ -6,15 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/cometbft/cometbft/crypto/ed25519"
-	cometlog "github.com/cometbft/cometbft/libs/log"
-	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -23,7 +20,7 @@ import (
 
 // electingSigner returns errors on demand, as Horcrux does while it elects a leader.
 type electingSigner struct {
-	*privval.FilePV
+	types.MockPV
 	electing atomic.Bool
 	failures atomic.Int64
 }
@@ -33,7 +30,7 @@ func (s *electingSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
 		s.failures.Add(1)
 		return errors.New("no leader")
 	}
-	return s.FilePV.SignVote(chainID, vote)
+	return s.MockPV.SignVote(chainID, vote)
 }
 
 // useElectingSigner moves the key of the stopped validator 0 to a signer.
@@ -50,13 +47,12 @@ func (s *installation) useElectingSigner(setting string) *electingSigner {
 		c.Comet = map[string]any{setting: "tcp://" + address}
 	}
 	s.check(config.Write(home.ConfigFile(), c))
-	const redial = 100 * time.Millisecond
-	endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, stallTimeout, ed25519.GenPrivKey()),
-		privval.SignerDialerEndpointRetryWaitInterval(redial), privval.SignerDialerEndpointConnRetries(int(stallTimeout/redial)))
-	signer := &electingSigner{FilePV: privval.NewFilePV(key.PrivKey, "", filepath.Join(s.t.TempDir(), "state"))}
-	server := privval.NewSignerServer(endpoint, s.Ledger.ID, signer)
-	s.check(server.Start())
-	s.t.Cleanup(func() { _ = server.Stop() })
+	ctx, signer := s.t.Context(), &electingSigner{MockPV: types.MockPV{PrivKey: key.PrivKey}}
+	go func() {
+		for ; ctx.Err() == nil; time.Sleep(pollInterval) {
+			serveSigner(address, s.Ledger.ID, signer)
+		}
+	}()
 	return signer
 }
 
@@ -66,7 +62,7 @@ func TestFailingSignerIsReportedAndTheChainResumesWithoutARestart(t *testing.T) 
 		t.Run(setting, func(t *testing.T) {
 			s := &installation{Network: New(t, 1, Options{Config: slowBlocks})}
 			signer, home := s.useElectingSigner(setting), string(s.Home(0))
-			s.StartAll()
+			s.StartFaulty(0) // which starts the node again if its signer connects too slowly
 			s.WaitHeight(0, 2)
 			signer.electing.Store(true)
 			s.Until("the node retries", func() error {
