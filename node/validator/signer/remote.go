@@ -70,9 +70,11 @@ func (s *Signer) askRemote(send func(types.PrivValidator) error) error {
 	if err := s.prepareForCrash(); err != nil {
 		return err
 	}
-	s.mu.Unlock()
-	failure := send(key)
-	s.mu.Lock()
+	failure := func() error {
+		s.mu.Unlock()
+		defer s.mu.Lock() // even after a panic, because the callers defer their Unlock
+		return send(key)
+	}()
 	switch {
 	case s.fatal != nil:
 		return s.fatal

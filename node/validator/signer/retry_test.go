@@ -302,3 +302,10 @@ func TestRecordedVoteForASecondBlockIsCastOnceTheSignerForgetsTheFirst(t *testin
 		})
 	}
 }
+
+func TestPanicDuringARequestReachesConsensus(t *testing.T) {
+	k := newStrictSigner(newValidator(t), false)
+	k.during = func() { panic(errNoLeader) }
+	defer func() { _ = recover() }()
+	t.Errorf("the request returned %v", k.request(HRS{20, 0, StepPrevote}, 1))
+}
