@@ -17,6 +17,7 @@ interface Capture extends Place {
   hold: string;
   to: string;
   signal?: AbortSignal; // ends the lookup
+  isEarly?: boolean; // the lookup runs beside others, and is repeated alone if it fails
 }
 
 /** A hold's reference, or the reason why a node can never return it. */
@@ -97,7 +98,7 @@ export class HoldReferences {
     if (group.size < 2) return;
     this.#redundant = 0;
     const results = await settleAll([...group.values()], this.signal, async (capture, signal) => {
-      const reference = await this.#find({ ...capture, signal }, true);
+      const reference = await this.#find({ ...capture, signal, isEarly: true });
       if (reference === undefined) this.#missing.set(capture.hold, capture);
       else this.#known.set(capture.hold, reference);
     });
@@ -118,7 +119,7 @@ export class HoldReferences {
     }
   }
 
-  async #find(capture: Capture, isEarly = false): Promise<string | undefined> {
+  async #find(capture: Capture): Promise<string | undefined> {
     const known = this.#known.get(capture.hold);
     if (typeof known === "string") return known;
     for (let round = 1, backoff = new Backoff(); ; round++) {
@@ -137,7 +138,7 @@ export class HoldReferences {
       }
       capture.signal?.throwIfAborted();
       if (errors.length > 0) {
-        if (isEarly) throw errors[0];
+        if (capture.isEarly) throw errors[0];
         this.#width = 1;
       }
       const obstacles = errors.filter((error) => this.#isObstacle(error, answers));
@@ -169,7 +170,7 @@ export class HoldReferences {
   async #findOn(endpoint: Endpoint, capture: Capture): Promise<Answer> {
     let { height } = await this.nodes.recentStatus(endpoint, capture.signal);
     if (height < capture.height) ({ height } = await this.nodes.status(endpoint, capture.signal));
-    const open = await this.#callIfOffered(endpoint, "ledger_getHold", [capture.hold], capture.signal);
+    const open = await this.#callIfOffered(endpoint, "ledger_getHold", [capture.hold], capture);
     if (open) return open;
     const answer = await this.#search(endpoint, capture).catch(async (error): Promise<Answer> => {
       const { code, rpcCode } = asNodeError(error);
@@ -189,7 +190,7 @@ export class HoldReferences {
     // This is the cursor of a page that ends with that transaction.
     for (let cursor: string | null = `${height}.${index + 1}`; cursor !== null; ) {
       const params: Params<"ledger_getHistory"> = [capture.hold, { cursor }];
-      const page = await this.#callIfOffered(endpoint, "ledger_getHistory", params, capture.signal);
+      const page = await this.#callIfOffered(endpoint, "ledger_getHistory", params, capture);
       if (!page) return "notOffered";
       if (!this.#needsLookup(capture.hold)) this.#redundant++;
       for (const { events, receipt } of page.items) {
@@ -205,19 +206,21 @@ export class HoldReferences {
   }
 
   // A gateway can answer alike during an outage, so a refusal counts only if it is repeated after another call has passed.
+  // It can also answer alike to too many calls at once, so the lookup must be running alone.
   async #callIfOffered<M extends Method>(
     endpoint: Endpoint,
     method: M,
     params: Params<M>,
-    signal?: AbortSignal,
+    { signal, isEarly }: Capture,
   ): Promise<Result<M> | undefined> {
     const name = `${method} ${endpoint.url}`;
     for (let isRepeat = false; !this.#notOffered.has(name); isRepeat = true) {
       try {
         return await endpoint.call(method, params, signal);
       } catch (error) {
-        if (!isNotOffered(asNodeError(error))) throw error;
+        if (isEarly || !isNotOffered(asNodeError(error))) throw error;
       }
+      this.#width = 1;
       if (isRepeat) this.#notOffered.add(name);
       else await this.nodes.status(endpoint, signal);
     }

@@ -38,7 +38,7 @@ async function serveCaptures(t, perReceipt) {
 }
 
 // catchUp reads every capture. The searches that are running in one turn of the event loop count as one round trip.
-async function catchUp(t, history, { perReceipt = 1, limit = holds.length } = {}) {
+async function catchUp(t, history, { perReceipt = 1, limit = holds.length, refusal = () => refuse(-32002, "busy") } = {}) {
   const seen = { references: [], trips: 0, searches: 0, widest: 0, refused: 0 };
   let running = 0;
   const node = {
@@ -49,7 +49,7 @@ async function catchUp(t, history, { perReceipt = 1, limit = holds.length } = {}
       seen.searches++;
       if (running === limit) {
         seen.refused++;
-        return refuse(-32002, "busy");
+        return refusal();
       }
       if (running++ === 0) seen.trips++;
       seen.widest = Math.max(seen.widest, running);
@@ -95,6 +95,16 @@ test("a key's concurrency limit loses no reference", async (t) => {
   const { references, refused } = await catchUp(t, created, { limit: 10 });
   assert.deepEqual(references, holds);
   assert.ok(refused > 0 && refused < holds.length, `${refused} refusals`);
+});
+
+test("a gateway's concurrency limit is not mistaken for a missing method", async (t) => {
+  const { references } = await catchUp(t, created, { limit: 2, refusal: () => new Response(null, { status: 403 }) });
+  assert.deepEqual(references, holds);
+});
+
+test("a gateway without the method gets only one search and its repeat for each receipt", async (t) => {
+  const { references, searches } = await catchUp(t, () => new Response(null, { status: 403 }));
+  assert.deepEqual([references, searches], [Array(holds.length).fill(undefined), 2 * holds.length]);
 });
 
 test("a failed lookup withholds its own deposit, and no earlier one", async (t) => {
