@@ -43,7 +43,11 @@ func rejectedNode(e *evidence) []Finding {
 	var rejecting []string
 	for _, p := range e.absent {
 		if p.Rejects && e.listed(p.NodeID) {
-			rejecting = append(rejecting, p.NodeID+"@"+p.Address)
+			entry := p.NodeID + "@" + p.Address
+			if p.MemberName != "" {
+				entry += " (" + p.MemberName + ")"
+			}
+			rejecting = append(rejecting, entry)
 		}
 	}
 	f := Finding{Severity: Warning, Cost: "this node receives no blocks from peers that reject it",

@@ -185,6 +185,9 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 		"its peers reject it": {"members", "reachable, but reject this node", func(e *evidence) {
 			e.peers, e.absent = nil, []wire.MissingPeer{{NodeID: other, Address: "bank-b.example:26656", Rejects: true}}
 		}},
+		"a known member rejects it": {"members", "bank-b.example:26656 (Bank B)", func(e *evidence) {
+			e.peers, e.absent = nil, []wire.MissingPeer{{NodeID: other, Address: "bank-b.example:26656", MemberName: "Bank B", Rejects: true}}
+		}},
 		"a peer was added without a reload": {"members", "SIGHUP", func(e *evidence) { e.peers, e.absent = nil, []wire.MissingPeer{} }},
 		"a peer was moved without a reload": {"members", "SIGHUP", func(e *evidence) {
 			e.peers, e.absent = nil, []wire.MissingPeer{{NodeID: other, Address: "old.example:26656"}}
