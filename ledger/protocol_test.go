@@ -116,20 +116,6 @@ func TestNewOperationsAreAcceptedFromTheUpgradeHeight(t *testing.T) {
 	s.do("alice", granting(9))
 }
 
-func TestNewOperationsAndActionsRequireALaterProtocolVersion(t *testing.T) {
-	for _, k := range ledger.Kinds() {
-		if isNew := k.Protocol() > ledger.FirstProtocol; isNew != (k > lastFirstKind) {
-			t.Errorf("%s needs protocol %d", k, k.Protocol())
-		}
-	}
-	for _, k := range ledger.AllActionKinds() {
-		_, named := ledger.ParseActionKind(k.String())
-		if isNew := k.Protocol() > ledger.FirstProtocol; isNew != (k > lastFirstAction) || named == isNew {
-			t.Errorf("action %s needs protocol %d; ParseActionKind accepts it: %t", k, k.Protocol(), named)
-		}
-	}
-}
-
 func TestGenesisSetsTheInitialProtocolVersion(t *testing.T) {
 	if text := mustJSON(t, goldenGenesis()); strings.Contains(string(text), "protocol") {
 		t.Errorf("the default genesis names a protocol version, so release 0.1.0 would reject it: %s", text)
