@@ -20,7 +20,7 @@ func newDevnet() *cobra.Command {
 		Use:   "devnet",
 		Short: "Run a local network for development",
 		Long: "Run a network of validators and an explorer in this process, listening on loopback. " +
-			"The network is stored in --dir and resumes at the next start. " +
+			"The network is stored in --dir and resumes at the next start. It keeps its protocol version, even with --protocol latest. " +
 			"Each validator's config.toml is regenerated at every start.\n\n" +
 			"The funded accounts are the first ten of this well-known mnemonic. Import them with `tally key import --count 10`.\n\n" +
 			"    " + layout.Mnemonic + "\n\n" +
@@ -35,7 +35,7 @@ func newDevnet() *cobra.Command {
 	o := devnet.Options{}
 	c.Flags().IntVar(&o.Validators, "validators", 0,
 		fmt.Sprintf("the `NUMBER` of validators, from 1 to %d; defaults to 4 for a new devnet", layout.MaxValidators))
-	protocolFlag(c, &o.Protocol)
+	protocol := protocolFlag(c, &o.Protocol)
 	c.Flags().StringVar(&o.Dir, "dir", nodehome.UserPath("devnet"), "the `DIR` in which the network is stored")
 	alias(c, "dir", "home")
 	c.Flags().IntVar(&o.BasePort, "base-port", 8545,
@@ -85,6 +85,9 @@ func newDevnet() *cobra.Command {
 			o.Ready = func(devnet.Description) { // after the welcome screen, which would scroll the warning away
 				warnOfDefaultProtocol(c, "restart with --reset --protocol latest, which deletes this devnet's data")
 			}
+		} else if protocol.latest {
+			o.Protocol = 0 // "latest" may have meant another version when the devnet was created
+			o.Ready = func(d devnet.Description) { warnOfOlderDevnet(c, d.Protocol) }
 		}
 		return devnet.Run(c.Context(), o)
 	})

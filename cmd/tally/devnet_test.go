@@ -186,24 +186,53 @@ func (cancel cancelOnWrite) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// startAndStopDevnet runs the devnet in dir until it is ready, and returns the command's exit code and standard error.
+func startAndStopDevnet(t *testing.T, dir, flags string) (int, string) {
+	t.Helper()
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr")) // a file, because the nodes log concurrently
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	arguments := []string{"devnet", "--validators", "1", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1))}
+	code := execute(ctx, append(arguments, strings.Fields(flags)...), cancelOnWrite(cancel), stderr)
+	cancel()
+	_ = stderr.Close()
+	text, err := os.ReadFile(stderr.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return code, string(text)
+}
+
 func TestWarningAboutTheDefaultProtocolAppearsOnlyForANewDevnet(t *testing.T) {
 	dir := t.TempDir()
 	for i, step := range []struct {
 		flags string
 		warns bool
 	}{{"", true}, {"", false}, {"--reset --json", true}, {"--reset --protocol 1", false}, {"--reset --protocol latest", false}} {
-		stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr")) // a file, because the nodes log concurrently
-		if err != nil {
-			t.Fatal(err)
+		code, text := startAndStopDevnet(t, dir, step.flags)
+		if code != exitOK || strings.Contains(text, "WARNING: --protocol was omitted") != step.warns {
+			t.Errorf("step %d, %+v: exit code %d:\n%s", i, step, code, text)
 		}
-		ctx, cancel := context.WithCancel(t.Context())
-		arguments := []string{"devnet", "--validators", "1", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1))}
-		code := execute(ctx, append(arguments, strings.Fields(step.flags)...), cancelOnWrite(cancel), stderr)
-		cancel()
-		_ = stderr.Close()
-		text, err := os.ReadFile(stderr.Name())
-		if err != nil || code != exitOK || strings.Contains(string(text), "WARNING: --protocol was omitted") != step.warns {
-			t.Errorf("step %d, %+v: exit code %d, %v:\n%s", i, step, code, err, text)
+	}
+}
+
+func TestProtocolLatestResumesADevnetWithAnEarlierProtocol(t *testing.T) {
+	dir := t.TempDir()
+	for i, step := range []struct {
+		flags, want string
+		code        int
+	}{
+		{"--protocol 3", "", exitOK},
+		{"--protocol latest", "resumed with protocol 3;", exitOK},
+		{"--protocol 4", "created with protocol 3, not 4", exitFailed},
+		{"--protocol latest --reset", "", exitOK},
+		{"--protocol latest", "", exitOK},
+	} {
+		code, text := startAndStopDevnet(t, dir, step.flags)
+		if code != step.code || !strings.Contains(text, step.want) || step.want == "" && strings.Contains(text, "resumed with") {
+			t.Errorf("step %d, %+v: exit code %d:\n%s", i, step, code, text)
 		}
 	}
 }

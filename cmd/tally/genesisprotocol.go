@@ -11,9 +11,11 @@ import (
 )
 
 // protocolFlag adds --protocol to a command that creates a network. If the flag is omitted, version stays 0.
-func protocolFlag(c *cobra.Command, version *uint64) {
+func protocolFlag(c *cobra.Command, version *uint64) *protocolVersion {
 	usage := fmt.Sprintf("the protocol `VERSION` that a new network starts with: %d to %d, or latest; defaults to %[1]d", ledger.FirstProtocol, ledger.Protocol)
-	c.Flags().Var((*protocolVersion)(version), "protocol", usage)
+	value := &protocolVersion{number: version}
+	c.Flags().Var(value, "protocol", usage)
+	return value
 }
 
 // warnOfDefaultProtocol says what a new network lacks if --protocol was omitted.
@@ -31,10 +33,23 @@ Upgrading later needs a vote. To choose protocol 1 without this warning, pass --
 	}
 }
 
-// protocolVersion is a flag value that accepts a supported protocol version, or "latest".
-type protocolVersion uint64
+// warnOfOlderDevnet says if a devnet that --protocol latest has resumed runs an earlier protocol version.
+func warnOfOlderDevnet(c *cobra.Command, active uint64) {
+	if active < ledger.Protocol {
+		fmt.Fprintf(c.ErrOrStderr(), `
+WARNING: the existing devnet was resumed with protocol %d; the latest is %d.
+Upgrade it by vote (docs/UPGRADES.md), or add --reset, which deletes its data.
+`, active, ledger.Protocol)
+	}
+}
 
-func (p *protocolVersion) String() string { return strconv.FormatUint(uint64(*p), 10) }
+// protocolVersion is a flag value that accepts a supported protocol version, or "latest".
+type protocolVersion struct {
+	number *uint64
+	latest bool // the value was given as "latest"
+}
+
+func (p *protocolVersion) String() string { return strconv.FormatUint(*p.number, 10) }
 func (*protocolVersion) Type() string     { return "version" }
 
 func (p *protocolVersion) Set(text string) error {
@@ -45,6 +60,6 @@ func (p *protocolVersion) Set(text string) error {
 	if err != nil || !slices.Contains(ledger.Protocols(), version) {
 		return fmt.Errorf("must be a protocol version from %d to %d, or latest", ledger.FirstProtocol, ledger.Protocol)
 	}
-	*p = protocolVersion(version)
+	*p.number, p.latest = version, text == "latest"
 	return nil
 }

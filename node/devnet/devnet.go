@@ -139,7 +139,12 @@ func serve(ctx context.Context, o Options, nodes []*node.Node) error {
 			return context.Cause(failed)
 		}
 	}
+	protocol, err := nodes[0].Backend().ProtocolAt(nodes[0].Height())
+	if err != nil {
+		return fmt.Errorf("devnet: read the protocol version: %w", err)
+	}
 	description := describe(o, nodes[0].Network())
+	description.Protocol = protocol
 	if err := description.print(o); err != nil {
 		return fmt.Errorf("devnet: print: %w", err)
 	}
