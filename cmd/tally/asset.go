@@ -73,7 +73,7 @@ func newAssetCreate() *cobra.Command {
 			err = prefixError("--cap", err)
 		}
 		o.fail(exitError(exitUsage, err, ""))
-		op.Flags, err = parseAssetFlags(*flags)
+		op.Flags, err = parseAssetFlags("--flags", *flags)
 		o.fail(err)
 		if warning := genesis.SymbolWarning(op.Symbol); warning != "" && o.err == nil && !asJSON(c) {
 			fmt.Fprintf(c.ErrOrStderr(), "Warning: %s.\n", warning)
@@ -199,11 +199,11 @@ func findAsset(ctx context.Context, node *client.Client, name string) (*wire.Ass
 	return node.Asset(ctx, text)
 }
 
-func parseAssetFlags(names []string) (flags uint32, err error) {
+func parseAssetFlags(option string, names []string) (flags uint32, err error) {
 	for _, name := range names {
 		bit := slices.Index(describe.AssetFlags, name)
 		if bit < 0 {
-			return 0, exitError(exitUsage, fmt.Errorf("--flags: %q is not one of %s", name, strings.Join(describe.AssetFlags, ", ")), "")
+			return 0, exitError(exitUsage, fmt.Errorf("%s: %q is not one of %s", option, name, strings.Join(describe.AssetFlags, ", ")), "")
 		}
 		flags |= 1 << bit
 	}

@@ -32,6 +32,7 @@ type createFlags struct {
 	networkID, time    string
 	chainID, protocol  uint64
 	policy, settlement string
+	settlementFlags    []string
 	file, output       string
 }
 
@@ -47,6 +48,9 @@ func newGenesisCreate() *cobra.Command {
 			"Founders with different releases get identical bytes only if they give the version as a number.\n\n" +
 			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. " +
 			"Its ISSUER is a member's name or admin address.\n\n" +
+			"--settlement-flags gives that issuer powers, which can never be added or removed later. " +
+			"Without clawback, nobody can recover the funds of a lost or stolen key. With it, the issuer can take any balance. " +
+			"See docs/FOUNDING.md#choosing-the-issuers-powers.\n\n" +
 			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
 		Example: "  tally genesis create --network-id eu-clearing --protocol latest " +
 			"--settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
@@ -63,6 +67,8 @@ func newGenesisCreate() *cobra.Command {
 	c.Flags().StringVar(&f.policy, "policy", "", "the account `POLICY`: admitted (the default; "+
 		"a member must admit each account) or open (any address can receive funds)")
 	c.Flags().StringVar(&f.settlement, "settlement", "", "the settlement asset, as `SYMBOL:DECIMALS:NAME:ISSUER`")
+	c.Flags().StringSliceVar(&f.settlementFlags, "settlement-flags", nil,
+		"the settlement asset's permanent `FLAGS`: any of "+strings.Join(describe.AssetFlags, ", ")+"; defaults to none")
 	c.Flags().StringVar(&f.file, "file", "", "a JSON `FILE` with the rest of the initial state")
 	c.Flags().StringVar(&f.output, "output", "genesis.json", "the `FILE` to write; - for standard output")
 	return withAction(c, func(c *cobra.Command, files []string) error {
@@ -77,6 +83,10 @@ func newGenesisCreate() *cobra.Command {
 func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if f.networkID == "" {
 		return exitError(exitUsage, errors.New("--network-id is missing"), "choose an ID that no other network has used, such as eu-clearing-1")
+	}
+	if f.settlement == "" && len(f.settlementFlags) > 0 {
+		return exitError(exitUsage, errors.New("--settlement-flags needs --settlement"),
+			"for an asset in --file, set its flags in that file: see docs/FOUNDING.md#start-file")
 	}
 	cards, err := tryMapItems(files, readCard)
 	if err != nil {
@@ -141,6 +151,9 @@ func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 		if err != nil {
 			return founding, exitError(exitUsage, fmt.Errorf("--settlement %q: %w", f.settlement, err),
 				"use SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\"")
+		}
+		if asset.Flags, err = parseAssetFlags("--settlement-flags", f.settlementFlags); err != nil {
+			return founding, err
 		}
 		founding.Settlement, founding.Assets = asset.Symbol, append([]ledger.GenesisAsset{asset}, founding.Assets...)
 	}
@@ -336,6 +349,7 @@ func genesisText(r *genesis.Report) string {
 			settlement = "; the settlement asset"
 		}
 		fmt.Fprintf(&b, "  %s, %q, %d decimals, issued by %s%s\n", a.Symbol, a.Name, a.Decimals, cmp.Or(a.IssuerName, a.Issuer.String()), settlement)
+		writeIssuerPowers(&b, a.Flags)
 	}
 	if left := time.Until(time.Unix(int64(r.Time), 0)); left > 0 {
 		fmt.Fprintf(&b, "\nThe network starts in %s. Nodes that are started earlier wait until then.\n", left.Round(time.Second))
@@ -344,6 +358,24 @@ func genesisText(r *genesis.Report) string {
 		fmt.Fprintf(&b, "\nWarning: %s.\n", w)
 	}
 	return b.String()
+}
+
+// writeIssuerPowers says what an asset's flags allow, and which remedies the asset permanently lacks.
+func writeIssuerPowers(b *strings.Builder, flags ledger.AssetFlags) {
+	for _, power := range []struct {
+		flag          ledger.AssetFlags
+		with, without string
+	}{
+		{ledger.FlagClawback, "clawback: the issuer can take any holder's balance", "no clawback: the issuer can never recover funds after a key is lost or stolen"},
+		{ledger.FlagFreezable, "freezable: the issuer can freeze any holder or amount", "not freezable: the issuer can pause the asset, but never freeze one holder"},
+		{ledger.FlagRestricted, "restricted: the issuer must approve each holder", "not restricted: holders need no approval from the issuer"},
+	} {
+		text := power.without
+		if flags&power.flag != 0 {
+			text = power.with
+		}
+		fmt.Fprintf(b, "    %s\n", text)
+	}
 }
 
 // writeThresholds lists the kinds of action, grouped by the number of votes that they need.

@@ -71,12 +71,13 @@ type ThresholdReport struct {
 
 // AssetReport is an asset that exists from the start.
 type AssetReport struct {
-	Symbol     string         `json:"symbol"`
-	Name       string         `json:"name"`
-	Decimals   uint8          `json:"decimals"`
-	Issuer     crypto.Address `json:"issuer"`
-	IssuerName string         `json:"issuerName"` // empty unless the issuer is a member's admin account
-	Settlement bool           `json:"settlement"`
+	Symbol     string            `json:"symbol"`
+	Name       string            `json:"name"`
+	Decimals   uint8             `json:"decimals"`
+	Issuer     crypto.Address    `json:"issuer"`
+	IssuerName string            `json:"issuerName"` // empty unless the issuer is a member's admin account
+	Settlement bool              `json:"settlement"`
+	Flags      ledger.AssetFlags `json:"flags"`
 }
 
 // minFaultTolerant is the smallest number of validators that tolerates one faulty validator.
@@ -115,7 +116,7 @@ func (g *Document) report() (*Report, error) {
 		r.Members = append(r.Members, report)
 	}
 	for _, a := range l.Assets {
-		r.Assets = append(r.Assets, AssetReport{a.Symbol, a.Name, a.Decimals, a.Issuer, r.MemberName(a.Issuer), a.Symbol == l.Settlement})
+		r.Assets = append(r.Assets, AssetReport{a.Symbol, a.Name, a.Decimals, a.Issuer, r.MemberName(a.Issuer), a.Symbol == l.Settlement, a.Flags})
 	}
 	if l.Predecessor != nil {
 		if err := r.addCarriedOver(g); err != nil {
@@ -155,7 +156,7 @@ func (r *Report) addCarriedOver(g *Document) error {
 		case ledger.EventIssue:
 			r.Balances++
 		case ledger.EventAssetCreated:
-			r.Assets = append(r.Assets, AssetReport{e.Symbol, e.Name, e.Decimals, e.Account, r.MemberName(e.Account), e.Asset == g.Network.Settlement})
+			r.Assets = append(r.Assets, AssetReport{e.Symbol, e.Name, e.Decimals, e.Account, r.MemberName(e.Account), e.Asset == g.Network.Settlement, e.Flags})
 		}
 	}
 	return nil
