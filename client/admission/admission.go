@@ -37,6 +37,8 @@ type Row struct {
 	Status  Status          `json:"status"`
 	Hash    *crypto.Hash    `json:"hash"` // nil if no transaction was sent, or if the row is Skipped
 	Reason  string          `json:"reason"`
+
+	adopts bool // the account exists, and its member was removed
 }
 
 // List is the content of a file.
@@ -48,6 +50,16 @@ type List struct {
 // With returns the rows that have the given status.
 func (l *List) With(status Status) []*Row {
 	return slices.DeleteFunc(slices.Clone(l.Rows), func(r *Row) bool { return r.Status != status })
+}
+
+// Adoptions returns the accounts that Registrar.Check found to belong to removed members.
+func (l *List) Adoptions() (accounts []crypto.Address) {
+	for _, r := range l.Rows {
+		if r.adopts {
+			accounts = append(accounts, *r.Account)
+		}
+	}
+	return accounts
 }
 
 // Node is the part of *client.Client that this package uses.

@@ -63,6 +63,7 @@ func (r Registrar) Check(ctx context.Context, l *List, progress Progress) error 
 			return r.explain(ctx, row, client.Rejected(code), Invalid)
 		}
 		if r.Owner.IsZero() && !slices.ContainsFunc(s.Events, func(e wire.Event) bool { return e.Type == ledger.EventAccountCreated }) {
+			row.adopts = true
 			row.Reason = "the account's member was removed, so this member adopts it; any freeze stays in place"
 		}
 		return nil

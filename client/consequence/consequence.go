@@ -71,6 +71,12 @@ func (t Transaction) Check(ctx context.Context, node *client.Client) Warnings {
 	defer cancel()
 	c := &checker{ctx: ctx, node: node}
 	switch op := t.Body.Op.(type) {
+	case *ledger.AdmitAccount:
+		c.admission(t, op.Account)
+	case *ledger.UnfreezeAccount:
+		c.unfreezingByRegistrar(op.Account)
+	case *ledger.UnfreezeHolder:
+		c.unfreezing(op.Account)
 	case *ledger.CloseAccount:
 		c.check("the account is an issuer, whose assets closing it would strand", func() error { return c.closing(op.Account) })
 	case *ledger.FreezeBalance:
@@ -84,7 +90,7 @@ func (t Transaction) Check(ctx context.Context, node *client.Client) Warnings {
 	case *ledger.GrantAllowance:
 		c.check("earlier spending already uses up this allowance", func() error { return c.grant(t.Body.Sender, op) })
 	case *ledger.Propose:
-		c.thresholds(op.Actions)
+		c.actions(op.Actions)
 	case *ledger.CastVote:
 		c.check(proposalFails, func() error { return c.vote(op) })
 	}

@@ -93,6 +93,14 @@ func (a answers) expect(t *testing.T, op ledger.Operation, want string) {
 	expect(t, tx.Check(t.Context(), bound), "")
 }
 
+// warnings returns the warnings for op if the node returns these answers.
+func (a answers) warnings(t *testing.T, op ledger.Operation) Warnings {
+	node, _ := a.dial(t, "internal")
+	return simulated(op, time.Hour).Check(t.Context(), node)
+}
+
+func propose(actions ...ledger.Action) ledger.Operation { return &ledger.Propose{Actions: actions} }
+
 func TestClosingAnIssuerAccountWarnsAboutItsAssets(t *testing.T) {
 	closing := &ledger.CloseAccount{Account: bob}
 	issues := func(status string, supply uint64, n int) answers {
@@ -161,12 +169,13 @@ func TestThresholdChangeWarnsIfItWouldRequireUnanimousVotes(t *testing.T) {
 	percent := func(n uint64) ledger.Action {
 		return &ledger.SetThresholdAction{Action: "resolution", Numerator: n, Denominator: 100}
 	}
-	propose := func(actions ...ledger.Action) ledger.Operation { return &ledger.Propose{Actions: actions} }
 	four := council("suspended active active active active")
 	four.expect(t, propose(percent(75)), "all 4 active members")
 	four.expect(t, propose(percent(74)), "")
 	four.expect(t, propose(percent(75), percent(74)), "")
-	four.expect(t, propose(percent(75), &ledger.ReinstateMemberAction{}), "")
+	if got := four.warnings(t, propose(percent(75), &ledger.ReinstateMemberAction{})).Text(); strings.Contains(got, "threshold") {
+		t.Errorf("four of five members exceed 75%%, but got:\n%s", got)
+	}
 	four.expect(t, propose(percent(74), &ledger.RemoveMemberAction{Member: bob}), "all 3 active members")
 	// No warning: the old threshold already needs all three votes.
 	council("active active active").expect(t, propose(percent(75)), "")
@@ -226,4 +235,53 @@ func TestCheckingForInactivePayeesNeedsAnExtraCallOnlyOnOlderNodes(t *testing.T)
 
 	tx.Simulation, tx.SimulationError = nil, errors.New("timeout")
 	expect(t, tx.Check(t.Context(), node), "what they receive: timeout")
+}
+
+func TestAdoptionWarnsOnlyOfAdminAccountsAndIssuers(t *testing.T) {
+	adopt := &ledger.AdmitAccount{Account: bob}
+	network := func(admin crypto.Address, assets ...wire.Asset) answers {
+		return answers{
+			"listMembers": wire.MemberPage{Items: []wire.Member{{Member: admin, Name: "Bank"}}},
+			"listAssets":  wire.AssetPage{Items: assets},
+		}
+	}
+	network(bob).expect(t, adopt, bob.String()+` is the admin account of "Bank"`)
+	network(alice, wire.Asset{Symbol: "EUR", Issuer: bob}).expect(t, adopt, bob.String()+" is the issuer of EUR")
+	network(alice, wire.Asset{Issuer: bob, Status: "retired", Supply: ledger.NewAmount(1)}).expect(t, adopt, "is the issuer")
+	network(alice, wire.Asset{Issuer: bob, Status: "retired"}, wire.Asset{Issuer: alice}).expect(t, adopt, "")
+	answers{"listMembers": wire.MemberPage{}, "listAssets": wire.AssetPage{Next: new("more")}}.expect(t, adopt, "only the first")
+
+	failing, _ := answers{}.dial(t, "internal") // any call would cause a warning
+	admission := simulated(adopt, 0)
+	admission.Simulation.Events = make([]wire.Event, 1)
+	admission.Simulation.Events[0].Type = ledger.EventAccountCreated
+	expect(t, admission.Check(t.Context(), failing), "")
+	expect(t, Adoptions(t.Context(), failing, nil), "")
+}
+
+func TestSuspensionAndReinstatementWarnUnlessTheyCancelOut(t *testing.T) {
+	suspend, reinstate := &ledger.SuspendMemberAction{Member: bob}, &ledger.ReinstateMemberAction{Member: bob}
+	offline := func(actions ...ledger.Action) Warnings {
+		return simulated(propose(actions...), 0).Check(t.Context(), nil)
+	}
+	expect(t, offline(suspend), "can no longer pay")
+	expect(t, offline(suspend, &ledger.ReinstateMemberAction{Member: alice}), "can no longer pay")
+	expect(t, offline(reinstate), "the same keys")
+	expect(t, offline(suspend, reinstate), "")
+	expect(t, offline(&ledger.SetPowerAction{Member: bob}), "")
+}
+
+func TestUnfreezingWarnsThatTheSameKeysWorkAgain(t *testing.T) {
+	const revives = "the same keys, allowances and holds work again"
+	frozen := answers{"getAccountInfo": wire.AccountInfo{Status: "frozen"}}
+	unfreeze := &ledger.UnfreezeAccount{Account: bob}
+	for _, op := range []ledger.Operation{unfreeze, &ledger.UnfreezeHolder{Account: bob}, propose(&ledger.UnfreezeAccountAction{Account: bob})} {
+		expect(t, frozen.warnings(t, op), revives)
+		expect(t, answers{}.warnings(t, op), revives)
+		expect(t, simulated(op, 0).Check(t.Context(), nil), revives)
+	}
+	expect(t, answers{"getAccountInfo": wire.AccountInfo{Status: "frozenByBoth"}}.warnings(t, unfreeze), "")
+	for _, op := range []ledger.Operation{&ledger.FreezeAccount{}, &ledger.FreezeHolder{}, propose(&ledger.FreezeAccountAction{})} {
+		expect(t, frozen.warnings(t, op), "")
+	}
 }

@@ -14,13 +14,22 @@ import (
 // maxAssets is the number of assets that are searched for an issuer. The state has no index of assets by issuer.
 const maxAssets = 1000
 
-func (c *checker) closing(account crypto.Address) error {
+// firstAssets returns up to maxAssets assets. If the ledger has more, it also returns an error.
+func (c *checker) firstAssets() ([]wire.Asset, error) {
 	page, err := c.node.Assets(c.ctx, wire.Page{Limit: maxAssets})
 	if err != nil {
-		return err
+		return nil, err
 	}
+	if page.Next != nil {
+		err = fmt.Errorf("only the first %d assets were checked; `tally asset list --json` shows every issuer", len(page.Items))
+	}
+	return page.Items, err
+}
+
+func (c *checker) closing(account crypto.Address) error {
+	assets, err := c.firstAssets()
 	var outstanding, empty []string
-	for _, a := range page.Items {
+	for _, a := range assets {
 		if a.Issuer != account {
 			continue
 		}
@@ -36,10 +45,7 @@ func (c *checker) closing(account crypto.Address) error {
 			"First redeem the whole supply, or hand over an asset that is not retired with `tally asset issuer`.",
 			account, firstLines(lines))
 	}
-	if page.Next != nil {
-		return fmt.Errorf("only the first %d assets were checked; `tally asset list --json` shows every issuer", len(page.Items))
-	}
-	return nil
+	return err
 }
 
 func isRetired(status string) bool { return strings.HasPrefix(status, ledger.AssetRetired.String()) }

@@ -31,7 +31,7 @@ func (c *checker) proposal(p *wire.Proposal) error {
 	if p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String() {
 		return nil
 	}
-	c.thresholds(p.Actions)
+	c.actions(p.Actions)
 	if p.DryRun == nil {
 		return errOlderNode
 	}
@@ -41,6 +41,13 @@ func (c *checker) proposal(p *wire.Proposal) error {
 			p.Proposal, p.DryRun.Failed+1, p.DryRun.Message)
 	}
 	return nil
+}
+
+// actions adds the warnings that a proposer and the voters share.
+func (c *checker) actions(actions ledger.ActionList) {
+	c.thresholds(actions)
+	c.suspensions(actions)
+	c.unfreezingByVote(actions)
 }
 
 // thresholds warns if the actions set a threshold that lets a member block its own suspension.

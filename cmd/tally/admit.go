@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/admission"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -85,7 +86,8 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 		if err := registrar.Check(c.Context(), list, counter[int](newProgress(c), "Checked %d of %d accounts")); err != nil {
 			return withKindHint(admission.Operation(registrar.Owner, registrar.Sender).Kind(), err)
 		}
-		f.printPlan(c, node.Network(), registrar, list)
+		warnings := consequence.Adoptions(c.Context(), node, list.Adoptions())
+		f.printPlan(c, node.Network(), registrar, list, warnings)
 		var stopped error
 		if ready := len(list.With(admission.Ready)); ready > 0 && !f.dryRun && len(list.With(admission.Invalid)) == 0 {
 			if err := confirm(c, f.yes, fmt.Sprintf("Admit %s?", countOf(ready, "account"))); err != nil {
@@ -99,7 +101,7 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 			options := client.PayOptions{Memo: f.memo, ValidFor: cmp.Or(f.validFor, -1), Nonces: nonceFile(node.Network(), registrar.Sender).Shared()}
 			stopped = registrar.Admit(c.Context(), list, options, signers, counter[int](newProgress(c), "Processed %d of %d accounts"))
 		}
-		return f.report(c, list, stopped)
+		return f.report(c, list, warnings, stopped)
 	})
 }
 

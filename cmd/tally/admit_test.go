@@ -41,7 +41,7 @@ func TestAdmitCommandExitsWithDistinctCodesForFailedUnsentAndUnknownRows(t *test
 		c := newAccountAdmit()
 		c.SetContext(t.Context())
 		c.SetOut(&out)
-		err := (&admitFlags{}).report(c, &admission.List{Rows: []*admission.Row{{Line: 1, Status: test.status}}}, test.stopped)
+		err := (&admitFlags{}).report(c, &admission.List{Rows: []*admission.Row{{Line: 1, Status: test.status}}}, nil, test.stopped)
 		if err == nil || asFailure(err).code != test.want || !strings.Contains(out.String(), "1,,"+string(test.status)) {
 			t.Errorf("%s: %v, with the results %q", test.status, err, &out)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/admission"
 	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -23,7 +24,7 @@ const maxSkippedShown = 10
 
 // printPlan shows what the command will sign, and each row that needs attention. Like printStatement, it prints
 // nothing for a program.
-func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admission.Registrar, list *admission.List) {
+func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admission.Registrar, list *admission.List, warnings consequence.Warnings) {
 	if asJSON(c) && (f.yes || f.dryRun) {
 		return
 	}
@@ -57,13 +58,13 @@ func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admi
 			}
 		}
 	}
-	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.String()))
+	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.String()+warnings.Text()))
 }
 
 // report prints each row's result and returns the run's failure. stopped is the error that ended the run early.
-func (f *admitFlags) report(c *cobra.Command, list *admission.List, stopped error) error {
+func (f *admitFlags) report(c *cobra.Command, list *admission.List, warnings consequence.Warnings, stopped error) error {
 	signal.Ignore(syscall.SIGPIPE) // the exit code must reflect the outcome even if the output cannot be written
-	if err := printAdmissions(c, list); err != nil {
+	if err := printAdmissions(c, list, warnings); err != nil {
 		warn(c, "the results could not be printed: %v", err)
 	}
 	count := func(status admission.Status) int { return len(list.With(status)) }
@@ -101,9 +102,10 @@ func (f *admitFlags) report(c *cobra.Command, list *admission.List, stopped erro
 	return nil
 }
 
-func printAdmissions(c *cobra.Command, list *admission.List) error {
+func printAdmissions(c *cobra.Command, list *admission.List, warnings consequence.Warnings) error {
 	if asJSON(c) {
-		return show(c, map[string]any{"rows": list.Rows, "notes": append([]string{}, list.Notes...)}, "")
+		notes := append([]string{}, list.Notes...)
+		return show(c, map[string]any{"rows": list.Rows, "notes": append(notes, warnings...)}, "")
 	}
 	records := [][]string{{"line", "account", "status", "hash", "reason"}}
 	for _, r := range list.Rows {
