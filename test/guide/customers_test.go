@@ -11,7 +11,7 @@ import (
 func TestCustomersGuideCommandsWork(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/CUSTOMERS.md"), "")
 	out := run(t, freshPorts(t, script))
-	for _, want := range []string{"EUR         100", "paid 12.34 EUR to", "\nexit code 3", "not created: exit code 3"} {
+	for _, want := range []string{"clawback: the issuer can take", "EUR         100", "paid 12.34 EUR to", "\nexit code 3", "not created: exit code 3"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing from:\n%s", want, out)
 		}

@@ -27,24 +27,29 @@ const patientCurl = `curl() {
 // some of the lines that the preceding sh block must print.
 func TestTutorialCommandsPrintTheDocumentedOutput(t *testing.T) {
 	t.Parallel()
-	const separator = "== next block"
 	for _, page := range []string{"TUTORIAL.md", "ASSETS.md", "HOLDS.md"} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			examples := readExamples(t, "../../docs/"+page)
-			script := "set -eu\ncommand -v curl\n" + patientCurl
-			for _, e := range examples {
-				script += fmt.Sprintf("%secho '%s'\n", e.commands, separator)
-			}
-			base := devnettest.FreePorts(t, 4)
-			ports := strings.NewReplacer("8545", strconv.Itoa(base), "8845", strconv.Itoa(base+layout.ExplorerPort))
-			outputs := strings.Split(run(t, ports.Replace(script)), separator)
-			for i, e := range examples {
-				if line := firstMissingLine(e.shown, outputs[i]); line != "" {
-					t.Errorf("%s\ndoes not print %q, but:\n%s", e.commands, line, outputs[i])
-				}
-			}
+			checkExamples(t, readExamples(t, "../../docs/"+page), devnettest.FreePorts(t, 4))
 		})
+	}
+}
+
+// checkExamples runs the examples in one shell, with a devnet at the given base port, and checks their output.
+func checkExamples(t *testing.T, examples []example, base int) {
+	t.Helper()
+	const separator = "== next block"
+	script := "set -eu\ncommand -v curl\n" + patientCurl
+	for _, e := range examples {
+		script += fmt.Sprintf("%secho '%s'\n", e.commands, separator)
+	}
+	ports := map[string]int{"8545": base, "8845": base + layout.ExplorerPort}
+	script = regexp.MustCompile(`\b8[58]45\b`).ReplaceAllStringFunc(script, func(port string) string { return strconv.Itoa(ports[port]) })
+	outputs := strings.Split(run(t, script), separator)
+	for i, e := range examples {
+		if line := firstMissingLine(e.shown, outputs[i]); line != "" {
+			t.Errorf("%s\ndoes not print %q, but:\n%s", e.commands, line, outputs[i])
+		}
 	}
 }
 

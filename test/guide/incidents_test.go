@@ -1,0 +1,99 @@
+//go:build long && unix
+
+package guide
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/layout"
+)
+
+// The indexes of the keys that docs/INCIDENTS.md imports.
+const thiefKey, bobKey, carolKey, newBobKey = 9, 21, 22, 27
+
+func guideKey(index uint32) *crypto.PrivateKey { return layout.DeriveKeys(index, 1)[0] }
+
+// The test runs every recipe of docs/INCIDENTS.md. Between the page's blocks, it adds the parties that a reader does not play.
+func TestIncidentRecipesWork(t *testing.T) {
+	t.Parallel()
+	base := devnettest.FreePorts(t, 4)
+	url := fmt.Sprintf("http://127.0.0.1:%d", base)
+	examples := readExamples(t, "../../docs/INCIDENTS.md")
+	// after appends commands to the first block that contains text.
+	after := func(text string, commands ...string) {
+		i := slices.IndexFunc(examples, func(e example) bool { return strings.Contains(e.commands, text) })
+		if i < 0 {
+			t.Fatalf("no block contains %q", text)
+		}
+		examples[i].commands += strings.Join(commands, "\n") + "\n"
+	}
+	refused := func(command string) string {
+		return fmt.Sprintf(`code=0; tally %s --yes || code=$?; test $code = 7`, command)
+	}
+
+	after("--key $carol=2", callback(t, func(string) error { return payFromWallet(t.Context(), url) }))
+
+	th := &thief{}
+	after("--key $thief=1",
+		`hold=$(curl -fsS "$api/holds?account=$bob&status=open" | grep -o '"hold":"[^"]*' | cut -d '"' -f 4)`,
+		callback(t, func(hold string) error { return th.start(t.Context(), url, hold) })+"?$hold",
+		// However fast the recipe runs, the thief tries everything after each of its commands.
+		`tally() { command tally "$@" && `+callback(t, func(string) error { return th.awaitRound() })+"; }")
+	after("--holder $bob", "unset -f tally", callback(t, func(string) error { return th.finish(t.Context()) }))
+
+	after("account close $alice2", refused("transfer --to $alice2 --asset EUR --amount 1 --keys carol2"))
+	after("--pause GOLD",
+		refused("asset pause GOLD --keys mint"), refused("transfer --to $carol2 --asset GOLD --amount 1 --keys thief"))
+	after("--set-power $bank_d=0", `until tally member show $bank_d --json | grep '"power":0,'; do sleep 0.2; done`,
+		"tally transfer --to $carol2 --asset EUR --amount 3 --keys alice3 --yes")
+	after("--remove $bank_d", refused("transfer --to $carol2 --asset EUR --amount 1 --keys alice3"),
+		"tally allowance grant --spender $thief --purpose admit --amount 5 --any-payee --expires-in 1d --keys bank-c --yes")
+	after("revoke --all --from $bank_c", refused("account admit $buyer --owner $bank_c --keys thief"))
+
+	checkExamples(t, examples, base)
+}
+
+// callback returns a shell command that runs f in this process, and fails if f does. The command ends with a URL,
+// whose query is f's argument.
+func callback(t *testing.T, f func(query string) error) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := f(r.URL.RawQuery); err != nil {
+			t.Error(err)
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return "command curl --noproxy '*' -fsS " + server.URL + "/"
+}
+
+// payFromWallet sends an Ethereum transaction with Carol's key alone. She pays herself, which leaves her balance unchanged.
+func payFromWallet(ctx context.Context, url string) error {
+	node, err := client.Dial(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer node.Close()
+	euro, err := node.Asset(ctx, "EUR")
+	if err != nil {
+		return err
+	}
+	carol := guideKey(carolKey)
+	nonce, err := node.NextNonce(ctx, carol.Address())
+	if err != nil {
+		return err
+	}
+	inner := ledgertest.EthereumInner(node.Network(), ledger.EnvelopeDynamicFee, nonce, carol.Address(), euro.Asset, ledger.NewAmount(1))
+	_, err = node.SubmitAndWait(ctx, ledgertest.EthereumRaw(node.Network(), carol, inner))
+	return err
+}
