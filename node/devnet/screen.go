@@ -15,9 +15,9 @@ import (
 type Description struct {
 	NetworkID string    `json:"networkId"`
 	ChainID   uint64    `json:"chainId"`
-	Protocol  uint64    `json:"protocol"` // the active version when the devnet became ready
-	RPC       []string  `json:"rpc"`      // a URL for each validator
-	Metrics   []string  `json:"metrics"`  // a URL for each validator
+	Protocol  uint64    `json:"-"`       // the active protocol version, for Options.Ready
+	RPC       []string  `json:"rpc"`     // a URL for each validator
+	Metrics   []string  `json:"metrics"` // a URL for each validator
 	Explorer  string    `json:"explorer"`
 	Accounts  []Account `json:"accounts"`
 	Assets    []Asset   `json:"assets"` // the settlement asset first
