@@ -2,6 +2,7 @@ package consequence
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,9 +26,13 @@ func Adoptions(ctx context.Context, node *client.Client, accounts []crypto.Addre
 	return c.warnings
 }
 
-// admission calls the node only if the simulation shows an adoption.
+// admission calls the node only if the simulation shows an adoption. Unlike other checks, it also reports a denial: a
+// bound API key cannot simulate an admission, but can send one, and an adoption cannot be undone.
 func (c *checker) admission(t Transaction, account crypto.Address) {
 	c.check("this adopts an admin account or an issuer of a removed member", func() error {
+		if client.IsNotPermitted(t.SimulationError) {
+			return errors.New("the API key may not check this; use a key that is not bound to accounts")
+		}
 		if t.Simulation == nil {
 			return t.SimulationError
 		}

@@ -2,7 +2,7 @@
 // show. The command line and the approvals service display these warnings before anyone signs.
 //
 // No warning prevents signing. The number of calls does not depend on the size of the ledger or of the transaction. A check
-// that fails becomes a warning itself, unless the node denied it to the API key.
+// that fails becomes a warning itself, unless the node denied it to the API key. Only an admission also reports a denial.
 package consequence
 
 import (

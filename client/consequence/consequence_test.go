@@ -285,3 +285,9 @@ func TestUnfreezingWarnsThatTheSameKeysWorkAgain(t *testing.T) {
 		expect(t, frozen.warnings(t, op), "")
 	}
 }
+
+func TestAdmissionWithABoundKeyReportsTheAdoptionCheckAsUnknown(t *testing.T) {
+	bound, _ := answers{}.dial(t, client.NameNotPermitted)
+	tx := Simulate(t.Context(), bound, &ledger.Body{Sender: alice, Op: &ledger.AdmitAccount{Account: bob}})
+	expect(t, tx.Check(t.Context(), bound), "it is unknown whether this adopts")
+}
