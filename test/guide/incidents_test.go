@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,11 @@ func TestIncidentRecipesWork(t *testing.T) {
 	base := devnettest.FreePorts(t, 4)
 	url := fmt.Sprintf("http://127.0.0.1:%d", base)
 	examples := readExamples(t, "../../docs/INCIDENTS.md")
+	// Every list has several pages, and each remedy that pays a fixed amount is repeated.
+	remedy := regexp.MustCompile(`(?m)^.*(--holder \$(alice|nobody)|refund-7|--asset GOLD2) .*\n`)
+	for i, e := range examples {
+		examples[i].commands = remedy.ReplaceAllString(strings.ReplaceAll(e.commands, "limit=1000", "limit=1"), "$0$0")
+	}
 	// after appends commands to the first block that contains text.
 	after := func(text string, commands ...string) {
 		i := slices.IndexFunc(examples, func(e example) bool { return strings.Contains(e.commands, text) })
@@ -47,18 +53,22 @@ func TestIncidentRecipesWork(t *testing.T) {
 	th := &thief{}
 	after("--key $thief=1",
 		`hold=$(curl -fsS "$api/holds?account=$bob&status=open" | grep -o '"hold":"[^"]*' | cut -d '"' -f 4)`,
+		"tally hold create --to $bob --asset EUR --amount 7 --expires-in 30d --keys carol2 --yes",
 		callback(t, func(hold string) error { return th.start(t.Context(), url, hold) })+"?$hold",
 		// However fast the recipe runs, the thief tries everything after each of its commands.
 		`tally() { command tally "$@" && `+callback(t, func(string) error { return th.awaitRound() })+"; }")
-	after("--holder $bob", "unset -f tally", callback(t, func(string) error { return th.finish(t.Context()) }))
+	after("--holder $bob", "unset -f tally", callback(t, func(string) error { return th.finish(t.Context()) }),
+		"tally account show $carol2 | grep 'held 7'")
 
 	after("account close $alice2", refused("transfer --to $alice2 --asset EUR --amount 1 --keys carol2"))
 	after("--pause GOLD",
 		refused("asset pause GOLD --keys mint"), refused("transfer --to $carol2 --asset GOLD --amount 1 --keys thief"))
+	after("pay reconciled.csv", `tally asset show GOLD2 --json | grep '"supply":"100"'`)
 	after("--set-power $bank_d=0", `until tally member show $bank_d --json | grep '"power":0,'; do sleep 0.2; done`,
 		"tally transfer --to $carol2 --asset EUR --amount 3 --keys alice3 --yes")
 	after("--remove $bank_d", refused("transfer --to $carol2 --asset EUR --amount 1 --keys alice3"),
 		"tally allowance grant --spender $thief --purpose admit --amount 5 --any-payee --expires-in 1d --keys bank-c --yes")
+	after("--freeze $bank_d", "tally account admit $bank_d --keys bank-a --yes", "tally account show $bank_d | grep '^can act  *no'")
 	after("revoke --all --from $bank_c", refused("account admit $buyer --owner $bank_c --keys thief"))
 
 	checkExamples(t, examples, base)
