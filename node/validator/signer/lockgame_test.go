@@ -56,6 +56,9 @@ func (g *lockGame) allowed(n byte) bool {
 			return true
 		}
 	}
+	if g.at.Step == StepProposal && g.kind != "local" { // the proposal is for block 1, and must not rule out the prevote
+		return g.locked <= 1
+	}
 	return g.at.Step == StepProposal || g.locked == 0 || g.locked == n
 }
 
@@ -78,10 +81,15 @@ func (g *lockGame) step(t *rapid.T) {
 	n := rapid.ByteRange(0, 2).Draw(t, "block")
 	allowed := g.allowed(n)
 	err := g.request(n)
+	if errors.Is(err, ErrSecondBlock) && g.kind != "local" && n != 0 { // the validator votes nil instead
+		allowed = allowed || g.allowed(0)
+		err = g.request(0)
+	}
 	if errors.Is(err, ErrPaused) && g.withoutRecord {
 		return
 	}
-	if allowed && err != nil || !allowed && !errors.Is(err, ErrLockRule) {
+	refused := errors.Is(err, ErrLockRule) || g.at.Step == StepProposal && err != nil
+	if allowed && err != nil || !allowed && !refused {
 		t.Fatalf("the %s for block %d: %v; it is allowed: %t", g.at, n, err, allowed)
 	}
 	switch rapid.SampledFrom([]string{"nothing", "restart", "flood", "flood", "delete the record"}).Draw(t, "next") {

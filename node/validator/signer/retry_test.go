@@ -55,8 +55,9 @@ func (k *strictSigner) restartNode() {
 		k.v.startExternal()
 		k.node = k.v.External(k)
 	} else {
+		k.v.remoteAtStart = k
 		k.v.start()
-		k.v.Remote, k.node = k, k.v.Signer
+		k.node = k.v.Signer
 	}
 }
 

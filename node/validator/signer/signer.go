@@ -184,7 +184,9 @@ func (s *Signer) Open(c Consensus) error {
 	if err != nil {
 		return err
 	}
-	if s.lock.saved && s.lock.Request.Height == s.chain.Height()+1 {
+	// A remote signer can have received votes after a recorded proposal of round 0; see prepareForCrash.
+	outdated := s.Remote != nil && s.lock.Request.Round == 0 && s.lock.Request.Step == StepProposal
+	if s.lock.saved && s.lock.Request.Height == s.chain.Height()+1 && !outdated {
 		s.walLost, s.unlogged = false, 0 // the lock record has all that the validator needs from the WAL
 	}
 	// If a pause already covers the last-sign state, that vote may have come from a peer, which still has its round.

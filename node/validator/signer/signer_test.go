@@ -36,6 +36,8 @@ type validator struct {
 	log   bytes.Buffer
 	stops []error
 	*Signer
+
+	remoteAtStart types.PrivValidator // nil for a local key
 }
 
 // commits is a fake block store that holds only commits, by height.
@@ -71,6 +73,7 @@ func (v *validator) start() {
 	}
 	v.began = v.began.Add(time.Minute)
 	v.Signer = New(file, Options{
+		Remote:  v.remoteAtStart,
 		ChainID: chainID, StateFile: v.path("state"), LockFile: v.path("lock"), PauseFile: v.path("hold"), Lost: v.lost, Started: v.began,
 		Log: slog.New(slog.NewTextHandler(io.MultiWriter(&v.log, v.t.Output()), nil)), Stop: func(err error) { v.stops = append(v.stops, err) },
 	})
