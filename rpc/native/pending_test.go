@@ -50,7 +50,7 @@ func TestPeersAreMatchedToMembersByNodeID(t *testing.T) {
 	for b := range byte(5) {
 		peers = append(peers, wire.Peer{NodeID: node(b).String()})
 	}
-	if err := nameMembers(state, peers); err != nil {
+	if err := nameMembers(state, peers, nil); err != nil {
 		t.Fatal(err)
 	}
 	for i, want := range []string{"", "Bank 0", "Bank 0", "Bank 1", "Bank 1"} {
