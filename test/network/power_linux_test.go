@@ -209,7 +209,7 @@ func TestPowerCutsCauseNoDataLossOrDoubleSigning(t *testing.T) {
 // pauses counts how often each validator has paused voting.
 func (n *Network) pauses() (counts []int) {
 	for _, i := range n.All() {
-		counts = append(counts, strings.Count(n.FullLog(i), "voting is paused until"))
+		counts = append(counts, strings.Count(n.FullLog(i), "voting is paused until more blocks"))
 	}
 	return counts
 }

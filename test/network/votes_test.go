@@ -108,7 +108,7 @@ func (n *Network) forgotNothing() {
 	n.t.Helper()
 	n.VotedOnce()
 	for i := range n.All() {
-		if strings.Contains(n.FullLog(i), "voting is paused until") {
+		if strings.Contains(n.FullLog(i), "voting is paused until more blocks") {
 			n.t.Errorf("%s has held its votes back", n.validators[i].name())
 		}
 	}

@@ -5,6 +5,7 @@ package signer
 import (
 	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,8 @@ type lockGame struct {
 	signs         types.PrivValidator
 	at            HRS
 	majorities    map[int32]byte // for each round, the block with a quorum of prevotes
+	voted         HRS            // the latest vote
+	votedFor      byte
 	lockRound     int32
 	locked        byte // the block that the validator is locked on; 0 for none
 	withoutRecord bool // the file that saves the consensus lock was deleted
@@ -34,10 +37,12 @@ func (g *lockGame) restart() {
 		g.start()
 		g.signs = g.Signer
 	case "remote":
+		g.remoteAtStart = g.file
 		g.start()
-		g.signs, g.Remote = g.Signer, g.file
+		g.signs = g.Signer
 	case "external":
 		g.startExternal()
+		g.voted = HRS{} // without a last-sign state, the node may not know that its last request was signed
 		g.signs = g.External(g.file)
 	}
 	g.enter(20)
@@ -73,22 +78,28 @@ func (g *lockGame) request(n byte) error {
 	if g.at.Step == StepPrecommit && n != 0 {
 		g.lockRound, g.locked = g.at.Round, n
 	}
+	g.voted, g.votedFor = g.at, n
 	g.appends(g.logged(vote, ""))
 	return nil
+}
+
+// followsPrevote reports whether this round's prevote was for nil or for block n, so that tmkms would precommit that block.
+func (g *lockGame) followsPrevote(n byte) bool {
+	return g.voted == HRS{20, g.at.Round, StepPrevote} && (g.votedFor == 0 || g.votedFor == n)
 }
 
 func (g *lockGame) step(t *rapid.T) {
 	n := rapid.ByteRange(0, 2).Draw(t, "block")
 	allowed := g.allowed(n)
 	err := g.request(n)
-	if errors.Is(err, ErrSecondBlock) && g.kind != "local" && n != 0 { // the validator votes nil instead
+	if errors.Is(err, ErrSecondBlock) && g.kind != "local" && n != 0 && !g.followsPrevote(n) { // the validator votes nil instead
 		allowed = allowed || g.allowed(0)
 		err = g.request(0)
 	}
 	if errors.Is(err, ErrPaused) && g.withoutRecord {
 		return
 	}
-	refused := errors.Is(err, ErrLockRule) || g.at.Step == StepProposal && err != nil
+	refused := errors.Is(err, ErrLockRule) || g.at.Step == StepProposal && err != nil && strings.Contains(err.Error(), "locked on another block")
 	if allowed && err != nil || !allowed && !refused {
 		t.Fatalf("the %s for block %d: %v; it is allowed: %t", g.at, n, err, allowed)
 	}

@@ -78,7 +78,7 @@ func (s *Signer) askRemote(send func(types.PrivValidator) error) error {
 	switch {
 	case s.fatal != nil:
 		return s.fatal
-	case s.retry.running && s.retry.stopped, s.lastSigned() != last && s.lastSigned().Height >= at.Height: // a forgotten vote may be a lock
+	case s.retry.running && s.retry.stopped, s.lastSigned() != last && s.lastSigned().Compare(at) >= 0:
 		return ErrPaused
 	}
 	if err := s.checkHold(at.Height); err != nil {
