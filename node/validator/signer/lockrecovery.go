@@ -97,6 +97,11 @@ func (s *Signer) adopt(m signedVote) {
 	*l = lockState{LockRecord: l.LockRecord}
 	l.Request = r
 	l.Previous = r.HRS
+	l.takeLockFrom(r)
+}
+
+// takeLockFrom updates the lock for a message that was signed without the record.
+func (l *lockState) takeLockFrom(r Request) {
 	l.Lock = r.lockAfter(l.Lock)
 	if l.Lock != nil && !l.Parts.HasHeader(l.Lock.ID.PartSetHeader) {
 		l.Parts = nil

@@ -118,6 +118,24 @@ func (s *Signer) saveRequest() error {
 	return s.saveLock()
 }
 
+// keepUnanswered adds a forgotten vote to a record whose request is later, and has no answer yet. Call it before the vote
+// becomes the last-sign state, or a restarted node would discard the record as outdated. The caller must hold mu.
+func (s *Signer) keepUnanswered(forgotten signedVote) error {
+	l := &s.lock
+	r, ok := s.requestOf(forgotten)
+	if !ok || s.remoteKey() == nil || r.Compare(l.Previous) <= 0 || r.Compare(l.Request.HRS) >= 0 {
+		return nil
+	}
+	l.Previous = r.HRS
+	if r.Height == l.Request.Height {
+		l.takeLockFrom(r)
+	}
+	if !l.saved {
+		return nil
+	}
+	return l.write(s.LockFile, s.ChainID, s.public.Address())
+}
+
 // replayMayDiffer reports whether the WAL might lead to another vote than the latest request, which is in round 0, after a
 // crash during that request. The WAL can be incomplete at the height of a start, or once the round is slow. It also omits
 // peers' claims of a majority, without which a faulty validator's second vote does not count. The caller must hold mu.

@@ -339,7 +339,11 @@ func (s *Signer) pauseForUnknownVote(vote *types.Vote, at HRS) {
 	s.holdFor(at.Height, fmt.Sprintf("its data is stale: the network has its %s, but this node has no record of that vote", at))
 	if at.Compare(RecordHRS(&s.file.LastSignState)) > 0 {
 		own := signedVote{signed{at, vote.Signature}, types.VoteSignBytes(s.ChainID, vote.ToProto())}
-		if err := s.raise(own); err != nil {
+		err := s.keepUnanswered(own)
+		if err == nil {
+			err = s.raise(own)
+		}
+		if err != nil {
 			s.fatal = err
 			s.Stop(err)
 			return
