@@ -30,6 +30,9 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 	switch sameHeight := record.Request.Height == last.at.Height; {
 	case record.covers(last.at) || sameHeight && last.at.Step == 0:
 		s.lock = lockState{LockRecord: record, saved: true}
+		if r, ok := s.requestOf(last); ok && sameHeight { // see keepUnanswered
+			s.lock.takeLockFrom(r)
+		}
 	case sameHeight:
 		s.lock.LockRecord = LockRecord{Request: Request{HRS: HRS{Height: last.at.Height}}, Lock: record.Lock, Votes: record.Votes, Parts: record.Parts}
 		if record.Previous.Compare(known) > 0 {

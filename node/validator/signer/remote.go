@@ -118,19 +118,16 @@ func (s *Signer) saveRequest() error {
 	return s.saveLock()
 }
 
-// keepUnanswered adds a forgotten vote to a record whose request is later, and has no answer yet. Call it before the vote
-// becomes the last-sign state, or a restarted node would discard the record as outdated. The caller must hold mu.
-func (s *Signer) keepUnanswered(forgotten signedVote) error {
+// keepUnanswered notes a forgotten vote in a record whose request is later, and has no answer yet. Call it before the vote
+// becomes the last-sign state, or a restarted node would discard the record as outdated. The vote sets no lock before that
+// restart, because running consensus would not learn of the lock. The caller must hold mu.
+func (s *Signer) keepUnanswered(forgotten HRS) error {
 	l := &s.lock
-	r, ok := s.requestOf(forgotten)
-	if !ok || s.remoteKey() == nil || r.Compare(l.Previous) <= 0 || r.Compare(l.Request.HRS) >= 0 {
+	if s.remoteKey() == nil || forgotten.Compare(l.Previous) <= 0 || forgotten.Compare(l.Request.HRS) >= 0 {
 		return nil
 	}
-	l.Previous = r.HRS
-	if r.Height == l.Request.Height {
-		l.takeLockFrom(r)
-	}
-	if !l.saved {
+	l.Previous = forgotten
+	if !l.saved && l.Request.Step != StepProposal { // see prepareForCrash
 		return nil
 	}
 	return l.write(s.LockFile, s.ChainID, s.public.Address())

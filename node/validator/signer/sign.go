@@ -77,7 +77,9 @@ func (s *Signer) signOnce(r Request, message func() []byte, signature *[]byte, w
 		return err
 	}
 	if s.Remote != nil {
-		err = s.askRemote(send)
+		if err = s.askRemote(send); errors.Is(err, ErrPaused) && at == RecordHRS(record) && !s.isStale() {
+			return SignAgain(record, message(), signature, when) // a peer has supplied this vote during the request
+		}
 	} else {
 		*signature, err = s.file.Key.PrivKey.Sign(message())
 	}

@@ -339,7 +339,7 @@ func (s *Signer) pauseForUnknownVote(vote *types.Vote, at HRS) {
 	s.holdFor(at.Height, fmt.Sprintf("its data is stale: the network has its %s, but this node has no record of that vote", at))
 	if at.Compare(RecordHRS(&s.file.LastSignState)) > 0 {
 		own := signedVote{signed{at, vote.Signature}, types.VoteSignBytes(s.ChainID, vote.ToProto())}
-		err := s.keepUnanswered(own)
+		err := s.keepUnanswered(at)
 		if err == nil {
 			err = s.raise(own)
 		}
