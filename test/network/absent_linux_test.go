@@ -21,7 +21,7 @@ func TestOfflineValidatorIsSkippedAsProposerUntilItReturns(t *testing.T) {
 	t.Parallel()
 	const far, relay = 3, 2
 	n := New(t, 4, Options{
-		Hosts: true, Latency: Latency{RoundTrip: 300 * time.Millisecond, Only: []int{far}},
+		Hosts: true, Latency: oneDistantHost(far, 300*time.Millisecond),
 		Config: func(i int, c *config.Config) {
 			slowBlocks(i, c)
 			c.Consensus.TimeoutPropose = 2 * time.Second

@@ -33,13 +33,22 @@ func (n *Network) tally(want int, arguments ...string) string {
 // transient failure, as a user would.
 func (n *Network) tallyWith(env []string, want int, says string, arguments ...string) (out, problems string) {
 	n.t.Helper()
+	return n.tallyOn(starts, Build(n.t), env, want, says, arguments...)
+}
+
+// tallyOn is like tallyWith, for any binary on any host.
+func (n *Network) tallyOn(host *thread, binary string, env []string, want int, says string, arguments ...string) (out, problems string) {
+	n.t.Helper()
 	n.Until("tally "+strings.Join(arguments, " "), func() error {
 		n.t.Helper()
-		cmd := exec.Command(Build(n.t), arguments...)
+		cmd := exec.Command(binary, arguments...)
 		cmd.Env = append(append(cleanEnvironment(), "TALLY_PASSPHRASE="+passphrase, "HOME="+Dir(n.t)), env...)
 		var o, e bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &o, &e
-		err := cmd.Run()
+		err := host.do(cmd.Start)
+		if err == nil {
+			err = cmd.Wait()
+		}
 		out, problems = o.String(), e.String()
 		code := -1
 		if cmd.ProcessState != nil {

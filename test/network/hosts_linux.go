@@ -42,7 +42,7 @@ func (n *Network) makeHosts(d Latency) {
 		var id int
 		v.host, id = n.newHost()
 		cable := fmt.Sprintf("link add host%d type veth peer name eth0 netns %d\n", i, id)
-		if d.RoundTrip > 0 || d.Loss > 0 {
+		if d.RoundTrip > 0 || d.Between != nil || d.Loss > 0 {
 			n.delayPackets(i, d)
 			cable = ""
 		}

@@ -27,15 +27,17 @@ func BenchmarkLatency(b *testing.B) {
 	for _, roundTrip := range []time.Duration{80 * time.Millisecond, 150 * time.Millisecond, 300 * time.Millisecond} {
 		latencies = append(latencies, Latency{RoundTrip: roundTrip, Loss: 0.001}, Latency{RoundTrip: roundTrip, Loss: 0.01})
 	}
-	for _, d := range append(latencies, Latency{RoundTrip: 300 * time.Millisecond, Only: []int{3}}) {
+	for _, d := range append(latencies, oneDistantHost(3, 300*time.Millisecond)) {
 		name := fmt.Sprintf("%s/loss=%g%%", d.RoundTrip, 100*d.Loss)
-		if len(d.Only) > 0 {
-			name = "one-at-" + name
+		via := 4
+		if d.Between != nil {
+			via = 3
+			name = fmt.Sprint("one-at-", d.Between(0, 3))
 		}
 		b.Run(name, func(b *testing.B) {
 			n := New(b, 4, Options{Hosts: true, Latency: d, Config: usualTiming})
 			n.StartAll()
-			p := payments{n: n, via: 4 - len(d.Only)}
+			p := payments{n: n, via: via}
 			b.Run("idle", func(b *testing.B) { p.measure(b, 1) })
 			b.Run("20 a second", func(b *testing.B) { p.measure(b, 40) })
 			b.Run("200 a second", func(b *testing.B) { p.measure(b, 400) })

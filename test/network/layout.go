@@ -44,8 +44,8 @@ type Options struct {
 // Latency describes the delay and packet loss between hosts.
 type Latency struct {
 	RoundTrip time.Duration
-	// Only, if it is not empty, lists the distant hosts. RoundTrip then applies between one of them and any other host.
-	Only []int
+	// Between, if it is not nil, replaces RoundTrip with a time for each pair of hosts.
+	Between func(a, b int) time.Duration
 	// Loss is the fraction of packets that are dropped, from 0 to 1. Seed determines which packets are dropped.
 	Loss float64
 	Seed uint64

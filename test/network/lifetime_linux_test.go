@@ -66,6 +66,9 @@ type lifetime struct {
 	payments  *trickle
 	done      []procedure
 
+	installed    map[int]string   // the tally binary of each host that does not have the current one
+	environments map[int][]string // additional variables for the commands on a host
+
 	hashes   map[uint64]crypto.Hash // every block hash that any node has reported
 	recorded uint64                 // the `hashes` map has every block up to this height
 }

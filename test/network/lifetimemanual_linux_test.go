@@ -3,6 +3,7 @@
 package network
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,8 +36,17 @@ var evidenceBlocks = regexp.MustCompile(`("max_age_num_blocks": )"\d+"`)
 // run runs a command for an organisation's home directory, and returns its output.
 func (l *lifetime) run(who int, arguments ...string) string {
 	l.t.Helper()
-	return l.tally(0, append(arguments, "--home", string(l.Home(who)))...)
+	return l.runOnHost(who, append(arguments, "--home", string(l.Home(who)))...)
 }
+
+// runOnHost runs a command with the binary that is installed on a node's host, and returns its output.
+func (l *lifetime) runOnHost(who int, arguments ...string) string {
+	l.t.Helper()
+	out, _ := l.tallyOn(l.validators[who].host, l.binary(who), l.environments[who], 0, "", arguments...)
+	return out
+}
+
+func (l *lifetime) binary(who int) string { return cmp.Or(l.installed[who], Build(l.t)) }
 
 // transact runs a command that signs with an organisation's admin key, and returns the height of its receipt.
 func (l *lifetime) transact(who int, arguments ...string) uint64 {
@@ -85,13 +95,7 @@ func (l *lifetime) found(protocol uint64) {
 		l.createNode(who)
 		l.members, cards = append(l.members, who), append(cards, l.cardFile(who))
 	}
-	g, startFile := genesisOf(Options{}), filepath.Join(l.dir, "start.json")
-	start, err := json.Marshal(map[string]any{"settlement": g.Settlement, "assets": g.Assets, "accounts": g.Accounts, "balances": g.Balances})
-	l.must(err)
-	write(l.t, startFile, string(start))
-	create := []string{"genesis", "create", "--network-id", lifetimeNetwork, "--protocol", fmt.Sprint(protocol),
-		"--policy", "open", "--file", startFile, "--output", "-"}
-	document := l.tally(0, append(create, cards...)...)
+	document := l.createGenesis(protocol, cards)
 	write(l.t, l.genesisFile(), evidenceBlocks.ReplaceAllString(document, `$1"`+retainedBlocks+`"`))
 	for _, who := range l.members {
 		l.run(who, "genesis", "install", l.genesisFile())
@@ -111,6 +115,17 @@ func (l *lifetime) found(protocol uint64) {
 		l.Start(who)
 	}
 	l.waitVoting(l.members...)
+}
+
+// createGenesis follows step 3 of FOUNDING.md, and returns the document.
+func (l *lifetime) createGenesis(protocol uint64, cards []string) string {
+	g, startFile := genesisOf(Options{}), filepath.Join(l.dir, "start.json")
+	start, err := json.Marshal(map[string]any{"settlement": g.Settlement, "assets": g.Assets, "accounts": g.Accounts, "balances": g.Balances})
+	l.must(err)
+	write(l.t, startFile, string(start))
+	create := []string{"genesis", "create", "--network-id", lifetimeNetwork, "--protocol", fmt.Sprint(protocol),
+		"--policy", "open", "--file", startFile, "--output", "-"}
+	return l.runOnHost(0, append(create, cards...)...)
 }
 
 // decide proposes an action, has just enough members vote for it, and returns the outcome.
@@ -168,7 +183,7 @@ func (l *lifetime) admit(s step) {
 func (l *lifetime) startNode(who int, join bool) {
 	if join {
 		defer l.Replace(who, l.validators[who].program...)
-		l.Replace(who, Build(l.t), "join")
+		l.Replace(who, l.binary(who), "join")
 	}
 	l.Start(who)
 }
@@ -182,6 +197,22 @@ func (l *lifetime) stopNode(who int) {
 
 // remove follows "Keeping the quorum" in GOVERNANCE.md.
 func (l *lifetime) remove(who int) {
+	leaving := l.voteOut(who)
+	staying := l.members
+	for _, i := range staying {
+		l.configure(i, func(c *config.Config) {
+			c.P2P.Peers = slices.DeleteFunc(c.P2P.Peers, func(peer string) bool { return strings.HasPrefix(peer, leaving.NodeID) })
+		})
+	}
+	if len(staying) == 1 {
+		l.Stop(staying[0])
+		l.Start(staying[0])
+		l.waitVoting(staying[0])
+	}
+}
+
+// voteOut removes a member by vote, stops its validator, and returns the status that it had before.
+func (l *lifetime) voteOut(who int) wire.Status {
 	staying, leaving := allBut(l.members, who), l.WaitHeight(who, 0)
 	listing := func() *wire.Validator { return l.validatorSet(staying[0])[string(leaving.ValidatorAddress)] }
 	l.waitVoting(staying...)
@@ -195,16 +226,7 @@ func (l *lifetime) remove(who int) {
 	})
 	l.Stop(who)
 	l.members = staying
-	for _, i := range staying {
-		l.configure(i, func(c *config.Config) {
-			c.P2P.Peers = slices.DeleteFunc(c.P2P.Peers, func(peer string) bool { return strings.HasPrefix(peer, leaving.NodeID) })
-		})
-	}
-	if len(staying) == 1 {
-		l.Stop(staying[0])
-		l.Start(staying[0])
-		l.waitVoting(staying[0])
-	}
+	return leaving
 }
 
 // rotate follows "Rotating a consensus key" in KEYS.md.

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 // validator is a home directory and its process, if any.
 type validator struct {
 	index             int
+	label             string // replaces the default name
 	home              nodehome.Dir
 	program           []string
 	log               string // the file for its stdout and stderr
@@ -30,7 +32,7 @@ type validator struct {
 	process           atomic.Pointer[process] // the latest process; nil before the first start
 }
 
-func (v *validator) name() string { return fmt.Sprint("validator", v.index) }
+func (v *validator) name() string { return cmp.Or(v.label, fmt.Sprint("validator", v.index)) }
 
 // process is a started process.
 type process struct {

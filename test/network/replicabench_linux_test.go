@@ -32,7 +32,7 @@ func BenchmarkDistantReplica(b *testing.B) {
 				programs[i] = []string{*olderBinary, "start"}
 			}
 			n := New(b, replica+1, Options{
-				Hosts: true, Latency: Latency{RoundTrip: 150 * time.Millisecond, Only: []int{replica}}, Config: usualTiming, Program: programs,
+				Hosts: true, Latency: oneDistantHost(replica, 150*time.Millisecond), Config: usualTiming, Program: programs,
 				Power: func(i int) uint64 { return card.DefaultPower * uint64(min(replica-i, 1)) },
 			})
 			n.StartAll()
@@ -46,6 +46,16 @@ func BenchmarkDistantReplica(b *testing.B) {
 			}
 		})
 	}
+}
+
+// oneDistantHost separates one host from all the others.
+func oneDistantHost(host int, roundTrip time.Duration) Latency {
+	return Latency{Between: func(a, b int) time.Duration {
+		if a == host || b == host {
+			return roundTrip
+		}
+		return 0
+	}}
 }
 
 // watchLag polls node 0 and a replica, and returns a function that reports the lag. A block that the replica lacks at the

@@ -1,0 +1,162 @@
+//go:build long
+
+package network
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+func (r *rehearsal) backupDir(who int, purpose string) string {
+	return r.file(r.name(who) + "-backup-" + purpose)
+}
+
+// install replaces the latest release on a host with the current code.
+func (r *rehearsal) install(who int) {
+	delete(r.installed, who)
+	r.Replace(who, defaultProgram(r.t, who, r.settings(who))...)
+}
+
+// upgradeNodes follows "Installing a release" in UPGRADES.md.
+func (r *rehearsal) upgradeNodes() {
+	for _, who := range r.upgradeOrder {
+		r.logf("upgrading %s", r.name(who))
+		r.run(who, "backup", r.backupDir(who, "upgrade"))
+		r.waitVoting(r.members...)
+		r.Stop(who)
+		r.install(who)
+		if who == bankB {
+			r.stopService(r.signer)
+			r.startSigner()
+		}
+		r.Start(who)
+		r.waitRejoined(who)
+	}
+	delete(r.installed, bankE)
+}
+
+// waitRejoined runs the check that the manual prescribes after starting a node.
+func (r *rehearsal) waitRejoined(who int) {
+	r.WaitHeight(who, r.Height())
+	if slices.Contains(r.members, who) {
+		r.waitVoting(who)
+		r.run(who, "health", "--voting")
+	} else {
+		r.waitFollowing(who)
+		r.run(who, "health", "--ready")
+	}
+}
+
+// upgradeProtocol follows "Protocol upgrades" in UPGRADES.md.
+func (r *rehearsal) upgradeProtocol() {
+	r.scheduleUpgrade(bankA)
+	for _, who := range r.members {
+		r.WaitHeight(who, r.upgradeAt)
+		var params wire.Params
+		if r.Read(who, &params, Ask("ledger_getParams")); params.Protocol != ledger.Protocol {
+			r.t.Fatalf("%s has protocol %d after the upgrade", r.name(who), params.Protocol)
+		}
+	}
+}
+
+// cutOffRegion drops all packets to and from a region. Nobody touches its nodes afterwards.
+func (r *rehearsal) cutOffRegion() {
+	r.Cut(r.cutOff, slices.DeleteFunc(r.All(), func(who int) bool { return slices.Contains(r.cutOff, who) }))
+	r.waitAlert("TallystickDown", "instance", r.cutOff[0])
+	r.waitAlert("TallystickPeersMissing", "instance", bankA)
+	r.waitAlert("TallystickOtherValidatorNotSigning", "member", r.cutOff[0])
+	r.waitFollowing(officeReplica)
+	r.waitCredited()
+	r.Heal()
+	r.waitRejoined(r.cutOff[0])
+}
+
+// damageDisk corrupts the blocks of a running validator, and follows "Recovering from peers" in BACKUP.md.
+func (r *rehearsal) damageDisk() {
+	who, home := r.damaged, r.Home(r.damaged)
+	r.damageTables(filepath.Join(home.DataDir(), "blockstore.db"))
+	for height := uint64(1); height <= generatedBlocks && r.Running(who); height += 50 {
+		got, err := r.RPC(who).Call(r.t.Context(), Ask("ledger_getBlock", height))
+		if err == nil && !bytes.Equal(got, r.Blocks(bankA, height, height)[0]) {
+			r.t.Fatalf("%s has served a wrong block %d: %s", r.name(who), height, got)
+		}
+	}
+	if _, log := r.WaitExit(who); !strings.Contains(log, "is corrupt") {
+		r.t.Fatalf("%s has stopped without reporting the damage", r.name(who))
+	}
+	r.waitAlert("TallystickDown", "instance", who)
+	r.waitCredited()
+
+	r.ReadVotes(who)
+	r.keepOnly(home.DataDir(), home.ValidatorStateFile(), home.ValidatorLockFile(), home.ValidatorPauseFile())
+	r.startNode(who, true)
+	r.waitRejoined(who)
+	r.run(who, "backup", r.backupDir(who, "joined"))
+}
+
+// damageTables overwrites one sector in every 64 KiB of a database's tables.
+func (r *rehearsal) damageTables(dir string) {
+	const spacing = 64 << 10
+	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+	r.must(err)
+	for _, path := range tables {
+		file, err := os.OpenFile(path, os.O_WRONLY, 0)
+		if os.IsNotExist(err) { // the node has just compacted it
+			continue
+		}
+		r.must(err)
+		info, err := file.Stat()
+		r.must(err)
+		for offset := int64(0); offset+spacing < info.Size(); offset += spacing {
+			_, err := file.WriteAt(make([]byte, 512), offset)
+			r.must(err)
+		}
+		r.must(file.Close())
+	}
+}
+
+// restoreNode destroys a node's home, and follows "Restoring a backup" in BACKUP.md. The backup precedes the protocol upgrade.
+func (r *rehearsal) restoreNode() {
+	who := r.restored
+	r.Kill(who)
+	r.ReadVotes(who)
+	r.keepOnly(string(r.Home(who)), r.Home(who).KeysDir())
+	r.waitAlert("TallystickDown", "instance", who)
+	r.run(who, "restore", r.backupDir(who, "daily"))
+	r.Start(who)
+	r.waitRejoined(who)
+}
+
+// replaceMember follows "Adding a member" and then "Removing a member" in MEMBERSHIP.md. It restarts no node.
+func (r *rehearsal) replaceMember() {
+	r.initNode(bankE)
+	r.run(bankE, "genesis", "install", "--join", r.genesisFile())
+	r.setPeers(bankE, r.publicNodes()...)
+	dialling := allBut(r.nodes(), bankC)
+	for _, who := range dialling {
+		r.addPeers(who, bankE)
+	}
+	r.mustBeExecuted(r.decide(bankA, "--admit", r.cardFile(bankE)))
+	r.startNode(bankE, true)
+	r.members = append(r.members, bankE)
+	r.waitRejoined(bankE)
+	r.signal(syscall.SIGHUP, dialling)
+	r.writeTargets()
+
+	r.run(r.leaving, "health", "--can-stop")
+	r.voteOut(r.leaving)
+	r.writeTargets()
+	r.waitAlert("TallystickPeersMissing", "instance", bankA)
+	dialling = allBut(r.nodes(), bankC)
+	for _, who := range dialling {
+		r.run(who, "config", "remove-peers", r.nodeID(r.leaving))
+	}
+	r.signal(syscall.SIGHUP, dialling)
+}
