@@ -108,12 +108,21 @@ func completeSchemas(r huma.Registry) {
 			}
 			switch {
 			case f.Type.Kind() == reflect.Pointer:
-				schema.Properties[nameOf(f)] = &huma.Schema{AnyOf: []*huma.Schema{property, {Type: "null"}}}
+				schema.Properties[nameOf(f)] = orNull(*property)
 			case f.Type.Kind() == reflect.Slice && property.Type == huma.TypeArray:
 				property.Nullable = false
 			}
 		}
 	}
+}
+
+// orNull returns a schema that also accepts null. It avoids anyOf, for which NSwag generates an empty class.
+func orNull(s huma.Schema) *huma.Schema {
+	if s.Ref != "" {
+		return &huma.Schema{OneOf: []*huma.Schema{&s, {Type: "null"}}}
+	}
+	s.Nullable = true // written as a list of types
+	return &s
 }
 
 // writeDocument marshals the OpenAPI document. Only a bug in this package can make it panic.

@@ -41,3 +41,16 @@ func TestPublishedSchemasAllowNewResponseFields(t *testing.T) {
 		t.Error("the contract tests accept an undocumented field")
 	}
 }
+
+// NSwag understands a list of types, and oneOf for a reference, but not anyOf.
+func TestNullableFieldsHaveTheFormsThatNSwagUnderstands(t *testing.T) {
+	document := harnessOf(t, nil, nil).Document()
+	for form, want := range map[string]bool{`"anyOf"`: false, `"type":["string","null"]`: true, `"oneOf":[{"$ref"`: true} {
+		if got := bytes.Contains(document, []byte(form)); got != want {
+			t.Errorf("the document contains %s: got %t, want %t", form, got, want)
+		}
+	}
+	if bytes.Count(document, []byte(`"oneOf"`)) != bytes.Count(document, []byte(`"oneOf":[{"$ref"`)) {
+		t.Error("a schema that is not a reference uses oneOf")
+	}
+}

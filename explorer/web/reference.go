@@ -101,8 +101,8 @@ func typeName(s *huma.Schema) string {
 		return ""
 	case s.Ref != "":
 		return refName(s.Ref)
-	case len(s.AnyOf) > 0:
-		return typeName(s.AnyOf[0])
+	case len(s.OneOf) > 0:
+		return typeName(s.OneOf[0])
 	case s.Type == huma.TypeArray:
 		return "list of " + typeName(s.Items)
 	}
@@ -113,8 +113,8 @@ func refName(ref string) string { return ref[strings.LastIndexByte(ref, '/')+1:]
 
 // typeLink returns the named type that a schema or its items refer to, or "" if there is none.
 func typeLink(s *huma.Schema) string {
-	if len(s.AnyOf) > 0 {
-		s = s.AnyOf[0]
+	if len(s.OneOf) > 0 {
+		s = s.OneOf[0]
 	}
 	if s.Items != nil {
 		s = s.Items
