@@ -157,6 +157,7 @@ func strangersAreForbidden(t *testing.T, r *Reader, coin crypto.Address) {
 		for name, err := range map[string]error{
 			"account":        second(r.Account(ctx, a, Moment{})),
 			"history":        second(r.AccountHistory(ctx, a, Page{})),
+			"frozen":         second(r.FrozenAssets(ctx, a, Moment{}, 10)),
 			"emptied":        second(r.EmptiedAssets(ctx, a, Page{})),
 			"balances":       second(r.Balances(ctx, a, Moment{}, Page{})),
 			"series":         second(r.BalanceSeries(ctx, a, coin, Span{})),

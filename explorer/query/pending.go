@@ -131,7 +131,8 @@ func (r *Reader) StatusOnNode(ctx context.Context, node explorer.Mempool, hash c
 	})
 }
 
-const unknownMessage = "no record was found: a transaction that a node rejected leaves none, but this one may be pending " +
+const unknownMessage = "no record was found, and body hashes are not searched: " +
+	"a transaction that a node rejected leaves no record, but this one may be pending " +
 	"on another node, or hidden from your API key; check its outcome with ledger_getOutcome before you pay again"
 
 // Pending lists the pending transactions that an account sent.

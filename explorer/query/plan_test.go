@@ -219,6 +219,7 @@ func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 		}
 		check(r.Transactions(ctx, TransactionFilter{Account: &bob}, Page{}))
 		check(r.Balances(ctx, bob, Moment{}, Page{}))
+		check(r.FrozenAssets(ctx, bob, Moment{}, 10))
 		check(r.EmptiedAssets(ctx, bob, Page{}))
 		check(r.Holds(ctx, HoldFilter{Asset: &coin}, Page{}))
 		check(r.Holds(ctx, HoldFilter{Status: "open"}, Page{}))

@@ -19,6 +19,12 @@ type Requested struct {
 	Legs     uint64          `json:"legs" doc:"The number of requested payments, of which this is the first"`
 }
 
+// RefusedBatch reports whether Requested may be only one of a refused transaction's payments, so that the reason can concern
+// other parties. A settlement can also have captures and holds, which Requested does not count.
+func (t Transaction) RefusedBatch() bool {
+	return t.Requested != nil && (t.Requested.Legs > 1 || t.Kind == ledger.KindSettle.String())
+}
+
 // requestedLegs returns the amounts that an operation asks to pay or reserve. It omits captures, which name neither
 // an asset nor a payee.
 func requestedLegs(op ledger.Operation) []ledger.Leg {

@@ -84,12 +84,17 @@ func (q *reading) addSpendable(account crypto.Address, balances []Balance, asset
 	for i := range balances {
 		b := &balances[i]
 		asset, holder := assets[b.Asset], new(store.HolderRecord)
-		retired := asset.Status == ledger.AssetRetired || asset.Status == ledger.AssetRetiredAndPaused
-		if asset.Flags&ledger.FlagFreezable != 0 && !retired {
+		if freezesApply(&asset) {
 			holder = recordBefore[store.HolderRecord](q, store.KindHolder, slices.Concat(b.Asset[:], account[:]), end)
 		}
 		b.restrict(general, asset.Status, holder)
 	}
+}
+
+// freezesApply reports whether the ledger enforces the issuer's freezes of an asset.
+func freezesApply(asset *store.AssetRecord) bool {
+	retired := asset.Status == ledger.AssetRetired || asset.Status == ledger.AssetRetiredAndPaused
+	return asset.Flags&ledger.FlagFreezable != 0 && !retired
 }
 
 func (b *Balance) restrict(general []Restriction, asset ledger.AssetStatus, holder *store.HolderRecord) {

@@ -31,6 +31,7 @@ type accountData struct {
 	*query.Account
 	Balances  *query.List[query.Balance]
 	Emptied   *query.List[query.AssetRef]
+	Frozen    []query.AssetRef
 	Payments  *query.List[query.Movement] // the latest, in any asset
 	Selected  *query.AssetRef             // the statement's asset; nil if the account has no balance
 	Statement *statementView
@@ -91,6 +92,9 @@ func (s *site) account(r *http.Request) (*view, error) {
 	if at != nil {
 		d.AtText = describeMoment(d.At, *at, balances.AsOf.Provisional)
 	}
+	if d.Frozen, err = s.frozenAssets(ctx, address, moment); err != nil {
+		return nil, err
+	}
 	if err := s.accountMoney(r, d, page); err != nil {
 		return nil, err
 	}
@@ -117,10 +121,18 @@ func (s *site) accountUpdate(r *http.Request) (*view, error) {
 	if d.Emptied, err = s.q.EmptiedAssets(ctx, address, firstRows(ctx, accountBalances)); err != nil {
 		return nil, err
 	}
+	if d.Frozen, err = s.frozenAssets(ctx, address, query.Moment{}); err != nil {
+		return nil, err
+	}
 	if d.Payments, err = s.latestPayments(ctx, &address, accountPayments); err != nil {
 		return nil, err
 	}
 	return &view{name: "accountupdate", Title: "Account overview", Nav: "accounts", Live: true, Data: d}, nil
+}
+
+// frozenAssets returns the assets that an account cannot receive because their issuers have frozen it.
+func (s *site) frozenAssets(ctx context.Context, address crypto.Address, at query.Moment) ([]query.AssetRef, error) {
+	return s.q.FrozenAssets(ctx, address, at, fitted(ctx, accountBalances))
 }
 
 // accountFailure handles an error in looking up an account. If the account does not exist yet, it returns a 404

@@ -40,6 +40,7 @@ type myAccount struct {
 	More     bool // the account has further balances
 
 	Restrictions []query.Restriction
+	Frozen       []query.AssetRef
 }
 
 // myAccounts renders a customer's home page: the balances of its accounts, and the lists of myLists.
@@ -105,7 +106,8 @@ func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount
 	for _, asset := range emptied.Items { // a zero balance keeps its statement linked
 		a.Balances = append(a.Balances, query.Balance{AssetRef: asset})
 	}
-	return a, nil
+	a.Frozen, err = s.frozenAssets(ctx, address, query.Moment{})
+	return a, err
 }
 
 // Statement returns the account's whole statement of an asset, without its lines, for links to the downloads.

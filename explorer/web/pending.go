@@ -19,7 +19,7 @@ type unindexedData struct {
 
 var unindexedTitles = map[string]string{
 	"pending": "Pending transaction", "committed": "Waiting for the result",
-	"unknown": "No record of this transaction", "unavailable": "Status not known",
+	"unknown": "No record of this hash", "unavailable": "Status not known",
 }
 
 // anyTransaction renders a transaction from the index or, if the index does not have it, from the node.
@@ -59,6 +59,7 @@ func (s *site) nodeUnavailable(err error) bool {
 type pendingData struct {
 	*query.Account
 	Balances *query.List[query.Balance]
+	Frozen   []query.AssetRef
 	Pending  *query.PendingList // nil if the node could not be asked
 	Refused  *query.List[query.Transaction]
 }
@@ -76,11 +77,12 @@ func (s *site) pending(r *http.Request) (*view, error) {
 	}
 	return s.consistent(func(r *http.Request) (*view, error) {
 		ctx, refused := r.Context(), query.TransactionFilter{Account: &address, Refused: new(true)}
-		var accountErr, balancesErr, refusedErr error
+		var accountErr, balancesErr, frozenErr, refusedErr error
 		d.Account, accountErr = s.q.Account(ctx, address, query.Moment{})
 		d.Balances, balancesErr = s.q.Balances(ctx, address, query.Moment{}, firstRows(ctx, accountBalances))
+		d.Frozen, frozenErr = s.frozenAssets(ctx, address, query.Moment{})
 		d.Refused, refusedErr = s.q.Transactions(ctx, refused, firstRows(ctx, accountRows))
 		v := &view{name: "pending", Title: "Pending and refused payments", Nav: "accounts", Data: d}
-		return v, cmp.Or(accountErr, balancesErr, refusedErr)
+		return v, cmp.Or(accountErr, balancesErr, frozenErr, refusedErr)
 	})(r)
 }

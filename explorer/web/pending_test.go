@@ -145,3 +145,57 @@ func TestListFilteredByAccountShowsThatAccountsPartOfABatchTransfer(t *testing.T
 		expect(t, h.staff, api.Prefix+list, http.StatusOK, `"first":{"id":"P2-1-0"`, `"firstOfAccount":{"id":"P2-1-2"`)
 	})
 }
+
+func TestRefusedBatchBlamesNoParty(t *testing.T) {
+	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
+		h.Apply(h.Sign("issuer", &ledger.FreezeHolder{Asset: h.AssetOf("BOND"), Account: ledgertest.Address("carol")}, ""))
+		batch := h.pay(4321, "bob", "carol")
+		settlement := h.Sign("alice", &ledger.Settle{ // its only leg is valid
+			Captures: []ledger.Capture{{Hold: ledgertest.Address("no hold"), By: ledgertest.Address("alice"), Amount: ledger.NewAmount(1)}},
+			Legs:     batch.Body.Op.(*ledger.Transfer).Legs[:1],
+		}, "")
+		h.Block(batch, settlement)
+		h.index()
+		const note = "does not say which payment caused the refusal"
+		for _, viewer := range []http.Handler{h.staff, asCustomer(h.staff, "alice")} {
+			for _, tx := range []*ledger.Tx{batch, settlement} {
+				page := "/transactions/" + tx.Hash.String()
+				for _, list := range []string{"/transactions?result=refused", "/accounts/" + addressOf("alice") + "/pending"} {
+					expect(t, viewer, list, http.StatusOK, page, "frozen the recipient", note, "!"+addressOf("bob"), "!4,321")
+				}
+				expect(t, viewer, page, http.StatusOK, note, "!Requested from")
+			}
+		}
+	})
+}
+
+func TestFrozenPayeeIsMarkedAlthoughItHasNoBalance(t *testing.T) {
+	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
+		h.Apply(h.pay(100_000, "bob"))
+		h.Apply(h.Sign("issuer", &ledger.FreezeHolder{Asset: h.AssetOf("BOND"), Account: ledgertest.Address("alice")}, ""))
+		h.index()
+		const note = "cannot receive BOND"
+		account, owner, other := "/accounts/"+addressOf("alice"), asCustomer(h.staff, "alice"), asCustomer(h.staff, "bob")
+		for _, path := range []string{account, account + "/overview", account + "/pending"} {
+			expect(t, h.staff, path, http.StatusOK, note)
+			expect(t, owner, path, http.StatusOK, note)
+			expect(t, other, path, http.StatusForbidden, "!"+note)
+		}
+		expect(t, owner, "/", http.StatusOK, note)
+		expect(t, other, "/", http.StatusOK, "!"+note)
+	})
+}
+
+func TestLookupOfAPaidBodyHashSaysThatBodyHashesAreNotSearched(t *testing.T) {
+	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
+		tx := h.pay(1, "bob")
+		h.Apply(tx)
+		h.index()
+		page := "/transactions/" + tx.BodyHash.String()
+		for _, viewer := range []http.Handler{h.staff, asCustomer(h.staff, "alice")} {
+			expect(t, viewer, page, http.StatusNotFound, "Body hashes are not searched", "!does not have")
+			expect(t, viewer, api.Prefix+page+"/status", http.StatusOK, `"status":"unknown"`, "body hashes are not searched")
+			expect(t, viewer, "/search?q="+tx.BodyHash.String()[:20], http.StatusOK, "Body hashes are not searched")
+		}
+	})
+}
