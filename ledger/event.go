@@ -63,23 +63,23 @@ const (
 
 // Event is one effect of a transaction or block. Every account, asset and balance can be rebuilt from the
 // genesis document and the events alone. eventSpecs lists the fields that each type uses; all other fields are
-// zero.
+// zero. It also gives the name under which a type uses a field, which can differ from the Go name.
 type Event struct {
 	Type      EventType
 	Account   crypto.Address // the account; assetCreated, issuerChanged: the issuer; holdCreated: the arbiter
 	From      crypto.Address // allowance events: the owner
 	To        crypto.Address // allowance events: the spender
 	Asset     crypto.Address
-	Amount    Amount // assetCreated: the cap
-	Reference string
-	Symbol    string // allowanceEnded, recoveryEnded: the cause
-	Name      string // metadataChanged: the URI; allowance events: the purpose
-	Decimals  uint8
-	Flags     AssetFlags
+	Amount    Amount         // assetCreated: the cap
+	Reference string         // resolution: the text; proposalCreated: the actions; validatorPunished: the validator
+	Symbol    string         // allowanceEnded, recoveryEnded: the cause
+	Name      string         // metadataChanged: the URI; allowance events: the purpose
+	Decimals  uint8          // voteCast: the choice; allowanceGranted: 1 if the allowance is monthly
+	Flags     AssetFlags     // also other 32-bit numbers, such as a proposal's delay or result code
 	Other     crypto.Address // a hold ID or a member, depending on the type; see eventSpecs
 	Number    uint64         // clawback: the reason
 	Until     UnixTime
-	Keys      string // authorityChanged: see ParseKeys; member events: the consensus key, if any
+	Keys      string // authorityChanged, recoveryStarted: see ParseKeys; member events: any consensus key; allowanceGranted: the payees
 	Nodes     string // memberAdmitted, nodesChanged: see ParseNodes
 	Hash      crypto.Hash
 	Spent     Amount // allowanceGranted, allowanceUsed: the total used in the current period
