@@ -1,0 +1,106 @@
+"""Credits each deposit once, across crashes, reconnections and changes of node."""
+
+import logging
+import time
+from collections.abc import Iterator
+
+from books import Books, Cursor, Deposit
+from holds import HoldReferences
+from node import (
+    DENIED,
+    PRUNED,
+    HistoryChangedError,
+    Json,
+    Network,
+    Node,
+    NodeError,
+    Socket,
+    require_current,
+    require_height,
+)
+
+BLOCK_START = -2  # the index of a cursor before a block's first notice
+DEPOSIT_EVENTS = {"transfer", "issue", "holdCaptured", "clawback"}
+PERMANENT = DENIED | PRUNED | {"wrongNetwork"}
+
+log = logging.getLogger(__name__)
+
+
+def is_deposit(event: Json, account: str) -> bool:
+    if event["type"] not in DEPOSIT_EVENTS:
+        return False
+    return event["to"] == account and event.get("from") != account and int(event["amount"]) > 0
+
+
+class Follower:
+    def __init__(self, network: Network, nodes: list[Node], books: Books) -> None:
+        self._network = network
+        self._nodes = nodes
+        self._books = books
+        self._holds = HoldReferences(nodes, books.account)
+
+    def run(self) -> None:
+        """Follow indefinitely. Raise HistoryChangedError, or NodeError if no node can ever serve the cursor."""
+        if (network := self._books.cursor().network) != self._network.id:
+            raise NodeError("wrongNetwork", f"the stored cursor belongs to the network {network}")
+        while True:
+            errors = []
+            for node in self._nodes:
+                try:
+                    self._follow(node)
+                except NodeError as error:
+                    log.warning("%s", error)
+                    errors.append(error)
+            if all(error.name in PERMANENT for error in errors):
+                raise errors[0]
+            time.sleep(1)
+
+    def _follow(self, node: Node) -> None:
+        # A subscription silently omits an account to which the API key is not bound, but this call fails.
+        node.call("ledger_getAuthority", self._books.account)
+        start = self._books.cursor()
+        with node.connect() as socket:
+            self._check_node(socket, start)
+            options = {"account": self._books.account, "cursor": {"height": start.height, "index": start.position}}
+            for notice in socket.subscribe("receipts", options):
+                height, index = notice["cursor"]["height"], notice["cursor"]["index"]
+                if receipt := notice.get("receipt"):
+                    cursor = Cursor(start.network, height, index, receipt["blockHash"])
+                    for deposit in self._books.record(list(self._deposits(receipt)), cursor):
+                        log.info("deposit of %d for %r: %s", deposit.amount, deposit.customer, deposit.id)
+                    continue
+                if height > start.height and index != BLOCK_START:  # keeps an idle cursor ahead of pruning
+                    block, _ = node.call_with_status("ledger_getBlock", height)
+                    self._books.record([], Cursor(start.network, height, index, block["hash"]))
+                require_current(node.call("ledger_status"))
+
+    def _check_node(self, socket: Socket, cursor: Cursor) -> None:
+        """These calls use the socket, because a load balancer can send HTTP requests to another node."""
+        status = socket.call("ledger_status")
+        self._network.check(status)
+        if cursor.block_hash is None:
+            return
+        require_height(status, cursor.height)
+        try:
+            if socket.call("ledger_getBlock", cursor.height)["hash"] != cursor.block_hash:
+                raise HistoryChangedError(cursor.height)
+        except NodeError as error:
+            if error.name not in PRUNED | {"unknownHeight"}:  # the subscription fails if later blocks are pruned too
+                raise
+
+    def _deposits(self, receipt: Json) -> Iterator[Deposit]:
+        account = self._books.account
+        self._holds.learn(receipt["events"])
+        # The ID counts only this account's deposits, because a bound API key does not see all events.
+        for count, event in enumerate(event for event in receipt["events"] if is_deposit(event, account)):
+            if event["asset"] == self._books.asset:  # any issuer can send a worthless asset
+                deposit_id = f"{receipt['hash']}-{account.lower()}-{count}"
+                customer = self._customer(event, receipt["height"])
+                yield Deposit(deposit_id, int(event["amount"]), customer, event.get("hold"))
+
+    def _customer(self, event: Json, height: int) -> str | None:
+        """Payers name the customer in the reference of their payment or hold."""
+        hold_reference = self._holds.find(event["hold"], height) if event["type"] == "holdCaptured" else ""
+        if hold_reference is None:
+            return None
+        return hold_reference or event["reference"] or None
