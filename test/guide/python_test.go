@@ -330,15 +330,20 @@ func TestPythonExampleFollowsTheRulesForDeposits(t *testing.T) {
 		t.Errorf("the unassigned deposits are %q, want %q (%v)", id, want, err)
 	}
 
-	t.Log("a follower stops if the cursor's block was replaced, and credits nothing twice after a reset")
+	t.Log("nothing is credited twice after the cursor is discarded")
 	kill()
+	must(books.Exec("DELETE FROM cursors"))(t)
+	kill = b.start(b.followCommand(t.Context(), b.url, "--from-height", fmt.Sprint(start)))
+	b.awaitBalances(books, want)
+
+	t.Log("a follower stops if the cursor's block was replaced, even if finding that out exceeds a rate limit")
+	kill()
+	b.Stop(0)
+	b.Start(0, "TALLY_RPC_RATE=2")
 	must(books.Exec("UPDATE cursors SET hash = '0x00'"))(t)
 	ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)
 	defer cancel()
 	if out, err := b.followCommand(ctx, b.url).CombinedOutput(); err == nil || !strings.Contains(string(out), "was replaced") {
 		t.Fatalf("the follower ended with %v:\n%s", err, out)
 	}
-	must(books.Exec("DELETE FROM cursors"))(t)
-	b.start(b.followCommand(t.Context(), b.url, "--from-height", fmt.Sprint(start)))
-	b.awaitBalances(books, want)
 }

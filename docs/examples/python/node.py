@@ -2,7 +2,7 @@
 
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -85,8 +85,11 @@ class Socket:
         self._connection = connection
 
     def call(self, method: str, *params: object) -> Any:
-        self._connection.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}))
-        return result_of(json.loads(self._connection.recv(TIMEOUT_SECONDS)))
+        def request() -> Any:
+            self._connection.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}))
+            return result_of(json.loads(self._connection.recv(TIMEOUT_SECONDS)))
+
+        return _within_rate_limit(request)
 
     def subscribe(self, kind: str, options: Json) -> Iterator[Json]:
         self.call("ledger_subscribe", kind, options)
@@ -128,23 +131,30 @@ class Node:
             raise NodeError("unreachable", str(error)) from error
 
     def _batch(self, http: HTTPProvider, calls: list[tuple[str, object]]) -> list[Any]:
-        retries = 0
-        while True:
-            try:
-                results = _post(http, calls)
-                self.failed_at = 0.0
-                return results
-            except NodeError as error:
-                if error.name != "rateLimited" or retries == RATE_LIMIT_RETRIES:
-                    self.failed_at = time.monotonic()
-                    raise
-                retries += 1
-                time.sleep(retries + len(calls) * error.retry_after_ms / 1000)
+        try:
+            results = _within_rate_limit(lambda: _post(http, calls))
+        except NodeError:
+            self.failed_at = time.monotonic()
+            raise
+        self.failed_at = 0.0
+        return results
 
 
 def by_health(nodes: list[Node]) -> list[Node]:
     """Put the nodes that failed most recently last, so that a dead node does not delay every call."""
     return sorted(nodes, key=lambda node: node.failed_at)
+
+
+def _within_rate_limit[T](request: Callable[[], T]) -> T:
+    """Repeat only the rejected request. Starting the whole task again would use up the limit without finishing."""
+    for retry in range(1, RATE_LIMIT_RETRIES + 1):
+        try:
+            return request()
+        except NodeError as error:
+            if error.name != "rateLimited":
+                raise
+            time.sleep(retry + error.retry_after_ms / 1000)  # a batch needs more than the one call that is promised
+    return request()
 
 
 def _post(http: HTTPProvider, calls: list[tuple[str, object]]) -> list[Any]:
