@@ -73,14 +73,18 @@ func (c *Client) checkBody(body *ledger.Body) *Error {
 	return nil
 }
 
-// InvalidBody is like Rejected, for a code from ledger.CheckBody. The error names the leg at fault.
+// InvalidBody is like Rejected, for a code from ledger.CheckBody. The error names the field at fault.
 func InvalidBody(body *ledger.Body, code ledger.Code) *Error {
 	e := Rejected(code)
-	if at := ledger.LocateInvalid(body, code); at.List != "" {
-		e.Message, e.Address = e.Message+" ("+at.String()+")", &at.Address
-		if at.List == "legs" {
-			e.Leg = &at.Index
-		}
+	at := ledger.LocateInvalid(body, code)
+	if place := at.String(); place != "" {
+		e.Message += " (" + place + ")"
+	}
+	if at.List == "legs" {
+		e.Leg = &at.Index
+	}
+	if at.Role != "" {
+		e.Address = &at.Address
 	}
 	return e
 }

@@ -50,7 +50,7 @@ func (c *Client) SubmitTypedData(ctx context.Context, body ledger.Body, signatur
 	}
 	tx, code := ledger.Build(c.network, body, parsed)
 	if code != ledger.Applied {
-		return crypto.Hash{}, Rejected(code)
+		return crypto.Hash{}, InvalidBody(&body, code)
 	}
 	return c.Submit(ctx, tx.Raw)
 }

@@ -212,14 +212,14 @@ func (v *visitor) actions(l *ActionList, last ActionKind) {
 	case modeValidate:
 		v.refuse(len(*l) == 0, CodeInvalidField)
 		if len(*l) > MaxActions {
-			v.refuse(true, CodeLimitExceeded) // no action's code takes precedence
+			v.limit("actions", len(*l), MaxActions, "items") // no action's code takes precedence
 			return
 		}
-		for _, a := range *l {
+		for i, a := range *l {
 			if a == nil || a.ActionKind() > last {
 				v.refuse(true, CodeInvalidField)
 			} else {
-				a.fields(v)
+				v.element("actions", i, a)
 			}
 		}
 	}

@@ -88,7 +88,7 @@ func (t *AllowanceTerms) fields(v *visitor) {
 	v.addresses("payees", &t.Payees)
 	v.optional()
 	v.uint("expiry", (*uint64)(&t.Expiry))
-	v.refuse(len(t.Payees) > MaxPayees, CodeLimitExceeded)
+	v.limit("payees", len(t.Payees), MaxPayees, "items")
 	v.refuse(t.AnyPayee != (len(t.Payees) == 0) || !strictlyAscending(t.Payees), CodeInvalidField)
 	v.refuse(t.Period != 0 && (t.Monthly || t.Period < MinAllowancePeriod || t.Period > MaxAllowancePeriod), CodeInvalidField)
 	v.refuse(t.Amount == MaxAmount, CodeUnlimitedAllowance)

@@ -10,8 +10,8 @@ type TransferFrom struct {
 
 func (o *TransferFrom) fields(v *visitor) {
 	items(v, "legs", legType, &o.Legs)
-	v.refuse(len(o.Legs) == 0, CodeInvalidField)
-	v.refuse(len(o.Legs) > MaxLegs, CodeLimitExceeded)
+	v.refuseField(len(o.Legs) == 0, CodeInvalidField, "legs", "must not be empty")
+	v.limit("legs", len(o.Legs), MaxLegs, "items")
 }
 
 // IssueFor is an Issue under the PurposeIssue allowance that the asset's issuer (Owner) granted to the sender.

@@ -37,7 +37,8 @@ func (h *Hold) fields(v *visitor) {
 	v.amount("amount", &h.Amount)
 	v.uint("expiry", (*uint64)(&h.Expiry))
 	v.reference(&h.Reference)
-	v.refuse(h.From == h.To || h.Arbiter == h.From || h.Arbiter == h.To, CodeInvalidField)
+	v.refuseField(h.From == h.To, CodeInvalidField, "to", "must differ from the payer")
+	v.refuseField(h.Arbiter == h.From || h.Arbiter == h.To, CodeInvalidField, "arbiter", "must differ from the payer and the recipient")
 }
 
 // HoldID returns the ID of a hold created by the transaction with the given sender and nonce. It is the last 20

@@ -12,18 +12,23 @@ import (
 // a diagnostic, and is not part of any result or hash. The zero value means that
 // no particular part is responsible.
 type Location struct {
-	List    string         // "legs", "captures" or "holds"; empty if no list element is responsible
+	List    string         // such as "legs", "captures" or "holds"; empty if no list element is responsible
 	Index   int            // position in List, from 0
 	Role    string         // "recipient", "payer", "owner", "asset", "hold" or "account"; empty if there is no Address
 	Address crypto.Address // the address that failed the check
+	Field   string         // JSON name of a field that is invalid in any state; empty if no single field is responsible
+	Rule    string         // what is wrong with Field, such as "must have at most 35 bytes"
 }
 
-// String returns a description such as "legs[417], recipient 0x…", or "" for
-// the zero value.
+// String returns a description such as "legs[417], recipient 0x…" or
+// "legs[0].reference must have at most 35 bytes", or "" for the zero value.
 func (l Location) String() string {
 	var parts []string
 	if l.List != "" {
 		parts = append(parts, fmt.Sprintf("%s[%d]", l.List, l.Index))
+	}
+	if l.Field != "" {
+		return strings.Join(append(parts, l.Field), ".") + " " + l.Rule
 	}
 	if l.Role != "" {
 		parts = append(parts, l.Role+" "+l.Address.String())
@@ -31,19 +36,26 @@ func (l Location) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// LocateInvalid returns the list element for which CheckBody rejected body with
-// code, or the zero Location if no element is responsible.
-func LocateInvalid(body *Body, code Code) Location {
-	for _, m := range steps(body) {
-		if m.item == nil || code == Applied || faultOf(m.item) != code {
-			continue
-		}
-		if m.list == "captures" {
-			return m.at("hold", m.hold)
-		}
-		return m.at("recipient", m.to)
+// LocateInvalid returns the field or list element for which CheckBody rejected body with
+// code, or the zero Location if neither is responsible.
+func LocateInvalid(body *Body, code Code) (at Location) {
+	if body.Op == nil {
+		return Location{}
 	}
-	return Location{}
+	v := visitor{mode: modeValidate, body: body, net: new(Network), cause: &at} // the network only exempts a cancellation
+	if body.fields(&v); v.fault != code {
+		return Location{}
+	}
+	for _, m := range steps(body) {
+		switch {
+		case m.list != at.List || m.index != at.Index:
+		case at.Field == "to":
+			at.Role, at.Address = "recipient", m.to
+		case at.Field == "hold":
+			at.Role, at.Address = "hold", m.hold
+		}
+	}
+	return at
 }
 
 // Locate returns the part of body that causes the given rejection code, using the state in r. It returns the

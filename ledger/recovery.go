@@ -31,7 +31,7 @@ func (a *RecoverAdminAction) fields(v *visitor) {
 	v.uint("threshold", &a.Threshold)
 	list(v, "keys", keyType, &a.Keys)
 	authority := a.authority()
-	v.refuse(len(a.Keys) > MaxAuthorityKeys, CodeLimitExceeded)
+	v.limit("keys", len(a.Keys), MaxAuthorityKeys, "items")
 	v.refuse(len(a.Keys) == 0 || authority.Check(a.Member) != nil, CodeInvalidField)
 }
 

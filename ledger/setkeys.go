@@ -21,7 +21,7 @@ func (o *SetKeys) fields(v *visitor) {
 	list(v, "keys", keyType, &o.Keys)
 	if v.body != nil {
 		authority := o.authority()
-		v.refuse(len(o.Keys) > MaxAuthorityKeys, CodeLimitExceeded)
+		v.limit("keys", len(o.Keys), MaxAuthorityKeys, "items")
 		v.refuse(authority.Check(v.body.Sender) != nil, CodeInvalidField)
 	}
 }

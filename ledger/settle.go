@@ -24,8 +24,8 @@ func (o *Settle) fields(v *visitor) {
 	v.optional()
 	list(v, "holds", holdType, &o.Holds)
 	v.optional()
-	v.refuse(o.legs() == 0, CodeInvalidField)
-	v.refuse(o.legs() > MaxLegs, CodeLimitExceeded)
+	v.refuseField(o.legs() == 0, CodeInvalidField, "settle", "must not be empty")
+	v.limit("settle", o.legs(), MaxLegs, "captures, legs and holds in total")
 }
 
 // Capture is a CaptureHold within a settlement. The account in the `By` field must authorise it, and must be
@@ -79,15 +79,15 @@ func (o *Settle) steps(crypto.Address) []step {
 	out := make([]step, 0, o.legs())
 	for i := range o.Captures {
 		c := &o.Captures[i]
-		out = append(out, step{list: "captures", index: i, item: c, hold: c.Hold, captor: c.By})
+		out = append(out, step{list: "captures", index: i, hold: c.Hold, captor: c.By})
 	}
 	for i := range o.Legs {
 		l := &o.Legs[i]
-		out = append(out, step{list: "legs", index: i, item: l, from: l.From, to: l.To, asset: l.Asset})
+		out = append(out, step{list: "legs", index: i, from: l.From, to: l.To, asset: l.Asset})
 	}
 	for i := range o.Holds {
 		h := &o.Holds[i]
-		out = append(out, step{list: "holds", index: i, item: h, from: h.From, to: h.To, asset: h.Asset})
+		out = append(out, step{list: "holds", index: i, from: h.From, to: h.To, asset: h.Asset})
 	}
 	return out
 }

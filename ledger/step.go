@@ -6,9 +6,8 @@ import "github.com/tallystick/tallystick/crypto"
 // new hold, or the whole of a single-step operation. It serves diagnostics and
 // node policy; block execution does not use it.
 type step struct {
-	list  string  // JSON name of the list that contains the step; empty if there is none
-	index int     // position in that list
-	item  fielded // the list element; nil if there is no list
+	list  string // JSON name of the list that contains the step; empty if there is none
+	index int    // position in that list
 
 	from, to, asset crypto.Address // for a capture, zero until resolve is called
 	hold, captor    crypto.Address // zero unless the step is a capture

@@ -9,8 +9,8 @@ type Transfer struct {
 
 func (t *Transfer) fields(v *visitor) {
 	items(v, "legs", legType, &t.Legs)
-	v.refuse(len(t.Legs) == 0, CodeInvalidField)
-	v.refuse(len(t.Legs) > MaxLegs, CodeLimitExceeded)
+	v.refuseField(len(t.Legs) == 0, CodeInvalidField, "legs", "must not be empty")
+	v.limit("legs", len(t.Legs), MaxLegs, "items")
 	if v.fault == CodeZeroAmount && v.body != nil && t.isCancel(v.body.Sender, v.net.Settlement) {
 		v.fault = Applied
 	}

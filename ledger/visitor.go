@@ -32,6 +32,8 @@ type visitor struct {
 
 	body *Body    // modeValidate: the enclosing body, or nil
 	net  *Network // modeValidate: the body's network
+
+	cause *Location // modeValidate: receives the location of the fault; nil except in LocateInvalid
 }
 
 // visitMode selects what a visitor does with each field.
@@ -102,16 +104,43 @@ func faultOf(x fielded) Code {
 
 // refuse records the code when `invalid` is true. If a code with higher precedence is already recorded, that
 // code is kept.
-func (v *visitor) refuse(invalid bool, code Code) {
-	if invalid {
-		v.fault = first(v.fault, code)
+func (v *visitor) refuse(invalid bool, code Code) { v.refuseField(invalid, code, "", "") }
+
+// refuseField is like refuse, and names the field and the rule that it breaks.
+func (v *visitor) refuseField(invalid bool, code Code, name, rule string) {
+	if invalid && first(v.fault, code) != v.fault {
+		v.fault = code
+		if v.cause != nil {
+			*v.cause = Location{Field: name, Rule: rule}
+		}
+	}
+}
+
+// limit refuses a string or a list that is longer than `most` units.
+func (v *visitor) limit(name string, length, most int, units string) {
+	if length <= most {
+		return
+	}
+	rule := ""
+	if v.cause != nil { // validation alone must not allocate for each invalid field
+		rule = "must have at most " + strconv.Itoa(most) + " " + units
+	}
+	v.refuseField(true, CodeLimitExceeded, name, rule)
+}
+
+// element validates one element of a list.
+func (v *visitor) element(list string, index int, x fielded) {
+	before := v.fault
+	x.fields(v)
+	if v.cause != nil && v.fault != before {
+		v.cause.List, v.cause.Index = list, index
 	}
 }
 
 // address visits an address that must not be zero.
 func (v *visitor) address(name string, a *crypto.Address) {
 	v.addressOrNone(name, a)
-	v.refuse(a.IsZero(), CodeInvalidField)
+	v.refuseField(a.IsZero(), CodeInvalidField, name, "must not be the zero address")
 }
 
 func (v *visitor) addressOrNone(name string, a *crypto.Address) {
@@ -141,7 +170,7 @@ func (v *visitor) addresses(name string, all *[]crypto.Address) {
 // amount visits an amount that must be above zero.
 func (v *visitor) amount(name string, a *Amount) {
 	v.amountOrZero(name, a)
-	v.refuse(a.IsZero(), CodeZeroAmount)
+	v.refuseField(a.IsZero(), CodeZeroAmount, name, "must be above zero")
 }
 
 func (v *visitor) amountOrZero(name string, a *Amount) {
@@ -165,7 +194,7 @@ func (v *visitor) uint(name string, n *uint64) {
 	case modeTypedData:
 		v.m.add(name, "uint64", crypto.EncodeUint(*n), func() any { return strconv.FormatUint(*n, 10) })
 	}
-	v.refuse(*n > MaxJSONInteger, CodeInvalidField)
+	v.refuseField(*n > MaxJSONInteger, CodeInvalidField, name, "must be below 2^53")
 }
 
 // The `small` function visits an integer of up to 32 bits, which JSON carries as a number.
@@ -183,7 +212,7 @@ func smallUpTo[T ~uint8 | ~uint16 | ~uint32](v *visitor, name string, n *T, limi
 		typ := "uint" + strconv.Itoa(bits.Len32(uint32(^T(0))))
 		v.m.add(name, typ, crypto.EncodeUint(uint64(*n)), func() any { return uint32(*n) })
 	}
-	v.refuse(*n > limit, CodeInvalidField)
+	v.refuseField(*n > limit, CodeInvalidField, name, "is out of range")
 }
 
 // bool visits a Boolean, which is encoded as 0 or 1.
@@ -243,8 +272,11 @@ func (v *visitor) text(name string, s *string, limit int, valid func(string) boo
 		v.string(name, s)
 		return
 	}
-	v.refuse(len(*s) > limit, CodeLimitExceeded)
-	v.refuse(!valid(*s), CodeInvalidField)
+	v.limit(name, len(*s), limit, "bytes")
+	if !valid(*s) {
+		v.refuseField(strings.Trim(*s, " ") == "", CodeInvalidField, name, "must not be blank")
+		v.refuseField(true, CodeInvalidField, name, "has a character that is not allowed")
+	}
 }
 
 // reference visits the sender's optional reference.
@@ -267,7 +299,7 @@ func (v *visitor) nodeIDs(name string, nodes *NodeIDs) {
 			return word, "0x" + n.String()
 		})
 	case modeValidate:
-		v.refuse(len(*nodes) > MaxNodes, CodeLimitExceeded)
+		v.limit(name, len(*nodes), MaxNodes, "items")
 		v.refuse(!validNodes(*nodes), CodeInvalidField)
 	}
 }
@@ -290,6 +322,12 @@ func list[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]T
 func items[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]T) {
 	if v.mode == modeTypedData {
 		v.m.array(name, typ, len(*parts), func(i int) fielded { return P(&(*parts)[i]) })
+		return
+	}
+	if v.mode == modeValidate {
+		for i := range *parts {
+			v.element(name, i, P(&(*parts)[i]))
+		}
 		return
 	}
 	each(v, parts, func(one *T) {

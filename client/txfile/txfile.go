@@ -166,7 +166,7 @@ func (f *File) Raw(network *ledger.Network) ([]byte, error) {
 	}
 	tx, code := ledger.Build(network, f.Body, signatures)
 	if code != ledger.Applied {
-		return nil, client.Rejected(code)
+		return nil, client.InvalidBody(&f.Body, code)
 	}
 	return tx.Raw, nil
 }

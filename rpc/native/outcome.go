@@ -28,7 +28,7 @@ func (a *API) findPayment(ctx context.Context, _ *jsonrpc.Request, sender crypto
 func (a *API) outcome(body ledger.Body) (*wire.Outcome, error) {
 	net := a.node.Network()
 	if code := ledger.CheckBody(net, &body); code != ledger.Applied {
-		return nil, Refusal(code)
+		return nil, RefusalAt(code, ledger.LocateInvalid(&body, code))
 	}
 	// The height is read first, so that the receipt lookup covers at least that height.
 	height, bodyHash := a.node.Height(), net.BodyHash(&body)
