@@ -163,7 +163,7 @@ func TestErrorNamesAreUnique(t *testing.T) {
 		t.Errorf("a name twice in %q", names)
 	}
 	for _, k := range jsonrpc.ErrorKinds {
-		if bad := []int{-1, -32603, -32005, -32007}; slices.Contains(bad, k.Code) && k != jsonrpc.KindEthRate {
+		if bad := []int{-1, -32603, -32005, -32007}; slices.Contains(bad, k.Code) && k != jsonrpc.KindEthRate && k != jsonrpc.KindEthBusy {
 			t.Errorf("%s has the code %d, which clients retry", k.Name, k.Code)
 		}
 	}

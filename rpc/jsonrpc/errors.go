@@ -237,6 +237,11 @@ var (
 		"eth_*, net_*, web3_*: the rate limit was exceeded; Ethereum libraries retry on this code and its HTTP status, 429",
 		KindRate.Hint,
 	}
+	KindEthBusy = ErrorKind{
+		KindBusy.Name, CodeLimitExceeded,
+		"eth_*, net_*, web3_*: too many large requests are in progress, so no call of this one was executed; the HTTP status is 429",
+		KindBusy.Hint,
+	}
 	KindReverted = ErrorKind{
 		"executionReverted", CodeReverted,
 		"eth_call, eth_estimateGas: the transaction would be refused; the message gives the reason, " +
@@ -277,7 +282,7 @@ var ErrorKinds = []ErrorKind{
 	KindReverted, KindSyncTimeout, KindAlreadyKnown, KindManyLogs, KindNoSubscription, KindNoFilter, KindFilters,
 	KindBatchWaits, KindResponse, KindWebSocketOnly, KindNoKey, KindUnknownKey, KindScope, KindBound,
 	KindUnknownHeight, KindNoSuchAsset, KindNotKept, KindBlockPruned,
-	KindSubscriptions, KindLagging, KindTimeout, KindBusy, KindRate, KindEthRate, KindPoolFull,
+	KindSubscriptions, KindLagging, KindTimeout, KindBusy, KindEthBusy, KindRate, KindEthRate, KindPoolFull,
 	KindAccountQuota, KindMemberQuota, KindCatchingUp, KindHalted, KindNotProvable, KindBodyTimeout, KindShuttingDown, KindCancelled, KindInternal,
 	KindWithheld, KindPredecessor, KindNotRetained,
 }

@@ -18,7 +18,7 @@ import (
 type message struct {
 	calls       []call
 	batch       bool
-	rateLimited bool // the whole message is an Ethereum request over the rate limit; the HTTP status is 429
+	rateLimited bool // the whole message is an Ethereum request over the rate or memory limit; the HTTP status is 429
 
 	received reservation // its share of the memory for requests
 	response []byte      // replaces calls if refuseBatch has answered the message

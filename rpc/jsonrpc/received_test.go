@@ -17,14 +17,14 @@ var limitedKey = apikey.Key{
 	Scopes: apikey.Read, Hash: apikey.HashOf("alice"), Binding: oneAccount, Limits: apikey.Limits{MaxConnections: 32, MaxWaiting: 16},
 }
 
-// serveLimited serves the method "call" to limitedKey and to "staff", and opens a WebSocket with limitedKey.
+// serveLimited serves the methods "call" and "eth_call" to limitedKey and to "staff", and opens a WebSocket with limitedKey.
 func serveLimited(t *testing.T, o Options, h Handler) (*Server, *websocket.Conn) {
 	o.Access = Access{KeysRequired: true, Keys: []apikey.Key{limitedKey, {Scopes: apikey.Read, Hash: apikey.HashOf("staff")}}}
 	s, err := NewServer(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Handle([]*Method{{Name: "call", Params: []Param{Optional("any", "")}, Bound: Allow, Handle: h}})
+	s.Handle([]*Method{{Name: "call", Params: []Param{Optional("any", "")}, Bound: Allow, Handle: h}, {Name: "eth_call", Bound: Allow, Handle: h}})
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	c, _, err := websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(server.URL, "http")+keyPath+"alice", nil)
@@ -35,11 +35,13 @@ func serveLimited(t *testing.T, o Options, h Handler) (*Server, *websocket.Conn)
 	return s, c
 }
 
-func postAs(s *Server, key, body string) string {
+func postAs(s *Server, key, body string) string { return recordPost(s, key, body).Body.String() }
+
+func recordPost(s *Server, key, body string) *httptest.ResponseRecorder {
 	r, w := httptest.NewRequest(http.MethodPost, keyPath+key, strings.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
 	s.ServeHTTP(w, r)
-	return w.Body.String()
+	return w
 }
 
 func TestTotalSizeOfInFlightRequestsIsLimited(t *testing.T) {
@@ -83,6 +85,39 @@ func TestTotalSizeOfInFlightRequestsIsLimited(t *testing.T) {
 	expect(large+"x", KindParse.Name, 1)
 	if err := s.Shutdown(t.Context()); err != nil || s.received.Load() != 0 {
 		t.Errorf("%d bytes are still counted, %v", s.received.Load(), err)
+	}
+}
+
+func TestEthereumRequestBeyondTheMemoryLimitGetsTheRateLimitsCodes(t *testing.T) {
+	s, c := serveLimited(t, Options{MaxBodyBytes: 1 << 20, MaxBatch: 5000}, func(context.Context, *Request) (any, error) {
+		t.Error("a call was executed")
+		return 1, nil
+	})
+	held := reservation{server: s, key: &limitedKey}
+	held.add(keyReceivedBytes)
+	eth := callOf("eth_call")
+	batch := func(calls int, last string) string { return "[" + strings.Repeat(eth+",", calls-1) + last + "]" }
+	for name, want := range map[string]struct {
+		body, code     string
+		status, errors int
+	}{
+		"one large call":          {eth + strings.Repeat(" ", alwaysReceivedBytes), "-32005", 429, 1},
+		"refused after reading":   {batch(100, eth), "-32005", 429, 100},
+		"refused while reading":   {batch(1000, eth), "-32005", 429, 1000},
+		"too long for an outline": {batch(5000, eth), "-32005", 429, 1},
+		"with a native method":    {batch(100, callOf("call")), "-32002", 200, 100},
+		"with an invalid call":    {batch(100, "7"), "-32002", 200, 100},
+	} {
+		if err := c.WriteMessage(websocket.TextMessage, []byte(want.body)); err != nil {
+			t.Fatal(err)
+		}
+		_, text, err := c.ReadMessage()
+		w := recordPost(s, "alice", want.body)
+		for _, got := range []string{string(text), w.Body.String()} {
+			if w.Code != want.status || strings.Count(got, want.code) != want.errors {
+				t.Errorf("%s: status %d, %.200s, %v", name, w.Code, got, err)
+			}
+		}
 	}
 }
 

@@ -26,6 +26,45 @@ func (s *Server) refuseLargeBatch(raw []byte, count int, who caller, r *reservat
 // refuseOutline refuses a message of which only the outline was kept. The message counts as one call.
 func (s *Server) refuseOutline(text []byte, who caller, e *Error) *message {
 	_ = who.charge(1) // both errors ask the caller to retry later
+	ethereum := onlyEthereum(text)
+	if ethereum {
+		e = KindEthBusy.With("%s", e.Message)
+	}
+	m := s.refuseCalls(text, e)
+	m.rateLimited = ethereum
+	return m
+}
+
+// onlyEthereum reports whether an outline has calls, and all are of Ethereum methods. If a batch's outline was cut off,
+// its complete calls decide.
+func onlyEthereum(text []byte) bool {
+	if end := bytes.LastIndex(text, []byte("},{")); len(text) == maxOutlineBytes && end >= 0 {
+		text = append(text[:end:end], "}]"...)
+	}
+	if !utf8.Valid(text) || !json.Valid(text) {
+		return false
+	}
+	if text[0] != '[' {
+		return isEthereumCall(text)
+	}
+	for element := range jsonfile.Elements(text) {
+		if !isEthereumCall(element) {
+			return false
+		}
+	}
+	return jsonfile.Count(text) > 0
+}
+
+func isEthereumCall(raw []byte) bool {
+	if raw[0] != '{' {
+		return false
+	}
+	c, _ := readEnvelope(raw)
+	return IsEthereum(c.name)
+}
+
+// refuseCalls answers each call of an outline with e, or the whole message if its calls cannot be listed.
+func (s *Server) refuseCalls(text []byte, e *Error) *message {
 	if !utf8.Valid(text) || !json.Valid(text) {
 		return refusal(e)
 	}

@@ -160,8 +160,8 @@ func namesOf(code int) []string {
 func ErrorNames() []string {
 	var names []string
 	for _, k := range jsonrpc.ErrorKinds {
-		// KindEthRate shares KindRate's name, and namesOf adds the rejections.
-		if k != jsonrpc.KindEthRate && k.Code != wire.CodeRejected {
+		// The kinds with CodeLimitExceeded share other kinds' names, and namesOf adds the rejections.
+		if k.Code != jsonrpc.CodeLimitExceeded && k.Code != wire.CodeRejected {
 			names = append(names, k.Name)
 		}
 	}

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { request as httpRequest } from "node:http";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
@@ -43,6 +44,7 @@ before(async () => {
   keys.reader = newKey("reader", "read");
   keys.slow = newKey("slow", "read", "--rate", "1");
   keys.steady = newKey("steady", "read", "--rate", "10", "--burst", "1");
+  keys.office = newKey("office", "read", "--max-connections", "1000");
   keys.revoked = newKey("revoked", "read");
   node = spawn(binary, ["start", "--home", path.join(net, "node0")], {
     env: { ...process.env, TALLY_RPC_KEYS_FILE: keysFile(), TALLY_RPC_ALLOWED_ORIGINS: "https://app.example" },
@@ -129,6 +131,25 @@ test("ethers and viem automatically retry rate-limited Ethereum methods", async 
   for (const ask of [() => provider.send("eth_chainId", []), () => viem.request({ method: "eth_chainId" })])
     assert.equal(new Set(await Promise.all([ask(), ask(), ask()])).size, 1);
   provider.destroy();
+});
+
+test("viem retries a batch that finds its key's share of the request buffer full", async () => {
+  const address = `${url}/key/${keys.office}`;
+  await until("a batch is refused", async () => {
+    // Unfinished uploads take all but 0.7 of the key's 16 MiB, until the batch has its first response.
+    const options = { method: "POST", headers: { "content-type": "application/json" } };
+    const uploads = Array.from({ length: 17 }, () => httpRequest(address, options).on("error", () => {}));
+    await Promise.all(uploads.map((upload) => new Promise((resolve) => upload.write(" ".repeat(920 << 10), resolve))));
+    let refused = false;
+    const onFetchResponse = ({ status }) => {
+      refused ||= status === 429;
+      for (const upload of uploads) upload.destroy();
+    };
+    const viem = createClient({ transport: http(address, { batch: true, timeout: patience, retryCount: 10, onFetchResponse }) });
+    const answers = await Promise.all(Array.from({ length: 1000 }, () => viem.request({ method: "eth_chainId" })));
+    assert.equal(new Set(answers).size, 1);
+    return refused;
+  });
 });
 
 test("ethers sends a key as a header or in the path, and gives up without one", async () => {
