@@ -38,6 +38,7 @@ const (
 	NameIdempotencyConflict = "idempotencyConflict" // the key belongs to another payment or network
 	NameIdempotencyStore    = "idempotencyStore"    // the store failed, or its record is corrupt
 	NameIdempotencyPending  = "idempotencyPending"  // the key has a pending transaction other than the stored one
+	NameIdempotencyHistory  = "idempotencyHistory"  // no node can search as far back as PayOptions.Since requires
 
 	NameHistoryChanged = wire.NameHistoryChanged // the block of a stored receipt or a cursor now has another hash
 )

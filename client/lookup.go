@@ -61,12 +61,14 @@ func (p *payCall) lookUp(ctx context.Context) (*keyRecord, *Error) {
 }
 
 // lookUpRound returns the first definite answer, or a better one from a node with more history. If the only reachable nodes
-// lack the method, it finds nothing. retry reports whether another round can help.
+// lack the method, it finds nothing, unless Since is set. retry reports whether another round can help.
 func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *Error, retry bool) {
 	var unreachable *Error
+	var pending *keyRecord // from a node with too little history
 	unsupported := false
 	for _, at := range p.client.order() {
-		found, err := p.lookUpOn(ctx, p.client.At(at))
+		found, err := p.lookUpSince(ctx, p.client.At(at))
+		found = cmp.Or(found, pending)
 		if err == nil {
 			p.client.current.Store(int32(at))
 			if found = p.lookUpOlder(ctx, at, found); found == nil && ctx.Err() != nil {
@@ -74,9 +76,10 @@ func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *E
 			}
 			return found, nil, false
 		}
+		pending = found
 		e := asError(ctx, "", err)
 		switch {
-		case e.Code == codeMethodNotFound && e.Name == "methodNotFound": // a gateway's error has no name
+		case e.Code == codeMethodNotFound && e.Name == "methodNotFound" && p.options.Since.IsZero(): // a gateway's error has no name
 			unsupported = true
 		case e.Name == NameUnreachable:
 			unreachable = e

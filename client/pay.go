@@ -38,6 +38,10 @@ type PayOptions struct {
 	// SkipLookup makes Pay rely on Store alone, instead of asking a node whether the key has already paid. Set it only if
 	// programs with separate stores use one key for identical payments that must all be made.
 	SkipLookup bool
+	// Since, if not zero, is the time at which the caller created the order that IdempotencyKey names. Pay then sends
+	// nothing unless it has searched a node whose history starts an hour earlier, or is complete. Otherwise the outcome is
+	// unknown. Since is not part of the payment's identity, and cannot be combined with SkipLookup.
+	Since time.Time
 }
 
 // Pay builds, simulates, signs and submits an operation, and waits for its receipt.
@@ -74,6 +78,9 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 		if o.Memo, err = TagMemo(o.Memo, o.IdempotencyKey); err != nil {
 			return nil, err
 		}
+	}
+	if e := o.checkSince(ctx); e != nil {
+		return nil, e
 	}
 	select {
 	case c.paymentSlots <- struct{}{}:

@@ -53,7 +53,9 @@ func (f *sendFlags) loadBuilt(sender crypto.Address) (body ledger.Body, found bo
 }
 
 // neutralFlags do not affect which payment a command makes.
-var neutralFlags = []string{"rpc", "timeout", "api-key-file", "rpc-ca", "json", "yes", "passphrase-file", "valid-for", "idempotency-store", "skip-lookup"}
+var neutralFlags = []string{
+	"rpc", "timeout", "api-key-file", "rpc-ca", "json", "yes", "passphrase-file", "valid-for", "idempotency-store", "skip-lookup", "since",
+}
 
 // paymentArguments returns a command line without its neutralFlags.
 func paymentArguments(flags *pflag.FlagSet, line []string) (kept []string) {

@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
@@ -23,7 +25,27 @@ func (f *sendFlags) payWithKey(o *operationBuilder, body ledger.Body) (err error
 }
 
 func (f *sendFlags) keyOptions() client.PayOptions {
-	return client.PayOptions{IdempotencyKey: f.key, Store: f.store, SkipLookup: f.skipLookup}
+	return client.PayOptions{IdempotencyKey: f.key, Store: f.store, SkipLookup: f.skipLookup, Since: f.since}
+}
+
+func (f *sendFlags) setSince(text string) (err error) {
+	if f.since, err = time.Parse(time.RFC3339, text); err != nil || f.since.IsZero() {
+		return errors.New("want a time with its zone, such as 2027-01-31T09:30:00Z")
+	}
+	return nil
+}
+
+// checkKeyFlags rejects flags that would have no effect.
+func (f *sendFlags) checkKeyFlags() error {
+	for _, name := range []string{"idempotency-store", "skip-lookup", "since"} {
+		if f.key == "" && f.command.Flags().Changed(name) {
+			return exitError(exitUsage, fmt.Errorf("--%s needs --idempotency-key", name), "")
+		}
+	}
+	if f.skipLookup && !f.since.IsZero() {
+		return exitError(exitUsage, errors.New("--since cannot be combined with --skip-lookup"), "")
+	}
+	return nil
 }
 
 // resume finishes the payment that the store or a node has for the key, and reports its outcome. If the key has no

@@ -89,7 +89,7 @@ func newPay() *cobra.Command {
 		"abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
 	flags.StringVar(&f.journals, "journal-dir", nodehome.UserPath("journals"), "`DIR` of the journals that make interrupted runs resumable")
 	flags.Lookup("valid-for").Usage = "time until each transaction expires; 24h with --build; 0 means no expiry"
-	for _, name := range []string{"record", "idempotency-key", "idempotency-store", "skip-lookup"} { // the run's journal replaces them
+	for _, name := range []string{"record", "idempotency-key", "idempotency-store", "skip-lookup", "since"} { // the run's journal replaces them
 		flags.Lookup(name).Hidden = true
 	}
 	c.MarkFlagsMutuallyExclusive("resume", "restart")

@@ -38,6 +38,7 @@ type sendFlags struct {
 	store    client.DirectoryStore
 
 	skipLookup bool
+	since      time.Time
 }
 
 func addSendFlags(c *cobra.Command) *sendFlags {
@@ -56,6 +57,8 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().StringVar((*string)(&f.store), "idempotency-store", nodehome.UserPath("idempotency"), "`DIR` that holds the idempotency keys")
 	c.Flags().Lookup("idempotency-store").DefValue = "~/.tallystick/idempotency" // the full path may not fit on a line of help
 	c.Flags().BoolVar(&f.skipLookup, "skip-lookup", false, "do not ask the node whether the idempotency key has already paid; a lost store then pays again")
+	c.Flags().Func("since", "`TIME` at which the idempotency key's order was created (RFC 3339); "+
+		"pay only after searching a node whose history starts an hour earlier, or is complete", f.setSince)
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "build")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "nonce")
 	return f
@@ -64,10 +67,8 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 // send builds a transaction, asks the user to confirm it, signs and sends it, and waits
 // for the receipt. With --build, it only writes a draft.
 func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *operationBuilder) ledger.Operation) (err error) {
-	for _, name := range []string{"idempotency-store", "skip-lookup"} {
-		if f.key == "" && c.Flags().Changed(name) {
-			return exitError(exitUsage, fmt.Errorf("--%s needs --idempotency-key", name), "")
-		}
+	if err := f.checkKeyFlags(); err != nil {
+		return err
 	}
 	record := &txfile.RecordWriter{Path: f.record}
 	defer record.Close()
@@ -294,11 +295,11 @@ func (f *sendFlags) signingKeys(ctx context.Context, node *client.Client, body l
 
 // rejectKeyFlags is for commands that send a file of rows.
 func (f *sendFlags) rejectKeyFlags() error {
-	if f.key == "" && !f.skipLookup {
+	if f.key == "" && !f.skipLookup && f.since.IsZero() {
 		return nil
 	}
 	return exitError(exitUsage, errors.New("an idempotency key applies to a single transaction, not to a file of rows"),
-		"omit --idempotency-key and --skip-lookup: running the command again finishes an interrupted run")
+		"omit --idempotency-key, --since and --skip-lookup: running the command again finishes an interrupted run")
 }
 
 // sufficientKeys is like signingKeys, but also fails if the keys cannot authorise the transaction. Commands that

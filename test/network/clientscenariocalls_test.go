@@ -41,6 +41,7 @@ type clientCall struct {
 	payer      *crypto.PrivateKey
 	leg        ledger.Leg
 	skipLookup bool
+	since      time.Time
 	timeout    time.Duration
 }
 
@@ -81,9 +82,9 @@ func (g goClient) pay(t *testing.T, call clientCall) clientAnswer {
 	ctx, cancel := context.WithTimeout(t.Context(), call.timeout)
 	defer cancel()
 	r, err := g.dial(t, call).Pay(ctx, call.leg.From, &ledger.Transfer{Legs: []ledger.Leg{call.leg}},
-		client.PayOptions{IdempotencyKey: call.key, Store: call.store, SkipLookup: call.skipLookup}, client.NewLocalSigner(call.payer))
+		client.PayOptions{IdempotencyKey: call.key, Store: call.store, SkipLookup: call.skipLookup, Since: call.since}, client.NewLocalSigner(call.payer))
 	if e, failed := errors.AsType[*client.Error](err); failed {
-		return clientAnswer{result: cmp.Or(e.Outcome, e.Name), details: e.Error()}
+		return clientAnswer{result: cmp.Or(e.Outcome, e.Name), details: e.Name + ": " + e.Error()}
 	}
 	return receiptAnswer(r.Hash, r.Adopted)
 }
@@ -164,6 +165,9 @@ func (call clientCall) read(t *testing.T, result any, program string, arguments 
 
 // answerOf runs a payment, and interprets its exit code as docs/PAYMENTS.md says.
 func (call clientCall) answerOf(t *testing.T, program string, arguments ...string) clientAnswer {
+	if !call.since.IsZero() {
+		arguments = append(arguments, "--since", call.since.Format(time.RFC3339))
+	}
 	stdout, stderr, code := call.run(t, program, arguments...)
 	output := string(stdout) + string(stderr)
 	answer := clientAnswer{result: wire.OutcomeUnknown, details: fmt.Sprintf("exit code %d: %s", code, output)}

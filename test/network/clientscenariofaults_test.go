@@ -5,7 +5,9 @@ package network
 import (
 	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -49,6 +51,33 @@ func (s *scenario) retaining(from uint64) gatewayScript {
 			}
 		}
 		return nil
+	}
+}
+
+// orderTime is the value of `since` in the scenarios. It precedes every test network.
+var orderTime = time.Unix(1_600_000_000, 0)
+
+// startingAt returns a gateway script that reports the start of the node's history.
+func (s *scenario) startingAt(height uint64, at time.Time, predecessor *ledger.Predecessor) gatewayScript {
+	status, err := s.node.Status(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	status.EarliestHeight, status.EarliestBlockTime, status.Predecessor = height, uint64(at.Unix()), predecessor
+	status.CatchingUp = false
+	return replyTo("ledger_status", resultReply(status))
+}
+
+// findsNothing is a gateway script that hides every payment from the lookup.
+var findsNothing = replyTo(findPayment, resultReply(wire.FoundPayment{Status: wire.PaymentNone, Height: 1}))
+
+// expectMissingHistory pays through one gateway. The client must send nothing, and ask for a node with more history.
+func (s *scenario) expectMissingHistory(scripts ...gatewayScript) {
+	s.t.Helper()
+	s.call.nodes = []string{s.gateway(append(scripts, s.neverSent)...)}
+	if details := s.expect(wire.OutcomeUnknown, s.call).details; !strings.Contains(details, client.NameIdempotencyHistory) ||
+		!strings.Contains(details, "add a node") {
+		s.t.Errorf("the error is %s", details)
 	}
 }
 

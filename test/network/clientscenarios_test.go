@@ -5,6 +5,7 @@ package network
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -74,6 +75,56 @@ var clientScenarios = []struct {
 		indexing := replyTo(findPayment, errorReply(jsonrpc.KindIndexing.Code, jsonrpc.KindIndexing.Name))
 		s.call.nodes = []string{s.gateway(s.retaining(2)), "http://" + devnettest.FreeAddress(s.t), s.gateway(indexing)}
 		s.expect(resultPaid, s.call)
+	}},
+	{"since needs an hour of earlier history", 1, func(s *scenario) {
+		s.call.since = orderTime
+		s.expectMissingHistory(s.startingAt(2, orderTime.Add(time.Second-time.Hour), nil))
+		s.expectMissingHistory(s.startingAt(1, orderTime, new(ledger.Predecessor)))
+		s.expectMissingHistory(s.startingAt(0, time.Unix(0, 0), nil))
+		s.expectMissingHistory(replyTo(findPayment, errorReply(jsonrpc.CodeMethodNotFound, jsonrpc.KindMethod.Name)))
+		s.call.nodes = []string{s.gateway(s.startingAt(3, orderTime, nil)), s.gateway(s.startingAt(2, orderTime.Add(-time.Hour), nil))}
+		s.expect(resultPaid, s.call)
+	}},
+	{"since accepts a complete history, and is no part of the payment", 1, func(s *scenario) {
+		s.call.since = orderTime
+		s.call.nodes = append(s.call.nodes, "http://"+devnettest.FreeAddress(s.t))
+		first := s.expect(resultPaid, s.call)
+		s.call.since, s.call.nodes = orderTime.Add(time.Minute), s.call.nodes[1:]
+		s.expectSame(resultPaid, first)
+		s.loseStore()
+		s.call.nodes = []string{s.gateway(s.startingAt(2, orderTime, nil))}
+		s.expectSame(resultAdopted, first)
+	}},
+	{"since does not pay again while the node with the payment fails", 1, func(s *scenario) {
+		first := s.elsewhere(s.call)
+		joined := s.gateway(s.neverSent, findsNothing, s.startingAt(2, orderTime, nil))
+		s.intercept(findPayment, errorReply(jsonrpc.KindInternal.Code, jsonrpc.KindInternal.Name))
+		s.call.since, s.call.nodes = orderTime, []string{joined, s.call.nodes[0]}
+		s.expect(wire.OutcomeUnknown, s.call)
+		s.call.nodes[1] = s.node.URL()
+		s.expectSame(resultAdopted, first)
+	}},
+	{"since withholds stored and pending attempts until the history is searched", 1, func(s *scenario) {
+		tx, joined := s.sign(7, time.Hour), s.startingAt(2, orderTime, nil)
+		s.call.since = orderTime
+		s.record(1, tx, wire.OutcomeUnknown, nil)
+		s.expectMissingHistory(joined)
+		s.loseStore()
+		pending := replyTo(findPayment, resultReply(wire.FoundPayment{Status: wire.PaymentPending, Height: 1, Raw: tx.Raw}))
+		s.expectMissingHistory(joined, pending)
+		s.call.nodes = []string{s.gateway(joined, pending), s.node.URL()}
+		s.expectSame(resultAdopted, clientAnswer{hash: tx.Hash})
+	}},
+	{"since notices pruning just before the lookup", 0, func(s *scenario) {
+		var asked atomic.Bool
+		pruned := s.startingAt(2, orderTime, nil)
+		s.call.since = orderTime
+		s.expectMissingHistory(func(call gatewayCall) *response {
+			if asked.CompareAndSwap(false, call.Method == findPayment) {
+				return nil
+			}
+			return pruned(call)
+		})
 	}},
 	{"a job that returns to its first store adopts the second store's payment", 1, func(s *scenario) {
 		s.record(1, s.sign(7, time.Hour), wire.OutcomeUnknown, nil)

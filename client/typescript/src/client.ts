@@ -218,7 +218,8 @@ export class Client {
     operationOf: (sender: string) => Operation,
   ): Promise<Receipt> {
     const { idempotencyKey, skipLookup, signer, sender, memo, validForMs, timeoutMs, signal } = given;
-    const options = { idempotencyKey, skipLookup, signer: [signer].flat(), sender, memo, validForMs, timeoutMs, signal };
+    const since = given.since instanceof Date ? new Date(given.since) : given.since;
+    const options = { idempotencyKey, skipLookup, since, signer: [signer].flat(), sender, memo, validForMs, timeoutMs, signal };
     const misplaced = findMisplaced(method, [given, ...extra], { hasKey: (key) => key === idempotencyKey });
     const payment = new Payment(this.#nodes, this.#preparer, this.#journal(idempotencyKey), options);
     return this.#payments.run(signal, () => (misplaced ? payment.refuse(misplaced) : payment.run(operationOf)));

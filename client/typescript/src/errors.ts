@@ -14,6 +14,8 @@ export type ErrorCode =
   | "idempotencyConflict"
   | "idempotencyStore"
   | "idempotencyPending" // the key has a pending transaction other than the stored one
+  | "idempotencyHistory" // no node can search as far back as the option since requires
+  | "depositsWithheld" // an iteration ended while its deposits were waiting for a node
   | "cursorPruned"
   | "historyChanged" // a recovery has replaced the block of a stored receipt or cursor
   | "invalidProof"

@@ -1,6 +1,6 @@
 // Finds a key's payment on the ledger, for a store that has lost it.
 import { fromHex, keccak, toHex } from "./bytes.js";
-import { type NodeError, rpcCodes, TallystickError } from "./errors.js";
+import { NodeError, rpcCodes, TallystickError } from "./errors.js";
 import { withTiming } from "./idempotency.js";
 import { alternativeTimeoutMs, asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
 import type { FoundPayment, Receipt, UnsignedTransaction } from "./openrpc.js";
@@ -11,6 +11,8 @@ import type { Endpoint } from "./transport.js";
 import type { Network } from "./typed-data.js";
 import { alongside, Backoff, withTimeout } from "./waiting.js";
 
+const sinceMarginMs = 3_600_000; // allows for the difference between the caller's clock and block time
+
 /** A transaction that is pending if it has no receipt, and otherwise applied. */
 export interface Found {
   transaction: SignedTransaction;
@@ -19,17 +21,19 @@ export interface Found {
 
 /**
  * Returns the sender's transaction with the request's contents. It returns undefined if neither the first node that answers nor
- * one with more history has it, or if the nodes lack the method. After an error, the payment may exist.
+ * one with more history has it, or if the nodes lack the method. With `since`, only a node with enough history can show that
+ * no payment was applied. After an error, the payment may exist.
  */
 export function findPayment(
   nodes: Nodes,
   request: UnsignedTransaction,
+  since: Date | undefined,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Found | undefined> {
   const waitMs = Math.min(alternativeTimeoutMs, timeoutMs / 3);
   return withTimeout(timeoutMs, signal, async (signal) => {
-    const first = await firstAnswer(nodes, request, signal);
+    const first = await firstAnswer(nodes, request, since, signal);
     if (!first || first.found?.receipt || nodes.endpoints.length === 1) return first?.found;
     const older = await findOlder(nodes, first.endpoint, request, waitMs, signal);
     const found = older.find((found) => found?.receipt) ?? first.found ?? older.find(Boolean);
@@ -65,18 +69,40 @@ async function findOn(nodes: Nodes, endpoint: Endpoint, request: UnsignedTransac
   return verify(nodes.network, endpoint, request, answer);
 }
 
-// firstAnswer returns undefined if the reachable nodes lack the method.
-async function firstAnswer(nodes: Nodes, request: UnsignedTransaction, signal: AbortSignal) {
+// requireHistory throws if a node may lack a payment that was applied after `since`. It follows the node's answer, and shares no
+// status, because an earlier one could include blocks that the node has pruned in between.
+async function requireHistory(nodes: Nodes, endpoint: Endpoint, since: Date, signal: AbortSignal): Promise<void> {
+  const status = await endpoint.call("ledger_status", [], signal);
+  nodes.checkNetwork(endpoint, status);
+  if (status.earliestHeight === 1 && !status.predecessor) return;
+  const start = new Date((status.earliestBlockTime ?? 0) * 1000);
+  if (!start.getTime()) throw missingHistory(endpoint, since, "does not report where its history starts");
+  if (start > searchStart(since)) throw missingHistory(endpoint, since, `has no history before ${start.toJSON()}`);
+}
+
+const searchStart = (since: Date) => new Date(Math.max(since.getTime() - sinceMarginMs, 0));
+
+function missingHistory({ url }: Endpoint, since: Date, problem: string): NodeError {
+  const hint = `add a node that can search from ${searchStart(since).toJSON()}, or follow "Old orders" in docs/PAYMENTS.md`;
+  return new NodeError("idempotencyHistory", `node ${url} ${problem}: ${hint}`, { node: url });
+}
+
+// firstAnswer returns undefined if the reachable nodes lack the method, unless `since` is set.
+async function firstAnswer(nodes: Nodes, request: UnsignedTransaction, since: Date | undefined, signal: AbortSignal) {
   const backoff = new Backoff();
   for (;;) {
     const errors: NodeError[] = [];
+    let found: Found | undefined; // keeps the pending transaction of a node with too little history
     for (const endpoint of nodes.endpoints) {
       try {
-        const found = await findOn(nodes, endpoint, request, signal);
+        found = (await findOn(nodes, endpoint, request, signal)) ?? found;
+        if (since && !found?.receipt) await requireHistory(nodes, endpoint, since, signal);
         nodes.prefer(endpoint);
         return { endpoint, found };
       } catch (error) {
-        errors.push(asNodeError(error));
+        const failure = asNodeError(error);
+        const lacksMethod = failure.rpcCode === rpcCodes.methodNotFound;
+        errors.push(since && lacksMethod ? missingHistory(endpoint, since, "does not offer ledger_findPayment") : failure);
       }
     }
     const failures = errors.filter(({ rpcCode }) => rpcCode !== rpcCodes.methodNotFound);

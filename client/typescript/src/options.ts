@@ -1,5 +1,5 @@
 // The options of the calls that build and send transactions.
-import { invalidArgument } from "./errors.js";
+import { invalidArgument, TallystickError } from "./errors.js";
 import type { Signer } from "./signer.js";
 
 export interface SendOptions {
@@ -27,6 +27,11 @@ export interface ExecuteOptions extends TransactionOptions, SendOptions {
   idempotencyKey?: string;
   /** Does not search the ledger for the key's payment, so a key that the store lacks always pays. */
   skipLookup?: boolean;
+  /**
+   * When you created the order that the key names. Nothing is then sent unless a node whose history starts an hour earlier, or
+   * is complete, has been searched; otherwise the outcome is `unknown`. It is not part of the payment's identity.
+   */
+  since?: Date;
   /** The key that authorises the transaction, or all such keys. */
   signer: Signer | readonly Signer[];
   /** The account whose nonce is spent. Defaults to the address of the first signer. */
@@ -54,4 +59,11 @@ export function expiryOf({ validForMs = 600_000 }: TransactionOptions): number {
 export function timeoutOf({ timeoutMs = 60_000 }: SendOptions): number {
   if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) throw invalidArgument("timeoutMs must be a positive number");
   return timeoutMs;
+}
+
+export function checkSince({ since, idempotencyKey, skipLookup }: ExecuteOptions): void {
+  if (since === undefined) return;
+  if (!(since instanceof Date) || Number.isNaN(since.getTime())) throw invalidArgument("since must be a valid Date");
+  if (idempotencyKey === undefined || skipLookup)
+    throw new TallystickError("idempotencyKey", "since needs an idempotencyKey, and cannot be combined with skipLookup");
 }

@@ -10,7 +10,7 @@ import { type Found, findPayment } from "./lookup.js";
 import { toMessage } from "./message.js";
 import { alternativeTimeoutMs, type Nodes } from "./nodes.js";
 import type { Operation, Receipt, UnsignedTransaction } from "./openrpc.js";
-import { type ExecuteOptions, expiryOf, timeoutOf } from "./options.js";
+import { checkSince, type ExecuteOptions, expiryOf, timeoutOf } from "./options.js";
 import { isLostNonce, NonceSkip, type Preparer } from "./prepare.js";
 import type { SignedTransaction } from "./signed-transaction.js";
 import { type AccountSigner, resolveSigner, signWith } from "./signer.js";
@@ -121,7 +121,7 @@ export class Payment {
   // The attempt's own receipt makes the lookup unnecessary. Both are requested at once, so neither uses up the other's time.
   #lookUpWithOutcome({ tx, timeoutMs }: Request, transaction: SignedTransaction): Promise<Found | undefined> {
     return withTimeout(timeoutMs, this.options.signal, async (signal, cancel) => {
-      const lookup = findPayment(this.nodes, tx, timeoutMs, signal);
+      const lookup = findPayment(this.nodes, tx, this.options.since, timeoutMs, signal);
       lookup.then(cancel, () => {});
       const receipt = await outcomeOf(this.nodes, transaction, signal);
       if (typeof receipt === "string") return lookup;
@@ -143,7 +143,7 @@ export class Payment {
   async #lookUp({ tx, timeoutMs }: Request): Promise<Found | undefined> {
     if (!this.#looksUp) return undefined;
     try {
-      const found = await findPayment(this.nodes, tx, timeoutMs, this.options.signal);
+      const found = await findPayment(this.nodes, tx, this.options.since, timeoutMs, this.options.signal);
       return found && (found.receipt || !this.#failedBodies.has(found.transaction.bodyHash)) ? found : undefined;
     } catch (error) {
       throw withOutcome("unknown", error);
@@ -216,6 +216,7 @@ export class Payment {
   // These options can differ between the repeats of one payment.
   async #resolveOptions() {
     const { options } = this;
+    checkSince(options);
     const signers = [];
     for (const signer of [options.signer].flat()) signers.push(await resolveSigner(signer, options.sender));
     if (!signers[0]) throw invalidArgument("a transaction needs at least one signer");

@@ -2,6 +2,7 @@
 //
 //   TALLY_RPC=URL,… TALLY_PRIVATE_KEY=HEX node sender.mjs --store DIR --idempotency-key KEY --to ADDRESS \
 //     --asset ADDRESS --amount UNITS [--reference TEXT] [--valid-for-ms N] [--timeout-ms N] [--skip-lookup] [--network ID:CHAIN_ID]
+//     [--since TIME]
 //   TALLY_RPC=URL,… node sender.mjs --balance-of ADDRESS --asset ADDRESS
 //
 // It prints the receipt or the error as JSON. It exits with 0 if paid, 7 if failed, 8 if the outcome is unknown, and 2 if
@@ -22,6 +23,7 @@ const flags = [
   "timeout-ms",
   "balance-of",
   "network",
+  "since",
 ];
 const options = Object.fromEntries(flags.map((name) => [name, { type: "string" }]));
 const { values } = parseArgs({ options: { ...options, "skip-lookup": { type: "boolean" } } });
@@ -46,6 +48,7 @@ async function pay() {
     reference: values.reference,
     validForMs: number("valid-for-ms"),
     timeoutMs: number("timeout-ms"),
+    since: values.since && new Date(values.since),
     skipLookup: values["skip-lookup"],
   });
 }
