@@ -51,7 +51,12 @@ export interface DepositOptions {
   cursor?: string | null;
   /** The first block to read if there is no cursor. Defaults to the next block. */
   fromHeight?: number;
-  /** Ends the iteration, without an error. */
+  /**
+   * How long deposits wait for a node that is down or lagging, if the others have pruned a captured hold's creation. They then
+   * continue without its `holdReference`. Defaults to one minute, and restarts with each iterator.
+   */
+  holdWaitMs?: number;
+  /** Ends the iteration. That is an error, `depositsWithheld`, only during the wait that `holdWaitMs` limits. */
   signal?: AbortSignal;
   /** Receives each error after which the client tries again or uses another node, for logging. */
   onRetry?: (error: NodeError) => void;
@@ -104,11 +109,26 @@ function addressSet(accounts: Iterable<string>): Set<string> {
 }
 
 export function followDeposits(nodes: Nodes, options: DepositOptions): AsyncGenerator<DepositBatch, void> {
-  const { signal, onRetry } = options;
-  return reconnect(nodes, new Follower(nodes, addressSet(options.accounts), startOf(nodes, options), signal), {
-    signal,
-    onRetry,
-  });
+  const { signal, onRetry, holdWaitMs } = options;
+  if (holdWaitMs !== undefined && !(typeof holdWaitMs === "number" && holdWaitMs >= 0))
+    throw invalidArgument("holdWaitMs must be a number from 0");
+  const accounts = addressSet(options.accounts);
+  const holds = new HoldReferences(nodes, accounts, signal, holdWaitMs);
+  const follower = new Follower(nodes, accounts, holds, startOf(nodes, options), signal);
+  return reportWithheld(holds, reconnect(nodes, follower, { signal, onRetry }));
+}
+
+// reportWithheld throws if the consumer ends the iteration, by its signal or by leaving its loop, while deposits are waiting.
+async function* reportWithheld(holds: HoldReferences, batches: AsyncGenerator<DepositBatch, void>) {
+  let failed = false;
+  try {
+    yield* batches;
+  } catch (error) {
+    failed = true;
+    throw error;
+  } finally {
+    if (!failed) holds.throwIfWaiting();
+  }
 }
 
 async function* reconnect(
@@ -165,17 +185,15 @@ async function hashAt(socket: Socket, height: number): Promise<string | undefine
 
 class Follower {
   readonly #unchecked = new Map<Endpoint, Set<string>>();
-  readonly #holds: HoldReferences;
   #reportedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly nodes: Nodes,
     private readonly accounts: Set<string>,
+    private readonly holds: HoldReferences,
     private position: Position | undefined, // every deposit up to here has been yielded
     private readonly signal: AbortSignal | undefined,
-  ) {
-    this.#holds = new HoldReferences(nodes, accounts, signal);
-  }
+  ) {}
 
   get cursor(): string | undefined {
     return this.position && formatCursor(this.nodes.network, this.position);
@@ -207,7 +225,7 @@ class Follower {
         checked = true;
       }
       const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
-      if (isNew && receipt) await this.#holds.complete(receipt, deposits, () => socket.buffered(/"hold(Created|Captured)"/));
+      if (isNew && receipt) await this.holds.complete(receipt, deposits, () => socket.buffered(/"hold(Created|Captured)"/));
       const isDue = deposits.length > 0 || performance.now() - this.#reportedAt >= progressIntervalMs;
       if (isNew && receipt) this.position = { ...cursor, hash: shortHash(receipt.blockHash) };
       else if (isNew && isDue) this.position = { ...cursor, hash: await hashAt(socket, cursor.height) };

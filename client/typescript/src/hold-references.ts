@@ -1,6 +1,6 @@
 // Finds the reference of a hold, which the event of its capture lacks.
-import { NodeError, rpcCodes } from "./errors.js";
-import { asNodeError, type Nodes, readRounds, retryAfterMs } from "./nodes.js";
+import { NodeError, rpcCodes, TallystickError } from "./errors.js";
+import { alternativeTimeoutMs, asNodeError, type Nodes, readRounds, retryAfterMs } from "./nodes.js";
 import type { Receipt } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
 import { type Endpoint, isNotOffered, type Method, type Params, type Result } from "./transport.js";
@@ -8,7 +8,7 @@ import { Backoff, settleAll } from "./waiting.js";
 
 const maxCached = 65_536; // many times the number of holds in one transaction
 const maxLookups = 16; // at once
-const maxOutageMs = 60_000; // how long deposits wait for a node, if another has pruned the hold's creation
+const defaultWaitMs = 60_000; // how long deposits wait for a node, if another has pruned the hold's creation
 const outageMemoryMs = 600_000; // failures that are further apart belong to separate outages
 
 type Place = Pick<Receipt, "height" | "index">;
@@ -33,6 +33,7 @@ export class HoldReferences {
   readonly #abandoned = new Set<string>(); // the URLs of failed nodes that no longer withhold a deposit
   readonly #failedOnce = new Set<string>(); // the URLs of nodes that have failed since their last answer
   readonly #outages = new Map<string, { first: number; last: number }>(); // the times of each node's failures, by its URL
+  readonly #awaited = new Map<string, NodeError>(); // the errors of the nodes that the current receipt waits for, by their URLs
   #width = 1; // how many lookups may run at once
   #redundant = 0; // how many of those downloaded a receipt that another had already found
 
@@ -40,7 +41,20 @@ export class HoldReferences {
     private readonly nodes: Nodes,
     private readonly accounts: Set<string>,
     private readonly signal: AbortSignal | undefined,
+    private readonly waitMs = defaultWaitMs,
   ) {}
+
+  /** Throws if deposits are waiting for a node. The next iterator starts the wait again, so a short job might never get them. */
+  throwIfWaiting(): void {
+    const [cause] = this.#awaited.values();
+    if (!cause) return;
+    throw new TallystickError(
+      "depositsWithheld",
+      `the iteration ended while deposits were waiting for a hold's reference (${cause.message}); restore or remove that node, ` +
+        `run for longer, or lower holdWaitMs from ${this.waitMs} to receive them without the reference`,
+      { cause },
+    );
+  }
 
   /**
    * Sets `holdReference` in a receipt's deposits. It stays undefined only if the nodes that answer have pruned the hold's
@@ -65,6 +79,7 @@ export class HoldReferences {
     }
     for (const [hold, at] of this.#missing) if (!isBefore(place, at)) this.#missing.delete(hold);
     this.#notOffered.clear();
+    this.#awaited.clear();
   }
 
   #needsLookup(hold: string): boolean {
@@ -125,23 +140,30 @@ export class HoldReferences {
     for (let round = 1, backoff = new Backoff(); ; round++) {
       const errors: NodeError[] = [];
       const answers: Answer[] = [];
-      for await (const endpoint of this.nodes.readers(errors, capture.signal, this.#abandoned)) {
+      const started = performance.now();
+      const maxWaitMs = () => (answers.length > 0 ? Math.max(this.waitMs, alternativeTimeoutMs) : Number.POSITIVE_INFINITY);
+      for await (const endpoint of this.nodes.readers(errors, capture.signal, this.#abandoned, maxWaitMs)) {
         const answer = await this.#findOn(endpoint, capture).catch(asNodeError);
         if (answer instanceof NodeError) {
           errors.push(answer);
           continue;
         }
         this.#outages.delete(endpoint.url);
+        this.#awaited.delete(endpoint.url);
         this.#failedOnce.delete(endpoint.url);
         if (typeof answer !== "string") return answer.reference;
         answers.push(answer);
+      }
+      // A job can end before the first call to a silent node has timed out.
+      if (capture.signal?.aborted && answers.includes("pruned") && performance.now() - started >= alternativeTimeoutMs) {
+        for (const error of errors) this.#awaited.set(error.node, error);
       }
       capture.signal?.throwIfAborted();
       if (errors.length > 0) {
         if (capture.isEarly) throw errors[0];
         this.#width = 1;
       }
-      const obstacles = errors.filter((error) => this.#isObstacle(error, answers));
+      const obstacles = errors.filter((error) => this.#isObstacle(error, answers, started));
       const obstacle = obstacles.find(({ temporary }) => temporary) ?? obstacles[0];
       if (!obstacle) {
         // A silent node would cost a timeout for each hold, but one failure may be transient.
@@ -155,16 +177,18 @@ export class HoldReferences {
 
   // isObstacle reports whether a node's error withholds the deposit. One dead node must not stop all deposits, so they wait
   // for it only for a limited time, and not at all behind a gateway's list of methods, which affects every capture.
-  #isObstacle(error: NodeError, answers: Answer[]): boolean {
+  #isObstacle(error: NodeError, answers: Answer[], askedAt: number): boolean {
     const { temporary, code, node } = error;
     if (answers.length === 0 || isOverload(error)) return true;
     if (!temporary) return code !== "network";
     if (answers.includes("notOffered")) return false;
     const now = performance.now();
     const outage = this.#outages.get(node);
-    const first = outage && now - outage.last < outageMemoryMs ? outage.first : now;
+    const first = outage && now - outage.last < outageMemoryMs ? outage.first : askedAt;
     this.#outages.set(node, { first, last: now });
-    return now - first < maxOutageMs;
+    if (now - first >= this.waitMs) return false;
+    this.#awaited.set(node, error);
+    return true;
   }
 
   async #findOn(endpoint: Endpoint, capture: Capture): Promise<Answer> {

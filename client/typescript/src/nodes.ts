@@ -4,18 +4,20 @@ import type { Status } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
 import { Endpoint, type Method, type Params, type Result } from "./transport.js";
 import { type Network, sameNetwork } from "./typed-data.js";
-import { aborted, Backoff, withTimeout } from "./waiting.js";
+import { Backoff, withTimeout } from "./waiting.js";
 
 export const readRounds = 3;
 const maxRetryAfterMs = 5_000;
 const statusLifetimeMs = 1_000;
 /** How long a call waits for another node if it can continue without that node's answer. */
 export const alternativeTimeoutMs = 3_000;
+const silenceMemoryMs = 10_000;
+const silentNodeTimeoutMs = 250; // enough to notice that a silent node has recovered
 
 export class Nodes {
   #endpoints: Endpoint[]; // the node that answered last comes first
   readonly #statuses = new Map<Endpoint, { status: Status; at: number }>(); // of the nodes that belong to the network
-  readonly #probes = new Map<Endpoint, { height: Promise<number>; at: number }>(); // the running calls of earliestHeight
+  readonly #silences = new Map<Endpoint, { waitedMs: number; at: number }>(); // the unanswered calls of earliestHeight
 
   private constructor(
     endpoints: Endpoint[],
@@ -72,14 +74,20 @@ export class Nodes {
 
   /**
    * Yields the nodes to read from. Those that report being behind come last, and are omitted if `errors` shows that another
-   * node is only overloaded. If a node's status is unavailable, the error is added to `errors`.
+   * node is only overloaded. If a node's status is unavailable, the error is added to `errors`. `maxWaitMs` limits the wait
+   * for the next node's status.
    */
-  async *readers(errors: NodeError[], signal?: AbortSignal, skippedUrls?: Set<string>): AsyncGenerator<Endpoint, void> {
+  async *readers(
+    errors: NodeError[],
+    signal?: AbortSignal,
+    skippedUrls?: Set<string>,
+    maxWaitMs = () => Number.POSITIVE_INFINITY,
+  ): AsyncGenerator<Endpoint, void> {
     if (this.#endpoints.length === 1) return yield* this.#endpoints;
     const behind: { endpoint: Endpoint; height: number }[] = [];
     for (const endpoint of this.#endpoints) {
       if (skippedUrls?.has(endpoint.url)) continue;
-      const timeoutMs = behind.length > 0 ? alternativeTimeoutMs : Number.POSITIVE_INFINITY;
+      const timeoutMs = behind.length > 0 ? alternativeTimeoutMs : maxWaitMs();
       const status = await withTimeout(timeoutMs, signal, (signal) => this.recentStatus(endpoint, signal)).catch(asNodeError);
       if (status instanceof NodeError) errors.push(status);
       else if (status.catchingUp || status.halted) behind.push({ endpoint, height: status.height });
@@ -106,21 +114,25 @@ export class Nodes {
   }
 
   /**
-   * Returns the first block that a node retains according to its recent status, or 0 if that is unknown. The call is shared and
-   * outlives its callers, whose wait counts from its start, so a silent node does not delay each of them.
+   * Returns the first block that a node retains according to its recent status, or 0 if that is unknown. Recent waits for a
+   * silent node count towards the timeout, so that it does not delay each caller in full. No request outlives its callers,
+   * because it would keep the process alive.
    */
   earliestHeight(endpoint: Endpoint, signal: AbortSignal): Promise<number | "silent"> {
-    const probe = this.#probes.get(endpoint) ?? {
-      at: performance.now(),
-      height: this.recentStatus(endpoint)
-        .then(({ earliestHeight }) => earliestHeight ?? 0)
-        .catch(() => 0)
-        .finally(() => this.#probes.delete(endpoint)),
-    };
-    this.#probes.set(endpoint, probe);
-    return withTimeout(Math.max(probe.at + alternativeTimeoutMs - performance.now(), 0), signal, (ended) =>
-      Promise.race([probe.height, aborted(ended).then(() => "silent" as const)]),
-    );
+    const at = performance.now();
+    const last = this.#silences.get(endpoint);
+    const silence = last && at - last.at < silenceMemoryMs ? last : { waitedMs: 0, at };
+    this.#silences.set(endpoint, silence);
+    const { waitedMs } = silence;
+    return withTimeout(Math.max(alternativeTimeoutMs - waitedMs, silentNodeTimeoutMs), signal, async (signal) => {
+      const status = await this.recentStatus(endpoint, signal).catch(() => undefined);
+      if (!status && signal.aborted) {
+        silence.waitedMs = Math.max(silence.waitedMs, waitedMs + performance.now() - at);
+        return "silent";
+      }
+      this.#silences.delete(endpoint);
+      return status?.earliestHeight ?? 0;
+    });
   }
 
   /** Returns a node's status, after checking its network. */

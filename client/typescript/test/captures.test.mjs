@@ -111,3 +111,49 @@ test("a failed lookup withholds its own deposit, and no earlier one", async (t) 
   const { references, error } = await catchUp(t, (hold) => (hold === holds[40] ? refuse(-32000, "keyUnknown") : created(hold)));
   assert.deepEqual([references, error], [holds.slice(0, 40), "keyUnknown"]);
 });
+
+// shortJob follows one node that has pruned every hold's creation. `admit` handles the calls to the other node.
+async function shortJob(t, admit, options) {
+  const pruned = {
+    ledger_status: () => ({ ...status, height: 9 }),
+    ledger_getBlock: () => null,
+    ledger_getHold: () => null,
+    ledger_getHistory: () => refuse(-32001, "notKept"),
+  };
+  const { nodes } = serve(t, { 127: pruned, other: { admit } });
+  const client = await connect({ nodes: [await serveCaptures(t, 1), nodes[1]], network });
+  for await (const { deposits } of client.deposits({ accounts: [to], fromHeight: 9, ...options })) return deposits[0].hold;
+}
+const down = () => Promise.reject(new Error("refused"));
+
+test("a job that ends while deposits wait for a node throws, and receives them with a shorter wait", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const run = (holdWaitMs) => {
+    const [job, end] = [new AbortController(), now + 25_000];
+    const onRetry = () => {
+      now += 10_000;
+      if (now >= end) job.abort();
+    };
+    return shortJob(t, down, { holdWaitMs, onRetry, signal: job.signal });
+  };
+  await assert.rejects(run(), { code: "depositsWithheld", message: /other.invalid.*holdWaitMs/ });
+  assert.deepEqual([await run(5_000), await run(0)], [holds[0], holds[0]]);
+  for (const invalid of [-1, Number.NaN, "5"]) await assert.rejects(run(invalid), { code: "invalidArgument" });
+});
+
+test("a job that ends during a call for a hold throws only if the node is silent", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const endAfter = (ms) => {
+    const job = new AbortController();
+    const admit = () => {
+      now += ms;
+      job.abort();
+      return down();
+    };
+    return shortJob(t, admit, { signal: job.signal });
+  };
+  assert.equal(await endAfter(10), undefined);
+  await assert.rejects(endAfter(5_000), { code: "depositsWithheld" });
+});

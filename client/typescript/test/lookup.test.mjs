@@ -10,7 +10,7 @@ const payment = { idempotencyKey: "key", signer: keySigner("1".padStart(64, "0")
 const nodeFrom = (earliestHeight) => ({ ...healthyNode(), ledger_status: () => ({ ...status, earliestHeight }) });
 const silent = (arrived) => ({
   async admit(signal) {
-    arrived();
+    arrived(signal);
     await aborted(signal);
     signal.throwIfAborted();
   },
@@ -32,6 +32,37 @@ test("only the nodes that may have more history are also asked", async (t) => {
 test("a silent node does not stop a payment", async (t) => {
   const { client } = await open(t, { joined: nodeFrom(5), other: silent(() => setImmediate(() => t.mock.timers.tick(3_001))) });
   assert.equal((await client.pay(payment)).status, "applied");
+});
+
+test("no call to a silent node outlives a payment, and the next payments wait less but notice its recovery", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const served = { joined: nodeFrom(5), other: {} };
+  const { client, calls } = await open(t, served);
+  for (const waitMs of [3_000, 250]) {
+    const asked = new Promise((resolve) => Object.assign(served.other, silent(resolve)));
+    const paid = client.pay({ ...payment, idempotencyKey: `after ${waitMs}` });
+    const request = await asked;
+    now += waitMs;
+    t.mock.timers.tick(waitMs);
+    await paid;
+    assert.ok(request.aborted);
+  }
+  served.other = nodeFrom(1);
+  await client.pay(payment);
+  assert.ok(calls.some(({ host, method }) => host === "other" && method === "ledger_findPayment"));
+});
+
+test("an unusable since is rejected, and never fails a paid key", async (t) => {
+  const { client } = await open(t, { node: nodeFrom(1) });
+  for (const outcome of ["failed", "unknown"]) {
+    for (const since of [null, 1_600_000_000, "2020-01-01", new Date("never")])
+      await assert.rejects(client.pay({ ...payment, since }), { code: "invalidArgument", outcome });
+    await assert.rejects(client.pay({ ...payment, since: new Date(), skipLookup: true }), { code: "idempotencyKey", outcome });
+    if (outcome === "failed") await client.pay(payment);
+  }
+  const keyless = await connect({ nodes: ["http://node.invalid"] });
+  await assert.rejects(keyless.pay({ ...payment, idempotencyKey: undefined, since: new Date() }), { code: "idempotencyKey" });
 });
 
 const lacking = { ...nodeFrom(1), ledger_findPayment: () => Promise.reject({ code: -32601, data: { name: "methodNotFound" } }) };
