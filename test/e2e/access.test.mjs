@@ -136,17 +136,19 @@ test("ethers and viem automatically retry rate-limited Ethereum methods", async 
 test("viem retries a batch that finds its key's share of the request buffer full", async () => {
   const address = `${url}/key/${keys.office}`;
   await until("a batch is refused", async () => {
-    // Unfinished uploads take all but 0.7 of the key's 16 MiB, until the batch has its first response.
+    // Unfinished uploads take all but 256 KiB of the key's 16 MiB, until a larger batch has its first response.
     const options = { method: "POST", headers: { "content-type": "application/json" } };
-    const uploads = Array.from({ length: 17 }, () => httpRequest(address, options).on("error", () => {}));
-    await Promise.all(uploads.map((upload) => new Promise((resolve) => upload.write(" ".repeat(920 << 10), resolve))));
+    const uploads = Array.from({ length: 16 }, () => httpRequest(address, options).on("error", () => {}));
+    await Promise.all(uploads.map((upload) => new Promise((resolve) => upload.write(" ".repeat(1008 << 10), resolve))));
     let refused = false;
-    const onFetchResponse = ({ status }) => {
-      refused ||= status === 429;
+    const fetchFn = async (target, init) => {
+      const response = await fetch(target, { ...init, body: init.body.padEnd(512 << 10) });
+      refused ||= response.status === 429;
       for (const upload of uploads) upload.destroy();
+      return response;
     };
-    const viem = createClient({ transport: http(address, { batch: true, timeout: patience, retryCount: 10, onFetchResponse }) });
-    const answers = await Promise.all(Array.from({ length: 1000 }, () => viem.request({ method: "eth_chainId" })));
+    const viem = createClient({ transport: http(address, { batch: true, timeout: patience, retryCount: 10, fetchFn }) });
+    const answers = await Promise.all(Array.from({ length: 100 }, () => viem.request({ method: "eth_chainId" })));
     assert.equal(new Set(answers).size, 1);
     return refused;
   });

@@ -98,7 +98,7 @@ var clientScenarios = []struct {
 	{"since does not pay again while the node with the payment fails", 1, func(s *scenario) {
 		first := s.elsewhere(s.call)
 		joined := s.gateway(s.neverSent, findsNothing, s.startingAt(2, orderTime, nil))
-		s.intercept(findPayment, errorReply(jsonrpc.KindInternal.Code, jsonrpc.KindInternal.Name))
+		s.intercept(findPayment, errorReply(jsonrpc.KindBound.Code, jsonrpc.KindBound.Name))
 		s.call.since, s.call.nodes = orderTime, []string{joined, s.call.nodes[0]}
 		s.expect(wire.OutcomeUnknown, s.call)
 		s.call.nodes[1] = s.node.URL()
