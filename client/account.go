@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -68,4 +69,25 @@ func pageOfBalances(all []wire.AssetBalance, page wire.Page) (*wire.BalancePage,
 // A page may be empty although another follows. If IsMethodNotFound reports the error, use History instead.
 func (c *Client) Debits(ctx context.Context, account, asset crypto.Address, since ledger.UnixTime, page wire.Page) (*wire.HistoryPage, error) {
 	return answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page)
+}
+
+// DebitsTo is like Debits, but lets the node omit the transactions that paid none of the payees. The caller must still
+// check each transfer: nothing is omitted by a node of release 0.6.0 or earlier, or unless there are 1 to
+// wire.MaxDebitPayees payees.
+func (c *Client) DebitsTo(
+	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, since ledger.UnixTime, page wire.Page,
+) (*wire.HistoryPage, error) {
+	if len(payees) > 0 && len(payees) <= wire.MaxDebitPayees {
+		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees)
+		if !rejectsPayees(err) {
+			return debits, err
+		}
+	}
+	return c.Debits(ctx, account, asset, since, page)
+}
+
+// rejectsPayees reports whether err may mean that a node or gateway does not accept that parameter, or its size.
+func rejectsPayees(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && (e.Code == codeInvalidParams || e.Name == "requestTooLarge" || IsMethodNotFound(err))
 }

@@ -25,7 +25,7 @@ func validParams(t testing.TB, h *harness) map[string][]any {
 		"ledger_getBalance": {alice, bob, 0}, "ledger_getAsset": {"EUR"}, "ledger_listAssets": {map[string]any{"limit": 1}}, "rpc_discover": {},
 		"ledger_getAccountInfo": {alice, 0}, "ledger_listBalances": {alice, map[string]any{"limit": 1}, 0}, "ledger_listOpenProposals": {},
 		"ledger_findPayment": {alice, crypto.Hash{1}},
-		"ledger_listDebits":  {alice, bob, 0, map[string]any{"limit": 1}},
+		"ledger_listDebits":  {alice, bob, 0, map[string]any{"limit": 1}, []any{bob}},
 		"ledger_listMembers": {map[string]any{"limit": 1}}, "ledger_getMember": {alice}, "ledger_listValidators": {},
 		"ledger_listProposals": {map[string]any{"limit": 1}}, "ledger_getProposal": {1}, "ledger_getParams": {},
 		"ledger_subscribe": {
@@ -94,6 +94,9 @@ var badValues = map[string][]string{
 		`{` + someParties + `,"purpose":"spend","asset":` + someAddress + `}`,
 	},
 	wanted("ledger_listAllowances", 0): {`1`, `[]`, someAddress, `{"owner":null}`, `{"spender":"0x12"}`, `{"account":` + someAddress + `}`},
+	wanted("ledger_listDebits", 4): {
+		`1`, `{}`, `[]`, `[1]`, `[null]`, `["0x12"]`, someAddress, `[` + strings.Repeat(someAddress+`,`, ledger.MaxLegs) + someAddress + `]`,
+	},
 	wanted("ledger_pending", 0): {
 		`1`, `[]`, someAddress, `{"account":"EUR"}`, `{"account":1}`, `{"sender":` + someAddress + `}`,
 		`{"account":` + someAddress + `,"account":null}`,

@@ -2,8 +2,10 @@ package native
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -20,18 +22,52 @@ const maxDebitEvents = 4 * ledger.MaxLegs
 type debitFilter struct {
 	account, asset crypto.Address
 	since          ledger.UnixTime
+	payees         map[crypto.Address]bool // nil for any payee
 }
 
-func takeDebitFilter(req *jsonrpc.Request) debitFilter {
-	return debitFilter{takeOwnAccount(req), req.Address(), ledger.UnixTime(takeWholeNumber(req))}
+// debitQuery has the parameters of ledger_listDebits.
+type debitQuery struct {
+	filter debitFilter
+	page   page[*historyCursor]
+}
+
+func takeDebitQuery(req *jsonrpc.Request) (q debitQuery) {
+	q.filter = debitFilter{account: takeOwnAccount(req), asset: req.Address(), since: ledger.UnixTime(takeWholeNumber(req))}
+	q.page = takeHistoryPage(req)
+	q.filter.payees = takePayees(req)
+	return q
+}
+
+// takePayees rejects an empty list, which could mean either no payee or any.
+func takePayees(req *jsonrpc.Request) map[crypto.Address]bool {
+	raw := req.Take()
+	if raw == nil {
+		return nil
+	}
+	var list []string
+	switch {
+	case raw[0] == '[' && jsonfile.Count(raw) > wire.MaxDebitPayees:
+		req.Fail("has %d elements", jsonfile.Count(raw))
+	case json.Unmarshal(raw, &list) != nil:
+		req.Fail("is not a list of strings")
+	case len(list) == 0:
+		req.Fail("is empty")
+	}
+	payees := make(map[crypto.Address]bool, len(list))
+	for _, text := range list {
+		payees[req.AddressOf(text)] = true
+	}
+	return payees
 }
 
 func (f debitFilter) matches(e wire.Event) bool {
-	return e.Type == ledger.EventTransfer && e.From == f.account && e.Asset == f.asset
+	return e.Type == ledger.EventTransfer && e.From == f.account && e.Asset == f.asset && (f.payees == nil || f.payees[e.To])
 }
 
-// listDebits returns the part of an account's history that matches the filter.
-func (a *API) listDebits(_ context.Context, req *jsonrpc.Request, f debitFilter, p page[*historyCursor]) (any, error) {
+// listDebits returns the part of an account's history that matches the filter. It never reads a payee's history,
+// because the cursors or the time taken would then reveal that history to a bound key.
+func (a *API) listDebits(_ context.Context, req *jsonrpc.Request, query debitQuery) (any, error) {
+	f, p := query.filter, query.page
 	top := a.node.Height()
 	q := PlaceQuery{Account: &f.account, Asset: &f.asset, From: ledger.FirstPlace(1), To: ledger.LastPlace(top), Descending: true, Limit: p.limit + 1}
 	if p.after != nil {

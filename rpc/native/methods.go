@@ -22,6 +22,7 @@ const (
 	formProposal      = "a proposal's number: a whole number from 1"
 	formSubject       = "an account's address, or an object with one of account (an address), asset (an address or symbol) and reference (1 to 35 bytes)"
 	formPendingFilter = "an object {account} with the sender's address"
+	formPayees        = "a list of 1 to 4096 addresses"
 	formFollow        = `"newBlocks" or "receipts"`
 	formOptions       = "an object {account, asset, member, reference, cursor:{height, index}}; all fields are optional, and newBlocks accepts only cursor"
 	formID            = "a subscription id returned by ledger_subscribe"
@@ -192,12 +193,13 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takeSubject, takeHistoryPage, a.boundHistory)),
 		},
 		{
-			Name: "ledger_listDebits", Handle: jsonrpc.With2(takeDebitFilter, takeHistoryPage, a.listDebits),
+			Name: "ledger_listDebits", Handle: jsonrpc.With1(takeDebitQuery, a.listDebits),
 			Params: []jsonrpc.Param{
 				jsonrpc.Required("address", formAddress), jsonrpc.Required("asset", formAddress), jsonrpc.Optional("since", formWholeNumber), paramPage,
+				jsonrpc.Optional("payees", formPayees),
 			},
 			Heavy: true,
-			Bound: jsonrpc.Filter(jsonrpc.With2(takeDebitFilter, takeHistoryPage, a.listDebits)),
+			Bound: jsonrpc.Filter(jsonrpc.With1(takeDebitQuery, a.listDebits)),
 		}, {
 			Name: "ledger_pending", Handle: jsonrpc.With2(takePendingFilter, takeNumberPage, a.pending),
 			Params: []jsonrpc.Param{jsonrpc.Optional("filter", formPendingFilter), paramPage},

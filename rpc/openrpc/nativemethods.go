@@ -296,6 +296,8 @@ var nativeDocs = map[string]methodDoc{
 			{"asset", schemaOf[crypto.Address](), "The asset's address."},
 			{"since", schemaNamed("UnixTime"), "The earliest block time, in Unix seconds. Defaults to 0."},
 			paramPage,
+			{"payees", schemaNamed("Payees"), "Return only the transactions in which the account transferred the asset to one of these 1 to 4096 addresses. " +
+				"Defaults to any payee. Releases up to 0.6.0 reject this parameter with invalidParams; repeat the call without it."},
 		},
 		result: returns("page", schemaOf[wire.HistoryPage]()),
 		errors: []int{wire.CodeNotFound},

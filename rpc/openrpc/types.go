@@ -303,6 +303,9 @@ func actionListSchema(g *schemas) schema {
 
 // addHistory adds the schemas for histories, pending transactions and peers.
 func addHistory() {
+	leafSchemas["Payees"] = func(g *schemas) schema {
+		return schema{{"type", "array"}, {"items", refTo[crypto.Address](g)}, {"minItems", 1}, {"maxItems", wire.MaxDebitPayees}}
+	}
 	leafSchemas["HistorySubject"] = func(g *schemas) schema {
 		one := func(key string, of schema) schema {
 			return schema{{"type", "object"}, {"properties", schema{{key, of}}}, {"required", []string{key}}, {"additionalProperties", false}}

@@ -16,6 +16,9 @@ const (
 // NameHistoryChanged names the error that a client reports if a block that it has recorded now has another hash.
 const NameHistoryChanged = "historyChanged"
 
+// MaxDebitPayees is the largest number of payees in a call of ledger_listDebits. It covers any one transaction.
+const MaxDebitPayees = ledger.MaxLegs
+
 // FoundPayment is the result of ledger_findPayment.
 type FoundPayment struct {
 	Status  string   `json:"status"`            // one of the Payment constants

@@ -78,6 +78,9 @@ func (c *chain) argumentsFor(m *jsonrpc.Method, p jsonrpc.Param, s subject) []ar
 		}
 		return arguments(s.tx.Hash, c.blockHash(0)) // block 0's hash also identifies the genesis pseudo-transaction
 	}
+	if m.Name == "ledger_listDebits" && p.Name == "address" { // the customer may name any subject as its payee
+		return arguments(s.account(), address(customer))
+	}
 	values, ok := c.valuesByName(s)[schema+" "+p.Name]
 	if !ok {
 		values, ok = c.valuesBySchema(s, schema)
@@ -133,6 +136,8 @@ func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 		return []any{"EUR", c.bond, s.account()}, true
 	case "Page":
 		return []any{nil, object{"limit": 2}}, true
+	case "Payees":
+		return []any{nil, []any{s.account()}}, true
 	case "PendingFilter":
 		return []any{nil, object{"account": s.account()}}, true
 	case "AllowanceID":

@@ -1027,6 +1027,8 @@ export type PauseAssetAction = {
   asset: Address;
 };
 
+export type Payees = Array<Address>;
+
 /** A connected peer. `moniker` is its self-reported name. `member` is the member that registered the node, or null. If several active members list the node and it claims none of their validators, `member` is null and `memberName` names them all. `release` and `validatorAddress` are its unverified claims, and are omitted if unknown. */
 export type Peer = {
   nodeId: string;
@@ -1718,7 +1720,7 @@ export type Methods = {
   /** List the history of an account, asset or reference with full receipts, newest first. */
   ledger_getHistory: { params: [subject: HistorySubject, page?: Page]; result: HistoryPage };
   /** List the transactions that transferred an asset from an account, newest first. */
-  ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page]; result: HistoryPage };
+  ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page, payees?: Payees]; result: HistoryPage };
   /** List this node's pending transactions in order of arrival, with the reason why each is pending. */
   ledger_pending: { params: [filter?: PendingFilter, page?: Page]; result: PendingPage };
   /** List this node's connected and missing peers. */
