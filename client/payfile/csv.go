@@ -36,13 +36,16 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	r.checkTitle(table.Title)
 	amounts, format := r.splitAmounts(table.Rows)
 	c.format = format
+	dates := &checkedColumn{}
+	dates.Header, _ = table.Header(columnDate)
 	for i, unread := range table.UnreadCells() {
 		c.restoreReference(table.Rows[i].Cells, unread)
-		row := r.readRow(table.Rows[i], amounts[i], c.unit, format)
+		row := r.readRow(table.Rows[i], amounts[i], c.unit, format, dates)
 		row.Invoice = c.invoice(unread)
 		c.checkRow(row, table.Rows[i].Cells, amounts[i], unread)
 		r.file.Rows[i] = row
 	}
+	c.noteWarnings(dates)
 	c.finish()
 	c.checkLabels()
 	r.removeRejectedRows()
@@ -107,8 +110,8 @@ func (r *reader) checkHeaderUnit(unit string) {
 	}
 }
 
-// readRow returns what it can read of a row, and records its problems.
-func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, format numberFormat) Row {
+// readRow returns what it can read of a row, and records its problems. dates collects the warnings about its date.
+func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, format numberFormat, dates *checkedColumn) Row {
 	cells := row.Cells
 	to, payeeErr := r.rowPayee(cells)
 	var asset Asset
@@ -130,10 +133,7 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 		}
 	}
 	_, payerErr := r.checkPayer(cells[columnFrom])
-	var dateErr error
-	if !r.isNoDate(cells[columnDate]) {
-		dateErr = r.checkDate(cells[columnDate], csvDates)
-	}
+	dateErr := r.checkExecutionDate(cell{dates, row.Line, cells[columnDate]})
 	r.reject(row.Line, payeeErr, assetErr, amountErr, checkReference(cells[columnReference]), payerErr, dateErr)
 	return Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
 }

@@ -32,19 +32,60 @@ func (r *reader) dateOf(text string, layouts []string) (d dateReading) {
 		if err != nil {
 			continue
 		}
-		if !strings.Contains(layout, "15") {
+		if !strings.Contains(layout, ":04") {
 			at = time.Date(at.Year(), at.Month(), at.Day(), 0, 0, 0, 0, r.Today.Location())
 		}
 		d.past, d.future = d.past || !at.After(r.Today), d.future || at.After(r.Today)
-		d.today = d.today || at.Year() == r.Today.Year() && at.YearDay() == r.Today.YearDay()
+		d.today = d.today || at.Year() == r.Today.Year() && at.YearDay() == r.Today.YearDay() && !at.After(r.Today)
 		d.placeholder = d.placeholder || at.YearDay() == 1 && (at.Year() == 1 || at.Year() == 1900)
 	}
 	return d
 }
 
-// checkDate returns an error if text is not a date, or if any layout that matches it gives a date in the future.
-func (r *reader) checkDate(text string, layouts []string) error {
-	switch d := r.dateOf(text, layouts); {
+// dateAndTime captures a date, and the time of day that follows it.
+var dateAndTime = regexp.MustCompile(`^(.*?\d),?(?: +|T)(\d\d?:\d\d.*)$`)
+
+// dateWithTime reads any of csvDates that is followed by a time of day, with an optional zone.
+func (r *reader) dateWithTime(text string) dateReading {
+	parts := dateAndTime.FindStringSubmatch(text)
+	if parts == nil {
+		return dateReading{}
+	}
+	clock := strings.Replace(strings.ToUpper(strings.Join(strings.Fields(parts[2]), "")), "UTC", "Z", 1)
+	for _, zone := range []string{"", "Z07:00", "Z0700", "Z07"} {
+		for _, layout := range []string{"15:04", "15:04:05", "3:04PM", "3:04:05PM"} {
+			if _, err := time.Parse(layout+zone, clock); err != nil {
+				continue
+			}
+			layouts := make([]string, len(csvDates))
+			for i, date := range csvDates {
+				layouts[i] = date + " " + layout + zone
+			}
+			return r.dateOf(parts[1]+" "+clock, layouts)
+		}
+	}
+	return dateReading{}
+}
+
+// checkExecutionDate checks a cell of the CSV column that is read as the execution date.
+func (r *reader) checkExecutionDate(at cell) error {
+	if r.isNoDate(at.text) {
+		return nil
+	}
+	d := r.dateOf(at.text, csvDates)
+	if !d.past && !d.future {
+		d = r.dateWithTime(at.text)
+	}
+	if d.today && d.future && !r.Strict {
+		at.warn("which can mean today or a later date, but the payment is made immediately")
+		return nil
+	}
+	return r.checkDate(at.text, d)
+}
+
+// checkDate returns an error if text is not a date, or if any of its readings is in the future.
+func (r *reader) checkDate(text string, d dateReading) error {
+	switch {
 	case d.past && d.future:
 		return fmt.Errorf("execution date %q is ambiguous, and may be in the future: write it as year-month-day", text)
 	case d.future:
@@ -66,7 +107,7 @@ var (
 	serialEpoch = time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
 )
 
-// readDate reads a cell of a checked column of dates. It accepts more layouts than checkDate, and ignores the time of day.
+// readDate reads a cell of a checked column of dates. It accepts more layouts than csvDates, and ignores the time of day.
 func (r *reader) readDate(text string) dateReading {
 	if days, err := strconv.Atoi(text); err == nil && len(text) == 5 {
 		text = serialEpoch.AddDate(0, 0, days).Format(time.DateOnly)

@@ -111,7 +111,7 @@ func (m *message) readBatch() error {
 	}
 	date := cmp.Or(f.text["ReqdExctnDt/Dt"], f.text["ReqdExctnDt/DtTm"], f.text["ReqdExctnDt"])
 	if m.reject(line, prefixed(fmt.Sprintf("batch %d (%s)", m.batches, crypto.Quote(f.text["PmtInfId"])),
-		f.checkSingle("PmtMtd", "NbOfTxs", "CtrlSum", "ReqdExctnDt", "DbtrAcct"), methodErr, m.checkDate(date, isoDates),
+		f.checkSingle("PmtMtd", "NbOfTxs", "CtrlSum", "ReqdExctnDt", "DbtrAcct"), methodErr, m.checkDate(date, m.dateOf(date, isoDates)),
 		m.checkDebtor(f), m.batch.checkCount(f, "NbOfTxs"), m.batch.checkSum(f, "CtrlSum"))...) {
 		m.file.Rows = m.file.Rows[:rows]
 	}

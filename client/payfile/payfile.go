@@ -61,7 +61,8 @@ type Options struct {
 	Columns csvfile.Mapping
 	// Require is --require. A pain.001 file has no columns, so it meets no requirement.
 	Require csvfile.Requirements
-	// Strict is --strict. It rejects a CSV column that is not known, required or explicitly ignored.
+	// Strict is --strict. It rejects a CSV column that is not known, required or explicitly ignored, and an
+	// execution date that can mean today or a later date.
 	Strict bool
 	// Today is the current time, in the time zone of the file's dates. Later execution dates and times are rejected.
 	Today time.Time

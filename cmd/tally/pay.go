@@ -76,8 +76,8 @@ func newPay() *cobra.Command {
 	f.require.Flag = "--require"
 	flags.Var(&f.require, "require", "send nothing unless every row of the CSV file matches `HEADER=VALUE`; "+
 		"repeat the flag for other headers or alternative values")
-	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, and columns that are not known, "+
-		"required or ignored; never skip a row for a payment from before --duplicate-period")
+	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, execution dates that can mean today or later, "+
+		"and columns that are not known, required or ignored; never skip a row for a payment from before --duplicate-period")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
 	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
