@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -13,15 +14,19 @@ import (
 // the period. This file finds such payments in the journals. They only cause a warning, because rents and wages can
 // reuse their references.
 
-// maxOlderBytes limits the journals that are searched, newest first, to about 200,000 rows.
-const maxOlderBytes = 128 << 20
+// maxOlderBytes limits the journals that one run parses, newest first, to about 200,000 rows. Tests change it.
+var maxOlderBytes int64 = 128 << 20
+
+var errOlderLimit = errors.New("the search has parsed too many journals")
 
 // olderSearch collects the payments from before the period that equal some rows.
 type olderSearch struct {
 	*search
-	wanted map[ledger.Leg]bool // the rows, with both forms of their references
+	cache  *journalCache
+	wanted map[fingerprint]int // the number of rows with each fingerprint that have no older payment yet
 	seen   map[txLeg]bool
-	found  []*candidate
+	found  []*candidate // in the current journal
+	parsed int64        // bytes of journals
 }
 
 // matchOlder updates the matches of the rows that have a reference, would be paid, and equal an older payment.
@@ -33,40 +38,60 @@ func (s *search) matchOlder(ctx context.Context, rows []int, matches map[int]mat
 	if len(rows) == 0 {
 		return
 	}
-	o := &olderSearch{search: s, wanted: map[ledger.Leg]bool{}, seen: map[txLeg]bool{}}
+	o := &olderSearch{search: s, cache: newJournalCache(s.dir), wanted: map[fingerprint]int{}, seen: map[txLeg]bool{}}
 	for _, row := range rows {
-		p := s.payment(row)
-		o.wanted[p.withReference(words(p.Reference))] = true
-		o.wanted[p.withReference(compact(p.Reference))] = true
+		o.want(row, 1)
 	}
 	slices.SortFunc(s.journals, func(a, b journalFile) int { return b.ModTime().Compare(a.ModTime()) })
-	var size int64
 	for _, file := range s.journals {
-		if size > maxOlderBytes || o.read(ctx, file) != nil {
+		if o.read(ctx, file) != nil {
 			s.review.Unsearched = append(s.review.Unsearched, file.path)
 		}
-		size += file.Size()
-	}
-	for row, m := range pair(s.Plan, rows, o.found, Stop) {
-		if m.evidence == sameReference {
-			matches[row] = match{candidate: m.candidate, evidence: beforePeriod}
+		if len(o.found) > 0 {
+			rows = o.pairFound(rows, matches)
 		}
+	}
+	o.cache.removeUnused()
+}
+
+func (o *olderSearch) want(row, change int) {
+	for _, f := range appendFingerprints(nil, o.leg(row)) {
+		o.wanted[f] += change
 	}
 }
 
-func (o *olderSearch) read(ctx context.Context, file journalFile) error {
-	o.options.Progress("Checking for payments from before the duplicate period.")
-	read, err := readJournal(file.path, file.network, func(_ *contents, e *entry, a *attempt) error {
-		switch {
-		case e.Status == Paid:
-			o.addPaid(e.Hash, e.Time, legsOf(&a.tx.Body)...)
-		case e.Status == Skipped && e.Leg != nil:
-			o.addPaid(e.Hash, e.Time, *e.Leg)
+// pairFound matches rows with one journal's payments, and returns the other rows. The search for a matched row ends, or
+// a rent with a constant reference would have every journal parsed.
+func (o *olderSearch) pairFound(rows []int, matches map[int]match) []int {
+	for row, m := range pair(o.Plan, rows, o.found, Stop) {
+		if m.evidence == sameReference {
+			matches[row] = match{candidate: m.candidate, evidence: beforePeriod}
+			o.want(row, -1)
 		}
-		return nil
-	})
-	if err != nil || !read.Started.Before(o.review.Since) {
+	}
+	o.found = nil
+	return slices.DeleteFunc(rows, func(row int) bool { return matches[row].evidence == beforePeriod })
+}
+
+// read searches a journal, unless the cache shows that it has no wanted payment.
+func (o *olderSearch) read(ctx context.Context, file journalFile) error {
+	key, err := o.cache.key(file.path)
+	if err != nil {
 		return err
+	}
+	if all, cached := o.cache.load(key); cached && !o.wantsAny(all) {
+		return nil
+	}
+	if o.parsed > maxOlderBytes {
+		return errOlderLimit
+	}
+	read, all, err := o.parse(file)
+	if err != nil {
+		return err
+	}
+	o.cache.store(key, all)
+	if !read.Started.Before(o.review.Since) {
+		return nil
 	}
 	if read.Draft != nil {
 		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *read.Draft}})
@@ -77,6 +102,28 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 		}
 	}
 	return nil
+}
+
+// parse adds a journal's paid and skipped rows. It returns the fingerprints of all its payments, whatever their outcome.
+func (o *olderSearch) parse(file journalFile) (read *contents, all []fingerprint, err error) {
+	o.options.Progress("Checking for payments from before the duplicate period.")
+	o.parsed += file.Size()
+	read, err = readJournal(file.path, file.network, func(_ *contents, e *entry, a *attempt) error {
+		switch {
+		case e.Status == Unknown:
+			all = appendFingerprints(all, legsOf(&a.tx.Body)...)
+		case e.Status == Paid:
+			o.addPaid(e.Hash, e.Time, legsOf(&a.tx.Body)...)
+		case e.Status == Skipped && e.Leg != nil:
+			all = appendFingerprints(all, *e.Leg)
+			o.addPaid(e.Hash, e.Time, *e.Leg)
+		}
+		return nil
+	})
+	if err == nil && read.Draft != nil {
+		all = appendFingerprints(all, legsOf(read.Draft)...)
+	}
+	return read, all, err
 }
 
 // addAttempt adds a journaled transaction or a draft, unless its outcome proves that it was not paid.
@@ -112,7 +159,9 @@ func (o *olderSearch) addPaid(hash crypto.Hash, blockTime uint64, legs ...ledger
 }
 
 func (o *olderSearch) wants(leg ledger.Leg) bool {
-	p := payment{Leg: leg}
-	return p.Reference != "" && o.withoutReference()[p.withReference("")] &&
-		(o.wanted[p.withReference(words(p.Reference))] || o.wanted[p.withReference(compact(p.Reference))])
+	return o.withoutReference()[payment{Leg: leg}.withReference("")] && o.wantsAny(appendFingerprints(nil, leg))
+}
+
+func (o *olderSearch) wantsAny(list []fingerprint) bool {
+	return slices.ContainsFunc(list, func(f fingerprint) bool { return o.wanted[f] > 0 })
 }

@@ -43,6 +43,7 @@ func TestRowPaidTooLongAgoToSkipAsADuplicateCausesAWarning(t *testing.T) {
 	o.wantOlder(grown, skip)
 	o.age()
 	o.wantOlder(grown, skip, 0, 2)
+	o.wantOlder(o.plan("by hand"), skip, 0) // the cache includes skipped rows
 	o.wantOlder(grown, ReviewOptions{Period: time.Hour})
 	if review := o.wantOlder(grown, ReviewOptions{Period: century, OnDuplicate: Skip}); review.Matches != 3 {
 		t.Errorf("a longer period does not skip the rows: %+v", review)
@@ -68,7 +69,9 @@ func TestReviewWarnsIfADraftPaidTheRowBeforeTheDuplicatePeriod(t *testing.T) {
 	must(0, run.RecordDraft(ledger.Body{Sender: run.Payer, Op: run.Transfer([]int{1})}))
 	run.Close()
 	must(o.ResumePayment(t.Context(), must(o.SignPayment(t.Context(), body, o.signer)).Raw))
-	o.wantOlder(run.Plan, ReviewOptions{Period: -time.Hour, OnDuplicate: Skip}, 0)
+	for range 2 { // without and with the cache
+		o.wantOlder(run.Plan, ReviewOptions{Period: -time.Hour, OnDuplicate: Skip}, 0)
+	}
 }
 
 func TestDuplicateFromAnOldInterruptedRunNeedsAUserDecision(t *testing.T) {

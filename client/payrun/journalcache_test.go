@@ -1,0 +1,100 @@
+package payrun
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// olderCost counts the journals that a search for older payments parses and omits, and the rows that it finds.
+type olderCost struct{ parsed, unsearched, found int }
+
+func (o *office) wantOlderCost(want olderCost, references ...string) {
+	o.t.Helper()
+	run := must(Open(o, o.dir, o.plan(references...)))
+	defer run.Close()
+	var got olderCost
+	review := must(run.Review(o.t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Progress: func(message string) {
+		if strings.Contains(message, "before the duplicate period") {
+			got.parsed++
+		}
+	}}))
+	if got.unsearched, got.found = len(review.Unsearched), len(review.Suspects); got != want {
+		o.t.Fatalf("%q: got %+v, want %+v", references, got, want)
+	}
+}
+
+// payThreeMonths leaves three old journals, each with an invoice and the same rent.
+func (o *office) payThreeMonths() {
+	for _, invoice := range numbered(3) {
+		o.pay(o.plan(invoice, "rent"), Repeat, map[Status]int{Paid: 2})
+	}
+	o.age()
+}
+
+func TestOldJournalIsParsedAgainOnlyIfItHasAWantedRow(t *testing.T) {
+	o := newOffice(t)
+	o.payThreeMonths()
+	o.wantOlderCost(olderCost{parsed: 3}, "new")
+	o.wantOlderCost(olderCost{}, "new")
+	for _, reference := range []string{"INV-1", "inv 01", "i.n.v.1", "rent"} {
+		o.wantOlderCost(olderCost{parsed: 1, found: 1}, "new", reference)
+	}
+	o.wantOlderCost(olderCost{parsed: 2, found: 2}, "rent", "rent")
+}
+
+func TestJournalCacheIsDisposable(t *testing.T) {
+	o := newOffice(t)
+	o.payThreeMonths()
+	dir := journalDir(o.dir, o.Network(), o.signer.Address())
+	cache, journals := filepath.Join(dir, cacheDirectory), must(filepath.Glob(filepath.Join(dir, "*"+journalSuffix)))
+	original := must(os.ReadFile(journals[0]))
+	o.wantOlderCost(olderCost{parsed: 3}, "new")
+	files := must(filepath.Glob(filepath.Join(cache, "*")))
+	data := must(os.ReadFile(files[0]))
+	for i, damaged := range [][]byte{data[fingerprintSize:], data, nil} {
+		must(0, os.WriteFile(files[i], damaged, 0o600))
+	}
+	o.wantOlderCost(olderCost{parsed: 3, found: 1}, "INV-1")
+	if !slices.Equal(original, must(os.ReadFile(journals[0]))) {
+		t.Error("the search has changed a journal")
+	}
+
+	must(0, os.Remove(journals[0]))
+	o.wantOlderCost(olderCost{}, "new")
+	if left := must(os.ReadDir(cache)); len(left) != 2 {
+		t.Errorf("the cache of two journals has %d files", len(left))
+	}
+
+	must(0, os.RemoveAll(cache))
+	must(0, os.WriteFile(cache, nil, 0o600)) // the cache cannot be created
+	o.wantOlderCost(olderCost{parsed: 2, found: 1}, "rent")
+}
+
+// This test is not parallel, because it changes the limit.
+func TestJournalsBeyondTheLimitAreReportedUntilTheyAreCached(t *testing.T) {
+	o := &office{Client: devnetNode, t: t, signer: client.NewLocalSigner(must(crypto.GenerateKey())), dir: t.TempDir(), validFor: time.Hour}
+	o.fund(openingBalance)
+	o.payThreeMonths()
+	defer func(limit int64) { maxOlderBytes = limit }(maxOlderBytes)
+	maxOlderBytes = 1
+	for left := 2; left >= 0; left-- {
+		o.wantOlderCost(olderCost{parsed: 1, unsearched: left}, "new")
+	}
+	o.wantOlderCost(olderCost{parsed: 1, unsearched: 1, found: 1}, "INV-1", "INV-2")
+}
+
+func TestFingerprintsDoNotChangeWithinACacheVersion(t *testing.T) {
+	leg := ledger.Leg{To: supplier, Asset: crypto.Address{1}, Amount: ledger.NewAmount(5), Reference: "Ré-007/1"}
+	if got := fmt.Sprintf("%x", appendFingerprints(nil, leg)); got != "[8e74a24ee8a60e1a 2e73b82682bc153c]" {
+		t.Errorf("got %s: change cacheVersion, and then this test", got)
+	}
+}
