@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ type Resemblance struct {
 	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
 }
 
-// LimitError means that Compare has read all that the node can offer, which is less than the period's payments.
+// LimitError means that Compare has read all that the nodes can offer, which is less than the period's payments.
 type LimitError string
 
 func (e LimitError) Error() string { return string(e) }
@@ -60,24 +61,30 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	for _, d := range o.Drafts {
 		knownBodies[d.ID] = true
 	}
-	for _, p := range plansOf(body, o.Accounts) {
-		if !o.Checks(p.Payer) {
-			continue
-		}
-		var candidates []*candidate
+	plans := slices.DeleteFunc(plansOf(body, o.Accounts), func(p *payerPlan) bool { return !o.Checks(p.Payer) })
+	searches := make([][]*search, len(plans))
+	for i, p := range plans {
 		for _, payer := range p.payers {
 			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows}, node: node}
 			review := &Review{Since: time.Now().Add(-o.Period)}
 			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
 			s.compared, s.knownBodies = &id, knownBodies
-			if err := s.readRecent(ctx); failure == nil || err != nil && IsLimit(failure) {
-				failure = err
+			failure = cmp.Or(failure, s.readRecent(ctx))
+			searches[i] = append(searches[i], s)
+		}
+	}
+	readOtherNodes(ctx, node, slices.Concat(searches...)) // only now, because a slow node can use all the remaining time
+	for i, p := range plans {
+		var candidates []*candidate
+		for _, s := range searches[i] {
+			if failure == nil {
+				failure = s.limit()
 			}
-			for _, part := range drafted[payer] { // last, because the node has the exact time of a payment
+			for _, part := range drafted[s.Payer] { // last, because the node has the exact time of a payment
 				s.addFromNode(part.origin, part.legs)
 			}
 			for _, c := range s.candidates {
-				c.From, c.payer = p.Payer, payer
+				c.From, c.payer = p.Payer, s.Payer
 			}
 			candidates = append(candidates, s.candidates...)
 		}
@@ -165,7 +172,7 @@ func (p *payerPlan) resemblances(candidates []*candidate, drafts []Draft) (found
 	return found
 }
 
-// readRecent adds the node's payments. It returns an error unless they cover the whole period.
+// readRecent adds the node's payments. It returns an error if the latest ones may be missing.
 func (s *search) readRecent(ctx context.Context) (err error) {
 	if s.status, err = s.node.Status(ctx); err != nil {
 		return err
@@ -174,9 +181,11 @@ func (s *search) readRecent(ctx context.Context) (err error) {
 	if err := s.readNode(ctx); err != nil {
 		return err
 	}
-	if err := checkCurrent(s.status); err != nil {
-		return err
-	}
+	return checkCurrent(s.status)
+}
+
+// limit returns a LimitError unless a successful search has covered the whole period.
+func (s *search) limit() error {
 	switch predecessor := s.status.Predecessor; {
 	case predecessor != nil && s.review.Since.Unix() <= int64(predecessor.BlockTime):
 		return LimitError("the node lacks the payments of the earlier network " + predecessor.NetworkID)

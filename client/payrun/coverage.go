@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -64,6 +65,6 @@ func (s *search) notePruning(ctx context.Context, notKept error) error {
 	} else if known := s.review.RetainedSince; !s.review.Pruned || !known.IsZero() && known.Unix() < earliest {
 		s.review.RetainedSince = time.Unix(earliest, 0)
 	}
-	s.review.Pruned = true
+	s.review.Pruned, s.coveredFrom = true, max(s.coveredFrom, cmp.Or(from, status.Height+1))
 	return nil
 }

@@ -3,6 +3,7 @@ package payrun
 import (
 	"context"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -82,7 +84,7 @@ func TestDebitsMatchTheOutgoingTransfersInTheHistory(t *testing.T) {
 // olderNode is a node whose release cannot list debits.
 type olderNode struct{ *office }
 
-func (olderNode) Debits(context.Context, crypto.Address, crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+func (olderNode) DebitsTo(context.Context, crypto.Address, crypto.Address, []crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
 	return nil, &client.Error{Code: -32601, Name: "methodNotFound"}
 }
 
@@ -101,5 +103,55 @@ func TestDuplicatesAreFoundWithAndWithoutTheDebitsRPC(t *testing.T) {
 			t.Errorf("%T: %d rows are skipped, want 2", node, skipped)
 		}
 		run.Close()
+	}
+}
+
+func TestFilteringByPayeeDoesNotChangeTheDuplicates(t *testing.T) {
+	o, random := newOffice(t), rand.New(rand.NewPCG(1, 0))
+	randomPlan := func(rows int) Plan {
+		p := o.plan(numbered(rows)...)
+		for i := range p.Rows {
+			row := &p.Rows[i]
+			row.To[1], row.Amount = byte(random.IntN(8)), ledger.NewAmount(1+random.Uint64N(2))
+			row.Reference = []string{"", "INV-1", "inv 01", "INV-2"}[random.IntN(4)]
+		}
+		return p
+	}
+	for range 8 {
+		p := randomPlan(1 + random.IntN(3))
+		must(o.Pay(t.Context(), p.Payer, p.Transfer(p.AllRows()), client.PayOptions{}, o.signer))
+	}
+	older, kinds := dialPartial(t, partialNode{noPayees: true}), map[bool]bool{}
+	for range 30 {
+		p := randomPlan(3)
+		got, want := must(compareAll(t, o, p)), must(compareAll(t, older, p))
+		if !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %+v, but an older node gives %+v", got, want)
+		}
+		for _, r := range got {
+			kinds[r.Duplicate] = true
+		}
+	}
+	if len(kinds) != 2 {
+		t.Error("the plans must have both duplicates and suspects")
+	}
+}
+
+func TestDuplicateCheckDoesNotDownloadPaymentsToOtherPayees(t *testing.T) {
+	busy, meter := newOffice(t), devnettest.NewMeter(t, devnetNode.URLs()[0])
+	node := must(client.Dial(t.Context(), meter.URL))
+	defer node.Close()
+	draft := busy.plan("INV-1")
+	draft.Payer, draft.Rows[0].To = crypto.Address{7}, crypto.Address{8}
+	cost := func() devnettest.Traffic {
+		meter.Take()
+		must(compareAll(t, node, draft, draft.Payer, busy.signer.Address()))
+		return meter.Take()
+	}
+	before := cost()
+	busy.pay(busy.plan(numbered(30)...), Stop, map[Status]int{Paid: 30})
+	transfer(treasury, supplier, 1, "") // by the next block, the payouts have left the mempool
+	if after := cost(); after.Calls > before.Calls || after.Bytes > 2*before.Bytes {
+		t.Errorf("the traffic grew from %+v to %+v", before, after)
 	}
 }

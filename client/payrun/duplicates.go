@@ -49,6 +49,8 @@ type search struct {
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
 	candidates []*candidate
+	// coveredFrom is the height from which the history has been read without a gap, if review.Pruned is set.
+	coveredFrom uint64
 
 	// Only Compare sets these fields.
 	compared    *crypto.Hash         // the body hash of the rows, which may be paid during the search
@@ -90,7 +92,11 @@ func (s *search) run(ctx context.Context) error {
 	if err := s.readEarlierJournals(ctx); err != nil || s.rows == 0 {
 		return err
 	}
-	return s.readNode(ctx)
+	if err := s.readNode(ctx); err != nil {
+		return err
+	}
+	readOtherNodes(ctx, s.node, []*search{s})
+	return nil
 }
 
 // readNode adds the pending transactions and then the history. The payer's history includes the payments of all its
@@ -101,11 +107,17 @@ func (s *search) readNode(ctx context.Context) error {
 	}
 	if !s.Spender.IsZero() {
 		err := s.readPending(ctx, s.Payer)
-		if s.review.SpenderOnly = client.IsNotPermitted(err); s.review.SpenderOnly {
-			return s.readHistory(ctx, s.Spender)
-		} else if err != nil {
+		if s.review.SpenderOnly = client.IsNotPermitted(err); err != nil && !s.review.SpenderOnly {
 			return err
 		}
+	}
+	return s.readCommitted(ctx)
+}
+
+// readCommitted adds the payments in the node's blocks.
+func (s *search) readCommitted(ctx context.Context) error {
+	if s.review.SpenderOnly {
+		return s.readHistory(ctx, s.Spender)
 	}
 	if err := s.readDebits(ctx); !client.IsMethodNotFound(err) {
 		return err
@@ -282,8 +294,8 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 	}
 }
 
-// readDebits adds the payer's transfers of the rows' assets. Unlike the history, they exclude what others have sent to
-// the payer.
+// readDebits adds the payer's transfers of the rows' assets to their payees. The node must not filter by amount or
+// reference too, because a payment resembles a row even if one of those differs.
 func (s *search) readDebits(ctx context.Context) error {
 	since, searched := ledger.UnixTime(max(s.review.Since.Unix(), 0)), map[crypto.Address]bool{}
 	for i := range s.Rows {
@@ -292,14 +304,26 @@ func (s *search) readDebits(ctx context.Context) error {
 			continue
 		}
 		searched[asset] = true
+		payees := s.payeesOf(asset)
 		read := func(page wire.Page) (*wire.HistoryPage, error) {
-			return s.node.Debits(ctx, s.Payer, asset, since, page)
+			return s.node.DebitsTo(ctx, s.Payer, asset, payees, since, page)
 		}
 		if err := s.readPages(ctx, read, func(leg ledger.Leg) bool { return leg.Asset != asset }); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// payeesOf returns the distinct payees of the rows with an asset.
+func (p Plan) payeesOf(asset crypto.Address) (payees []crypto.Address) {
+	for i := range p.Rows {
+		if row := &p.Rows[i]; row.Asset.Address == asset {
+			payees = append(payees, row.To)
+		}
+	}
+	slices.SortFunc(payees, crypto.Address.Compare)
+	return slices.Compact(payees)
 }
 
 // readHistory adds the payer's transfers in an account's history.
@@ -332,6 +356,8 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 		}
 		if page.Cursor = *history.Next; len(history.Items) > 0 {
 			s.options.Progress("Checking for duplicates; reached " + describe.UTC(history.Items[len(history.Items)-1].BlockTime) + ".")
+		} else {
+			s.options.Progress("Checking for duplicates.")
 		}
 	}
 }

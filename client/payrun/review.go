@@ -76,7 +76,7 @@ type Review struct {
 	Earlier *EarlierRun
 	// Since is the start of the period that the duplicate check had to cover.
 	Since time.Time
-	// Pruned reports that the node lacks part of that period. The check then covered only this machine's
+	// Pruned reports that the nodes that answered lack part of that period. The check then covered only this machine's
 	// journals and the history from RetainedSince, which is zero if the node does not report it.
 	Pruned        bool
 	RetainedSince time.Time
