@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -18,6 +19,8 @@ const (
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
 	cacheVersion    = "1 " + unicode.Version
 	fingerprintSize = 8
+	// maxCacheFileBytes holds four million payments, far more than one run signs.
+	maxCacheFileBytes = 64 << 20
 )
 
 // fingerprint is a digest of a payment's payee, asset and amount, and of one form of its reference. Payments that can
@@ -70,7 +73,7 @@ func cacheChecksum(key string, data []byte) []byte {
 }
 
 func (c *journalCache) load(key string) (list []fingerprint, cached bool) {
-	data, err := os.ReadFile(filepath.Join(c.dir, key))
+	data, _, err := textfile.ReadRegular(filepath.Join(c.dir, key), maxCacheFileBytes)
 	end := len(data) - sha256.Size
 	if err != nil || end < 0 || !slices.Equal(data[end:], cacheChecksum(key, data[:end])) {
 		return nil, false
