@@ -23,6 +23,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"chaindb.StateDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(chaindb.StateDB)},
 	{"chaindb.EvidenceDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(chaindb.EvidenceDB)},
 	{"chaindb.headerKey", "store/store.go", `"H:%v"`},
+	{"chaindb.txReader", "proto/tendermint/types/block.proto", `Header header = 1 … Data data = 2`},
+	{"chaindb.txReader", "proto/tendermint/types/types.proto", `repeated bytes txs = 1;`},
 	{"chaindb.commitKey", "store/store.go", `"C:%v"`},
 	{"chaindb.seenCommitKey", "store/store.go", `"SC:%v"`},
 	{"chaindb.validatorsKey", "state/store.go", `"validatorsKey:%v"`},

@@ -75,12 +75,18 @@ func LoadValidatorsFast(s sm.Store, height int64) (*types.ValidatorSet, error) {
 
 // LoadBlock reads a committed block from CometBFT's block store, and converts that store's panics to errors.
 func LoadBlock(s sm.BlockStore, height ledger.Height) (meta *types.BlockMeta, block *types.Block, err error) {
-	defer pebbledb.Recover(&err, "read block %d from the block store", height)
+	defer pebbledb.Recover(&err, readingBlock, height)
 	meta, block = s.LoadBlockMeta(int64(height)), s.LoadBlock(int64(height))
 	if meta == nil || block == nil {
-		return nil, nil, fmt.Errorf("block %d is committed but %w, which has blocks %d to %d", height, ErrMissing, s.Base(), s.Height())
+		return nil, nil, missingBlock(s, height)
 	}
 	return meta, block, nil
+}
+
+const readingBlock = "read block %d from the block store"
+
+func missingBlock(s sm.BlockStore, height ledger.Height) error {
+	return fmt.Errorf("block %d is committed but %w, which has blocks %d to %d", height, ErrMissing, s.Base(), s.Height())
 }
 
 // LoadCommit returns a block's commit, or nil. For the latest block, it returns the commit that this node

@@ -156,15 +156,6 @@ func (x *Index) Receipts(height ledger.Height) (out []*Receipt, err error) {
 	return out, err
 }
 
-// decodeReceipt decodes the stored receipt at a chain position.
-func decodeReceipt(raw []byte, at ledger.Place, block *BlockInfo) (*Receipt, error) {
-	var r receiptRecord
-	if err := rlp.DecodeBytes(raw, &r); err != nil {
-		return nil, fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
-	}
-	return newReceipt(&r, at, block.Hash, block.Time)
-}
-
 // watch reports a failed read to Options.Failed.
 func (x *Index) watch(err *error) {
 	if *err != nil && x.failed != nil {
