@@ -209,3 +209,7 @@ func (l *long) Places(q native.PlaceQuery) (out []ledger.Place, err error) {
 	}
 	return out, nil
 }
+
+func (l *long) ScanReceipts(height ledger.Height, from, to int, visit func(*wire.Receipt) bool) error {
+	return scanResults(l, height, from, to, visit)
+}

@@ -283,17 +283,6 @@ func (m *memory) Block(height ledger.Height) (*wire.Block, error) {
 	return m.blocks[height-1], m.fail
 }
 
-func (m *memory) BlockByHash(hash crypto.Hash) (*wire.Block, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, b := range m.blocks {
-		if b.Hash == hash {
-			return b, m.fail
-		}
-	}
-	return nil, m.fail
-}
-
 func (m *memory) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
 	for {
 		m.mu.Lock()
@@ -356,7 +345,7 @@ func (m *memory) BlockResults(height ledger.Height) (*feed.BlockResults, error) 
 	return m.done[height], nil
 }
 
-func (m *memory) Raw(height ledger.Height) ([][]byte, error) {
+func (m *memory) Raw(height ledger.Height, n int) ([][]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fail != nil || height == 0 || int(height) > len(m.blocks) {
@@ -365,6 +354,9 @@ func (m *memory) Raw(height ledger.Height) ([][]byte, error) {
 	var raw [][]byte
 	for _, hash := range m.blocks[height-1].Transactions {
 		raw = append(raw, m.raws[hash].Raw)
+	}
+	if n != native.WholeBlock {
+		raw = raw[:n]
 	}
 	return raw, nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/common/lru"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -36,6 +37,8 @@ type API struct {
 	node        Backend
 	native      *native.API
 	blocks      *blockCache
+	outlines    *blockCache
+	summaries   *lru.Cache[ledger.Height, *native.BlockSummary]
 	filters     *filterStore
 	waiters     jsonrpc.Semaphore // calls that wait briefly for a pending transaction's receipt
 	startHeight ledger.Height     // the height when the node started serving
@@ -52,9 +55,10 @@ type API struct {
 // New returns the Ethereum API, built on the native one. At most maxWaiters calls
 // wait for the receipts of pending transactions at a time. now is the clock for
 // filter expiry.
-func New(node Backend, native *native.API, version string, maxWaiters int, now func() time.Time) *API {
+func New(node Backend, base *native.API, version string, maxWaiters int, now func() time.Time) *API {
 	return &API{
-		node: node, native: native, blocks: newBlockCache(), filters: newFilterStore(now),
+		node: node, native: base, blocks: newBlockCache(), filters: newFilterStore(now),
+		outlines: newBlockCache(), summaries: lru.NewCache[ledger.Height, *native.BlockSummary](maxCachedBlocks),
 		boundBlocks: newBlockCache(), boundFilters: newFilterStore(now),
 		waiters: jsonrpc.NewSemaphore(maxWaiters), startHeight: node.Height(), program: version,
 	}

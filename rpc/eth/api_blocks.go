@@ -11,45 +11,46 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// findBlock returns the block that id identifies, or nil if it does not exist.
-func (a *API) findBlock(id BlockID) (*Block, ledger.Height, error) {
+func (a *API) getBlock(id BlockID, full bool) (any, error) {
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok {
-		return nil, 0, err
+		return nil, err
 	}
 	b, err := a.block(height)
-	return b, height, err
-}
-
-func (a *API) getBlock(id BlockID, full bool) (any, error) {
-	b, height, err := a.findBlock(id)
-	if err != nil || b == nil {
+	switch {
+	case err != nil || b == nil:
 		return nil, err
+	case !full:
+		return b.encodeWithHashes()
+	case height == 0:
+		txs, err := a.genesisTransactions()
+		return b.WithTransactions(txs), err
 	}
-	if !full {
-		return b.WithHashes(), nil
-	}
-	c, err := a.transactions(height)
-	if err != nil || c == nil {
-		return nil, err
-	}
-	txs, err := Transactions(a.node.Network(), c)
-	if err != nil {
-		return nil, err
-	}
-	return b.WithTransactions(txs), nil
+	return b.encode(transactionJSONBytes, func(out []byte) ([]byte, error) {
+		_, err := a.eachTransaction(height, func(raw []byte, r *wire.Receipt) {
+			out = append(committedTransaction(a.node.Network(), raw, r).appendJSON(out), ',')
+		})
+		return out, err
+	})
 }
 
 func (a *API) countTransactions(id BlockID) (any, error) {
-	b, _, err := a.findBlock(id)
-	if err != nil || b == nil {
+	height, ok, err := a.heightOf(id)
+	if err != nil || !ok {
 		return nil, err
 	}
-	return hexutil.Uint64(len(b.Hashes)), nil
+	if height == 0 {
+		return hexutil.Uint64(1), nil
+	}
+	s, err := a.summary(height)
+	if err != nil || s == nil {
+		return nil, err
+	}
+	return hexutil.Uint64(s.Count), nil
 }
 
 func (a *API) countUncles(id BlockID) (any, error) {
-	if b, _, err := a.findBlock(id); err != nil || b == nil {
+	if count, err := a.countTransactions(id); count == nil {
 		return nil, err
 	}
 	return hexutil.Uint64(0), nil
@@ -73,16 +74,29 @@ func (a *API) getTransactionByHash(ctx context.Context, _ *jsonrpc.Request, hash
 	if err != nil || receipt == nil {
 		return nil, err
 	}
-	return NewTransaction(net, found.Raw, hash, PlaceOf(receipt)), nil
+	return committedTransaction(net, found.Raw, receipt), nil
 }
 
 // genesisTransaction returns the synthetic transaction of block 0, or nil for any other hash.
 func (a *API) genesisTransaction(hash crypto.Hash) (*Transaction, error) {
-	genesis, err := a.transactions(0)
+	genesis, err := a.node.BlockResults(0)
 	if err != nil || genesis.Hash != hash {
 		return nil, err
 	}
-	return NewTransaction(a.node.Network(), genesis.Raw[0], hash, PlaceOf(genesis.Receipts[0])), nil
+	txs, err := a.genesisTransactions()
+	if err != nil {
+		return nil, err
+	}
+	return txs[0], nil
+}
+
+// genesisTransactions lists the one transaction of block 0, without reading the block's events.
+func (a *API) genesisTransactions() ([]*Transaction, error) {
+	genesis, err := a.node.BlockResults(0)
+	if err != nil {
+		return nil, err
+	}
+	return Transactions(a.node.Network(), Genesis(genesis.Hash, genesis.Time, nil))
 }
 
 func (a *API) transactionAt(id BlockID, index uint64) (any, error) {
@@ -91,55 +105,46 @@ func (a *API) transactionAt(id BlockID, index uint64) (any, error) {
 		return nil, err
 	}
 	if height == 0 {
-		c, err := a.transactions(0)
-		if err != nil || index >= uint64(len(c.Raw)) {
+		txs, err := a.genesisTransactions()
+		if err != nil || index > 0 {
 			return nil, err
 		}
-		return NewTransaction(a.node.Network(), c.Raw[index], c.Receipts[index].Hash, PlaceOf(c.Receipts[index])), nil
+		return txs[0], nil
 	}
-	at, err := a.node.ResultsAt(ledger.Place{Height: height, Index: uint32(index)})
+	place := ledger.Place{Height: height, Index: uint32(index)}
+	at, err := a.node.ResultsAt(place)
 	if err != nil || at == nil || len(at.Receipts) == 0 {
 		return nil, err
 	}
-	raw, err := a.node.Raw(height)
-	if err != nil || index >= uint64(len(raw)) {
-		return nil, err
-	}
-	receipt := at.Receipts[0]
-	return NewTransaction(a.node.Network(), raw[index], receipt.Hash, PlaceOf(receipt)), nil
-}
-
-func (a *API) getBlockReceipts(id BlockID) (any, error) {
-	b, height, err := a.findBlock(id)
-	if err != nil || b == nil {
-		return nil, err
-	}
-	receipts, err := a.receiptsOf(height)
+	raw, err := a.node.RawAt(place, at.Receipts[0].Hash)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]*Receipt, 0, len(receipts))
-	for _, r := range receipts {
-		if shown, ok := b.Receipt(r); ok {
-			out = append(out, shown)
-		}
-	}
-	return out, nil
+	return committedTransaction(a.node.Network(), raw, at.Receipts[0]), nil
 }
 
-// receiptsOf returns the receipts of an existing block, including the synthetic
-// receipt of block 0.
-func (a *API) receiptsOf(height ledger.Height) ([]*wire.Receipt, error) {
-	if height == 0 {
-		c, err := a.completeGenesis(nil)
-		if err != nil {
-			return nil, err
-		}
-		return c.Receipts, nil
-	}
-	done, err := a.node.BlockResults(height)
-	if err != nil || done == nil {
+func (a *API) getBlockReceipts(id BlockID) (any, error) {
+	height, ok, err := a.heightOf(id)
+	if err != nil || !ok {
 		return nil, err
 	}
-	return done.Receipts, nil
+	if height == 0 {
+		receipt, err := a.genesisReceiptFor(nil)
+		return []*Receipt{receipt}, err
+	}
+	s, err := a.summary(height)
+	if err != nil || s == nil {
+		return nil, err
+	}
+	var b *Block
+	if s.Count > 0 {
+		if b, err = a.outline(ledger.Place{Height: height, Index: uint32(s.Count - 1)}); err != nil {
+			return nil, err
+		}
+	}
+	out := make([]*Receipt, s.Count)
+	return out, a.node.ScanReceipts(height, 0, s.Count, func(r *wire.Receipt) bool {
+		out[r.Index], _ = b.Receipt(r)
+		return true
+	})
 }

@@ -80,13 +80,17 @@ func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *pol
 			height = top + 1
 			break
 		}
+		if f.logs == nil {
+			s, err := a.summary(height)
+			if err != nil || s == nil {
+				return nil, err
+			}
+			hashes = append(hashes, s.Hash)
+			continue
+		}
 		block, err := a.native.Feed.Block(ctx, height)
 		if err != nil {
 			return nil, native.PrunedError(err)
-		}
-		if f.logs == nil {
-			hashes = append(hashes, block.Hash)
-			continue
 		}
 		all, err := logsOfBlock(block)
 		if err != nil {

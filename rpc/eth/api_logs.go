@@ -3,23 +3,40 @@ package eth
 import (
 	"context"
 	"fmt"
-	"iter"
-	"slices"
+	"math"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Limits of one eth_getLogs call.
+// Limits of one eth_getLogs call, which docs/ETHEREUM.md lists. They do not apply if the range is a single block,
+// because no smaller range can be requested.
 const (
-	maxLogs        = 10_000  // logs returned
-	maxLogReceipts = 100_000 // receipts scanned
-	maxLogBlocks   = 10_000  // blocks scanned
-	maxLogSubjects = 16      // assets or holders looked up in the history index
-	maxLogPlaces   = 10_000  // index entries per subject
-	placesAtOnce   = 1_000   // index entries per query
+	maxLogs        = 10_000    // logs returned
+	maxLogReceipts = 100_000   // receipts tested against the filter
+	maxLogSkimmed  = 5_000_000 // receipts whose logs are only counted, for logIndex
+	maxLogBlocks   = 10_000    // blocks read
+	maxLogPlaces   = 10_000    // index entries per subject
+)
+
+const (
+	maxLogSubjects    = 16 // assets or holders looked up in the history index
+	receiptsPerLookup = 32 // receipts that can be scanned in the time of one such lookup
+)
+
+// The limits, as an error's hint names them.
+var (
+	limitLogs     = fmt.Sprintf("%d logs", maxLogs)
+	limitReceipts = fmt.Sprintf("%d searched transactions", maxLogReceipts)
+	limitSkimmed  = fmt.Sprintf("%d transactions that precede the logs in their blocks", maxLogSkimmed)
+	limitBlocks   = fmt.Sprintf("%d searched blocks", maxLogBlocks)
+	limitPlaces   = fmt.Sprintf("%d transactions of one holder or asset", maxLogPlaces)
+	limitOwn      = fmt.Sprintf("%d logs or %d transactions of the API key's accounts", maxLogs, maxLogPlaces)
 )
 
 // getLogs returns the logs that match a filter, in chain order.
@@ -29,13 +46,13 @@ func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) ([]*Lo
 		return []*Log{}, err
 	}
 	search := &logSearch{a: a, f: f, from: from, to: to, found: []*Log{}}
-	heights, indexed, err := search.candidates()
+	queries, indexed, err := search.queries()
 	switch {
 	case err != nil:
 	case indexed:
-		err = search.collect(ctx, slices.Values(heights))
+		err = search.lookUp(ctx, queries)
 	default:
-		err = search.collect(ctx, search.every)
+		err = search.scan(ctx)
 	}
 	return search.found, err
 }
@@ -73,26 +90,13 @@ type logSearch struct {
 	f        *Filter
 	from, to ledger.Height
 	found    []*Log
-	receipts int // receipts scanned so far
+
+	blocks, receipts, skimmed int // the work so far
 }
 
-// logSearch.every calls yield with each height in the search range, in order.
-func (l *logSearch) every(yield func(ledger.Height) bool) {
-	for h := l.from; h <= l.to; h++ {
-		if !yield(h) {
-			return
-		}
-	}
-}
-
-// candidates returns, in ascending order, the heights with activity for the assets or holders that the filter
-// names. ok is false if the filter names no assets or holders, names too many, or covers a single block. The
-// caller must then scan every block in the range.
-func (l *logSearch) candidates() (heights []ledger.Height, ok bool, err error) {
-	if l.from == l.to {
-		return nil, false, nil
-	}
-	var queries []native.PlaceQuery
+// queries returns a query of the history index for each holder, or else each asset, that the filter names. ok is false
+// if the filter names none or too many, or covers a single small block. The caller must then scan the range.
+func (l *logSearch) queries() (queries []native.PlaceQuery, ok bool, err error) {
 	if parties, named := l.f.Parties(); named && len(parties) <= maxLogSubjects {
 		for i := range parties {
 			queries = append(queries, native.PlaceQuery{Account: &parties[i]})
@@ -104,74 +108,135 @@ func (l *logSearch) candidates() (heights []ledger.Height, ok bool, err error) {
 	} else {
 		return nil, false, nil
 	}
-	for _, q := range queries {
-		q.From = ledger.FirstPlace(l.from)
-		q.To = ledger.LastPlace(l.to)
-		q.Limit = placesAtOnce
-		found, err := l.heightsOf(q)
-		if err != nil {
-			return nil, false, err
-		}
-		heights = append(heights, found...)
+	if l.from < l.to {
+		return queries, true, nil
 	}
-	slices.Sort(heights)
-	return slices.Compact(heights), true, nil
+	s, err := l.a.summary(l.from)
+	return queries, s != nil && s.Count > receiptsPerLookup*len(queries), err
 }
 
-// heightsOf returns the heights that match a query, in order. It returns an
-// error if the query reaches maxLogPlaces entries.
-func (l *logSearch) heightsOf(q native.PlaceQuery) (heights []ledger.Height, err error) {
-	for range maxLogPlaces / placesAtOnce {
-		places, err := l.a.node.Places(q)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range places {
-			if n := len(heights); n == 0 || heights[n-1] != p.Height {
-				heights = append(heights, p.Height)
-			}
-		}
-		if len(places) < q.Limit {
-			return heights, nil
-		}
-		q.From = places[len(places)-1].Next()
-	}
-	return nil, tooManyLogs(l.from, heights[len(heights)-1])
-}
-
-// collect collects the matching logs from blocks at ascending heights.
-func (l *logSearch) collect(ctx context.Context, heights iter.Seq[ledger.Height]) error {
-	blocks := 0
-	for height := range heights {
-		if err := ctx.Err(); err != nil {
+// scan searches every transaction in the range.
+func (l *logSearch) scan(ctx context.Context) error {
+	for height := l.from; height <= l.to; height++ {
+		if err := l.addBlock(ctx, height, func() ([]*Log, error) { return l.logsIn(height) }); err != nil {
 			return err
-		}
-		done, err := l.a.node.BlockResults(height)
-		if err != nil || done == nil {
-			return err
-		}
-		blocks, l.receipts = blocks+1, l.receipts+len(done.Receipts)
-		logs, err := l.a.matchingLogs(done, nil, l.f)
-		if err != nil {
-			return err
-		}
-		l.found = append(l.found, logs...)
-		// The limits do not apply if the range is a single block, because no smaller range can be requested.
-		if l.from < l.to && (len(l.found) > maxLogs || height < l.to && (blocks >= maxLogBlocks || l.receipts >= maxLogReceipts)) {
-			if len(l.found) <= maxLogs {
-				height++ // this block was still within the limits
-			}
-			return tooManyLogs(l.from, height)
 		}
 	}
 	return nil
 }
 
+// lookUp searches the transactions that the queries find. If there are too many, it still searches the blocks before
+// the excess, because the range that it suggests must be within the other limits too.
+func (l *logSearch) lookUp(ctx context.Context, queries []native.PlaceQuery) error {
+	var places []ledger.Place
+	end, limit := l.to+1, maxLogPlaces+1 // places is complete below the height `end`
+	if l.from == l.to {
+		limit = math.MaxInt
+	}
+	for _, q := range queries {
+		q.From, q.To = ledger.FirstPlace(l.from), ledger.LastPlace(min(l.to, end))
+		q.Limit = limit
+		found, err := l.a.node.Places(q)
+		if err != nil {
+			return err
+		}
+		if len(found) == limit {
+			end = found[limit-1].Height
+		}
+		places = append(places, found...)
+	}
+	for places = inChainOrder(places); len(places) > 0 && places[0].Height < end; {
+		transactions, later := firstBlock(places)
+		if err := l.addBlock(ctx, places[0].Height, func() ([]*Log, error) { return l.logsAt(transactions) }); err != nil {
+			return err
+		}
+		places = later
+	}
+	if end <= l.to {
+		return tooManyLogs(l.from, end, limitPlaces)
+	}
+	return nil
+}
+
+// addBlock adds a block's logs, unless that exceeds a limit. read returns the logs of any block except block 0.
+func (l *logSearch) addBlock(ctx context.Context, height ledger.Height, read func() ([]*Log, error)) (err error) {
+	var logs []*Log
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case l.blocks >= maxLogBlocks:
+		return tooManyLogs(l.from, height, limitBlocks)
+	case l.receipts >= maxLogReceipts:
+		return tooManyLogs(l.from, height, limitReceipts)
+	case l.skimmed >= maxLogSkimmed:
+		return tooManyLogs(l.from, height, limitSkimmed)
+	case height == 0:
+		logs, err = l.a.genesisLogs(nil, l.f)
+	default:
+		logs, err = read()
+	}
+	l.blocks, l.found = l.blocks+1, append(l.found, logs...)
+	if err == nil && l.from < l.to && len(l.found) > maxLogs {
+		return tooManyLogs(l.from, height, limitLogs)
+	}
+	return err
+}
+
+// logsIn returns the matching logs of a whole block.
+func (l *logSearch) logsIn(height ledger.Height) ([]*Log, error) {
+	c := logCollector{filter: l.f}
+	err := l.a.node.ScanReceipts(height, 0, native.WholeBlock, func(r *wire.Receipt) bool {
+		l.receipts++
+		c.addReceipt(r)
+		return true
+	})
+	return c.logs, err
+}
+
+// logsAt returns the matching logs of some transactions of one block.
+func (l *logSearch) logsAt(places []ledger.Place) ([]*Log, error) {
+	if len(places) == 0 {
+		return nil, nil
+	}
+	l.receipts += len(places)
+	height, c := places[0].Height, logCollector{filter: l.f}
+	if n := int(places[len(places)-1].Index) + 1; n <= maxScanGap*len(places) { // one pass is cheaper than two
+		l.skimmed += n - len(places)
+		err := l.a.node.ScanReceipts(height, 0, n, func(r *wire.Receipt) bool {
+			c.addReceipt(r)
+			return true
+		})
+		return c.logs, err
+	}
+	err := l.a.eachReceipt(places, func(r *wire.Receipt) {
+		c.next = 0
+		c.addReceipt(r)
+	})
+	if err != nil || len(c.logs) == 0 {
+		return nil, err
+	}
+	return c.logs, l.renumber(height, c.logs)
+}
+
+// renumber changes the indexes of ordered logs from positions in their transactions to positions in the block.
+func (l *logSearch) renumber(height ledger.Height, logs []*Log) error {
+	n := int(logs[len(logs)-1].TransactionIndex) + 1
+	l.skimmed += n
+	var index, earlier hexutil.Uint64
+	return l.a.node.SkimReceipts(height, n, isApproval, func(_ ledger.Code, count uint32) {
+		for ; len(logs) > 0 && logs[0].TransactionIndex == index; logs = logs[1:] {
+			logs[0].LogIndex += earlier
+		}
+		index, earlier = index+1, earlier+hexutil.Uint64(count)
+	})
+}
+
 // tooManyLogs returns an error that suggests a smaller range for a search that starts at `from`. first is the
-// first height that exceeded the limits.
-func tooManyLogs(from, first ledger.Height) *jsonrpc.Error {
-	last := max(first-1, from)
-	return jsonrpc.KindManyLogs.With(
+// first height that exceeded the limit. Programs match the message, so only the hint names the limit.
+func tooManyLogs(from, first ledger.Height, limit string) *jsonrpc.Error {
+	e := jsonrpc.KindManyLogs.With(
 		"query returned more than %d results, or spans too many blocks. Try with this block range [%#x, %#x].",
-		maxLogs, uint64(from), uint64(last))
+		maxLogs, uint64(from), uint64(max(first, from+1)-1))
+	e.Data.Hint = "the limit is " + limit + ": " + e.Data.Hint
+	return e
 }

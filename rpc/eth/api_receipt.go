@@ -7,6 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
@@ -63,8 +64,8 @@ func (a *API) receipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Has
 	if receipt == nil {
 		return a.genesisReceipt(ctx, req, hash)
 	}
-	b, err := a.block(ledger.Height(receipt.Height))
-	if err != nil || b == nil {
+	b, err := a.outline(ledger.Place{Height: ledger.Height(receipt.Height), Index: receipt.Index})
+	if err != nil {
 		return nil, err
 	}
 	shown, ok := b.Receipt(receipt)
@@ -86,15 +87,22 @@ func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash cry
 		return nil, err
 	}
 	defer leave()
-	b, err := a.block(0)
+	shown, err := a.genesisReceiptFor(nil)
 	if err != nil {
 		return nil, err
 	}
-	receipts, err := a.receiptsOf(0)
-	if err != nil {
-		return nil, err
-	}
-	shown, _ := b.Receipt(receipts[0])
 	text, err := json.Marshal(shown)
 	return jsonrpc.RawResult(text), err
+}
+
+// genesisReceiptFor returns the receipt of block 0's transaction, with the logs that a key sees.
+func (a *API) genesisReceiptFor(b *apikey.Binding) (*Receipt, error) {
+	c, err := a.completeGenesis(b)
+	if err != nil {
+		return nil, err
+	}
+	var outline Block
+	outline.addReceipt(c.Receipts[0], envelope{gasUsed: genesisTx.Gas(), partial: b != nil})
+	shown, _ := outline.Receipt(c.Receipts[0])
+	return shown, nil
 }

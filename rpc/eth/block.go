@@ -2,10 +2,8 @@ package eth
 
 import (
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/bitutil"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/trie"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/feed"
@@ -36,21 +34,21 @@ type Header struct {
 
 // Block is the cacheable part of a block: its header, its transaction hashes,
 // and the data that each receipt needs from the rest of the block. It is
-// immutable and uses about 100 bytes per transaction.
+// immutable and uses about 80 bytes per transaction. An outline is a Block without a header; see API.outline.
 type Block struct {
 	Header Header
 	Size   uint64
 	Hashes []common.Hash
 	places []place
+	gas    uint64 // used by all places
+	logs   uint32 // of all places
 }
 
 // A place holds the data that a receipt needs from its block and transaction.
 type place struct {
 	cumulative uint64 // gas used up to and including this transaction
 	firstLog   uint32
-	kind       byte
-	partial    bool
-	to         *common.Address
+	envelope
 }
 
 // RPCBlock is a block as eth_getBlockByNumber returns it.
@@ -63,48 +61,35 @@ type RPCBlock struct {
 }
 
 // NewBlock converts a block to Ethereum's form. It returns an error if the
-// parts of c do not belong to one block. It takes about 10 µs per transaction.
+// parts of c do not belong to one block.
 func NewBlock(net *ledger.Network, c *Content) (*Block, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	return assembleBlock(c, func(i int) *fields { return fieldsOf(net, c.Raw[i], c.Receipts[i].Hash) }), nil
-}
-
-// assembleBlock implements NewBlock. fieldsAt returns what is shown of the transaction at an index.
-func assembleBlock(c *Content, fieldsAt func(i int) *fields) *Block {
-	b := &Block{Size: c.SizeBytes, Hashes: make([]common.Hash, len(c.Raw)), places: make([]place, len(c.Raw))}
-	own := NewLogs(&feed.BlockResults{Height: c.Height, Hash: c.Hash, Events: c.Events})
-	bloom := bloomOf(own)
-	logs := uint32(len(own))
-	gas := uint64(0)
-	receipts := make(types.Receipts, len(c.Raw))
+	a := newAssembler(len(c.Raw))
+	own := feed.WireEvents(c.Events)
+	a.addBloom(own)
+	a.block.logs = countLogs(own)
 	for i, r := range c.Receipts {
-		f := fieldsAt(i)
-		gas += f.used
-		b.Hashes[i] = common.Hash(r.Hash)
-		b.places[i] = place{gas, logs, f.kind, f.partial, f.to}
-		receipts[i] = consensusReceipt(&b.places[i], r)
-		bitutil.ORBytes(bloom[:], bloom[:], receipts[i].Bloom[:])
-		logs += countLogs(r.Events)
+		a.add(r, skimEnvelope(net, c.Raw[i], ledger.Code(r.Code)))
 	}
-	b.Header = Header{
-		Number: hexutil.Uint64(c.Height), Hash: common.Hash(c.Hash), ParentHash: common.Hash(c.Parent),
-		Timestamp: hexutil.Uint64(c.Time), Miner: common.BytesToAddress(c.Proposer), StateRoot: common.Hash(c.AppHash),
-		TransactionsRoot: types.DeriveSha(rawList(c.Raw), trie.NewStackTrie(nil)),
-		ReceiptsRoot:     types.DeriveSha(receipts, trie.NewStackTrie(nil)),
-		LogsBloom:        bloom, GasLimit: hexutil.Uint64(GasLimit), GasUsed: hexutil.Uint64(gas),
-		ExtraData: hexutil.Bytes{}, Sha3Uncles: types.EmptyUncleHash,
-	}
-	return b
+	return a.finish(&wire.Block{
+		Height: uint64(c.Height), Hash: c.Hash, ParentHash: c.Parent, Time: uint64(c.Time),
+		Proposer: c.Proposer, AppHash: c.AppHash, SizeBytes: c.SizeBytes,
+	}, c.Raw), nil
 }
 
-// gasUsed returns the gas of the transaction at an index.
-func (b *Block) gasUsed(index uint32) uint64 {
-	if index == 0 {
-		return b.places[0].cumulative
-	}
-	return b.places[index].cumulative - b.places[index-1].cumulative
+// addPlace adds the next transaction to a block under construction.
+func (b *Block) addPlace(e envelope, logs uint32) {
+	b.gas += e.gasUsed
+	b.places = append(b.places, place{b.gas, b.logs, e})
+	b.logs += logs
+}
+
+// addReceipt is like addPlace, and also records the transaction's hash.
+func (b *Block) addReceipt(r *wire.Receipt, e envelope) {
+	b.Hashes = append(b.Hashes, common.Hash(r.Hash))
+	b.addPlace(e, countLogs(r.Events))
 }
 
 // WithHashes returns the block with its transaction hashes.
@@ -124,7 +109,7 @@ func Transactions(net *ledger.Network, c *Content) ([]*Transaction, error) {
 	}
 	out := make([]*Transaction, len(c.Raw))
 	for i, raw := range c.Raw {
-		out[i] = NewTransaction(net, raw, c.Receipts[i].Hash, PlaceOf(c.Receipts[i]))
+		out[i] = committedTransaction(net, raw, c.Receipts[i])
 	}
 	return out, nil
 }

@@ -13,63 +13,6 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// content returns all data of a block other than block 0, or nil if height is above the latest.
-func (a *API) content(height ledger.Height) (*Content, error) {
-	done, err := a.node.BlockResults(height)
-	if err != nil || done == nil {
-		return nil, err
-	}
-	c := &Content{BlockResults: *done}
-	block, err := a.node.Block(height)
-	if err == nil && block == nil {
-		err = fmt.Errorf("block %d is committed but missing", height)
-	}
-	if err != nil {
-		return nil, err
-	}
-	c.Parent = block.ParentHash
-	c.Proposer = block.Proposer
-	c.AppHash = block.AppHash
-	c.SizeBytes = block.SizeBytes
-	if height == 1 {
-		genesis, err := a.node.BlockResults(0)
-		if err != nil {
-			return nil, err
-		}
-		c.Parent = genesis.Hash
-	}
-	c.Raw, err = a.node.Raw(height)
-	return c, err
-}
-
-// transactions is like the content method, for callers that need only the transactions. It
-// omits the events of block 0, which may cover a million accounts.
-func (a *API) transactions(height ledger.Height) (*Content, error) {
-	if height > 0 {
-		return a.content(height)
-	}
-	done, err := a.node.BlockResults(0)
-	if err != nil {
-		return nil, err
-	}
-	return Genesis(done.Hash, done.Time, nil), nil
-}
-
-// block returns a block in Ethereum's form, or nil if height is above the
-// latest. Recently requested blocks are cached.
-func (a *API) block(height ledger.Height) (*Block, error) {
-	return a.blocks.load(blockKey{height: height}, func() (*Block, error) {
-		if height == 0 {
-			return a.genesisBlock(nil)
-		}
-		c, err := a.content(height)
-		if err != nil || c == nil {
-			return nil, err
-		}
-		return NewBlock(a.node.Network(), c)
-	})
-}
-
 // The cache limits both its number of blocks and their total number of transactions, so it uses about 10 MB at
 // most.
 const (
@@ -90,7 +33,17 @@ type blockCache struct {
 type blockKey struct {
 	binding *apikey.Binding // nil for the whole block
 	height  ledger.Height
+	extent  extent
 }
+
+// extent is how much of a Block is filled in.
+type extent uint8
+
+const (
+	everything  extent = iota
+	firstPlaces        // an outline of some leading transactions
+	allPlaces          // an outline of all transactions
+)
 
 func newBlockCache() *blockCache {
 	return &blockCache{blocks: lru.NewBasicLRU[blockKey, *Block](maxCachedBlocks)}
@@ -101,7 +54,7 @@ func (c *blockCache) load(key blockKey, convert func() (*Block, error)) (*Block,
 	if b := c.get(key); b != nil {
 		return b, nil
 	}
-	result, err, _ := c.converting.Do(fmt.Sprintf("%p %d", key.binding, key.height), func() (any, error) {
+	result, err, _ := c.converting.Do(fmt.Sprintf("%p %d %d", key.binding, key.height, key.extent), func() (any, error) {
 		if b := c.get(key); b != nil {
 			return b, nil // cached since the check above
 		}
@@ -130,12 +83,12 @@ func (c *blockCache) put(key blockKey, b *Block) {
 	if c.blocks.Contains(key) {
 		return
 	}
-	for c.blocks.Len() >= maxCachedBlocks || c.blocks.Len() > 0 && c.transactions+len(b.Hashes) > maxCachedTransactions {
+	for c.blocks.Len() >= maxCachedBlocks || c.blocks.Len() > 0 && c.transactions+len(b.places) > maxCachedTransactions {
 		_, oldest, _ := c.blocks.RemoveOldest()
-		c.transactions -= len(oldest.Hashes)
+		c.transactions -= len(oldest.places)
 	}
 	c.blocks.Add(key, b)
-	c.transactions += len(b.Hashes)
+	c.transactions += len(b.places)
 }
 
 // heightOf resolves a BlockID to a height. ok is false if the block does not
@@ -159,11 +112,7 @@ func (a *API) heightOfHash(hash crypto.Hash) (ledger.Height, bool, error) {
 	if genesis.Hash == hash {
 		return 0, true, nil
 	}
-	block, err := a.node.BlockByHash(hash)
-	if err != nil || block == nil {
-		return 0, false, err
-	}
-	return ledger.Height(block.Height), true, nil
+	return a.node.HeightOf(hash)
 }
 
 // needHeight is like heightOf, but returns an error if the block does not

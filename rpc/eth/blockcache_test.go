@@ -3,8 +3,6 @@ package eth
 import (
 	"testing"
 
-	"github.com/ethereum/go-ethereum/common"
-
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -19,7 +17,7 @@ func TestEthBlockCacheIsBounded(t *testing.T) {
 	if c.blocks.Len() != maxCachedBlocks || c.get(at(0)) == nil || c.get(at(1)) != nil || c.get(at(3*maxCachedBlocks-1)) == nil {
 		t.Errorf("%d blocks are kept", c.blocks.Len())
 	}
-	large := func(n int) *Block { return &Block{Hashes: make([]common.Hash, n)} }
+	large := func(n int) *Block { return &Block{places: make([]place, n)} }
 	for h := range ledger.Height(50) {
 		c.put(at(10_000+h), large(maxCachedTransactions/10))
 		c.put(at(10_000+h), large(maxCachedTransactions/10)) // already cached

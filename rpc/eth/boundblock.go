@@ -4,12 +4,15 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // getOwnBlock is getBlock for a bound key.
@@ -30,66 +33,100 @@ func (a *API) getOwnBlock(_ context.Context, req *jsonrpc.Request, id BlockID, f
 }
 
 // ownBlock returns a block with only the transactions that the history index lists for the key's accounts, or nil
-// if height is above the latest. It is cached, because each receipt needs its block.
+// if height is above the latest. Its proposer, state root and size are zero, and its transaction root is computed
+// from the transactions' hashes.
 func (a *API) ownBlock(b *apikey.Binding, height ledger.Height) (*Block, error) {
-	return a.boundBlocks.load(blockKey{b, height}, func() (*Block, error) {
+	return a.boundBlocks.load(blockKey{b, height, everything}, func() (*Block, error) {
 		if height == 0 {
 			return a.genesisBlock(b)
 		}
-		places, _, err := a.ownPlaces(b, height, height)
+		s, err := a.summary(height)
+		if err != nil || s == nil {
+			return nil, err
+		}
+		places, err := a.ownPlacesIn(b, height)
 		if err != nil {
 			return nil, err
 		}
-		return a.blockOf(b, height, places)
+		own := newAssembler(len(places))
+		if err := a.eachOwnEnvelope(b, places, own.add); err != nil {
+			return nil, err
+		}
+		hashes := make([][]byte, len(places))
+		for i := range hashes {
+			hashes[i] = own.block.Hashes[i][:]
+		}
+		block := own.finish(&wire.Block{Height: s.Height, Hash: s.Hash, ParentHash: s.ParentHash, Time: s.Time}, hashes)
+		block.Header.Partial = true
+		return block, nil
 	})
 }
 
-// blockOf returns a block with only the transactions at the given positions. Its proposer, state root and size are
-// zero, and its transaction root is computed from the transactions' hashes.
-func (a *API) blockOf(b *apikey.Binding, height ledger.Height, places []ledger.Place) (*Block, error) {
-	whole, err := a.block(height)
-	if err != nil || whole == nil {
-		return nil, err
+// ownPlacesIn returns the positions of the key's transactions in a block.
+func (a *API) ownPlacesIn(b *apikey.Binding, height ledger.Height) ([]ledger.Place, error) {
+	places, _, err := a.ownPlaces(b, height, height)
+	places, _ = firstBlock(places)
+	return places, err
+}
+
+// ownOutline is outline for a bound key. It also returns the transaction's index among the key's, or -1.
+func (a *API) ownOutline(b *apikey.Binding, at ledger.Place, hash common.Hash) (block *Block, index int, err error) {
+	if block = a.boundBlocks.get(blockKey{b, at.Height, everything}); block != nil {
+		return block, slices.Index(block.Hashes, hash), nil
 	}
-	places = slices.DeleteFunc(places, func(p ledger.Place) bool { return p.Index == ledger.OwnEvents })
-	own, err := a.ownResults(b, places)
-	if err != nil {
-		return nil, err
-	}
-	h := &whole.Header
-	c := &Content{
-		BlockResults: feed.BlockResults{Height: height, Hash: crypto.Hash(h.Hash), Time: ledger.UnixTime(h.Timestamp), Receipts: own.Receipts},
-		Parent:       crypto.Hash(h.ParentHash),
-	}
-	for _, r := range c.Receipts {
-		c.Raw = append(c.Raw, r.Hash[:])
-	}
-	block := assembleBlock(c, func(i int) *fields {
-		if r := c.Receipts[i]; r.Partial {
-			return excerpt(a.node.Network(), r)
+	for _, extent := range []extent{firstPlaces, allPlaces} {
+		block, err = a.boundBlocks.load(blockKey{b, at.Height, extent}, func() (*Block, error) {
+			places, err := a.ownPlacesIn(b, at.Height)
+			if err != nil {
+				return nil, err
+			}
+			return a.outlineOf(b, slices.DeleteFunc(places, func(p ledger.Place) bool { return extent == firstPlaces && p.Index > at.Index }))
+		})
+		if err != nil {
+			return nil, 0, err
 		}
-		at := whole.places[places[i].Index]
-		return &fields{kind: at.kind, to: at.to, used: whole.gasUsed(places[i].Index)}
-	})
-	block.Header.Partial = true
+		if index = slices.Index(block.Hashes, hash); index >= 0 {
+			break
+		}
+	}
+	return block, index, nil
+}
+
+// outlineOf returns the outline of a block that has only the transactions at the given positions.
+func (a *API) outlineOf(b *apikey.Binding, places []ledger.Place) (*Block, error) {
+	block := &Block{Hashes: make([]common.Hash, 0, len(places)), places: make([]place, 0, len(places))}
+	if err := a.eachOwnEnvelope(b, places, block.addReceipt); err != nil {
+		return nil, err
+	}
 	return block, nil
 }
 
-// ownTransactions returns the transactions of a block that ownBlock returned.
+// eachOwnEnvelope is like eachOwnReceipt, and adds what the key sees of each transaction. It uses the outline of the
+// whole block, so that the customers of a block share one read of its bytes.
+func (a *API) eachOwnEnvelope(b *apikey.Binding, places []ledger.Place, visit func(*wire.Receipt, envelope)) error {
+	if len(places) == 0 {
+		return nil
+	}
+	whole, err := a.outline(places[len(places)-1])
+	if err != nil {
+		return err
+	}
+	return a.eachOwnReceipt(b, places, func(r *wire.Receipt) {
+		if r.Partial {
+			visit(r, excerpt(a.node.Network(), r).envelope())
+		} else {
+			visit(r, whole.places[places[r.Index].Index].envelope)
+		}
+	})
+}
+
+// ownTransactions returns the transactions of a block that ownBlock returned, which must have some.
 func (a *API) ownTransactions(b *apikey.Binding, block *Block) ([]*Transaction, error) {
 	height := ledger.Height(block.Header.Number)
 	if height == 0 {
-		c, err := a.transactions(0)
-		if err != nil {
-			return nil, err
-		}
-		return Transactions(a.node.Network(), c)
+		return a.genesisTransactions()
 	}
-	raw, err := a.node.Raw(height)
-	if err != nil {
-		return nil, err
-	}
-	txs := make([]*Transaction, len(block.Hashes))
+	receipts, last := make([]*wire.Receipt, len(block.Hashes)), uint32(0)
 	for i, hash := range block.Hashes {
 		r, err := a.node.Receipt(crypto.Hash(hash))
 		if err == nil && (r == nil || r.Height != uint64(height)) {
@@ -98,6 +135,14 @@ func (a *API) ownTransactions(b *apikey.Binding, block *Block) ([]*Transaction, 
 		if err != nil {
 			return nil, err
 		}
+		receipts[i], last = r, max(last, r.Index)
+	}
+	raw, err := a.node.Raw(height, int(last)+1)
+	if err != nil {
+		return nil, err
+	}
+	txs := make([]*Transaction, len(receipts))
+	for i, r := range receipts {
 		txs[i] = a.showCommitted(b, raw[r.Index], r, uint32(i))
 	}
 	return txs, nil

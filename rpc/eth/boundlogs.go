@@ -9,10 +9,10 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
-	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/visible"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // getOwnLogs is getLogs for a bound key. Its limits count only the key's own transactions and logs.
@@ -23,7 +23,7 @@ func (a *API) getOwnLogs(ctx context.Context, req *jsonrpc.Request, f *Filter) (
 	}
 	logs, last, err := a.ownLogs(ctx, req.Binding(), f, from, to)
 	if err == nil && last < to {
-		err = tooManyLogs(from, last+1)
+		err = tooManyLogs(from, last+1, limitOwn)
 	}
 	return logs, err
 }
@@ -40,22 +40,21 @@ func (a *API) ownLogs(ctx context.Context, b *apikey.Binding, f *Filter, from, t
 		return nil, 0, err
 	}
 	for len(places) > 0 && ctx.Err() == nil {
-		height, n := places[0].Height, 1
-		for n < len(places) && places[n].Height == height {
-			n++
+		height := places[0].Height
+		transactions, later := firstBlock(places)
+		found := logCollector{filter: f}
+		if height == 0 {
+			found.logs, err = a.genesisLogs(b, f)
+		} else {
+			err = a.eachOwnReceipt(b, transactions, found.addReceipt)
 		}
-		results, err := a.ownResults(b, places[:n])
 		if err != nil {
 			return nil, 0, err
 		}
-		found, err := a.matchingLogs(results, b, f)
-		if err != nil {
-			return nil, 0, err
-		}
-		if len(logs)+len(found) > maxLogs && height > from {
+		if len(logs)+len(found.logs) > maxLogs && height > from {
 			return logs, height - 1, nil
 		}
-		logs, places = append(logs, found...), places[n:]
+		logs, places = append(logs, found.logs...), later
 	}
 	return logs, last, ctx.Err()
 }
@@ -97,31 +96,16 @@ func inChainOrder(places []ledger.Place) []ledger.Place {
 	return slices.Compact(places)
 }
 
-// ownResults returns what the key can see at some positions of one block, with the receipts numbered from 0.
-func (a *API) ownResults(b *apikey.Binding, places []ledger.Place) (*feed.BlockResults, error) {
-	own := &feed.BlockResults{}
-	for _, p := range places {
-		at, err := a.node.ResultsAt(p)
-		if err == nil && at == nil {
-			err = native.PrunedError(feed.ErrNotKept) // since the position was read
-		}
-		if err != nil {
-			return nil, err
-		}
-		own.Height = at.Height
-		own.Hash = at.Hash
-		own.Time = at.Time
-		// Block-level events produce logs only in block 0.
-		if p.Height == 0 {
-			own.Events, own.Opening = a.genesisBalances.of(b, at.Events), at.Opening
-		}
-		for _, r := range at.Receipts {
-			shown := *visible.Receipt(b, r)
-			shown.Index = uint32(len(own.Receipts))
-			own.Receipts = append(own.Receipts, &shown)
-		}
-	}
-	return own, nil
+// eachOwnReceipt is like eachReceipt, but visits the key's part of each receipt, and numbers them from 0.
+func (a *API) eachOwnReceipt(b *apikey.Binding, places []ledger.Place, visit func(*wire.Receipt)) error {
+	var shown wire.Receipt
+	index := uint32(0)
+	return a.eachReceipt(places, func(r *wire.Receipt) {
+		shown = *visible.Receipt(b, r)
+		shown.Index = index
+		index++
+		visit(&shown)
+	})
 }
 
 // balanceIndex indexes the genesis balances by account, so that a key's search from block 0 does not scan every

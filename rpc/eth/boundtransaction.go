@@ -49,21 +49,20 @@ func (a *API) ownReceipt(b *apikey.Binding, hash crypto.Hash) (*Receipt, error) 
 	return shown, nil
 }
 
-// locate returns the key's view of a receipt's block, and its part of the receipt with the index in that view.
+// locate returns the key's outline of a receipt's block, and its part of the receipt with the index in that outline.
 // The block is nil if the key is not a party.
 func (a *API) locate(b *apikey.Binding, r *wire.Receipt) (*Block, *wire.Receipt, error) {
 	part, err := a.native.VisibleReceipt(b, r)
 	if part == nil {
 		return nil, nil, err
 	}
-	height := ledger.Height(r.Height)
-	block, err := a.ownBlock(b, height)
-	if block == nil {
+	at := ledger.Place{Height: ledger.Height(r.Height), Index: r.Index}
+	block, index, err := a.ownOutline(b, at, common.Hash(r.Hash))
+	if err != nil {
 		return nil, nil, err
 	}
-	index := slices.Index(block.Hashes, common.Hash(r.Hash))
 	if index < 0 { // no event names this co-signer, so the transaction has no logs and its block does not list it
-		block, err = a.blockOf(b, height, []ledger.Place{{Height: height, Index: r.Index}})
+		block, err = a.outlineOf(b, []ledger.Place{at})
 	}
 	seen := *part
 	seen.Index = uint32(max(index, 0))
@@ -76,16 +75,7 @@ func (a *API) ownGenesisReceipt(b *apikey.Binding, hash crypto.Hash) (*Receipt, 
 	if err != nil || genesis.Hash != hash {
 		return nil, err
 	}
-	c, err := a.completeGenesis(b)
-	if err != nil {
-		return nil, err
-	}
-	block, err := a.ownBlock(b, 0)
-	if err != nil {
-		return nil, err
-	}
-	shown, _ := block.Receipt(c.Receipts[0])
-	return shown, nil
+	return a.genesisReceiptFor(b)
 }
 
 // getOwnTransaction is getTransactionByHash for a bound key.

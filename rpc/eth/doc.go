@@ -7,6 +7,10 @@
 // ledger data (package wire's values, events and raw bytes) to Ethereum blocks,
 // transactions, receipts and logs, and ERC-20 calls to ledger operations.
 //
+// A read converts only what it returns. A receipt's logIndex and cumulativeGasUsed
+// depend on the earlier transactions of its block, which are only skimmed; see
+// api_read.go.
+//
 // # Mapping to Ethereum
 //
 // A block has the same height and hash as the ledger's block. The hash is

@@ -45,15 +45,53 @@ func isApproval(e *ledger.Event) bool {
 // log builds the log for an event that isLog accepts, in the transaction with this hash. From is zero for an issue,
 // and To is zero for a redemption.
 func (w *Place) log(hash crypto.Hash, e *ledger.Event, logIndex uint32) *Log {
-	topic, amount := TransferTopic, e.Amount.Bytes32()
-	if isApproval(e) {
-		topic, amount = ApprovalTopic, e.Remaining.Bytes32()
-	}
+	topics, amount := topicsOf(e), dataOf(e)
 	return &Log{
-		Address: common.Address(e.Asset), Topics: []common.Hash{topic, topicOf(e.From), topicOf(e.To)},
+		Address: common.Address(e.Asset), Topics: topics[:],
 		Data: amount[:], BlockNumber: hexutil.Uint64(w.Height), TransactionHash: common.Hash(hash),
 		TransactionIndex: hexutil.Uint64(w.Index), BlockHash: common.Hash(w.Block),
 		BlockTimestamp: hexutil.Uint64(w.Time), LogIndex: hexutil.Uint64(logIndex),
+	}
+}
+
+// topicsOf returns the topics of an event's log.
+func topicsOf(e *ledger.Event) [3]common.Hash {
+	topic := TransferTopic
+	if isApproval(e) {
+		topic = ApprovalTopic
+	}
+	return [...]common.Hash{topic, topicOf(e.From), topicOf(e.To)}
+}
+
+// dataOf returns the data of an event's log.
+func dataOf(e *ledger.Event) [32]byte {
+	if isApproval(e) {
+		return e.Remaining.Bytes32()
+	}
+	return e.Amount.Bytes32()
+}
+
+// logCollector numbers the logs of a block, and converts only those that match a filter.
+type logCollector struct {
+	filter *Filter
+	logs   []*Log
+	next   uint32 // the index of the next log
+}
+
+func (c *logCollector) addEvent(at *Place, hash crypto.Hash, e *ledger.Event) {
+	if !isLog(e) {
+		return
+	}
+	if topics := topicsOf(e); c.filter.Matches(&Log{Address: common.Address(e.Asset), Topics: topics[:]}) {
+		c.logs = append(c.logs, at.log(hash, e, c.next))
+	}
+	c.next++
+}
+
+func (c *logCollector) addReceipt(r *wire.Receipt) {
+	at := PlaceOf(r)
+	for i := range r.Events {
+		c.addEvent(at, r.Hash, &r.Events[i].Event)
 	}
 }
 
@@ -63,30 +101,26 @@ func topicOf(a crypto.Address) common.Hash { return common.BytesToHash(a[:]) }
 // NewLogs returns a block's logs in order. It needs only the events, not the
 // raw transactions. Block-level events (in block 0, the genesis balances) come
 // first, with the block's hash in place of a transaction hash.
-func NewLogs(c *feed.BlockResults) []*Log {
-	logs := []*Log{}
-	own := Place{Height: c.Height, Block: c.Hash, Time: c.Time}
-	for i := range c.Events {
-		if e := &c.Events[i]; isLog(e) {
-			logs = append(logs, own.log(c.Hash, e, uint32(len(logs))))
-		}
+func NewLogs(c *feed.BlockResults) []*Log { return matchingLogs(c, &Filter{}) }
+
+// matchingLogs returns those of NewLogs that match a filter.
+func matchingLogs(block *feed.BlockResults, f *Filter) []*Log {
+	c := logCollector{filter: f, logs: []*Log{}}
+	own := Place{Height: block.Height, Block: block.Hash, Time: block.Time}
+	for i := range block.Events {
+		c.addEvent(&own, block.Hash, &block.Events[i])
 	}
-	for _, r := range c.Receipts {
-		logs = append(logs, logsOf(r, uint32(len(logs)))...)
+	for _, r := range block.Receipts {
+		c.addReceipt(r)
 	}
-	return logs
+	return c.logs
 }
 
 // logsOf returns the logs of one transaction, numbered from first.
 func logsOf(r *wire.Receipt, first uint32) []*Log {
-	logs := []*Log{}
-	at := PlaceOf(r)
-	for i := range r.Events {
-		if e := &r.Events[i].Event; isLog(e) {
-			logs = append(logs, at.log(r.Hash, e, first+uint32(len(logs))))
-		}
-	}
-	return logs
+	c := logCollector{&Filter{}, []*Log{}, first}
+	c.addReceipt(r)
+	return c.logs
 }
 
 // countLogs returns the number of logs that events produce.

@@ -203,11 +203,16 @@ func (a *API) genesisBlock(b *apikey.Binding) (*Block, error) {
 	return block, nil
 }
 
-// matchingLogs returns the logs of some results that match the filter. The results must already be reduced to
-// what the key sees, except for the opening events.
-func (a *API) matchingLogs(done *feed.BlockResults, b *apikey.Binding, f *Filter) ([]*Log, error) {
-	if done.Opening != nil {
+// genesisLogs returns the logs of block 0 that a key sees and that match the filter.
+func (a *API) genesisLogs(b *apikey.Binding, f *Filter) ([]*Log, error) {
+	done, err := a.node.BlockResults(0)
+	switch {
+	case err != nil:
+		return nil, err
+	case done.Opening != nil:
 		return a.openingLogs.matching(done, b, f)
+	case b != nil:
+		done = &feed.BlockResults{Hash: done.Hash, Time: done.Time, Events: a.genesisBalances.of(b, done.Events)}
 	}
-	return slices.DeleteFunc(NewLogs(done), func(l *Log) bool { return !f.Matches(l) }), nil
+	return matchingLogs(done, f), nil
 }

@@ -42,8 +42,8 @@ func (b *Block) Receipt(r *wire.Receipt) (out *Receipt, ok bool) {
 	out = &Receipt{
 		BlockHash: common.Hash(r.BlockHash), BlockNumber: hexutil.Uint64(r.Height),
 		TransactionHash: common.Hash(r.Hash), TransactionIndex: hexutil.Uint64(r.Index),
-		Type: hexutil.Uint64(at.kind), From: common.Address(r.Sender), To: at.to,
-		GasUsed: hexutil.Uint64(b.gasUsed(r.Index)), CumulativeGasUsed: hexutil.Uint64(at.cumulative),
+		Type: hexutil.Uint64(at.kind), From: common.Address(r.Sender), To: new(at.to),
+		GasUsed: hexutil.Uint64(at.gasUsed), CumulativeGasUsed: hexutil.Uint64(at.cumulative),
 		Logs: logs, LogsBloom: bloomOf(logs), Partial: at.partial,
 	}
 	if ledger.Code(r.Code) == ledger.Applied {
@@ -69,22 +69,6 @@ func (l rawList) EncodeIndex(i int, w *bytes.Buffer) {
 		return
 	}
 	w.Write(l[i])
-}
-
-// consensusReceipt returns the fields of a receipt that Ethereum's consensus
-// encoding includes.
-func consensusReceipt(at *place, r *wire.Receipt) *types.Receipt {
-	logs := logsOf(r, at.firstLog)
-	out := &types.Receipt{
-		Type: at.kind, CumulativeGasUsed: at.cumulative, Bloom: bloomOf(logs), Logs: make([]*types.Log, len(logs)),
-	}
-	if ledger.Code(r.Code) == ledger.Applied {
-		out.Status = types.ReceiptStatusSuccessful
-	}
-	for i, l := range logs {
-		out.Logs[i] = &types.Log{Address: l.Address, Topics: l.Topics, Data: l.Data}
-	}
-	return out
 }
 
 func addressOf(a [common.AddressLength]byte) *common.Address { return (*common.Address)(&a) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // Transaction is a transaction in Ethereum's form. Fields that do not apply to
@@ -67,6 +68,19 @@ func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place
 	}
 	f.tx.RecoverSigners() // on failure the sender stays unknown
 	return f.transaction(net, hash, f.tx.Sender, nil)
+}
+
+// committedTransaction is NewTransaction for a transaction with a receipt. An Ethereum envelope that spent its nonce
+// does not have to be validated again.
+func committedTransaction(net *ledger.Network, raw []byte, r *wire.Receipt) *Transaction {
+	if ledger.Code(r.Code).SpendsNonce() && len(raw) > 0 && raw[0] != ledger.NativeType {
+		if signed := new(types.Transaction); signed.UnmarshalBinary(raw) == nil {
+			f := fields{value: new(uint256.Int)}
+			f.fromSigned(signed)
+			return f.transaction(net, r.Hash, r.Sender, PlaceOf(r))
+		}
+	}
+	return NewTransaction(net, raw, r.Hash, PlaceOf(r))
 }
 
 func (f *fields) transaction(net *ledger.Network, hash crypto.Hash, sender crypto.Address, at *Place) *Transaction {
@@ -163,6 +177,7 @@ func (f *fields) fromNative(net *ledger.Network, valid bool) {
 }
 
 // asWalletSends presents a native operation as the equivalent Ethereum transaction, if there is one.
+// skimNative must agree with it.
 func (f *fields) asWalletSends(net *ledger.Network) {
 	switch o := f.tx.Op.(type) {
 	case *ledger.Approve:

@@ -72,14 +72,23 @@ func describe(net *ledger.Network, found *Transaction) *wire.Transaction {
 // getBlock returns a block by hash or height. It returns nil for an unknown hash, and an error for an unknown
 // height.
 func (a *API) getBlock(which blockName) (*wire.Block, error) {
+	return a.findBlock(which, a.node.Block)
+}
+
+// findBlock implements getBlock with the given way to read a block.
+func (a *API) findBlock(which blockName, read func(ledger.Height) (*wire.Block, error)) (*wire.Block, error) {
 	if which.hash != nil {
-		return a.node.BlockByHash(*which.hash)
+		height, ok, err := a.node.HeightOf(*which.hash)
+		if err != nil || !ok {
+			return nil, err
+		}
+		return read(height)
 	}
 	height, err := a.reached(which.height)
 	if err != nil {
 		return nil, err
 	}
-	found, err := a.node.Block(height)
+	found, err := read(height)
 	if err == nil && found == nil {
 		err = jsonrpc.KindUnknownHeight.With("block %d is not available: the chain starts at block 1, and this node may have pruned early blocks", height)
 	}

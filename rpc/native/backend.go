@@ -36,7 +36,10 @@ type Chain interface {
 	Receipt(hash crypto.Hash) (*wire.Receipt, error)
 	Transaction(hash crypto.Hash) (*Transaction, error)
 	Block(height ledger.Height) (*wire.Block, error)
-	BlockByHash(hash crypto.Hash) (*wire.Block, error)
+	// Summary is like Block, but reads no transactions. The caller owns the result.
+	Summary(height ledger.Height) (*BlockSummary, error)
+	// HeightOf finds a block by its hash. ok is false if there is none.
+	HeightOf(block crypto.Hash) (height ledger.Height, ok bool, err error)
 
 	// BlockResults returns a block's results, or nil above Height. Height 0 is
 	// the genesis: its Events describe the initial state, and it has no receipts.
@@ -47,11 +50,29 @@ type Chain interface {
 	// block-level events at one position. It returns nil if there is nothing
 	// there.
 	ResultsAt(at ledger.Place) (*feed.BlockResults, error)
-	// Raw returns the bytes of a block's transactions in order, or nil if height is 0 or greater than Height.
-	Raw(height ledger.Height) ([][]byte, error)
+	// ScanReceipts visits a block's receipts from index `from` up to but excluding `to`, until visit returns false.
+	// The block and those receipts must exist, and `to` may be WholeBlock. Each receipt is valid only during its visit.
+	ScanReceipts(height ledger.Height, from, to int, visit func(*wire.Receipt) bool) error
+	// SkimReceipts is a cheaper scan of the first n receipts. It passes only the result code, and the number of events
+	// that change the owner of funds or that `also` accepts.
+	SkimReceipts(height ledger.Height, n int, also func(*ledger.Event) bool, visit func(code ledger.Code, events uint32)) error
+	// Raw returns the bytes of a block's first n transactions, which must exist, or of all if n is WholeBlock. It returns
+	// nil if height is 0 or greater than Height.
+	Raw(height ledger.Height, n int) ([][]byte, error)
+	// RawAt returns the bytes of the transaction whose receipt has this position and hash.
+	RawAt(at ledger.Place, hash crypto.Hash) ([]byte, error)
 	// Places returns up to q.Limit chain positions that involve the query's account, asset or reference, in
 	// chain order or in reverse. The cost depends on the number of results, not on their heights.
 	Places(q PlaceQuery) ([]ledger.Place, error)
+}
+
+// WholeBlock stands for the number of transactions in a block.
+const WholeBlock = -1
+
+// BlockSummary is a block with an empty list of transactions.
+type BlockSummary struct {
+	wire.Block
+	Count int // the number of transactions
 }
 
 // State reads the ledger's state after a block.

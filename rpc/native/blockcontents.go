@@ -1,6 +1,8 @@
 package native
 
 import (
+	"slices"
+
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
@@ -23,12 +25,15 @@ func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 	if err != nil {
 		return nil, err
 	}
-	done, err := a.node.BlockResults(height)
+	if out == nil {
+		return nil, ErrUnknownHeight
+	}
+	done, err := a.node.ResultsAt(ledger.FirstPlace(height))
 	if err != nil {
 		return nil, err
 	}
-	if out == nil || done == nil {
-		return nil, ErrUnknownHeight
+	if done == nil {
+		done = &feed.BlockResults{}
 	}
 	if done.Opening != nil {
 		return out, addOpening(out, done.Opening, from)
@@ -38,14 +43,21 @@ func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 		out.Events = append(out.Events, wire.Event{Event: done.Events[next]})
 		next++
 	}
-	if next >= uint64(len(done.Events)) && len(out.Events) < ContentsEvents {
-		raw, err := a.node.Raw(height)
-		if err != nil {
+	summary, err := a.node.Summary(height) // also fails if the block's events were pruned meanwhile
+	if err != nil {
+		return nil, err
+	}
+	total := uint64(len(done.Events))
+	if summary != nil {
+		total += uint64(summary.Count)
+	}
+	if next < total && len(out.Events) < ContentsEvents {
+		if err := addTransactions(out, a.node, height, int(next)-len(done.Events), summary.Count); err != nil {
 			return nil, err
 		}
-		next += addTransactions(out, done, raw, next-uint64(len(done.Events)))
+		next += uint64(len(out.Transactions))
 	}
-	if next < uint64(len(done.Events)+len(done.Receipts)) {
+	if next < total {
 		out.Next = &next
 	}
 	return out, nil
@@ -64,18 +76,20 @@ func addOpening(out *wire.BlockContents, o feed.Opening, from uint64) error {
 	return err
 }
 
-// addTransactions adds transactions, starting at index `from`, until the part is full. It returns the number
-// added.
-func addTransactions(out *wire.BlockContents, done *feed.BlockResults, raw [][]byte, from uint64) (added uint64) {
-	size, events := 0, len(out.Events)
-	for i := from; i < uint64(len(done.Receipts)) && i < uint64(len(raw)) && size < contentsBytes && events < ContentsEvents; i++ {
-		r := done.Receipts[i]
-		out.Transactions = append(out.Transactions, wire.BlockTransaction{Raw: raw[i], Code: r.Code, BodyHash: r.BodyHash, Events: r.Events})
-		size = size + 2*len(raw[i]) + 400
-		events = events + len(r.Events)
-		added = added + 1
+// addTransactions adds transactions, from index `from` up to but excluding `to`, until the part is full.
+func addTransactions(out *wire.BlockContents, chain Chain, height ledger.Height, from, to int) error {
+	const overheadBytes = 400 // of each transaction in JSON
+	raw, err := chain.Raw(height, min(to, from+contentsBytes/overheadBytes+1))
+	if err != nil {
+		return err
 	}
-	return added
+	size, events := 0, len(out.Events)
+	return chain.ScanReceipts(height, from, len(raw), func(r *wire.Receipt) bool {
+		out.Transactions = append(out.Transactions, wire.BlockTransaction{Raw: raw[r.Index], Code: r.Code, BodyHash: r.BodyHash, Events: slices.Clone(r.Events)})
+		size += 2*len(raw[r.Index]) + overheadBytes
+		events += len(r.Events)
+		return size < contentsBytes && events < ContentsEvents
+	})
 }
 
 // signedBlock returns the part of a signed block that starts at byte offset `from`.

@@ -33,7 +33,13 @@ func takeOwnHolder(req *jsonrpc.Request) wire.Holder {
 }
 
 func (a *API) boundBlock(_ context.Context, req *jsonrpc.Request, which blockName) (*wire.Block, error) {
-	block, err := a.getBlock(which)
+	block, err := a.findBlock(which, func(height ledger.Height) (*wire.Block, error) {
+		summary, err := a.node.Summary(height)
+		if err != nil || summary == nil {
+			return nil, err
+		}
+		return &summary.Block, nil
+	})
 	return visible.Block(req.Binding(), block), err
 }
 

@@ -7,17 +7,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
 	sm "github.com/cometbft/cometbft/state"
-	cmttypes "github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc"
@@ -195,10 +194,18 @@ func wireReceipt(r *index.Receipt) *wire.Receipt {
 	if shared, ok := r.Converted.Load().(*wire.Receipt); ok {
 		return shared
 	}
-	out := &wire.Receipt{
+	out := &wire.Receipt{Events: []wire.Event{}}
+	convertReceipt(out, r)
+	r.Converted.Store(out)
+	return out
+}
+
+// convertReceipt overwrites out, and reuses the memory of its events.
+func convertReceipt(out *wire.Receipt, r *index.Receipt) {
+	*out = wire.Receipt{
 		Hash: r.Hash, BodyHash: r.BodyHash, Height: uint64(r.Height), Index: r.Index,
 		BlockHash: r.BlockHash, BlockTime: uint64(r.BlockTime), Sender: r.Sender, Nonce: uint64(r.Nonce),
-		Kind: r.Kind.String(), Code: uint32(r.Code), Status: "applied", Events: make([]wire.Event, len(r.Events)),
+		Kind: r.Kind.String(), Code: uint32(r.Code), Status: "applied", Events: slices.Grow(out.Events[:0], len(r.Events))[:len(r.Events)],
 	}
 	if r.Code != ledger.Applied {
 		out.Status, out.Message = "refused", r.Code.Info().Meaning
@@ -206,8 +213,6 @@ func wireReceipt(r *index.Receipt) *wire.Receipt {
 	for i := range r.Events {
 		out.Events[i].Event = r.Events[i]
 	}
-	r.Converted.Store(out)
-	return out
 }
 
 func (b *Backend) Receipt(hash crypto.Hash) (*wire.Receipt, error) {
@@ -261,17 +266,21 @@ func (b *Backend) Transaction(hash crypto.Hash) (*native.Transaction, error) {
 		}
 		return nil, nil
 	}
-	_, block, err := b.load(at.Height)
+	block, err := b.Index.Block(at.Height)
+	if err != nil {
+		return nil, err
+	}
+	raw, err := b.RawAt(at, hash)
 	if errors.Is(err, feed.ErrNotKept) { // pruned in the meantime
 		return nil, nil
 	}
-	if err == nil && int(at.Index) >= len(block.Txs) {
-		err = b.fail(fmt.Errorf("block %d has no transaction %d, although the receipt index refers to it", at.Height, at.Index))
+	if err == nil && block == nil {
+		err = b.fail(fmt.Errorf("the receipt index has transaction %s, but not its block %d", hash, at.Height))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &native.Transaction{Raw: block.Txs[at.Index], Height: at.Height, Index: at.Index, BlockHash: hash32(block.Hash())}, nil
+	return &native.Transaction{Raw: raw, Height: at.Height, Index: at.Index, BlockHash: block.Hash}, nil
 }
 
 const (
@@ -296,14 +305,6 @@ func (b *Backend) awaitIndex(ctx context.Context, top, maxLag ledger.Height, tim
 	_ = b.Index.WaitHeight(ctx, top) // on timeout, the caller serves the current index height
 }
 
-func (b *Backend) BlockByHash(hash crypto.Hash) (*wire.Block, error) {
-	height, ok, err := b.Index.HeightOf(hash)
-	if err != nil || !ok {
-		return nil, err
-	}
-	return b.Block(height)
-}
-
 // checkRetained returns NotKeptError if a block is not retained. Call it after a read, because the block
 // may be pruned during the read.
 func (b *Backend) checkRetained(height ledger.Height) error {
@@ -311,21 +312,6 @@ func (b *Backend) checkRetained(height ledger.Height) error {
 		return &native.NotKeptError{From: base + 1}
 	}
 	return nil
-}
-
-func (b *Backend) Block(height ledger.Height) (*wire.Block, error) {
-	if height == 0 || height > b.Height() {
-		return nil, nil
-	}
-	meta, block, err := b.load(height)
-	if err != nil {
-		return nil, err
-	}
-	out := BlockOf(meta)
-	for _, tx := range block.Txs {
-		out.Transactions = append(out.Transactions, crypto.Keccak256(tx))
-	}
-	return &out, nil
 }
 
 func (b *Backend) WaitHeight(ctx context.Context, height ledger.Height) error {
@@ -358,29 +344,6 @@ func (b *Backend) results(height ledger.Height) (*feed.BlockResults, error) {
 	}
 	out.Events, err = b.Index.BlockEvents(height)
 	return out, err
-}
-
-func (b *Backend) Raw(height ledger.Height) ([][]byte, error) {
-	if height == 0 || height > b.Height() {
-		return nil, nil
-	}
-	_, block, err := b.load(height)
-	if err != nil {
-		return nil, err
-	}
-	return block.Txs.ToSliceOfBytes(), nil
-}
-
-// load reads an indexed block. A read error stops the node unless the block has been pruned.
-func (b *Backend) load(height ledger.Height) (*cmttypes.BlockMeta, *cmttypes.Block, error) {
-	meta, block, err := chaindb.LoadBlock(b.Blocks, height)
-	if err := b.checkRetained(height); err != nil { // the index is pruned before the block store
-		return nil, nil, err
-	}
-	if err != nil && int64(height) >= b.Blocks.Base() {
-		err = b.fail(err)
-	}
-	return meta, block, err
 }
 
 // fail stops the node because of err, and returns err.

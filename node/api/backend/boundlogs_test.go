@@ -50,8 +50,8 @@ func (c *crowdedChain) Block(height ledger.Height) (*ledger.ExecutedBlock, error
 	return b, nil
 }
 
-// serve indexes the chain on disk and returns an RPC server. Its API key "customer" is bound to the customer's account.
-func (c *crowdedChain) serve(b *testing.B, genesis *ledger.GenesisState) *rpc.Server {
+// index indexes the chain on disk.
+func (c *crowdedChain) index(b testing.TB, genesis *ledger.GenesisState) *index.Index {
 	x, err := index.Open(b.TempDir(), index.Options{Network: genesis.Network, Genesis: genesis.Events})
 	if err != nil {
 		b.Fatal(err)
@@ -65,6 +65,12 @@ func (c *crowdedChain) serve(b *testing.B, genesis *ledger.GenesisState) *rpc.Se
 	if x.WaitHeight(ctx, c.blocks) != nil {
 		b.Fatal(context.Cause(ctx))
 	}
+	return x
+}
+
+// serve indexes the chain on disk and returns an RPC server. Its API key "customer" is bound to the customer's account.
+func (c *crowdedChain) serve(b *testing.B, genesis *ledger.GenesisState) *rpc.Server {
+	x := c.index(b, genesis)
 	s, err := rpc.NewServer(&Backend{Net: genesis.Network, Genesis: &feed.BlockResults{Events: genesis.Events}, Index: x}, jsonrpc.Options{})
 	if err != nil {
 		b.Fatal(err)

@@ -24,13 +24,17 @@ func (b *Backend) Header(height ledger.Height) (*wire.BlockContents, error) {
 		out.Params = native.ParamsOf(b.Protocol, &b.Params)
 		return out, nil
 	}
-	meta, block, err := b.load(height)
+	meta, err := b.meta(height)
 	if err != nil {
 		return nil, err
 	}
 	out.Block, out.Millis = BlockOf(meta), uint64(meta.Header.Time.UnixMilli()%1000)
 	if height > 1 {
-		out.Votes, err = b.votes(int64(height)-1, block.LastCommit)
+		var commit *types.Commit
+		if commit, err = chaindb.LoadLastVotes(b.Blocks, meta); err != nil {
+			return nil, b.checkRead(height, err)
+		}
+		out.Votes, err = b.votes(int64(height)-1, commit)
 	}
 	if err := b.checkRetained(height); err != nil {
 		return nil, err

@@ -52,8 +52,8 @@ func (b *Backend) StateAt(height ledger.Height) (ledger.Reader, ledger.UnixTime,
 }
 
 func (b *Backend) ProtocolAt(height ledger.Height) (uint64, error) {
-	meta, _, err := b.load(height)
-	if err != nil {
+	meta, err := chaindb.LoadMeta(b.Blocks, height)
+	if err := b.checkRead(height, err); err != nil {
 		return 0, err
 	}
 	return meta.Header.Version.App, nil
