@@ -60,8 +60,7 @@ func (c *crowdedChain) index(b testing.TB, genesis *ledger.GenesisState) *index.
 	ctx, stop := context.WithCancelCause(b.Context())
 	var indexing sync.WaitGroup
 	indexing.Go(func() { stop(x.Run(ctx, c)) })
-	defer indexing.Wait()
-	defer stop(nil)
+	b.Cleanup(indexing.Wait) // the test's context ends first
 	if x.WaitHeight(ctx, c.blocks) != nil {
 		b.Fatal(context.Cause(ctx))
 	}
