@@ -222,7 +222,8 @@ export class Client {
     const options = { idempotencyKey, skipLookup, since, signer: [signer].flat(), sender, memo, validForMs, timeoutMs, signal };
     const misplaced = findMisplaced(method, [given, ...extra], { hasKey: (key) => key === idempotencyKey });
     const payment = new Payment(this.#nodes, this.#preparer, this.#journal(idempotencyKey), options);
-    return this.#payments.run(signal, () => (misplaced ? payment.refuse(misplaced) : payment.run(operationOf)));
+    const run = () => (misplaced ? payment.refuse(misplaced) : payment.run(operationOf));
+    return this.#payments.run(signal, () => this.#nodes.keepProbes(run));
   }
 
   #journal(key: string | undefined): Journal {

@@ -4,20 +4,22 @@ import type { Status } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
 import { Endpoint, type Method, type Params, type Result } from "./transport.js";
 import { type Network, sameNetwork } from "./typed-data.js";
-import { Backoff, withTimeout } from "./waiting.js";
+import { aborted, Backoff, withTimeout } from "./waiting.js";
 
 export const readRounds = 3;
 const maxRetryAfterMs = 5_000;
 const statusLifetimeMs = 1_000;
 /** How long a call waits for another node if it can continue without that node's answer. */
 export const alternativeTimeoutMs = 3_000;
-const silenceMemoryMs = 10_000;
-const silentNodeTimeoutMs = 250; // enough to notice that a silent node has recovered
+const probeLingerMs = 250; // lets consecutive payments share one wait for a silent node
 
 export class Nodes {
   #endpoints: Endpoint[]; // the node that answered last comes first
   readonly #statuses = new Map<Endpoint, { status: Status; at: number }>(); // of the nodes that belong to the network
-  readonly #silences = new Map<Endpoint, { waitedMs: number; at: number }>(); // the unanswered calls of earliestHeight
+  // The running calls of earliestHeight.
+  readonly #probes = new Map<Endpoint, { height: Promise<number>; at: number; controller: AbortController }>();
+  #probeUsers = 0;
+  #probeTimer: ReturnType<typeof setTimeout> | undefined;
 
   private constructor(
     endpoints: Endpoint[],
@@ -114,25 +116,40 @@ export class Nodes {
   }
 
   /**
-   * Returns the first block that a node retains according to its recent status, or 0 if that is unknown. Recent waits for a
-   * silent node count towards the timeout, so that it does not delay each caller in full. No request outlives its callers,
-   * because it would keep the process alive.
+   * Returns the first block that a node retains according to its recent status, or 0 if that is unknown. The call is shared and
+   * outlives its callers, whose wait counts from its start, so a silent node does not delay each of them.
    */
   earliestHeight(endpoint: Endpoint, signal: AbortSignal): Promise<number | "silent"> {
-    const at = performance.now();
-    const last = this.#silences.get(endpoint);
-    const silence = last && at - last.at < silenceMemoryMs ? last : { waitedMs: 0, at };
-    this.#silences.set(endpoint, silence);
-    const { waitedMs } = silence;
-    return withTimeout(Math.max(alternativeTimeoutMs - waitedMs, silentNodeTimeoutMs), signal, async (signal) => {
-      const status = await this.recentStatus(endpoint, signal).catch(() => undefined);
-      if (!status && signal.aborted) {
-        silence.waitedMs = Math.max(silence.waitedMs, waitedMs + performance.now() - at);
-        return "silent";
+    const controller = new AbortController();
+    const probe = this.#probes.get(endpoint) ?? {
+      controller,
+      at: performance.now(),
+      height: this.recentStatus(endpoint, controller.signal)
+        .then(({ earliestHeight }) => earliestHeight ?? 0)
+        .catch(() => 0)
+        .finally(() => this.#probes.delete(endpoint)),
+    };
+    this.#probes.set(endpoint, probe);
+    return this.keepProbes(() =>
+      withTimeout(Math.max(probe.at + alternativeTimeoutMs - performance.now(), 0), signal, (ended) =>
+        Promise.race([probe.height, aborted(ended).then(() => "silent" as const)]),
+      ),
+    );
+  }
+
+  /** Runs a task. Soon after the last such task, the calls of earliestHeight end, because they keep the process alive. */
+  async keepProbes<T>(task: () => Promise<T>): Promise<T> {
+    clearTimeout(this.#probeTimer);
+    this.#probeUsers++;
+    try {
+      return await task();
+    } finally {
+      if (--this.#probeUsers === 0 && this.#probes.size > 0) {
+        this.#probeTimer = setTimeout(() => {
+          for (const { controller } of this.#probes.values()) controller.abort();
+        }, probeLingerMs);
       }
-      this.#silences.delete(endpoint);
-      return status?.earliestHeight ?? 0;
-    });
+    }
   }
 
   /** Returns a node's status, after checking its network. */

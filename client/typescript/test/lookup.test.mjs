@@ -34,21 +34,50 @@ test("a silent node does not stop a payment", async (t) => {
   assert.equal((await client.pay(payment)).status, "applied");
 });
 
-test("no call to a silent node outlives a payment, and the next payments wait less but notice its recovery", async (t) => {
+// payBesideSilentNode makes one payment. Its status call to the other node stays unanswered until `fail` is called.
+async function payBesideSilentNode(t) {
   let now = 0;
   t.mock.method(performance, "now", () => now);
+  const pass = async (ms) => {
+    await new Promise(setImmediate);
+    now += ms;
+    t.mock.timers.tick(ms);
+  };
   const served = { joined: nodeFrom(5), other: {} };
+  const asked = new Promise((resolve) => {
+    served.other.admit = (request) =>
+      new Promise((_, fail) => {
+        request.addEventListener("abort", fail);
+        resolve({ request, fail });
+      });
+  });
   const { client, calls } = await open(t, served);
-  for (const waitMs of [3_000, 250]) {
-    const asked = new Promise((resolve) => Object.assign(served.other, silent(resolve)));
-    const paid = client.pay({ ...payment, idempotencyKey: `after ${waitMs}` });
-    const request = await asked;
-    now += waitMs;
-    t.mock.timers.tick(waitMs);
-    await paid;
-    assert.ok(request.aborted);
-  }
-  served.other = nodeFrom(1);
+  const paid = client.pay({ ...payment, idempotencyKey: "first" });
+  const { request, fail } = await asked;
+  await pass(3_000);
+  await paid;
+  return { client, calls, served, pass, request, fail };
+}
+
+test("consecutive payments wait once for a silent node, and its call ends soon after the last", async (t) => {
+  const { client, pass, request } = await payBesideSilentNode(t);
+  await pass(200);
+  let receipt;
+  client.pay(payment).then((result) => {
+    receipt = result;
+  });
+  while (!receipt) await pass(0);
+  await pass(200);
+  assert.ok(!request.aborted);
+  await pass(50);
+  assert.ok(request.aborted);
+});
+
+test("a distant node that was silent is searched again once it has recovered", async (t) => {
+  const { client, calls, served, pass, fail } = await payBesideSilentNode(t);
+  fail(new Error("reset"));
+  await pass(0);
+  served.other = { ...nodeFrom(1), admit: () => pass(400) };
   await client.pay(payment);
   assert.ok(calls.some(({ host, method }) => host === "other" && method === "ledger_findPayment"));
 });
