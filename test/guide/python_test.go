@@ -241,6 +241,19 @@ func TestPythonExampleFollowsTheRulesForIdempotencyKeys(t *testing.T) {
 		t.Errorf("paid by %s, want %s", r.Hash, tx.Hash)
 	}
 
+	t.Log("a failed attempt in one mempool does not hide its successor in another")
+	failed, successor := b.attempt("hidden", 500), b.attempt("hidden", 501)
+	var asked atomic.Bool
+	both(func(method string, forward func() []object) []object {
+		if method == findMethod && !asked.Swap(true) {
+			return pending(failed)(method, func() []object { return prunedAt(b.since)(method, forward) })
+		}
+		return pending(successor)(method, forward)
+	})
+	if r := w.expect(b.order("hidden", 1), "paid", ""); r.Hash != successor.Hash.String() {
+		t.Errorf("paid by %s, want %s", r.Hash, successor.Hash)
+	}
+
 	t.Log("a stored attempt is not resent if another is pending or applied")
 	stored, rival := b.order("stored", 1), b.attempt("stored", 1000)
 	both(dropping(sendMethod))
@@ -330,10 +343,17 @@ func TestPythonExampleFollowsTheRulesForDeposits(t *testing.T) {
 		t.Errorf("the unassigned deposits are %q, want %q (%v)", id, want, err)
 	}
 
-	t.Log("nothing is credited twice after the cursor is discarded")
+	t.Log("nothing is credited twice after the cursor is discarded, and a node that is behind is the last resort")
 	kill()
+	g.set(func(method string, forward func() []object) []object {
+		responses := forward()
+		if method == "ledger_status" && responses != nil {
+			responses[0]["result"] = object{"catchingUp": true}
+		}
+		return responses
+	})
 	must(books.Exec("DELETE FROM cursors"))(t)
-	kill = b.start(b.followCommand(t.Context(), b.url, "--from-height", fmt.Sprint(start)))
+	kill = b.start(b.followCommand(t.Context(), g.URL, "--from-height", fmt.Sprint(start)))
 	b.awaitBalances(books, want)
 
 	t.Log("a follower stops if the cursor's block was replaced, even if finding that out exceeds a rate limit")

@@ -43,19 +43,23 @@ class Follower:
         """Follow indefinitely. Raise HistoryChangedError, or NodeError if no node can ever serve the cursor."""
         if (network := self._books.cursor().network) != self._network.id:
             raise NodeError("wrongNetwork", f"the stored cursor belongs to the network {network}")
+        stalled = False
         while True:
+            before = self._books.cursor()
             errors = []
             for node in self._nodes:
                 try:
-                    self._follow(node)
+                    self._follow(node, last_resort=stalled)
                 except NodeError as error:
                     log.warning("%s", error)
                     errors.append(error)
-            if all(error.name in PERMANENT for error in errors):
+            stalled = self._books.cursor() == before  # otherwise, a node that had pruned the cursor may serve it now
+            if stalled and all(error.name in PERMANENT for error in errors):
                 raise errors[0]
             time.sleep(1)
 
-    def _follow(self, node: Node) -> None:
+    def _follow(self, node: Node, last_resort: bool) -> None:
+        """Follow one node until it fails. As a last resort, read the blocks of a node that is behind or halted."""
         # A subscription silently omits an account to which the API key is not bound, but this call fails.
         node.call("ledger_getAuthority", self._books.account)
         start = self._books.cursor()
@@ -69,10 +73,12 @@ class Follower:
                     for deposit in self._books.record(list(self._deposits(receipt)), cursor):
                         log.info("deposit of %d for %r: %s", deposit.amount, deposit.customer, deposit.id)
                     continue
-                if height > start.height and index != BLOCK_START:  # keeps an idle cursor ahead of pruning
+                is_new = (height, index) > (start.height, start.position)  # the first notice repeats the cursor
+                if is_new and index != BLOCK_START:  # keeps an idle cursor ahead of pruning
                     block, _ = node.call_with_status("ledger_getBlock", height)
                     self._books.record([], Cursor(start.network, height, index, block["hash"]))
-                require_current(node.call("ledger_status"))
+                if is_new or not last_resort:
+                    require_current(node.call("ledger_status"))
 
     def _check_node(self, socket: Socket, cursor: Cursor) -> None:
         """These calls use the socket, because a load balancer can send HTTP requests to another node."""

@@ -13,7 +13,7 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
 
     Unless an attempt was applied, raise NodeError if no answering node retains every block that could have one.
     """
-    pending = None
+    pending = []
     covered = False
     problems = []
     for node in by_health(nodes):
@@ -26,7 +26,8 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
             continue
         if attempt and attempt.outcome == "paid":
             return attempt
-        pending = pending or attempt
+        if attempt:
+            pending.append(attempt)
         if not _covers(status, since):
             problems.append("the node's history starts too late for this order; list a node with more history")
             continue
@@ -35,9 +36,8 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
             break
     if not covered:
         raise NodeError("lookupFailed", "; ".join(problems))
-    if pending:
-        pending = with_outcome(nodes, pending)  # a mempool can still hold an attempt that has failed
-    return pending if pending and pending.outcome != "failed" else None
+    checked = (with_outcome(nodes, attempt) for attempt in pending)  # a mempool can still hold one that has failed
+    return next((attempt for attempt in checked if attempt.outcome != "failed"), None)
 
 
 def with_outcome(nodes: list[Node], attempt: Attempt) -> Attempt:
