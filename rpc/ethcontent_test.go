@@ -52,16 +52,43 @@ func (c *counting) ScanReceipts(height ledger.Height, from, to int, visit func(*
 // busyBlock returns a node whose block 1 has 40 payments. Only the one at index 20 pays the supplier.
 func busyBlock(t *testing.T) *memory {
 	h := newHarness(t, jsonrpc.Options{})
+	h.commitBusyBlock(t, 0)
+	return h.node
+}
+
+func (h *harness) commitBusyBlock(t *testing.T, firstNonce uint64) {
 	h.node.hold = true
-	for nonce := range uint64(40) {
-		body := h.payment(nonce, 1)
-		if nonce == 20 {
+	for i := range uint64(40) {
+		body := h.payment(firstNonce+i, 1)
+		if i == 20 {
 			body.Op.(*ledger.Transfer).Legs[0].To = supplier
 		}
 		h.result(t, new(crypto.Hash), "ledger_sendRawTransaction", hexOf(h.signed(t, body).Raw))
 	}
 	h.node.commit(t)
-	return h.node
+}
+
+func TestPollOfAHoldersFilterConvertsOnlyItsLogs(t *testing.T) {
+	node := &counting{memory: newMemory(t)}
+	h := newHarnessOver(t, jsonrpc.Options{}, node.memory, node)
+	ids := make([]string, 2)
+	for i, to := range []string{"0x1", "latest"} {
+		h.result(t, &ids[i], "eth_newFilter", map[string]any{"fromBlock": "0x1", "toBlock": to, "topics": []any{nil, nil, topic(supplier)}})
+	}
+	h.commitBusyBlock(t, 0)
+	h.commitBusyBlock(t, 40)
+	for i, id := range ids {
+		got := string(h.call(t, "eth_getFilterChanges", id).Result)
+		if want := string(h.call(t, "eth_getFilterLogs", id).Result); got != want || strings.Count(got, `"logIndex":"0x14"`) != i+1 {
+			t.Errorf("filter %d: got %s, want %s", i, got, want)
+		}
+		if again := h.call(t, "eth_getFilterChanges", id).Result; string(again) != "[]" {
+			t.Errorf("filter %d: the second poll returned %s", i, again)
+		}
+	}
+	if n := node.receipts.Load(); n > 0 {
+		t.Errorf("the polls converted %d receipts in bulk", n)
+	}
 }
 
 func TestReadsConvertOnlyWhatTheyReturn(t *testing.T) {

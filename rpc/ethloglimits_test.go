@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -77,3 +78,26 @@ func TestEthGetLogsSuggestsOnlyBlockZeroIfItHasTooManyLogs(t *testing.T) {
 		t.Fatalf("%+v", e)
 	}
 }
+
+func TestPollOfAHoldersFilterContinuesAfterTooManyLogs(t *testing.T) {
+	m := newMemory(t)
+	node := &growing{long: long{m, 3, 5001}}
+	h := newHarnessOver(t, jsonrpc.Options{}, m, node)
+	var id string
+	h.result(t, &id, "eth_newFilter", map[string]any{"topics": []any{nil, nil, topic(bob)}})
+	node.height.Store(3)
+	for _, want := range []int{10_002, 5001, 0} {
+		answer := h.post(request("eth_getFilterChanges", id)).Body.String()
+		if got := strings.Count(answer, "logIndex"); got != want {
+			t.Fatalf("%d logs, want %d: %.200s", got, want, answer)
+		}
+	}
+}
+
+// growing is a long chain that shows its blocks only up to a height.
+type growing struct {
+	long
+	height atomic.Uint64
+}
+
+func (g *growing) Height() ledger.Height { return ledger.Height(g.height.Load()) }

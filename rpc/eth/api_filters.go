@@ -2,6 +2,7 @@ package eth
 
 import (
 	"context"
+	"errors"
 	"math"
 	"sync"
 	"time"
@@ -73,9 +74,13 @@ func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *pol
 		return advance(ctx, req, texts, &f.number, upTo)
 	}
 	hashes := []crypto.Hash{}
-	logs := []*Log{}
-	height := f.height
-	for top, first := a.node.Height(), height; height <= top && height < first+FilterBlocks && len(logs) <= maxLogs; height++ {
+	top := a.node.Height()
+	last := min(top, f.height+FilterBlocks-1)
+	logs, height, err := a.holderChanges(ctx, f.logs, f.height, last)
+	if err != nil {
+		return nil, err
+	}
+	for ; height <= last && len(logs) <= maxLogs; height++ {
 		if f.logs != nil && (f.logs.Never() || above(f.logs, height)) {
 			height = top + 1
 			break
@@ -104,6 +109,31 @@ func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *pol
 		return advance(ctx, req, hashes, &f.height, height)
 	}
 	return advance(ctx, req, logs, &f.height, height)
+}
+
+// holderChanges searches the history index if a filter names holders. It returns the logs of the blocks before next,
+// which is `from` if the index does not help. The caller reads the rest from the feed, whose blocks all filters share.
+func (a *API) holderChanges(ctx context.Context, f *Filter, from, to ledger.Height) (logs []*Log, next ledger.Height, err error) {
+	logs = []*Log{}
+	if f == nil || f.Never() {
+		return logs, from, nil
+	}
+	if above(f, to) {
+		to = f.To.Height
+	}
+	if holders, named := f.Parties(); !named || len(holders) > maxLogSubjects || from > to {
+		return logs, from, nil
+	}
+	search := &logSearch{a: a, f: f, from: from, to: to, found: logs}
+	queries, indexed, err := search.queries()
+	if err != nil || !indexed {
+		return logs, from, err
+	}
+	err = search.lookUp(ctx, queries)
+	if _, refused := errors.AsType[*jsonrpc.Error](err); refused { // a poll must not fail at the limits of a search
+		return logs, from, nil
+	}
+	return search.found, to + 1, err
 }
 
 // advance ends a poll. It moves the filter's position only if the changes are accepted for sending. The caller holds
