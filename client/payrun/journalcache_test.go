@@ -51,6 +51,19 @@ func TestOldJournalIsParsedAgainOnlyIfItHasAWantedRow(t *testing.T) {
 	o.wantOlderCost(olderCost{parsed: 2, found: 2}, "rent", "rent")
 }
 
+// 112 equals both rows, and 1-12 only the first. Each row must find its payment, whichever journal is read first.
+func TestOlderPaymentsArePairedAcrossJournals(t *testing.T) {
+	o := newOffice(t)
+	for _, reference := range []string{"1-12", "112"} {
+		o.pay(o.plan(reference), Repeat, map[Status]int{Paid: 1})
+	}
+	o.age()
+	for i, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) {
+		must(0, os.Chtimes(path, time.Time{}, time.Now().AddDate(0, 0, i-3)))
+		o.wantOlderCost(olderCost{parsed: 2, found: 2}, "1-12", "11-2")
+	}
+}
+
 func TestJournalCacheIsDisposable(t *testing.T) {
 	o := newOffice(t)
 	o.payThreeMonths()

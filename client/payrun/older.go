@@ -23,10 +23,11 @@ var errOlderLimit = errors.New("the search has parsed too many journals")
 type olderSearch struct {
 	*search
 	cache  *journalCache
-	wanted map[fingerprint]int // the number of rows with each fingerprint that have no older payment yet
+	wanted map[fingerprint]int // the number of rows with each fingerprint whose search continues
+	exact  map[ledger.Leg]int  // the number of those rows with each leg
 	seen   map[txLeg]bool
-	found  []*candidate // in the current journal
-	parsed int64        // bytes of journals
+	found  []*candidate
+	parsed int64 // bytes of journals
 }
 
 // matchOlder updates the matches of the rows that have a reference, would be paid, and equal an older payment.
@@ -38,39 +39,30 @@ func (s *search) matchOlder(ctx context.Context, rows []int, matches map[int]mat
 	if len(rows) == 0 {
 		return
 	}
-	o := &olderSearch{search: s, cache: newJournalCache(s.dir), wanted: map[fingerprint]int{}, seen: map[txLeg]bool{}}
+	o := &olderSearch{search: s, cache: newJournalCache(s.dir), wanted: map[fingerprint]int{}, exact: map[ledger.Leg]int{}, seen: map[txLeg]bool{}}
 	for _, row := range rows {
-		o.want(row, 1)
+		o.want(s.leg(row), 1)
 	}
 	slices.SortFunc(s.journals, func(a, b journalFile) int { return b.ModTime().Compare(a.ModTime()) })
 	for _, file := range s.journals {
 		if o.read(ctx, file) != nil {
 			s.review.Unsearched = append(s.review.Unsearched, file.path)
 		}
-		if len(o.found) > 0 {
-			rows = o.pairFound(rows, matches)
-		}
 	}
 	o.cache.removeUnused()
-}
-
-func (o *olderSearch) want(row, change int) {
-	for _, f := range appendFingerprints(nil, o.leg(row)) {
-		o.wanted[f] += change
-	}
-}
-
-// pairFound matches rows with one journal's payments, and returns the other rows. The search for a matched row ends, or
-// a rent with a constant reference would have every journal parsed.
-func (o *olderSearch) pairFound(rows []int, matches map[int]match) []int {
-	for row, m := range pair(o.Plan, rows, o.found, Stop) {
+	for row, m := range pair(s.Plan, rows, o.found, Stop) {
 		if m.evidence == sameReference {
 			matches[row] = match{candidate: m.candidate, evidence: beforePeriod}
-			o.want(row, -1)
 		}
 	}
-	o.found = nil
-	return slices.DeleteFunc(rows, func(row int) bool { return matches[row].evidence == beforePeriod })
+}
+
+// want changes the number of rows that are searched for with a leg.
+func (o *olderSearch) want(leg ledger.Leg, change int) {
+	o.exact[leg] += change
+	for _, f := range appendFingerprints(nil, leg) {
+		o.wanted[f] += change
+	}
 }
 
 // read searches a journal, unless the cache shows that it has no wanted payment.
@@ -154,6 +146,11 @@ func (o *olderSearch) addPaid(hash crypto.Hash, blockTime uint64, legs ...ledger
 		if key := (txLeg{hash, normal(leg)}); !o.seen[key] && o.counted[key] == 0 && o.wants(leg) {
 			o.seen[key] = true
 			o.found = append(o.found, &candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime}})
+			// An identical payment ends the search for one row, or a rent would have every journal parsed. A payment with a
+			// similar reference does not, because it may belong to another row.
+			if o.exact[leg] > 0 {
+				o.want(leg, -1)
+			}
 		}
 	}
 }
