@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -71,10 +72,14 @@ func (s *search) readOtherNode(ctx context.Context, other otherNode) {
 		there.Run = &Run{Plan: s.Plan, node: other.node}
 		there.review, there.coveredFrom = &Review{Since: s.review.Since, SpenderOnly: s.review.SpenderOnly}, 0
 		err := there.readCommitted(ctx)
+		denied := client.IsNotPermitted(err) && !s.Spender.IsZero() // each node can have a different API key
+		if denied {
+			err = there.readHistory(ctx, s.Spender)
+		}
 		if s.candidates = there.candidates; err != nil {
 			continue
 		}
-		if there.coveredFrom < s.coveredFrom && s.coveredFrom <= other.status.Height+1 {
+		if !denied && there.coveredFrom < s.coveredFrom && s.coveredFrom <= other.status.Height+1 {
 			s.review.Pruned, s.review.RetainedSince, s.coveredFrom = there.review.Pruned, there.review.RetainedSince, there.coveredFrom
 		}
 		return

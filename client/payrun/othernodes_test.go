@@ -25,6 +25,8 @@ type partialNode struct {
 	silent   bool
 	failures int  // the number of calls for debits that fail
 	noPayees bool // the release has no filter by payee
+	bound    bool // the API key cannot read the payer's debits
+	small    bool // a request of over 4 KiB closes the connection
 }
 
 type object = map[string]any
@@ -40,6 +42,9 @@ func (n partialNode) serve(t *testing.T) (url string) {
 			ID     any
 			Method string
 			Params []any
+		}
+		if n.small && r.ContentLength > 4096 {
+			panic(http.ErrAbortHandler)
 		}
 		if n.silent {
 			<-t.Context().Done()
@@ -63,6 +68,8 @@ func (n *partialNode) answer(ctx context.Context, upstream *rpc.Client, method s
 	case n.failures > 0:
 		n.failures--
 		return nodeError(-32603, "internal", "failed")
+	case n.bound:
+		return nodeError(-32000, client.NameNotPermitted, "not permitted")
 	case n.noPayees && len(params) > 4:
 		return nodeError(-32602, "invalidParams", "too many parameters")
 	case params[3].(object)["cursor"] == missing:
@@ -100,7 +107,7 @@ func dialPartial(t *testing.T, nodes ...partialNode) *client.Client {
 }
 
 func compareAll(t *testing.T, node Node, p Plan, accounts ...crypto.Address) ([]Resemblance, error) {
-	return Compare(t.Context(), node, &ledger.Body{Sender: p.Payer, Op: p.Transfer(p.AllRows())},
+	return Compare(t.Context(), node, &ledger.Body{Sender: p.Sender(), Op: p.Transfer(p.AllRows())},
 		CompareOptions{Period: century, Accounts: accounts, Checks: func(crypto.Address) bool { return true }})
 }
 
@@ -138,5 +145,17 @@ func TestDuplicatesAreFoundOnListedNodesWithMoreHistory(t *testing.T) {
 				t.Errorf("Review returned %+v", review)
 			}
 		})
+	}
+}
+
+func TestSpendersHistoryIsSearchedIfAnotherNodesKeyCannotReadThePayer(t *testing.T) {
+	o := newOffice(t)
+	p := o.plan("INV-1")
+	// The devnet has no allowances, so the payment enters the spender's history by being made to the spender.
+	p.Spender, p.Rows[0].To = crypto.Address{9, 1}, crypto.Address{9, 1}
+	paid := transfer(o.signer, p.Spender, 1, "INV-1")
+	o.Client = dialPartial(t, partialNode{from: paid.Height + 1}, partialNode{bound: true})
+	if found, err := compareAll(t, o, p); len(found) != 1 || !IsLimit(err) {
+		t.Errorf("got %+v, %v; want a duplicate, and an incomplete check", found, err)
 	}
 }
