@@ -79,7 +79,7 @@ func (c *Client) DebitsTo(
 ) (*wire.HistoryPage, error) {
 	if len(payees) > 0 && len(payees) <= wire.MaxDebitPayees {
 		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees)
-		if !rejectsPayees(err) {
+		if !rejectsPayees(err, len(payees)) {
 			return debits, err
 		}
 	}
@@ -87,7 +87,11 @@ func (c *Client) DebitsTo(
 }
 
 // rejectsPayees reports whether err may mean that a node or gateway does not accept that parameter, or its size.
-func rejectsPayees(err error) bool {
+func rejectsPayees(err error, count int) bool {
+	const alwaysFit = 64 // payees, in the smallest rpc.max_body_bytes
 	e, is := errors.AsType[*Error](err)
+	if is && (e.Name == NameUnreachable || e.Name == NameTimeout) {
+		return count > alwaysFit // an oversized WebSocket message closes the connection, or gets an error without an ID
+	}
 	return is && (e.Code == codeInvalidParams || e.Name == "requestTooLarge" || IsMethodNotFound(err))
 }

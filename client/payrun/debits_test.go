@@ -155,3 +155,16 @@ func TestDuplicateCheckDoesNotDownloadPaymentsToOtherPayees(t *testing.T) {
 		t.Errorf("the traffic grew from %+v to %+v", before, after)
 	}
 }
+
+func TestDuplicatesAreFoundIfThePayeesExceedTheNodesRequestLimit(t *testing.T) {
+	o := newOffice(t)
+	transfer(o.signer, supplier, 1, "INV-0")
+	p := o.plan(numbered(100)...)
+	for i := range p.Rows {
+		p.Rows[i].To[1] = byte(i)
+	}
+	o.Client = dialPartial(t, partialNode{small: true})
+	if found, err := compareAll(t, o, p); len(found) != 1 || err != nil {
+		t.Errorf("got %+v, %v", found, err)
+	}
+}
