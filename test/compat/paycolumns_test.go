@@ -24,6 +24,7 @@ const (
 	unapproved           // a row may lack its approval, so the command must warn
 	unknownDate          // a future execution date under an unrecognised header; it looks like an invoice's due date
 	oddDate              // harmless: a past execution date in an unusual format, or "-" for no date
+	timedDate            // harmless: a past execution date with a time of day
 	neverPaid            // harmless: a dummy "Paid on" date such as 1900-01-01, which means unpaid
 )
 
@@ -107,6 +108,7 @@ var allExtraColumns = []extraColumns{
 	{unapproved, "Approval Status", "Approved", "Pending", nil},
 	{unknownDate, "Release date", "{past}", "{future}", nil},
 	{oddDate, "Payment date", "31/Dec/2020", "-", nil},
+	{timedDate, "Payment date", "31.12.2020 00:00", "12/31/2020 12:00:00 AM", nil},
 	{neverPaid, "Paid on", "1900-01-01", "0001-01-01", nil},
 }
 

@@ -104,6 +104,13 @@ var payCorrections = []*payCorrection{
 		wrong:    "took a placeholder such as 1900-01-01 for the date of an earlier payment",
 		run:      func(s payStep) bool { return s.file.has(neverPaid) },
 		exit:     exitRejected,
+	}, {
+		// These releases also rejected 02/01/2027 on 2 January. Most days have no such date, so package payfile tests it
+		// with a fixed clock.
+		releases: []string{"0.3.0", "0.4.0", "0.5.0", "0.6.0"},
+		wrong:    "rejected a past execution date with a time, such as 31.12.2020 00:00",
+		run:      func(s payStep) bool { return s.file.has(timedDate) },
+		exit:     exitRejected,
 	},
 }
 

@@ -61,7 +61,7 @@ func TestPayCommandBehavesLikeOldReleasesExceptForListedBugFixes(t *testing.T) {
 func wantWarnings(t *testing.T, s payStep, output string) {
 	f := s.file
 	rejected := slices.ContainsFunc(sinceThird, func(r released.Release) bool { return rulesOf(r.Name).earlyExit(s) == exitRejected })
-	excused := f.onlyUnit || slices.ContainsFunc([]effect{lookalike, oddDate, neverPaid, unknownDate}, f.has)
+	excused := f.onlyUnit || slices.ContainsFunc([]effect{lookalike, oddDate, timedDate, neverPaid, unknownDate}, f.has)
 	if !f.has(unapproved) && (!rejected || excused) {
 		return
 	}
