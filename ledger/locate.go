@@ -37,7 +37,7 @@ func (l Location) String() string {
 }
 
 // LocateInvalid returns the field or list element for which CheckBody rejected body with
-// code, or the zero Location if neither is responsible.
+// code, or the zero Location if neither is responsible. Address identifies the element by its recipient or hold.
 func LocateInvalid(body *Body, code Code) (at Location) {
 	if body.Op == nil {
 		return Location{}
@@ -46,13 +46,16 @@ func LocateInvalid(body *Body, code Code) (at Location) {
 	if body.fields(&v); v.fault != code {
 		return Location{}
 	}
+	if at.List == "" || at.Field == "reference" { // no party is responsible for a reference
+		return at
+	}
 	for _, m := range steps(body) {
 		switch {
 		case m.list != at.List || m.index != at.Index:
-		case at.Field == "to":
-			at.Role, at.Address = "recipient", m.to
-		case at.Field == "hold":
+		case m.list == "captures":
 			at.Role, at.Address = "hold", m.hold
+		default:
+			at.Role, at.Address = "recipient", m.to
 		}
 	}
 	return at

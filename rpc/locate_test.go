@@ -73,7 +73,7 @@ func TestRejectionIdentifiesTheFailingPaymentAndAddress(t *testing.T) {
 	}
 }
 
-func TestRejectionOfAnInvalidFieldNamesItAndBlamesNoOtherParty(t *testing.T) {
+func TestRejectionOfAnInvalidFieldNamesTheFieldAndItsRule(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
 	const uuid = "123e4567-e89b-12d3-a456-426614174000"
 	asset, one, second := h.node.net.Settlement, ledger.NewAmount(1), 1
@@ -101,10 +101,11 @@ func TestRejectionOfAnInvalidFieldNamesItAndBlamesNoOtherParty(t *testing.T) {
 		},
 	} {
 		body.Sender = alice
+		hasAddress := strings.Contains(place, "].") && !strings.Contains(place, ".reference")
 		check := func(method, message string, leg *int, address *crypto.Address) {
 			t.Helper()
 			if !strings.HasSuffix(message, "("+place+")") || reflect.DeepEqual(leg, &second) != strings.HasPrefix(place, "legs[") ||
-				(address != nil) != strings.Contains(place, ".to ") {
+				(address != nil) != hasAddress {
 				t.Errorf("%s: message %q, leg %v, address %v; want %q", method, message, leg, address, place)
 			}
 		}
