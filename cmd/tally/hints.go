@@ -146,6 +146,9 @@ func commandHint(e *client.Error) string {
 	if e.Outcome == wire.OutcomeUnknown && (e.Name == client.NameTimeout || e.Temporary()) {
 		return "`tally tx pending` lists pending transactions" // the usual hints suggest repeating the command
 	}
+	if e.Name == client.NameIdempotencyHistory { // repeating the command is not enough
+		return e.Hint
+	}
 	if hint, ok := commandHints[e.Name]; ok || e.Pending { // failure.advice covers pending transactions
 		return hint
 	}
