@@ -3,6 +3,7 @@ package payrun
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
@@ -20,68 +21,100 @@ const (
 	otherNodeAttempts = 2
 )
 
-// otherNode is one of the listed nodes. Its status is nil if it has not answered.
-type otherNode struct {
-	node   Node
-	status *wire.Status
+// otherSearch repeats a search on one listed node. It shares nothing mutable with the original.
+type otherSearch struct {
+	search
+	original *search
+	end      uint64 // the height after the node's latest block; 0 unless all its payments have been read
 }
 
 // readOtherNodes extends the searches that have ended at missing blocks. It ignores a node that fails, because one
-// dead node must not stop all payments. The reviews then still report the missing blocks.
+// dead node must not stop all payments. The reviews then still report the missing blocks. The nodes are read
+// concurrently, so that one that hangs cannot use up the time of the others.
 func readOtherNodes(ctx context.Context, node Node, searches []*search) {
 	incomplete := func() bool { return slices.ContainsFunc(searches, func(s *search) bool { return s.review.Pruned }) }
 	nodes, isList := node.(nodeList)
 	if !isList || len(nodes.URLs()) == 1 || !incomplete() {
 		return
 	}
+	searches[0].options.Progress("Checking for duplicates on nodes with more history.")
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	finished := make(chan []*otherSearch, len(nodes.URLs()))
+	for i := range cap(finished) {
+		others := repeatOn(nodes.At(i), searches)
+		readers.Go(func() {
+			status := askStatus(ctx, nodes.At(i))
+			for _, o := range others {
+				if status != nil && status.EarliestHeight < o.coveredFrom && o.read(ctx) {
+					o.end = status.Height + 1
+				}
+			}
+			finished <- others
+		})
+	}
+	for i := 0; i < cap(finished) && incomplete(); i++ {
+		for _, o := range <-finished {
+			o.merge()
+		}
+	}
+}
+
+// repeatOn copies the incomplete searches for a node.
+func repeatOn(node Node, searches []*search) (others []*otherSearch) {
+	for _, s := range searches {
+		if s.review.Pruned {
+			o := &otherSearch{search: *s, original: s}
+			o.Run, o.review = &Run{Plan: s.Plan, node: node}, new(*s.review)
+			o.counted, o.candidates, o.options.Progress = map[txLeg]int{}, nil, func(string) {}
+			others = append(others, o)
+		}
+	}
+	return others
+}
+
+// askStatus returns nil if the node does not answer in time.
+func askStatus(ctx context.Context, node Node) *wire.Status {
 	wait := maxStatusWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/3)
 	}
-	within, cancel := awake.WithTimeout(ctx, max(wait, time.Millisecond))
+	ctx, cancel := awake.WithTimeout(ctx, max(wait, time.Millisecond))
 	defer cancel()
-	answers := make(chan otherNode, len(nodes.URLs()))
-	for i := range cap(answers) {
-		go func() { answers <- askStatus(within, nodes.At(i)) }()
-	}
-	for i := 0; i < cap(answers) && incomplete(); i++ {
-		other := <-answers
-		for _, s := range searches {
-			if s.review.Pruned && other.status != nil && other.status.EarliestHeight < s.coveredFrom {
-				s.readOtherNode(ctx, other)
-			}
-		}
-	}
-}
-
-func askStatus(ctx context.Context, node Node) otherNode {
 	for range otherNodeAttempts {
 		if status, err := node.Status(ctx); err == nil {
-			return otherNode{node, status}
+			return status
 		}
 	}
-	return otherNode{}
+	return nil
 }
 
-// readOtherNode adds a node's committed payments. The covered period grows only if the node's blocks reach those that
-// have been read.
-func (s *search) readOtherNode(ctx context.Context, other otherNode) {
-	s.options.Progress("Checking for duplicates on a node with more history.")
+// read collects the node's committed payments, and reports whether it could read all of them.
+func (o *otherSearch) read(ctx context.Context) bool {
 	for range otherNodeAttempts {
-		there := *s // shares s.counted, so that a payment on both nodes counts once
-		there.Run = &Run{Plan: s.Plan, node: other.node}
-		there.review, there.coveredFrom = &Review{Since: s.review.Since, SpenderOnly: s.review.SpenderOnly}, 0
-		err := there.readCommitted(ctx)
-		denied := client.IsNotPermitted(err) && !s.Spender.IsZero() // each node can have a different API key
+		o.review, o.coveredFrom = &Review{Since: o.review.Since, SpenderOnly: o.review.SpenderOnly}, 0
+		err := o.readCommitted(ctx)
+		denied := client.IsNotPermitted(err) && !o.Spender.IsZero() // each node can have a different API key
 		if denied {
-			err = there.readHistory(ctx, s.Spender)
+			err = o.readHistory(ctx, o.Spender)
 		}
-		if s.candidates = there.candidates; err != nil {
-			continue
+		if err == nil {
+			return !denied
 		}
-		if !denied && there.coveredFrom < s.coveredFrom && s.coveredFrom <= other.status.Height+1 {
-			s.review.Pruned, s.review.RetainedSince, s.coveredFrom = there.review.Pruned, there.review.RetainedSince, there.coveredFrom
-		}
-		return
+	}
+	return false
+}
+
+// merge adds the payments to the original search. The covered period grows only if the node's blocks reach those that
+// have been read.
+func (o *otherSearch) merge() {
+	s, reported := o.original, map[txLeg]int{}
+	for _, c := range o.candidates {
+		s.add(c.origin, reported, []payment{c.payment})
+	}
+	if o.coveredFrom < s.coveredFrom && s.coveredFrom <= o.end {
+		s.review.Pruned, s.review.RetainedSince, s.coveredFrom = o.review.Pruned, o.review.RetainedSince, o.coveredFrom
 	}
 }

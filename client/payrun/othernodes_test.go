@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ type partialNode struct {
 	noPayees bool // the release has no filter by payee
 	bound    bool // the API key cannot read the payer's debits
 	small    bool // a request of over 4 KiB closes the connection
+
+	before func(method string) // if set, runs before each answer
 }
 
 type object = map[string]any
@@ -52,6 +55,9 @@ func (n partialNode) serve(t *testing.T) (url string) {
 		if json.NewDecoder(r.Body).Decode(&call) != nil || n.down {
 			w.WriteHeader(http.StatusBadGateway)
 			return
+		}
+		if n.before != nil {
+			n.before(call.Method)
 		}
 		answer := n.answer(r.Context(), upstream, call.Method, call.Params)
 		answer["jsonrpc"], answer["id"] = "2.0", call.ID
@@ -157,5 +163,36 @@ func TestSpendersHistoryIsSearchedIfAnotherNodesKeyCannotReadThePayer(t *testing
 	o.Client = dialPartial(t, partialNode{from: paid.Height + 1}, partialNode{bound: true})
 	if found, err := compareAll(t, o, p); len(found) != 1 || !IsLimit(err) {
 		t.Errorf("got %+v, %v; want a duplicate, and an incomplete check", found, err)
+	}
+}
+
+func TestNodeThatHangsAfterItsStatusDoesNotDelayTheSearchOfAnother(t *testing.T) {
+	o := newOffice(t)
+	p := o.plan("INV-1", "INV-1", "INV-1")
+	paid := must(devnetNode.Pay(t.Context(), p.Payer, p.Transfer([]int{0, 1}), client.PayOptions{}, o.signer))
+	var calls atomic.Int32
+	var dialed atomic.Bool
+	asked, setAsked := context.WithCancel(t.Context())
+	defer setAsked()
+	hanging := partialNode{before: func(method string) {
+		if method == "ledger_listDebits" {
+			calls.Add(1)
+			setAsked()
+			<-t.Context().Done()
+		}
+	}}
+	full := partialNode{before: func(string) {
+		if dialed.Load() {
+			<-asked.Done()
+		}
+	}}
+	o.Client = dialPartial(t, partialNode{from: paid.Height + 1}, hanging, full)
+	dialed.Store(true)
+	run, review := o.reviewWith(p, ReviewOptions{Period: 24 * time.Hour})
+	if run.Close(); review.Matches != 2 || review.Pruned {
+		t.Errorf("got %+v; want two duplicates, and a complete check", review)
+	}
+	if calls.Load() > 1 {
+		t.Error("the search waited for the hanging node to time out")
 	}
 }
