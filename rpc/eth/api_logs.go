@@ -111,8 +111,9 @@ func (l *logSearch) queries() (queries []native.PlaceQuery, ok bool, err error) 
 	if l.from < l.to {
 		return queries, true, nil
 	}
-	s, err := l.a.summary(l.from)
-	return queries, s != nil && s.Count > receiptsPerLookup*len(queries), err
+	// Probing for a later receipt is cheaper than reading the block's header.
+	later, err := l.a.node.ResultsAt(ledger.Place{Height: l.from, Index: uint32(receiptsPerLookup * len(queries))})
+	return queries, later != nil, err
 }
 
 // scan searches every transaction in the range.
