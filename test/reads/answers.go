@@ -69,6 +69,9 @@ func (c *chain) everyRead(key string) (calls []call) {
 				add(fmt.Sprintf("%d,%d", b.height, i), "ledger_getBlockContents")
 			}
 		}
+		if len(b.txs) > 0 {
+			add(fmt.Sprintf("%q", crypto.Keccak256(b.txs[0])), "ledger_getReceiptProof")
+		}
 		add(fmt.Sprint(b.height), "ledger_getBlock", "ledger_getSignedBlock")
 		add(fmt.Sprintf("%q", b.hash), "ledger_getBlock")
 		logs(b.height, b.height)

@@ -31,7 +31,8 @@ import (
 // block is a generated block.
 type block struct {
 	txs    [][]byte
-	height int64 // set when it is committed, like hash
+	own    []byte // in a block of transfers, the one that the first customer sends
+	height int64  // set when it is committed, like hash
 	hash   crypto.Hash
 }
 

@@ -78,6 +78,9 @@ func (g *generator) transfers(n int) *block {
 	b, shift := &block{}, 1+g.IntN(n-1)
 	for _, from := range g.Perm(n) {
 		b.txs = append(b.txs, g.transfer(from, g.leg(from, (from+shift)%n)))
+		if from == 0 {
+			b.own = b.txs[len(b.txs)-1]
+		}
 	}
 	return b
 }

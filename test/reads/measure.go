@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,17 +22,30 @@ var reads = []read{
 	{"A receipt", false, perTransaction("eth_getTransactionReceipt")},
 	{"A receipt, cached", true, perTransaction("eth_getTransactionReceipt")},
 	{"A transaction", true, perTransaction("eth_getTransactionByHash")},
-	{"One holder's logs, per log", false, func(blocks []*block) []call {
-		return []call{getLogs(unbound, blocks[0].height, blocks[len(blocks)-1].height, paidTo(0))}
-	}},
+	{"One holder's logs, per log", false, holdersLogs(unbound)},
+	{"One holder's logs in one block", false, perBlock(unbound, "eth_getLogs", `{"fromBlock":"%#x","toBlock":"%#[1]x",`+paidTo(0)+"}")},
 	{"A block's logs", false, perBlock(unbound, "eth_getLogs", `{"fromBlock":"%#x","toBlock":"%#[1]x"}`)},
 	{"A block's hashes", false, perBlock(unbound, "eth_getBlockByNumber", `"%#x",false`)},
 	{"A full block, cached", true, perBlock(unbound, "eth_getBlockByNumber", `"%#x",true`)},
 	{"A block's receipts", false, perBlock(unbound, "eth_getBlockReceipts", `"%#x"`)},
+	{"A bound key's receipt", false, func(blocks []*block) (calls []call) {
+		for _, b := range blocks {
+			calls = append(calls, newCall(bound, "eth_getTransactionReceipt", "%q", crypto.Keccak256(b.own)))
+		}
+		return calls
+	}},
+	{"A bound key's logs, per log", false, holdersLogs(bound)},
 	{"A bound key's block", false, perBlock(bound, "eth_getBlockByNumber", `"%#x",false`)},
 	{"`ledger_getBlockContents`", false, perBlock(unbound, "ledger_getBlockContents", "%d")},
 	{"`ledger_getReceipt`", false, perTransaction("ledger_getReceipt")},
 	{"`eth_getBalance`", false, perBlock(unbound, "eth_getBalance", fmt.Sprintf(`%q,"%%#x"`, customerKey(0).Address()))},
+}
+
+// holdersLogs asks for one log of each block, in one call.
+func holdersLogs(key string) func([]*block) []call {
+	return func(blocks []*block) []call {
+		return []call{getLogs(key, blocks[0].height, blocks[len(blocks)-1].height, paidTo(0))}
+	}
 }
 
 func perBlock(key, method, format string) func([]*block) []call {
@@ -81,6 +95,9 @@ func measure(ctx context.Context, nodes [2]*node, c *chain, o options) error {
 	return errors.Join(err1, err2)
 }
 
+// callsPerTurn is small, so that both nodes run at the same speed of the machine.
+const callsPerTurn = 20
+
 // alternate returns the total CPU time by set of blocks and by node.
 func (r read) alternate(ctx context.Context, nodes [2]*node, sets [2][]*block, empty []*block, rounds int) (totals [2][2]time.Duration, err error) {
 	prepare := r.calls(sets[1])
@@ -94,10 +111,13 @@ func (r read) alternate(ctx context.Context, nodes [2]*node, sets [2][]*block, e
 			return totals, err
 		}
 	}
-	for round := range rounds {
-		for set, blocks := range sets {
-			for _, n := range []int{round % 2, 1 - round%2} {
-				cost, err := nodes[n].cost(ctx, r.calls(blocks))
+	var turns [2]int
+	for i := range 2 * rounds {
+		set := i % 2
+		for calls := range slices.Chunk(r.calls(sets[set]), callsPerTurn) {
+			turns[set]++
+			for _, n := range []int{turns[set] % 2, 1 - turns[set]%2} {
+				cost, err := nodes[n].cost(ctx, calls)
 				if err != nil {
 					return totals, err
 				}
