@@ -19,8 +19,7 @@ func (p *payCall) adopt(ctx context.Context, version int) (found *keyRecord, e *
 	if found, e = p.lookUp(ctx); e != nil {
 		return nil, lookupFailure(e)
 	}
-	// A mempool can still hold an attempt that has failed.
-	if found == nil || found.Outcome == wire.OutcomeUnknown && slices.Contains(p.failed, found.BodyHash) {
+	if found == nil {
 		return nil, nil
 	}
 	if e := p.storeFound(ctx, *found, version); e != nil {
@@ -70,7 +69,9 @@ func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *E
 		found, err := p.lookUpSince(ctx, p.client.At(at))
 		found = cmp.Or(found, pending)
 		if err == nil {
-			p.client.current.Store(int32(at))
+			if pending == nil { // otherwise the next lookup must ask the same nodes, in case this answer's attempt has failed
+				p.client.current.Store(int32(at))
+			}
 			if found = p.lookUpOlder(ctx, at, found); found == nil && ctx.Err() != nil {
 				return nil, &Error{Name: NameTimeout, Message: "the context ended during the lookup", cause: ctx.Err()}, false
 			}
@@ -109,6 +110,9 @@ func (p *payCall) lookUpOn(ctx context.Context, node *Client) (*keyRecord, error
 	r.Adopted = true
 	switch receipt := found.Receipt; {
 	case found.Status == wire.PaymentPending:
+		if slices.Contains(p.failed, tx.BodyHash) { // a mempool can still hold it, and it must not hide another node's attempt
+			return nil, nil
+		}
 	case found.Status == wire.PaymentApplied && receipt != nil && receipt.Hash == tx.Hash && receipt.Code == 0 && validReceipt(receipt):
 		receipt.Adopted = true
 		r.Outcome, r.Receipt = wire.OutcomePaid, receipt

@@ -40,7 +40,8 @@ type PayOptions struct {
 	SkipLookup bool
 	// Since, if not zero, is the time at which the caller created the order that IdempotencyKey names. Pay then sends
 	// nothing unless it has searched a node whose history starts an hour earlier, or is complete. Otherwise the outcome is
-	// unknown. Since is not part of the payment's identity, and cannot be combined with SkipLookup.
+	// unknown. Since is not part of the payment's identity. It cannot be more than an hour in the future, or be combined
+	// with SkipLookup.
 	Since time.Time
 }
 

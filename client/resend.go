@@ -37,7 +37,8 @@ func (p *payCall) checkResend(ctx context.Context, r keyRecord, version int) (*w
 	within, cancel := optionalWait(ctx)
 	defer cancel()
 	if p.outcomeOf(within, *found).Outcome == wire.OutcomeFailed { // a mempool can still hold an attempt that has failed
-		return nil, nil
+		p.failed = append(p.failed, found.BodyHash)
+		return p.checkResend(ctx, r, version) // it may have hidden another node's attempt
 	}
 	// The record stays, because its attempt can still be paid if the pending one fails.
 	return nil, found.undecided(&Error{Name: NameIdempotencyPending, Hint: sameKeyHint,

@@ -30,7 +30,10 @@ func (f *sendFlags) keyOptions() client.PayOptions {
 
 func (f *sendFlags) setSince(text string) (err error) {
 	if f.since, err = time.Parse(time.RFC3339, text); err != nil || f.since.IsZero() {
-		return errors.New("want a time with its zone, such as 2027-01-31T09:30:00Z")
+		return errors.New("want a time with its zone, such as 2026-01-31T09:30:00Z")
+	}
+	if time.Until(f.since) > time.Hour {
+		return errors.New("the time is more than an hour in the future: pass the time at which the order was created")
 	}
 	return nil
 }

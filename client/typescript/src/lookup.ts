@@ -4,6 +4,7 @@ import { NodeError, rpcCodes, TallystickError } from "./errors.js";
 import { withTiming } from "./idempotency.js";
 import { alternativeTimeoutMs, asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
 import type { FoundPayment, Receipt, UnsignedTransaction } from "./openrpc.js";
+import { sinceMarginMs } from "./options.js";
 import type { SignedTransaction } from "./signed-transaction.js";
 import { spendsNonceOf } from "./submit.js";
 import { bodyHash, encodes, timingOf } from "./transaction.js";
@@ -11,7 +12,7 @@ import type { Endpoint } from "./transport.js";
 import type { Network } from "./typed-data.js";
 import { alongside, Backoff, withTimeout } from "./waiting.js";
 
-const sinceMarginMs = 3_600_000; // allows for the difference between the caller's clock and block time
+type Search = (endpoint: Endpoint, signal: AbortSignal) => Promise<Found | undefined>;
 
 /** A transaction that is pending if it has no receipt, and otherwise applied. */
 export interface Found {
@@ -22,20 +23,26 @@ export interface Found {
 /**
  * Returns the sender's transaction with the request's contents. It returns undefined if neither the first node that answers nor
  * one with more history has it, or if the nodes lack the method. With `since`, only a node with enough history can show that
- * no payment was applied. After an error, the payment may exist.
+ * no payment was applied. After an error, the payment may exist. Pending transactions in `failedBodies` are ignored, so that they
+ * cannot hide another node's attempt.
  */
 export function findPayment(
   nodes: Nodes,
   request: UnsignedTransaction,
+  failedBodies: ReadonlySet<string>,
   since: Date | undefined,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Found | undefined> {
   const waitMs = Math.min(alternativeTimeoutMs, timeoutMs / 3);
+  const search: Search = async (endpoint, signal) => {
+    const found = await findOn(nodes, endpoint, request, signal);
+    return found && (found.receipt || !failedBodies.has(found.transaction.bodyHash)) ? found : undefined;
+  };
   return withTimeout(timeoutMs, signal, async (signal) => {
-    const first = await firstAnswer(nodes, request, since, signal);
+    const first = await firstAnswer(nodes, search, since, signal);
     if (!first || first.found?.receipt || nodes.endpoints.length === 1) return first?.found;
-    const older = await findOlder(nodes, first.endpoint, request, waitMs, signal);
+    const older = await findOlder(nodes, first.endpoint, search, waitMs, signal);
     const found = older.find((found) => found?.receipt) ?? first.found ?? older.find(Boolean);
     if (!found && signal.aborted)
       throw new TallystickError("timeout", "the lookup of the key ended before all nodes had answered");
@@ -45,7 +52,7 @@ export function findPayment(
 
 // findOlder asks the nodes that may retain older blocks than the one that was asked. It ignores those that do not answer
 // promptly, because one dead node must not stop all payments.
-async function findOlder(nodes: Nodes, asked: Endpoint, request: UnsignedTransaction, waitMs: number, signal: AbortSignal) {
+async function findOlder(nodes: Nodes, asked: Endpoint, search: Search, waitMs: number, signal: AbortSignal) {
   const searchedFrom = await withTimeout(waitMs, signal, (signal) => nodes.earliestHeight(asked, signal));
   if (searchedFrom === 1) return [];
   const limit = searchedFrom === "silent" || searchedFrom === 0 ? Number.POSITIVE_INFINITY : searchedFrom;
@@ -53,7 +60,7 @@ async function findOlder(nodes: Nodes, asked: Endpoint, request: UnsignedTransac
     withTimeout(waitMs, signal, async (signal) => {
       const earliest = await nodes.earliestHeight(endpoint, signal);
       if (earliest === "silent" || earliest >= limit) return undefined;
-      const find = () => findOn(nodes, endpoint, request, signal);
+      const find = () => search(endpoint, signal);
       const found = await find().catch(find).catch(asNodeError); // one lost response must not cause a second payment
       return found instanceof Error ? undefined : found;
     });
@@ -88,16 +95,18 @@ function missingHistory({ url }: Endpoint, since: Date, problem: string): NodeEr
 }
 
 // firstAnswer returns undefined if the reachable nodes lack the method, unless `since` is set.
-async function firstAnswer(nodes: Nodes, request: UnsignedTransaction, since: Date | undefined, signal: AbortSignal) {
+async function firstAnswer(nodes: Nodes, search: Search, since: Date | undefined, signal: AbortSignal) {
   const backoff = new Backoff();
   for (;;) {
     const errors: NodeError[] = [];
     let found: Found | undefined; // keeps the pending transaction of a node with too little history
     for (const endpoint of nodes.endpoints) {
       try {
-        found = (await findOn(nodes, endpoint, request, signal)) ?? found;
+        const pending = found;
+        found = (await search(endpoint, signal)) ?? pending;
         if (since && !found?.receipt) await requireHistory(nodes, endpoint, since, signal);
-        nodes.prefer(endpoint);
+        // After a pending answer, the next lookup must ask the same nodes, in case this answer's attempt has failed.
+        if (!pending) nodes.prefer(endpoint);
         return { endpoint, found };
       } catch (error) {
         const failure = asNodeError(error);

@@ -29,7 +29,8 @@ export interface ExecuteOptions extends TransactionOptions, SendOptions {
   skipLookup?: boolean;
   /**
    * When you created the order that the key names. Nothing is then sent unless a node whose history starts an hour earlier, or
-   * is complete, has been searched; otherwise the outcome is `unknown`. It is not part of the payment's identity.
+   * is complete, has been searched; otherwise the outcome is `unknown`. It is not part of the payment's identity, and cannot
+   * be more than an hour in the future.
    */
   since?: Date;
   /** The key that authorises the transaction, or all such keys. */
@@ -61,9 +62,14 @@ export function timeoutOf({ timeoutMs = 60_000 }: SendOptions): number {
   return timeoutMs;
 }
 
+/** Allows for the difference between the caller's clock and block time. */
+export const sinceMarginMs = 3_600_000;
+
 export function checkSince({ since, idempotencyKey, skipLookup }: ExecuteOptions): void {
   if (since === undefined) return;
   if (!(since instanceof Date) || Number.isNaN(since.getTime())) throw invalidArgument("since must be a valid Date");
+  if (since.getTime() > Date.now() + sinceMarginMs)
+    throw invalidArgument("since is more than an hour in the future: pass the time at which the order was created");
   if (idempotencyKey === undefined || skipLookup)
     throw new TallystickError("idempotencyKey", "since needs an idempotencyKey, and cannot be combined with skipLookup");
 }

@@ -109,7 +109,10 @@ export class Payment {
       if (found.receipt) return this.#storeReceipt(version, found.transaction, found.receipt, adopted);
     } else if (found?.receipt) {
       return this.#adopt(version, found);
-    } else if (found && !(await this.#hasFailed(request, found.transaction))) {
+    } else if (found && (await this.#hasFailed(request, found.transaction))) {
+      this.#failedBodies.add(found.transaction.bodyHash);
+      return undefined; // it may have hidden another node's attempt
+    } else if (found) {
       // The record stays, because its attempt can still be paid if the pending one fails.
       const message = `another transaction with this idempotency key, ${found.transaction.hash}, is pending, so nothing was sent`;
       return { error: new PaymentError("unknown", "idempotencyPending", message, found), version };
@@ -121,7 +124,7 @@ export class Payment {
   // The attempt's own receipt makes the lookup unnecessary. Both are requested at once, so neither uses up the other's time.
   #lookUpWithOutcome({ tx, timeoutMs }: Request, transaction: SignedTransaction): Promise<Found | undefined> {
     return withTimeout(timeoutMs, this.options.signal, async (signal, cancel) => {
-      const lookup = findPayment(this.nodes, tx, this.options.since, timeoutMs, signal);
+      const lookup = findPayment(this.nodes, tx, this.#failedBodies, this.options.since, timeoutMs, signal);
       lookup.then(cancel, () => {});
       const receipt = await outcomeOf(this.nodes, transaction, signal);
       if (typeof receipt === "string") return lookup;
@@ -143,8 +146,7 @@ export class Payment {
   async #lookUp({ tx, timeoutMs }: Request): Promise<Found | undefined> {
     if (!this.#looksUp) return undefined;
     try {
-      const found = await findPayment(this.nodes, tx, this.options.since, timeoutMs, this.options.signal);
-      return found && (found.receipt || !this.#failedBodies.has(found.transaction.bodyHash)) ? found : undefined;
+      return await findPayment(this.nodes, tx, this.#failedBodies, this.options.since, timeoutMs, this.options.signal);
     } catch (error) {
       throw withOutcome("unknown", error);
     }

@@ -1,9 +1,9 @@
 // The scenarios that all clients share are in test/network.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect, MemoryStore } from "@tallystick/client";
+import { bodyHash, connect, MemoryStore } from "@tallystick/client";
 import { aborted } from "../dist/waiting.js";
-import { address, healthyNode, serve, status } from "./fake-node.mjs";
+import { address, healthyNode, network, serve, status } from "./fake-node.mjs";
 import { keySigner } from "./signers.mjs";
 
 const payment = { idempotencyKey: "key", signer: keySigner("1".padStart(64, "0")), to: address, asset: address, amount: 1n };
@@ -85,14 +85,44 @@ test("a distant node that was silent is searched again once it has recovered", a
 test("an unusable since is rejected, and never fails a paid key", async (t) => {
   const { client } = await open(t, { node: nodeFrom(1) });
   for (const outcome of ["failed", "unknown"]) {
-    for (const since of [null, 1_600_000_000, "2020-01-01", new Date("never")])
+    for (const since of [null, 1_600_000_000, "2020-01-01", new Date("never"), new Date(Date.now() + 7_200_000)])
       await assert.rejects(client.pay({ ...payment, since }), { code: "invalidArgument", outcome });
     await assert.rejects(client.pay({ ...payment, since: new Date(), skipLookup: true }), { code: "idempotencyKey", outcome });
-    if (outcome === "failed") await client.pay(payment);
+    if (outcome === "failed") await client.pay({ ...payment, since: new Date(Date.now() + 3_600_000) });
   }
   const keyless = await connect({ nodes: ["http://node.invalid"] });
   await assert.rejects(keyless.pay({ ...payment, idempotencyKey: undefined, since: new Date() }), { code: "idempotencyKey" });
 });
+
+for (const stored of ["failed", "unknown"]) {
+  for (const liveOn of ["joined", "full"]) {
+    test(`a failed attempt does not hide the ${liveOn} node's pending one, if the stored outcome is ${stored}`, async (t) => {
+      const node = {
+        ...nodeFrom(1),
+        ledger_sendRawTransactionSync: () => Promise.reject({ code: -32003, data: { name: "nonceSpent" } }),
+        // Only nonce 0 has failed. The reason `predecessor` ends a call at once.
+        ledger_getOutcome: (tx) => ({
+          ...(tx.nonce === 0 ? { outcome: "failed", reason: "expired" } : { outcome: "unknown", reason: "predecessor" }),
+          bodyHash: bodyHash(network, tx),
+          receipt: null,
+        }),
+      };
+      const served = { joined: { ...node, ledger_status: nodeFrom(5).ledger_status }, full: node };
+      const { nodes } = serve(t, served);
+      const attempt = async (nextNonce, store = new MemoryStore(), since = undefined) => {
+        for (const each of Object.values(served)) each.ledger_getAccountInfo = () => ({ nextNonce });
+        const client = await connect({ nodes, store });
+        const { transaction } = await client.pay({ ...payment, since }).catch((error) => error);
+        return { store, raw: transaction.raw };
+      };
+      const attempts = { failed: await attempt(0), live: await attempt(1), unknown: await attempt(2) };
+      for (const [name, each] of Object.entries(served))
+        each.ledger_findPayment = () => ({ status: "pending", raw: attempts[name === liveOn ? "live" : "failed"].raw });
+      const since = liveOn === "joined" ? new Date() : undefined; // the failed attempt would take precedence in both cases
+      assert.equal((await attempt(3, attempts[stored].store, since)).raw, attempts.live.raw);
+    });
+  }
+}
 
 const lacking = { ...nodeFrom(1), ledger_findPayment: () => Promise.reject({ code: -32601, data: { name: "methodNotFound" } }) };
 for (const [name, first] of Object.entries({ "has joined": nodeFrom(5), "lacks the method": lacking })) {
