@@ -39,6 +39,7 @@ type ExplorerStatus struct {
 	Error       string `json:"error"`
 	Differences uint64 `json:"differences"`
 	Checked     *struct {
+		Height   uint64 `json:"height"`
 		Compared uint64 `json:"compared"`
 	} `json:"reconciliation"`
 }

@@ -101,7 +101,7 @@ func (l *lifetime) carryOut(s step) {
 	case installRelease:
 		l.replaceBinary(s.who)
 	case upgradeProtocol:
-		l.scheduleUpgrade(s.who)
+		l.scheduleUpgrade(s.who, upgradeNotice)
 	case enablePruning:
 		l.prune(s.who)
 	case createBackup:

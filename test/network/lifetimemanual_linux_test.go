@@ -267,8 +267,8 @@ func (l *lifetime) replaceBinary(who int) {
 
 // scheduleUpgrade follows "Protocol upgrades" in UPGRADES.md. It does not wait for the upgrade to take effect. If the
 // chain reaches the upgrade height before the vote ends, it proposes a later height.
-func (l *lifetime) scheduleUpgrade(who int) {
-	for notice := uint64(upgradeNotice); ; notice *= 2 {
+func (l *lifetime) scheduleUpgrade(who int, notice uint64) {
+	for ; ; notice *= 2 {
 		l.upgradeAt = l.Height() + notice
 		p := l.decide(who, "--schedule-upgrade", fmt.Sprintf("%d@%d:next", ledger.Protocol, l.upgradeAt), "--upgrade-notice", "0")
 		if tooLate := p.Status == "failed" && l.Height()+2 > l.upgradeAt; !tooLate {

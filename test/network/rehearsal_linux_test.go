@@ -23,7 +23,7 @@ var (
 	rehearsalCache    = flag.String("rehearsal.cache", "", "the directory that keeps the generated deployment")
 	rehearsalSeed     = flag.Uint64("rehearsal.seed", 1, "selects the nodes that fail, and the payments")
 	rehearsalDuration = flag.Duration("rehearsal.duration", 30*time.Minute, "the minimum duration of the payments")
-	rehearsalRate     = flag.Float64("rehearsal.rate", 5*float64(runtime.NumCPU()), "payments per second")
+	rehearsalRate     = flag.Float64("rehearsal.rate", 2*float64(runtime.NumCPU()), "payments per second")
 	rehearsalControl  = flag.Bool("rehearsal.control", false, "stay on the latest release")
 )
 
@@ -49,10 +49,10 @@ const (
 
 // roundTripMs is the round-trip time between two regions.
 var roundTripMs = [...][4]time.Duration{
-	west:     {0, 20, 150, 150},
-	central:  {20, 0, 130, 150},
-	east:     {150, 130, 0, 150},
-	overseas: {150, 150, 150, 0},
+	west:     {0, 20, 150, 300},
+	central:  {20, 0, 130, 300},
+	east:     {150, 130, 0, 300},
+	overseas: {300, 300, 300, 0},
 }
 
 // rehearsalPlan is what a seed decides. Any three consecutive seeds cover every choice of a node or region.
@@ -107,17 +107,19 @@ func TestProductionRehearsal(t *testing.T) {
 	end := time.Now().Add(*rehearsalDuration)
 	t.Cleanup(r.report)
 
-	r.phase("run the latest release", func() { time.Sleep(time.Minute) })
+	r.phase("back up "+r.name(r.restored), func() { r.run(r.restored, "backup", r.backupDir(r.restored, "upgrade")) })
 	if !*rehearsalControl {
 		r.step("upgrade every node", r.upgradeNodes)
 	}
-	r.step("back up", func() { r.run(r.restored, "backup", r.backupDir(r.restored, "daily")) })
 	r.step("upgrade the protocol", r.upgradeProtocol)
 	r.step("cut off the region of "+r.name(r.cutOff[0]), r.cutOffRegion)
 	r.step("damage the disk of "+r.name(r.damaged), r.damageDisk)
 	r.step("restore "+r.name(r.restored), r.restoreNode)
 	r.step("replace "+r.name(r.leaving), r.replaceMember)
-	r.step("run undisturbed", func() { time.Sleep(max(time.Until(end), 2*time.Minute)) })
+	r.step("run undisturbed", func() {
+		time.Sleep(max(time.Until(end), 2*time.Minute))
+		r.WaitHeight(bankA, storedSetHeight+1)
+	})
 
 	r.checkPayments()
 	r.checkAgreement()

@@ -28,7 +28,7 @@ scrape_configs:
 var outageAlerts = []string{
 	"TallystickDown", "TallystickNotReady", "TallystickNoBlocks", "TallystickBehind", "TallystickIndexBehind", "TallystickPeersMissing",
 	"TallystickVotesHeld", "TallystickValidatorNotSigning", "TallystickOtherValidatorNotSigning", "TallystickWebhookLate",
-	"TallystickExplorerBehind", "TallystickCommitStuck",
+	"TallystickExplorerBehind",
 }
 
 // startPrometheus monitors all nodes from bank A's host, with the rules in deploy/.

@@ -84,11 +84,18 @@ func (r *rehearsal) checkAgreement() {
 		r.Read(who, &block, Ask("ledger_getBlock", top))
 		r.recordBlock(who, top, block.Hash)
 		r.checkNoConflicts(who)
-		r.run(who, "doctor")
+		r.run(who, "doctor", "--timeout", stallTimeout.String())
 	}
-	if status := r.waitIndexed(top); status.Differences > 0 || status.Checked == nil || status.Checked.Compared == 0 {
-		r.t.Errorf("the explorer has not confirmed that it matches the ledger: %+v", status)
-	}
+	r.await("the explorer has compared itself with the final ledger", func() error {
+		status := r.waitIndexed(top)
+		if status.Differences > 0 {
+			r.t.Fatalf("the explorer differs from the ledger: %+v", status)
+		}
+		if c := status.Checked; c == nil || c.Height < top || c.Compared == 0 {
+			return fmt.Errorf("its last comparison is %+v", c)
+		}
+		return nil
+	})
 	var block struct{ Hash crypto.Hash }
 	r.askExplorer(fmt.Sprint("/blocks/", top), &block)
 	r.recordBlock(officeReplica, top, block.Hash)
@@ -97,13 +104,17 @@ func (r *rehearsal) checkAgreement() {
 // auditHistory stops the nodes. It audits the whole chain, and checks that bank C has archived all that it has pruned.
 func (r *rehearsal) auditHistory() {
 	r.logf("auditing")
-	top, earliest := r.WaitHeight(bankA, 0).Height, r.WaitHeight(bankC, 0).EarliestHeight
+	top := r.Height()
+	r.WaitCaughtUp(bankA, bankC)
+	earliest := r.WaitHeight(bankC, 0).EarliestHeight
 	r.stopNodes()
 	r.VotedOnce()
 	if first, last := r.audit(bankA); first != 1 || last < top {
 		r.t.Errorf("the audit covers only blocks %d to %d of %d", first, last, top)
 	}
-	r.audit(bankC)
+	if _, last := r.audit(bankC); last < top {
+		r.t.Errorf("the audit of bank C ends at block %d of %d", last, top)
+	}
 	var archive struct{ First, Last uint64 }
 	r.must(json.Unmarshal([]byte(r.runOnHost(bankC, "archive", "verify", "--json", "--genesis", r.genesisFile(), r.file("archive"))), &archive))
 	if earliest < generatedBlocks || archive.First != 1 || archive.Last+1 < earliest {

@@ -26,8 +26,8 @@ import (
 // shorter than in production.
 
 const (
-	// generatedBlocks is just below 100,000, where CometBFT next stores the whole validator set.
-	generatedBlocks   = 98_000
+	storedSetHeight   = 100_000 // at which CometBFT next stores the whole validator set
+	generatedBlocks   = storedSetHeight - 2_000
 	generatedAccounts = 100_000
 
 	replicaURL      = "https://127.0.0.1:8545"

@@ -35,8 +35,7 @@ async function payUntilDone(signer, order) {
 }
 
 // One order in twenty reaches two workers at once.
-async function payOrder(signer, order) {
-  const began = Date.now();
+async function payOrder(signer, order, began) {
   const workers = random(`repeat ${order}`) < 0.05 ? 2 : 1;
   const hashes = await Promise.all(Array.from({ length: workers }, () => payUntilDone(signer, order)));
   assert.equal(hashes.at(-1), hashes[0]);
@@ -49,11 +48,12 @@ async function pay() {
   const unfinished = new Set();
   let stopping = false;
   process.on("SIGINT", () => (stopping = true));
-  for (let i = 0; !stopping; i++) {
+  for (let i = 0, due = Date.now(); !stopping; i++) {
     const order = `${settings.name}-${i}`;
-    const paying = payOrder(signer, order).then(() => unfinished.delete(paying));
+    const paying = payOrder(signer, order, Math.round(due)).then(() => unfinished.delete(paying));
     if (unfinished.add(paying).size >= maxUnfinished) await Promise.race(unfinished);
-    await sleep((-1000 * Math.log(1 - random(`pause ${order}`))) / settings.rate);
+    due -= (1000 * Math.log(1 - random(`pause ${order}`))) / settings.rate;
+    await sleep(Math.max(due - Date.now(), 0));
   }
   await Promise.all(unfinished);
 }
