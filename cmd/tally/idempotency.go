@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/txfile"
@@ -39,9 +41,9 @@ func (f *sendFlags) setSince(text string) (err error) {
 }
 
 // checkKeyFlags rejects flags that would have no effect.
-func (f *sendFlags) checkKeyFlags() error {
+func (f *sendFlags) checkKeyFlags(c *cobra.Command) error {
 	for _, name := range []string{"idempotency-store", "skip-lookup", "since"} {
-		if f.key == "" && f.command.Flags().Changed(name) {
+		if f.key == "" && c.Flags().Changed(name) {
 			return exitError(exitUsage, fmt.Errorf("--%s needs --idempotency-key", name), "")
 		}
 	}

@@ -67,7 +67,7 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 // send builds a transaction, asks the user to confirm it, signs and sends it, and waits
 // for the receipt. With --build, it only writes a draft.
 func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *operationBuilder) ledger.Operation) (err error) {
-	if err := f.checkKeyFlags(); err != nil {
+	if err := f.checkKeyFlags(c); err != nil {
 		return err
 	}
 	record := &txfile.RecordWriter{Path: f.record}
