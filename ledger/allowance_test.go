@@ -384,7 +384,11 @@ func TestFailingLegOfAnAllowanceDebitIsIdentified(t *testing.T) {
 		op := debiting(1, 1, 1)
 		op.Legs[1] = tc.leg
 		got, err := ledger.Locate(s.Net, s.Time+1, s.State, &ledger.Body{Sender: addr("bob"), Op: op}, nil, code)
-		if want := (ledger.Location{List: "legs", Index: 1, Role: tc.role, Address: tc.address}); err != nil || got != want {
+		want := ledger.Location{List: "legs", Index: 1, Role: tc.role, Address: tc.address}
+		if code == ledger.CodeZeroAmount {
+			want.Field, want.Rule = "amount", "must be above zero"
+		}
+		if err != nil || got != want {
 			t.Errorf("%s is at %q (error %v), want %q", code, got, err, want)
 		}
 	}
