@@ -47,7 +47,7 @@ func takePayees(req *jsonrpc.Request) map[crypto.Address]bool {
 	var list []string
 	switch {
 	case raw[0] == '[' && jsonfile.Count(raw) > wire.MaxDebitPayees:
-		req.Fail("has %d elements", jsonfile.Count(raw))
+		req.Fail("has more than %d elements", wire.MaxDebitPayees)
 	case json.Unmarshal(raw, &list) != nil:
 		req.Fail("is not a list of strings")
 	case len(list) == 0:
