@@ -94,7 +94,7 @@ type phase struct {
 
 // TestProductionRehearsal runs the deployment that the manual recommends, on a long chain of the latest release. While
 // payments continue, it follows the manual through an upgrade, three faults and a change of members. It reports times, but
-// fails only on a wrong result, or on a wait that reaches stallTimeout.
+// fails only on a wrong result, an unexplained alert, or a wait that reaches stallTimeout.
 func TestProductionRehearsal(t *testing.T) {
 	if *rehearsalCache == "" {
 		t.Skip("scripts/rehearse runs this test")
@@ -116,10 +116,7 @@ func TestProductionRehearsal(t *testing.T) {
 	r.step("damage the disk of "+r.name(r.damaged), r.damageDisk)
 	r.step("restore "+r.name(r.restored), r.restoreNode)
 	r.step("replace "+r.name(r.leaving), r.replaceMember)
-	r.step("run undisturbed", func() {
-		time.Sleep(max(time.Until(end), 2*time.Minute))
-		r.WaitHeight(bankA, storedSetHeight+1)
-	})
+	r.step("run undisturbed", func() { r.runUndisturbed(end) })
 
 	r.checkPayments()
 	r.checkAgreement()

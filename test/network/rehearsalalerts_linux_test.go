@@ -91,11 +91,20 @@ func (r *rehearsal) waitNoAlerts() {
 	r.waitSeries(`ALERTS{alertname!="TallystickDiskFills"}`, func(count int) bool { return count == 0 })
 }
 
+// alertsSince returns the alerts that have fired since the given time.
+func (r *rehearsal) alertsSince(began time.Time) []promSeries {
+	const history = `count by (alertname, instance, member) (count_over_time(ALERTS{alertstate="firing",alertname!="TallystickDiskFills"}[%ds]))`
+	return r.waitSeries(fmt.Sprintf(history, int(time.Since(began).Seconds())), func(int) bool { return true })
+}
+
 // checkAlertHistory checks that no alert is left, and that the faults explain all that have fired.
 func (r *rehearsal) checkAlertHistory() {
 	r.waitNoAlerts()
-	history := `count by (alertname, instance, member) (count_over_time(ALERTS{alertstate="firing",alertname!="TallystickDiskFills"}[1d]))`
-	for _, alert := range r.waitSeries(history, func(count int) bool { return count > 0 }) {
+	alerts := r.alertsSince(time.Now().Add(-24 * time.Hour))
+	if len(alerts) == 0 {
+		r.t.Error("the history lacks the alerts of the faults")
+	}
+	for _, alert := range alerts {
 		name, subject := alert.Metric["alertname"], alert.Metric["instance"]+alert.Metric["member"]
 		if slices.Contains(outageAlerts, name) || name == "TallystickStorageDamaged" && subject == r.name(r.damaged) {
 			r.t.Logf("%s has fired for %s", name, subject)

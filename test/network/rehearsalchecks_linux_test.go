@@ -101,19 +101,26 @@ func (r *rehearsal) checkAgreement() {
 	r.recordBlock(officeReplica, top, block.Hash)
 }
 
-// auditHistory stops the nodes. It audits the whole chain, and checks that bank C has archived all that it has pruned.
+// auditHistory stops the nodes. It audits the whole chain, on the restored node unless that one prunes. It also checks that bank C
+// has archived all that it has pruned.
 func (r *rehearsal) auditHistory() {
 	r.logf("auditing")
 	top := r.Height()
-	r.WaitCaughtUp(bankA, bankC)
+	r.WaitCaughtUp(r.nodes()...)
 	earliest := r.WaitHeight(bankC, 0).EarliestHeight
 	r.stopNodes()
 	r.VotedOnce()
-	if first, last := r.audit(bankA); first != 1 || last < top {
+	full := r.restored
+	if full == bankC {
+		full = bankA
+	}
+	if first, last := r.audit(full); first != 1 || last < top {
 		r.t.Errorf("the audit covers only blocks %d to %d of %d", first, last, top)
 	}
-	if _, last := r.audit(bankC); last < top {
-		r.t.Errorf("the audit of bank C ends at block %d of %d", last, top)
+	for _, who := range []int{bankC, bankE} { // one has pruned, and the other has joined from a snapshot
+		if _, last := r.audit(who); last < top {
+			r.t.Errorf("the audit of %s ends at block %d of %d", r.name(who), last, top)
+		}
 	}
 	var archive struct{ First, Last uint64 }
 	r.must(json.Unmarshal([]byte(r.runOnHost(bankC, "archive", "verify", "--json", "--genesis", r.genesisFile(), r.file("archive"))), &archive))

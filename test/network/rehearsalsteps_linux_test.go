@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -131,6 +132,9 @@ func (r *rehearsal) restoreNode() {
 	r.checkNoConflicts(who)
 	r.keepOnly(string(r.Home(who)), r.Home(who).KeysDir())
 	r.waitAlert("TallystickDown", "instance", who)
+	if who != officeReplica { // the shop has no other node
+		r.waitCredited()
+	}
 	r.run(who, "restore", r.backupDir(who, "upgrade"))
 	r.Start(who)
 	r.waitRejoined(who)
@@ -163,6 +167,16 @@ func (r *rehearsal) replaceMember() {
 	r.signal(syscall.SIGHUP, dialling)
 }
 
+// runUndisturbed lets payments continue until the given time, and requires that no alert fires meanwhile.
+func (r *rehearsal) runUndisturbed(end time.Time) {
+	began := time.Now()
+	time.Sleep(max(time.Until(end), 2*time.Minute))
+	r.WaitHeight(bankA, storedSetHeight+1)
+	if alerts := r.alertsSince(began); len(alerts) > 0 {
+		r.t.Errorf("alerts have fired without a fault: %v", alerts)
+	}
+}
+
 // askCanStop checks a validator that the chain does not need. The answer can be "unknown" if another validator's votes arrive late.
 func (r *rehearsal) askCanStop(who int) {
 	command := []string{r.binary(who), "health", "--can-stop", "--timeout", "30s", "--home", string(r.Home(who))}
@@ -170,7 +184,8 @@ func (r *rehearsal) askCanStop(who int) {
 	r.must(err)
 	r.Until("tally health has answered", p.running)
 	answer := strings.TrimSpace(p.output())
-	if r.logf("can %s stop? %s", r.name(who), answer); p.code != 0 && !strings.Contains(answer, "unknown") {
+	undecided := strings.Contains(answer, "unknown") && strings.Contains(answer, "agree with the other operators") // not a failed request
+	if r.logf("can %s stop? %s", r.name(who), answer); p.code != 0 && !undecided {
 		r.t.Errorf("the answer for %s is wrong", r.name(who))
 	}
 }

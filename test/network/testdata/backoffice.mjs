@@ -61,12 +61,18 @@ async function pay() {
 async function receive() {
   const credit = (event, deposits) => deposits.forEach(({ reference, hash }) => print(event, { order: reference, hash }));
   let last = { height: 0, index: 0 };
+  const delivered = new Map(); // transaction hashes by position
   createServer(async (request, response) => {
     const body = await buffer(request).catch(() => undefined);
     if (!body) return; // the node has stopped during the request
     const { notices } = verifyWebhook({ body, signature: request.headers["tallystick-signature"], secret: settings.secret });
     for (const { cursor, receipt } of notices) {
-      if ((cursor.height - last.height || cursor.index - last.index) <= 0) continue;
+      const position = `${cursor.height}/${cursor.index}`;
+      if ((cursor.height - last.height || cursor.index - last.index) <= 0) {
+        if (receipt) assert.equal(receipt.hash, delivered.get(position), "a repeated notice differs from the first");
+        continue;
+      }
+      delivered.set(position, receipt?.hash);
       if (receipt) credit("webhook", depositsIn(receipt, [shop]));
       last = cursor;
     }
