@@ -18,9 +18,9 @@ import (
 var (
 	fatalLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*(the node must stop|CONSENSUS FAILURE)).{0,400}`)
 	// accusation matches log messages that blame a peer or member for a fault. lostConnection matches the harmless
-	// disconnections that a slow machine or a stopped node can cause.
+	// disconnections that a slow machine, a stopped node or simultaneous dials can cause.
 	accusation     = regexp.MustCompile(`(?i)faulty|invalid|different history|stopping peer for error|too many`)
-	lostConnection = regexp.MustCompile(`no data from peer|EOF|connection reset|broken pipe|closed network connection`)
+	lostConnection = regexp.MustCompile(`no data from peer|EOF|connection reset|broken pipe|closed network connection|two connections to this peer`)
 	// ownClockWrong matches the clock offset metric if it is at least 10 s. The test reads the metric, because the node
 	// logs a warning only after ten clock checks.
 	ownClockWrong = regexp.MustCompile(`(?m)^tallystick_node_clock_offset_seconds -?(\d\d|\S+e\+).*`)
