@@ -110,8 +110,9 @@ func (p *payCall) lookUpOn(ctx context.Context, node *Client) (*keyRecord, error
 	r.Adopted = true
 	switch receipt := found.Receipt; {
 	case found.Status == wire.PaymentPending:
-		if slices.Contains(p.failed, tx.BodyHash) { // a mempool can still hold it, and it must not hide another node's attempt
-			return nil, nil
+		if slices.Contains(p.failed, tx.BodyHash) { // the node lacks the block that ended this attempt, and perhaps a later payment
+			return nil, &Error{Code: wire.CodeUnavailable, Name: "catchingUp", Node: node.nodes[0].url,
+				Message: "node " + node.nodes[0].url + " is behind: it lists a failed attempt as pending"}
 		}
 	case found.Status == wire.PaymentApplied && receipt != nil && receipt.Hash == tx.Hash && receipt.Code == 0 && validReceipt(receipt):
 		receipt.Adopted = true

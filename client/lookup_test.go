@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -64,14 +65,32 @@ func TestPayDoesNotPayAgainAfterItsStoreIsRestoredFromBackup(t *testing.T) {
 	}
 }
 
-func TestPayIgnoresAFailedAttemptThatANodeListsAsPending(t *testing.T) {
-	l, p := newNonceLedger(t), newKeyedPayment(t)
-	l.refuse = 1
-	c := dial(t, l.fakeNode)
-	_, _ = p.pay(t, c)
-	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentPending, Raw: p.record(t).Raw})
-	if r := p.mustPay(t, c); r.Adopted {
-		t.Errorf("%+v", r)
+// catchesUp makes the node give an outdated answer to the next two lookups.
+func (n *fakeNode) catchesUp(outdated, current wire.FoundPayment) {
+	var lookups atomic.Int32
+	n.on(findPayment, func([]json.RawMessage) (any, *fakeError) {
+		if lookups.Add(1) <= 2 {
+			return outdated, nil
+		}
+		return current, nil
+	})
+}
+
+func TestPayWaitsForANodeThatListsAFailedAttemptAsPending(t *testing.T) {
+	for _, paid := range []bool{false, true} {
+		l, p := newNonceLedger(t), newKeyedPayment(t)
+		l.refuse = 1
+		c := dial(t, l.fakeNode)
+		_, _ = p.pay(t, c)
+		lagging, current := wire.FoundPayment{Status: wire.PaymentPending, Raw: p.record(t).Raw}, wire.FoundPayment{Status: wire.PaymentNone}
+		if paid {
+			current = paidElsewhere(t, l, func(*keyedPayment) {})
+		}
+		l.catchesUp(lagging, current)
+		if r := p.mustPay(t, c); r.Adopted != paid {
+			t.Errorf("paid elsewhere: %v, receipt: %+v", paid, r)
+		}
+		l.wantPayments(t, 1)
 	}
 }
 

@@ -36,7 +36,7 @@ func (p *payCall) checkResend(ctx context.Context, r keyRecord, version int) (*w
 	}
 	within, cancel := optionalWait(ctx)
 	defer cancel()
-	if p.outcomeOf(within, *found).Outcome == wire.OutcomeFailed { // a mempool can still hold an attempt that has failed
+	if p.outcomeOf(within, *found).Outcome == wire.OutcomeFailed { // a lagging node can still list it
 		p.failed = append(p.failed, found.BodyHash)
 		return p.checkResend(ctx, r, version) // it may have hidden another node's attempt
 	}

@@ -43,6 +43,7 @@ func TestPayDoesNotResendWhileAnotherAttemptIsPending(t *testing.T) {
 	l.lock.Lock()
 	l.spent[other.Nonce] = receiptOf(other, ledger.CodeInsufficientBalance)
 	l.lock.Unlock()
+	l.catchesUp(wire.FoundPayment{Status: wire.PaymentPending, Raw: other.Raw}, wire.FoundPayment{Status: wire.PaymentNone})
 	if r := p.mustPay(t, c); r.Adopted || r.Nonce != 0 {
 		t.Errorf("%+v", r)
 	}

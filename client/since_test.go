@@ -55,18 +55,29 @@ func TestFailedAttemptDoesNotHideAnotherNodesPendingAttempt(t *testing.T) {
 		l.returnsFailureOf(failed)
 		return l.fakeNode
 	}
-	for since, pending := range map[time.Time][2]keyRecord{time.Unix(1, 0): {live, failed}, {}: {failed, live}} {
+	unaware := newNonceLedger(t)
+	unaware.returns("ledger_status", statusFrom(1))
+	unaware.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
+	unaware.returnsFailureOf(failed)
+	for _, c := range []struct {
+		since time.Time
+		nodes []*fakeNode
+	}{
+		{time.Unix(1, 0), []*fakeNode{node(5, live), node(1, failed), unaware.fakeNode}},
+		{time.Time{}, []*fakeNode{node(5, failed), node(1, live)}},
+		{time.Time{}, []*fakeNode{node(1, failed), node(1, live)}},
+	} {
 		for _, stored := range []keyRecord{failed, own} {
 			p := newKeyedPayment(t)
-			p.options.Since = since
+			p.options.Since = c.since
 			if _, e := (&payCall{options: p.options}).store(t.Context(), stored, 1); e != nil {
 				t.Fatal(e)
 			}
-			r, err := p.pay(t, dial(t, node(5, pending[0]), node(1, pending[1])))
+			r, err := p.pay(t, dial(t, c.nodes...))
 			if stored.Outcome == wire.OutcomeUnknown {
 				wants(t, err, NameIdempotencyPending)
 			} else if err != nil || !r.Adopted || p.record(t).BodyHash != live.BodyHash {
-				t.Errorf("since %v: the pending attempt was not adopted: %v", since, err)
+				t.Errorf("since %v: the pending attempt was not adopted: %v", c.since, err)
 			}
 		}
 	}

@@ -243,10 +243,12 @@ func TestPythonExampleFollowsTheRulesForIdempotencyKeys(t *testing.T) {
 
 	t.Log("a failed attempt in one mempool does not hide its successor in another")
 	failed, successor := b.attempt("hidden", 500), b.attempt("hidden", 501)
+	both(pending(failed))
+	w.expect(b.order("hidden", 1), "unknown", "lists a failed attempt")
 	var asked atomic.Bool
 	both(func(method string, forward func() []object) []object {
 		if method == findMethod && !asked.Swap(true) {
-			return pending(failed)(method, func() []object { return prunedAt(b.since)(method, forward) })
+			return pending(failed)(method, forward)
 		}
 		return pending(successor)(method, forward)
 	})

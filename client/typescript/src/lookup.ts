@@ -23,8 +23,8 @@ export interface Found {
 /**
  * Returns the sender's transaction with the request's contents. It returns undefined if neither the first node that answers nor
  * one with more history has it, or if the nodes lack the method. With `since`, only a node with enough history can show that
- * no payment was applied. After an error, the payment may exist. Pending transactions in `failedBodies` are ignored, so that they
- * cannot hide another node's attempt.
+ * no payment was applied. After an error, the payment may exist. A node that lists one of `failedBodies` as pending is
+ * behind and may lack a later payment, so its answer does not count.
  */
 export function findPayment(
   nodes: Nodes,
@@ -37,7 +37,9 @@ export function findPayment(
   const waitMs = Math.min(alternativeTimeoutMs, timeoutMs / 3);
   const search: Search = async (endpoint, signal) => {
     const found = await findOn(nodes, endpoint, request, signal);
-    return found && (found.receipt || !failedBodies.has(found.transaction.bodyHash)) ? found : undefined;
+    if (!found || found.receipt || !failedBodies.has(found.transaction.bodyHash)) return found;
+    const message = `node ${endpoint.url} is behind: it lists a failed attempt as pending`;
+    throw new NodeError("catchingUp", message, { node: endpoint.url, rpcCode: rpcCodes.unavailable });
   };
   return withTimeout(timeoutMs, signal, async (signal) => {
     const first = await firstAnswer(nodes, search, since, signal);

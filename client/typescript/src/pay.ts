@@ -36,7 +36,7 @@ interface Failure {
 
 export class Payment {
   readonly #skip = new NonceSkip();
-  readonly #failedBodies = new Set<string>(); // a mempool can still hold these transactions
+  readonly #failedBodies = new Set<string>(); // a lagging node can still list these transactions
   #adoptedBody: string | undefined; // this call's lookup has found it, so sending it needs no other
 
   constructor(
@@ -133,7 +133,7 @@ export class Payment {
     });
   }
 
-  // A mempool can still hold an attempt that has failed.
+  // A lagging node can still list an attempt that has failed.
   async #hasFailed({ timeoutMs }: Request, transaction: SignedTransaction): Promise<boolean> {
     const waitMs = Math.min(timeoutMs, alternativeTimeoutMs);
     return (await withTimeout(waitMs, this.options.signal, (signal) => outcomeOf(this.nodes, transaction, signal))) === "failed";

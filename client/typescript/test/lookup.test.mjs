@@ -95,7 +95,7 @@ test("an unusable since is rejected, and never fails a paid key", async (t) => {
 });
 
 for (const stored of ["failed", "unknown"]) {
-  for (const liveOn of ["joined", "full"]) {
+  for (const liveOn of ["joined", "full", "last"]) {
     test(`a failed attempt does not hide the ${liveOn} node's pending one, if the stored outcome is ${stored}`, async (t) => {
       const node = {
         ...nodeFrom(1),
@@ -107,7 +107,7 @@ for (const stored of ["failed", "unknown"]) {
           receipt: null,
         }),
       };
-      const served = { joined: { ...node, ledger_status: nodeFrom(5).ledger_status }, full: node };
+      const served = { joined: { ...node, ledger_status: nodeFrom(5).ledger_status }, full: node, last: { ...node } };
       const { nodes } = serve(t, served);
       const attempt = async (nextNonce, store = new MemoryStore(), since = undefined) => {
         for (const each of Object.values(served)) each.ledger_getAccountInfo = () => ({ nextNonce });
@@ -118,7 +118,8 @@ for (const stored of ["failed", "unknown"]) {
       const attempts = { failed: await attempt(0), live: await attempt(1), unknown: await attempt(2) };
       for (const [name, each] of Object.entries(served))
         each.ledger_findPayment = () => ({ status: "pending", raw: attempts[name === liveOn ? "live" : "failed"].raw });
-      const since = liveOn === "joined" ? new Date() : undefined; // the failed attempt would take precedence in both cases
+      if (liveOn !== "last") served.last.ledger_findPayment = () => ({ status: "none" });
+      const since = liveOn === "full" ? undefined : new Date(); // the failed attempt would take precedence in each case
       assert.equal((await attempt(3, attempts[stored].store, since)).raw, attempts.live.raw);
     });
   }

@@ -7,6 +7,8 @@ from orders import CLOCK_MARGIN_SECONDS
 from store import Attempt
 from transaction import Body
 
+LISTS_FAILED_ATTEMPT = "the node is behind: it lists a failed attempt as pending"
+
 
 def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None:
     """Return an applied or pending attempt of the payment, whoever signed it.
@@ -24,8 +26,13 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
         except NodeError as error:
             problems.append(str(error))
             continue
+        if attempt and attempt.outcome != "paid":
+            attempt = with_outcome(nodes, attempt)
         if attempt and attempt.outcome == "paid":
             return attempt
+        if attempt and attempt.outcome == "failed":  # the node may also lack a later payment
+            problems.append(LISTS_FAILED_ATTEMPT)
+            continue
         if attempt:
             pending.append(attempt)
         if not _covers(status, since):
@@ -36,8 +43,7 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
             break
     if not covered:
         raise NodeError("lookupFailed", "; ".join(problems))
-    checked = (with_outcome(nodes, attempt) for attempt in pending)  # a mempool can still hold one that has failed
-    return next((attempt for attempt in checked if attempt.outcome != "failed"), None)
+    return pending[0] if pending else None
 
 
 def with_outcome(nodes: list[Node], attempt: Attempt) -> Attempt:

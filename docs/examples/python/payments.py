@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from eth_account.signers.local import LocalAccount
 
-from lookup import check_history, find_payment, with_outcome
+from lookup import LISTS_FAILED_ATTEMPT, check_history, find_payment, with_outcome
 from node import Json, Network, Node, NodeError, by_health, require_current
 from orders import Order
 from store import Attempt, Store
@@ -79,7 +79,9 @@ class Payer:
         found = find_payment(self.nodes, payment, since)  # the store may have lost records
         if failed is None:
             return found or self._sign(payment, skip=0)
-        if found and (found.outcome == "paid" or found.body_hash != failed.body_hash):
+        if found and found.outcome != "paid" and found.body_hash == failed.body_hash:
+            raise NodeError("catchingUp", LISTS_FAILED_ATTEMPT)
+        if found:
             return found
         if just_failed and failed.reason not in LOST_NONCE:
             raise FailedError(failed.message)  # the caller decides whether to try again

@@ -14,6 +14,12 @@ const answer = (result) => () => JSON.stringify({ result });
 const recordOf = async (store, { idempotencyKey }) => JSON.parse((await store.load(idempotencyKey)).record);
 const reportExpiry = editResult((result) => Object.assign(result, { outcome: "failed", reason: "expired", receipt: null }));
 
+// lagging gives an outdated answer to two calls, and forwards the rest.
+function lagging(outdated) {
+  let calls = 0;
+  return (forward) => (++calls <= 2 ? outdated() : forward());
+}
+
 // unsent stores an attempt as unknown, and returns its transaction, which no node has seen.
 async function unsent(t, store, request) {
   const { outcome, transaction } = await (await through(t, { [send]: rejection }, { store })).pay(request).catch((error) => error);
@@ -80,9 +86,9 @@ test("a restored store finds the retry that paid, whether its last attempt is un
 test("a pending copy of a failed attempt is not adopted", async (t) => {
   const [store, request] = [new MemoryStore(), keyed()];
   const stale = answer({ status: "pending", height: 1, raw: (await unsent(t, store, request)).raw });
-  const expiring = await through(t, { [find]: stale, [send]: rejection, ledger_getOutcome: reportExpiry }, { store });
+  const expiring = await through(t, { [find]: lagging(stale), [send]: rejection, ledger_getOutcome: reportExpiry }, { store });
   await assert.rejects(expiring.pay(request), { code: "expired", outcome: "failed" });
-  assert.equal((await (await through(t, { [find]: stale }, { store })).pay(request)).adopted, undefined);
+  assert.equal((await (await through(t, { [find]: lagging(stale) }, { store })).pay(request)).adopted, undefined);
 });
 
 test("only a definite answer, or a node that lacks the method, allows signing", async (t) => {
@@ -154,7 +160,7 @@ test("a stored attempt waits while another is pending, unless that one has faile
   const error = await (await through(t, pending, { store })).pay(request).catch((e) => e);
   assert.deepEqual([error.outcome, error.code, error.transaction.hash], ["unknown", "idempotencyPending", other.hash]);
   const ledger_getOutcome = (forward, [, hash]) => (hash === other.bodyHash ? reportExpiry(forward) : forward());
-  const payer = await through(t, { ...pending, ledger_getOutcome }, { store });
+  const payer = await through(t, { [find]: lagging(pending[find]), ledger_getOutcome }, { store });
   const receipt = await until("the attempt is sent", () => payer.pay(request).catch((e) => assert.equal(e.outcome, "unknown")));
   assert.equal(receipt.hash, own.hash);
 });
