@@ -156,7 +156,9 @@ func (r *rehearsal) replaceMember() {
 	r.signal(syscall.SIGHUP, dialling)
 	r.writeTargets()
 
-	r.askCanStop(r.leaving)
+	if !*rehearsalControl { // 0.6.0 lacks this check
+		r.askCanStop(r.leaving)
+	}
 	r.voteOut(r.leaving)
 	r.writeTargets()
 	r.waitAlert("TallystickPeersMissing", "instance", bankA)
