@@ -91,6 +91,15 @@ test("a pending copy of a failed attempt is not adopted", async (t) => {
   assert.equal((await (await through(t, { [find]: lagging(stale) }, { store })).pay(request)).adopted, undefined);
 });
 
+test("a node that lists a failed attempt does not hide a later payment", async (t) => {
+  const [first, restored, request] = [new MemoryStore(), new MemoryStore(), keyed()];
+  const stale = answer({ status: "pending", height: 1, raw: (await unsent(t, first, request)).raw });
+  await restored.create(request.idempotencyKey, 1, JSON.stringify({ ...(await recordOf(first, request)), outcome: "failed" }));
+  const paid = await (await open()).pay({ ...request, validForMs: 1_200_000 });
+  const payer = await through(t, { [find]: lagging(stale) }, { store: restored });
+  assert.deepEqual(await payer.pay({ ...request, signer: neverSigns }), { ...paid, adopted: true });
+});
+
 test("only a definite answer, or a node that lacks the method, allows signing", async (t) => {
   const other = await (await open()).pay(keyed());
   const { raw } = await client.call("ledger_getTransaction", other.hash);
