@@ -37,7 +37,7 @@ func testSubmitAgain(t *testing.T, refusal error, bound func(*config.Config)) {
 	old := net.transfer(node.Net, 0)
 	waits := net.transfer(node.Net, 1)
 	fresh := net.transfer(node.Net, 2)
-	if v, err := node.Submit(t.Context(), waits.Raw); err != nil || v.Code != 0 {
+	if v, err := submit(t.Context(), &node, waits.Raw); err != nil || v.Code != 0 {
 		t.Fatal(v, err)
 	}
 	for name, now := range map[string]bool{"no room": false, "catching up": true} {
@@ -66,10 +66,10 @@ func TestCommittedTxCanBeResubmittedEvenIfItsNonceIsTooOld(t *testing.T) {
 		net.commit(0, nonce)
 	}
 	b := net.nodes[0].backend
-	if v, err := b.Submit(t.Context(), net.transfer(b.Net, 0).Raw); err != nil || v.Code != ledger.Applied {
+	if v, err := submit(t.Context(), b, net.transfer(b.Net, 0).Raw); err != nil || v.Code != ledger.Applied {
 		t.Errorf("a paid transaction: %v, %v", v, err)
 	}
-	if v, err := b.Submit(t.Context(), net.transfer(b.Net, 1).Raw); err != nil || v.Code != ledger.CodeNonceTooLow {
+	if v, err := submit(t.Context(), b, net.transfer(b.Net, 1).Raw); err != nil || v.Code != ledger.CodeNonceTooLow {
 		t.Errorf("an unpaid transaction: %v, %v", v, err)
 	}
 	if s, err := b.Status(t.Context()); err != nil || s.EarliestHeight != 1 || s.EarliestBlockTime == 0 {
@@ -106,7 +106,7 @@ func TestTransactionIsFoundWhileBeingCommitted(t *testing.T) {
 	}
 	for nonce := ledger.Nonce(1); nonce <= 12; nonce++ {
 		tx := net.transfer(b.Net, nonce)
-		if v, err := b.Submit(t.Context(), tx.Raw); err != nil || v.Code != ledger.Applied {
+		if v, err := submit(t.Context(), b, tx.Raw); err != nil || v.Code != ledger.Applied {
 			t.Fatal(v, err)
 		}
 		for committed := false; !committed; {

@@ -21,7 +21,7 @@ func (n *testnet) submitTagged(nonce ledger.Nonce) *ledger.Tx {
 	body := n.transfer(b.Net, nonce).Body
 	body.Memo = fmt.Sprintf("idem:%032x", uint64(nonce))
 	tx, _ := ledger.Sign(b.Net, body, ledger.SchemeBodyHash, n.keys[0])
-	if v, err := b.Submit(n.t.Context(), tx.Raw); err != nil || v.Code != ledger.Applied {
+	if v, err := submit(n.t.Context(), b, tx.Raw); err != nil || v.Code != ledger.Applied {
 		n.t.Fatal(v, err)
 	}
 	return tx

@@ -185,7 +185,7 @@ func TestNodeListsPendingTransactions(t *testing.T) {
 	n.stop(1) // halts the chain, so the transaction stays pending
 	b := n.nodes[0].backend
 	waits := n.transfer(b.Net, 1)
-	if v, err := b.Submit(t.Context(), waits.Raw); err != nil || v.Code != 0 {
+	if v, err := submit(t.Context(), b, waits.Raw); err != nil || v.Code != 0 {
 		t.Fatal(v, err)
 	}
 	var page wire.PendingPage

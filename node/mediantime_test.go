@@ -143,7 +143,7 @@ func TestNodeProposesValidBlocksUnderTheOldBlockTimeRule(t *testing.T) {
 	// The old (legacy) and new (strict) median rules give different block times. The transaction expires between the two.
 	body.ValidUntil = ledger.UnixTime(time.Now().Add(time.Hour).Unix())
 	tx, _ := ledger.Sign(f.nodes[0].Network(), body, ledger.SchemeBodyHash, f.testnet.keys[0])
-	if verdict, err := f.nodes[0].Backend().Submit(t.Context(), tx.Raw); err != nil || verdict.Code != ledger.Applied {
+	if verdict, err := submit(t.Context(), f.nodes[0].Backend(), tx.Raw); err != nil || verdict.Code != ledger.Applied {
 		t.Fatalf("submit: %v, %v", verdict.Code, err)
 	}
 	f.sendEvidence(f.doubleSigning(f.validators()[0], 0))

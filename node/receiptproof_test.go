@@ -73,10 +73,10 @@ func (n *testnet) overspend(network *ledger.Network) []*ledger.Tx {
 			}
 			txs = append(txs, tx)
 		}
-		if v, err := b.Submit(n.t.Context(), txs[0].Raw); err != nil || v.Code != ledger.Applied {
+		if v, err := submit(n.t.Context(), b, txs[0].Raw); err != nil || v.Code != ledger.Applied {
 			n.t.Fatalf("submit %s: %v, %v", txs[0].Hash, v.Code, err)
 		}
-		v, err := b.Submit(n.t.Context(), txs[1].Raw)
+		v, err := submit(n.t.Context(), b, txs[1].Raw)
 		if err == nil && v.Code == ledger.Applied {
 			return txs
 		}

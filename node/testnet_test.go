@@ -19,11 +19,13 @@ import (
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/api/backend"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -173,6 +175,17 @@ func (n *testnet) transfer(network *ledger.Network, nonce ledger.Nonce) *ledger.
 	return tx
 }
 
+// submit repeats a submission while the node is catching up, as clients do. On a slow machine, any node can trail its peers
+// for a few seconds.
+func submit(ctx context.Context, b backend.Local, raw []byte) (native.Verdict, error) {
+	for deadline := time.Now().Add(devnettest.Patience); ; time.Sleep(50 * time.Millisecond) {
+		verdict, err := b.Submit(ctx, raw)
+		if !errors.Is(err, native.ErrCatchingUp) || time.Now().After(deadline) {
+			return verdict, err
+		}
+	}
+}
+
 // commit submits a transfer to validator i and waits until that node has its
 // receipt. It returns the block's height.
 func (n *testnet) commit(i int, nonce ledger.Nonce) ledger.Height {
@@ -181,7 +194,7 @@ func (n *testnet) commit(i int, nonce ledger.Nonce) ledger.Height {
 	defer cancel()
 	b := n.nodes[i].Backend()
 	tx := n.transfer(b.Network(), nonce)
-	verdict, err := b.Submit(ctx, tx.Raw)
+	verdict, err := submit(ctx, b, tx.Raw)
 	if err != nil || verdict.Code != ledger.Applied {
 		n.t.Fatalf("submit transfer %d to validator %d: %v, %v", nonce, i, verdict.Code, err)
 	}
@@ -339,7 +352,7 @@ func (n *testnet) settle(txs ...*ledger.Tx) (receipts []*wire.Receipt) {
 	defer cancel()
 	b := n.nodes[0].Backend()
 	for _, tx := range txs {
-		if v, err := b.Submit(ctx, tx.Raw); err != nil || v.Code != ledger.Applied {
+		if v, err := submit(ctx, b, tx.Raw); err != nil || v.Code != ledger.Applied {
 			n.t.Fatalf("submit %s: %v, %v", tx.Hash, v.Code, err)
 		}
 	}
