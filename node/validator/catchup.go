@@ -177,3 +177,10 @@ func (v *Validator) Behind() string {
 	}
 	return ""
 }
+
+// LostVotes describes a validator that has lost the record of its votes. `discount` means that its voting power does not rule out
+// newer blocks; Behind covers a validator that is Unsure. `voted` is the result of signer.Signer.LastVotedBlock.
+func (v *Validator) LostVotes() (discount bool, voted ledger.Height) {
+	s := v.staleStanding()
+	return s.own > 0 && !s.essential(), ledger.Height(v.signer.LastVotedBlock())
+}

@@ -41,6 +41,8 @@ type view struct {
 	tolerance time.Duration  // how far a block's time may be ahead of the clock
 	total     uint64         // the voting power of all validators
 	own       uint64         // the voting power of this node's member
+	discount  bool           // this validator has lost votes, so the own power does not rule out newer blocks
+	voted     ledger.Height  // of the latest block that those lost votes show to exist, or 0
 	others    []memberHeight // one for each other member with a connected node
 	verified  ledger.Height  // of the highest commit that this node has fetched and verified
 	gap       *retention.Gap // not nil if peers report that they have pruned the next block
@@ -101,7 +103,7 @@ func (o *observer) status(v *view) Status {
 // One peer's report proves nothing. However, any group with more than a third of the voting power includes an
 // honest node, so a block that the whole group reports must exist. Conversely, a block needs the votes of
 // more than two thirds. If nodes with a third of the power (counting this node) have no newer block, no newer
-// block exists.
+// block exists. That argument fails for validators that have lost data, which a node knows only about itself.
 func (o *observer) compare(v *view) Status {
 	if v.syncing { // block sync ends before peers have reported their heights
 		o.resumed = v.now
@@ -144,7 +146,9 @@ func (o *observer) compare(v *view) Status {
 		return Status{Behind, "this node has just started or was suspended, and too few peers have reported their heights since"}
 	case recent:
 		return Status{}
-	case !enough:
+	case v.voted > v.height:
+		return Status{Behind, fmt.Sprintf("this validator's earlier votes indicate that block %d exists, but this node is at block %d", v.voted, v.height)}
+	case !enough, v.discount && 3*(v.together()-v.own) < v.total:
 		return Status{Behind, fmt.Sprintf("this node's latest block is from %s, and too few peers are connected to tell whether newer blocks exist",
 			v.blockTime.UTC().Format(time.RFC3339))}
 	case v.quiet <= v.fresh: // the network is idle or has just resumed, or this machine's clock is wrong

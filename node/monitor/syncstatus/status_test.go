@@ -61,6 +61,10 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 		v.own, v.verified = 0, v.others[0].height-1
 		return v
 	}
+	restored := func(v *view, voted ledger.Height) *view {
+		v.discount, v.voted = true, voted
+		return v
+	}
 	newcomer := seen(time.Second, 900, 900, 900)
 	newcomer.height = 0
 	for name, c := range map[string]struct {
@@ -99,6 +103,10 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 			"too few",
 		},
 		"half of the network is away":     {seen(time.Hour, 100), Stalled, "no block for 1h0m0s"},
+		"restored, and half are away":     {restored(seen(time.Hour, 100), 0), Behind, "too few"},
+		"restored, and one is away":       {restored(seen(time.Hour, 100, 100), 100), Stalled, "no block"},
+		"restored below its own votes":    {restored(seen(time.Hour, 100, 100, 100), 101), Behind, "block 101 exists"},
+		"its votes were abandoned":        {restored(seen(time.Second, 100), 900), Current, ""},
 		"the only validator":              {alone, Stalled, "no block"},
 		"no validator, and one is there":  {observing, Behind, "too few"},
 		"one says that it has more":       {seen(time.Hour, 900, 100), Stalled, "no block"},

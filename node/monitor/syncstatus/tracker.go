@@ -44,6 +44,7 @@ type Options struct {
 	Peers       func() []string // the IDs of the configured peers
 	Diverged    func() int      // the number of peers with a different history
 	Behind      func() string   // why a validator that has lost votes may lack blocks, or ""
+	LostVotes   func() (discount bool, voted ledger.Height)
 	Log         *slog.Logger
 }
 
@@ -108,6 +109,7 @@ func (t *Tracker) view() (*view, error) {
 	if meta := t.o.Engine.Chain.LoadBlockMeta(int64(v.height)); meta != nil {
 		v.blockTime = meta.Header.Time
 	}
+	v.discount, v.voted = t.o.LostVotes()
 	v.verified = ledger.Height(t.o.Engine.ProvenHeight())
 	heights := map[ledger.NodeID]ledger.Height{}
 	for _, p := range t.o.Engine.Peers() {

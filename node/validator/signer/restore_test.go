@@ -138,6 +138,25 @@ func TestResumeFailsIfTheChainIsFarBelowTheLastSignedHeight(t *testing.T) {
 	v.check(v.Blocked())
 }
 
+func TestOnlyAStaleValidatorReportsItsLastVotedBlock(t *testing.T) {
+	for kind, want := range map[cmtproto.SignedMsgType]int64{prevote: 19, precommit: 20} {
+		v := newValidator(t)
+		expect := func(when string, want int64) {
+			if got := v.LastVotedBlock(); got != want {
+				t.Errorf("%s, %s: got block %d, want %d", kind, when, got, want)
+			}
+		}
+		v.must(kind, 20, 0, 1)
+		expect("before the restore", 0)
+		v.restore()
+		expect("before it is asked to vote", want)
+		v.withholds(prevote, 11, 0)
+		expect("during the pause", want)
+		v.must(prevote, 21+quietHeights, 0, 1)
+		expect("after the pause", 0)
+	}
+}
+
 // A validator is restored from a backup, and the operator resumes voting. If signing then fails, Blocked must warn that
 // the validator may already have voted at the current height, and that those votes are missing from the backup. A
 // successful vote clears the error.

@@ -85,6 +85,7 @@ type Signer struct {
 	cast ownSignatures
 
 	stale     atomic.Bool                     // the latest result of Stale
+	lastVoted atomic.Int64                    // the latest result of LastVotedBlock
 	listening atomic.Pointer[<-chan struct{}] // cancels the delay before the first signature; nil afterwards
 
 	requesting sync.Mutex // held throughout each request for a signature; acquired before mu

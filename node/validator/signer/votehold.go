@@ -187,6 +187,28 @@ func (s *Signer) isStale() bool {
 	return s.Lost || s.restored() || s.hold != nil && !s.hold.overridden() && !s.hold.provisional()
 }
 
+// LastVotedBlock returns the latest block that a Stale validator's own votes show to be certainly or probably committed. It
+// returns 0 for any other validator. Like Stale, it never waits for the disk.
+func (s *Signer) LastVotedBlock() int64 {
+	if s.mu.TryLock() {
+		s.lastVoted.Store(s.lastVotedBlock())
+		s.mu.Unlock()
+	}
+	return s.lastVoted.Load()
+}
+
+// lastVotedBlock implements LastVotedBlock. The caller must hold mu.
+func (s *Signer) lastVotedBlock() int64 {
+	if s.hold == nil || !s.isStale() {
+		return 0
+	}
+	block := s.hold.Height
+	if s.hold.Precommitted == "" {
+		block-- // any vote shows that the previous block was committed
+	}
+	return max(block, s.file.LastSignState.Height-1, 0)
+}
+
 // Resumed reports whether the operators have overridden a pause at a height that this node has not committed yet.
 func (s *Signer) Resumed() bool {
 	s.mu.Lock()
