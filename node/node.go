@@ -273,7 +273,7 @@ func (n *Node) memberName(nodeID string) string {
 func (n *Node) openMonitors() {
 	n.sync = syncstatus.New(syncstatus.Options{
 		Engine: n.engine, Height: n.data.Ledger.Height, Voters: n.app.Voters, GenesisTime: n.data.Genesis.Doc.GenesisTime, Peers: n.peers.IDs, Log: n.log,
-		Diverged: n.validator.DivergedPeers, Behind: n.validator.Behind, LostVotes: n.validator.LostVotes,
+		Diverged: n.validator.DivergedPeers, Behind: n.validator.Behind, Discounted: n.validator.Discounted, Recorded: n.validator.RecordedHeight,
 	})
 	n.monitor = monitor.New(monitor.Options{
 		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: n.peers.IDs, Paused: n.validator.Paused,

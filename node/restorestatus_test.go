@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/native"
@@ -21,7 +22,11 @@ func TestRestoredValidatorsDoNotDenyLaterPayments(t *testing.T) {
 	for name, c := range map[string]struct {
 		restored      int
 		keepsLastSign bool
-	}{"two without last-sign states": {2, false}, "three with last-sign states": {3, true}} {
+		reason        string
+	}{
+		"two without last-sign states": {2, false, "too few peers are connected"},
+		"three with last-sign states":  {3, true, "own records"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n, backup := newTestnet(t, 4), filepath.Join(t.TempDir(), "backup")
@@ -42,14 +47,16 @@ func TestRestoredValidatorsDoNotDenyLaterPayments(t *testing.T) {
 				n.start(i)
 			}
 
-			n.explains(0, "voting is paused")
-			n.until("the validator notices that its latest block is old", func() bool {
-				reason := n.nodes[0].sync.Explain()
-				return n.nodes[0].sync.Stalled() || strings.Contains(reason, "earlier votes") || strings.Contains(reason, "latest block is from")
+			n.until("the readiness check explains the pause", func() bool {
+				reasons := strings.Join(n.nodes[0].monitor.Unready(), "; ")
+				return strings.Contains(reasons, "voting is paused") && (strings.Contains(reasons, c.reason) || n.nodes[0].sync.Stalled())
 			})
 			b := n.nodes[0].backend
 			if status, err := b.Status(t.Context()); err != nil || !status.CatchingUp {
 				t.Errorf("the status is %+v, %v", status, err)
+			}
+			if found, err := b.FindPayment(t.Context(), n.keys[0].Address(), crypto.Hash{1}); !errors.Is(err, native.ErrCatchingUp) {
+				t.Errorf("a lookup: got %+v, %v, want catchingUp", found, err)
 			}
 			if _, err := b.Submit(t.Context(), n.transfer(b.Net, 1).Raw); !errors.Is(err, native.ErrCatchingUp) {
 				t.Errorf("a new payment: got %v, want catchingUp", err)

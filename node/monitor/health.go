@@ -131,7 +131,7 @@ func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []st
 	}
 	if why := m.keyRotated(); why != "" {
 		reasons = append(reasons, why)
-	} else if paused != "" && (now.State == syncstatus.Stalled || now.State == syncstatus.Behind && m.Unsure()) {
+	} else if paused != "" && (now.State == syncstatus.Stalled || now.State == syncstatus.Behind && (m.Unsure() || m.Sync.Overdue())) {
 		reasons = append(reasons, paused)
 	}
 	return reasons

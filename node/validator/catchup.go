@@ -178,9 +178,14 @@ func (v *Validator) Behind() string {
 	return ""
 }
 
-// LostVotes describes a validator that has lost the record of its votes. `discount` means that its voting power does not rule out
-// newer blocks; Behind covers a validator that is Unsure. `voted` is the result of signer.Signer.LastVotedBlock.
-func (v *Validator) LostVotes() (discount bool, voted ledger.Height) {
+// Discounted reports whether the validator has lost votes, so that its voting power does not rule out newer blocks. It omits a
+// validator that is Unsure, which Behind covers.
+func (v *Validator) Discounted() bool {
 	s := v.staleStanding()
-	return s.own > 0 && !s.essential(), ledger.Height(v.signer.LastVotedBlock())
+	return s.own > 0 && !s.essential()
+}
+
+// RecordedHeight returns the latest block that the surviving records of a node with lost data show to exist, or 0.
+func (v *Validator) RecordedHeight() ledger.Height {
+	return ledger.Height(max(v.signer.LastVotedBlock(), v.guard.Floor().Height))
 }

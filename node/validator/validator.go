@@ -153,10 +153,11 @@ func (v *Validator) Committed(height ledger.Height) {
 	reactor.TrySend(v.committed, height) // if the channel is full, the next notification covers this block too
 }
 
-// SyncStatus reports whether the node is catching up and whether the chain is halted.
+// SyncStatus reports whether the node is catching up, whether the chain is halted, and whether the next block is overdue.
 type SyncStatus interface {
 	CatchingUp() bool
 	Stalled() bool
+	Overdue() bool
 }
 
 // Run checks this validator's signatures in new commits until ctx ends. It also saves the lock record of a slow round,
@@ -196,7 +197,7 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 			case reason == "":
 			case status.Stalled():
 				warn("the chain is halted", reason)
-			case v.staleStanding().awaitsPeers():
+			case v.staleStanding().awaitsPeers(), status.Overdue() && status.CatchingUp() && v.signer.Stale():
 				warn("this validator is waiting for its peers", reason)
 			}
 		}

@@ -37,12 +37,13 @@ type view struct {
 	height    ledger.Height  // of this node's latest block
 	blockTime time.Time      // of that block
 	quiet     time.Duration  // since this node committed that block, or since it started
+	advanced  bool           // this node has committed a block since it started
 	fresh     time.Duration  // the maximum age of the latest block on a healthy network
 	tolerance time.Duration  // how far a block's time may be ahead of the clock
 	total     uint64         // the voting power of all validators
 	own       uint64         // the voting power of this node's member
 	discount  bool           // this validator has lost votes, so the own power does not rule out newer blocks
-	voted     ledger.Height  // of the latest block that those lost votes show to exist, or 0
+	recorded  ledger.Height  // of the latest block that this node's earlier votes or its archive show to exist, or 0
 	others    []memberHeight // one for each other member with a connected node
 	verified  ledger.Height  // of the highest commit that this node has fetched and verified
 	gap       *retention.Gap // not nil if peers report that they have pruned the next block
@@ -82,6 +83,10 @@ type observer struct {
 // cannot know that it is current, so the claim does mark such a node as Behind.
 func (o *observer) status(v *view) Status {
 	s := o.compare(v)
+	// If the chain advances below the recorded block, the operators have abandoned that block.
+	if s.State != Behind && v.recorded > v.height && !(v.advanced && v.recent()) {
+		s = Status{Behind, fmt.Sprintf("this node's own records indicate that block %d exists, but it is at block %d", v.recorded, v.height)}
+	}
 	if v.behind != "" && !v.now.Before(v.genesis) {
 		s = Status{Behind, v.behind}
 	}
@@ -137,7 +142,7 @@ func (o *observer) compare(v *view) Status {
 		o.goal, o.goalSet = proven, v.now
 	}
 	age := v.now.Sub(v.blockTime)
-	recent := age.Abs() <= min(v.fresh, maxFresh)
+	recent := v.recent()
 	trailing := v.now.Sub(o.goalSet) > maxDelay && v.quiet > maxDelay || proven > v.height+maxLag && age > maxDelay
 	switch {
 	case o.goal > v.height && (trailing || !recent || !o.resumed.IsZero()):
@@ -146,8 +151,6 @@ func (o *observer) compare(v *view) Status {
 		return Status{Behind, "this node has just started or was suspended, and too few peers have reported their heights since"}
 	case recent:
 		return Status{}
-	case v.voted > v.height:
-		return Status{Behind, fmt.Sprintf("this validator's earlier votes indicate that block %d exists, but this node is at block %d", v.voted, v.height)}
 	case !enough, v.discount && 3*(v.together()-v.own) < v.total:
 		return Status{Behind, fmt.Sprintf("this node's latest block is from %s, and too few peers are connected to tell whether newer blocks exist",
 			v.blockTime.UTC().Format(time.RFC3339))}
@@ -161,6 +164,9 @@ func (o *observer) compare(v *view) Status {
 	}
 	return Status{Stalled, fmt.Sprintf("the network has committed no block for %s", max(age, v.quiet).Round(time.Second))}
 }
+
+// recent reports whether the latest block is young enough to be the network's latest.
+func (v *view) recent() bool { return v.now.Sub(v.blockTime).Abs() <= min(v.fresh, maxFresh) }
 
 // proven returns the highest height that has a verified commit, or is reported by nodes with more than a third of the voting
 // power. It returns 0 if there is none.

@@ -61,10 +61,12 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 		v.own, v.verified = 0, v.others[0].height-1
 		return v
 	}
-	restored := func(v *view, voted ledger.Height) *view {
-		v.discount, v.voted = true, voted
+	restored := func(v *view, recorded ledger.Height) *view {
+		v.discount, v.recorded = true, recorded
 		return v
 	}
+	abandoned := restored(seen(time.Second, 100), 900)
+	abandoned.advanced = true
 	newcomer := seen(time.Second, 900, 900, 900)
 	newcomer.height = 0
 	for name, c := range map[string]struct {
@@ -106,7 +108,8 @@ func TestNodeIsClassifiedAsCurrentBehindOrStalled(t *testing.T) {
 		"restored, and half are away":     {restored(seen(time.Hour, 100), 0), Behind, "too few"},
 		"restored, and one is away":       {restored(seen(time.Hour, 100, 100), 100), Stalled, "no block"},
 		"restored below its own votes":    {restored(seen(time.Hour, 100, 100, 100), 101), Behind, "block 101 exists"},
-		"its votes were abandoned":        {restored(seen(time.Second, 100), 900), Current, ""},
+		"its votes were abandoned":        {abandoned, Current, ""},
+		"restored from a recent backup":   {restored(seen(time.Second, 100, 100), 105), Behind, "block 105 exists"},
 		"the only validator":              {alone, Stalled, "no block"},
 		"no validator, and one is there":  {observing, Behind, "too few"},
 		"one says that it has more":       {seen(time.Hour, 900, 100), Stalled, "no block"},

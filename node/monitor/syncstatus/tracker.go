@@ -41,10 +41,11 @@ type Options struct {
 	Height      func() ledger.Height // the committed height
 	Voters      func() ([]app.Voter, error)
 	GenesisTime time.Time
-	Peers       func() []string // the IDs of the configured peers
-	Diverged    func() int      // the number of peers with a different history
-	Behind      func() string   // why a validator that has lost votes may lack blocks, or ""
-	LostVotes   func() (discount bool, voted ledger.Height)
+	Peers       func() []string      // the IDs of the configured peers
+	Diverged    func() int           // the number of peers with a different history
+	Behind      func() string        // why a validator that has lost votes may lack blocks, or ""
+	Discounted  func() bool          // whether this validator's own voting power cannot rule out newer blocks
+	Recorded    func() ledger.Height // the latest block that this node's earlier votes or its archive show to exist, or 0
 	Log         *slog.Logger
 }
 
@@ -77,6 +78,14 @@ func (t *Tracker) CatchingUp() bool { return t.Status().State == Behind }
 // Stalled reports whether the chain is halted.
 func (t *Tracker) Stalled() bool { return t.Status().State == Stalled }
 
+// Overdue reports whether this node has waited longer for a block than on a healthy network. Unlike Stalled, it is also true
+// if the node cannot rule out newer blocks.
+func (t *Tracker) Overdue() bool { return time.Since(t.LastCommit()) > t.fresh() }
+
+func (t *Tracker) fresh() time.Duration {
+	return freshHeartbeats*t.o.Engine.Config.Consensus.CreateEmptyBlocksInterval + freshMargin
+}
+
 // Status computes the status on demand, so that a process that was suspended never reports its
 // earlier status.
 func (t *Tracker) Status() Status {
@@ -95,21 +104,22 @@ func (t *Tracker) Status() Status {
 }
 
 func (t *Tracker) view() (*view, error) {
-	timing := t.o.Engine.Config.Consensus
 	v := &view{
 		now: time.Now(), genesis: t.o.GenesisTime, syncing: t.o.Engine.Syncing(), height: t.o.Height(), quiet: time.Since(t.LastCommit()),
-		tolerance: timing.BlockTimeTolerance, fresh: freshHeartbeats*timing.CreateEmptyBlocksInterval + freshMargin,
+		tolerance: t.o.Engine.Config.Consensus.BlockTimeTolerance, fresh: t.fresh(),
 	}
 	v.gap = retention.FindGap(v.height+1, t.retainedByPeers(v.now))
 	v.alone, v.diverged = len(t.o.Engine.Peers()) == 0, t.o.Diverged()
 	v.behind = t.o.Behind()
+	v.discount = t.o.Discounted()
+	v.recorded = t.o.Recorded()
+	v.advanced = t.lastCommit.Load() > 0
 	if v.syncing {
 		return v, nil
 	}
 	if meta := t.o.Engine.Chain.LoadBlockMeta(int64(v.height)); meta != nil {
 		v.blockTime = meta.Header.Time
 	}
-	v.discount, v.voted = t.o.LostVotes()
 	v.verified = ledger.Height(t.o.Engine.ProvenHeight())
 	heights := map[ledger.NodeID]ledger.Height{}
 	for _, p := range t.o.Engine.Peers() {

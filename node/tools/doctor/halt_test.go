@@ -16,7 +16,7 @@ import (
 
 func TestDoctorDoesNotBlamePeersForAHaltIfThisNodeLostItsOwnVotes(t *testing.T) {
 	e := &evidence{now: time.Now()}
-	e.status = &wire.Status{Reason: "votes are missing from Bank B; it precommitted; " + signer.LostVotesRemedy}
+	e.status = &wire.Status{CatchingUp: true, Reason: "block 9 exists; it precommitted; " + signer.LostVotesRemedy}
 	if found := append(halted(e), pausedVoting(e)...); len(found) != 1 || found[0].Severity != Failure || found[0].Remedy != signer.LostVotesRemedy {
 		t.Errorf("found %+v", found)
 	}

@@ -78,10 +78,12 @@ func halted(e *evidence) []Finding {
 		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
 	case slices.ContainsFunc(differentGenesis(e), func(f Finding) bool { return f.Severity == Failure }): // a mere claim hides nothing
 		return nil
+	case strings.HasSuffix(s.Reason, signer.LostVotesRemedy): // reported by pausedVoting
+		return nil
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
-	case e.chainReason() == "" || strings.HasSuffix(s.Reason, signer.LostVotesRemedy): // reported by pausedVoting
+	case e.chainReason() == "":
 		return nil
 	case strings.Contains(e.chainReason(), signer.RemoteProblem):
 		return []Finding{e.failingSigner()}
