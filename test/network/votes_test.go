@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"strings"
@@ -188,6 +189,8 @@ func TestResumeVotesCommandRestartsAHaltedChain(t *testing.T) {
 	}
 	resume(1, 1, 1, "stop the node first")
 	height := n.WaitHeight(0, 1).Height
+	// A resumed validator cannot know a lost vote that reached no peer. VotedOnce finds all others in the WAL of validator 0.
+	maps.DeleteFunc(n.votes, func(at ballot, _ []byte) bool { return uint64(at.height) > height })
 	for _, i := range copied {
 		n.Stop(i)
 		resume(i, 1, height, fmt.Sprintf("paused at height %d", height+1))
