@@ -19,6 +19,9 @@ import (
 // write is stalled.
 const closeWithin = time.Second
 
+// replaceWithin is the same limit for CloseToReplace.
+const replaceWithin = 2 * time.Minute
+
 // FailedError reports that a database no longer accepts writes, because a flush or compaction
 // failed or a read found corruption.
 type FailedError struct {
@@ -189,7 +192,13 @@ func (d *DB) write(operation func() error) error {
 // Close writes buffered data to disk and closes the database. If the database has failed and no caller has
 // received that error yet, Close returns the error. A failed database with a stalled write stays open until the
 // process exits.
-func (d *DB) Close() error {
+func (d *DB) Close() error { return d.close(closeWithin) }
+
+// CloseToReplace is like Close, but gives a failed database time to finish its compactions and release its lock. Use it if this
+// process will open the same path again.
+func (d *DB) CloseToReplace() error { return d.close(replaceWithin) }
+
+func (d *DB) close(limit time.Duration) error {
 	closed := make(chan error, 1)
 	go func() {
 		d.writes.Wait()
@@ -201,7 +210,7 @@ func (d *DB) Close() error {
 	case <-d.failure.happened:
 		select {
 		case err = <-closed:
-		case <-time.After(closeWithin):
+		case <-time.After(limit):
 		}
 	}
 	if d.failure.failed() && !d.failure.reported.Load() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -88,6 +89,28 @@ func TestDatabaseFailureUnblocksAStalledWriteAndClose(t *testing.T) {
 	})
 	if failed, ok := errors.AsType[*FailedError](err); !ok || failed.Corrupt || !errors.Is(err, cause) {
 		t.Errorf("stalled write: %v", err)
+	}
+	if err := db.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestFailedDatabaseCanBeReplacedAlthoughItClosesSlowly(t *testing.T) {
+	dir := t.TempDir()
+	db, err := Open("x", dir, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = db.write(func() error { // returns the failure
+		db.failure.set(syscall.EIO)
+		time.Sleep(2 * closeWithin)
+		return nil
+	})
+	if err := errors.Join(db.CloseToReplace(), os.Rename(filepath.Join(dir, "x.db"), filepath.Join(dir, "aside"))); err != nil {
+		t.Fatal(err)
+	}
+	if db, err = Open("x", dir, 0); err != nil {
+		t.Fatal(err)
 	}
 	if err := db.Close(); err != nil {
 		t.Error(err)

@@ -92,6 +92,9 @@ func (x *Index) open(dir string, o Options) error {
 	if err == nil {
 		err = markChecked(dir)
 	}
+	if damaged, older := rebuildCause(err); damaged || older != nil {
+		return errors.Join(err, db.CloseToReplace())
+	}
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
@@ -232,13 +235,18 @@ func compare(found *keyCounts, counted []uint64) string {
 	return strings.Join(differences, ", ")
 }
 
+// rebuildCause finds the two kinds of error that a rebuild repairs.
+func rebuildCause(err error) (damaged bool, older *olderError) {
+	_, damaged = errors.AsType[*damageError](err)
+	older, _ = errors.AsType[*olderError](err)
+	return damaged || pebbledb.IsCorrupt(err), older
+}
+
 // rebuild empties the index if the error `cause` reports damage or an outdated format. It returns any other error
 // unchanged.
 func (x *Index) rebuild(dir string, o Options, cause error) error {
-	_, damaged := errors.AsType[*damageError](cause)
-	damaged = damaged || pebbledb.IsCorrupt(cause)
-	older, outdated := errors.AsType[*olderError](cause)
-	if !damaged && !outdated {
+	damaged, older := rebuildCause(cause)
+	if !damaged && older == nil {
 		return cause
 	}
 	if o.Start != nil { // keep the old index if it cannot be rebuilt
