@@ -115,6 +115,10 @@ func TestProductionRehearsal(t *testing.T) {
 	r.step("cut off the region of "+r.name(r.cutOff[0]), r.cutOffRegion)
 	r.step("damage the disk of "+r.name(r.damaged), r.damageDisk)
 	r.step("restore "+r.name(r.restored), r.restoreNode)
+	if *rehearsalControl { // 0.6.0 lacks commands that the next step needs, so a failure there would prove nothing
+		r.checkPayments()
+		return
+	}
 	r.step("replace "+r.name(r.leaving), r.replaceMember)
 	r.step("run undisturbed", func() { r.runUndisturbed(end) })
 

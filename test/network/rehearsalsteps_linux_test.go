@@ -156,9 +156,7 @@ func (r *rehearsal) replaceMember() {
 	r.signal(syscall.SIGHUP, dialling)
 	r.writeTargets()
 
-	if !*rehearsalControl { // 0.6.0 lacks this check
-		r.askCanStop(r.leaving)
-	}
+	r.askCanStop(r.leaving)
 	r.voteOut(r.leaving)
 	r.writeTargets()
 	r.waitAlert("TallystickPeersMissing", "instance", bankA)
