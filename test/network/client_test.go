@@ -169,6 +169,29 @@ func TestLoadGeneratorDetectsAChangedResponseOnRecheck(t *testing.T) {
 	}
 }
 
+func TestLoadGeneratorPausesDuringALongComparison(t *testing.T) {
+	var load *Load
+	load = loadOf(t, func(string) (int, string) {
+		if load.receipts.Add(receiptsWhileComparing - 1); load.paused() {
+			t.Error("the load has paused before its limit")
+		}
+		if load.receipts.Add(1); !load.paused() {
+			t.Error("the load continues beyond its limit")
+		}
+		return 200, `[{"id":0,"result":1}]`
+	})
+	load.keep(0, Ask("m"), json.RawMessage(`1`))
+	kept, _ := load.kept()
+	for range 2 {
+		if err := load.compare(t.Context(), 0, kept); err != nil {
+			t.Fatal(err)
+		}
+		if load.paused() {
+			t.Error("the load is still paused after the comparison")
+		}
+	}
+}
+
 func TestLoadGeneratorToleratesOnlyTransientErrors(t *testing.T) {
 	for name, c := range map[string]struct {
 		err error

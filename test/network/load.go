@@ -36,6 +36,7 @@ type Load struct {
 	done   sync.WaitGroup
 
 	receipts atomic.Int64
+	pauseAt  atomic.Int64           // if not 0, the number of receipts at which the workers pause
 	stopping atomic.Bool            // no new transfers are started
 	nonces   [accounts]ledger.Nonce // each is owned by its worker
 
@@ -61,6 +62,9 @@ const (
 	retryDelay = 50 * time.Millisecond
 	// sampleEvery is the sampling interval: askMore is called once for this many receipts.
 	sampleEvery = 8
+	// receiptsWhileComparing limits the transfers during one comparison. Without a limit, the load records responses about
+	// as fast as a comparison repeats them, so a test's duration grows exponentially with its calls to Verify.
+	receiptsWhileComparing = 100
 )
 
 // key returns the key of a load account.
@@ -126,7 +130,11 @@ func (n *Network) Transfer(from int, nonce ledger.Nonce, amount, validUntil uint
 
 // work sends the transfers of one account.
 func (l *Load) work(ctx context.Context, account int, random *rand.Rand) {
-	for !l.stopping.Load() {
+	for !l.stopping.Load() && ctx.Err() == nil {
+		if l.paused() {
+			pause(ctx, retryDelay)
+			continue
+		}
 		nonce := l.nonces[account]
 		raw := l.n.Transfer(account, nonce, 1+random.Uint64N(1000), 0)
 		if !l.send(ctx, account, nonce, raw, random) {
@@ -134,6 +142,11 @@ func (l *Load) work(ctx context.Context, account int, random *rand.Rand) {
 		}
 		l.nonces[account]++
 	}
+}
+
+func (l *Load) paused() bool {
+	limit := l.pauseAt.Load()
+	return limit != 0 && l.receipts.Load() >= limit
 }
 
 // send resends a transfer until it has a receipt. It returns false if the load ends first.
@@ -312,8 +325,10 @@ func (l *Load) kept() ([]answer, uint64) {
 	return kept, l.top
 }
 
-// compare repeats the recorded calls on validator i.
+// compare repeats the recorded calls on validator i. Meanwhile, the workers pause after receiptsWhileComparing transfers.
 func (l *Load) compare(ctx context.Context, i int, kept []answer) error {
+	l.pauseAt.Store(l.receipts.Load() + receiptsWhileComparing)
+	defer l.pauseAt.Store(0)
 	questions := make([]Question, len(kept))
 	for j := range kept {
 		questions[j] = kept[j].question
