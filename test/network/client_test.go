@@ -178,6 +178,9 @@ func TestLoadGeneratorPausesDuringALongComparison(t *testing.T) {
 		if load.receipts.Add(1); !load.paused() {
 			t.Error("the load continues beyond its limit")
 		}
+		ctx, cancel := context.WithTimeout(t.Context(), retryDelay)
+		defer cancel()
+		load.work(ctx, 0, nil) // panics if it starts a transfer, which fails the comparison
 		return 200, `[{"id":0,"result":1}]`
 	})
 	load.keep(0, Ask("m"), json.RawMessage(`1`))

@@ -55,6 +55,7 @@ func TestNoPaymentIsLostOrDuplicatedWhenValidatorsAreKilled(t *testing.T) {
 				n.WaitCaughtUp(dead)
 				load.Verify(dead)
 			}
+			load.WaitReceipts(10) // Verify may have paused the load
 			n.Kill(n.All()...)
 			n.StartAll()
 			n.WaitCaughtUp(n.All()...)
