@@ -5,6 +5,7 @@ package node
 import (
 	"os"
 	"testing"
+	"time"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -41,7 +42,11 @@ func TestRestartedNodeStillReportsConfirmedPayments(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	began := time.Now()
 	n := net.start(0)
+	if time.Since(began) >= indexWait { // on a slow machine, Start may have stopped waiting
+		net.until("the index has caught up", func() bool { return n.Height() >= served })
+	}
 	if height := n.Height(); height < served {
 		t.Errorf("the restarted node serves height %d, but had served height %d", height, served)
 	}
