@@ -135,6 +135,24 @@ func (s *survey) checkHoldAsPayee(t *testing.T) {
 	}
 }
 
+// checkSharedTransaction reads a transaction that pays two customers, first with the rival's key. It must
+// run before any stream opens, because the node does not use its cache of outlines for a key that has read the whole block.
+func (s *survey) checkSharedTransaction(t *testing.T) {
+	first := s.secret(transfer(s.secretLeg(supplier, rival, s.eur)), supplier)
+	both := s.partial(transfer(s.secretLeg(supplier, rival, s.eur), leg(supplier, customer, s.eur, 1)), supplier)
+	s.block(first, both)
+	s.block() // checkUnchanged needs a latest block without a payment to the customer
+	receipt := call{entry: "eth_getTransactionReceipt", text: request("eth_getTransactionReceipt", both.Hash)}
+	if a := s.rival.send(receipt); fieldsOf(a.body)[".result.transactionIndex"] != "0x1" {
+		t.Fatalf("want the rival's second transaction, got %s", a.body)
+	}
+	a := s.customer.send(receipt)
+	if fields := fieldsOf(a.body); fields[".result.transactionIndex"] != "0x0" || fields[".result.logs[0].logIndex"] != "0x0" {
+		t.Errorf("want the customer's first transaction and log, got %s", a.body)
+	}
+	s.checkNoMarkers(t, []*answer{a})
+}
+
 // checkInactivePayee simulates a payment to the admin account of a suspended member.
 func (s *survey) checkInactivePayee(t *testing.T) {
 	const suspended = "suspended"

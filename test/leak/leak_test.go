@@ -11,6 +11,8 @@ import (
 func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	s := newSurvey(t)
 	t.Run("every entry declares a policy", s.checkDeclared)
+	t.Run("a shared transaction does not reveal the other customer's position", s.checkSharedTransaction)
+	s.staff.awaitIndex()
 
 	s.warmCaches()
 	submitted := s.ask(slices.DeleteFunc(slices.Clone(s.all), func(c call) bool { return !s.submits(c) }))
