@@ -44,7 +44,7 @@ func TestRestartedNodeStillReportsConfirmedPayments(t *testing.T) {
 
 	began := time.Now()
 	n := net.start(0)
-	if time.Since(began) >= indexWait { // on a slow machine, Start may have stopped waiting
+	if time.Since(began) >= 5*time.Second { // on a slow machine, Start may have stopped waiting
 		net.until("the index has caught up", func() bool { return n.Height() >= served })
 	}
 	if height := n.Height(); height < served {
