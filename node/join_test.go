@@ -88,12 +88,12 @@ func (n *testnet) startWithoutPeers(i int) {
 	}
 }
 
-// snapshot waits until a validator has a snapshot above a height.
+// snapshot waits until a validator offers a snapshot above a height.
 func (n *testnet) snapshot(i int, above ledger.Height) ledger.Height {
 	n.t.Helper()
 	for {
-		if all := n.nodes[i].snapshots.All(); len(all) > 0 && all[len(all)-1].Height > above {
-			return all[len(all)-1].Height
+		if offered := n.nodes[i].snapshots.Heights(); len(offered) > 0 && offered[len(offered)-1] > above {
+			return offered[len(offered)-1]
 		}
 		if !awake.Sleep(n.t.Context(), 10*time.Millisecond) {
 			n.t.Fatal("no snapshot is taken")
@@ -179,13 +179,14 @@ func TestJoinFailsIfPeersHaveForkedChains(t *testing.T) {
 	n.start(second)
 	n.reach(0, n.nodes[0].Height()+2)
 	n.admit(second, 1)
-	n.snapshot(second, n.nodes[0].Height()+2)
+	forked := n.snapshot(second, n.nodes[0].Height()+2)
 	top := n.nodes[0].Height()
 	n.stop()
 	noErrors(t, os.RemoveAll(data), os.Rename(image, data))
 	n.start(0)
 	n.snapshot(0, top)
 	n.start(second)
+	n.snapshot(second, forked-1) // a restarted node offers a snapshot only after checking it
 
 	_, err := n.join(replica)
 	conflict, is := errors.AsType[*recovery.ConflictError](err)
