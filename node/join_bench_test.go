@@ -47,6 +47,7 @@ func BenchmarkJoin(b *testing.B) {
 	net.start(0)
 	net.reach(0, top+1)
 	started := time.Since(began)
+	net.snapshot(0, 0) // a restarted node offers a snapshot only after checking it
 
 	for b.Loop() {
 		if _, err := net.join(joiner); err != nil {

@@ -33,9 +33,9 @@ func withOperations(l load) load {
 			do   func(context.Context) error
 		}{
 			{"Explorer pages", r.net.browse},
+			{"Restart", r.net.restart}, // before Snapshot, because a restarted node offers old snapshots only after checking them
 			{"Snapshot", command("snapshot", "create")},
 			{"Backup", command("backup", filepath.Join(r.net.dir, "backup"))},
-			{"Restart", r.net.restart},
 			{"Join", r.join},
 		} {
 			began := time.Now()
