@@ -142,12 +142,17 @@ func (n *Network) sendGreedily(url string, large crypto.Hash) (done func() bool)
 		ones, call("eth_getLogs", `{"topics":[`+ones+`]}`), list(receipt, 50),
 		call("ledger_simulate", `{"sender":"`+crypto.Address{1}.String()+`","nonce":0,"transfer":{"legs":`+ones+`}}`),
 	}
-	var senders sync.WaitGroup
-	n.t.Cleanup(senders.Wait)
+	// Open every socket before sending. A handshake fails once the requests have exhausted the key's rate limit.
+	var opened []*websocket.Conn
 	for range sockets {
 		socket, _, err := websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(url, "http"), nil)
 		n.must(err)
 		context.AfterFunc(n.t.Context(), func() { socket.Close() })
+		opened = append(opened, socket)
+	}
+	var senders sync.WaitGroup
+	n.t.Cleanup(senders.Wait)
+	for _, socket := range opened {
 		senders.Go(func() {
 			for _, body := range slices.Concat(slices.Repeat([]string{receipt}, 8), slices.Repeat([]string{list("1", 30_000)}, 50), bodies) {
 				if socket.WriteMessage(websocket.TextMessage, []byte(body)) != nil {
