@@ -31,12 +31,13 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	third := released.All[2]
 	fourth := released.All[3]
 	fifth := released.All[4]
+	sixth := released.All[5]
 	latest := released.Latest()
 	downgrades := []released.Release{latest}
 	pairs := [][]released.Release{{latest, latest}}
 	if network.InCampaign() {
 		downgrades = sinceSecond
-		pairs = [][]released.Release{{first, second}, {first, third}, {fourth, fifth}, {fifth, latest}}
+		pairs = [][]released.Release{{first, second}, {first, third}, {fourth, fifth}, {fifth, sixth}, {sixth, latest}}
 		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}

@@ -31,6 +31,7 @@ var All = []Release{
 	{"0.4.0", "f63a978ee37b5741056c4d2a27be6e64f02fbe50", 4},
 	{"0.5.0", "454ff8634a412b293142b04b0dd0e8d20d52c4f3", 4},
 	{"0.6.0", "473e5ec2436dde9b9872ba0604ad9b1a51ebebd1", 4},
+	{"0.7.0", "f7472b68e1c3af4c802fa3db0dc2df8e49485755", 4},
 }
 
 // Latest returns the newest release.
