@@ -20,8 +20,9 @@
 //
 // # Remote signers
 //
-// A vote that a remote signer fails to sign is repeated until it succeeds (retry.go), and never replaced (remote.go). The
-// node avoids the requests that tmkms refuses (oneblock.go), and probes for precommits that it has not seen (unseen.go).
+// A vote that a remote signer fails to sign is repeated with later timestamps until it succeeds (retry.go), and its value is
+// never replaced (remote.go). The node avoids the requests that tmkms refuses (oneblock.go), and probes for precommits that it
+// has not seen (unseen.go).
 //
 // # Paused voting
 //

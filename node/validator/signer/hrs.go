@@ -19,7 +19,7 @@ const (
 	StepPrecommit = 3
 )
 
-// HRS is a height, round and step. A key signs at most one message per HRS.
+// HRS is a height, round and step. A key signs at most one value per HRS.
 type HRS struct {
 	Height int64 `json:"height"`
 	Round  int32 `json:"round"`

@@ -20,6 +20,11 @@ var (
 	ErrDisconnected = fmt.Errorf("%w: it closed the connection during the request", ErrUnreachable)
 )
 
+// repeatOffset is the least amount by which the timestamp of a repeated vote increases. After an interruption, Horcrux can
+// fail permanently on the same bytes, but signs the same vote with another timestamp. The timestamp must not decrease,
+// because precommits set the next block's time, and that block is invalid unless it is later than its parent.
+const repeatOffset = time.Nanosecond
+
 // RemoteProblem begins the part of a node's status that reports a disconnected or failing signer.
 const RemoteProblem = "this validator cannot vote: its remote signer "
 

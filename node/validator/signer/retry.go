@@ -37,6 +37,7 @@ func (r *retryState) note(asked cmtproto.Vote, err error) {
 		}
 		return
 	}
+	asked.Timestamp = asked.Timestamp.Add(repeatOffset)
 	r.vote = &asked
 	reactor.TrySend(r.wake, struct{}{})
 }

@@ -32,12 +32,16 @@ type strictSigner struct {
 	mayRefuse  bool   // a refusal does not fail the test
 	during     func() // runs during each request
 	asked      map[HRS]string
+	timestamps map[HRS][]time.Time // of every request for a vote
 	last       HRS
 }
 
 func newStrictSigner(v *validator, external bool) *strictSigner {
 	v.chain[19] = &types.Commit{}
-	k := &strictSigner{MockPV: types.MockPV{PrivKey: v.key}, v: v, external: external, during: func() {}, asked: map[HRS]string{}}
+	k := &strictSigner{
+		MockPV: types.MockPV{PrivKey: v.key}, v: v, external: external, during: func() {},
+		asked: map[HRS]string{}, timestamps: map[HRS][]time.Time{},
+	}
 	k.restartNode()
 	return k
 }
@@ -80,7 +84,9 @@ func (k *strictSigner) handle(at HRS, value string) error {
 }
 
 func (k *strictSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
-	err := k.handle(VoteHRS(vote), string(vote.BlockID.Hash))
+	at := VoteHRS(vote)
+	k.timestamps[at] = append(k.timestamps[at], vote.Timestamp)
+	err := k.handle(at, string(vote.BlockID.Hash))
 	if err == nil {
 		vote.Signature, err = k.PrivKey.Sign(types.VoteSignBytes(chainID, vote))
 	}

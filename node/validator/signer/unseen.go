@@ -33,8 +33,11 @@ func (s *Signer) nextProbe(height int64, last HRS) Request {
 	case approved.Step != StepPrecommit:
 	case approved.HRS == last:
 		probe.Round++
-	default:
-		return approved // the signer may have signed it, and only the response was lost
+	default: // the signer may have signed it, and only the response was lost
+		probe.BlockID = approved.BlockID
+		if !probe.Time.After(approved.Time) {
+			probe.Time = approved.Time.Add(repeatOffset)
+		}
 	}
 	return probe
 }
@@ -55,6 +58,7 @@ func (s *Signer) probe(r Request) error {
 		if err != nil {
 			return err
 		}
+		s.lock.Request.Time = p.Time // so that the next attempt differs even if the clock is behind
 		vote := &cmtproto.Vote{
 			Type: cmtproto.PrecommitType, Height: p.Height, Round: p.Round, BlockID: p.BlockID.ToProto(),
 			Timestamp: p.Time, ValidatorAddress: s.public.Address(),
