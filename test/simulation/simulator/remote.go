@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -20,15 +21,16 @@ import (
 
 // remoteKind is the behaviour of a remote signer.
 type remoteKind struct {
-	name  string
-	fault error // its response during an outage, which can begin before or after it signs
-	tmkms bool  // it refuses a second block in a round, and disconnects if a request is outdated
+	name    string
+	fault   error // its response during an outage, which can begin before or after it signs
+	tmkms   bool  // it refuses a second block in a round, and disconnects if a request is outdated
+	horcrux bool  // once it has failed to sign a message, it never signs the same bytes
 }
 
 var remoteKinds = []remoteKind{
-	{"lossy", signer.ErrUnreachable, false},
-	{"failing", errors.New("timed out waiting for a leader"), false},
-	{"tmkms", signer.ErrDisconnected, true},
+	{name: "lossy", fault: signer.ErrUnreachable},
+	{name: "Horcrux", fault: errors.New("the shares do not combine"), horcrux: true},
+	{name: "tmkms", fault: signer.ErrDisconnected, tmkms: true},
 }
 
 // errRemote marks every error of a remoteSigner.
@@ -44,6 +46,7 @@ type remoteSigner struct {
 	faultRate int // the percentage of requests, and of responses, at which an outage begins
 	outageEnd time.Time
 	asked     map[signer.HRS]checker.Value
+	failed    map[string]bool // by sign bytes
 	last      signer.HRS
 	lastValue checker.Value
 }
@@ -56,7 +59,7 @@ func (w *world) addRemoteSigners() {
 	for i, m := range w.honest {
 		m.remote = &remoteSigner{
 			remoteKind: remoteKinds[i%len(remoteKinds)], key: m.key.PrivKey,
-			dice: dice{rand.New(rand.NewPCG(w.Uint64(), 0))}, asked: map[signer.HRS]checker.Value{},
+			dice: dice{rand.New(rand.NewPCG(w.Uint64(), 0))}, asked: map[signer.HRS]checker.Value{}, failed: map[string]bool{},
 		}
 	}
 }
@@ -122,6 +125,10 @@ func (c remoteClient) request(at signer.HRS, m checker.Message, message []byte) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	err := c.handle(at, m)
+	if c.horcrux && (err != nil || c.failed[string(message)]) {
+		c.failed[string(message)] = true
+		err = cmp.Or(err, c.fault)
+	}
 	c.p.log.note(c.p.name, "asks its %s signer for %s (error: %v; last signature: %s)", c.name, m, err, c.last)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errRemote, err)
