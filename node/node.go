@@ -277,7 +277,7 @@ func (n *Node) openMonitors() {
 	})
 	n.monitor = monitor.New(monitor.Options{
 		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: n.peers.IDs, Paused: n.validator.Paused,
-		Unsure: n.validator.Unsure, NotVoting: n.validator.NotVoting,
+		Unsure: n.validator.Unsure, NotVoting: n.validator.NotVoting, KeyChanged: n.validator.KeyChanged,
 		Failure: func() error { return n.failureOr(nil) }, Stopping: n.quiet.Load, Registry: n.registry, ClockAhead: n.clocks().Ahead,
 	})
 }

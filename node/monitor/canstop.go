@@ -26,7 +26,7 @@ func (m *Monitor) serveCanStop(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), min(wait, maxStopWait))
 	defer cancel()
 	answer, reason := stopcheck.Node{
-		App: m.App, Ledger: m.Data.Ledger, Engine: m.Engine, Sync: m.Sync, ClockAhead: m.ClockAhead,
+		App: m.App, Ledger: m.Data.Ledger, Engine: m.Engine, Sync: m.Sync, ClockAhead: m.ClockAhead, KeyChanged: m.KeyChanged,
 		Problem: func() string { return strings.Join(m.notRunning(), "; ") },
 	}.Check(ctx)
 	h := Health{Answer: answer}

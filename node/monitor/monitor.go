@@ -49,6 +49,8 @@ type Options struct {
 	Registry  *prometheus.Registry
 	// ClockAhead returns how far the local clock is ahead of the peers' clocks.
 	ClockAhead func() time.Duration
+	// KeyChanged reports whether consensus has used another key than Engine.PubKey. It must not block.
+	KeyChanged func() bool
 }
 
 // Monitor holds the observations behind readiness and metrics.

@@ -21,7 +21,8 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 	if v.o.External {
 		key = v.signer.External(key)
 	}
-	v.votes.PrivValidator = floor.Restrict(key)
+	v.key = keyWatch{PrivValidator: key, atStart: v.engine.PubKey}
+	v.votes.PrivValidator = floor.Restrict(&v.key)
 	v.engine.Consensus.SetPrivValidator(&v.votes)
 	data, e := v.o.Data, v.engine
 	v.guard = fork.New(fork.Options{

@@ -69,6 +69,7 @@ type Validator struct {
 	// Attach sets these fields.
 	engine       *comet.Engine
 	guard        *fork.Guard
+	key          keyWatch
 	votes        voteLog
 	startedAlone bool // the validator could commit alone when it started
 }

@@ -26,7 +26,11 @@ type Node struct {
 	Sync       *syncstatus.Tracker
 	ClockAhead func() time.Duration // of the peers' clocks
 	Problem    func() string        // why the components cannot be read, or ""; it must not block
+	KeyChanged func() bool          // consensus has used another key than Engine.PubKey; it must not block
 }
+
+var errKeyChanged = errors.New("the signer's key has changed since this node started, so the node cannot recognise its own votes; " +
+	"restart the node and ask again, but note that the chain halts during the restart if it needs this validator")
 
 // Check returns the answer, with a reason unless it is Yes. It returns Unknown when ctx ends.
 func (n Node) Check(ctx context.Context) (answer Answer, reason string) {
@@ -38,6 +42,10 @@ func (n Node) Check(ctx context.Context) (answer Answer, reason string) {
 func (n Node) view() (view, error) {
 	if problem := n.Problem(); problem != "" {
 		return view{}, errors.New(problem)
+	}
+	// This covers every vote that is counted: those belong to the previous view's height, whose key consensus already had.
+	if n.KeyChanged() {
+		return view{}, errKeyChanged
 	}
 	v := view{status: n.Sync.Status(), round: n.Engine.Consensus.GetRoundState(), clockBehind: -n.ClockAhead()}
 	if v.status.State != syncstatus.Current {
