@@ -21,6 +21,7 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -35,6 +36,11 @@ const restFactor = 2
 
 // lockWait is how long `tally archive create` waits for another writer of the archive.
 const lockWait = 30 * time.Second
+
+// corruptAdvice replaces the general advice for a corrupt database, because a restore would lose the blocks that the operator
+// is trying to save.
+const corruptAdvice = "check the disk; if no other node has the chain, keep this node's data and see " +
+	`"Recovering from a damaged old block" in docs/BACKUP.md; ` + "otherwise recover the node with `tally restore` or `tally join`"
 
 // RangeBlocks overrides archive.RangeBlocks in tests, unless it is 0.
 var RangeBlocks ledger.Height
@@ -122,7 +128,8 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	}
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
 	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed}
-	offline := func() error {
+	offline := func() (err error) {
+		defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
 			if o.Final {
 				chain.BlockStore = finalBlocks{chain.BlockStore}
@@ -134,6 +141,9 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 		_, err = client.CallOr(ctx, request, offline)
 	} else if err = offline(); errors.Is(err, store.ErrLocked) {
 		err = fmt.Errorf("%s is in use, so its last block is not final: stop the node first", home)
+	}
+	if pebbledb.IsCorrupt(err) {
+		return fmt.Errorf("%w; %s", err, corruptAdvice)
 	}
 	if err != nil {
 		return err
