@@ -50,6 +50,9 @@ func options(bufferBytes int64) *pebble.Options {
 		CompactionConcurrencyRange: func() (lower, upper int) { return 1, compactions },
 	}
 	o.TargetFileSizes[0] = tableSize
+	// Pruning fills every memtable with deletions, so compacting such tables at once would rewrite the retained data
+	// after each flush. Despite Pebble's documentation, 0 selects its default.
+	o.Experimental.TombstoneDenseCompactionThreshold = -1
 	return o
 }
 
