@@ -112,7 +112,7 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 	o.GenesisHash, o.GenesisMismatchFile = fmt.Sprintf("%x", d.Genesis.Hash), d.Home.GenesisMismatchFile()
 	engine, err := comet.New(o)
 	if _, damaged := errors.AsType[*comet.DamagedError](err); damaged {
-		return nil, d.Damaged(err)
+		return nil, d.damagedChain(err)
 	}
 	if err != nil {
 		return nil, disk.Advise(fmt.Errorf("open the chain in %s: %w", d.Home.DataDir(), err), d.Home.DataDir())
@@ -127,6 +127,19 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 		return nil, errors.New("internal error: the application was not initialised when the chain was opened")
 	}
 	return engine, nil
+}
+
+// damagedChain is like Damaged, but advises rebuilding only the ledger if it is behind the oldest retained block, as after
+// damage to its newest log. A ledger that is ahead of the blocks must not get that advice: blocks have been lost, and
+// a rebuilt ledger would hide the loss.
+func (d *Dir) damagedChain(cause error) error {
+	height := int64(d.Ledger.Height())
+	base, _, err := blockRange(d.Databases)
+	if err != nil || height == 0 || height >= base {
+		return d.Damaged(cause)
+	}
+	return fmt.Errorf("open the chain in %s: %w: the ledger is at block %d, but the oldest retained block is %d; check the disk, then "+
+		"move %s aside and start the node, which rebuilds it from a snapshot", d.Home.DataDir(), cause, height, base, d.Home.LedgerDir())
 }
 
 // OpenIndex opens the receipt index. On a pruned node, a new index starts at a snapshot.

@@ -100,6 +100,10 @@ func Witnessed(home nodehome.Dir, height int64) (bool, error) {
 func BlockRange(home nodehome.Dir) (first, last int64, err error) {
 	dbs := &chaindb.Databases{Dir: home.DataDir(), ReadOnly: true}
 	defer func() { err = errors.Join(err, dbs.Close()) }()
+	return blockRange(dbs)
+}
+
+func blockRange(dbs *chaindb.Databases) (first, last int64, err error) {
 	defer pebbledb.Recover(&err, "the databases in %s cannot be read", dbs.Dir)
 	blocks, err := dbs.Open(chaindb.BlockDB)
 	if errors.Is(err, pebbledb.ErrNoDatabase) {

@@ -118,7 +118,7 @@ func (d *Dir) indexStart(chain chaindb.Chain) (*index.Start, error) {
 		return nil, err
 	}
 	if s == nil {
-		return nil, fmt.Errorf("there is no snapshot to start from, and the oldest retained block is %d", chain.Base())
+		return nil, fmt.Errorf("there is no snapshot to start from, and the oldest retained block is %d; %s", chain.Base(), rejoinAdvice(d.Home))
 	}
 	at := index.BlockInfo{Height: s.Height, Time: s.Time, Root: s.Root}
 	copy(at.Hash[:], chain.LoadBlockMeta(int64(s.Height)).BlockID.Hash)

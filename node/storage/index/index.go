@@ -141,7 +141,7 @@ func (x *Index) Notify() {
 // be read or written.
 func (x *Index) Run(ctx context.Context, src Source) error {
 	if next := x.Height() + 1; src.Base() > next {
-		return fmt.Errorf("receipt index: block %d is needed, but the oldest retained block is %d", next, src.Base())
+		return fmt.Errorf("receipt index: block %d is needed, but the oldest retained block is %d; %s", next, src.Base(), x.remedy())
 	}
 	for {
 		if err := x.catchUp(ctx, src); err != nil {
@@ -165,11 +165,19 @@ func (x *Index) Run(ctx context.Context, src Source) error {
 	}
 }
 
+// remedy is the advice for an index that is behind the oldest retained block, as after damage to its newest log.
+func (x *Index) remedy() string {
+	return "check the disk, then move " + x.dir + " aside and start the node, which rebuilds it from a snapshot"
+}
+
 // catchUp indexes every block that src has.
 func (x *Index) catchUp(ctx context.Context, src Source) error {
 	for ctx.Err() == nil {
 		next := x.Height() + 1
 		b, err := src.Block(next)
+		if err != nil && next > 1 && next == src.Base() { // a replay of this block would need the pruned state before it
+			return fmt.Errorf("read block %d: %w; %s", next, err, x.remedy())
+		}
 		if err != nil {
 			return fmt.Errorf("read block %d: %w", next, err)
 		}

@@ -2,6 +2,8 @@ package index
 
 import (
 	"bytes"
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -87,6 +89,31 @@ func TestPruningDuringAReadIsNotReportedAsDamage(t *testing.T) {
 			if _, err := x.ReceiptByNonce(tx.Sender, tx.Nonce); err != nil {
 				t.Fatal(err)
 			}
+		}
+	}
+}
+
+func TestRunAdvisesARebuildOnlyIfTheIndexIsBehindTheOldestBlock(t *testing.T) {
+	c := newChain(t, 45)
+	c.grow()
+	for _, test := range []struct {
+		height int
+		base   ledger.Height
+		advise bool
+	}{{0, 1, false}, {1, 1, false}, {1, 2, true}, {1, 3, true}} {
+		dir := t.TempDir()
+		x, err := Open(dir, c.options())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if test.height > 0 {
+			if err := x.write(c.blocks[0]); err != nil {
+				t.Fatal(err)
+			}
+		}
+		err = errors.Join(x.Run(t.Context(), broken{base: test.base, err: errors.New("no results")}), x.Close())
+		if err == nil || strings.Contains(err.Error(), "move "+dir+" aside") != test.advise {
+			t.Errorf("%+v: %v", test, err)
 		}
 	}
 }
