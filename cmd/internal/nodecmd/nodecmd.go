@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
@@ -102,7 +103,7 @@ func Failure(err error) error {
 
 // DatabaseFailure returns the failure for a database that is corrupt or cannot be written.
 func DatabaseFailure(err error) error {
-	return program.Error(program.ExitFailed, err, "check the disk, then recover the node with `tally restore` or `tally join`")
+	return program.Error(program.ExitFailed, err, "check the disk, then recover the node with `tally restore` or `tally join` "+datadir.OnlyCopyAdvice)
 }
 
 // LoadConfig reads the settings of the node in home.
