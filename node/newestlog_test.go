@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/audit"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
@@ -144,6 +145,17 @@ func TestLedgerOneBlockBehindThePrunedBlocksIsRepairedByMovingItAside(t *testing
 	p.followAdvice(p.failedStart(), p.home.LedgerDir())
 	p.startAll()
 	p.sound(p.pay())
+}
+
+func TestBackupAndAuditAdviseRebuildingALedgerBehindThePrunedBlocks(t *testing.T) {
+	t.Parallel()
+	p := newPrunedValidator(t)
+	p.stop()
+	damageNewestLog(t, filepath.Join(p.home.LedgerDir(), "state.db"))
+	_, _, err := recovery.Backup(t.Context(), string(p.home), t.TempDir(), quietly)
+	errorContains(t, err, "move "+p.home.LedgerDir()+" aside")
+	_, err = audit.OfHome(t.Context(), p.home, auditOptions(t))
+	errorContains(t, err, "move data/ledger aside")
 }
 
 func TestRebuildWithoutASnapshotAdvisesJoiningOrRestoring(t *testing.T) {

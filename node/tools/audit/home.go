@@ -44,9 +44,12 @@ func (s *Home) checkHeights() error {
 	if state <= last && last <= state+1 && executed <= last && first <= executed+1 {
 		return nil
 	}
+	remedy := "restore a backup, or join the network again"
+	if executed+1 < first {
+		remedy = "move data/ledger aside and start the node, which rebuilds it from a snapshot"
+	}
 	return differs(min(last, state, executed)+1, Record, "the node has blocks %d to %d, "+
-		"CometBFT's state is at block %d, and the ledger is at block %d, so data is missing: "+
-		"restore a backup, or join the network again", first, last, state, executed)
+		"CometBFT's state is at block %d, and the ledger is at block %d, so data is missing: %s", first, last, state, executed, remedy)
 }
 
 // Blocks implements Source.

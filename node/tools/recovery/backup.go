@@ -149,8 +149,11 @@ func sourceDamaged(ctx context.Context, home nodehome.Dir, err error) error {
 	if err == nil || ctx.Err() != nil || errors.Is(err, errNoBlocks) || disk.Advice(err, string(home)) != "" {
 		return err
 	}
-	return fmt.Errorf("the data of the node in %s failed verification and was not backed up: %w; "+
-		"stop the node and recover it with `tally restore` or `tally join` %s", home, err, datadir.OnlyCopyAdvice)
+	remedy := "stop the node and recover it with `tally restore` or `tally join` " + datadir.OnlyCopyAdvice
+	if errors.Is(err, errLedgerBehind) {
+		remedy = "move " + home.LedgerDir() + " aside and start the node, which rebuilds it from a snapshot"
+	}
+	return fmt.Errorf("the data of the node in %s failed verification and was not backed up: %w; %s", home, err, remedy)
 }
 
 // NotInBackup lists the node's files that a backup omits: secrets, and files at configurable paths.

@@ -26,6 +26,9 @@ import (
 // errTooFewBlocks means that a backup passed every other check, but has too few blocks to prove its state.
 var errTooFewBlocks = errors.New("the backup has fewer than three blocks, so no signed state root exists yet: back up again later")
 
+// errLedgerBehind means that the ledger needs blocks which have been pruned.
+var errLedgerBehind = errors.New("the ledger is behind the oldest retained block")
+
 // Checked describes an intact backup.
 type Checked struct {
 	Block                   // the last block whose state is signed by the validators
@@ -147,6 +150,8 @@ func verifyChain(
 	switch {
 	case executed <= m.Height && chain.Height()-2 < chain.Base():
 		return state, errTooFewBlocks
+	case int64(executed) < chain.Base()-1:
+		return state, fmt.Errorf("%w: it is at block %d, and the blocks start at %d", errLedgerBehind, executed, chain.Base())
 	case executed > m.Height || newest < chain.Base():
 		return state, fmt.Errorf("the ledger is at block %d, but the stored blocks are %d to %d", executed, chain.Base(), chain.Height())
 	}
