@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	cometcrypto "github.com/cometbft/cometbft/crypto"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
@@ -33,9 +34,9 @@ func (s *electingSigner) SignVote(chainID string, vote *cmtproto.Vote) error {
 	return s.MockPV.SignVote(chainID, vote)
 }
 
-// useElectingSigner moves the key of the stopped validator 0 to a signer.
-func (s *installation) useElectingSigner(setting string) *electingSigner {
-	home, address := s.Home(0), devnettest.FreeAddress(s.t)
+// listenForSigner configures the stopped validator 0 to use a third-party signer, and returns the validator's key.
+func (s *installation) listenForSigner(setting, address string) cometcrypto.PrivKey {
+	home := s.Home(0)
 	c, err := config.Load(home.ConfigFile())
 	s.check(err)
 	key, err := nodehome.ReadValidatorKey(home)
@@ -47,7 +48,13 @@ func (s *installation) useElectingSigner(setting string) *electingSigner {
 		c.Comet = map[string]any{setting: "tcp://" + address}
 	}
 	s.check(config.Write(home.ConfigFile(), c))
-	ctx, signer := s.t.Context(), &electingSigner{MockPV: types.MockPV{PrivKey: key.PrivKey}}
+	return key.PrivKey
+}
+
+// useElectingSigner moves the key of the stopped validator 0 to a signer.
+func (s *installation) useElectingSigner(setting string) *electingSigner {
+	address := devnettest.FreeAddress(s.t)
+	ctx, signer := s.t.Context(), &electingSigner{MockPV: types.MockPV{PrivKey: s.listenForSigner(setting, address)}}
 	go func() {
 		for ; ctx.Err() == nil; time.Sleep(pollInterval) {
 			serveSigner(address, s.Ledger.ID, signer)

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-var olderBinary = flag.String("older", "", "the absolute path of an earlier release's tally, for BenchmarkDistantReplica and BenchmarkBlockAtHeight")
+var olderBinary = flag.String("older", "", "the absolute path of an earlier release's tally, for BenchmarkDistantReplica, BenchmarkBlockAtHeight and the Horcrux test")
 
 // BenchmarkDistantReplica measures how much later than a validator a replica serves each block, 150 ms from four validators.
 // With -older, it also runs that release as the validators, and then as the replica too. An iteration takes two seconds.
