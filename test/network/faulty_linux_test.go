@@ -55,13 +55,10 @@ var faultyRoles = []faultyRole{
 
 // One member attacks the others through the peer protocol. The honest nodes must keep committing the same blocks, stay
 // within the memory limit, and attribute faults only to the attacker. Restarts, block sync and joining from a snapshot
-// must work during the attack, and the chain must pass an audit. Only a campaign runs more than the first of faultyRoles.
+// must work during the attack, and the chain must pass an audit.
 func TestHonestNodesWithstandAByzantinePeer(t *testing.T) {
 	t.Parallel()
-	random, runs := Random(t), Rounds(t, 1, 1, 300)
-	if InCampaign() {
-		runs = max(runs, len(faultyRoles))
-	}
+	random, runs := Random(t), Rounds(t, 1, len(faultyRoles), 300)
 	var total attackTotals
 	t.Cleanup(func() { total.report(t) })
 	for run := range runs {
