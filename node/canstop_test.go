@@ -90,7 +90,10 @@ func (n *testnet) startWithSigner(i int, key types.PrivValidator) {
 	if err := server.Start(); err != nil {
 		n.t.Fatal(err)
 	}
-	n.t.Cleanup(func() { _ = server.Stop() })
+	n.t.Cleanup(func() {
+		n.stop(i) // first, because consensus cannot stop while it waits for the signer
+		_ = server.Stop()
+	})
 	n.start(i)
 	n.ready(i)
 }
@@ -123,4 +126,38 @@ func TestStopCheckIsUnknownFromAChangeOfTheSignersKeyUntilARestart(t *testing.T)
 	n.startWithSigner(1, external)
 	n.start(3)
 	n.canStop(1, stopcheck.Yes, "")
+}
+
+// stallingSigner is an external signer that calls a function before it returns its key.
+type stallingSigner struct {
+	types.MockPV
+	stall func()
+}
+
+func (s stallingSigner) GetPubKey() (crypto.PubKey, error) {
+	s.stall()
+	return s.MockPV.GetPubKey()
+}
+
+func TestStopCheckAnswersWhileConsensusWaitsForTheSigner(t *testing.T) {
+	t.Parallel()
+	n := newTestnet(t, 2)
+	n.start(0)
+	key, err := nodehome.ReadValidatorKey(n.files.Home(1))
+	noErrors(t, err)
+	var silent, awaited atomic.Bool
+	n.startWithSigner(1, stallingSigner{types.MockPV{PrivKey: key.PrivKey}, func() {
+		if silent.Load() {
+			awaited.Store(true)
+			<-t.Context().Done()
+		}
+	}})
+	silent.Store(true)
+	n.until("consensus waits for the signer", awaited.Load)
+
+	w := httptest.NewRecorder()
+	n.nodes[1].monitor.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/canstopz?wait=1ms", nil))
+	if body := w.Body.String(); !strings.Contains(body, `"unknown"`) || strings.Contains(body, "key has changed") {
+		t.Errorf("the response is %s", body)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/node/monitor/stopcheck"
+	"github.com/tallystick/tallystick/node/monitor/watchdog"
 )
 
 // DefaultStopWait and maxStopWait are the default and the limit of the time for which /canstopz waits for votes.
@@ -23,8 +24,15 @@ func (m *Monitor) serveCanStop(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "wait must be a positive duration, such as 90s", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), min(wait, maxStopWait))
+	wait = min(wait, maxStopWait)
+	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
+	// The check needs the lock of consensus, which holds it for minutes while an external signer is unreachable.
+	blocked := Health{Answer: stopcheck.Unknown, Reasons: []string{"consensus is not responding; check this node's signer and disk"}}
+	m.report(w, watchdog.NewSampler(blocked, wait+sampleWithin, func() Health { return m.canStop(ctx) }).Get())
+}
+
+func (m *Monitor) canStop(ctx context.Context) Health {
 	answer, reason := stopcheck.Node{
 		App: m.App, Ledger: m.Data.Ledger, Engine: m.Engine, Sync: m.Sync, ClockAhead: m.ClockAhead, KeyChanged: m.KeyChanged,
 		Problem: func() string { return strings.Join(m.notRunning(), "; ") },
@@ -33,5 +41,5 @@ func (m *Monitor) serveCanStop(w http.ResponseWriter, r *http.Request) {
 	if answer != stopcheck.Yes {
 		h.Reasons = []string{reason}
 	}
-	m.report(w, h)
+	return h
 }
