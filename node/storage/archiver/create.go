@@ -154,10 +154,23 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	return nil
 }
 
-// finalBlocks is a block store whose last block has a commit.
+// finalBlocks is a block store whose last block has a commit. It avoids looking up the records of the next block, because the
+// search for a missing key reads old tables. Their damage would keep an intact last block out of the archive.
 type finalBlocks struct{ sm.BlockStore }
 
+func (s finalBlocks) LoadBlockMeta(height int64) *types.BlockMeta {
+	if height > s.Height() {
+		return nil
+	}
+	return s.BlockStore.LoadBlockMeta(height)
+}
+
 func (s finalBlocks) LoadBlockCommit(height int64) *types.Commit {
+	if height == s.Height() {
+		if commit := s.LoadSeenCommit(height); commit != nil {
+			return commit
+		}
+	}
 	return chaindb.LoadCommit(s.BlockStore, height)
 }
 

@@ -71,7 +71,7 @@ tally backup --home srv/tally before-damage
 tally archive create --home srv/tally short-archive
 
 # Each backup writes a new table, with a checksum for every 32 KiB. This block has 70 KiB, and is damaged at its end. That part
-# shares a checksum with the next block, but not with the table's commits, which every search for a missing commit reads.
+# shares a checksum with the next block, but not with the table's headers and commits.
 awk -v to=$PAYEE 'BEGIN { print "to,amount,reference"; for (i = 0; i < 699; i++) printf "%s,1,wage-%030d\n", to, i }' >wages.csv
 echo "$PAYEE,1,$OLD" >>wages.csv
 commit send pay wages.csv --atomic
@@ -104,6 +104,13 @@ cp -R srv/tally srv/other
 set -- srv/other/data/blockstore.db/*.sst
 printf '#' | dd of="$1" conv=notrunc
 exits 1 "^tally: database file .* is corrupt.*$PROCEDURE" tally archive create --final --home srv/other mnt/rescue
+
+echo '== damage to the oldest commits does not keep the last block out, also if the step is repeated'
+begin_with latest
+archive_backup
+for _ in 1 2; do
+	exits 0 "1 to $LAST," tally archive create --final --home srv/other mnt/rescue
+done
 
 echo '== if the last block of the backup is damaged too, step 2 needs --final'
 begin_with ends-in-damage
