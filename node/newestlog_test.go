@@ -142,6 +142,8 @@ func TestLedgerOneBlockBehindThePrunedBlocksIsRepairedByMovingItAside(t *testing
 	noErrors(t, store.Rollback(p.home.LedgerDir(), store.Options{}, base-1, 0))
 	_, offline := recovery.RollBack(t.Context(), p.configuration(0), string(p.home), recovery.Options{Log: p.log}, explorerhost.RollBack)
 	errorContains(t, offline, "move "+p.home.LedgerDir()+" aside")
+	_, _, offline = recovery.Backup(t.Context(), string(p.home), t.TempDir(), quietly)
+	errorContains(t, offline, "move "+p.home.LedgerDir()+" aside")
 	p.followAdvice(p.failedStart(), p.home.LedgerDir())
 	p.startAll()
 	p.sound(p.pay())

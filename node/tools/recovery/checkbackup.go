@@ -150,7 +150,7 @@ func verifyChain(
 	switch {
 	case executed <= m.Height && chain.Height()-2 < chain.Base():
 		return state, errTooFewBlocks
-	case int64(executed) < chain.Base()-1:
+	case int64(executed) < chain.Base() && chain.Base() > 1:
 		return state, fmt.Errorf("%w: it is at block %d, and the blocks start at %d", errLedgerBehind, executed, chain.Base())
 	case executed > m.Height || newest < chain.Base():
 		return state, fmt.Errorf("the ledger is at block %d, but the stored blocks are %d to %d", executed, chain.Base(), chain.Height())
