@@ -76,6 +76,9 @@ func TestEachRepeatedProbeHasALaterTimestamp(t *testing.T) {
 			k.failRetries(3)
 			k.recovers(next, 1)
 			wantIncreasing(t, k.timestamps[probed], 6)
+			if first := k.timestamps[probed][1]; first.Before(time.Now()) {
+				t.Errorf("the first probe has the timestamp %s, which is behind the clock", first)
+			}
 		})
 	})
 }
