@@ -29,7 +29,9 @@ func CheckSyntax(data []byte) error {
 	if !ok || int(syntax.Offset) > end {
 		return &Error{Line: lineAt(data, end), Err: errors.New("unexpected end of JSON input")}
 	}
-	at := int(syntax.Offset) - 1
+	// The offset follows the first byte of the invalid character or, since Go 1.27, its last byte.
+	_, size := utf8.DecodeLastRune(data[:syntax.Offset])
+	at := int(syntax.Offset) - size
 	column := 1 + utf8.RuneCount(data[bytes.LastIndexByte(data[:at], '\n')+1:at])
 	return &Error{Line: lineAt(data, at), Err: fmt.Errorf("%s (column %d)", syntaxProblem(data, at, syntax.Error()), column)}
 }
@@ -49,7 +51,7 @@ func syntaxProblem(data []byte, at int, library string) string {
 		return "unexpected data after the JSON value"
 	case strings.Contains(library, "escape"):
 		return `invalid escape sequence: write a backslash as \\`
-	case strings.Contains(library, "in string literal"):
+	case strings.Contains(library, "in string"):
 		return "a string is not closed, or contains a control character"
 	case c == '\'', strings.Contains(library, "object key string"):
 		return "field names and strings need double quotes"
