@@ -56,11 +56,13 @@ func (h *horcrux) start(i int) {
 	h.processes[i] = p
 }
 
-// restart stops cosigner i as a service manager does, and waits until it has connected to the node again.
-func (h *horcrux) restart(i int) {
+// stop stops cosigner i as a service manager does.
+func (h *horcrux) stop(i int) {
 	h.check(h.processes[i].cmd.Process.Signal(syscall.SIGTERM))
 	h.Until("the cosigner has stopped", h.processes[i].running)
-	h.start(i)
+}
+
+func (h *horcrux) waitConnected(i int) {
 	h.Until("the cosigner has connected", func() error {
 		if log := h.processes[i].output(); !strings.Contains(log, "Connected to Sentry") {
 			return fmt.Errorf("its log ends with:\n%s", lastLines(log, shownLines))
@@ -85,8 +87,8 @@ type horcruxNetwork struct {
 	validators int
 	running    []int
 	config     func(int, *config.Config)
-	// suspended is the validators that stop after each restart. Until then, the others can leave a round without validator 0,
-	// which must then repeat its unanswered precommit as a probe.
+	// suspended is the validators that are suspended once a cosigner has stopped. Until then, the others can leave a round
+	// without validator 0, which must then repeat its unanswered precommit as a probe.
 	suspended []int
 }
 
@@ -136,9 +138,12 @@ func (o horcruxNetwork) restartCosigners(t *testing.T, program string) {
 	})
 	for range Rounds(t, 3, 10, 100) {
 		load.WaitReceipts(1 + random.IntN(4*accounts))
-		h.restart(random.IntN(cosigners))
-		restarts++
+		cosigner := random.IntN(cosigners)
+		h.stop(cosigner)
 		n.Pause(o.suspended...)
+		h.start(cosigner)
+		h.waitConnected(cosigner)
+		restarts++
 		n.WaitHeight(0, n.WaitHeight(0, 0).Height+3)
 		n.Resume(o.suspended...)
 	}
