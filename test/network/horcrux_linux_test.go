@@ -31,7 +31,9 @@ type horcrux struct {
 // startHorcrux moves the key of the stopped validator 0 to a cluster, as docs/KEYS.md describes.
 func startHorcrux(n *Network, program string) *horcrux {
 	h := &horcrux{installation: &installation{Network: n}, program: program, dir: n.t.TempDir()}
-	run := func(arguments ...string) { n.inside(n.validators[0].host, "", append([]string{program}, arguments...)...) }
+	run := func(arguments ...string) {
+		n.inside(n.validators[0].host, "", append([]string{program}, arguments...)...)
+	}
 	shards := []string{"--shards", fmt.Sprint(cosigners), "--out", h.dir, "--home", h.dir}
 	run(append([]string{"create-ecies-shards"}, shards...)...)
 	run(append([]string{"create-ed25519-shards", "--chain-id", n.Ledger.ID, "--key-file", n.Home(0).ValidatorKeyFile(), "--threshold", "2"}, shards...)...)
