@@ -108,6 +108,7 @@ type Explorer struct {
 	AddressBook        string
 	AddressBookViewers []string // see ParseNetwork
 	OperatorName       string
+	WalletRPC          string // see IsWalletRPC
 }
 
 // Log configures logging to standard error.

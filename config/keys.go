@@ -125,6 +125,8 @@ func (c *Config) settings() []setting {
 			&c.Explorer.AddressBookViewers, maxProxies, proxyKey),
 		text("explorer.operator_name", "", "The name of the bank or other operator, which appears at the top of printed statements.",
 			"one line of text, or an empty string", &c.Explorer.OperatorName, plainPath),
+		walletRPC("explorer.wallet_rpc", "The node URL that the Add network button gives to visitors' wallets. It must work without an API key.\n"+
+			"If empty, the button is not shown.", &c.Explorer.WalletRPC),
 		text("log.format", "text", "The log format: \"text\" for people, \"json\" for programs.", `"text" or "json"`,
 			&c.Log.Format, among("text", "json")),
 		live(text("log.level", "info", "The minimum severity to log.",

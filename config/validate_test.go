@@ -63,6 +63,8 @@ func TestValidateRejectsInvalidSettings(t *testing.T) {
 		{"base path without a slash", func(c *Config) { c.Explorer.BasePath = "ledger" }, `explorer.base_path = "ledger": want`},
 		{"base path that is a host", func(c *Config) { c.Explorer.BasePath = "//a.example" }, "explorer.base_path = "},
 		{"base path with dots", func(c *Config) { c.Explorer.BasePath = "/a/.." }, "explorer.base_path = "},
+		{"wallet URL without TLS", func(c *Config) { c.Explorer.WalletRPC = "http://node.example" },
+			`explorer.wallet_rpc = "http://node.example": want an empty string, an https:// URL`},
 		{"address book without viewers", func(c *Config) { c.Explorer.AddressBook = "a.csv" }, "set explorer.address_book_viewers"},
 		{"metrics", func(c *Config) { c.Metrics.Listen = "off" }, `metrics.listen = "off": want an empty string or "host:port"`},
 		{"log format", func(c *Config) { c.Log.Format = "JSON" }, `log.format = "JSON": want "text" or "json"`},

@@ -55,6 +55,7 @@ func full() Config {
 	c.RPC.Burst = 300
 	c.RPC.TrustedProxies = []string{"10.0.0.0/8"}
 	c.Explorer.OperatorName = "Bank Zürich"
+	c.Explorer.WalletRPC = "https://node.example"
 	c.Explorer.BasePath = "/ledger"
 	c.Explorer.AddressBook = "names.csv"
 	c.Explorer.AddressBookViewers = []string{"10.1.0.0/16"}

@@ -111,14 +111,3 @@ func TestUserCanChooseHowManyDaysADraftStaysValid(t *testing.T) {
 	file.Body.ValidUntil = expiryAfter(day)
 	f.expect(f.submit(file), http.StatusOK, "--nonce 9 --valid-for 7d")
 }
-
-func TestNodeURLForWalletsMustBeHTTPSOrLoopback(t *testing.T) {
-	for nodeURL, want := range map[string]bool{
-		"https://node.example/rpc": true, "http://127.0.0.1:8545": true, "http://localhost": true,
-		"http://node.example": false, "wss://node.example": false, "https://": false, "node.example": false, "%": false,
-	} {
-		if WalletAccepts(nodeURL) != want {
-			t.Errorf("%s: want %t", nodeURL, want)
-		}
-	}
-}

@@ -88,12 +88,6 @@ func isLoopback(hostPort string) bool {
 	return address.IsLoopback() || host == "localhost"
 }
 
-// WalletAccepts reports whether MetaMask lets a page add a network with this node URL.
-func WalletAccepts(nodeURL string) bool {
-	u, err := url.Parse(nodeURL)
-	return err == nil && (u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && (u.Hostname() == "localhost" || u.Hostname() == "127.0.0.1"))
-}
-
 // handler returns the routes behind the access checks. It follows the key file until ctx ends.
 func (s *Service) handler(ctx context.Context) http.Handler {
 	next, origins := s.routes(), http.NewCrossOriginProtection()

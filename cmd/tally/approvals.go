@@ -21,6 +21,7 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/cmd/approvals"
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -92,7 +93,7 @@ func checkApprovalsFlags(s *approvals.Service, accounts []string) (err error) {
 		return fmt.Errorf("--valid-for %s: must be at least 1s", s.ValidFor)
 	case s.Explorer != "" && !strings.HasPrefix(s.Explorer, "http://") && !strings.HasPrefix(s.Explorer, "https://"):
 		return errors.New("--explorer must start with http:// or https://")
-	case s.WalletRPC != "" && !approvals.WalletAccepts(s.WalletRPC):
+	case s.WalletRPC != "" && !config.WalletAccepts(s.WalletRPC):
 		return errors.New("--wallet-rpc must be an https:// URL, or an http:// URL of localhost or 127.0.0.1")
 	}
 	s.Accounts, err = tryMapItems(accounts, parseAddress)

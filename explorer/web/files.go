@@ -60,6 +60,10 @@ func (f *files) path(name string) string {
 
 func (f *files) serve(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
+	if current, ok := f.named[name]; ok && path.Ext(name) == ".js" { // a module imports another by its plain name
+		http.Redirect(w, r, current, http.StatusFound)
+		return
+	}
 	b, ok := f.content[name]
 	if !ok {
 		http.NotFound(w, r)

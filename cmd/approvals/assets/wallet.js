@@ -1,30 +1,17 @@
 // Finds the browser's wallets (EIP-6963) and asks one to sign. The service checks every signature itself.
+import { isUnknownChain, selectChain } from "/static/chain.js";
+
 const wallets = document.getElementById("wallets");
 const note = document.getElementById("walletnote");
 const form = document.getElementById("sign");
 const pending = document.getElementById("pending");
-
-// MetaMask's mobile app wraps the code for an unknown chain in another error.
-const isUnknownChain = (error) => (error.data?.originalError?.code ?? error.code) === 4902;
-
-// selectChain switches the wallet to the chain. If the wallet lacks the chain, selectChain offers to add it.
-async function selectChain(provider, chainId) {
-  const select = () => provider.request({ method: "wallet_switchEthereumChain", params: [{ chainId }] });
-  try {
-    await select();
-  } catch (error) {
-    if (!isUnknownChain(error) || !form.dataset.network) throw error;
-    await provider.request({ method: "wallet_addEthereumChain", params: [JSON.parse(form.dataset.network)] });
-    await select();
-  }
-}
 
 async function useWallet(provider) {
   const [account] = await provider.request({ method: "eth_requestAccounts" });
   if (!form) return location.assign(`/?signer=${encodeURIComponent(account)}`);
   // Wallets sign typed data only for their selected chain.
   const chainId = `0x${JSON.parse(form.dataset.typed).domain.chainId.toString(16)}`;
-  if ((await provider.request({ method: "eth_chainId" })) !== chainId) await selectChain(provider, chainId);
+  await selectChain(provider, chainId, form.dataset.network);
   form.elements.signature.value = await provider.request({ method: "eth_signTypedData_v4", params: [account, form.dataset.typed] });
   form.submit();
 }
