@@ -81,6 +81,7 @@ func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, e
 	var nodes []*node.Node
 	for i := range o.Validators {
 		c := o.Configuration(i, files.Identities)
+		c.Explorer.WalletRPC = walletRPC(c)
 		changed, err := files.WriteConfig(i, c)
 		if err != nil {
 			return nodes, err
@@ -115,6 +116,16 @@ func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, e
 		}
 	}
 	return nodes, nil
+}
+
+// walletRPC returns the URL with which a validator's explorer adds the network to wallets, or "" if wallets cannot use
+// that validator's JSON-RPC.
+func walletRPC(c config.Config) string {
+	url := "http://" + c.RPC.Listen
+	if c.Explorer.Listen == "" || c.RPC.KeysFile != "" || !config.IsWalletRPC(url) {
+		return ""
+	}
+	return url
 }
 
 // reloadKeys makes a validator reread its API keys on SIGHUP, until ctx ends. A devnet without keys does not catch

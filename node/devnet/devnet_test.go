@@ -73,12 +73,14 @@ func TestDevnetStartsRestartsAndResets(t *testing.T) {
 		t.Errorf("more fields than asked for: %v", fields)
 	}
 	checkDevnet(t, first, 1)
+	checkWalletRPC(t, dir, first.RPC[0])
 
 	out.Reset()
 	again, err := runDevnet(t, Options{Network: layout.Network{Dir: dir}, Out: &out})
-	if err != nil || again.NetworkID != first.NetworkID {
-		t.Fatalf("run again it is network %s, was %s (%v)", again.NetworkID, first.NetworkID, err)
+	if err != nil || again.NetworkID != first.NetworkID || again.ChainID != first.ChainID {
+		t.Fatalf("after a restart the network is %s (chain %d), was %s (chain %d): %v", again.NetworkID, again.ChainID, first.NetworkID, first.ChainID, err)
 	}
+	checkWalletRPC(t, dir, again.RPC[0]) // on another port
 	for _, line := range []string{
 		again.RPC[0], again.Metrics[0], again.NetworkID, again.Accounts[0].PrivateKey, "public mnemonic",
 		"tally key import", "tally transfer", dir, "Ctrl-C", "--reset",
@@ -97,6 +99,27 @@ func TestDevnetStartsRestartsAndResets(t *testing.T) {
 	reset, err := runDevnet(t, Options{Network: layout.Network{Dir: dir, Validators: 2, Reset: true}})
 	if err != nil || reset.NetworkID == first.NetworkID || len(reset.RPC) != 2 {
 		t.Errorf("reset: %+v, %v", reset, err)
+	}
+}
+
+func checkWalletRPC(t *testing.T, dir, want string) {
+	t.Helper()
+	c, err := config.Load((&layout.Files{Dir: dir}).Home(0).ConfigFile())
+	if err != nil || c.Explorer.WalletRPC != want {
+		t.Errorf("explorer.wallet_rpc is %q, want %q: %v", c.Explorer.WalletRPC, want, err)
+	}
+}
+
+func TestDevnetOffersWalletsOnlyAURLThatTheyCanUse(t *testing.T) {
+	for name, configure := range map[string]func(int, *config.Config){
+		"API keys":        func(_ int, c *config.Config) { c.RPC.KeysFile = "keys.toml" },
+		"another address": func(_ int, c *config.Config) { c.RPC.Listen = "0.0.0.0:8545" },
+		"no explorer":     func(_ int, c *config.Config) { c.Explorer.Listen = "" },
+	} {
+		network := layout.Network{BasePort: layout.DefaultBasePort, Configure: configure}
+		if url := walletRPC(network.Configuration(0, nil)); url != "" {
+			t.Errorf("%s: the explorer offers %s", name, url)
+		}
 	}
 }
 
