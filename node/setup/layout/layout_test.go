@@ -3,6 +3,7 @@ package layout_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -90,6 +91,27 @@ func TestDevnetValidatorsAreMembers(t *testing.T) {
 		if err != nil || key.Address() != organisation.Admin || report.MemberName(organisation.Admin) != fmt.Sprint("Devnet ", i+1) {
 			t.Errorf("validator %d is of %+v, %v", i, organisation, err)
 		}
+	}
+}
+
+func TestDevnetGetsARandom31BitChainIDAndKeepsIt(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	chainID := func(reset bool) uint64 {
+		files, err := layout.Open(&layout.Network{Dir: dir, Validators: 1, BasePort: layout.DefaultBasePort, Reset: reset})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer files.Unlock()
+		g, err := genesis.Read(files.Home(0).GenesisFile())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return g.Ledger.ChainID
+	}
+	first, resumed, reset := chainID(false), chainID(false), chainID(true)
+	if first > math.MaxInt32 || reset > math.MaxInt32 || resumed != first || reset == first {
+		t.Errorf("the chain ID is %d at first, %d when resumed, and %d after a reset", first, resumed, reset)
 	}
 }
 
