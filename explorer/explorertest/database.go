@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -89,10 +90,38 @@ func Postgres(t testing.TB) (d Database, ok bool) {
 	t.Cleanup(func() { execute(t, where, "DROP SCHEMA "+schema+" CASCADE") })
 	q := u.Query()
 	q.Set("search_path", schema)
-	q.Set("statement_timeout", "0") // a stalled test machine must not fail queries
+	u.RawQuery = q.Encode()
+	return patient(u), true
+}
+
+// NewPostgresDatabase creates a database with an encoding on the server that PostgresVariable names, or skips the test.
+// The database has the same name as its owner, a new role without special privileges. d connects as the administrator.
+func NewPostgresDatabase(t testing.TB, encoding string) (d Database, name string) {
+	t.Helper()
+	where := os.Getenv(PostgresVariable)
+	if where == "" {
+		t.Skip(PostgresVariable + " is not set: scripts/postgres starts a database and sets it")
+	}
+	u, err := url.Parse(where)
+	if err != nil {
+		t.Fatal(err)
+	}
+	name = "test_" + strings.ToLower(rand.Text())
+	execute(t, where, "CREATE ROLE "+name+" LOGIN")
+	t.Cleanup(func() { execute(t, where, "DROP ROLE "+name) })
+	execute(t, where, fmt.Sprintf("CREATE DATABASE %s OWNER %[1]s TEMPLATE template0 ENCODING '%s' LC_COLLATE 'C' LC_CTYPE 'C'", name, encoding))
+	t.Cleanup(func() { execute(t, where, "DROP DATABASE "+name+" WITH (FORCE)") })
+	u.Path = "/" + name
+	return patient(u), name
+}
+
+// patient returns the database at a URL, without the time limits that a stalled test machine could exceed.
+func patient(u *url.URL) Database {
+	q := u.Query()
+	q.Set("statement_timeout", "0")
 	q.Set("connect_timeout", "600")
 	u.RawQuery = q.Encode()
-	return Database{"postgres", u.String()}, true
+	return Database{"postgres", u.String()}
 }
 
 func execute(t testing.TB, where, statement string) {

@@ -62,7 +62,7 @@ func foundByLetters(t *testing.T, r *Reader) {
 // Schema version 1 did not normalise text, so the test also covers its migration.
 func TestSearchMatchesEquivalentUnicodeForms(t *testing.T) {
 	chain := letters(t)
-	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
+	test := func(t *testing.T, d explorertest.Database) {
 		r, db := indexed(t, d, chain)
 		foundByLetters(t, r)
 		asWritten(t, db)
@@ -72,6 +72,11 @@ func TestSearchMatchesEquivalentUnicodeForms(t *testing.T) {
 			t.Fatalf("format 1 finds %d movements, %v; want 1", found, err)
 		}
 		foundByLetters(t, New(d.Open(t), nil))
+	}
+	explorertest.Each(t, test)
+	t.Run("SQL_ASCII/postgres", func(t *testing.T) {
+		d, _ := explorertest.NewPostgresDatabase(t, "SQL_ASCII")
+		test(t, d)
 	})
 }
 

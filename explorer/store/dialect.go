@@ -18,6 +18,8 @@ type dialect struct {
 	match string
 	// everySegment is the format of Store.EverySegment. Its argument is the query for the last segment.
 	everySegment string
+	// notASCII is the format of a condition that a text column, its argument, has a character outside ASCII.
+	notASCII string
 	// The `insert` keywords start a statement that writes buffered rows.
 	insert string
 	// The `begin` statement starts a write transaction.
@@ -38,6 +40,7 @@ var sqlite = dialect{
 	memoColumn:   "rowid",
 	match:        "SELECT rowid FROM memos WHERE memos MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?",
 	everySegment: "segment IN (WITH RECURSIVE s (n) AS (SELECT %s UNION ALL SELECT n - 1 FROM s WHERE n > 0) SELECT n FROM s)",
+	notASCII:     "length(%[1]s) < octet_length(%[1]s)",
 	// An error discards the whole transaction anyway. With the default, OR ABORT, SQLite would copy every page that
 	// a statement changes, so that it could undo that statement alone.
 	insert:   "INSERT OR FAIL",
@@ -75,6 +78,7 @@ CREATE INDEX memos_vector ON memos USING gin (vector)`,
 	memoColumn:   "position",
 	match:        matchPostgres,
 	everySegment: "segment = ANY (ARRAY(SELECT generate_series(0, %s)))",
+	notASCII:     "%s ~ '[^[:ascii:]]'", // in a SQL_ASCII database, length counts bytes
 	insert:       "INSERT",
 	begin:        "BEGIN",
 	snapshot:     sql.LevelRepeatableRead,

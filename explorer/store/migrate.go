@@ -20,7 +20,7 @@ import (
 
 // MigrationOptions apply to the migration of an existing database, which can take minutes. The zero value is valid.
 type MigrationOptions struct {
-	Logger *slog.Logger // receives the progress; nil: none
+	Logger *slog.Logger // receives the progress, and warnings about PostgreSQL's setup; nil: none
 	// SpareBytes, if not nil, returns the disk space that the migration may use. It does not start with too little.
 	SpareBytes func() uint64
 	// Check, if not nil, is called before a migration, and prevents it by returning an error. The store still has

@@ -78,6 +78,7 @@ func (s *Store) openPostgres(ctx context.Context, where string) error {
 	}
 	config.DialFunc = dialer.DialContext
 	s.name = fmt.Sprintf("%s on %s", config.Database, config.Host)
+	defaultToUTF8(config)
 	fromURL := takeSettings(config)
 	if err := checkSessions(ctx, config); err != nil {
 		return err
@@ -178,7 +179,7 @@ func checkSessions(ctx context.Context, config *pgx.ConnConfig) error {
 	return nil
 }
 
-// compareSessions uses no prepared statements, because they would fail on a shared session.
+// compareSessions uses no named prepared statements, because they would fail on a shared session.
 func compareSessions(ctx context.Context, a, b *pgx.Conn) error {
 	marks := map[*pgx.Conn]string{a: rand.Text(), b: rand.Text()}
 	for _, writer := range []*pgx.Conn{a, b} {
@@ -186,7 +187,7 @@ func compareSessions(ctx context.Context, a, b *pgx.Conn) error {
 			return err
 		}
 		var mark string
-		err := a.QueryRow(ctx, "SELECT coalesce(current_setting('tallystick.session', true), '')", pgx.QueryExecModeSimpleProtocol).Scan(&mark)
+		err := a.QueryRow(ctx, "SELECT coalesce(current_setting('tallystick.session', true), '')", pgx.QueryExecModeExec).Scan(&mark)
 		if err != nil {
 			return err
 		}

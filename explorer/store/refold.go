@@ -72,7 +72,7 @@ type stale struct {
 // refolding.texts calls the `change` function for each unnormalized string in a column, in key order.
 func (r *refolding) texts(table, column string, keys []string, change func(text string, key []any) error) error {
 	order := strings.Join(keys, ", ")
-	query := "SELECT " + column + ", " + order + " FROM " + table + " WHERE length(" + column + ") < octet_length(" + column + ")"
+	query := "SELECT " + column + ", " + order + " FROM " + table + " WHERE " + fmt.Sprintf(r.d.notASCII, column)
 	for after := []any(nil); ; {
 		beyond := ""
 		if after != nil {

@@ -73,6 +73,9 @@ func OpenWith(ctx context.Context, where string, o MigrationOptions) (*Store, er
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("explorer database %s: %w", s.name, err), s.Close())
 	}
+	if s.d == &postgres && o.Logger != nil {
+		s.warnAboutSetup(ctx, o.Logger)
+	}
 	return s, nil
 }
 
