@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-const sendMethod, findMethod = "ledger_sendRawTransactionSync", "ledger_findPayment"
+const sendMethod, findMethod, outcomeMethod = "ledger_sendRawTransactionSync", "ledger_findPayment", "ledger_getOutcome"
 
 func TestOtherLanguagesGuidePrintsTheDocumentedOutput(t *testing.T) {
 	t.Parallel()
@@ -208,9 +208,28 @@ func TestPythonExampleFollowsTheRulesForIdempotencyKeys(t *testing.T) {
 		return answering(findMethod, object{"result": object{"status": "pending", "raw": wire.Bytes(tx.Raw)}}, nil)
 	}
 
-	t.Log("a lookup that proves nothing leaves the outcome unknown")
+	t.Log("a new payment does not wait for the second node")
+	var sent atomic.Bool
+	first.set(func(method string, forward func() []object) []object {
+		sent.CompareAndSwap(false, method == sendMethod)
+		return forward()
+	})
+	second.set(func(method string, forward func() []object) []object {
+		if !sent.Load() {
+			t.Errorf("the second node was asked for %s", method)
+		}
+		return forward()
+	})
 	lost := b.order("lost", 1)
 	w.expect(lost, "paid", "")
+
+	t.Log("a node that reports that it is behind does not end the lookup")
+	must(store.Exec("DELETE FROM records"))(t)
+	first.set(answering(findMethod, none, object{"catchingUp": true}))
+	second.set(noFault)
+	w.expect(lost, "paid", "")
+
+	t.Log("a lookup that proves nothing leaves the outcome unknown")
 	must(store.Exec("DELETE FROM records"))(t)
 	for _, c := range []struct {
 		fault   fault
@@ -273,10 +292,22 @@ func TestPythonExampleFollowsTheRulesForIdempotencyKeys(t *testing.T) {
 	w.expect(b.order("overtaking", 1), "paid", "")
 	w.expect(b.order("overtaken", 1), "paid", "")
 
+	t.Log("the second node decides an attempt that a node which is cut off still lists as pending")
+	both(dropping(sendMethod))
+	w.expect(b.order("cut off", 1), "unknown", "can still be paid")
+	var raw string
+	if err := store.QueryRow("SELECT attempt ->> 'raw' FROM records WHERE key = 'cut off' ORDER BY version DESC").Scan(&raw); err != nil {
+		t.Fatal(err)
+	}
+	both(noFault)
+	w.expect(b.order("takes the nonce", 1), "paid", "")
+	first.set(cutOff(raw))
+	b.worker("alice", first.URL+","+second.URL, 0).expect(b.order("cut off", 1), "paid", "") // a new worker prefers the first node
+
 	t.Log("a refusal in a block is reported, and a repeat makes a new attempt")
 	both(func(method string, forward func() []object) []object {
 		responses := dropping(sendMethod)(method, forward)
-		if method != "ledger_getOutcome" || responses == nil {
+		if method != outcomeMethod || responses == nil {
 			return responses
 		}
 		if result, ok := responses[0]["result"].(object); ok {
@@ -304,7 +335,7 @@ func TestPythonExampleFollowsTheRulesForIdempotencyKeys(t *testing.T) {
 	b.Until("a node answers within the short timeout", func() error {
 		return unless(must(w.try(lost))(t).Error == "historyChanged", "the receipt is returned")
 	})
-	b.checkPaid("lost", "recent", "pending", "stored", "overtaken", "refused")
+	b.checkPaid("lost", "recent", "pending", "stored", "overtaken", "cut off", "refused")
 }
 
 func TestPythonExampleFollowsTheRulesForDeposits(t *testing.T) {

@@ -265,3 +265,20 @@ func answering(replaced string, response, status object) fault {
 		return responses
 	}
 }
+
+// cutOff imitates a node that lost its peers while a transaction was pending, and has not noticed.
+func cutOff(raw string) fault {
+	listing := answering(findMethod, object{"result": object{"status": "pending", "raw": raw}}, nil)
+	return func(method string, forward func() []object) []object {
+		if method == sendMethod {
+			return nil
+		}
+		responses := listing(method, forward)
+		if method == outcomeMethod && responses != nil {
+			if result, ok := responses[0]["result"].(object); ok {
+				maps.Copy(result, object{"outcome": "unknown", "reason": "open", "receipt": nil})
+			}
+		}
+		return responses
+	}
+}

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from node import HistoryChangedError, Json, Node, NodeError, by_health
+from node import HistoryChangedError, Json, Node, NodeError, by_health, is_current
 from orders import CLOCK_MARGIN_SECONDS
 from store import Attempt
 from transaction import Body
@@ -39,7 +39,7 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
             problems.append("the node's history starts too late for this order; list a node with more history")
             continue
         covered = True
-        if status["earliestHeight"] == 1:  # no other node has more history
+        if status["earliestHeight"] == 1 and is_current(status):  # no other node has more history
             break
     if not covered:
         raise NodeError("lookupFailed", "; ".join(problems))
@@ -47,10 +47,11 @@ def find_payment(nodes: list[Node], payment: Body, since: int) -> Attempt | None
 
 
 def with_outcome(nodes: list[Node], attempt: Attempt) -> Attempt:
-    """Return the attempt with its outcome, which stays unknown unless a node proves it."""
+    """Return the attempt with its outcome, which stays unknown unless one of the nodes proves it."""
+    is_open = False
     for node in by_health(nodes):
         try:
-            result = node.call("ledger_getOutcome", attempt.tx, attempt.body_hash)
+            result = node.call("ledger_getOutcome", attempt.tx, attempt.body_hash, quick=is_open)
         except NodeError:
             continue
         if result["bodyHash"] != attempt.body_hash:  # the node serves another network
@@ -59,8 +60,7 @@ def with_outcome(nodes: list[Node], attempt: Attempt) -> Attempt:
             return replace(attempt, outcome="paid", receipt=result["receipt"])
         if result["outcome"] == "failed":
             return replace(attempt, outcome="failed", reason=result["reason"], message=result["message"])
-        if result["reason"] == "open":  # otherwise, a node with more history may know
-            break
+        is_open |= result["reason"] == "open"  # a node that is cut off says so too, so still ask the others
     return attempt
 
 

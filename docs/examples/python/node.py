@@ -53,8 +53,12 @@ class Network:
             raise NodeError("wrongNetwork", f"the node serves {status['networkId']}, chain ID {status['chainId']}")
 
 
+def is_current(status: Json) -> bool:
+    return not (status["catchingUp"] or status.get("halted"))
+
+
 def require_current(status: Json) -> None:
-    if status["catchingUp"] or status.get("halted"):
+    if not is_current(status):
         raise NodeError("catchingUp", "the node is behind the network")
 
 
@@ -111,8 +115,8 @@ class Node:
         self._http = HTTPProvider(url, {"headers": headers, "timeout": TIMEOUT_SECONDS})
         self._quick_http = HTTPProvider(url, {"headers": headers, "timeout": SHORT_TIMEOUT_SECONDS})
 
-    def call(self, method: str, *params: object) -> Any:
-        return self._batch(self._http, [(method, params)])[0]
+    def call(self, method: str, *params: object, quick: bool = False) -> Any:
+        return self._batch(self._quick_http if quick else self._http, [(method, params)])[0]
 
     def call_with_status(self, method: str, *params: object, quick: bool = False) -> tuple[Any, Json]:
         """Return the result and the node's status after it. A load balancer gives a whole batch to one node."""

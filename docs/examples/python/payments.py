@@ -56,6 +56,7 @@ class Payer:
     def _execute_once(self, order: Order) -> Json:
         payment = Body(self.network, self.signer.address, order.operation, memo_tag(order.key))
         first_version, _ = self.store.latest(order.key)
+        attempt = None
         while True:
             version, stored = self.store.latest(order.key)
             if stored and stored.content_hash != payment.content_hash():
@@ -65,7 +66,7 @@ class Payer:
                 return stored.receipt
             try:
                 if stored and stored.outcome != "failed":
-                    attempt = self._finish(stored, payment, order.since)
+                    attempt = self._finish(stored, payment, order.since, is_new=stored == attempt)
                 else:
                     attempt = self._next_attempt(stored, payment, order.since, just_failed=version > first_version)
             except FailedError:
@@ -101,9 +102,10 @@ class Payer:
                 problems.append(str(error))
         raise NodeError("notSigned", "; ".join(problems))
 
-    def _finish(self, stored: Attempt, payment: Body, since: int) -> Attempt:
+    def _finish(self, stored: Attempt, payment: Body, since: int, is_new: bool) -> Attempt:
         """Send a stored attempt if necessary. Return it with a final outcome, or return another attempt that paid."""
-        if (attempt := with_outcome(self.nodes, stored)).outcome != "unknown":
+        # Asking every node about a new attempt would make each payment wait for a silent node.
+        if not is_new and (attempt := with_outcome(self.nodes, stored)).outcome != "unknown":
             return attempt
         found = find_payment(self.nodes, payment, since)  # a worker with another store may have paid
         if found and found.outcome == "paid":
