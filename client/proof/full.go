@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"sort"
@@ -25,27 +26,48 @@ var fullBeginning = regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"` + wire.FullRe
 // space added by reformatting.
 func IsFull(data []byte) bool { return fullBeginning.Match(data) }
 
-// ReadFull parses a full receipt proof. It accepts only the canonical encoding,
+var errNotCanonical = errors.New("the file is not in canonical " + wire.FullReceiptProofFormat + " form: it was edited, truncated, " +
+	"or reformatted by a tool such as jq; save it exactly as the node returns it")
+
+// ReadFull parses a full receipt proof of at most MaxFullBytes. It accepts only the canonical encoding,
 // with or without a trailing newline.
 func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
-	if err := checkLists(data, minLinkBytes); err != nil {
-		return nil, fmt.Errorf("full receipt proof: %w", err)
-	}
-	var p wire.FullReceiptProof
-	if err := jsonfile.Unmarshal(data, &p); err != nil {
-		return nil, fmt.Errorf("full receipt proof: %w", err)
-	}
-	own, err := json.Marshal(p)
+	p, err := readFull(data)
 	if err != nil {
 		return nil, fmt.Errorf("full receipt proof: %w", err)
 	}
+	return p, nil
+}
+
+func readFull(data []byte) (*wire.FullReceiptProof, error) {
+	genesis, rest, err := cutGenesis(data)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkLists(rest, minLinkBytes); err != nil {
+		return nil, err
+	}
+	var p wire.FullReceiptProof
+	if err := jsonfile.Unmarshal(rest, &p); err != nil {
+		return nil, err
+	}
+	own, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
 	end := []byte("\n")
-	if bytes.HasSuffix(data, []byte("\r\n")) { // Windows line ending
+	if bytes.HasSuffix(rest, []byte("\r\n")) { // Windows line ending
 		end = []byte("\r\n")
 	}
-	if !bytes.Equal(bytes.TrimSuffix(data, end), own) {
-		return nil, fmt.Errorf("full receipt proof: the file is not in canonical %s form: it was edited, "+
-			"or reformatted by a tool such as jq; save it exactly as the node returns it", wire.FullReceiptProofFormat)
+	if !bytes.Equal(bytes.TrimSuffix(rest, end), own) {
+		return nil, errNotCanonical
+	}
+	if genesis == nil { // another format, which VerifyFull reports
+		return &p, nil
+	}
+	var canonical bool
+	if p.Genesis, canonical = unquoteCanonical(genesis); !canonical {
+		return nil, errNotCanonical
 	}
 	return &p, nil
 }
@@ -63,10 +85,12 @@ func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Prove
 	if p.Format != wire.FullReceiptProofFormat {
 		return nil, fmt.Errorf("the format is %q, but this release supports %q", p.Format, wire.FullReceiptProofFormat)
 	}
-	if hash := sha256.Sum256([]byte(p.Genesis)); hash != genesisHash {
+	// The hash is checked first, so that only a trusted document is parsed.
+	document := []byte(p.Genesis)
+	if hash := sha256.Sum256(document); hash != genesisHash {
 		return nil, fmt.Errorf("%w: the proof is for the network with the genesis hash %x, not %x", ErrNotTrusted, hash, genesisHash)
 	}
-	trust, err := Genesis([]byte(p.Genesis))
+	trust, err := Genesis(document)
 	if err != nil {
 		return nil, err
 	}

@@ -20,8 +20,8 @@ import (
 
 // Input limits. Proofs that nodes produce are far below them.
 const (
-	// MaxBytes is the maximum size of a proof's JSON. A proof contains the
-	// transaction in hex, and its effects both in hex and as JSON.
+	// MaxBytes is the maximum size of a proof's JSON, and of the file in a series of QR codes. A proof contains
+	// the transaction in hex, and its effects both in hex and as JSON. For a full proof, see MaxFullBytes.
 	MaxBytes      = 16 << 20
 	maxSteps      = 40 // a Merkle path this long covers more transactions than any block has
 	maxValidators = 10_000

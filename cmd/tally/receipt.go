@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
@@ -61,8 +62,7 @@ func newReceiptProof() *cobra.Command {
 			var p any
 			if *full {
 				p, err = awaitProof(ctx, node, hash, node.FullReceiptProofNow)
-				err = withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, "+
-					"which lists other accounts: omit --full, or ask the node's operator for the full proof")
+				err = withFullProofHint(err)
 			} else {
 				p, err = awaitProof(ctx, node, hash, node.ReceiptProofNow)
 			}
@@ -72,6 +72,16 @@ func newReceiptProof() *cobra.Command {
 			return writeProof(c, *out, p)
 		})
 	})
+}
+
+// withFullProofHint explains the failures that the genesis document in a full proof causes.
+func withFullProofHint(err error) error {
+	if errors.Is(err, websocket.ErrReadLimit) {
+		return withHint(err, client.NameUnreachable, "a full proof contains the genesis document, "+
+			"which is too large for WebSocket here: give --rpc the node's http:// or https:// URL")
+	}
+	return withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, "+
+		"which lists other accounts: omit --full, or ask the node's operator for the full proof")
 }
 
 // proveFromArchives writes the receipt proof of an archived transaction to out.
@@ -172,14 +182,9 @@ func newReceiptVerify() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		data, err := readInput(c, arguments[0], proof.MaxBytes)
+		data, err := readProof(c, arguments[0])
 		if err != nil {
 			return err
-		}
-		if proof.AreCodes(data) {
-			if data, err = proof.FromCodes(data); err != nil {
-				return exitError(exitConfig, fmt.Errorf("%s: %w", arguments[0], err), "scan every QR code on the page, one per line")
-			}
 		}
 		if proof.IsFull(data) {
 			return f.verifyFull(c, arguments[0], data, trust)
@@ -196,6 +201,23 @@ func newReceiptVerify() *cobra.Command {
 		proven, err := proof.Verify(p, trust)
 		return showProven(c, arguments[0], proven, &trust, err)
 	})
+}
+
+// readProof returns the JSON of the proof in a file, which may contain the text of QR codes instead.
+func readProof(c *cobra.Command, name string) ([]byte, error) {
+	data, err := readInput(c, name, proof.MaxFullBytes)
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > proof.MaxBytes && !proof.IsFull(data[:proof.MaxBytes]) {
+		return nil, exitError(exitConfig, fmt.Errorf("%s is not a full receipt proof, and is larger than the limit of %d bytes for other proofs",
+			name, proof.MaxBytes), "")
+	}
+	if !proof.AreCodes(data) {
+		return data, nil
+	}
+	data, err = proof.FromCodes(data)
+	return data, exitError(exitConfig, prefixError(name, err), "scan every QR code on the page, one per line")
 }
 
 // verifyFull verifies a full proof against --genesis-hash or the hash of --genesis.

@@ -1,9 +1,19 @@
 package main
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/gorilla/websocket"
+
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -38,5 +48,42 @@ func TestProofSummaryExplainsAmountsWithUnknownDecimals(t *testing.T) {
 	}
 	if text := provenText(&proof.Proven{}, &proof.Trust{}); strings.Contains(text, hint) {
 		t.Errorf("of no amount:\n%s", text)
+	}
+}
+
+func TestOnlyAFullProofMayExceedMaxBytes(t *testing.T) {
+	vector, err := os.ReadFile("../../client/proof/testdata/full/one-link.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proof.ReadFull(vector)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Genesis += strings.Repeat("\n", proof.MaxBytes/2)
+	large, err := json.Marshal(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, hash := filepath.Join(t.TempDir(), "proof"), fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis)))
+	for want, file := range map[string][]byte{
+		"and was applied":       large,
+		"larger than the limit": append([]byte("TALLYSTICK:1/1:"), large...),
+	} {
+		if err := os.WriteFile(path, file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		execute(t.Context(), []string{"receipt", "verify", path, "--genesis-hash", hash}, &out, &out)
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("want %q, got %s", want, &out)
+		}
+	}
+}
+
+func TestFullProofAboveTheWebSocketLimitSuggestsHTTP(t *testing.T) {
+	err := withFullProofHint(errors.Join(&client.Error{Name: client.NameUnreachable}, websocket.ErrReadLimit))
+	if hint := asFailure(err).hint; !strings.Contains(hint, "https://") {
+		t.Errorf("the hint is %q", hint)
 	}
 }

@@ -12,7 +12,7 @@ import type { Account, Asset, Balance, HistoryItem, HistorySubject, Operation, R
 import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type SendOptions, timeoutOf } from "./options.js";
 import { checkOperation, Payment, withOutcome } from "./pay.js";
 import { nextNonce, Preparer } from "./prepare.js";
-import { canonicalProof } from "./proof/verify.js";
+import { canonicalProof } from "./proof/file.js";
 import type { SignedTransaction } from "./signed-transaction.js";
 import { submit } from "./submit.js";
 import { bodyHash, encodeTransaction } from "./transaction.js";

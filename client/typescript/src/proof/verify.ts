@@ -3,12 +3,13 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { addressOfHash } from "../address.js";
 import { keccak, toHex, uintBytes, utf8 } from "../bytes.js";
 import { messageOf, TallystickError } from "../errors.js";
-import { parseJson, stringifyJson } from "../json.js";
+import { parseJson } from "../json.js";
 import type { Event } from "../openrpc.js";
 import { encodeRlp, splitRlpList } from "../rlp.js";
 import { hasQuorum, headerHash, type SignedBlock, setHash, signedBlock } from "./comet.js";
 import { encodeEvent } from "./events.js";
 import { fields, hex, type Json, want, whole } from "./expect.js";
+import { readProof } from "./file.js";
 import { follow } from "./merkle.js";
 import { bytesField, message, varintField } from "./protobuf.js";
 
@@ -24,40 +25,20 @@ export interface ProvenReceipt {
   events: Event[];
 }
 
-const maxProofBytes = 16 << 20;
-
 /**
  * Returns the receipt that a full receipt proof establishes, or throws an error with the code `invalidProof`.
  * Take genesisHash from a source that you trust, such as `tally genesis verify`, never from the proof.
  */
 export function verifyReceiptProof(file: Uint8Array | string, genesisHash: string): ProvenReceipt {
   try {
-    want(file.length <= maxProofBytes, "at most 16 MiB");
-    return verify(
-      typeof file === "string" ? file : new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(file),
-      genesisHash,
-    );
+    return verify(file, genesisHash);
   } catch (cause) {
     throw new TallystickError("invalidProof", `invalid receipt proof: ${messageOf(cause)}`, { cause });
   }
 }
 
-/** Returns the only valid encoding of a proof: JSON without spaces, with some characters escaped. */
-export function canonicalProof(proof: unknown): string {
-  return stringifyJson(proof).replace(/[<>&\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
-}
-
-function verify(text: string, genesisHash: string): ProvenReceipt {
-  const proof = JSON.parse(text);
-  want(text.replace(/\n$/, "") === canonicalProof(proof), "canonical JSON");
-  fields(proof, "format genesis links receipt");
-  want(proof.format === "tallystick-full-receipt-proof-1", "a known format");
-  want(
-    toHex(sha256(utf8(proof.genesis))).slice(2) === genesisHash.toLowerCase().replace(/^0x/, ""),
-    "a genesis document with the given hash",
-  );
-  const genesis = JSON.parse(proof.genesis);
-  const r = proof.receipt;
+function verify(file: Uint8Array | string, genesisHash: string): ProvenReceipt {
+  const { genesis, links, receipt: r } = readProof(file, genesisHash);
   fields(
     r,
     "format hash raw network code bodyHash events outcome transactionPath resultPath header nextHeader commit validators",
@@ -66,8 +47,8 @@ function verify(text: string, genesisHash: string): ProvenReceipt {
   checkNetwork(r, genesis);
 
   let at = founders(genesis);
-  want(Array.isArray(proof.links), "a list of links");
-  for (const link of [...proof.links, { header: r.nextHeader, commit: r.commit, validators: r.validators }]) {
+  want(Array.isArray(links), "a list of links");
+  for (const link of [...links, { header: r.nextHeader, commit: r.commit, validators: r.validators }]) {
     fields(link, "header commit validators");
     const to = signedBlock(link.header, link.commit, link.validators);
     want(to.chainId === genesis.chain_id, "a block of this network");
