@@ -52,16 +52,16 @@ func newGenesisCreate() *cobra.Command {
 			"Without clawback, nobody can recover the funds of a lost or stolen key. With it, the issuer can take any balance. " +
 			"See docs/FOUNDING.md#choosing-the-issuers-powers.\n\n" +
 			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
-		Example: "  tally genesis create --network-id eu-clearing --protocol latest " +
+		Example: "  tally genesis create --network-id eu-clearing --chain-id \"$CHAIN_ID\" --protocol latest " +
 			"--settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
-			"  tally genesis create --network-id eu-clearing --protocol latest " +
+			"  tally genesis create --network-id eu-clearing --chain-id \"$CHAIN_ID\" --protocol latest " +
 			"--time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
 	f := createFlags{}
 	c.Flags().StringVar(&f.networkID, "network-id", "",
 		"the network's `ID`: 1 to 50 letters, digits, dots, hyphens or underscores; never reuse the ID of another network")
-	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the chain `ID` for Ethereum wallets; derived from the network ID if omitted")
+	chainIDFlag(c, &f.chainID)
 	protocolFlag(c, &f.protocol)
 	c.Flags().StringVar(&f.time, "time", "", "the genesis `TIME`, such as 2026-03-01T08:00:00Z; defaults to the time of the latest card")
 	c.Flags().StringVar(&f.policy, "policy", "", "the account `POLICY`: admitted (the default; "+
@@ -71,13 +71,7 @@ func newGenesisCreate() *cobra.Command {
 		"the settlement asset's permanent `FLAGS`: any of "+strings.Join(describe.AssetFlags, ", ")+"; defaults to none")
 	c.Flags().StringVar(&f.file, "file", "", "a JSON `FILE` with the rest of the initial state")
 	c.Flags().StringVar(&f.output, "output", "genesis.json", "the `FILE` to write; - for standard output")
-	return withAction(c, func(c *cobra.Command, files []string) error {
-		err := f.create(c, files)
-		if err == nil {
-			warnOfDefaultProtocol(c, "delete this document and create it again with --protocol latest")
-		}
-		return err
-	})
+	return withAction(c, f.create)
 }
 
 func (f *createFlags) create(c *cobra.Command, files []string) error {
@@ -96,12 +90,23 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if err != nil {
 		return err
 	}
+	if err := f.write(c, founding); err != nil {
+		return err
+	}
+	warnOfLargeGenesis(c, founding)
+	warnOfDerivedChainID(c, f.networkID, f.chainID, "delete this document and create it again")
+	warnOfDefaultProtocol(c, "delete this document and create it again with --protocol latest")
+	return nil
+}
+
+// write writes the document to --output, and describes it unless the output is a stream.
+func (f *createFlags) write(c *cobra.Command, founding genesis.Founding) error {
 	document, err := founding.Document()
 	if err != nil {
 		return exitError(exitConfig, err, "")
 	}
 	if isStream(f.output) {
-		warnOfFoundingPowers(c, cards)
+		warnOfFoundingPowers(c, founding.Cards)
 		return writeStream(c, f.output, atomicfile.Bytes(document))
 	}
 	if err := writeNew(f.output, document); err != nil {
@@ -114,6 +119,22 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	return show(c, report, genesisText(report)+fmt.Sprintf("\nWrote %s. "+
 		"Each founder should compare the hash with the others over a\nseparate channel, and then run:\n\n"+
 		"  tally genesis install --home HOME %s\n", f.output, program.ShellWord(f.output)))
+}
+
+// largeGenesisEntries is the number of accounts, or of balances, above which a genesis document approaches the
+// capacity of the Helm chart.
+const largeGenesisEntries = 3000
+
+// warnOfLargeGenesis advises against listing many customers in the start file.
+func warnOfLargeGenesis(c *cobra.Command, f genesis.Founding) {
+	if max(len(f.Accounts), len(f.Balances)) > largeGenesisEntries {
+		fmt.Fprintf(c.ErrOrStderr(), `
+WARNING: --file lists %s and %s.
+A large genesis document may not fit in the Helm chart, and is copied into every
+full receipt proof. Consider admitting and funding customers after the start:
+see docs/FOUNDING.md#adding-many-customers.
+`, english.Plural(len(f.Accounts), "account", ""), english.Plural(len(f.Balances), "balance", ""))
+	}
 }
 
 // writeNew durably creates a file. If the file exists with different content, writeNew fails.

@@ -56,6 +56,10 @@ func TestFoundingGuideCommandsWork(t *testing.T) {
 	if strings.Contains(out[strings.LastIndex(out, "withdraw"):], "unconfirmed") {
 		t.Error("the guide leaves the new member unconfirmed")
 	}
+	drawn := regexp.MustCompile(`(?m)^CHAIN_ID=(1\d{9})$`).FindStringSubmatch(out)
+	if drawn == nil || !strings.Contains(out, "eu-clearing-1 (chain "+drawn[1]+")") || strings.Contains(out, "WARNING") {
+		t.Errorf("the network should have a drawn 31-bit chain ID, and cause no warning: %q", drawn)
+	}
 	hashes := map[string]bool{}
 	for _, match := range regexp.MustCompile(`(?m)^ *hash +([0-9a-f]{64})$`).FindAllStringSubmatch(out, -1) {
 		hashes[match[1]] = true
