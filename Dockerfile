@@ -1,4 +1,4 @@
-# Tallystick as two static binaries, tally and tally-node, and the manual, in an otherwise empty image.
+# Tallystick as two static binaries, tally and tally-node, the manual and the licences, in an otherwise empty image.
 # See docs/DOCKER.md for how to run it.
 
 # scripts/release uses the same Go version. `scripts/check-kit toolchain` reports a newer patch release.
@@ -17,12 +17,14 @@ ARG VERSION=
 RUN CGO_ENABLED=1 go build -trimpath -buildvcs=false -tags netgo,osusergo \
     -ldflags "-s -w -X main.version=${VERSION} -linkmode external -extldflags -static" \
     -o /out/ ./cmd/tally ./cmd/tally-node
+RUN scripts/licences /out/licences ca-certificates
 RUN mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
 COPY LICENSE NOTICE /
 COPY README.md CHANGELOG.md /usr/share/doc/tallystick/
 COPY docs /usr/share/doc/tallystick/docs
+COPY --from=build /out/licences /usr/share/doc/tallystick/licences
 COPY --from=build /out/tally /out/tally-node /
 # Any user can write to /tmp. COPY preserves that mode only for a subdirectory of its source.
 COPY --from=build /out/root/ /
