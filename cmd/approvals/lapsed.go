@@ -41,7 +41,7 @@ func formPage(r *http.Request) (page url.URL, form string) {
 // reportLostForms replaces the sign-in page that answers a form. The replacement says that the form was not carried
 // out, and leads back to the form's page, which says so again. The form is not replayed, because the draft may change
 // before the user has signed in.
-func reportLostForms(next http.Handler) http.Handler {
+func reportLostForms(networkID string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		page, form := formPage(r)
 		hasToken := strings.HasPrefix(strings.ToLower(r.Header.Get("Authorization")), "bearer ") // then signing in would not help
@@ -58,7 +58,8 @@ func reportLostForms(next http.Handler) http.Handler {
 		page.RawQuery = query.Encode()
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.WriteHeader(denial.status)
-		_ = templates.ExecuteTemplate(w, "lapsed.html", struct{ Lost, Next string }{lostForms[form], page.String()}) // fails only if the client has left
+		view := struct{ Network, Lost, Next string }{networkID, lostForms[form], page.String()}
+		_ = templates.ExecuteTemplate(w, "lapsed.html", view) // fails only if the client has left
 	})
 }
 

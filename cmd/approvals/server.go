@@ -10,7 +10,9 @@ import (
 	"net/netip"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -60,6 +62,10 @@ func (s *Service) Run(parent context.Context, listener net.Listener, ready func(
 		return err
 	}
 	pages := &http.Server{Handler: s.handler(ctx), ReadTimeout: clientTimeout, WriteTimeout: clientTimeout, ConnContext: ratelimit.ConnContext}
+	finished := slices.DeleteFunc(s.store.list(), func(d draft) bool { return d.Outcome == "" })
+	var verifier sync.WaitGroup
+	defer verifier.Wait() // before the lock is released; ctx has ended by then
+	verifier.Go(func() { s.verifyOutcomes(ctx, finished) })
 	go func() { stop(pages.Serve(ratelimit.Listener(listener, maxConnections))) }()
 	ready()
 	s.send(ctx)
@@ -92,7 +98,7 @@ func isLoopback(hostPort string) bool {
 func (s *Service) handler(ctx context.Context) http.Handler {
 	next, origins := s.routes(), http.NewCrossOriginProtection()
 	if s.KeysFile != "" {
-		next = reportLostForms(server.RequireKeys(ctx, "approvals", s.KeysFile, s.Log, next))
+		next = reportLostForms(s.Node.Network().ID, server.RequireKeys(ctx, "approvals", s.KeysFile, s.Log, next))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()

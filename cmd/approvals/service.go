@@ -9,7 +9,7 @@
 //
 //  1. An approver sees what matters above the Sign button (review.go, stalepage.go).
 //  2. Money moves only because someone has just asked for it (send.go).
-//  3. A page never invites a second payment (spender.go, lapsed.go).
+//  3. A page never invites a second payment (spender.go, lapsed.go, lostblocks.go).
 package approvals
 
 import (
@@ -87,6 +87,9 @@ func (s *Service) refresh(ctx context.Context, d draft) (draft, error) {
 		d.Replaced = cmp.Or(replaced, d.Replaced)
 		if o.Receipt != nil {
 			d.Transaction = &o.Receipt.Hash
+			if committed := time.Unix(int64(o.Receipt.BlockTime), 0); committed.After(d.Finished) {
+				d.Finished = committed // with a slow clock, compareOutcome could otherwise trust a node that is behind
+			}
 		}
 		return nil
 	})

@@ -120,7 +120,7 @@ func (p *page) explainFailure(d draft) (draft, *spender, error) {
 		return d, sp, nil
 	}
 	d, err = p.store.update(d, func(d *draft) error {
-		d.Replaced = sp.replaced
+		d.Replaced, d.Transaction = sp.replaced, &sp.Hash
 		return nil
 	})
 	return d, sp, err

@@ -27,6 +27,12 @@ pay() { tally asset issue --keys srv/tally/keys --asset EUR --amount "$1" --to "
 start_validator() { tally start --home srv/tally 2>>validator.log & VALIDATOR=$!; }
 start_signer() { tally signer start --home srv/signer --node "$NODE@127.0.0.1:26659" --network eu-clearing 2>>signer.log & SIGNER=$!; }
 start_replica() { tally start --home srv/replica 2>>replica.log & REPLICA=$!; }
+start_approvals() {
+	tally approvals serve --listen 127.0.0.1:8090 --account "$ADMIN" >approvals.log 2>&1 & APPROVALS=$!
+	await grep -q 'verified the stored outcomes' approvals.log
+}
+web() { curl --noproxy '*' -fsS "$@"; }
+draft_is() { web "$DRAFT" | grep -q "data-state=\"$1\""; }
 stop() { kill "$@"; wait "$@"; }
 # pause_after_restore resets the signer, and waits until the restored validator has paused voting.
 pause_after_restore() {
@@ -64,6 +70,14 @@ start_replica
 await reached $(($(height) + 1)) --rpc $REPLICA_RPC
 stop $REPLICA
 TX=$(pay 5)
+start_approvals
+SUPPLIER=0x0000000000000000000000000000000000001001
+tally transfer --from "$ADMIN" --to $SUPPLIER --asset EUR --amount 2 --nonce 100 --valid-for 1d --build invoice.json
+tally tx sign invoice.json --keys srv/tally/keys --yes
+DRAFT=$(tally approvals submit invoice.json --service http://127.0.0.1:8090)
+await draft_is paid
+stop $APPROVALS
+rm approvals.log
 grow 2
 tally archive create --home srv/tally mnt/archive
 stop $VALIDATOR $SIGNER
@@ -111,7 +125,16 @@ await forked status
 await forked health --ready
 stop $REPLICA
 grow 2
-stop $VALIDATOR $SIGNER
+
+echo '== the approvals service reopens the lost payment, and pays it once'
+start_approvals
+grep -q 'reopened=1' approvals.log
+draft_is 'sent, outcome unknown'
+pay 5 # the funds were lost too
+web -d '' "$DRAFT/send"
+await draft_is paid
+[ "$(tally account show $SUPPLIER | awk '$1 == "EUR" { print $2 }')" = 2 ]
+stop $APPROVALS $VALIDATOR $SIGNER
 start_over
 
 echo '== with consent, a founder on an empty volume stops waiting for its peer'
