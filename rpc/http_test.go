@@ -438,8 +438,7 @@ func TestConcurrentHistorySearchesAreLimited(t *testing.T) {
 	}
 	eventually(t, "all wait", func() bool { return h.Searches.Waiting() == 4 })
 	h.refused(t, wire.CodeUnavailable, "busy", "ledger_getHistory", alice)
-	// The genesis receipt lists all initial balances, so fetching it counts as an expensive search.
-	h.refused(t, wire.CodeUnavailable, "busy", "eth_getTransactionReceipt", h.node.done[0].Hash)
+	h.result(t, new(any), "eth_getTransactionReceipt", h.node.done[0].Hash) // streams have their own queue
 	for _, m := range []string{"eth_getLogs", "eth_getBlockReceipts", "eth_getFilterChanges", "eth_getFilterLogs"} {
 		if !methodNamed(m).Heavy {
 			t.Errorf("%s may search for as long as it likes", m)

@@ -49,7 +49,8 @@ type API struct {
 	boundFilters    *filterStore
 	genesisBalances balanceIndex
 
-	openingLogs openingLogs // used only on a successor network
+	openingLogs    openingLogs    // used only on a successor network
+	genesisDigests genesisDigests // used only on other networks
 }
 
 // New returns the Ethereum API, built on the native one. At most maxWaiters calls

@@ -129,6 +129,9 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 		return nil, err
 	}
 	if height == 0 {
+		if g, ok := a.wholeGenesis(nil); ok {
+			return a.streamReceipt(g).Between([]byte("["), []byte("]")), nil
+		}
 		receipt, err := a.genesisReceiptFor(nil)
 		return []*Receipt{receipt}, err
 	}

@@ -40,10 +40,15 @@ var (
 )
 
 // getLogs returns the logs that match a filter, in chain order.
-func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) ([]*Log, error) {
+func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, error) {
 	from, to, err := a.logRange(f)
 	if err != nil || f.Never() {
 		return []*Log{}, err
+	}
+	if to == 0 {
+		if g, ok := a.wholeGenesis(nil); ok {
+			return g.streamLogs(f), nil
+		}
 	}
 	search := &logSearch{a: a, f: f, from: from, to: to, found: []*Log{}}
 	queries, indexed, err := search.queries()

@@ -75,12 +75,15 @@ func (a *API) receipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Has
 	return shown, nil
 }
 
-// genesisReceipt returns the receipt of block 0's transaction, or nil for any other hash. That receipt has a
-// log for every genesis balance, so it is built and encoded while holding a heavy-call slot.
+// genesisReceipt returns the receipt of block 0's transaction, or nil for any other hash. On a successor network,
+// that receipt can have MaxOpeningLogs logs, so it is built and encoded while holding a heavy-call slot.
 func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
 	done, err := a.node.BlockResults(0)
 	if err != nil || done.Hash != hash {
 		return nil, err
+	}
+	if g, ok := a.wholeGenesis(nil); ok {
+		return a.streamReceipt(g), nil
 	}
 	leave, err := req.AcquireSearch(ctx)
 	if err != nil {
@@ -101,8 +104,13 @@ func (a *API) genesisReceiptFor(b *apikey.Binding) (*Receipt, error) {
 	if err != nil {
 		return nil, err
 	}
+	return receiptOfGenesis(c, b != nil), nil
+}
+
+// receiptOfGenesis returns the receipt of the transaction in block 0's content.
+func receiptOfGenesis(c *Content, partial bool) *Receipt {
 	var outline Block
-	outline.addReceipt(c.Receipts[0], envelope{gasUsed: genesisTx.Gas(), partial: b != nil})
+	outline.addReceipt(c.Receipts[0], envelope{gasUsed: genesisTx.Gas(), partial: partial})
 	shown, _ := outline.Receipt(c.Receipts[0])
-	return shown, nil
+	return shown
 }

@@ -90,27 +90,30 @@ func encodeLog(w rlp.EncoderBuffer, e *ledger.Event) {
 
 // addBloom returns the Bloom filter of the events' logs, and adds it to the block's.
 func (a *assembler) addBloom(events []wire.Event) (bloom types.Bloom) {
-	s := &a.scratch
 	for i := range events {
-		e := &events[i].Event
-		if !isLog(e) {
-			continue
+		if e := &events[i].Event; isLog(e) {
+			a.addToBloom(&bloom, e)
 		}
-		s.topics = topicsOf(e)
-		kind := logKind{e.Asset, s.topics[0]}
-		shared := a.kinds[kind]
-		if shared == nil {
-			shared = new(types.Bloom)
-			shared.AddWithBuffer(e.Asset[:], &s.hash)
-			shared.AddWithBuffer(s.topics[0][:], &s.hash)
-			a.kinds[kind] = shared
-		}
-		bitutil.ORBytes(bloom[:], bloom[:], shared[:])
-		bloom.AddWithBuffer(s.topics[1][:], &s.hash)
-		bloom.AddWithBuffer(s.topics[2][:], &s.hash)
 	}
 	bitutil.ORBytes(a.bloom[:], a.bloom[:], bloom[:])
 	return bloom
+}
+
+// addToBloom adds an event's log to a Bloom filter.
+func (a *assembler) addToBloom(bloom *types.Bloom, e *ledger.Event) {
+	s := &a.scratch
+	s.topics = topicsOf(e)
+	kind := logKind{e.Asset, s.topics[0]}
+	shared := a.kinds[kind]
+	if shared == nil {
+		shared = new(types.Bloom)
+		shared.AddWithBuffer(e.Asset[:], &s.hash)
+		shared.AddWithBuffer(s.topics[0][:], &s.hash)
+		a.kinds[kind] = shared
+	}
+	bitutil.ORBytes(bloom[:], bloom[:], shared[:])
+	bloom.AddWithBuffer(s.topics[1][:], &s.hash)
+	bloom.AddWithBuffer(s.topics[2][:], &s.hash)
 }
 
 // finish returns the block, with the header's fields and the root of the given transactions.

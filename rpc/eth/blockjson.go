@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// A block's list of transactions is encoded without reflection, which would cost more than reading the block. The
-// output is identical to that of encoding/json, which a test verifies.
+// A block's list of transactions, and the logs of block 0, are encoded without reflection, which would cost more than
+// reading the block. The output is identical to that of encoding/json, which a test verifies.
 
 // Buffer sizes that fit a hash, and most transactions.
 const (
@@ -74,6 +74,22 @@ func (t *Transaction) appendJSON(out []byte) []byte {
 		out = appendUint(out, `,"yParity":`, *t.YParity)
 	}
 	return append(out, '}')
+}
+
+// appendJSON appends a log, which has three topics.
+func (l *Log) appendJSON(out []byte) []byte {
+	out = appendData(out, `{"address":`, l.Address[:])
+	out = appendData(out, `,"topics":[`, l.Topics[0][:])
+	out = appendData(out, `,`, l.Topics[1][:])
+	out = appendData(out, `,`, l.Topics[2][:])
+	out = appendData(out, `],"data":`, l.Data)
+	out = appendUint(out, `,"blockNumber":`, l.BlockNumber)
+	out = appendData(out, `,"transactionHash":`, l.TransactionHash[:])
+	out = appendUint(out, `,"transactionIndex":`, l.TransactionIndex)
+	out = appendData(out, `,"blockHash":`, l.BlockHash[:])
+	out = appendUint(out, `,"blockTimestamp":`, l.BlockTimestamp)
+	out = appendUint(out, `,"logIndex":`, l.LogIndex)
+	return append(out, `,"removed":false}`...)
 }
 
 func appendData(out []byte, key string, data []byte) []byte {

@@ -16,7 +16,7 @@
 // A block has the same height and hash as the ledger's block. The hash is
 // CometBFT's, so hashing the Ethereum header fields gives a different value.
 // Block 0 is the genesis: the initial balances are the logs of one synthetic
-// transaction. See Genesis.
+// transaction. See Genesis, and genesis.go for how they are served.
 //
 // An Ethereum envelope is shown as it was signed. A native transaction has no
 // Ethereum signature, so it is shown as a legacy transaction with an all-zero

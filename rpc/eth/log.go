@@ -71,6 +71,12 @@ func dataOf(e *ledger.Event) [32]byte {
 	return e.Amount.Bytes32()
 }
 
+// matchesEvent reports whether the log of an event that isLog accepts matches the filter.
+func (f *Filter) matchesEvent(e *ledger.Event) bool {
+	topics := topicsOf(e)
+	return f.Matches(&Log{Address: common.Address(e.Asset), Topics: topics[:]})
+}
+
 // logCollector numbers the logs of a block, and converts only those that match a filter.
 type logCollector struct {
 	filter *Filter
@@ -82,7 +88,7 @@ func (c *logCollector) addEvent(at *Place, hash crypto.Hash, e *ledger.Event) {
 	if !isLog(e) {
 		return
 	}
-	if topics := topicsOf(e); c.filter.Matches(&Log{Address: common.Address(e.Asset), Topics: topics[:]}) {
+	if c.filter.matchesEvent(e) {
 		c.logs = append(c.logs, at.log(hash, e, c.next))
 	}
 	c.next++

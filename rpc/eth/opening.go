@@ -152,15 +152,14 @@ func involving(o feed.Opening, numbers []uint32, subjects []feed.Subject) ([]uin
 }
 
 // genesisContent returns block 0 with the logs that a key sees. If there are more than MaxOpeningLogs in a
-// successor's block 0, the content has no logs, and complete is false.
+// successor's block 0, the content has no logs, and complete is false. On other networks, the key must be bound.
 func (a *API) genesisContent(b *apikey.Binding) (c *Content, complete bool, err error) {
 	done, err := a.node.BlockResults(0)
 	if err != nil {
 		return nil, false, err
 	}
 	var events []ledger.Event
-	switch {
-	case done.Opening != nil:
+	if done.Opening != nil {
 		var numbers []uint32
 		if numbers, err = a.openingLogs.visibleTo(done.Opening, b); len(numbers) > MaxOpeningLogs {
 			return Genesis(done.Hash, done.Time, nil), false, nil
@@ -168,10 +167,8 @@ func (a *API) genesisContent(b *apikey.Binding) (c *Content, complete bool, err 
 		if err == nil {
 			events, err = done.Opening.Read(numbers)
 		}
-	case b != nil:
+	} else {
 		events = a.genesisBalances.of(b, done.Events)
-	default:
-		events = done.Events
 	}
 	return Genesis(done.Hash, done.Time, events), true, err
 }
@@ -188,6 +185,9 @@ func (a *API) completeGenesis(b *apikey.Binding) (*Content, error) {
 // genesisBlock returns block 0 as a key sees it. If the block has too many logs to read, its Bloom filter matches
 // everything.
 func (a *API) genesisBlock(b *apikey.Binding) (*Block, error) {
+	if g, ok := a.wholeGenesis(b); ok {
+		return a.wholeGenesisBlock(g)
+	}
 	c, complete, err := a.genesisContent(b)
 	if err != nil {
 		return nil, err
@@ -203,7 +203,8 @@ func (a *API) genesisBlock(b *apikey.Binding) (*Block, error) {
 	return block, nil
 }
 
-// genesisLogs returns the logs of block 0 that a key sees and that match the filter.
+// genesisLogs returns the logs of block 0 that a key sees and that match the filter. If wholeGenesis applies,
+// it returns only enough logs to show that they exceed the limit for a range of blocks.
 func (a *API) genesisLogs(b *apikey.Binding, f *Filter) ([]*Log, error) {
 	done, err := a.node.BlockResults(0)
 	switch {
@@ -211,8 +212,8 @@ func (a *API) genesisLogs(b *apikey.Binding, f *Filter) ([]*Log, error) {
 		return nil, err
 	case done.Opening != nil:
 		return a.openingLogs.matching(done, b, f)
-	case b != nil:
-		done = &feed.BlockResults{Hash: done.Hash, Time: done.Time, Events: a.genesisBalances.of(b, done.Events)}
+	case b == nil:
+		return genesisEvents{done}.firstLogs(f, maxLogs+1), nil
 	}
-	return matchingLogs(done, f), nil
+	return matchingLogs(&feed.BlockResults{Hash: done.Hash, Time: done.Time, Events: a.genesisBalances.of(b, done.Events)}, f), nil
 }

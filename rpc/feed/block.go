@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"sync"
@@ -114,12 +115,16 @@ func (b *Block) End() wire.Cursor {
 type Item struct {
 	Cursor wire.Cursor
 	JSON   func() ([]byte, error)
+	Stream func(io.Writer) error // writes the same JSON; nil unless the notice can be too large to hold in memory
 }
 
 // Notices returns, in order, the block-level events and receipts that match filter and have an index greater
 // than `after`. The first call with a filter builds a lookup table for the block. From then on, a filter that
 // matches nothing costs O(1).
 func (b *Block) Notices(filter *Filter, after int64) ([]Item, error) {
+	if b.Height == 0 {
+		return b.genesisNotices(filter, after)
+	}
 	if filter.everything() {
 		return b.everyNotice(after), nil
 	}
@@ -160,7 +165,7 @@ func (b *Block) everyNotice(after int64) []Item {
 }
 
 func (b *Block) item(index int64, render func() ([]byte, error)) Item {
-	return Item{wire.Cursor{Height: uint64(b.Height), Index: index}, render}
+	return Item{Cursor: wire.Cursor{Height: uint64(b.Height), Index: index}, JSON: render}
 }
 
 func (b *Block) receiptItem(i int) Item {
@@ -175,7 +180,7 @@ func (b *Block) Whole(after int64) ([]Item, error) {
 	if b.Height == 0 || after >= end.Index {
 		return nil, nil
 	}
-	return []Item{{end, func() ([]byte, error) { return b.whole.Get(b.wholeNotice) }}}, nil
+	return []Item{{Cursor: end, JSON: func() ([]byte, error) { return b.whole.Get(b.wholeNotice) }}}, nil
 }
 
 // header loads the block's header and transaction hashes.
@@ -225,8 +230,7 @@ func (b *Block) receiptNotice(i int) ([]byte, error) {
 
 // ownNotice encodes a notice of block-level events. `chosen` lists the indexes of the events to include.
 func (b *Block) ownNotice(chosen []uint32) ([]byte, error) {
-	out := appendCursor(nil, wire.Cursor{Height: uint64(b.Height), Index: wire.IndexOwnEvents})
-	out = fmt.Appendf(out, `,"own":{"height":%d,"blockHash":"%s","blockTime":%d,"events":[`, b.Height, b.Hash, b.Time)
+	out := b.appendOwnStart(nil)
 	for i, at := range chosen {
 		text, err := b.events[at].Get(wire.Event{Event: b.Events[at]}.MarshalJSON)
 		if err != nil {
@@ -237,8 +241,16 @@ func (b *Block) ownNotice(chosen []uint32) ([]byte, error) {
 		}
 		out = append(out, text...)
 	}
-	return append(out, `]}}`...), nil
+	return append(out, ownEnd...), nil
 }
+
+// appendOwnStart appends everything that precedes the events in a notice of block-level events. ownEnd follows them.
+func (b *Block) appendOwnStart(out []byte) []byte {
+	out = appendCursor(out, wire.Cursor{Height: uint64(b.Height), Index: wire.IndexOwnEvents})
+	return fmt.Appendf(out, `,"own":{"height":%d,"blockHash":"%s","blockTime":%d,"events":[`, b.Height, b.Hash, b.Time)
+}
+
+const ownEnd = `]}}`
 
 // appendCursor appends the start of a notice, up to and including its cursor.
 func appendCursor(out []byte, c wire.Cursor) []byte {

@@ -24,7 +24,7 @@ func (f *Feed) ReadBoundBlocks(binding *apikey.Binding, behind wire.Cursor) *Rea
 		if b.Height == 0 || after >= wire.IndexBlockEnd {
 			return nil, nil
 		}
-		return []Item{{b.opaqueEnd(), func() ([]byte, error) { return b.boundWhole(binding) }}}, nil
+		return []Item{{Cursor: b.opaqueEnd(), JSON: func() ([]byte, error) { return b.boundWhole(binding) }}}, nil
 	}, behind)
 	r.end = (*Block).opaqueEnd
 	return r
@@ -79,7 +79,7 @@ func (b *Block) boundNotices(binding *apikey.Binding, accounts []crypto.Address,
 			n.Receipt = receipt
 		}
 		if n.Own != nil || n.Receipt != nil {
-			items = append(items, Item{n.Cursor, func() ([]byte, error) { return json.Marshal(n) }})
+			items = append(items, Item{Cursor: n.Cursor, JSON: func() ([]byte, error) { return json.Marshal(n) }})
 		}
 	}
 	return items

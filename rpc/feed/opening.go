@@ -143,7 +143,7 @@ func (r *Reader) nextPart(b *Block) (items []Item, end wire.Cursor, ok bool, err
 	}
 	end = wire.Cursor{Index: partIndex(part)}
 	if len(own.Events) > 0 {
-		items = []Item{{end, func() ([]byte, error) { return json.Marshal(wire.Notice{Cursor: end, Own: &own}) }}}
+		items = []Item{{Cursor: end, JSON: func() ([]byte, error) { return json.Marshal(wire.Notice{Cursor: end, Own: &own}) }}}
 	}
 	return items, end, true, nil
 }

@@ -15,7 +15,8 @@ import (
 )
 
 // answer runs the calls of a message in order and returns the response, which
-// is empty if all calls are notifications or the call is suspended. Call release after sending a response.
+// is empty if all calls are notifications, the call is suspended, or m.stream is the response. Call release after
+// sending a response.
 func (s *Server) answer(ctx context.Context, m *message) []byte {
 	m.began, m.bytesLeft = time.Now(), MaxBatchResponse
 	if len(m.calls) == 0 {
@@ -25,6 +26,10 @@ func (s *Server) answer(ctx context.Context, m *message) []byte {
 		c := &m.calls[0]
 		result, e := s.call(ctx, m, c)
 		if c.id == nil || m.suspended != nil {
+			return nil
+		}
+		if m.stream != nil {
+			m.stream = m.stream.Between(response{id: c.id}.appendStart(nil), []byte("}"))
 			return nil
 		}
 		return c.response(result, e).encode()
@@ -82,8 +87,8 @@ func (s *Server) observe(method *Method, started time.Time, e *Error) *Error {
 	return e
 }
 
-// produce encodes the result of run, or sets m.suspended. Internal failures are logged here; the client learns
-// only that the call failed.
+// produce encodes the result of run, or sets m.suspended or m.stream. Internal failures are logged here; the
+// client learns only that the call failed.
 func (s *Server) produce(m *message, method *Method, run func() (any, error)) (result json.RawMessage, e *Error) {
 	defer func() {
 		if crash := recover(); crash != nil {
@@ -100,6 +105,12 @@ func (s *Server) produce(m *message, method *Method, run func() (any, error)) (r
 	}
 	if result, ok := value.(acceptedResult); ok {
 		return json.RawMessage(result), nil
+	}
+	if stream, ok := value.(Stream); ok {
+		if m.calls[0].id != nil { // a notification gets no response
+			m.stream = stream
+		}
+		return nil, nil
 	}
 	if result, err = render(value); err != nil {
 		return nil, s.explain(method.Name, err)
@@ -154,6 +165,9 @@ func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
 	key := m.grant.key
 	req := &Request{server: s, message: m, call: c, method: c.method, caller: key, args: c.args}
 	value, err := c.method.handlerFor(key.Binding)(ctx, req)
+	if stream, ok := value.(Stream); ok && err == nil && m.batch {
+		value, err = s.collect(ctx, m, stream)
+	}
 	// The result of a plain submission is kept, because a wallet would report an error as a failed payment.
 	submitted := c.method.Scope == apikey.Submit && !c.method.Waits
 	_, suspended := value.(*suspendedCall) // Server.resume checks its grant

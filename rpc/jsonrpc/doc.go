@@ -17,7 +17,8 @@
 //  5. Each call waits for a concurrency slot. Its handler then parses the parameters
 //     (request.go) and returns a result. Panics are recovered, errors are converted
 //     to Error, and metrics are recorded. On a WebSocket, a handler can instead suspend
-//     its call until the result exists (suspend.go).
+//     its call until the result exists (suspend.go). A result of unlimited size is
+//     encoded while it is sent (stream.go).
 //
 // A call may start a subscription (subscription.go), whose notifications follow
 // the call's response on the same WebSocket.

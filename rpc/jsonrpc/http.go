@@ -117,6 +117,10 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, who caller) {
 	m := s.parse(body, who, &in.reservation)
 	defer s.release(m)
 	answer := s.answer(r.Context(), m)
+	if m.stream != nil {
+		s.respondWithStream(r.Context(), w, m)
+		return
+	}
 	status := http.StatusOK
 	if m.rateLimited && len(answer) > 0 {
 		// Retry-After is omitted, because ethers 6 misreads the header's value as milliseconds instead of
@@ -178,10 +182,13 @@ func (s *Server) refuseHTTP(w http.ResponseWriter, r *http.Request, status int, 
 
 func (s *Server) respond(w http.ResponseWriter, status int, body []byte) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.options.Timeouts.Write)) // see readBody
-	h := w.Header()
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Type", "application/json")
-	h.Set("Content-Length", strconv.Itoa(len(body)))
+	setJSONHeaders(w.Header())
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // a disconnected client needs no response
+}
+
+func setJSONHeaders(h http.Header) {
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Type", "application/json")
 }

@@ -31,6 +31,7 @@ type message struct {
 	releases  []func()   // return those bytes to Server.unsentQuota
 	admitting bool       // it holds an admission slot
 
+	stream                   Stream         // the response, if the result of the message's only call is a stream
 	leave                    func()         // releases the concurrency slot of the suspended call
 	suspended                *suspendedCall // set while the message's only call is suspended
 	subscribed, unsubscribed *Subscriber    // set if the message's only call started or ended a subscription

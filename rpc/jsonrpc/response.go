@@ -34,12 +34,17 @@ func (r response) size() int { return responseBytes + len(r.id) + len(r.value) }
 func (r response) encode() []byte { return r.appendTo(make([]byte, 0, r.size())) }
 
 func (r response) appendTo(out []byte) []byte {
+	return append(append(r.appendStart(out), r.value...), '}')
+}
+
+// appendStart appends everything that precedes the value.
+func (r response) appendStart(out []byte) []byte {
 	member := `,"result":`
 	if r.failed {
 		member = `,"error":`
 	}
 	out = append(append(out, `{"jsonrpc":"2.0","id":`...), r.id...)
-	return append(append(append(out, member...), r.value...), '}')
+	return append(out, member...)
 }
 
 // joinResponses returns an array of responses, or nil if there are none. It iterates twice, to allocate only once.

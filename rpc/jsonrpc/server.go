@@ -112,6 +112,7 @@ type Server struct {
 	WaitingCalls  Semaphore // calls that wait for a receipt
 	RunningCalls  Semaphore // other calls
 	Searches      Semaphore // calls that may read thousands of blocks or receipts
+	Streams       Semaphore // streams that are encoding a piece
 	WebSockets    Semaphore // open WebSockets
 	Admissions    Semaphore // transactions that are being admitted
 	Subscriptions Semaphore
@@ -156,6 +157,7 @@ func NewServer(o Options) (*Server, error) {
 		WaitingCalls:  NewSemaphore(o.MaxWaiting),
 		RunningCalls:  NewSemaphore(o.MaxConcurrent),
 		Searches:      NewSemaphore(min(searchesPerCPU*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
+		Streams:       NewSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
 		requests:      NewSemaphore(o.MaxWaiting + 4*o.MaxConcurrent),
 		WebSockets:    NewSemaphore(o.MaxConnections),
 		Admissions:    NewSemaphore(admissionSlots(runtime.GOMAXPROCS(0))),

@@ -169,14 +169,30 @@ func endOf(err error) string {
 // Send sends a notification with a JSON result. A client that does not read it in time is disconnected. Set
 // `more` if another result follows immediately.
 func (s *Subscriber) Send(result []byte, more bool) error {
-	message := make([]byte, 0, 128+len(result))
-	message = append(append(append(message, `{"jsonrpc":"2.0","method":"`...), s.what.Method...), `","params":{"subscription":"`...)
-	message = append(append(append(message, s.id...), `","result":`...), result...)
-	message = append(message, '}', '}')
+	message := append(append(s.appendStart(make([]byte, 0, 128+len(result))), result...), notificationEnd...)
+	return s.notify(func(timeout time.Duration) error { return s.conn.send(message, more, timeout) })
+}
+
+// SendStream is like Send, for a result that is a stream.
+func (s *Subscriber) SendStream(result Stream) error {
+	message := result.Between(s.appendStart(nil), []byte(notificationEnd))
+	return s.notify(func(timeout time.Duration) error { return s.conn.sendStream(message, timeout) })
+}
+
+// appendStart appends everything that precedes the result of a notification. notificationEnd follows the result.
+func (s *Subscriber) appendStart(out []byte) []byte {
+	out = append(append(append(out, `{"jsonrpc":"2.0","method":"`...), s.what.Method...), `","params":{"subscription":"`...)
+	return append(append(out, s.id...), `","result":`...)
+}
+
+const notificationEnd = "}}"
+
+// notify sends a notification and counts it, unless the subscription has ended.
+func (s *Subscriber) notify(send func(timeout time.Duration) error) error {
 	if s.ctx.Err() != nil {
 		return s.ctx.Err()
 	}
-	if err := s.conn.send(message, more, s.conn.server.options.Timeouts.Notice); err != nil {
+	if err := send(s.conn.server.options.Timeouts.Notice); err != nil {
 		return err
 	}
 	s.conn.server.metrics.notices.WithLabelValues(s.what.Kind).Inc()

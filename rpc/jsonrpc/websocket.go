@@ -177,8 +177,11 @@ func (c *webSocket) respond(m *message, answer []byte, more bool) {
 	if m.unsubscribed != nil {
 		<-m.unsubscribed.ended // wait outside the call, so that its slot is free for others
 	}
-	if len(answer) > 0 {
-		_ = c.send(answer, more, c.server.options.Timeouts.Write) // send closes the connection on failure
+	switch timeout := c.server.options.Timeouts.Write; { // a failure to send closes the connection
+	case m.stream != nil:
+		_ = c.sendStream(m.stream, timeout)
+	case len(answer) > 0:
+		_ = c.send(answer, more, timeout)
 	}
 	if m.subscribed != nil {
 		close(m.subscribed.begin)
@@ -259,6 +262,16 @@ func (c *webSocket) cut() {
 // send sends a message. A client that does not read it in time is disconnected. If `more` is set, another
 // message follows immediately, and the two may be written together.
 func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error {
+	return c.write(more, func() error {
+		if err := c.socket.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
+			return err
+		}
+		return c.socket.WriteMessage(websocket.TextMessage, message)
+	})
+}
+
+// write calls writeMessage while no other message is being written, and closes the connection if that fails.
+func (c *webSocket) write(more bool, writeMessage func() error) error {
 	c.writers.Add(1)
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
@@ -269,10 +282,7 @@ func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error
 		return errEnding
 	}
 	c.buffer.hold(more)
-	err := c.socket.SetWriteDeadline(time.Now().Add(timeout))
-	if err == nil {
-		err = c.socket.WriteMessage(websocket.TextMessage, message)
-	}
+	err := writeMessage()
 	if err != nil {
 		c.cut()
 	}

@@ -79,6 +79,12 @@ func (s *chainSubscription) run(ctx context.Context) error {
 			return err
 		}
 		s.live = s.live || s.reader.Behind() == 0
+		if len(items) > 0 && items[0].Stream != nil { // only the first notice of the chain is a stream
+			if err := s.to.SendStream(items[0].Stream); err != nil {
+				return err
+			}
+			s.sent, items, last = items[0].Cursor, items[1:], time.Now()
+		}
 		whole := true
 		for len(items) > 0 {
 			var texts [][]byte

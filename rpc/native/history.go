@@ -248,15 +248,19 @@ func (q *PlaceQuery) blockEvents(b *apikey.Binding, done *feed.BlockResults) (ev
 			return events, next, err
 		}, err
 	}
-	var events []ledger.Event // block 0 has events for every account, so only the matches are copied
+	var matches []uint32 // block 0 can have an event of one asset for every account, so only those of an item are copied
 	for i := range done.Events {
 		if q.Concerns(&done.Events[i]) {
-			events = append(events, done.Events[i])
+			matches = append(matches, uint32(i))
 		}
 	}
 	return func(offset int) ([]ledger.Event, int, error) {
-		some, next := itemAt(events, offset)
-		return some, next, nil
+		some, next := itemAt(matches, offset)
+		events := make([]ledger.Event, len(some))
+		for i, at := range some {
+			events[i] = done.Events[at]
+		}
+		return events, next, nil
 	}, nil
 }
 

@@ -1,0 +1,172 @@
+package jsonrpc
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net/http"
+	"runtime/debug"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// A result that lists the genesis can be larger than the memory for unsent results, so it is encoded while it is
+// sent, one piece at a time. Streams queue for a slot before each piece, which limits the processor time that they
+// use together. They hold no slot while they write, so a slow client delays nobody else.
+
+// Stream is a result that encodes itself. It writes compact, valid JSON to w in small parts, and stops at the first
+// error. An error closes the connection, so a handler does everything that can fail before it returns a Stream.
+type Stream func(w io.Writer) error
+
+// pieceBytes is the size of a stream's buffer.
+const pieceBytes = 64 << 10
+
+// Between returns a stream that writes before, the content of s, and after.
+func (s Stream) Between(before, after []byte) Stream {
+	return func(w io.Writer) error {
+		if _, err := w.Write(before); err != nil {
+			return err
+		}
+		if err := s(w); err != nil {
+			return err
+		}
+		_, err := w.Write(after)
+		return err
+	}
+}
+
+// streamSender sends the pieces of one stream.
+type streamSender struct {
+	server *Server
+	ctx    context.Context
+	grant  *grant
+
+	out         io.Writer
+	setDeadline func(time.Time) error // of writes to out
+	timeLeft    time.Duration         // for those writes in total; waiting for a slot does not count
+
+	hasSlot bool
+}
+
+// send encodes a stream and writes it.
+func (s *streamSender) send(stream Stream) (err error) {
+	defer func() {
+		s.releaseSlot()
+		if crash := recover(); crash != nil {
+			s.server.options.Logger.Error("rpc stream crashed", "panic", crash, "stack", string(debug.Stack()))
+			err = KindInternal.Plain()
+		}
+	}()
+	if err := s.acquireSlot(); err != nil {
+		return err
+	}
+	pieces := bufio.NewWriterSize(s, pieceBytes)
+	if err := stream(pieces); err != nil {
+		return err
+	}
+	if err := pieces.Flush(); err != nil {
+		return err
+	}
+	return s.setDeadline(time.Now().Add(s.timeLeft)) // the transport still has to end the message
+}
+
+// Write writes one piece, and then queues for the slot in which the next piece is encoded.
+func (s *streamSender) Write(piece []byte) (int, error) {
+	s.releaseSlot()
+	began := time.Now()
+	if err := s.setDeadline(began.Add(s.timeLeft)); err != nil {
+		return 0, err
+	}
+	if n, err := s.out.Write(piece); err != nil {
+		return n, err
+	}
+	s.timeLeft -= time.Since(began)
+	if err := s.setDeadline(time.Time{}); err != nil { // an HTTP/2 deadline expires even between writes
+		return len(piece), err
+	}
+	if len(piece) < pieceBytes { // the last piece
+		return len(piece), nil
+	}
+	switch {
+	case s.server.stopping.Err() != nil:
+		return len(piece), KindShuttingDown.Plain()
+	case s.server.ended(s.grant):
+		return len(piece), grantEnded()
+	}
+	return len(piece), s.acquireSlot()
+}
+
+func (s *streamSender) acquireSlot() error {
+	if s.hasSlot = s.server.Streams.Acquire(s.ctx); !s.hasSlot {
+		return KindCancelled.Plain()
+	}
+	return nil
+}
+
+func (s *streamSender) releaseSlot() {
+	if s.hasSlot {
+		s.server.Streams.Release()
+		s.hasSlot = false
+	}
+}
+
+// respondWithStream sends the response of a message over HTTP.
+func (s *Server) respondWithStream(ctx context.Context, w http.ResponseWriter, m *message) {
+	setJSONHeaders(w.Header())
+	control := http.NewResponseController(w)
+	sender := streamSender{
+		// A client that has only closed its side of the connection is still reading. Any other one fails the next write.
+		server: s, ctx: context.WithoutCancel(ctx), grant: &m.grant, out: w, timeLeft: s.options.Timeouts.Write,
+		setDeadline: func(t time.Time) error {
+			_ = control.SetWriteDeadline(t) // see readBody
+			return nil
+		},
+	}
+	if sender.send(m.stream) != nil {
+		panic(http.ErrAbortHandler) // the client must not see a normal end of the response
+	}
+}
+
+// sendStream is like send, for a message that is a stream.
+func (c *webSocket) sendStream(stream Stream, timeout time.Duration) error {
+	return c.write(false, func() error {
+		w, err := c.socket.NextWriter(websocket.TextMessage)
+		if err != nil {
+			return err
+		}
+		sender := streamSender{server: c.server, ctx: c.ctx, grant: &c.grant, out: w, setDeadline: c.socket.SetWriteDeadline, timeLeft: timeout}
+		if err := sender.send(stream); err != nil {
+			return err
+		}
+		return w.Close()
+	})
+}
+
+// collect encodes a stream in memory, as a result of a batch, whose size is limited.
+func (s *Server) collect(ctx context.Context, m *message, stream Stream) (RawResult, error) {
+	if !s.Streams.Acquire(ctx) {
+		return nil, KindCancelled.Plain()
+	}
+	defer s.Streams.Release()
+	result := limitedBuffer{limit: m.bytesLeft}
+	if err := stream(&result); err != nil {
+		m.bytesLeft = -1
+		return nil, err
+	}
+	return result.bytes, nil
+}
+
+// limitedBuffer collects up to limit bytes.
+type limitedBuffer struct {
+	bytes []byte
+	limit int64
+}
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if int64(len(b.bytes)+len(p)) > b.limit {
+		return 0, KindResponse.Plain()
+	}
+	b.bytes = append(b.bytes, p...)
+	return len(p), nil
+}

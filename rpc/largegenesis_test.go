@@ -1,0 +1,109 @@
+package rpc
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/eth"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const largeGenesisHolders = eth.MaxOpeningLogs + 1
+
+// largeGenesis is a node whose block 0 has more logs than a successor would return, and whose genesis document is
+// large too.
+type largeGenesis struct {
+	*memory
+	document string
+}
+
+func (n largeGenesis) FullReceiptProof(crypto.Hash) (*wire.FullReceiptProof, error) {
+	return &wire.FullReceiptProof{Genesis: n.document}, nil
+}
+
+func newLargeGenesis(t *testing.T) *harness {
+	node := newMemory(t)
+	for i := range largeGenesisHolders {
+		holder := crypto.Address{1, byte(i), byte(i >> 8)}
+		node.done[0].Events = append(node.done[0].Events, ledger.Event{Type: ledger.EventIssue, Asset: node.net.Settlement, To: holder, Amount: ledger.NewAmount(1)})
+	}
+	return newHarnessOver(t, jsonrpc.Options{}, node, largeGenesis{node, strings.Repeat("document\n", 1<<20)})
+}
+
+func memoryStatistics() (m runtime.MemStats) {
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return m
+}
+
+// heapRecorder discards a response, and records the live heap when its first bytes arrive.
+type heapRecorder struct {
+	http.ResponseWriter
+	heap  uint64
+	bytes int
+}
+
+func (w *heapRecorder) Write(p []byte) (int, error) {
+	if w.bytes == 0 {
+		w.heap = memoryStatistics().HeapAlloc
+	}
+	w.bytes += len(p)
+	runtime.KeepAlive(p)
+	return len(p), nil
+}
+
+func TestLargeGenesisIsNotHeldInMemoryWhileItIsSent(t *testing.T) {
+	h := newLargeGenesis(t)
+	hash := h.node.done[0].Hash
+	for _, call := range []string{
+		request("eth_getLogs", map[string]any{"fromBlock": "0x0", "toBlock": "0x0"}),
+		request("eth_getLogs", map[string]any{"blockHash": hash, "address": h.node.net.Settlement}),
+		request("eth_getBlockReceipts", "0x0"),
+		request("eth_getTransactionReceipt", hash),
+		request("ledger_getFullReceiptProof", hash),
+	} {
+		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(call))
+		r.Header.Set("Content-Type", "application/json")
+		before, w := memoryStatistics().HeapAlloc, &heapRecorder{ResponseWriter: httptest.NewRecorder()}
+		h.ServeHTTP(w, r)
+		if w.bytes < 8<<20 || w.heap > before+2<<20 {
+			t.Errorf("%s: the heap grew from %d to %d bytes for a response of %d", call, before, w.heap, w.bytes)
+		}
+	}
+}
+
+func TestSmallAnswersAboutALargeGenesisDoNotCopyIt(t *testing.T) {
+	h := newLargeGenesis(t)
+	h.node.commit(t)
+	for call, want := range map[string]string{
+		request("eth_getBlockByNumber", "0x0", false):                                                "receiptsRoot",
+		request("ledger_getHistory", map[string]any{"asset": h.node.net.Settlement}, pageOf(1, nil)): "issue",
+		request("eth_getLogs", map[string]any{"fromBlock": "0x0", "toBlock": "0x1"}):                 "[0x0, 0x0]",
+	} {
+		before := memoryStatistics().TotalAlloc
+		response := h.post(call).Body.String()
+		if allocated := memoryStatistics().TotalAlloc - before; allocated > 250*largeGenesisHolders || !strings.Contains(response, want) {
+			t.Errorf("%s allocated %d bytes for %.200s", call, allocated, response)
+		}
+	}
+}
+
+func TestSubscriptionReceivesALargeGenesisWithoutCachingIt(t *testing.T) {
+	h := newLargeGenesis(t)
+	before := memoryStatistics().HeapAlloc
+	l := listen(t, h, "receipts", wire.SubscribeOptions{Cursor: &wire.Cursor{Index: wire.IndexBlockBegin}})
+	l.next() // the starting cursor
+	if n := l.next(); n.Own == nil || len(n.Own.Events) != len(h.node.done[0].Events) {
+		t.Fatalf("the notice at %+v lacks events", n.Cursor)
+	}
+	if after := memoryStatistics().HeapAlloc; after > before+3<<20 {
+		t.Errorf("the heap grew from %d to %d bytes", before, after)
+	}
+	runtime.KeepAlive(h)
+}
