@@ -85,8 +85,8 @@ func newExplorer() *cobra.Command {
 
 // siteFlags are the flags that control how the explorer is published.
 type siteFlags struct {
-	basePath, keysFile, addressBook, operatorName string
-	proxies, viewers                              []string
+	basePath, keysFile, addressBook, operatorName, walletRPC string
+	proxies, viewers                                         []string
 }
 
 func addSiteFlags(c *cobra.Command) *siteFlags {
@@ -100,6 +100,7 @@ func addSiteFlags(c *cobra.Command) *siteFlags {
 		"name, iban) to --address-book-viewers, or to unbound keys; a customer sees only its own name")
 	c.Flags().StringSliceVar(&f.viewers, "address-book-viewers", nil, "`NETWORKS` (CIDR) of the clients that may see the address book's names")
 	c.Flags().StringVar(&f.operatorName, "operator-name", "", "the `NAME` of the bank or other operator, for the top of printed statements")
+	c.Flags().StringVar(&f.walletRPC, "wallet-rpc", "", "show an Add network button that gives visitors' wallets this node `URL`, which must work without an API key")
 	return f
 }
 
@@ -112,7 +113,10 @@ func (f *siteFlags) options() (o server.Options, err error) {
 	f.keysFile = cmp.Or(f.keysFile, os.Getenv("TALLY_EXPLORER_KEYS_FILE")) // the variable that a node reads
 	o = server.Options{
 		TrustedProxies: func() []netip.Prefix { return proxies },
-		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, Version: build.Version,
+		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, WalletRPC: f.walletRPC, Version: build.Version,
+	}
+	if f.walletRPC != "" && !config.IsWalletRPC(f.walletRPC) { // the URL can contain a key, so the error omits it
+		return o, exitError(exitUsage, errors.New("--wallet-rpc is not valid"), "use "+config.WalletRPCForm)
 	}
 	var ok bool
 	if o.BasePath, ok = config.ParseBasePath(f.basePath); !ok {
@@ -234,7 +238,7 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 		}
 		fmt.Fprintf(c.OutOrStdout(), "serving http://%s%s\n", listener.Addr(), s.server.BasePath)
 		s.server.Queries, s.server.Log = queries, s.index.Logger
-		s.server.Proofs, s.server.Mempool = source, source
+		s.server.Proofs, s.server.Mempool, s.server.NetworkID = source, source, source.Network().ID
 		pages := server.New(s.server)
 		group.Go(func() error { return pages.Serve(ctx, listener) })
 	}

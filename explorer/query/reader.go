@@ -96,6 +96,14 @@ func New(db *store.Store, follower Follower) *Reader {
 	}
 }
 
+// Network returns the identity of the indexed network, or nil if the index is empty.
+func (r *Reader) Network(ctx context.Context) (*ledger.Network, error) {
+	if cached := r.cachedNetwork.Load(); cached != nil {
+		return cached, nil
+	}
+	return peek(ctx, r, (*reading).network)
+}
+
 // network returns the network's identity, which is needed to decode transactions.
 func (q *reading) network() *ledger.Network {
 	if cached := q.cachedNetwork.Load(); cached != nil {

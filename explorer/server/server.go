@@ -56,6 +56,10 @@ type Options struct {
 	AddressBookViewers []netip.Prefix
 	// OperatorName is the name at the top of a printable statement. It is optional.
 	OperatorName string
+	// NetworkID names the network on the sign-in page, and on other pages while the index is empty or unavailable.
+	NetworkID string
+	// WalletRPC is the node URL that the Add network button gives to wallets. If it is empty, there is no such button.
+	WalletRPC string
 	// Version is the release number.
 	Version string
 	Log     *slog.Logger
@@ -141,7 +145,7 @@ func New(o Options) *Server {
 	})
 	pages := web.Options{
 		Queries: o.Queries, Proofs: o.Proofs, Mempool: o.Mempool, OpenAPI: s.api.OpenAPI(),
-		BasePath: o.BasePath, OperatorName: o.OperatorName, Log: o.Log,
+		BasePath: o.BasePath, OperatorName: o.OperatorName, NetworkID: o.NetworkID, WalletRPC: o.WalletRPC, Log: o.Log,
 	}
 	if o.AddressBook != "" {
 		s.book = &bookFile{path: o.AddressBook, log: o.Log}

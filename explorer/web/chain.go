@@ -123,6 +123,7 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 	d := &transactionsData{Kind: f.Kind, Result: result, From: p.text("from", 40), To: p.text("to", 40), Account: p.text("account", 42), Reference: reference}
 	v := &view{name: "transactions", Title: "Transactions", Nav: "transactions", Live: r.URL.RawQuery == "" && !isCustomer(r), Data: d}
 	if reference != "" {
+		v.name = "transactionsByReference"
 		if result == "refused" {
 			return v, nil // a refused transaction has no movements
 		}

@@ -241,7 +241,7 @@ func (b *bank) testNames(t *testing.T, bob http.Handler) {
 	expect(t, bob, capture, http.StatusOK, "4,321 smallest units", "!43.21", `!href="/holds/`)
 
 	fee := "/transactions/" + b.own.Hash.String()
-	name := regexp.MustCompile(`title="` + addressOf("m1") + `"><bdi>(.+?)</bdi>`).FindStringSubmatch(get(b.pages, fee).Body.String())
+	name := regexp.MustCompile(`<bdi>([^<]+)</bdi> <a class="who" href="/accounts/` + addressOf("m1")).FindStringSubmatch(get(b.pages, fee).Body.String())
 	if name == nil {
 		t.Fatal("staff do not see the member's name")
 	}

@@ -31,10 +31,19 @@ type pageSet map[string]*template.Template
 func parsePages(functions template.FuncMap) pageSet {
 	base := template.New("").Funcs(functions).Option("missingkey=error")
 	base = template.Must(base.ParseFS(templates, "templates/_*.html"))
+	parse := func(name string, inFull bool) *template.Template {
+		page := template.Must(base.Clone()).Funcs(template.FuncMap{"inFull": func() bool { return inFull }})
+		return template.Must(page.ParseFS(templates, "templates/"+name+".html"))
+	}
 	set := pageSet{}
+	for view, name := range fullViews {
+		set[view] = parse(name, true)
+	}
 	files, _ := fs.Glob(templates, "templates/[^_]*.html") // fails only for a malformed pattern
 	for _, file := range files {
-		set[strings.TrimSuffix(path.Base(file), ".html")] = template.Must(template.Must(base.Clone()).ParseFS(templates, file))
+		if name := strings.TrimSuffix(path.Base(file), ".html"); set[name] == nil {
+			set[name] = parse(name, false)
+		}
 	}
 	return set
 }
@@ -69,12 +78,16 @@ func (s *site) functions() template.FuncMap {
 		"list":     func(items ...any) []any { return items },
 		"kinds":    ledger.KindNames,
 
+		"inFull":    func() bool { return false }, // see fullViews
+		"networkID": func() string { return s.networkID },
+
 		// See customerPage for the meaning of these functions in a customer's request.
-		"customer":    func() bool { return false },
-		"own":         func(account string) bool { return false },
-		"soleAccount": func(account string) bool { return false },
-		"opensHold":   func(hold string) bool { return true },
-		"direction":   func(query.Movement) string { return "" },
+		"walletNetwork": s.walletNetwork,
+		"customer":      func() bool { return false },
+		"own":           func(account string) bool { return false },
+		"soleAccount":   func(account string) bool { return false },
+		"opensHold":     func(hold string) bool { return true },
+		"direction":     func(query.Movement) string { return "" },
 
 		// For the API reference.
 		"paramsOf": paramsOf, "responseOf": responseOf, "exampleOf": exampleOf, "typeName": typeName, "typeLink": typeLink,
@@ -103,6 +116,8 @@ func namingFunctions(names describe.Names) template.FuncMap {
 	return template.FuncMap{
 		"name":      names.Account,
 		"event":     func(e query.Event) describe.Sentence { return d.Event(&e.Event.Event) },
+		"events":    func(events []query.Event) []describe.Sentence { return eventSentences(d, events) },
+		"assetsIn":  func(sentences []describe.Sentence) []query.AssetRef { return assetsIn(names, sentences) },
 		"action":    d.Action,
 		"requested": func(body *ledger.Body, w window) []describe.Sentence { return requested(d, body, w) },
 	}

@@ -59,7 +59,11 @@ func (s *site) payments(r *http.Request) (*view, error) {
 		return nil, err
 	}
 	d.Pager = pagerOf(d.Period.fixed(r), d.Next, d.AsOf)
-	return &view{name: "payments", Title: "Payments", Nav: "payments", Data: d}, nil
+	v := &view{name: "payments", Title: "Payments", Nav: "payments", Data: d}
+	if d.Filter.Reference != "" {
+		v.name = "paymentsByReference"
+	}
+	return v, nil
 }
 
 // site.party parses a parameter that names an account. It returns nil if the parameter is empty.

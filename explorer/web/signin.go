@@ -41,10 +41,11 @@ func IsPublic(path string) bool {
 	return path == "/sign-in" || path == "/sign-out" || path == "/favicon.ico" || strings.HasPrefix(path, "/static/")
 }
 
-// NewSignIn returns the handler for the paths that IsPublic accepts.
-func NewSignIn(sessions Sessions, basePath string) *SignIn {
+// NewSignIn returns the handler for the paths that IsPublic accepts. Its pages show networkID to everyone, so that
+// users can tell a test network from production before they enter a key.
+func NewSignIn(sessions Sessions, basePath, networkID string) *SignIn {
 	files, mux := loadFiles(basePath), http.NewServeMux()
-	functions := template.FuncMap{"file": files.path, "root": func() string { return basePath }}
+	functions := template.FuncMap{"file": files.path, "root": func() string { return basePath }, "networkID": func() string { return networkID }}
 	s := &SignIn{mux, sessions, basePath, template.Must(template.New("").Funcs(functions).Parse(signInTemplate))}
 	mux.HandleFunc("GET /sign-in", s.show)
 	mux.HandleFunc("POST /sign-in", s.sameOrigin(s.signIn))

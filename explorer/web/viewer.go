@@ -47,6 +47,7 @@ func (s *site) customerPage(ctx context.Context, name string) (*template.Templat
 		"opensHold":     c.opensHold,
 		"direction":     c.direction,
 		"referencePath": paymentsWithReference,
+		"walletNetwork": func() string { return "" },
 	}), nil
 }
 

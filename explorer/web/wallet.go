@@ -2,9 +2,12 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
+	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -21,4 +24,30 @@ func WalletNetwork(network *ledger.Network, settlement, nodeURL string) string {
 		"nativeCurrency": map[string]any{"name": symbol, "symbol": symbol[:min(len(symbol), maxSymbol)], "decimals": 18},
 	})
 	return string(data)
+}
+
+// walletNetwork describes the indexed network for wallets. It returns "" if the explorer has no URL for wallets, or
+// cannot read the index. Customers never get it: a wallet would replace their URL, which contains their API key.
+func (s *site) walletNetwork() string {
+	if s.walletRPC == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	network, err := s.q.Network(ctx)
+	if err != nil || network == nil {
+		return ""
+	}
+	settlement, err := s.q.AssetRef(ctx, network.Settlement)
+	if err != nil && !errors.Is(err, query.ErrNotFound) {
+		return ""
+	}
+	return WalletNetwork(network, settlement.Symbol, s.walletRPC)
+}
+
+// IsToken reports whether a wallet can list the asset as a token. It already lists the settlement asset, as the
+// native currency.
+func (d *assetData) IsToken() bool {
+	const maxSymbol = 11 // MetaMask's limit
+	return !d.Settlement && len(d.Symbol) <= maxSymbol
 }

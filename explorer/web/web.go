@@ -50,6 +50,10 @@ type Options struct {
 	BasePath string
 	// OperatorName is the name at the top of a printable statement. It is optional.
 	OperatorName string
+	// NetworkID names the network while the index is empty or unavailable.
+	NetworkID string
+	// WalletRPC is the node URL that the Add network button gives to wallets. If it is empty, there is no such button.
+	WalletRPC string
 	// AddressBook supplies local labels, which are shown only if MaySeeNames accepts the request. Both are optional.
 	AddressBook AddressBook
 	MaySeeNames func(*http.Request) bool
@@ -68,6 +72,8 @@ type site struct {
 	root     string // Options.BasePath
 	operator string // Options.OperatorName
 	log      *slog.Logger
+
+	networkID, walletRPC string // see Options
 
 	book        AddressBook // use it only if showsLabels is true
 	maySeeNames func(*http.Request) bool
@@ -90,6 +96,7 @@ func newSite(o Options) *site {
 	s := &site{
 		q: o.Queries, names: &names{q: o.Queries}, files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
 		root: o.BasePath, operator: o.OperatorName, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames, mempool: o.Mempool,
+		networkID: o.NetworkID, walletRPC: o.WalletRPC,
 	}
 	s.pages = parsePages(s.functions())
 	s.unusedPages = sync.OnceValue(func() pageSet { return parsePages(s.functions()) })
@@ -149,7 +156,7 @@ func (s *site) address(r *http.Request) (*view, error) {
 
 // view is a page's content.
 type view struct {
-	name     string // the template's name
+	name     string // the template's name, or a key of fullViews
 	Title    string
 	Nav      string          // the navigation entry to highlight
 	Live     bool            // the page shows new blocks as they arrive

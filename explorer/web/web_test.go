@@ -161,7 +161,6 @@ func checkElements(t *testing.T, name, page string) {
 		if n.Type != html.ElementNode || n.Namespace == "svg" && n.Data == "title" {
 			continue
 		}
-		count[n.Data]++
 		attributes := map[string]string{}
 		for _, a := range n.Attr {
 			attributes[a.Key] = a.Val
@@ -173,6 +172,9 @@ func checkElements(t *testing.T, name, page string) {
 			case (a.Key == "href" || a.Key == "src" || a.Key == "action") && !strings.HasPrefix(a.Val, "/") && !strings.HasPrefix(a.Val, "#"):
 				t.Errorf("%s: <%s %s=%q> leads elsewhere", name, n.Data, a.Key, a.Val)
 			}
+		}
+		if !strings.HasPrefix(attributes["src"], "/static/wallet.") { // only pages with wallet buttons have that script
+			count[n.Data]++
 		}
 		ids[attributes["id"]] = attributes["id"] != ""
 		switch {

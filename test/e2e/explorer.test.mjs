@@ -14,6 +14,7 @@ import jsQR from "jsqr";
 import { chromium } from "playwright-core";
 import { verifyReceiptProof } from "../../client/typescript/dist/index.js";
 import { again, binary, patience, startDevnet, until } from "./devnet.mjs";
+import { announceWallet, pressWalletButton } from "./mockwallet.mjs";
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const base = Number(process.env.TALLY_E2E_PORT ?? 18545) + 4000;
@@ -153,6 +154,67 @@ test("every page obeys its security policy, is small, fits every screen, passes 
     wrong.push(...(await looks(page, name)), ...(await copies(page, name)));
   }
   assert.deepEqual(wrong, []);
+  assert.deepEqual(faults, []);
+  await context.close();
+});
+
+test("the network's name, and a payment's full addresses, are on the screen of a phone and on paper", async () => {
+  const { context, page } = await watched({ viewport: { width: 390, height: 844 } });
+  const { from, to, asset } = (await api(paths.transaction)).first;
+  const isUncut = (element) => {
+    const range = document.createRange();
+    range.selectNodeContents(element);
+    const box = range.getBoundingClientRect(), own = element.getBoundingClientRect();
+    return box.width > 0 && box.left >= 0 && box.right <= Math.min(innerWidth, own.right + 1);
+  };
+  for (const media of ["screen", "print"]) {
+    await page.emulateMedia({ media });
+    for (const name of ["transaction", "receipt", "payment"]) {
+      await page.goto(site + paths[name]);
+      assert.ok(await page.locator("header").getByText(devnet.info.networkId).evaluate(isUncut), `${name}, ${media}`);
+      for (const address of [from, to, asset]) {
+        assert.ok(await page.locator("main").getByText(address, { exact: true }).first().evaluate(isUncut), `${name}, ${media}: ${address}`);
+      }
+    }
+  }
+  await context.close();
+});
+
+test("a wallet is offered the network and an asset, and without a wallet there are no buttons", async () => {
+  const { context, page, faults } = await watched({ viewport: { width: 390, height: 844 } });
+  const methods = (requests) => requests.map((r) => r.method);
+  const [select, add, watch] = ["wallet_switchEthereumChain", "wallet_addEthereumChain", "wallet_watchAsset"];
+  const usd = await api("/assets/USD");
+  await page.goto(site + paths.asset);
+  assert.equal(await page.getByRole("button", { name: /^Add / }).count(), 0);
+
+  await context.addInitScript(announceWallet);
+  await page.reload();
+  await page.evaluate((method) => (window.walletDeclines = method), select);
+  assert.deepEqual(methods(await pressWalletButton(page, "Add to wallet", "You declined")), [select]);
+  await page.reload();
+  await page.evaluate((method) => (window.walletDeclines = method), add);
+  assert.deepEqual(methods(await pressWalletButton(page, "Add network", "You declined")), [select, add]);
+  await page.evaluate(() => delete window.walletDeclines);
+  const requests = await pressWalletButton(page, "Add network", "Your wallet is on this network");
+  assert.deepEqual(methods(requests), [select, add, select]);
+  assert.deepEqual(requests[1].params, [{
+    chainId: `0x${devnet.info.chainId.toString(16)}`,
+    chainName: devnet.info.networkId,
+    rpcUrls: [devnet.info.rpc[0]],
+    nativeCurrency: { name: "TALLY", symbol: "TALLY", decimals: 18 },
+  }]);
+
+  await page.reload(); // the wallet now knows the network, but has selected another
+  const [selected, watching, ...more] = await pressWalletButton(page, "Add to wallet", "Look for USD");
+  assert.deepEqual([selected.method, watching.method, more], [select, watch, []]);
+  assert.deepEqual(watching.params, { type: "ERC20", options: { address: usd.asset, symbol: "USD", decimals: usd.decimals } });
+  assert.deepEqual(await pressWalletButton(page, "Add network", "Your wallet is on this network"), []);
+  await page.evaluate(axe);
+  assert.deepEqual(await looks(page, "asset-with-wallet"), []);
+
+  await page.evaluate(() => dispatchEvent(new CustomEvent("eip6963:announceProvider", { detail: { info: { uuid: "2", name: "Other" } } })));
+  assert.deepEqual(await page.locator("main .walletbuttons button").allTextContents(), ["Add to wallet (Test Wallet)", "Add to wallet (Other)"]);
   assert.deepEqual(faults, []);
   await context.close();
 });

@@ -1,7 +1,8 @@
 // Two customers use an explorer that requires keys, side by side.
 // Alice's browser runs JavaScript, and Bob's does not.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -9,12 +10,14 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { chromium } from "playwright-core";
 import { binary, patience, startDevnet, until } from "./devnet.mjs";
+import { announceWallet, pressWalletButton } from "./mockwallet.mjs";
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const dir = mkdtempSync(path.join(tmpdir(), "tally-signin-"));
 const keysFile = path.join(dir, "apikeys.toml");
 const alice = { name: "alice", address: "0x0000000000000000000000000000000000001111", amount: "111.25", reference: "RENT-A" };
 const bob = { name: "bob", address: "0x0000000000000000000000000000000000002222", amount: "222.75", reference: "WAGE-B" };
+const base = Number(process.env.TALLY_E2E_PORT ?? 18545) + 6000;
 const requested = []; // every URL that either browser has requested
 let devnet, site, browser, staffKey;
 
@@ -56,7 +59,7 @@ before(async () => {
 });
 
 async function startLedger() {
-  devnet = await startDevnet(Number(process.env.TALLY_E2E_PORT ?? 18545) + 6000, "--validators", "1", "--api-keys", keysFile);
+  devnet = await startDevnet(base, "--validators", "1", "--api-keys", keysFile);
   tally(["key", "import", "--light", "-"], `${"test ".repeat(11)}junk`);
   for (const customer of [alice, bob]) customer.hash = await pay(customer);
   // Browsers treat loopback addresses like HTTPS. With a host name, they send only the headers of plain HTTP.
@@ -78,6 +81,7 @@ after(async () => {
 
 test("the sign-in form is accessible, and explains a wrong key", async () => {
   assert.equal((await alice.page.goto(site)).status(), 401);
+  assert.equal(await alice.page.locator("header").textContent(), `Network ${devnet.info.networkId}`);
   await signIn(alice.page, "tally_wrong");
   await shows(alice.page, "This key is not valid");
   await alice.page.waitForLoadState();
@@ -145,6 +149,40 @@ test("sign-out ends the session on the server, and sign-in returns to the reques
   await signIn(bob.page, bob.key);
   await bob.page.getByText("Signed in as").waitFor();
   assert.equal(bob.page.url(), `${site}/transactions/${bob.hash}`);
+});
+
+test("a standalone explorer offers the network to staff, but never replaces a customer's URL", async (t) => {
+  const nodeURL = "https://node.example/", address = `127.0.0.1:${base + 400}`;
+  const flags = ["--db", path.join(dir, "explorer.db"), "--listen", address, "--keys-file", keysFile, "--wallet-rpc"];
+  assert.throws(() => tally(["explorer", ...flags, `${nodeURL}key/${bob.key}`]), ({ stderr }) => stderr.includes("without an API key") && !stderr.includes(bob.key));
+  const explorer = spawn(binary, ["explorer", "--rpc", devnet.info.rpc[0], ...flags, nodeURL], { env: { TALLY_API_KEY: staffKey }, stdio: "ignore" });
+  const exited = once(explorer, "exit");
+  t.after(() => (explorer.kill("SIGINT"), exited));
+  const url = `http://${address}/assets/USD`;
+  await until("the asset is indexed", async () => {
+    assert.equal(explorer.exitCode, null);
+    return (await fetch(url, { headers: { authorization: `Bearer ${staffKey}` } }).catch(() => null))?.ok;
+  });
+  const page = await newPage();
+  await page.addInitScript(announceWallet);
+  await page.goto(url);
+  assert.equal(await page.locator("header").textContent(), `Network ${devnet.info.networkId}`);
+  assert.ok(!(await page.content()).includes(nodeURL));
+
+  await signIn(page, bob.key);
+  const methods = async (...press) => (await pressWalletButton(page, ...press)).map((r) => r.method);
+  assert.deepEqual(await methods("Add to wallet", "Your wallet does not have this network"), ["wallet_switchEthereumChain"]);
+  assert.equal(await page.getByRole("button", { name: "Add network" }).count(), 0);
+  assert.ok(!(await page.content()).includes(nodeURL));
+  await page.evaluate((id) => localStorage.setItem(`0x${id.toString(16)}`, "{}"), devnet.info.chainId); // as if Bob added his URL
+  assert.deepEqual(await methods("Add to wallet", "Look for USD"), ["wallet_switchEthereumChain", "wallet_watchAsset"]);
+
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.evaluate(() => localStorage.clear());
+  await signIn(page, staffKey);
+  const [, added] = await pressWalletButton(page, "Add network", "Your wallet is on this network");
+  assert.deepEqual(added.params[0].rpcUrls, [nodeURL]);
+  await page.context().close();
 });
 
 test("a key that is pasted into the search box is not submitted", async () => {

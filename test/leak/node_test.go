@@ -89,7 +89,7 @@ func settings() config.Config {
 	c.Consensus.HeartbeatInterval = time.Hour
 	c.P2P.Listen = "127.0.0.1:0"
 	c.RPC.Listen = "127.0.0.1:0"
-	c.Explorer.Listen = "127.0.0.1:0"
+	c.Explorer.Listen, c.Explorer.WalletRPC = "127.0.0.1:0", "https://node.example"
 	c.Metrics.Listen = ""
 	c.RPC.KeysFile, c.Explorer.KeysFile = "keys.toml", "keys.toml"
 	// The test acts as a reverse proxy with many clients, because the explorer limits the rate of each address.

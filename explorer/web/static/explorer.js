@@ -60,9 +60,9 @@ function addCopy(hash) {
   const place = hash.closest("a") ?? hash;
   if (place.nextElementSibling?.classList.contains("copy")) return;
   const button = document.getElementById("copybutton").content.firstElementChild.cloneNode(true);
-  button.classList.toggle("within", Boolean(place.closest(`.flow, .sentences, .lead, [data-label="Description"]`)));
+  button.classList.toggle("within", Boolean(place.closest(`.flow, .sentences, .lead, .infull .kicker, [data-label="Description"]`)));
   button.dataset.copy = hash.title;
-  button.querySelector(".unseen").textContent = `Copy ${hash.querySelector(".short").textContent}`;
+  button.querySelector(".unseen").textContent = `Copy ${(hash.querySelector(".short") ?? hash).textContent}`;
   place.after(button);
 }
 

@@ -146,6 +146,7 @@ func (h *Host) serverOptions(queries *query.Reader) server.Options {
 		Queries: queries, Proofs: h.o.Source, TrustedProxies: h.o.TrustedProxies, Version: h.o.Version, Log: h.o.Log,
 		KeysFile: config.In(string(h.o.Home), c.KeysFile), AddressBook: config.In(string(h.o.Home), c.AddressBook),
 		OperatorName: c.OperatorName, KeysRequired: h.keysRequired, Mempool: h.o.Source,
+		NetworkID: h.o.Source.Network().ID, WalletRPC: c.WalletRPC,
 	}
 	o.BasePath, _ = config.ParseBasePath(c.BasePath)
 	for _, text := range c.AddressBookViewers {
