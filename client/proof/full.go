@@ -2,6 +2,7 @@ package proof
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -49,7 +50,7 @@ func readFull(data []byte) (*wire.FullReceiptProof, error) {
 	}
 	var p wire.FullReceiptProof
 	if err := jsonfile.Unmarshal(rest, &p); err != nil {
-		return nil, err
+		return nil, cmp.Or(jsonfile.CheckSyntax(data), err) // a syntax error's column must include the genesis
 	}
 	own, err := json.Marshal(p)
 	if err != nil {

@@ -2,10 +2,12 @@ package proof_test
 
 import (
 	"bytes"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/tallystick/tallystick/client/proof"
 )
@@ -44,6 +46,14 @@ func TestGenesisFieldHasOneValidEncoding(t *testing.T) {
 		if _, err := proof.ReadFull(bytes.Replace(file, []byte(`","links":`), []byte(edited), 1)); err == nil {
 			t.Errorf("%s was accepted", edited)
 		}
+	}
+}
+
+func TestSyntaxErrorInAFullProofHasItsColumnInTheFile(t *testing.T) {
+	file := mustJSON(t, newHistory(t, 4, 0).full(t, 0))
+	want := fmt.Sprintf("(column %d)", utf8.RuneCount(file)+1)
+	if _, err := proof.ReadFull(append(file, '}')); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("%v, want %s", err, want)
 	}
 }
 
