@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/web"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -96,15 +97,9 @@ func (p *page) describeForWallet(view *summary) error {
 	if view.TypedData = string(data); err != nil || p.WalletRPC == "" {
 		return err
 	}
-	const maxSymbol = 6 // MetaMask's limit
-	asset, _ := p.Asset(p.Node.Network().Settlement)
-	symbol := cmp.Or(asset.Symbol, "TALLY")
-	data, err = json.Marshal(map[string]any{
-		"chainId": fmt.Sprintf("%#x", network.ChainID), "chainName": network.ID, "rpcUrls": []string{p.WalletRPC},
-		"nativeCurrency": map[string]any{"name": symbol, "symbol": symbol[:min(len(symbol), maxSymbol)], "decimals": 18},
-	})
-	view.Network = string(data)
-	return err
+	settlement, _ := p.Asset(p.Node.Network().Settlement)
+	view.Network = web.WalletNetwork(network, settlement.Symbol, p.WalletRPC)
+	return nil
 }
 
 // exposureOf says whether a withdrawn draft can still be paid.

@@ -63,6 +63,7 @@ type page struct {
 	assets            map[string]*wire.Asset // by symbol or address; nil for one that does not exist
 	assetsFailed      bool                   // the node has failed, so the page requests no more assets
 	authorities       map[crypto.Address]*wire.Authority
+	holds             map[crypto.Address]*wire.OpenHold
 
 	Draft     *summary
 	Drafts    []*summary
@@ -82,6 +83,7 @@ func (s *Service) newPage(r *http.Request, name, title string) *page {
 		User:        key.Name,
 		Clerk:       key.Scopes.Has(apikey.Submit),
 		authorities: map[crypto.Address]*wire.Authority{},
+		holds:       map[crypto.Address]*wire.OpenHold{},
 	}
 	p.assets = map[string]*wire.Asset{}
 	if r.Method == http.MethodGet {
@@ -119,8 +121,16 @@ func (p *page) Party(address crypto.Address) describe.Part {
 
 // Hold implements describe.Names.
 func (p *page) Hold(id crypto.Address) (asset crypto.Address, ok bool) {
-	hold, err := p.Node.Hold(p.Request.Context(), id)
-	return cmp.Or(hold, &wire.OpenHold{}).Asset, err == nil
+	hold := p.findHold(id)
+	return cmp.Or(hold, &wire.OpenHold{}).Asset, hold != nil
+}
+
+// findHold asks the node for a hold once for each page. It returns nil if the hold has ended, or cannot be read.
+func (p *page) findHold(id crypto.Address) *wire.OpenHold {
+	if _, asked := p.holds[id]; !asked {
+		p.holds[id], _ = p.Node.Hold(p.Request.Context(), id)
+	}
+	return p.holds[id]
 }
 
 // Lost says what was not done because the sign-in had lapsed, if anything.

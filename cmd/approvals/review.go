@@ -27,6 +27,7 @@ type review struct {
 	Overview *describe.Overview  // nil if the draft makes no payment
 	Rows     []row               // every sentence of the draft, if there are too many to read above the Sign button
 	Captures []describe.Sentence // the first Rows, which Overview does not cover
+	Holds    []*wire.OpenHold    // those that the draft captures or releases, whose parties its sentences do not name
 
 	Duplicates, Suspects repeats
 	Coverage             coverage // of the duplicate check
@@ -82,6 +83,11 @@ func (p *page) review(d draft) (v review, err error) {
 			v.Captures = append(v.Captures, r.Sentence)
 		}
 	}
+	for _, id := range settledHolds(body.Op) {
+		if hold := p.findHold(id); hold != nil {
+			v.Holds = append(v.Holds, hold)
+		}
+	}
 	if d.Outcome == wire.OutcomePaid {
 		return v, nil
 	}
@@ -103,6 +109,21 @@ func (p *page) review(d draft) (v review, err error) {
 		}
 	}
 	return v, err
+}
+
+// settledHolds returns the holds that an operation captures or releases.
+func settledHolds(op ledger.Operation) (ids []crypto.Address) {
+	switch op := op.(type) {
+	case *ledger.CaptureHold:
+		ids = append(ids, op.Hold)
+	case *ledger.ReleaseHold:
+		ids = append(ids, op.Hold)
+	case *ledger.Settle:
+		for _, capture := range op.Captures {
+			ids = append(ids, capture.Hold)
+		}
+	}
+	return ids
 }
 
 // lookups returns the balances and payees with which a draft's overview compares it.

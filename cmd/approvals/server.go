@@ -137,6 +137,9 @@ func (s *Service) routes() http.Handler {
 	mux.Handle("POST "+NoncesPath+"{account}", s.endpoint(apikey.Submit, s.postNonce))
 	mux.Handle("GET /static/{name}", explorerFiles)
 	mux.Handle("GET /assets/{name}", http.FileServerFS(embedded))
+	mux.Handle("/", s.endpoint(apikey.Read, func(http.ResponseWriter, *http.Request) error {
+		return reject(http.StatusNotFound, "there is no such page")
+	}))
 	return mux
 }
 

@@ -37,13 +37,14 @@ const fileOf = (url) => path.join(team.dir, "approvals", `${path.basename(url)}.
 const stored = (url) => JSON.parse(readFileSync(fileOf(url), "utf8"));
 const draftCount = () => readdirSync(path.join(team.dir, "approvals")).filter((name) => /^0x\w+\.json$/.test(name)).length;
 
-// audit checks the user's current page with axe-core, and that it needs no horizontal scrolling.
+// audit checks the user's current page with axe-core, and that it names the network and needs no horizontal scrolling.
 async function audit({ page }, name) {
   await page.waitForLoadState();
   await page.evaluate(axe);
   const violations = await page.evaluate(async () => (await axe.run()).violations.map((v) => `${v.id}: ${v.nodes[0].html}`));
   assert.deepEqual(violations, [], name);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the screen`);
+  assert.equal((await page.locator("header").innerText()).split("\n")[0], `Network ${team.devnet.info.networkId}`, name);
   if (process.env.TALLY_SCREENSHOTS) await page.screenshot({ path: path.join(process.env.TALLY_SCREENSHOTS, `approvals-${name}.png`), fullPage: true });
 }
 
@@ -130,6 +131,11 @@ test("an approver finds what awaits their key, and the wallet, the page and the 
   for (const text of [/Treasury +pays 1,234.50 USD to Office Supplies Ltd/, /Weight 1 of 2, 1 missing/, /Signed by Approver A/, /Valid until .* in 24 hours/]) assert.match(listed, text);
   await second.press(/^Draft \w+$/, "link");
   await audit(second, "draft");
+  assert.deepEqual(await second.page.locator(".name + .address:not(:visible)").allTextContents(), [], "a name replaces an address");
+  for (const { address } of [treasury, supplier]) {
+    const { x, width } = await second.page.locator(".sentences").getByText(address).boundingBox();
+    assert.ok(x >= 0 && x + width <= phone.viewport.width, `${address} is cut off`);
+  }
   assert.equal(await second.page.locator("main q").innerText(), reference);
   assert.equal(await second.page.locator("main img").count(), 0);
 
