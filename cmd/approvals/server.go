@@ -98,7 +98,8 @@ func isLoopback(hostPort string) bool {
 func (s *Service) handler(ctx context.Context) http.Handler {
 	next, origins := s.routes(), http.NewCrossOriginProtection()
 	if s.KeysFile != "" {
-		next = reportLostForms(s.Node.Network().ID, server.RequireKeys(ctx, "approvals", s.KeysFile, s.Log, next))
+		networkID := s.Node.Network().ID
+		next = reportLostForms(networkID, server.RequireKeys(ctx, "approvals", networkID, s.KeysFile, s.Log, next))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()

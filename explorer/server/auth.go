@@ -54,9 +54,9 @@ func (s *Server) requireKeys() {
 
 // RequireKeys puts another site behind the explorer's sign-in. Its requests reach next only with a key that has the
 // read scope, which is then in their context. The handler follows keysFile until ctx ends, and its log messages
-// start with site.
-func RequireKeys(ctx context.Context, site, keysFile string, log *slog.Logger, next http.Handler) http.Handler {
-	s := &Server{o: Options{Log: log}}
+// start with site. The sign-in page shows networkID.
+func RequireKeys(ctx context.Context, site, networkID, keysFile string, log *slog.Logger, next http.Handler) http.Handler {
+	s := &Server{o: Options{NetworkID: networkID, Log: log}}
 	s.enableSignIn(site, keysFile)
 	go watch(ctx, keysInterval, s.keys.reload)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

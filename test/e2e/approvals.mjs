@@ -11,6 +11,7 @@ import { signTypedData } from "@metamask/eth-sig-util";
 import { HDNodeWallet } from "ethers";
 import { chromium } from "playwright-core";
 import { binary, patience, startDevnet } from "./devnet.mjs";
+import { announceWallet } from "./mockwallet.mjs";
 
 const mnemonic = `${"test ".repeat(11)}junk`;
 const derive = (name, index) => Object.assign(HDNodeWallet.fromPhrase(mnemonic, "", `m/44'/60'/0'/0/${index}`), { name });
@@ -20,28 +21,6 @@ export const supplier = derive("Office Supplies Ltd", 4);
 export const admin = derive("Our membership", 100); // the admin account of the first of the devnet's two members
 export const otherAdmin = derive("Another member", 101);
 export const phone = { viewport: { width: 390, height: 844 }, hasTouch: true };
-
-// announceWallet runs in the page. Like MetaMask, the wallet signs only for its selected chain, and selects only a
-// chain that it knows. It learns the chain from the page.
-function announceWallet(address) {
-  let chainId = "0x1";
-  const methods = {
-    eth_requestAccounts: () => [address.toLowerCase()],
-    eth_chainId: () => chainId,
-    wallet_addEthereumChain: (chain) => localStorage.setItem(chain.chainId, JSON.stringify(chain)),
-    wallet_switchEthereumChain(chain) {
-      if (!localStorage.getItem(chain.chainId)) throw Object.assign(new Error("unrecognized chain ID"), { code: 4902 });
-      chainId = chain.chainId;
-    },
-    eth_signTypedData_v4(_, json) {
-      if (JSON.parse(json).domain.chainId !== Number(chainId)) throw new Error("the chain ID is not that of the selected chain");
-      return window.walletSign(json);
-    },
-  };
-  const provider = { request: async ({ method, params = [] }) => methods[method](...params) };
-  const detail = { info: { uuid: "7c1a3e52-5f0b-4d0e-9a53-0b1f6a1c2d3e", name: "Test Wallet", icon: "data:,", rdns: "test.wallet" }, provider };
-  addEventListener("eip6963:requestProvider", () => dispatchEvent(new CustomEvent("eip6963:announceProvider", { detail })));
-}
 
 // load opens a URL, even if the current page is reloading itself.
 async function load(page, url) {
@@ -127,6 +106,7 @@ export class Team {
     user.open = async (target) => {
       if ((await load(page, new URL(target, this.site).href)).status() !== 401) return;
       await page.getByLabel("API key").fill(apiKey);
+      assert.equal(await user.page.locator("header").textContent(), `Network ${this.devnet.info.networkId}`);
       await user.press("Sign in");
     };
     user.fillPayment = async (amount, reference) => {

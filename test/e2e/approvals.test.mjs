@@ -219,6 +219,8 @@ test("a duplicate is declined, and a withdrawal that a lapsed sign-in dropped is
   await shows(clerk, "The draft was not withdrawn");
   await clerk.press("Withdraw");
   await reaches(clerk, "withdrawn, not cancelled");
+  await clerk.press("Sign out");
+  await audit(clerk, "sign-in");
 });
 
 test("an altered page, an altered file and another account's key yield no signature", async () => {
