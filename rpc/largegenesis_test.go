@@ -94,6 +94,19 @@ func TestSmallAnswersAboutALargeGenesisDoNotCopyIt(t *testing.T) {
 	}
 }
 
+// A search for a few logs, or a batch, would delay every stream if it took a turn among them.
+func TestFilteredLogsAndBatchesDoNotQueueWithStreams(t *testing.T) {
+	h := newLargeGenesis(t)
+	for h.Streams.TryAcquire() {
+	}
+	var logs []eth.Log
+	h.result(t, &logs, "eth_getLogs", map[string]any{"fromBlock": "0x0", "toBlock": "0x0", "address": h.euro()})
+	batch := h.post("[" + request("eth_getTransactionReceipt", h.node.done[0].Hash) + "]").Body.String()
+	if len(logs) != 1 || strings.Count(batch, `"logIndex"`) != largeGenesisHolders+2 {
+		t.Errorf("%d filtered logs, and the batch %.200s", len(logs), batch)
+	}
+}
+
 func TestSubscriptionReceivesALargeGenesisWithoutCachingIt(t *testing.T) {
 	h := newLargeGenesis(t)
 	before := memoryStatistics().HeapAlloc

@@ -129,7 +129,7 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 		return nil, err
 	}
 	if height == 0 {
-		if g, ok := a.wholeGenesis(nil); ok {
+		if g, ok := a.wholeGenesis(); ok {
 			return a.streamReceipt(g).Between([]byte("["), []byte("]")), nil
 		}
 		receipt, err := a.genesisReceiptFor(nil)

@@ -45,11 +45,6 @@ func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, 
 	if err != nil || f.Never() {
 		return []*Log{}, err
 	}
-	if to == 0 {
-		if g, ok := a.wholeGenesis(nil); ok {
-			return g.streamLogs(f), nil
-		}
-	}
 	search := &logSearch{a: a, f: f, from: from, to: to, found: []*Log{}}
 	queries, indexed, err := search.queries()
 	switch {
@@ -58,6 +53,11 @@ func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, 
 		err = search.lookUp(ctx, queries)
 	default:
 		err = search.scan(ctx)
+	}
+	if err == nil && to == 0 && len(search.found) > maxLogs { // the list may be incomplete
+		if g, ok := a.wholeGenesis(); ok {
+			return g.streamLogs(f), nil
+		}
 	}
 	return search.found, err
 }

@@ -82,7 +82,7 @@ func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash cry
 	if err != nil || done.Hash != hash {
 		return nil, err
 	}
-	if g, ok := a.wholeGenesis(nil); ok {
+	if g, ok := a.wholeGenesis(); ok {
 		return a.streamReceipt(g), nil
 	}
 	leave, err := req.AcquireSearch(ctx)

@@ -14,7 +14,6 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
@@ -27,11 +26,11 @@ import (
 // genesisEvents is block 0 with all its events.
 type genesisEvents struct{ *feed.BlockResults }
 
-// wholeGenesis returns block 0 if this file serves the key. If block 0 cannot be read, ok is false, and the code for
-// the other cases reports the error.
-func (a *API) wholeGenesis(b *apikey.Binding) (g genesisEvents, ok bool) {
+// wholeGenesis returns block 0. ok is false on a successor network, and if block 0 cannot be read; the code in
+// opening.go then reports the error.
+func (a *API) wholeGenesis() (g genesisEvents, ok bool) {
 	done, err := a.node.BlockResults(0)
-	return genesisEvents{done}, err == nil && done.Opening == nil && b == nil
+	return genesisEvents{done}, err == nil && done.Opening == nil
 }
 
 // logEvents yields the events that are logs, with their log indexes.

@@ -185,7 +185,7 @@ func (a *API) completeGenesis(b *apikey.Binding) (*Content, error) {
 // genesisBlock returns block 0 as a key sees it. If the block has too many logs to read, its Bloom filter matches
 // everything.
 func (a *API) genesisBlock(b *apikey.Binding) (*Block, error) {
-	if g, ok := a.wholeGenesis(b); ok {
+	if g, ok := a.wholeGenesis(); ok && b == nil {
 		return a.wholeGenesisBlock(g)
 	}
 	c, complete, err := a.genesisContent(b)
@@ -203,8 +203,8 @@ func (a *API) genesisBlock(b *apikey.Binding) (*Block, error) {
 	return block, nil
 }
 
-// genesisLogs returns the logs of block 0 that a key sees and that match the filter. If wholeGenesis applies,
-// it returns only enough logs to show that they exceed the limit for a range of blocks.
+// genesisLogs returns the logs of block 0 that a key sees and that match the filter. An unbound key on a network
+// that is not a successor gets only enough logs to show that there are more than maxLogs; see getLogs.
 func (a *API) genesisLogs(b *apikey.Binding, f *Filter) ([]*Log, error) {
 	done, err := a.node.BlockResults(0)
 	switch {

@@ -5,30 +5,28 @@ import (
 	"io"
 	"slices"
 
-	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // genesisNotices is Notices for block 0. Its one notice can list every account, so that notice is not cached, and
 // can be sent as a stream. A successor's block 0 has no such notice; see Reader.nextPart.
-func (b *Block) genesisNotices(filter *Filter, after int64) (_ []Item, err error) {
+func (b *Block) genesisNotices(filter *Filter, after int64) ([]Item, error) {
 	if after >= wire.IndexOwnEvents {
 		return nil, nil
 	}
-	var m *members
-	if filter.Member != nil {
-		if m, err = b.members(); err != nil {
-			return nil, err
-		}
+	numbers, err := b.chosen(filter)
+	if err != nil || len(numbers) == 0 {
+		return nil, err
 	}
-	events, start := b.Events, b.appendOwnStart(nil)
-	if !slices.ContainsFunc(events, func(e ledger.Event) bool { return filter.chooses(&e, m) }) {
-		return nil, nil
+	// A slow reader keeps the stream for long, so the stream refers only to the shared events and one bit for each.
+	events, start, chosen := b.Events, b.appendOwnStart(nil), make([]byte, len(b.Events)/8+1)
+	for _, n := range numbers {
+		chosen[n/8] |= 1 << (n % 8)
 	}
 	stream := func(w io.Writer) error {
 		separator := start
 		for i := range events {
-			if !filter.chooses(&events[i], m) {
+			if chosen[i/8]&(1<<(i%8)) == 0 {
 				continue
 			}
 			text, err := wire.Event{Event: events[i]}.MarshalJSON()

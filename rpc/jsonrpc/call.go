@@ -166,7 +166,7 @@ func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
 	req := &Request{server: s, message: m, call: c, method: c.method, caller: key, args: c.args}
 	value, err := c.method.handlerFor(key.Binding)(ctx, req)
 	if stream, ok := value.(Stream); ok && err == nil && m.batch {
-		value, err = s.collect(ctx, m, stream)
+		value, err = req.collect(ctx, stream)
 	}
 	// The result of a plain submission is kept, because a wallet would report an error as a failed payment.
 	submitted := c.method.Scope == apikey.Submit && !c.method.Waits

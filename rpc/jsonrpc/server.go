@@ -157,7 +157,7 @@ func NewServer(o Options) (*Server, error) {
 		WaitingCalls:  NewSemaphore(o.MaxWaiting),
 		RunningCalls:  NewSemaphore(o.MaxConcurrent),
 		Searches:      NewSemaphore(min(searchesPerCPU*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
-		Streams:       NewSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
+		Streams:       NewSemaphore(runtime.GOMAXPROCS(0)),
 		requests:      NewSemaphore(o.MaxWaiting + 4*o.MaxConcurrent),
 		WebSockets:    NewSemaphore(o.MaxConnections),
 		Admissions:    NewSemaphore(admissionSlots(runtime.GOMAXPROCS(0))),

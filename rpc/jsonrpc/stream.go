@@ -13,10 +13,12 @@ import (
 
 // A result that lists the genesis can be larger than the memory for unsent results, so it is encoded while it is
 // sent, one piece at a time. Streams queue for a slot before each piece, which limits the processor time that they
-// use together. They hold no slot while they write, so a slow client delays nobody else.
+// use together. They hold no slot while they write, so a slow client delays nobody else. Each piece has its own
+// deadline, so a slow client still gets the whole result.
 
 // Stream is a result that encodes itself. It writes compact, valid JSON to w in small parts, and stops at the first
 // error. An error closes the connection, so a handler does everything that can fail before it returns a Stream.
+// The handler also does any searching, because a piece that takes long to encode delays the other streams.
 type Stream func(w io.Writer) error
 
 // pieceBytes is the size of a stream's buffer.
@@ -36,6 +38,18 @@ func (s Stream) Between(before, after []byte) Stream {
 	}
 }
 
+// StreamKeeping returns a stream as a call's result, if the stream keeps memory that no other reader shares. Those
+// bytes count as an unsent result.
+func (req *Request) StreamKeeping(bytes int, stream Stream) (any, error) {
+	if req.message.batch { // the whole result will be counted
+		return stream, nil
+	}
+	if e := req.server.countUnsent(req.message, bytes); e != nil {
+		return nil, e
+	}
+	return stream, nil
+}
+
 // streamSender sends the pieces of one stream.
 type streamSender struct {
 	server *Server
@@ -44,7 +58,7 @@ type streamSender struct {
 
 	out         io.Writer
 	setDeadline func(time.Time) error // of writes to out
-	timeLeft    time.Duration         // for those writes in total; waiting for a slot does not count
+	timeout     time.Duration         // of each write
 
 	hasSlot bool
 }
@@ -68,30 +82,25 @@ func (s *streamSender) send(stream Stream) (err error) {
 	if err := pieces.Flush(); err != nil {
 		return err
 	}
-	return s.setDeadline(time.Now().Add(s.timeLeft)) // the transport still has to end the message
+	return s.setDeadline(time.Now().Add(s.timeout)) // the transport still has to end the message
 }
 
 // Write writes one piece, and then queues for the slot in which the next piece is encoded.
 func (s *streamSender) Write(piece []byte) (int, error) {
 	s.releaseSlot()
-	began := time.Now()
-	if err := s.setDeadline(began.Add(s.timeLeft)); err != nil {
+	if err := s.setDeadline(time.Now().Add(s.timeout)); err != nil {
 		return 0, err
 	}
 	if n, err := s.out.Write(piece); err != nil {
 		return n, err
 	}
-	s.timeLeft -= time.Since(began)
 	if err := s.setDeadline(time.Time{}); err != nil { // an HTTP/2 deadline expires even between writes
 		return len(piece), err
 	}
 	if len(piece) < pieceBytes { // the last piece
 		return len(piece), nil
 	}
-	switch {
-	case s.server.stopping.Err() != nil:
-		return len(piece), KindShuttingDown.Plain()
-	case s.server.ended(s.grant):
+	if s.server.ended(s.grant) {
 		return len(piece), grantEnded()
 	}
 	return len(piece), s.acquireSlot()
@@ -117,7 +126,7 @@ func (s *Server) respondWithStream(ctx context.Context, w http.ResponseWriter, m
 	control := http.NewResponseController(w)
 	sender := streamSender{
 		// A client that has only closed its side of the connection is still reading. Any other one fails the next write.
-		server: s, ctx: context.WithoutCancel(ctx), grant: &m.grant, out: w, timeLeft: s.options.Timeouts.Write,
+		server: s, ctx: context.WithoutCancel(ctx), grant: &m.grant, out: w, timeout: s.options.Timeouts.Write,
 		setDeadline: func(t time.Time) error {
 			_ = control.SetWriteDeadline(t) // see readBody
 			return nil
@@ -135,20 +144,27 @@ func (c *webSocket) sendStream(stream Stream, timeout time.Duration) error {
 		if err != nil {
 			return err
 		}
-		sender := streamSender{server: c.server, ctx: c.ctx, grant: &c.grant, out: w, setDeadline: c.socket.SetWriteDeadline, timeLeft: timeout}
-		if err := sender.send(stream); err != nil {
-			return err
+		sender := streamSender{server: c.server, ctx: c.ctx, grant: &c.grant, out: w, setDeadline: c.socket.SetWriteDeadline, timeout: timeout}
+		if err = sender.send(stream); err == nil {
+			return w.Close()
 		}
-		return w.Close()
+		if c.server.ended(&c.grant) {
+			c.dismiss()
+		}
+		return err
 	})
 }
 
-// collect encodes a stream in memory, as a result of a batch, whose size is limited.
-func (s *Server) collect(ctx context.Context, m *message, stream Stream) (RawResult, error) {
-	if !s.Streams.Acquire(ctx) {
-		return nil, KindCancelled.Plain()
+// collect encodes a stream in memory, as a result of a batch, whose size is limited. That is a heavy call.
+func (req *Request) collect(ctx context.Context, stream Stream) (RawResult, error) {
+	if !req.method.Heavy {
+		leave, err := req.AcquireSearch(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer leave()
 	}
-	defer s.Streams.Release()
+	m := req.message
 	result := limitedBuffer{limit: m.bytesLeft}
 	if err := stream(&result); err != nil {
 		m.bytesLeft = -1

@@ -14,7 +14,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// streamServer serves the streams "finite", "endless", "failing" and "crashing".
+// streamServer serves the streams "finite", "keeping", "endless", "failing" and "crashing".
 type streamServer struct {
 	*keyedServer
 	http    *httptest.Server
@@ -37,6 +37,7 @@ func newStreamServer(t *testing.T, write time.Duration) *streamServer {
 	}
 	s.keyedServer = newKeyedServer(t, nil,
 		method("finite", finite),
+		&Method{Name: "keeping", Handle: func(_ context.Context, req *Request) (any, error) { return req.StreamKeeping(1<<20, finite) }},
 		method("endless", func(w io.Writer) (err error) {
 			s.started <- struct{}{}
 			for err == nil {
@@ -144,44 +145,59 @@ func TestStreamsQueueWithoutLimit(t *testing.T) {
 	})
 }
 
-func TestTimeInTheQueueDoesNotCountAgainstTheClient(t *testing.T) {
+func TestEachPieceOfAStreamHasItsOwnDeadline(t *testing.T) {
 	s := newStreamServer(t, time.Hour)
 	var deadline time.Time
 	sender := streamSender{
-		server: s.Server, ctx: t.Context(), grant: &grant{version: s.accessVersion.Load(), key: &s.key}, out: io.Discard, timeLeft: time.Hour,
+		server: s.Server, ctx: t.Context(), grant: &grant{version: s.accessVersion.Load(), key: &s.key}, out: io.Discard, timeout: time.Hour,
 		setDeadline: func(at time.Time) error { deadline = at; return nil },
 	}
-	began := time.Now()
-	const pause = 20 * time.Millisecond
+	var resumed time.Time
 	err := sender.send(func(w io.Writer) error {
 		_, err := w.Write(make([]byte, pieceBytes+1))
 		if !deadline.IsZero() {
 			t.Error("a deadline runs between writes")
 		}
-		time.Sleep(pause)
+		resumed = time.Now()
 		return err
 	})
-	if err != nil || deadline.Sub(began) < time.Hour+pause {
-		t.Errorf("the last deadline is after %s: %v", deadline.Sub(began), err)
+	if err != nil || deadline.Sub(resumed) < time.Hour {
+		t.Errorf("the last deadline is after %s: %v", deadline.Sub(resumed), err)
+	}
+}
+
+func TestStreamFinishesDuringShutdown(t *testing.T) {
+	onEachTransport(t, time.Hour, func(t *testing.T, s *streamServer, send func(string) func() ([]byte, error)) {
+		s.Streams.TryAcquire()
+		read := send(callOf("finite"))
+		for s.Streams.Waiting() == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		s.stop()
+		s.Streams.Release()
+		if got, err := read(); err != nil || string(got) != finiteResponse {
+			t.Errorf("%.100s: %v", got, err)
+		}
+	})
+}
+
+func TestMemoryThatAStreamKeepsCountsAsUnsent(t *testing.T) {
+	s := newStreamServer(t, time.Hour)
+	s.unsent.Store(maxUnsentBytes)
+	if got, err := transports["HTTP"](t, s.http.URL, callOf("keeping"))(); err != nil || !strings.Contains(string(got), `"busy"`) {
+		t.Errorf("%.100s: %v", got, err)
 	}
 }
 
 func TestInterruptedStreamIsNeverACompleteResponse(t *testing.T) {
-	for name, interrupt := range map[string]func(*streamServer){
-		"expired key": (*streamServer).expire,
-		"shutdown":    func(s *streamServer) { s.stop() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			onEachTransport(t, time.Hour, func(t *testing.T, s *streamServer, send func(string) func() ([]byte, error)) {
-				read := send(callOf("endless"))
-				<-s.started
-				interrupt(s)
-				if _, err := read(); err == nil {
-					t.Error("the response ended normally")
-				}
-			})
-		})
-	}
+	onEachTransport(t, time.Hour, func(t *testing.T, s *streamServer, send func(string) func() ([]byte, error)) {
+		read := send(callOf("endless"))
+		<-s.started
+		s.expire()
+		if _, err := read(); err == nil {
+			t.Error("the response ended normally after the key had expired")
+		}
+	})
 	onEachTransport(t, time.Hour, func(t *testing.T, s *streamServer, send func(string) func() ([]byte, error)) {
 		for _, method := range []string{"failing", "crashing"} {
 			if _, err := send(callOf(method))(); err == nil {

@@ -251,7 +251,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Bound:  jsonrpc.Check(jsonrpc.With1((*jsonrpc.Request).Hash, a.boundReceiptProof)),
 		},
 		{
-			Name: "ledger_getFullReceiptProof", Handle: jsonrpc.Answer1((*jsonrpc.Request).Hash, a.fullReceiptProof),
+			Name: "ledger_getFullReceiptProof", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.fullReceiptProof),
 			Params: []jsonrpc.Param{ParamHash},
 			Heavy:  true,
 			Bound:  jsonrpc.Deny, // the genesis document lists accounts and balances

@@ -1,12 +1,9 @@
 package native
 
 import (
-	"bytes"
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"io"
-	"unicode/utf8"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
@@ -28,42 +25,18 @@ func (a *API) receiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
 }
 
 // fullReceiptProof returns a wire.FullReceiptProof as a stream, because it contains the genesis document.
-func (a *API) fullReceiptProof(hash crypto.Hash) (any, error) {
+func (a *API) fullReceiptProof(_ context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
 	proof, err := proved(hash, a.node.FullReceiptProof)
 	if proof == nil || err != nil {
 		return nil, err
 	}
-	rest := *proof
-	rest.Genesis = ""
-	text, err := json.Marshal(rest)
+	own := *proof
+	own.Genesis = "" // all readers share the document
+	text, err := own.MarshalJSON()
 	if err != nil {
 		return nil, err
 	}
-	const opening = `"genesis":"`
-	at := bytes.Index(text, []byte(opening)) + len(opening)
-	return streamString(proof.Genesis).Between(text[:at], text[at:]), nil
-}
-
-// streamString returns the encoding of a JSON string, without its quotes.
-func streamString(s string) jsonrpc.Stream {
-	const partBytes = 8 << 10
-	return func(w io.Writer) error {
-		for rest := s; rest != ""; {
-			n := min(partBytes, len(rest))
-			for n < len(rest) && !utf8.RuneStart(rest[n]) {
-				n++
-			}
-			quoted, err := json.Marshal(rest[:n])
-			if err != nil {
-				return err
-			}
-			if _, err := w.Write(quoted[1 : len(quoted)-1]); err != nil {
-				return err
-			}
-			rest = rest[n:]
-		}
-		return nil
-	}
+	return req.StreamKeeping(len(text), proof.WriteJSON)
 }
 
 // The `proved` function calls the given proof function, and converts its errors to JSON-RPC errors.

@@ -1,6 +1,11 @@
 package wire
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"unicode/utf8"
+)
 
 // FullReceiptProofFormat is the format of a FullReceiptProof.
 const FullReceiptProofFormat = "tallystick-full-receipt-proof-1"
@@ -31,4 +36,44 @@ type ProofLink struct {
 func (p FullReceiptProof) MarshalJSON() ([]byte, error) {
 	type fields FullReceiptProof
 	return json.Marshal(fields(p))
+}
+
+// WriteJSON writes the output of MarshalJSON. It encodes the genesis document in parts, because that can be very large.
+func (p FullReceiptProof) WriteJSON(w io.Writer) error {
+	genesis := p.Genesis
+	p.Genesis = ""
+	text, err := p.MarshalJSON()
+	if err != nil {
+		return err
+	}
+	const field = `"genesis":"`
+	at := bytes.Index(text, []byte(field)) + len(field)
+	if _, err := w.Write(text[:at]); err != nil {
+		return err
+	}
+	if err := writeEscaped(w, genesis); err != nil {
+		return err
+	}
+	_, err = w.Write(text[at:])
+	return err
+}
+
+// writeEscaped writes a JSON string without its quotes.
+func writeEscaped(w io.Writer, s string) error {
+	const partBytes = 8 << 10
+	for s != "" {
+		n := min(partBytes, len(s))
+		for n < len(s) && !utf8.RuneStart(s[n]) {
+			n++
+		}
+		quoted, err := json.Marshal(s[:n])
+		if err != nil {
+			return err
+		}
+		if _, err := w.Write(quoted[1 : len(quoted)-1]); err != nil {
+			return err
+		}
+		s = s[n:]
+	}
+	return nil
 }
