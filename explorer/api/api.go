@@ -88,7 +88,7 @@ func New(o Options) *API {
 			},
 			Components: &huma.Components{Schemas: registry},
 		},
-		Formats:                      huma.DefaultFormats,
+		Formats:                      formats,
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
 		Transformers:                 []huma.Transformer{filterFields},

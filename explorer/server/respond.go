@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"hash"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -11,6 +13,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzhttp"
+
+	"github.com/tallystick/tallystick/explorer/api"
 )
 
 const (
@@ -25,6 +29,21 @@ type buffered struct {
 	header http.Header
 	body   *bytes.Buffer
 	status int
+	write  func(io.Writer) error // writes the body
+}
+
+// SetBody implements api.LazyResponse.
+func (b *buffered) SetBody(write func(io.Writer) error) { b.write = write }
+
+// measuring hashes and counts the bytes of a body.
+type measuring struct {
+	hash.Hash
+	bytes int
+}
+
+func (m *measuring) Write(p []byte) (int, error) {
+	m.bytes += len(p)
+	return m.Hash.Write(p)
 }
 
 func (b *buffered) Header() http.Header { return b.header }
@@ -60,13 +79,19 @@ func respond(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			buffers.Put(body)
 		}
 	}()
-	b := &buffered{header: w.Header(), body: body}
+	b := &buffered{header: w.Header(), body: body, write: func(w io.Writer) error {
+		_, err := w.Write(body.Bytes())
+		return err
+	}}
 	next.ServeHTTP(b, r)
 	b.WriteHeader(http.StatusOK) // unless next has set a status
-	head := w.Header()
+	head, measured := w.Header(), measuring{Hash: sha256.New()}
+	if err := b.write(&measured); err != nil {
+		api.Problem(w, http.StatusInternalServerError, "cannot encode the response: "+err.Error())
+		return
+	}
 	if b.status == http.StatusOK && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
-		sum := sha256.Sum256(body.Bytes())
-		tag := `W/"` + hex.EncodeToString(sum[:12]) + `"`
+		tag := `W/"` + hex.EncodeToString(measured.Sum(nil)[:12]) + `"`
 		head.Set("ETag", tag)
 		if matches(r.Header.Get("If-None-Match"), tag) {
 			head.Del("Content-Type")
@@ -75,12 +100,12 @@ func respond(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		}
 	}
 	http.NewResponseController(w).SetWriteDeadline(time.Now().Add(sendTimeout)) // not every writer supports deadlines
-	head.Set("Content-Length", strconv.Itoa(body.Len()))
+	head.Set("Content-Length", strconv.Itoa(measured.bytes))
 	// Apply compress only to the final write. If compress wrapped the next handler, that handler could overwrite
 	// the Vary header that compress sets.
 	compress(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(b.status)
-		w.Write(body.Bytes())
+		_ = b.write(w) // fails only if the client has left or is too slow
 	}))(w, r)
 }
 

@@ -2,7 +2,6 @@ package web
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"html/template"
@@ -22,6 +21,8 @@ const (
 	maxProofCodes = 60
 	// pageProofCodes limits the QR codes on a page. Each takes about 25 KB.
 	pageProofCodes = 10
+	// maxPrintableBytes is the size above which a proof is not even compressed, because it cannot fit in maxProofCodes.
+	maxPrintableBytes = 4 << 20
 )
 
 type proofData struct {
@@ -30,12 +31,14 @@ type proofData struct {
 	File      string // link to the proof
 	Genesis   string // the genesis hash
 	SizeBytes uint64
-	Count     int             // number of QR codes
+	Count     int             // number of QR codes; 0 if there are far too many
 	Codes     []template.HTML // empty if there are too many
 }
 
 // OmitsCodes reports whether only the complete receipt has the QR codes.
-func (d *proofData) OmitsCodes() bool { return d.Codes == nil && d.Count <= maxProofCodes }
+func (d *proofData) OmitsCodes() bool {
+	return d.Codes == nil && 0 < d.Count && d.Count <= maxProofCodes
+}
 
 // proof renders a printable receipt with its proof and instructions for verifying it.
 func (s *site) proof(r *http.Request) (*view, error) {
@@ -59,15 +62,19 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	case err != nil:
 		return nil, err
 	}
-	file, err := json.Marshal(p)
-	if err != nil {
+	file := boundedFile{limit: maxPrintableBytes}
+	if err := p.WriteJSON(&file); err != nil {
 		return nil, err
 	}
-	codes := proof.Codes(file)
 	d := &proofData{
 		transactionData: t, Generated: uint64(time.Now().Unix()), File: api.Prefix + "/transactions/" + t.Hash.String() + "/full-proof",
-		Genesis: fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis))), SizeBytes: uint64(len(file)), Count: len(codes),
+		Genesis: hashOfText(p.Genesis), SizeBytes: file.size,
 	}
+	var codes []string
+	if file.size <= file.limit {
+		codes = proof.Codes(file.content)
+	}
+	d.Count = len(codes)
 	limit := fitted(r.Context(), pageProofCodes)
 	if isComplete(r) {
 		limit, t.Window = maxProofCodes, window{End: t.Window.Count, Count: t.Window.Count}
@@ -85,4 +92,28 @@ func (s *site) proof(r *http.Request) (*view, error) {
 		status:   v.status,
 		streamed: isComplete(r),
 	}, nil
+}
+
+// boundedFile measures a file, and keeps its content only up to a limit.
+type boundedFile struct {
+	content     []byte
+	size, limit uint64
+}
+
+func (f *boundedFile) Write(p []byte) (int, error) {
+	if f.size += uint64(len(p)); f.size <= f.limit {
+		f.content = append(f.content, p...)
+	}
+	return len(p), nil
+}
+
+// hashOfText returns the SHA-256 of a text in hex, without copying all of the text at once.
+func hashOfText(text string) string {
+	hash, part := sha256.New(), make([]byte, 32<<10)
+	for text != "" {
+		n := copy(part, text)
+		hash.Write(part[:n])
+		text = text[n:]
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil))
 }

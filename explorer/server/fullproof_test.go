@@ -1,0 +1,78 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/internal/clocktest"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// fixedProver returns one full proof for every transaction.
+type fixedProver struct {
+	explorer.Prover
+	proof wire.FullReceiptProof
+}
+
+func (p fixedProver) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullReceiptProof, error) {
+	return &p.proof, nil
+}
+
+// heapRecorder records the live heap when the response's status is sent.
+type heapRecorder struct {
+	*httptest.ResponseRecorder
+	heap uint64
+}
+
+func (w *heapRecorder) WriteHeader(status int) {
+	w.heap = liveHeap()
+	w.ResponseRecorder.WriteHeader(status)
+}
+
+func liveHeap() uint64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
+}
+
+func TestLargeGenesisIsNotBufferedForAFullProofOrItsPage(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
+		chain := explorertest.New(t, 72)
+		tx := chain.Sign("alice", &ledger.SetKeys{}, "")
+		chain.Block(tx)
+		chain.Block()
+		proofs := fixedProver{proof: wire.FullReceiptProof{Genesis: strings.Repeat("<account>\n", 1<<20)}}
+		s := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: proofs})
+		path := "/api/v1/transactions/" + tx.Hash.String() + "/full-proof"
+
+		before, w := liveHeap(), &heapRecorder{ResponseRecorder: httptest.NewRecorder()}
+		s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		if w.heap > before+4<<20 {
+			t.Errorf("the heap grew from %d to %d bytes", before, w.heap)
+		}
+		want, _ := json.Marshal(proofs.proof)
+		if want = append(want, '\n'); !bytes.Equal(w.Body.Bytes(), want) || w.Header().Get("Content-Length") != strconv.Itoa(len(want)) {
+			t.Errorf("%v: got %.200s", w.Header(), w.Body)
+		}
+		if again := ask(s, http.MethodGet, path, "If-None-Match", w.Header().Get("ETag")); again.Code != http.StatusNotModified {
+			t.Errorf("the status with the ETag is %d", again.Code)
+		}
+		// This document would compress into a few QR codes, but verifiers accept no codes of a file so large.
+		if page := ask(s, http.MethodGet, "/transactions/"+tx.Hash.String()+"/proof").Body.String(); !strings.Contains(page, "too many to print") {
+			t.Errorf("the page has compressed the proof: %.3000s", page)
+		}
+	})
+}
