@@ -15,7 +15,7 @@ import (
 // An outcome is final unless the network loses its block (docs/RECOVERY.md). After each start, the service therefore
 // compares the stored outcomes with the ledger, and reopens the drafts whose outcomes it contradicts. Such a draft keeps
 // its body and nonce, so it is paid at most once even if someone resubmits the lost transaction. It has no request to
-// send it.
+// send it. A draft that had failed may have been entered again under another nonce, so it reopens as withdrawn.
 
 // verdict is the result of comparing a stored outcome with the ledger.
 type verdict int
@@ -29,18 +29,22 @@ const (
 
 var errNoNewBlock = errors.New("the node has no block that is newer than the start of the service")
 
-// verifyOutcomes checks each finished draft, and retries until it has a verdict or ctx ends.
+// verifyOutcomes checks each finished draft, newest first, and retries until it has a verdict or ctx ends. It pauses
+// before each check, so that the pages keep most of the API key's rate limit.
 func (s *Service) verifyOutcomes(ctx context.Context, finished []draft) {
-	started, reopened := time.Now(), 0
+	slices.SortFunc(finished, func(a, b draft) int { return b.Finished.Compare(a.Finished) })
+	started, verdicts := time.Now(), map[verdict]int{}
 	var unverifiedUntil time.Time
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		var failure error
 		finished = slices.DeleteFunc(finished, func(d draft) bool {
+			if !awake.Sleep(ctx, firstPause) {
+				return false
+			}
 			v, err := s.verifyOutcome(ctx, d, started)
 			failure = cmp.Or(failure, err)
-			if v == contradicted {
-				reopened++
-			} else if v == unverifiable && d.Finished.After(unverifiedUntil) {
+			verdicts[v]++
+			if v == unverifiable && d.Finished.After(unverifiedUntil) {
 				unverifiedUntil = d.Finished
 			}
 			return v != undecided
@@ -58,7 +62,7 @@ func (s *Service) verifyOutcomes(ctx context.Context, finished []draft) {
 	if !unverifiedUntil.IsZero() {
 		s.Log.Info("approvals: the node lacks the blocks of some drafts, which keep their outcomes", "newest", unverifiedUntil)
 	}
-	s.Log.Info("approvals: verified the stored outcomes", "reopened", reopened)
+	s.Log.Info("approvals: verified the stored outcomes", "reopened", verdicts[contradicted], "unverified", verdicts[unverifiable])
 }
 
 // verifyOutcome compares one outcome with the ledger, and corrects the draft.
@@ -74,8 +78,7 @@ func (s *Service) verifyOutcome(ctx context.Context, d draft, started time.Time)
 	case v == contradicted:
 		s.Log.Warn("approvals: reopened, because the ledger no longer has its outcome", "draft", d.ID, "was", d.Message)
 		_, _ = s.store.update(d, func(d *draft) error { // a failed write stops the service
-			d.Outcome, d.Message, d.Replaced = "", "", ""
-			d.Transaction, d.Finished = nil, time.Time{}
+			d.reopen()
 			return nil
 		})
 	case v == confirmed && o.Outcome == wire.OutcomePaid: // a resubmitted copy is in another block
@@ -85,6 +88,17 @@ func (s *Service) verifyOutcome(ctx context.Context, d draft, started time.Time)
 		})
 	}
 	return v, err
+}
+
+// reopen removes an outcome whose block was lost.
+func (d *draft) reopen() {
+	mayHaveBeenInBlock := d.Transaction != nil && d.Replaced == "" // even if it was signed and sent elsewhere
+	d.Sent = d.Sent || mayHaveBeenInBlock
+	if d.Outcome == wire.OutcomeFailed && d.Cancels == nil {
+		d.Withdrawn = true
+	}
+	d.Outcome, d.Message, d.Replaced = "", "", ""
+	d.Transaction, d.Finished = nil, time.Time{}
 }
 
 // compareOutcome compares a finished draft with the node's outcome.

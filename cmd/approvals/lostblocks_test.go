@@ -64,6 +64,38 @@ func TestRestartCorrectsTheOutcomesOfLostBlocks(t *testing.T) {
 	}
 }
 
+func TestReopenedDraftDoesNotInviteASecondPayment(t *testing.T) {
+	f := newFixture(t)
+	past := time.Now().Add(-time.Hour)
+	reopen := func(d draft) string {
+		t.Helper()
+		d.Finished = past
+		if v, err := f.service.verifyOutcome(t.Context(), d, past); v != contradicted {
+			t.Fatal(v, err)
+		}
+		return pathOf(d.File)
+	}
+
+	t.Log("a refused draft may have been entered again, so it cannot be sent")
+	refused := reopen(f.addFinished(f.draftFile(1, "1"), state{Outcome: wire.OutcomeFailed, Transaction: &crypto.Hash{2}}))
+	f.expect(f.request("GET", refused, ""), http.StatusOK, inState("withdrawn, not cancelled"))
+
+	t.Log("a draft that was signed and paid elsewhere can still be paid after its withdrawal")
+	elsewhere := reopen(must(f.service.add(f.Context(), draft{state: lostPayment(), File: f.draftFile(2, "2")}, nil)))
+	f.expect(f.request("POST", elsewhere+"/withdraw", ""), http.StatusSeeOther, "")
+	f.expect(f.request("GET", elsewhere, ""), http.StatusOK, "It can still be paid")
+}
+
+// Release 0.7.0 did not always store which copy had made the payment.
+func TestPageDoesNotClaimThatALostCopyMadeThePayment(t *testing.T) {
+	f := newFixture(t)
+	d := f.addFinished(f.draftFile(1, "5"), state{Outcome: wire.OutcomeFailed, Replaced: samePayment})
+	other := f.draftFile(1, "1")
+	other.Body.Op = transfer(f.account, newKey().Address(), "77")
+	must(node.SubmitAndWait(t.Context(), must(signed(other, f.keys[1:]...).Raw(node.Network()))))
+	f.expect(f.request("GET", pathOf(d.File), ""), http.StatusOK, inState("failed"))
+}
+
 // The node never had this payment, so it answers like one that has not reached its block.
 func TestNodeThatIsBehindPrunedOrOfflineDoesNotReopenADraft(t *testing.T) {
 	f := newFixture(t)

@@ -116,7 +116,7 @@ func (p *page) explainFailure(d draft) (draft, *spender, error) {
 		shown := min(describe.FewRows, len(sentences))
 		sp.Sentences, sp.More = sentences[:shown], more+len(sentences)-shown
 	}
-	if sp.replaced == "" {
+	if sp.replaced == "" && d.Replaced != samePayment { // the copy that made the payment may have been in a lost block
 		return d, sp, nil
 	}
 	d, err = p.store.update(d, func(d *draft) error {
