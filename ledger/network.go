@@ -75,7 +75,7 @@ func CheckChainID(id uint64) error {
 		return fmt.Errorf("chainId %d: must be from 1 to %d", id, MaxChainID)
 	}
 	if name, ok := publicChains[id]; ok {
-		return fmt.Errorf("chainId %d belongs to %s: choose another, or omit it to derive one from networkId", id, name)
+		return fmt.Errorf("chainId %d belongs to %s: choose another", id, name)
 	}
 	return nil
 }
