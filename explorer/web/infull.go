@@ -14,7 +14,7 @@ import (
 var fullViews = map[string]string{
 	"transaction": "transaction", "unindexed": "unindexed", "proof": "proof", "payment": "payment",
 	"hold": "hold", "allowances": "allowances", "proposal": "proposal",
-	"paymentsByReference": "payments", "transactionsByReference": "transactions",
+	"mysearch": "mysearch", "paymentsFiltered": "payments", "transactionsByReference": "transactions",
 }
 
 // assetsIn returns the known assets that the sentences mention, each once. Pages show their addresses, because one

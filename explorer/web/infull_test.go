@@ -86,11 +86,36 @@ func TestPagesOfOnePaymentShowEveryAddressInFull(t *testing.T) {
 	for _, viewer := range []http.Handler{staff, customer} {
 		expectInFull(t, viewer, "/payments/P1-1-0", alice, bob, bond.String())
 		expectInFull(t, viewer, "/payments?reference=INVOICE", alice, bob, m1)
+		expectInFull(t, viewer, "/payments?payee="+bob, alice, bob)
 		expectInFull(t, viewer, "/holds/"+chain.Network().HoldID(hold.Sender, hold.Nonce, 0).String(), alice, bob, m1, bond.String())
 		expect(t, viewer, "/payments", http.StatusOK, short(bob))
 	}
+	expectInFull(t, customer, "/search?q=INVOICE", alice, bob, m1)
 	expectInFull(t, staff, "/transactions?reference=INVOICE", alice, bob, m1)
 	expectInFull(t, asCustomer(staff, "bob"), "/transactions/"+batch.Hash.String(), alice, bob, bond.String())
+}
+
+// A payer can place a hold for a merchant, and release it as its arbiter.
+func TestHoldsDoNotLookLikePayments(t *testing.T) {
+	chain := explorertest.New(t, 79)
+	hold := chain.Sign("alice", &ledger.CreateHold{
+		From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Arbiter: ledgertest.Address("m1"),
+		Asset: chain.AssetOf("BOND"), Amount: ledger.NewAmount(5), Expiry: chain.At(0).Time + 100_000,
+	}, "")
+	chain.Apply(hold)
+	release := chain.Sign("m1", &ledger.ReleaseHold{Hold: chain.Network().HoldID(hold.Sender, hold.Nonce, 0)}, "released to the merchant")
+	chain.Apply(release)
+	staff := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: &prover{genesis: "{}"}})
+	for tx, summary := range map[*ledger.Tx]string{hold: "reserved for " + addressOf("bob"), release: "hold returned to " + addressOf("alice")} {
+		path := "/transactions/" + tx.Hash.String()
+		expect(t, staff, path+"/proof", http.StatusOK, "This is not a payment")
+		for _, viewer := range []http.Handler{staff, asCustomer(staff, "bob")} {
+			page := expect(t, viewer, path, http.StatusOK, "This is not a payment", `!class="arrow"`)
+			if text := shownText(t, page, "main"); !strings.Contains(text, summary) {
+				t.Errorf("%q is not in %s", summary, text)
+			}
+		}
+	}
 }
 
 func TestPagesOfAnyTransactionAllowanceOrProposalShortenNothing(t *testing.T) {

@@ -60,8 +60,8 @@ func (s *site) payments(r *http.Request) (*view, error) {
 	}
 	d.Pager = pagerOf(d.Period.fixed(r), d.Next, d.AsOf)
 	v := &view{name: "payments", Title: "Payments", Nav: "payments", Data: d}
-	if d.Filter.Reference != "" {
-		v.name = "paymentsByReference"
+	if d.Filter != (query.PaymentFilter{}) {
+		v.name = "paymentsFiltered"
 	}
 	return v, nil
 }
