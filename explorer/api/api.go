@@ -91,7 +91,7 @@ func New(o Options) *API {
 		Formats:                      formats,
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
-		Transformers:                 []huma.Transformer{filterFields},
+		Transformers:                 []huma.Transformer{transform},
 	}
 	if o.BasePath != "" {
 		config.Servers = []*huma.Server{{URL: o.BasePath}}

@@ -1,10 +1,12 @@
 package api
 
 import (
+	"bytes"
 	"io"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/tallystick/tallystick/internal/jsonsplice"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -19,19 +21,39 @@ var (
 	formats    = map[string]huma.Format{"application/json": jsonFormat, "json": jsonFormat}
 )
 
-// writeJSON encodes a response. A full proof contains the genesis document, so it is not buffered for each reader.
+// withGenesis is a response whose field "genesis" is empty, and the document that belongs there.
+type withGenesis struct {
+	response any
+	genesis  string
+}
+
+// transform applies filterFields to a response. It first removes the genesis document from a full proof,
+// because that document can be too large to encode in memory for each reader.
+func transform(c huma.Context, status string, v any) (any, error) {
+	proof, isProof := v.(wire.FullReceiptProof)
+	if !isProof {
+		return filterFields(c, status, v)
+	}
+	genesis := proof.Genesis
+	proof.Genesis = ""
+	response, err := filterFields(c, status, proof)
+	return withGenesis{response, genesis}, err
+}
+
+// writeJSON encodes a response.
 func writeJSON(w io.Writer, value any) error {
-	proof, isProof := value.(wire.FullReceiptProof)
-	response, isLazy := w.(LazyResponse)
-	if !isProof || !isLazy {
+	parts, ok := value.(withGenesis)
+	if !ok {
 		return huma.DefaultJSONFormat.Marshal(w, value)
 	}
-	response.SetBody(func(w io.Writer) error {
-		if err := proof.WriteJSON(w); err != nil {
-			return err
-		}
-		_, err := io.WriteString(w, "\n")
+	var text bytes.Buffer
+	if err := huma.DefaultJSONFormat.Marshal(&text, parts.response); err != nil {
 		return err
-	})
-	return nil
+	}
+	write := func(w io.Writer) error { return jsonsplice.Write(w, text.Bytes(), "genesis", parts.genesis) }
+	if response, ok := w.(LazyResponse); ok {
+		response.SetBody(write)
+		return nil
+	}
+	return write(w)
 }

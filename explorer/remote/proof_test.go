@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"unsafe"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
@@ -39,5 +40,19 @@ func TestRemoteSourceDistinguishesPendingAndPrunedProofsFromNodeFailures(t *test
 			want == nil && (errors.Is(err, explorer.ErrNoProof) || errors.Is(err, explorer.ErrPruned)) {
 			t.Errorf("%s: %v, %v", name, p, err)
 		}
+	}
+
+	t.Log("full proofs share one copy of the genesis document")
+	answer = `"result":{"genesis":"document"}`
+	copies := map[*byte]bool{}
+	for range concurrentFullProofs + 1 {
+		p, err := source.FullReceiptProof(t.Context(), crypto.Hash{1})
+		if err != nil || p.Genesis != "document" {
+			t.Fatal(p, err)
+		}
+		copies[unsafe.StringData(p.Genesis)] = true
+	}
+	if len(copies) != 1 {
+		t.Errorf("there are %d copies", len(copies))
 	}
 }

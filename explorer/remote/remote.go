@@ -24,6 +24,8 @@ const (
 	pollInterval = time.Second
 	// resubscribeDelay is the pause before a failed subscription is retried.
 	resubscribeDelay = 5 * time.Second
+	// concurrentFullProofs limits the downloads of full proofs, each of which decodes the genesis document.
+	concurrentFullProofs = 2
 )
 
 // ErrBoundKey means that a node denies whole blocks to the explorer's API key.
@@ -34,14 +36,17 @@ type Source struct {
 	nodes  *client.Client
 	blocks *client.BlockReader[wire.BlockContents]
 
+	fetching chan struct{} // has an element for each download of a full proof
+
 	mu       sync.Mutex
+	genesis  string        // the document in the latest full proof, which its readers share; guarded by mu
 	head     ledger.Height // the highest height that any node has reported; guarded by mu
 	advanced chan struct{} // closed when head increases; guarded by mu
 }
 
 // New returns a source that reads from nodes. The caller must close nodes.
 func New(nodes *client.Client) *Source {
-	return &Source{nodes: nodes, blocks: nodes.ContentsReader(), advanced: make(chan struct{})}
+	return &Source{nodes: nodes, blocks: nodes.ContentsReader(), fetching: make(chan struct{}, concurrentFullProofs), advanced: make(chan struct{})}
 }
 
 // Network implements explorer.Source.
@@ -215,8 +220,23 @@ func (s *Source) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.Rece
 
 // FullReceiptProof implements explorer.Source, with the same errors as ReceiptProof.
 func (s *Source) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
+	select {
+	case s.fetching <- struct{}{}:
+		defer func() { <-s.fetching }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	p, err := s.nodes.FullReceiptProofNow(ctx, hash)
-	return p, proofError(err)
+	if p == nil || err != nil {
+		return nil, proofError(err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p.Genesis != s.genesis {
+		s.genesis = p.Genesis
+	}
+	p.Genesis = s.genesis
+	return p, nil
 }
 
 // Pruned implements explorer.Source. It is true only if every node has pruned the block, and

@@ -70,6 +70,14 @@ func TestLargeGenesisIsNotBufferedForAFullProofOrItsPage(t *testing.T) {
 		if again := ask(s, http.MethodGet, path, "If-None-Match", w.Header().Get("ETag")); again.Code != http.StatusNotModified {
 			t.Errorf("the status with the ETag is %d", again.Code)
 		}
+		for field, want := range map[string]string{"format": "", "genesis": proofs.proof.Genesis} {
+			before, w := liveHeap(), &heapRecorder{ResponseRecorder: httptest.NewRecorder()}
+			s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?fields="+field, nil))
+			var got map[string]string
+			if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || len(got) != 1 || got[field] != want || w.heap > before+4<<20 {
+				t.Errorf("%s: the heap grew from %d to %d bytes for %.200s: %v", field, before, w.heap, w.Body, err)
+			}
+		}
 		// This document would compress into a few QR codes, but verifiers accept no codes of a file so large.
 		if page := ask(s, http.MethodGet, "/transactions/"+tx.Hash.String()+"/proof").Body.String(); !strings.Contains(page, "too many to print") {
 			t.Errorf("the page has compressed the proof: %.3000s", page)

@@ -1,10 +1,10 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
-	"unicode/utf8"
+
+	"github.com/tallystick/tallystick/internal/jsonsplice"
 )
 
 // FullReceiptProofFormat is the format of a FullReceiptProof.
@@ -46,34 +46,5 @@ func (p FullReceiptProof) WriteJSON(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	const field = `"genesis":"`
-	at := bytes.Index(text, []byte(field)) + len(field)
-	if _, err := w.Write(text[:at]); err != nil {
-		return err
-	}
-	if err := writeEscaped(w, genesis); err != nil {
-		return err
-	}
-	_, err = w.Write(text[at:])
-	return err
-}
-
-// writeEscaped writes a JSON string without its quotes.
-func writeEscaped(w io.Writer, s string) error {
-	const partBytes = 8 << 10
-	for s != "" {
-		n := min(partBytes, len(s))
-		for n < len(s) && !utf8.RuneStart(s[n]) {
-			n++
-		}
-		quoted, err := json.Marshal(s[:n])
-		if err != nil {
-			return err
-		}
-		if _, err := w.Write(quoted[1 : len(quoted)-1]); err != nil {
-			return err
-		}
-		s = s[n:]
-	}
-	return nil
+	return jsonsplice.Write(w, text, "genesis", genesis)
 }
