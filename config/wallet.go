@@ -6,7 +6,7 @@ import (
 )
 
 // WalletRPCForm describes the values that IsWalletRPC accepts.
-const WalletRPCForm = "an https:// URL, or an http:// URL of localhost or 127.0.0.1, without an API key or a password"
+const WalletRPCForm = "an https:// URL, or an http:// URL of localhost or 127.0.0.1, without an API key, a password or a query"
 
 // WalletAccepts reports whether MetaMask lets a page add a network with this node URL.
 func WalletAccepts(nodeURL string) bool {
@@ -15,12 +15,15 @@ func WalletAccepts(nodeURL string) bool {
 }
 
 // IsWalletRPC reports whether the explorer can give this node URL to its visitors' wallets.
-func IsWalletRPC(nodeURL string) bool { return WalletAccepts(nodeURL) && !hasCredentials(nodeURL) }
+func IsWalletRPC(nodeURL string) bool {
+	isList := strings.Contains(nodeURL, ",")
+	return WalletAccepts(nodeURL) && !isList && !hasCredentials(nodeURL)
+}
 
-// hasCredentials reports whether a node URL can contain an API key, either as /key/KEY or as a user and password. It
+// hasCredentials reports whether a node URL can contain an API key, a password or a proxy's token in a query. It
 // errs on the side of true, because the URL may be malformed.
 func hasCredentials(nodeURL string) bool {
-	return strings.Contains(nodeURL, "/key/") || strings.Contains(nodeURL, "@")
+	return strings.Contains(nodeURL, "/key/") || strings.Contains(nodeURL, "tally_") || strings.ContainsAny(nodeURL, "@?")
 }
 
 // walletRPC defines the setting for a node URL that the explorer publishes. Its error does not repeat credentials.

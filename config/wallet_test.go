@@ -14,10 +14,16 @@ func TestNodeURLForWalletsMustBeHTTPSOrLoopback(t *testing.T) {
 			t.Errorf("%s: want %t", nodeURL, want)
 		}
 	}
+	if IsWalletRPC("https://a.example,https://b.example") {
+		t.Error("a list of nodes is accepted")
+	}
 }
 
 func TestWalletRPCWithCredentialsIsRejectedWithoutRepeatingThem(t *testing.T) {
-	for _, nodeURL := range []string{"https://node.example/key/geheim", "https://u:geheim@node.example", "node.example/key/geheim"} {
+	for _, nodeURL := range []string{
+		"https://node.example/key/geheim", "https://u:geheim@node.example", "node.example/key/geheim",
+		"https://node.example/tally_geheim", "https://node.example/?apikey=geheim",
+	} {
 		c := Default()
 		c.Explorer.WalletRPC = nodeURL
 		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), "without an API key") || strings.Contains(err.Error(), "geheim") {
