@@ -178,6 +178,11 @@ func legsOf(t *query.TransactionDetail, effects []query.Event) (legs []ledger.Le
 	return legs
 }
 
+// PlacesHolds reports whether the transaction placed any hold.
+func (d *transactionData) PlacesHolds() bool {
+	return slices.ContainsFunc(d.Effects, func(e query.Event) bool { return e.Event.Type == ledger.EventHoldCreated })
+}
+
 // Total returns the sum of a transfer's legs. It returns nil for other transactions, and if the legs have different
 // assets, their sum overflows, or they go in opposite directions.
 func (d *transactionData) Total() *ledger.Amount {

@@ -104,8 +104,11 @@ func TestHoldsDoNotLookLikePayments(t *testing.T) {
 	}, "")
 	chain.Apply(hold)
 	release := chain.Sign("m1", &ledger.ReleaseHold{Hold: chain.Network().HoldID(hold.Sender, hold.Nonce, 0)}, "released to the merchant")
-	chain.Apply(release)
+	terms := ledger.Hold(*hold.Op.(*ledger.CreateHold))
+	split := chain.Sign("alice", &ledger.Settle{Holds: []ledger.Hold{terms, terms}}, "")
+	chain.Apply(release, split)
 	staff := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: &prover{genesis: "{}"}})
+	expect(t, staff, "/transactions/"+split.Hash.String(), http.StatusOK, "A reserved amount is not a payment")
 	for tx, summary := range map[*ledger.Tx]string{hold: "reserved for " + addressOf("bob"), release: "hold returned to " + addressOf("alice")} {
 		path := "/transactions/" + tx.Hash.String()
 		expect(t, staff, path+"/proof", http.StatusOK, "This is not a payment")

@@ -486,7 +486,7 @@ test("a printed statement is not cut off", async () => {
 test("an inline copy button appears on hover, and is always visible on a touch screen", async () => {
   const permissions = ["clipboard-read", "clipboard-write"];
   const wide = await watched({ permissions, viewport: { width: 1280, height: 900 } });
-  for (const [name, where] of [["transaction", ".sentences"], ["transactions", ".flow"]]) {
+  for (const [name, where] of [["transaction", ".sentences"], ["transactions", ".flow:has(.arrow)"]]) {
     const { page } = wide;
     await page.goto(site + paths[name]);
     const hash = page.locator(`main ${where} a:has(.hash)`).first();
