@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -10,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/eth"
+	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -104,6 +106,39 @@ func TestFilteredLogsAndBatchesDoNotQueueWithStreams(t *testing.T) {
 	batch := h.post("[" + request("eth_getTransactionReceipt", h.node.done[0].Hash) + "]").Body.String()
 	if len(logs) != 1 || strings.Count(batch, `"logIndex"`) != largeGenesisHolders+2 {
 		t.Errorf("%d filtered logs, and the batch %.200s", len(logs), batch)
+	}
+}
+
+// faultyGenesis fails one read of block 0.
+type faultyGenesis struct {
+	*memory
+	readsUntilFailure *int
+}
+
+func (n faultyGenesis) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
+	if *n.readsUntilFailure--; *n.readsUntilFailure == 0 {
+		return nil, errors.New("read failed")
+	}
+	return n.memory.BlockResults(height)
+}
+
+func TestFailedReadOfTheGenesisNeverShortensAnAnswer(t *testing.T) {
+	node := newLargeGenesis(t).node
+	node.done[0].Events = node.done[0].Events[:11_000] // more logs than a search collects
+	for _, call := range []string{
+		request("eth_getLogs", map[string]any{"fromBlock": "0x0", "toBlock": "0x0"}),
+		request("eth_getBlockReceipts", "0x0"),
+		request("eth_getBlockByNumber", "0x0", false),
+	} {
+		answer := func(failingRead int) string {
+			return newHarnessOver(t, jsonrpc.Options{}, node, faultyGenesis{node, &failingRead}).post(call).Body.String()
+		}
+		want := answer(0)
+		for read := 1; read <= 2; read++ {
+			if got := answer(read); got != want && !strings.Contains(got, `"error"`) {
+				t.Errorf("%s: got %d bytes after read %d failed, want an error or the whole answer", call, len(got), read)
+			}
+		}
 	}
 }
 

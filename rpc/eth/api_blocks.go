@@ -129,8 +129,12 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 		return nil, err
 	}
 	if height == 0 {
-		if g, ok := a.wholeGenesis(); ok {
-			return a.streamReceipt(g).Between([]byte("["), []byte("]")), nil
+		g, err := a.wholeGenesis()
+		if err != nil {
+			return nil, err
+		}
+		if g != nil {
+			return a.streamReceipt(*g).Between([]byte("["), []byte("]")), nil
 		}
 		receipt, err := a.genesisReceiptFor(nil)
 		return []*Receipt{receipt}, err

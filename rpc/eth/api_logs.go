@@ -55,7 +55,11 @@ func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, 
 		err = search.scan(ctx)
 	}
 	if err == nil && to == 0 && len(search.found) > maxLogs { // the list may be incomplete
-		if g, ok := a.wholeGenesis(); ok {
+		g, err := a.wholeGenesis()
+		if err != nil {
+			return nil, err
+		}
+		if g != nil {
 			return g.streamLogs(f), nil
 		}
 	}

@@ -82,8 +82,8 @@ func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash cry
 	if err != nil || done.Hash != hash {
 		return nil, err
 	}
-	if g, ok := a.wholeGenesis(); ok {
-		return a.streamReceipt(g), nil
+	if done.Opening == nil {
+		return a.streamReceipt(genesisEvents{done}), nil
 	}
 	leave, err := req.AcquireSearch(ctx)
 	if err != nil {

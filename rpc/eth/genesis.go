@@ -26,11 +26,13 @@ import (
 // genesisEvents is block 0 with all its events.
 type genesisEvents struct{ *feed.BlockResults }
 
-// wholeGenesis returns block 0. ok is false on a successor network, and if block 0 cannot be read; the code in
-// opening.go then reports the error.
-func (a *API) wholeGenesis() (g genesisEvents, ok bool) {
+// wholeGenesis returns block 0, or nil on a successor network.
+func (a *API) wholeGenesis() (*genesisEvents, error) {
 	done, err := a.node.BlockResults(0)
-	return genesisEvents{done}, err == nil && done.Opening == nil
+	if err != nil || done.Opening != nil {
+		return nil, err
+	}
+	return &genesisEvents{done}, nil
 }
 
 // logEvents yields the events that are logs, with their log indexes.
@@ -131,7 +133,7 @@ func (d *genesisDigests) of(g genesisEvents) *genesisDigests {
 // trie with one value is a single leaf, so its root is the hash of this RLP list:
 //
 //	[path, rlp([status, cumulative gas, bloom, [log, …]])]
-func (g genesisEvents) receiptsRoot(bloom types.Bloom) (root common.Hash) {
+func (g genesisEvents) receiptsRoot(bloom types.Bloom) common.Hash {
 	var logsBytes byteCounter
 	g.encodeLogs(&logsBytes)
 	// enclose prepends the header of an RLP item that contains start and the logs.

@@ -185,8 +185,12 @@ func (a *API) completeGenesis(b *apikey.Binding) (*Content, error) {
 // genesisBlock returns block 0 as a key sees it. If the block has too many logs to read, its Bloom filter matches
 // everything.
 func (a *API) genesisBlock(b *apikey.Binding) (*Block, error) {
-	if g, ok := a.wholeGenesis(); ok && b == nil {
-		return a.wholeGenesisBlock(g)
+	g, err := a.wholeGenesis()
+	if err != nil {
+		return nil, err
+	}
+	if g != nil && b == nil {
+		return a.wholeGenesisBlock(*g)
 	}
 	c, complete, err := a.genesisContent(b)
 	if err != nil {

@@ -38,13 +38,13 @@ func (s Stream) Between(before, after []byte) Stream {
 	}
 }
 
-// StreamKeeping returns a stream as a call's result, if the stream keeps memory that no other reader shares. Those
-// bytes count as an unsent result.
-func (req *Request) StreamKeeping(bytes int, stream Stream) (any, error) {
+// AcceptStream is like Accept, for a stream that keeps memory which no other reader shares. Those bytes count as an
+// unsent result.
+func (req *Request) AcceptStream(unsharedBytes int, stream Stream) (any, error) {
 	if req.message.batch { // the whole result will be counted
 		return stream, nil
 	}
-	if e := req.server.countUnsent(req.message, bytes); e != nil {
+	if e := req.server.countUnsent(req.message, unsharedBytes); e != nil {
 		return nil, e
 	}
 	return stream, nil

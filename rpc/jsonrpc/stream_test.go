@@ -37,7 +37,7 @@ func newStreamServer(t *testing.T, write time.Duration) *streamServer {
 	}
 	s.keyedServer = newKeyedServer(t, nil,
 		method("finite", finite),
-		&Method{Name: "keeping", Handle: func(_ context.Context, req *Request) (any, error) { return req.StreamKeeping(1<<20, finite) }},
+		&Method{Name: "keeping", Handle: func(_ context.Context, req *Request) (any, error) { return req.AcceptStream(1<<20, finite) }},
 		method("endless", func(w io.Writer) (err error) {
 			s.started <- struct{}{}
 			for err == nil {
@@ -145,11 +145,19 @@ func TestStreamsQueueWithoutLimit(t *testing.T) {
 	})
 }
 
+// slowWriter takes some time for each write, which a deadline for the whole stream would subtract.
+type slowWriter struct{}
+
+func (slowWriter) Write(p []byte) (int, error) {
+	time.Sleep(10 * time.Millisecond)
+	return len(p), nil
+}
+
 func TestEachPieceOfAStreamHasItsOwnDeadline(t *testing.T) {
 	s := newStreamServer(t, time.Hour)
 	var deadline time.Time
 	sender := streamSender{
-		server: s.Server, ctx: t.Context(), grant: &grant{version: s.accessVersion.Load(), key: &s.key}, out: io.Discard, timeout: time.Hour,
+		server: s.Server, ctx: t.Context(), grant: &grant{version: s.accessVersion.Load(), key: &s.key}, out: slowWriter{}, timeout: time.Hour,
 		setDeadline: func(at time.Time) error { deadline = at; return nil },
 	}
 	var resumed time.Time

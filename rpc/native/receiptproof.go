@@ -36,7 +36,7 @@ func (a *API) fullReceiptProof(_ context.Context, req *jsonrpc.Request, hash cry
 	if err != nil {
 		return nil, err
 	}
-	return req.StreamKeeping(len(text), proof.WriteJSON)
+	return req.AcceptStream(len(text), proof.WriteJSON)
 }
 
 // The `proved` function calls the given proof function, and converts its errors to JSON-RPC errors.
