@@ -84,3 +84,17 @@ func TestLargeGenesisIsNotBufferedForAFullProofOrItsPage(t *testing.T) {
 		}
 	})
 }
+
+// The proof of a repetitive batch is large, but compresses into a few codes.
+func TestLargeProofWithASmallGenesisIsStillPrinted(t *testing.T) {
+	clocktest.Run(t, func(t *testing.T) {
+		chain := explorertest.New(t, 73)
+		tx := chain.Sign("alice", &ledger.SetKeys{}, "")
+		chain.Block(tx)
+		proofs := fixedProver{proof: wire.FullReceiptProof{Genesis: "{}", Receipt: wire.ReceiptProof{Raw: make([]byte, 3<<20)}}}
+		s := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: proofs})
+		if page := ask(s, http.MethodGet, "/transactions/"+tx.Hash.String()+"/proof").Body.String(); !strings.Contains(page, "QR code 1 of") {
+			t.Errorf("the page has no codes: %.3000s", page)
+		}
+	})
+}

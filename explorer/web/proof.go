@@ -21,8 +21,9 @@ const (
 	maxProofCodes = 60
 	// pageProofCodes limits the QR codes on a page. Each takes about 25 KB.
 	pageProofCodes = 10
-	// maxPrintableBytes is the size above which a proof is not even compressed, because it cannot fit in maxProofCodes.
-	maxPrintableBytes = 4 << 20
+	// maxPrintableGenesisBytes is the size of a genesis document above which a proof is not even compressed. Such a
+	// document lists too many addresses to fit in maxProofCodes.
+	maxPrintableGenesisBytes = 4 << 20
 )
 
 type proofData struct {
@@ -62,7 +63,10 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	case err != nil:
 		return nil, err
 	}
-	file := boundedFile{limit: maxPrintableBytes}
+	var file boundedFile
+	if len(p.Genesis) <= maxPrintableGenesisBytes {
+		file.limit = proof.MaxBytes
+	}
 	if err := p.WriteJSON(&file); err != nil {
 		return nil, err
 	}
