@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/tallystick/tallystick/internal/jsonsplice"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -50,24 +51,14 @@ func cutGenesis(data []byte) (quoted, rest []byte, err error) {
 // unquoteCanonical decodes a JSON string, and reports whether json.Marshal would encode it in the same way. It compares
 // the encodings in parts, because escaping can make a string six times as long.
 func unquoteCanonical(quoted []byte) (text string, ok bool) {
-	const partBytes = 64 << 10
 	if !utf8.Valid(quoted) || json.Unmarshal(quoted, &text) != nil { // the decoder would triple each invalid byte
 		return "", false
 	}
 	unmatched := quoted[1:]
-	for rest := text; rest != ""; {
-		n := min(len(rest), partBytes)
-		for n < len(rest) && !utf8.RuneStart(rest[n]) {
-			n++
-		}
-		part, err := json.Marshal(rest[:n])
-		if err != nil {
+	for part := range jsonsplice.EscapedParts(text) {
+		if unmatched, ok = bytes.CutPrefix(unmatched, part); !ok {
 			return "", false
 		}
-		if unmatched, ok = bytes.CutPrefix(unmatched, part[1:len(part)-1]); !ok {
-			return "", false
-		}
-		rest = rest[n:]
 	}
 	return text, string(unmatched) == `"`
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"iter"
 	"unicode/utf8"
 )
 
@@ -17,8 +18,10 @@ func Write(w io.Writer, text []byte, field, value string) error {
 		if _, err := w.Write(text[:closingQuote]); err != nil {
 			return err
 		}
-		if err := writeEscaped(w, value); err != nil {
-			return err
+		for part := range EscapedParts(value) {
+			if _, err := w.Write(part); err != nil {
+				return err
+			}
 		}
 		text = text[closingQuote:]
 	}
@@ -26,22 +29,20 @@ func Write(w io.Writer, text []byte, field, value string) error {
 	return err
 }
 
-// writeEscaped writes a JSON string without its quotes.
-func writeEscaped(w io.Writer, s string) error {
+// EscapedParts yields the output of json.Marshal for a string in small parts, without its quotes.
+func EscapedParts(s string) iter.Seq[[]byte] {
 	const partBytes = 8 << 10
-	for s != "" {
-		n := min(partBytes, len(s))
-		for n < len(s) && !utf8.RuneStart(s[n]) {
-			n++
+	return func(yield func([]byte) bool) {
+		for rest := s; rest != ""; {
+			n := min(partBytes, len(rest))
+			for n < len(rest) && !utf8.RuneStart(rest[n]) {
+				n++
+			}
+			quoted, _ := json.Marshal(rest[:n]) // a string cannot fail
+			if !yield(quoted[1 : len(quoted)-1]) {
+				return
+			}
+			rest = rest[n:]
 		}
-		quoted, err := json.Marshal(s[:n])
-		if err != nil {
-			return err
-		}
-		if _, err := w.Write(quoted[1 : len(quoted)-1]); err != nil {
-			return err
-		}
-		s = s[n:]
 	}
-	return nil
 }
