@@ -27,10 +27,10 @@ const (
 	MaxRate     = 100_000
 	MaxInflight = 100_000
 	MaxDuration = 24 * time.Hour
-	// maxPresigned limits the memory for presigned transactions, which are about
-	// 400 bytes each.
-	maxPresigned = 2_000_000
-	defaultGrace = 30 * time.Second
+	// maxPresigned and maxPresignedBytes limit the memory for presigned transactions.
+	maxPresigned      = 2_000_000
+	maxPresignedBytes = 800 << 20
+	defaultGrace      = 30 * time.Second
 )
 
 // Config describes a run. Fields are required unless their comment gives a
@@ -102,14 +102,14 @@ type Result struct {
 	Refused            uint64    `json:"refused"`   // by a node, or in a block
 	Lost               uint64    `json:"lost"`      // neither committed nor refused, as far as is known
 	TransfersPerSecond float64   `json:"transfersPerSecond"`
-	LatencyMs          LatencyMs `json:"latencyMs"`          // of the committed transactions
-	NotTaken           uint64    `json:"notTaken,omitempty"` // were due but reached no mempool; not counted in Submitted
+	LatencyMs          LatencyMs `json:"latencyMs"`            // of the committed transactions
+	NotTaken           uint64    `json:"notTaken,omitempty"`   // were due but reached no mempool; not counted in Submitted
+	SignedLate         uint64    `json:"signedLate,omitempty"` // signed during the load, because the presigned transactions ran out
 
 	// Not part of the JSON form.
 	Elapsed      time.Duration     `json:"-"` // from the first due time to the last receipt, or to the end of the grace period if receipts came after it
 	Late         uint64            `json:"-"` // committed, but found only by the final lookup; no latency is recorded
 	Cores        float64           `json:"-"` // CPU seconds that this process used per second of load; 0 if unknown
-	SignedLate   uint64            `json:"-"` // signed during the load, because the presigned transactions ran out
 	Reasons      map[string]uint64 `json:"-"` // why transactions were refused
 	Retries      map[string]uint64 `json:"-"` // number of resends, by reason
 	LostHashes   []crypto.Hash     `json:"-"` // of the first lost transactions

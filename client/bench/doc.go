@@ -5,9 +5,10 @@
 //  1. It derives accounts from a seed, has the registrar admit them if a registrar is
 //     given, and funds them from one account that holds the asset, using
 //     multi-leg transfers.
-//  2. It signs every transaction before the clock starts. Each is a transfer
+//  2. It signs the transactions before the clock starts. Each is a transfer
 //     from one of the accounts to others. Its sender, nonce and amounts are
-//     determined by its index (plan.go).
+//     determined by its index (plan.go). If they run out, it signs more during
+//     the load, and counts those in Result.SignedLate.
 //  3. It sends the load (drive.go), at a fixed rate or with a fixed number in
 //     flight. It opens one WebSocket per node, and each transaction is one call
 //     that returns the receipt (link.go).

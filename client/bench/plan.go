@@ -127,20 +127,39 @@ func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	return p.sign(i), false
 }
 
-// A run without a fixed rate presigns enough transactions for presignRate per second, or for
-// presignSlotRate per second and transaction in flight if that is less.
-const (
-	presignRate     = 10_000
-	presignSlotRate = 200
-)
+// slotRate is the most transactions per second that are expected for each one in flight: a latency of 1 ms.
+const slotRate = 1000
+
+// presignCount returns the number of transactions to presign, if each has size bytes and this host signs signRate per
+// second. Without a fixed rate, that is as many as the host can sign in the run's duration. A node on similar
+// hardware commits fewer, because a transaction costs it more than a signature does.
+func (p *plan) presignCount(cfg *Config, signRate float64, size int) uint64 {
+	count := p.total
+	if count == 0 {
+		rate := min(signRate, float64(slotRate*cfg.Inflight))
+		count = uint64(rate*cfg.Duration.Seconds()) + uint64(cfg.Inflight)
+	}
+	return min(count, maxPresigned, maxPresignedBytes/uint64(size))
+}
+
+// signRate estimates the transactions per second that all cores can sign. It uses the fastest of several samples,
+// because other programs may interrupt some.
+func (p *plan) signRate() float64 {
+	const samples, batch = 5, 20
+	var fastest float64
+	for range samples {
+		began := time.Now()
+		for i := range uint64(batch) {
+			p.sign(i)
+		}
+		fastest = max(fastest, batch/time.Since(began).Seconds())
+	}
+	return fastest * float64(runtime.GOMAXPROCS(0))
+}
 
 // presign signs the run's transactions on all cores.
 func (p *plan) presign(ctx context.Context, cfg *Config) error {
-	count := p.total
-	if count == 0 {
-		rate := float64(min(presignRate, presignSlotRate*cfg.Inflight))
-		count = min(uint64(rate*cfg.Duration.Seconds())+uint64(cfg.Inflight), maxPresigned)
-	}
+	count := p.presignCount(cfg, p.signRate(), cap(p.sign(0)))
 	p.signed = make([][]byte, count)
 	var next atomic.Uint64
 	var workers sync.WaitGroup

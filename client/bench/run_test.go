@@ -98,6 +98,37 @@ func TestRunRespectsTheInFlightLimit(t *testing.T) {
 	})
 }
 
+// The clock is simulated, so this host signs infinitely fast, and the nodes commit 20,000 transactions per second.
+func TestFastHostSignsNothingDuringTheLoad(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		cfg, _, nodes := small(t)
+		cfg.Rate, cfg.Inflight, cfg.Duration = 0, 40, 20*time.Millisecond
+		for _, n := range nodes {
+			n.hook = func(int, []byte) (ledger.Code, error) {
+				time.Sleep(2 * time.Millisecond)
+				return ledger.Applied, nil
+			}
+		}
+		if r := run(t, cfg); r.Committed < 300 || r.SignedLate != 0 {
+			t.Errorf("result %+v", r)
+		}
+	})
+}
+
+func TestTransactionsSignedDuringTheLoadAreReportedInJSON(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		cfg, l, _ := small(t)
+		p := fixedPlan(t, &cfg, l)
+		p.signed = p.signed[:45]
+		e := newEngine(&cfg, p)
+		e.drive(t.Context())
+		text, err := json.Marshal(e.result())
+		if err != nil || !strings.Contains(string(text), `"committed":60,`) || !strings.Contains(string(text), `"signedLate":15}`) {
+			t.Errorf("%s, %v", text, err)
+		}
+	})
+}
+
 // A second run with the same seed continues from the accounts' current state.
 func TestBenchmarkCanRunTwiceWithTheSameSeed(t *testing.T) {
 	inTime(t, func(t *testing.T) {
