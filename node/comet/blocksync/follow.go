@@ -107,13 +107,11 @@ func (s *run) reviewSources(now time.Time) {
 	s.pool.probe(now, requestBlock)
 }
 
-// requestStatus asks every source for its range of blocks. The caller must hold mu.
+// requestStatus asks the sources for their ranges of blocks. The caller must hold mu.
 func (s *run) requestStatus() {
-	for _, source := range s.pool.sources {
-		if source.peer != nil {
-			enqueue(source.peer, func() proto.Message { return &bcproto.StatusRequest{} })
-		}
-	}
+	s.pool.askStatus(func(p p2p.Peer) bool {
+		return enqueue(p, func() proto.Message { return &bcproto.StatusRequest{} })
+	})
 }
 
 // prove verifies the commits of later blocks against the current validators. A failure is no fault, because the validators

@@ -12,6 +12,7 @@ import (
 
 const (
 	// window limits the heights that are requested ahead, and requestsPerPeer the requests that one peer has not answered.
+	// The first sync exceeds both for small blocks (runs.go).
 	window          = 64
 	requestsPerPeer = 20
 	// budgetBlocks limits the bytes of unverified blocks, in blocks of the largest size. The next two blocks are extra.
@@ -32,11 +33,15 @@ type pool struct {
 	maxSize  func() int64
 	expected int64 // the likely size of the coming blocks
 	lastSize int64 // of the latest executed block
+	meanSize int64 // of the latest executed blocks, as a moving average
 	sources  map[p2p.ID]*source
 	blocks   map[int64]*fetched
 	// progressed is when a block was last executed, or a node first reported its blocks.
 	progressed time.Time
 	following  bool // consensus is running, and the rules of sources.go apply
+
+	preferred *source   // the source of the current or latest run, or nil
+	exceeded  time.Time // when a request last took a source beyond requestsPerPeer in a run
 }
 
 // source is a node that has reported its blocks. Its latency and fault remain if it reconnects.
@@ -48,6 +53,8 @@ type source struct {
 	asked   map[int64]time.Time // when each unanswered request was sent on this connection
 	waiting time.Time           // the latest response, or the first request after all were answered
 	latency time.Duration       // of the latest response
+
+	owesStatus bool // a status request is unanswered
 
 	received int64 // the connection's count of bytes when transferTime last read it
 	credited int64 // the bytes received while requests were outstanding, since a block was last executed
@@ -99,7 +106,10 @@ type fetched struct {
 }
 
 func newPool(next int64, maxSize func() int64) *pool {
-	return &pool{next: next, maxSize: maxSize, expected: maxSize(), sources: map[p2p.ID]*source{}, blocks: map[int64]*fetched{}}
+	return &pool{
+		next: next, maxSize: maxSize, expected: maxSize(), meanSize: maxSize(),
+		sources: map[p2p.ID]*source{}, blocks: map[int64]*fetched{},
+	}
 }
 
 // claim records the blocks that a peer reports.
@@ -119,7 +129,17 @@ func (p *pool) claim(peer p2p.Peer, base, height int64, now time.Time) {
 		s.received = 0
 		s.commit, s.proven = nil, 0
 	}
-	s.base, s.height = base, height
+	s.base, s.height, s.owesStatus = base, height, false
+}
+
+// askStatus requests the sources' ranges of blocks. It does not repeat a request that is queued behind blocks: on a slow
+// link, the repetitions would fill the peer's queue, and the peer would drop requests for blocks.
+func (p *pool) askStatus(request func(peer p2p.Peer) bool) {
+	for _, s := range p.sources {
+		if queued := s.owesStatus && len(s.asked) > 0; s.peer != nil && !queued {
+			s.owesStatus = request(s.peer)
+		}
+	}
 }
 
 // sourceOf returns the source of a connection, or nil.
@@ -156,10 +176,12 @@ func (p *pool) add(peer p2p.Peer, height int64, b *Block, now time.Time) bool {
 	if s == nil || s.asked[height].IsZero() {
 		return false
 	}
+	// A run replaces other copies. If one of them proved false, a new request would be queued behind the run.
+	redundant := p.blocks[height] != nil && !p.owesRun(s)
 	p.timeResponse(s, height, now)
 	delete(s.asked, height)
 	switch size := int64(b.Size()); {
-	case height < p.next || height >= p.next+window || p.blocks[height] != nil || s.rejected != nil:
+	case height < p.next || height >= p.horizon() || redundant || s.rejected != nil:
 	case height == p.next && size > p.maxSize():
 		p.reject(&fetched{Block: b, height: height, from: s}, errors.New("a block is larger than maxBlockBytes allows"))
 	case height <= p.next+1 && size <= p.maxSize() || size <= p.spare():
@@ -197,12 +219,13 @@ func (p *pool) advance(size int, now time.Time) (suspects []*rejection) {
 	}
 	p.expected = int64(size)
 	p.lastSize = int64(size)
+	p.meanSize += (int64(size) - p.meanSize) / meanOverBlocks
 	return p.moveTo(p.next+1, now)
 }
 
 // end releases the blocks, and makes the pool discard late responses.
 func (p *pool) end() {
-	p.next += window
+	p.next += runWindow
 	clear(p.blocks)
 }
 
@@ -228,6 +251,10 @@ func (p *pool) transferTime() (total time.Duration) {
 // schedule requests the missing blocks that no responsive peer has been asked for. The `request` function reports whether
 // it has sent a request.
 func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64) bool) {
+	if s := p.runSource(now); s != nil {
+		p.requestRun(s, now, request)
+		return
+	}
 	responsive, patience := p.responsive(now), p.patience()
 	coming := map[int64][]time.Time{} // when each height was requested
 	latencies := map[*source]time.Duration{}
@@ -261,7 +288,8 @@ func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64)
 // responsive returns the sources that have not been rejected, and have not kept the pool waiting.
 func (p *pool) responsive(now time.Time) (sources []*source) {
 	for _, s := range p.sources {
-		if s.peer != nil && s.rejected == nil && (len(s.asked) == 0 || now.Sub(s.waiting) < p.patience()) {
+		late := len(s.asked) > 0 && now.Sub(s.waiting) >= p.patience() || p.runIsLate(s, now)
+		if s.peer != nil && s.rejected == nil && !late {
 			sources = append(sources, s)
 		}
 	}
