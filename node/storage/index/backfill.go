@@ -67,7 +67,7 @@ func (x *Index) trimSupplement() (err error) {
 			return &damageError{fmt.Sprintf("the key %x is damaged", it.Key())}
 		}
 		height := ledger.Height(binary.BigEndian.Uint64(it.Key()[1:]))
-		if err := x.changeSupplement(func(c *supplementCursor, batch dbm.Batch) error { return c.remove(x.db, batch, height) }); err != nil {
+		if err := x.changeSupplement(func(c *supplementCursor, batch dbm.Batch) error { return c.remove(x.db, batch, height, height) }); err != nil {
 			return err
 		}
 	}

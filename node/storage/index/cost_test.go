@@ -9,11 +9,11 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// metered wraps a database to count point lookups, and the tombstones that iterators would skip without compaction.
+// metered wraps a database to count point lookups, iterated ranges, and the tombstones that iterators would skip without compaction.
 type metered struct {
 	dbm.DB
-	deleted         table
-	lookups, passed int
+	deleted                 table
+	lookups, ranges, passed int
 }
 
 func (m *metered) Has(key []byte) (bool, error) {
@@ -42,7 +42,21 @@ type meteredIterator struct {
 	reverse bool
 }
 
+func (it meteredIterator) Row() (key, value []byte) { return it.Iterator.(rowReader).Row() }
+
+func (it meteredIterator) SeekLast(start, end []byte) {
+	it.count()
+	it.Iterator.(seeker).SeekLast(start, end)
+}
+
 func (it meteredIterator) Close() error {
+	it.count()
+	return it.Iterator.Close()
+}
+
+// count counts the range, and its tombstones up to the current key.
+func (it meteredIterator) count() {
+	it.db.ranges++
 	start, end := it.Domain()
 	if it.Valid() && it.reverse {
 		start = it.Key()
@@ -54,7 +68,6 @@ func (it meteredIterator) Close() error {
 			it.db.passed++
 		}
 	}
-	return it.Iterator.Close()
 }
 
 // indexOf opens an index in dir, and writes the blocks. The caller closes it.
@@ -127,8 +140,9 @@ func TestPruningAndHistoryQueriesScanNoTombstones(t *testing.T) {
 	db := &metered{DB: x.db, deleted: table{}}
 	account := c.keys[0].Address()
 	x.db = db
-	x.pruneTo.Store(25)
 	for x.Base() < 25 {
+		x.pruneTo.Add(1)
+		clear(x.current.kept) // so that every superseded entry needs a search
 		if _, err := x.prune(); err != nil || db.passed > 0 {
 			t.Fatalf("pruning block %d passed %d deleted keys: %v", x.Base(), db.passed, err)
 		}
@@ -142,6 +156,39 @@ func TestPruningAndHistoryQueriesScanNoTombstones(t *testing.T) {
 			if _, err := x.Places(Query{Account: &account, To: ledger.LastPlace(30), Descending: descending, Limit: 1000}); err != nil || db.passed > 0 {
 				t.Fatalf("a history passed %d deleted keys: %v", db.passed, err)
 			}
+		}
+	}
+}
+
+func TestPruningTransfersBetweenKnownAccountsSearchesForNoKeys(t *testing.T) {
+	c := newChain(t, 1)
+	x := indexOf(t, t.TempDir(), c, c.payments(1, 50))
+	defer x.Close()
+	for x.Height() < 41 {
+		check(t, x.write(c.payments(x.Height()+1, 1)))
+	}
+	x.pruneTo.Store(1)
+	checked(x.prune())(t)
+	db := &metered{DB: x.db}
+	x.db = db
+	x.pruneTo.Store(41)
+	if checked(x.prune())(t); x.Base() != 41 || db.lookups > 1 || db.ranges > 4 {
+		t.Errorf("one batch reached block %d with %d lookups and %d ranges", x.Base(), db.lookups, db.ranges)
+	}
+}
+
+// New blocks wait for a batch, so it must stay small.
+func TestPruningBatchEndsAtItsLimits(t *testing.T) {
+	c := newChain(t, 1)
+	x := indexOf(t, t.TempDir(), c, c.payments(1, 100), c.payments(2, 100), c.payments(3, 100))
+	defer x.Close()
+	for x.Height() < 3+2*pruneBatchBlocks {
+		check(t, x.write(c.payments(x.Height()+1, 0)))
+	}
+	x.pruneTo.Store(uint64(x.Height()))
+	for _, want := range []ledger.Height{1, 2, 2 + pruneBatchBlocks} {
+		if checked(x.prune())(t); x.Base() != want {
+			t.Fatalf("a batch ends at block %d, want %d", x.Base(), want)
 		}
 	}
 }

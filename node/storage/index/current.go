@@ -26,10 +26,16 @@ type currentState struct {
 	height   ledger.Height // the height to read at: newest, except during Undo
 	balances map[balanceID]ledger.Balance
 	accounts map[crypto.Address]accountRecord
+	// kept has the heights of entries that are current at the base (see supersede). It has its own limit of maxCached.
+	// If a pruning batch fails, the index stops, so a height that is too new is never read.
+	kept map[stateID]ledger.Height
 }
 
 func newCurrentState(db dbm.DB) *currentState {
-	return &currentState{db: db, height: newest, balances: map[balanceID]ledger.Balance{}, accounts: map[crypto.Address]accountRecord{}}
+	return &currentState{
+		db: db, height: newest, balances: map[balanceID]ledger.Balance{},
+		accounts: map[crypto.Address]accountRecord{}, kept: map[stateID]ledger.Height{},
+	}
 }
 
 // blockState overlays one block's changes on the current state.

@@ -2,20 +2,25 @@ package index
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ethereum/go-ethereum/rlp"
 
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
+// Small blocks are pruned together, because most of their cost is in opening iterators and committing a batch. A new
+// block waits for the batch, so the batch ends with the block that reaches either limit.
+const (
+	pruneBatchBlocks = 100
+	pruneBatchKeys   = 512
+)
+
 // Prune removes the history up to a height, leaving the index as if it had started at that height (see Start).
-// The Run goroutine does the removal one block at a time, whenever it has no new block to index. Prune waits
+// The Run goroutine does the removal one batch at a time, whenever it has no new block to index. Prune waits
 // until the history is removed or ctx ends.
 func (x *Index) Prune(ctx context.Context, upTo ledger.Height) error {
 	x.pruneTo.Store(uint64(upTo))
@@ -23,167 +28,184 @@ func (x *Index) Prune(ctx context.Context, upTo ledger.Height) error {
 	return x.wait(ctx, func() bool { return x.Base() >= upTo })
 }
 
-// prune removes the block after the index's base height, if Prune has requested that block's removal.
+// prune removes one batch of blocks after the index's base height, if Prune has requested their removal.
 func (x *Index) prune() (more bool, err error) {
-	if x.Base() >= min(ledger.Height(x.pruneTo.Load()), x.Height()) {
+	first, last := x.Base()+1, min(ledger.Height(x.pruneTo.Load()), x.Height(), x.Base()+pruneBatchBlocks)
+	if first > last {
 		return false, nil
 	}
-	batch := x.db.NewBatch()
-	defer batch.Close()
-	p := &pruner{index: x, delete: batch.Delete, counts: x.counts}
-	base := x.Base() + 1
-	if err := p.block(base); err != nil {
-		return false, fmt.Errorf("remove block %d: %w", base, err)
+	x.writes.reset()
+	p := &pruner{index: x, first: first, last: last, counts: x.counts}
+	if err = p.collect(); err == nil {
+		err = p.commit()
 	}
-	supplement, err := x.supplementWithout(batch, base, max(x.supplement.Height, base))
 	if err != nil {
-		return false, fmt.Errorf("remove block %d: %w", base, err)
+		return false, fmt.Errorf("remove blocks %d to %d: %w", p.first, p.last, err)
 	}
-	cursor, err := rlp.EncodeToBytes(&metaRecord{formatVersion, x.net.Hash, uint64(x.Height()), p.counts.list(), x.unspent, uint64(base)})
-	if err != nil {
-		return false, err
-	}
-	x.base.Store(uint64(base)) // before the write: readers check the base afterwards to detect a pruned block
-	if err := errors.Join(batch.Set(keyMeta, cursor), batch.Write()); err != nil {
-		return false, fmt.Errorf("remove block %d: %w", base, err)
-	}
-	x.counts, x.supplement = p.counts, supplement
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.wake()
 	return true, nil
 }
 
-// pruner removes the keys that one block wrote, except those that record the state after the block.
+// pruner removes the keys that consecutive blocks wrote, except those that record the state after the last block.
 type pruner struct {
-	index    *Index
-	delete   func(key []byte) error
-	counts   keyCounts
+	index       *Index
+	first, last ledger.Height // collect may lower last
+	counts      keyCounts
+	uncached    []stateID // changed by these blocks, with an unknown entry at the base
+
+	key      []byte   // buffer for the current key
+	decoded  Receipt  // buffer for the current receipt
 	subjects subjects // of the current place
-
-	balances []balanceID // this and the following fields list what the block may have changed
-	accounts []crypto.Address
-	assets   []crypto.Address
 }
 
-func (p *pruner) remove(key []byte) error {
+// The `at` method builds a database key, which is valid until the method's next call.
+func (p *pruner) at(space byte, parts ...[]byte) []byte {
+	p.key = appendKey(p.key[:0], space, parts...)
+	return p.key
+}
+
+func (p *pruner) remove(key []byte) {
 	p.counts[key[0]]--
-	return p.delete(key)
+	p.index.writes.set(key, nil)
 }
 
-func (p *pruner) block(height ledger.Height) error {
-	if err := p.removeBase(height); err != nil {
-		return err
+// collect chooses the last block of the batch, and buffers the keys to delete.
+func (p *pruner) collect() error {
+	if kept := p.index.current.kept; len(kept) > maxCached {
+		clear(kept)
 	}
-	own, err := p.index.BlockEvents(height)
-	if err == nil && len(own) > 0 {
-		err = errors.Join(p.remove(key(spaceEvents, height8(height))), p.removeHistory(own, ledger.FirstPlace(height)))
-	}
-	if err != nil {
-		return err
-	}
-	prefix := key(spaceReceipt, height8(height))
-	for it := range scan(p.index.db.Iterator, prefix, nextPrefix(prefix), &err) {
-		if err := p.receipt(it.Key(), it.Value()); err != nil {
+	for _, step := range []func() error{p.endAtBlockEvents, p.receipts, p.blockEvents, p.blocks, p.removeUncached} {
+		if err := step(); err != nil {
 			return err
 		}
 	}
-	return errors.Join(err, p.states(height))
+	return nil
 }
 
-// removeBase removes the block that was the index's base.
-func (p *pruner) removeBase(height ledger.Height) error {
-	if height == 1 {
-		return p.removeHistory(p.index.genesis, ledger.FirstPlace(0))
+// commit deletes the collected keys, and moves the base in the same batch.
+func (p *pruner) commit() error {
+	x := p.index
+	batch := x.db.NewBatch()
+	defer batch.Close()
+	if err := x.writes.deleteFrom(batch); err != nil {
+		return err
 	}
-	before, err := p.index.Block(height - 1)
-	if err == nil && before == nil {
-		err = errors.New("the previous block is missing")
-	}
+	supplement, err := x.supplementWithout(batch, p.first, p.last, max(x.supplement.Height, p.last))
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.remove(key(spaceBlock, height8(height-1))), p.remove(key(spaceBlockHash, before.Hash[:])))
-}
-
-// The `receipt` method removes a transaction's receipt, lookup keys and history entries.
-func (p *pruner) receipt(k, value []byte) error {
-	var r receiptRecord
-	at, err := decodePlace(k[1:])
-	if err == nil {
-		err = rlp.DecodeBytes(value, &r)
-	}
-	events := make([]ledger.Event, len(r.Events))
-	for i := range r.Events {
-		if err == nil {
-			events[i], err = r.Events[i].event()
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("receipt %x: %w", k[1:], err)
-	}
-	place, err := p.index.db.Get(key(spaceTx, r.Hash[:]))
-	if err == nil && string(place) == string(k[1:]) { // the key may point to a later duplicate
-		err = p.remove(key(spaceTx, r.Hash[:]))
-	}
+	cursor, err := rlp.EncodeToBytes(&metaRecord{formatVersion, x.net.Hash, uint64(x.Height()), p.counts.list(), x.unspent, uint64(p.last)})
 	if err != nil {
 		return err
 	}
-	if ledger.Code(r.Code).SpendsNonce() {
-		if err := p.remove(key(spaceNonce, r.Sender[:], be64(r.Nonce))); err != nil {
-			return err
-		}
+	x.base.Store(uint64(p.last)) // before the write: readers check the base afterwards to detect a pruned block
+	if err := errors.Join(batch.Set(keyMeta, cursor), batch.Write()); err != nil {
+		return err
 	}
-	p.subjects.accounts = append(p.subjects.accounts, r.Sender)
-	return errors.Join(p.remove(append([]byte{}, k...)), p.removeHistory(events, at))
+	x.counts, x.supplement = p.counts, supplement
+	return nil
 }
 
-// removeHistory removes the history entries of events.
-func (p *pruner) removeHistory(events []ledger.Event, at ledger.Place) error {
-	for i := range events {
-		e := &events[i]
-		p.subjects.add(e)
-		for _, party := range e.Parties() {
-			p.balances = append(p.balances, balanceID{party, e.Asset})
+// endAtBlockEvents ends the batch at the first block that has block-level events, because there can be many.
+func (p *pruner) endAtBlockEvents() (err error) {
+	for it := range scan(p.index.db.Iterator, key(spaceEvents, height8(p.first)), key(spaceEvents, height8(p.last)), &err) {
+		k := it.Key()
+		if len(k) != 1+8 {
+			return fmt.Errorf("the key %x is damaged", k)
 		}
+		p.last = ledger.Height(binary.BigEndian.Uint64(k[1:]))
+		break
 	}
-	p.accounts = append(p.accounts, p.subjects.accounts...)
-	p.assets = append(p.assets, p.subjects.assets...)
-	var problems []error
-	p.subjects.histories(position(at), func(key []byte) { problems = append(problems, p.remove(key)) })
-	return errors.Join(problems...)
+	return err
 }
 
-// The `states` method removes the state entries that the block superseded.
-func (p *pruner) states(height ledger.Height) error {
-	var problems []error
-	for _, id := range distinct(p.balances, compareBalances) {
-		problems = append(problems, p.removeSuperseded(key(spaceBalance, id.account[:], id.asset[:]), height))
-	}
-	for _, a := range distinct(p.accounts, crypto.Address.Compare) {
-		problems = append(problems, p.removeSuperseded(key(spaceAccount, a[:]), height))
-	}
-	for _, a := range distinct(p.assets, crypto.Address.Compare) {
-		problems = append(problems, p.removeSuperseded(key(spaceAsset, a[:]), height))
-	}
-	return errors.Join(problems...)
-}
-
-// removeSuperseded removes the previous entry of a balance, account or asset, if it has an entry at this height. All
-// earlier entries have been pruned, and a further step of the iterator would pass every one of them.
-func (p *pruner) removeSuperseded(subject []byte, height ledger.Height) (err error) {
-	superseded := false
-	for it := range scan(p.index.db.ReverseIterator, subject, slices.Concat(subject, height8(height+1)), &err) {
-		if superseded {
-			return p.remove(it.Key())
-		}
-		if superseded = bytes.HasSuffix(it.Key(), height8(height)); !superseded {
+// The `receipts` method removes the transactions of whole blocks, and ends the batch once it is large enough.
+func (p *pruner) receipts() (err error) {
+	for it := range scan(p.index.db.Iterator, key(spaceReceipt, height8(p.first)), key(spaceReceipt, height8(p.last+1)), &err) {
+		k, value := it.(rowReader).Row()
+		at, err := decodePlace(k[1:])
+		if err == nil && at.Index == 0 && len(p.index.writes.writes) >= pruneBatchKeys {
+			p.last = at.Height - 1
 			break
+		}
+		if err == nil {
+			err = p.receipt(at, value)
+		}
+		if err != nil {
+			return fmt.Errorf("receipt %x: %w", k[1:], err)
 		}
 	}
 	return err
 }
 
-func compareBalances(a, b balanceID) int {
-	return cmp.Or(a.account.Compare(b.account), a.asset.Compare(b.asset))
+// The `receipt` method removes a transaction's receipt, lookup keys and history entries.
+func (p *pruner) receipt(at ledger.Place, value []byte) error {
+	r, place := &p.decoded, placeBytes(at)
+	if err := r.decode(value); err != nil {
+		return err
+	}
+	p.remove(p.at(spaceReceipt, place))
+	if r.Code.SpendsNonce() {
+		p.remove(p.at(spaceTx, r.Hash[:])) // points to this inclusion: see locate
+		p.remove(p.at(spaceNonce, r.Sender[:], be64(uint64(r.Nonce))))
+		p.supersede(stateID{space: spaceAccount, address: r.Sender}, at.Height)
+	} else {
+		located, err := p.index.db.Get(p.at(spaceTx, r.Hash[:]))
+		if err != nil {
+			return err
+		}
+		if bytes.Equal(located, place) {
+			p.remove(p.at(spaceTx, r.Hash[:]))
+		}
+	}
+	p.subjects.accounts = append(p.subjects.accounts, r.Sender)
+	p.removeHistory(r.Events, at)
+	return p.supersedeAll(r.Events, at.Height)
+}
+
+// blockEvents removes the block-level events, which only the last block can have.
+func (p *pruner) blockEvents() error {
+	events, err := p.index.BlockEvents(p.last)
+	if err != nil || len(events) == 0 {
+		return err
+	}
+	p.remove(p.at(spaceEvents, height8(p.last)))
+	p.removeHistory(events, ledger.FirstPlace(p.last))
+	return p.supersedeAll(events, p.last)
+}
+
+// The `blocks` method removes the records of the base and the later blocks, except the last, which is the new base.
+func (p *pruner) blocks() (err error) {
+	next := p.first - 1
+	if next == 0 { // the genesis has events, but no record
+		p.removeHistory(p.index.genesis, ledger.FirstPlace(0))
+		next++
+	}
+	for it := range scan(p.index.db.Iterator, key(spaceBlock, height8(next)), key(spaceBlock, height8(p.last)), &err) {
+		k, value := it.(rowReader).Row()
+		if !bytes.Equal(k[1:], height8(next)) {
+			break
+		}
+		var r blockRecord
+		if err := rlp.DecodeBytes(value, &r); err != nil {
+			return fmt.Errorf("block record %d: %w", next, err)
+		}
+		p.remove(k)
+		p.remove(p.at(spaceBlockHash, r.Hash[:]))
+		next++
+	}
+	if err == nil && next < p.last {
+		return fmt.Errorf("block record %d is missing", next)
+	}
+	return err
+}
+
+// removeHistory removes the history entries of events.
+func (p *pruner) removeHistory(events []ledger.Event, at ledger.Place) {
+	for i := range events {
+		p.subjects.add(&events[i])
+	}
+	p.subjects.histories(position(at), p.remove)
 }

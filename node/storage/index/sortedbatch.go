@@ -35,8 +35,8 @@ func (o *sortedBatch) set(key, value []byte) {
 	o.writes = append(o.writes, w)
 }
 
-// The `into` method adds the buffered writes to a batch. The last write of a key wins.
-func (o *sortedBatch) into(batch dbm.Batch) error {
+// sort orders the writes by key, and the writes of one key by age.
+func (o *sortedBatch) sort() {
 	slices.SortFunc(o.writes, func(a, b orderedWrite) int {
 		if a.prefix != b.prefix {
 			return cmp.Compare(a.prefix, b.prefix)
@@ -46,6 +46,11 @@ func (o *sortedBatch) into(batch dbm.Batch) error {
 		}
 		return cmp.Compare(a.key, b.key) // preserve insertion order
 	})
+}
+
+// The `into` method adds the buffered writes to a batch. The last write of a key wins.
+func (o *sortedBatch) into(batch dbm.Batch) error {
+	o.sort()
 	for _, w := range o.writes {
 		if err := batch.Set(o.data[w.key:w.value], o.data[w.value:w.end]); err != nil {
 			return err
@@ -54,8 +59,9 @@ func (o *sortedBatch) into(batch dbm.Batch) error {
 	return nil
 }
 
-// deleteFrom makes the batch delete every key that has a buffered write.
+// deleteFrom makes the batch delete every key that has a buffered write, in key order.
 func (o *sortedBatch) deleteFrom(batch dbm.Batch) error {
+	o.sort()
 	for _, w := range o.writes {
 		if err := batch.Delete(o.data[w.key:w.value]); err != nil {
 			return err

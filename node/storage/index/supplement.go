@@ -73,25 +73,22 @@ func (c *supplementCursor) add(batch dbm.Batch, keys [][]byte) error {
 	return errors.Join(batch.Set(key(spaceBlockKeys, height8(c.Height)), list), c.save(batch))
 }
 
-// remove deletes the keys of a block, and writes the cursor.
-func (c *supplementCursor) remove(db dbm.DB, batch dbm.Batch, height ledger.Height) error {
-	listKey := key(spaceBlockKeys, height8(height))
-	list, err := db.Get(listKey)
+// remove deletes the keys of the blocks from `first` to `last`, and writes the cursor.
+func (c *supplementCursor) remove(db dbm.DB, batch dbm.Batch, first, last ledger.Height) (err error) {
+	for it := range scan(db.Iterator, key(spaceBlockKeys, height8(first)), key(spaceBlockKeys, height8(last+1)), &err) {
+		var keys [][]byte
+		if err := rlp.DecodeBytes(it.Value(), &keys); err != nil {
+			return fmt.Errorf("payment keys %x: %w", it.Key()[1:], err)
+		}
+		for _, k := range append(keys, it.Key()) {
+			if err := batch.Delete(k); err != nil {
+				return err
+			}
+			c.Keys--
+		}
+	}
 	if err != nil {
 		return err
-	}
-	if list == nil {
-		return c.save(batch)
-	}
-	var keys [][]byte
-	if err := rlp.DecodeBytes(list, &keys); err != nil {
-		return fmt.Errorf("payment keys of block %d: %w", height, err)
-	}
-	for _, k := range append(keys, listKey) {
-		if err := batch.Delete(k); err != nil {
-			return err
-		}
-		c.Keys--
 	}
 	return c.save(batch)
 }
@@ -118,15 +115,15 @@ func (x *Index) supplementWith(batch dbm.Batch, b *ledger.ExecutedBlock) (c supp
 	return c, err
 }
 
-// supplementWithout removes a block from the supplement, and moves the cursor to the height `covered`. It returns the
-// cursor that applies once the batch is written.
-func (x *Index) supplementWithout(batch dbm.Batch, removed, covered ledger.Height) (supplementCursor, error) {
+// supplementWithout removes the blocks from `first` to `last` from the supplement, and moves the cursor to the height
+// `covered`. It returns the cursor that applies once the batch is written.
+func (x *Index) supplementWithout(batch dbm.Batch, first, last, covered ledger.Height) (supplementCursor, error) {
 	c := x.supplement
 	if covered != c.Height {
 		if err := c.moveTo(x.db, covered); err != nil {
 			return c, err
 		}
 	}
-	err := c.remove(x.db, batch, removed)
+	err := c.remove(x.db, batch, first, last)
 	return c, err
 }

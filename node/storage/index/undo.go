@@ -57,7 +57,7 @@ func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	x.unspent -= min(w.unspent, x.unspent)
 	batch := x.db.NewBatch()
 	defer batch.Close()
-	supplement, err := x.supplementWithout(batch, b.Height, min(x.supplement.Height, before))
+	supplement, err := x.supplementWithout(batch, b.Height, b.Height, min(x.supplement.Height, before))
 	if err != nil {
 		return fmt.Errorf("receipt index: roll back block %d: %w", b.Height, err)
 	}
