@@ -33,17 +33,15 @@ func (a Address) String() string {
 	digits := text[prefix:]
 	hex.Encode(digits, a[:])
 	sum := Keccak256(digits)
-	for i, c := range digits {
-		nibble := sum[i/2] >> 4
-		if i%2 == 1 {
-			nibble = sum[i/2] & 0x0f
-		}
-		if c >= 'a' && nibble >= 8 {
-			digits[i] = c - 'a' + 'A'
-		}
+	for i, b := range a { // a digit is in upper case if the hash's digit at its position is at least 8
+		digits[2*i] = hexDigits[sum[i]>>7][b>>4]
+		digits[2*i+1] = hexDigits[sum[i]>>3&1][b&0x0f]
 	}
 	return string(text[:])
 }
+
+// hexDigits has the digits in lower and upper case. A lookup is much faster than a branch on the bits of a hash.
+var hexDigits = [2]string{"0123456789abcdef", "0123456789ABCDEF"}
 
 // MarshalText returns the EIP-55 text of a. It never fails.
 func (a Address) MarshalText() ([]byte, error) { return []byte(a.String()), nil }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // AppendJSON appends the receipt's JSON encoding to out. The output is identical to
@@ -17,7 +18,7 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	out = strconv.AppendUint(append(out, `,"index":`...), uint64(r.Index), 10)
 	out = appendHash(append(out, `,"blockHash":`...), &r.BlockHash)
 	out = strconv.AppendUint(append(out, `,"blockTime":`...), r.BlockTime, 10)
-	out = appendString(append(out, `,"sender":`...), r.Sender.String())
+	out = appendAddress(append(out, `,"sender":`...), r.Sender)
 	out = strconv.AppendUint(append(out, `,"nonce":`...), r.Nonce, 10)
 	out = appendString(append(out, `,"kind":`...), r.Kind)
 	out = strconv.AppendUint(append(out, `,"code":`...), uint64(r.Code), 10)
@@ -72,6 +73,14 @@ func setOf(names ...string) map[string]bool {
 // appendJSON writes the event's type, then its fields in the same order as in the ledger's outcome encoding.
 // Fields in the `numbers` set are JSON numbers, and all others are strings.
 func (e *Event) appendJSON(out []byte) ([]byte, error) {
+	if e.Type == ledger.EventTransfer {
+		return e.appendTransfer(out), nil
+	}
+	return e.appendAttributes(out)
+}
+
+// appendAttributes implements appendJSON for any event.
+func (e *Event) appendAttributes(out []byte) ([]byte, error) {
 	out = appendString(append(out, `{"type":`...), e.Type.Name())
 	for _, a := range e.Attributes() {
 		out = append(appendString(append(out, ','), a.Key), ':')
@@ -83,12 +92,26 @@ func (e *Event) appendJSON(out []byte) ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			out = appendString(out, address.String())
+			out = appendAddress(out, address)
 		default:
 			out = appendString(out, a.Value)
 		}
 	}
 	return append(out, '}'), nil
+}
+
+// appendTransfer implements appendJSON for the most frequent event, without converting its fields to text and back.
+func (e *Event) appendTransfer(out []byte) []byte {
+	out = appendAddress(append(out, `{"type":"transfer","from":`...), e.From)
+	out = appendAddress(append(out, `,"to":`...), e.To)
+	out = appendAddress(append(out, `,"asset":`...), e.Asset)
+	out = appendString(append(out, `,"amount":`...), e.Amount.String())
+	out = appendString(append(out, `,"reference":`...), e.Reference)
+	return append(out, '}')
+}
+
+func appendAddress(out []byte, a crypto.Address) []byte {
+	return append(append(append(out, '"'), a.String()...), '"')
 }
 
 func appendHash(out []byte, h *crypto.Hash) []byte {

@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Receipts and history items are encoded to exactly the same bytes as with encoding/json.
+// Receipts and history items are encoded to exactly the same bytes as with encoding/json, and a transfer event to
+// the same bytes as its attributes.
 func TestReceiptAppendJSONMatchesEncodingJSON(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		hash := func(name string) (h crypto.Hash) {
@@ -38,6 +39,11 @@ func TestReceiptAppendJSONMatchesEncodingJSON(t *testing.T) {
 				Type: ledger.EventTransfer, From: address("from"), To: address("to"), Asset: address("asset"),
 				Amount: ledger.NewAmount(rapid.Uint64().Draw(r, "amount")), Reference: text.Draw(r, "reference"),
 			}})
+		}
+		for _, e := range receipt.Events {
+			if want, err := e.appendAttributes(nil); err != nil || !bytes.Equal(e.appendTransfer(nil), want) {
+				r.Fatalf("%v\n%s\n%s", err, e.appendTransfer(nil), want)
+			}
 		}
 		want, err := json.Marshal(receipt)
 		if err != nil {
