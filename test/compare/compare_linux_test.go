@@ -49,7 +49,7 @@ cometbft_p2p_message_send_bytes_total{chain_id="a",message_type="consensus_Block
 
 func TestParseFlagsSelectsWorkloadsAndRejectsBadValues(t *testing.T) {
 	for args, want := range map[string]string{
-		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 saturated-16 batches-4 new-payees-1 light-4 down-4 light-16",
+		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 saturated-16 no-explorer-1 no-explorer-4 batches-4 new-payees-1 light-4 down-4 light-16",
 		"--new a --only ten|-16": "saturated-16 light-16 ten-million",
 		"--new a --only nothing": "matches no workload",
 		"--new a --only (":       "--only: error parsing regexp",

@@ -2,9 +2,9 @@
 // scripts/compare builds the binaries and runs it.
 //
 // The speed of a shared machine drifts, so the builds alternate, and each ratio is the median of the ratios of
-// adjacent runs. This process generates the load for both builds. Every run starts a new devnet with its
-// explorer, on loopback, unless the workload prepares one devnet per build for all its runs. The command needs Linux,
-// because it reads the nodes' resource usage from /proc.
+// adjacent runs. This process generates the load for both builds, and signs it before the measurement starts.
+// Every run starts a new devnet on loopback, unless the workload prepares one devnet per build for all its runs. The
+// command needs Linux, because it reads the nodes' resource usage from /proc.
 package main
 
 import (

@@ -38,6 +38,7 @@ type network struct {
 	binary, dir string
 	protocol    string
 	pprof       bool
+	noExplorer  bool
 	env         []string // additional settings
 	processes   []*exec.Cmd
 
@@ -70,6 +71,9 @@ func (n *network) start(ctx context.Context, validators, port int, separate bool
 		fmt.Sprint("TALLY_STATE_CACHE_BYTES=", defaults.State.CacheBytes),
 		fmt.Sprint("TALLY_STATE_BUFFER_BYTES=", defaults.State.BufferBytes),
 	)
+	if n.noExplorer {
+		n.env = append(n.env, "TALLY_EXPLORER_LISTEN=")
+	}
 	return n.restart(ctx)
 }
 
@@ -187,7 +191,7 @@ func (n *network) height(ctx context.Context) (uint64, error) {
 }
 
 // awaitExplorer waits until the explorer has indexed the highest block that a running validator has now, and returns
-// its height.
+// its height. Without an explorer, it returns that height at once.
 func (n *network) awaitExplorer(ctx context.Context) (want uint64, err error) {
 	for i := range n.RPC {
 		h, err := height(ctx, n.monitor(i)+"/healthz")
@@ -195,6 +199,9 @@ func (n *network) awaitExplorer(ctx context.Context) (want uint64, err error) {
 			return 0, err
 		}
 		want = max(want, h)
+	}
+	if n.noExplorer {
+		return want, nil
 	}
 	return want, n.await(ctx, func() error {
 		have, err := height(ctx, n.Explorer+"/api/v1/status")

@@ -29,7 +29,7 @@ func (r *run) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.net = &network{binary: r.binary, dir: dir, protocol: r.protocol, pprof: r.profiles != ""}
+	r.net = &network{binary: r.binary, dir: dir, protocol: r.protocol, pprof: r.profiles != "", noExplorer: r.noExplorer}
 	if r.prepare != nil {
 		r.net.env = []string{"TALLY_SNAPSHOT_INTERVAL=0s"} // the hourly snapshot would count against one build's turn
 	}

@@ -13,6 +13,7 @@ type workload struct {
 	validators  int
 	protocol    string // defaults to the build's latest version
 	separate    bool   // each validator is a process, with the default memory settings
+	noExplorer  bool   // needs separate, because a devnet always runs its explorer
 	long        bool   // runs only if it is selected by name
 	load        load
 	// If prepare is set, each build has one network for all its turns. The networks are prepared concurrently.
@@ -28,6 +29,8 @@ var workloads = []workload{
 	{name: "saturated-1", title: "One validator, saturated", validators: 1, load: withDiskUse(saturated(150_000))},
 	{name: "saturated-7", title: "Seven validators, saturated", validators: 7, load: saturated(30_000)},
 	{name: "saturated-16", title: "Sixteen validators, saturated", validators: 16, load: saturated(15_000)},
+	{name: "no-explorer-1", title: "One validator without an explorer, saturated", validators: 1, separate: true, noExplorer: true, load: saturated(150_000)},
+	{name: "no-explorer-4", title: "Four validators without an explorer, saturated", validators: 4, separate: true, noExplorer: true, load: saturated(60_000)},
 	{name: "batches-4", title: "Four validators, transfers of 100 legs", validators: 4, load: batches},
 	{name: "new-payees-1", title: "One validator, paying new addresses", validators: 1, load: newPayees},
 	{name: "light-4", title: "Four validators at 20 transfers/s", validators: 4, load: steady(20)},
@@ -82,9 +85,11 @@ func (r *run) saturate(ctx context.Context, transfers int) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat([]figure{
-		{"Transfers/s", s.rate()},
-		{"Transfers/s, without waiting for the explorer", s.TransfersPerSecond},
+	rates := []figure{{"Transfers/s", s.rate()}}
+	if !r.noExplorer {
+		rates = append(rates, figure{"Transfers/s, without waiting for the explorer", s.TransfersPerSecond})
+	}
+	return slices.Concat(rates, []figure{
 		{"Transfers per block", float64(transfers) / float64(s.blocks)},
 		{"p50, ms", s.LatencyMs.P50}, {"p99, ms", s.LatencyMs.P99},
 		{"Peak memory of a process, MiB", float64(s.peak >> 20)},
