@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
 // Commit makes the staged changes the state at height h, with block time t. h must be Height() + 1, or any
-// positive height for the first commit. On success the state survives power loss and st cannot be used again.
+// positive height for the first commit. On success st cannot be used again, and the state survives power loss, unless
+// DeferSyncs is in effect.
 //
 // Commit returns ErrStale if st was not staged on the latest height, and ErrClosed if st was already committed
 // or discarded. After these errors, or a failure to build the batch, the store remains usable at its old
@@ -112,6 +114,22 @@ func (s *Store) write(p *history, r *record, st *Staged) error {
 	}
 	s.live.publish()
 	s.tableSum += st.plan.sumChange
+	return nil
+}
+
+// DeferSyncs makes commits return without waiting for the disk, until ResumeSyncs or Close. A crash then leaves the intact
+// state of some height since the call. If source is not nil, that state is never ahead of the source's deferred writes.
+func (s *Store) DeferSyncs(source *pebbledb.DB) {
+	if db, can := s.db.(*pebbledb.DB); can {
+		db.DeferSyncs(source)
+	}
+}
+
+// ResumeSyncs ends DeferSyncs, and makes all commits durable.
+func (s *Store) ResumeSyncs() error {
+	if db, can := s.db.(*pebbledb.DB); can {
+		return db.ResumeSyncs()
+	}
 	return nil
 }
 

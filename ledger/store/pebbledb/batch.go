@@ -47,6 +47,10 @@ func (b *batch) commit(o *pebble.WriteOptions) error {
 	if b.pebble == nil {
 		return errBatchClosed
 	}
+	if o.Sync && b.db.deferral.on.Load() {
+		o = pebble.NoSync
+		defer b.db.deferral.owed.Store(true) // after the write, because a sync that starts earlier may miss it
+	}
 	writes := b.pebble
 	b.pebble = nil // a stalled commit outlives this call, so Close must not recycle the batch
 	return b.db.write(func() error {

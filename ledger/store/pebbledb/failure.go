@@ -200,10 +200,7 @@ func (d *DB) CloseToReplace() error { return d.close(replaceWithin) }
 
 func (d *DB) close(limit time.Duration) error {
 	closed := make(chan error, 1)
-	go func() {
-		d.writes.Wait()
-		closed <- errors.Join(d.pebble.Close(), d.lock.Close())
-	}()
+	go func() { closed <- d.syncAndClose() }()
 	var err error
 	select {
 	case err = <-closed:
@@ -213,10 +210,27 @@ func (d *DB) close(limit time.Duration) error {
 		case <-time.After(limit):
 		}
 	}
-	if d.failure.failed() && !d.failure.reported.Load() {
+	switch {
+	case d.sourceFailed():
+		return nil // the source reports the cause
+	case d.failure.failed() && !d.failure.reported.Load():
 		return errors.Join(d.failure.report(), err)
 	}
 	return err
+}
+
+// syncAndClose syncs deferred writes first, because a database that follows this one may write its log later.
+func (d *DB) syncAndClose() error {
+	var synced error
+	if !d.failure.failed() {
+		synced = d.SyncDeferred()
+	}
+	d.writes.Wait()
+	closed := d.pebble.Close()
+	if d.failure.failed() {
+		closed = nil // it would repeat the failure
+	}
+	return errors.Join(synced, closed, d.lock.Close())
 }
 
 // Recover must be deferred. Pebble, and CometBFT's stores on top of it, panic on some kinds of corruption. Recover

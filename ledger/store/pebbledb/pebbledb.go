@@ -130,6 +130,7 @@ type DB struct {
 	scheduler   *scheduler
 	mayLackKeys bool
 	failure     *failure
+	deferral    deferral
 	writes      sync.WaitGroup // writes that pebble has not finished
 }
 
@@ -204,7 +205,7 @@ func (d *DB) Has(key []byte) (bool, error) {
 // Set stores value at key. A crash may undo it.
 func (d *DB) Set(key, value []byte) error { return d.set(key, value, pebble.NoSync) }
 
-// SetSync is like Set, but returns only when this write and all earlier writes are durable.
+// SetSync is like Set, but returns only when this write and all earlier writes are durable. See DeferSyncs.
 func (d *DB) SetSync(key, value []byte) error { return d.set(key, value, pebble.Sync) }
 
 func (d *DB) set(key, value []byte, o *pebble.WriteOptions) error {

@@ -1,0 +1,137 @@
+package pebbledb
+
+import (
+	"encoding/binary"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
+
+// openSmall opens a database whose memtable is so small that it often replaces and reuses its log.
+func openSmall(t *testing.T, disk vfs.FS, dir string) *DB {
+	t.Helper()
+	o := options(256 << 10)
+	o.FS = files{disk}
+	db, err := open("x", dir, o)
+	noErrors(t, err)
+	return db
+}
+
+// setHeight stores a height, padded to a size.
+func setHeight(db *DB, height uint64, size int) error {
+	return db.SetSync([]byte("height"), append(binary.BigEndian.AppendUint64(nil, height), make([]byte, size)...))
+}
+
+// heightAfterCrash returns the height in a copy of a disk, which keeps a share of the data that is not synced.
+func heightAfterCrash(t *testing.T, disk *vfs.MemFS, dir string, o vfs.CrashCloneCfg) uint64 {
+	t.Helper()
+	db := openSmall(t, disk.CrashClone(o), dir)
+	value, err := db.Get([]byte("height"))
+	noErrors(t, err, db.Close())
+	if value == nil {
+		return 0
+	}
+	return binary.BigEndian.Uint64(value)
+}
+
+// The worst crash keeps everything that the follower has written, and only what the source has synced.
+func TestFollowerIsNeverAheadOfItsSourceOnDisk(t *testing.T) {
+	dir, random := t.TempDir(), seeded(t)
+	sourceDisk, followerDisk := image{}.mount(t, dir), image{}.mount(t, dir)
+	source, follower := openSmall(t, sourceDisk, dir), openSmall(t, followerDisk, dir)
+	source.DeferSyncs(nil)
+	follower.DeferSyncs(source)
+	const last = 600
+	var followed uint64
+	for height := uint64(1); height <= last; height++ {
+		size := random.IntN(8 << 10)
+		if height%97 == 0 {
+			size = 200 << 10 // Pebble flushes such a batch without copying it to a memtable
+		}
+		noErrors(t, setHeight(source, height, 0), setHeight(follower, height, size))
+		if random.IntN(10) == 0 {
+			followed = heightAfterCrash(t, followerDisk, dir, vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: random})
+			if durable := heightAfterCrash(t, sourceDisk, dir, vfs.CrashCloneCfg{}); followed > durable {
+				t.Fatalf("after write %d, a crash leaves the follower at %d, and its source at %d", height, followed, durable)
+			}
+		}
+	}
+	if followed == 0 {
+		t.Error("no crash kept any of the follower's writes")
+	}
+	noErrors(t, source.ResumeSyncs(), follower.ResumeSyncs())
+	for _, disk := range []*vfs.MemFS{sourceDisk, followerDisk} {
+		if durable := heightAfterCrash(t, disk, dir, vfs.CrashCloneCfg{}); durable != last {
+			t.Errorf("after ResumeSyncs, a crash leaves height %d", durable)
+		}
+	}
+	noErrors(t, follower.Close(), source.Close())
+}
+
+func TestWritesSyncOnlyWhileSyncsAreNotDeferred(t *testing.T) {
+	dir, syncs := t.TempDir(), new(atomic.Int64)
+	db := openSmall(t, errorfs.Wrap(image{}.mount(t, dir), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
+			syncs.Add(1)
+		}
+		return nil
+	})), dir)
+	defer db.Close()
+	want := func(what string, count int64, errs ...error) {
+		t.Helper()
+		noErrors(t, errs...)
+		if got := syncs.Swap(0); got != count {
+			t.Errorf("%s: %d syncs, want %d", what, got, count)
+		}
+	}
+	syncs.Store(0)
+	want("ordinary writes", 2, setHeight(db, 1, 0), setHeight(db, 2, 0), db.SyncDeferred())
+	db.DeferSyncs(nil)
+	want("deferred writes", 0, setHeight(db, 3, 0), setHeight(db, 4, 0))
+	want("resuming twice", 1, db.ResumeSyncs(), db.ResumeSyncs())
+	want("a later write", 1, setHeight(db, 5, 0))
+}
+
+// CometBFT closes its databases itself, starting with the blocks.
+func TestSourceCanBeClosedBeforeItsFollower(t *testing.T) {
+	dir := t.TempDir()
+	sourceDisk, followerDisk := image{}.mount(t, dir), image{}.mount(t, dir)
+	source, follower := openSmall(t, sourceDisk, dir), openSmall(t, followerDisk, dir)
+	source.DeferSyncs(nil)
+	follower.DeferSyncs(source)
+	noErrors(t, setHeight(source, 1, 0), setHeight(follower, 1, 0), source.Close(), follower.Close())
+	for _, disk := range []*vfs.MemFS{sourceDisk, followerDisk} {
+		if heightAfterCrash(t, disk, dir, vfs.CrashCloneCfg{}) != 1 {
+			t.Error("a deferred write is not durable after Close")
+		}
+	}
+}
+
+func TestOnlyTheSourceReportsWhyItCannotBeSynced(t *testing.T) {
+	for name, resume := range map[string]bool{"in ResumeSyncs": true, "in Close": false} {
+		dir, remaining := t.TempDir(), new(atomic.Int64)
+		remaining.Store(1000)
+		followerDisk := image{}.mount(t, dir)
+		source, follower := openSmall(t, fillingDisk(image{}.mount(t, dir), remaining), dir), openSmall(t, followerDisk, dir)
+		source.DeferSyncs(nil)
+		follower.DeferSyncs(source)
+		noErrors(t, setHeight(source, 1, 0), setHeight(follower, 1, 0))
+		remaining.Store(0)
+		var err error
+		if resume {
+			err = source.ResumeSyncs()
+		}
+		err = errors.Join(err, source.Close(), follower.Close())
+		if err == nil || !strings.HasSuffix(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s: got %q, want one error that names the full disk", name, err)
+		}
+		if heightAfterCrash(t, followerDisk, dir, vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: seeded(t)}) != 0 {
+			t.Errorf("%s: the follower has written what its source could not", name)
+		}
+	}
+}
