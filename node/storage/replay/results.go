@@ -79,6 +79,7 @@ func (r *Results) open(height ledger.Height) error {
 			return err
 		}
 	}
+	s.DeferSyncs(nil) // a crash loses only progress
 	r.App.Logger = r.Data.Log.With("module", "rerun")
 	r.state, err = NewState(s, r.App, r.Data.Genesis)
 	return err

@@ -243,6 +243,7 @@ func (a *auditor) open() error {
 	if a.store, err = store.Open(a.ledgerDir(), store.Options{ProvableHeights: 1, ProvablePeriod: time.Nanosecond}); err != nil {
 		return err
 	}
+	a.store.DeferSyncs(nil) // an audit resumes only from a checkpoint, which is synced
 	a.app, err = app.New(a.store, app.Options{
 		Logger: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), SignerCacheBytes: 64 << 20, SuccessorState: a.Genesis.InitialState,
 	})
