@@ -80,6 +80,7 @@ type Index struct {
 
 	base    atomic.Uint64 // see Base
 	height  atomic.Uint64
+	synced  atomic.Uint64 // see SyncTo
 	pruneTo atomic.Uint64 // the height up to which pruning is requested
 	nudge   chan struct{} // capacity 1: there may be a new block
 
@@ -124,6 +125,21 @@ func (x *Index) Close() error { return x.db.Close() }
 
 // Height returns the highest fully indexed block.
 func (x *Index) Height() ledger.Height { return ledger.Height(x.height.Load()) }
+
+// SyncTo makes the indexed blocks durable, unless those up to the given height already are. It must be called before the data
+// from which they were indexed is deleted.
+func (x *Index) SyncTo(height ledger.Height) error {
+	db, can := x.db.(interface{ Sync() error })
+	if !can || uint64(height) <= x.synced.Load() {
+		return nil
+	}
+	indexed := x.height.Load()
+	if err := db.Sync(); err != nil {
+		return fmt.Errorf("receipt index: sync: %w", err)
+	}
+	x.synced.Store(indexed)
+	return nil
+}
 
 // Base returns the height at which the index starts, or 0 if the index covers the whole chain. The index has
 // the state at that height and all later history.

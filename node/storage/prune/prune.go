@@ -44,6 +44,7 @@ const (
 type Index interface {
 	Base() ledger.Height
 	Prune(ctx context.Context, upTo ledger.Height) error
+	SyncTo(ledger.Height) error
 }
 
 // Archive is the block archive, which keeps blocks after the node has pruned them.
@@ -134,6 +135,9 @@ func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 	}
 	// A rebuilt index may start at a later height than the oldest block to keep.
 	if last := min(int64(base), int64(p.Index.Base()), first+step); last > first {
+		if err := p.Index.SyncTo(ledger.Height(last)); err != nil { // otherwise a power cut could leave it behind the oldest block
+			return true, err
+		}
 		if _, _, err := p.Blocks.PruneBlocks(last, state); err != nil {
 			return true, err
 		}

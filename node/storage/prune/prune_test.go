@@ -110,6 +110,7 @@ type indexAt ledger.Height
 
 func (x indexAt) Base() ledger.Height                      { return ledger.Height(x) }
 func (indexAt) Prune(context.Context, ledger.Height) error { return nil }
+func (indexAt) SyncTo(ledger.Height) error                 { return nil }
 
 // Headers outlive their blocks so that double-signing evidence can be verified. Expired headers must be pruned before more
 // blocks are. Otherwise a gap in the headers would hide the oldest ones from the pruner.
@@ -190,6 +191,37 @@ func TestBlockResultsLeftByAnInterruptedPruningAreDeletedLater(t *testing.T) {
 		if h < 700 {
 			t.Errorf("the results of block %d are left", h)
 		}
+	}
+}
+
+// unsyncedIndex is an index that is durable up to a height, and cannot be synced further.
+type unsyncedIndex struct {
+	indexAt
+	durable ledger.Height
+}
+
+func (x unsyncedIndex) SyncTo(height ledger.Height) error {
+	if height > x.durable {
+		return errors.New("disk")
+	}
+	return nil
+}
+
+// A node cannot start if a power cut leaves its index behind the oldest block.
+func TestBlocksArePrunedOnlyOnceTheIndexHasSyncedThem(t *testing.T) {
+	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
+	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
+	blocks := &killed{base: 300}
+	p := New(Options{
+		Keep: config.Keep{Blocks: 100}, Blocks: blocks, States: states, Index: unsyncedIndex{700, 500},
+		Readers: func() map[string]Reader { return nil }, Snapshots: func() []ledger.Height { return []ledger.Height{700, 1000} },
+	})
+	var err error
+	for more := true; more && err == nil; {
+		more, err = p.Step(t.Context())
+	}
+	if err == nil || blocks.base != 500 {
+		t.Errorf("the first block is %d: %v", blocks.base, err)
 	}
 }
 
