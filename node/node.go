@@ -109,8 +109,8 @@ type Node struct {
 	snapshots *snapshot.Keeper
 
 	id p2p.ID
-	// settled is the latest height whose commit has finished and removed the block's transactions from the mempool.
-	// The receipt index never passes this height, so a transaction is never both pending and indexed.
+	// settled is the latest height whose commit is durable and has removed the block's transactions from the mempool.
+	// The receipt index never passes this height, so a transaction is never both pending and indexed. See settle.
 	settled atomic.Uint64
 }
 
@@ -216,13 +216,13 @@ func (n *Node) appOptions() app.Options {
 
 // committed is called within each commit, and must not block.
 func (n *Node) committed(height ledger.Height) {
-	n.settled.Store(uint64(height))
-	n.validator.Committed(height)
+	if !n.data.Batch.Open() {
+		n.settle(height)
+	}
 	if n.engine == nil {
 		return // New is replaying stored blocks, and the later components do not exist yet
 	}
 	n.sync.Committed()
-	n.data.Index.Notify()
 	n.snapshots.Committed(n.data.Ledger.Time())
 }
 
@@ -243,7 +243,7 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 	})
 	if n.engine, err = n.data.OpenEngine(comet.Options{
 		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,
-		Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
+		Batch: syncBatch{n}, Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
 	}); err != nil {
 		return err
 	}
@@ -362,7 +362,7 @@ func (n *Node) runIndex(ctx context.Context) error {
 func (n *Node) source() *replay.Source {
 	return &replay.Source{
 		Executed: n.app.Executed, Decode: n.app.Decode, Blocks: n.engine.Chain.BlockStore, Results: n.engine.Chain.States, Index: n.data.Index,
-		Committed: func() ledger.Height { return ledger.Height(n.settled.Load()) },
+		Committed: n.settledHeight,
 	}
 }
 

@@ -68,8 +68,8 @@ func (n *Node) startServices() error {
 		needs = readers.Needs
 	}
 	n.spawn(n.snapshots.Run, func(ctx context.Context) { n.archiveAndPrune(ctx, needs) })
-	n.spawn(func(ctx context.Context) { n.engine.TrimResults(ctx, n.Height) }, func(ctx context.Context) {
-		n.engine.TrimWAL(ctx, func() (ledger.Height, time.Time) { return n.data.Ledger.Height(), n.sync.LastCommit() })
+	n.spawn(func(ctx context.Context) { n.engine.TrimResults(ctx, n.data.Index) }, func(ctx context.Context) {
+		n.engine.TrimWAL(ctx, func() (ledger.Height, time.Time) { return n.settledHeight(), n.sync.LastCommit() })
 	})
 
 	n.registry.MustRegister(checkpoint.LastBackup(n.home), diskspace.Metric(n.home.DataDir()), n.stateSize)
@@ -90,7 +90,7 @@ func (n *Node) startControl() {
 	checkpoints := &checkpoint.Server{Data: n.data}
 	n.spawn(checkpoints.RemoveAbandoned)
 	control.Server{DataDir: n.home.DataDir(), Spawn: n.spawn, Log: n.log, Handlers: map[string]control.Handler{
-		control.Archive:    archiver.Handler(n.home, n.engine.Chain, n.log),
+		control.Archive:    archiver.Handler(n.home, n.durableChain(), n.log),
 		control.Checkpoint: checkpoints.Handle,
 		control.Snapshot: func(ctx context.Context, _ control.Request, report control.Reporter) (string, error) {
 			return n.snapshots.TakeNow(ctx, report.Progress)
@@ -125,7 +125,7 @@ func (n *Node) openSnapshots() (err error) {
 // archiveAndPrune extends the configured archive, and prunes the blocks that are archived and that the
 // explorer and webhooks no longer need.
 func (n *Node) archiveAndPrune(ctx context.Context, readers func() map[string]prune.Reader) {
-	c, chain := n.data.Config.Storage, n.engine.Chain
+	c, chain := n.data.Config.Storage, n.durableChain()
 	keep, _ := config.ParseKeep(c.Keep) // validated
 	o := prune.Options{
 		Keep: keep, Blocks: chain.BlockStore, States: chain.States, BlockDB: chain.BlockDB, StateDB: chain.StateDB, Index: n.data.Index,

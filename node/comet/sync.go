@@ -16,12 +16,13 @@ import (
 )
 
 // installBlockSync replaces CometBFT's block sync reactor.
-func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
+func (e *Engine) installBlockSync(pool mempool.Mempool, batch blocksync.Batch, fail func(error)) {
 	o := blocksync.Options{
 		Blocks: e.Chain.BlockStore, Executor: e.newExecutor(pool, e.screen.SyncPool()), State: e.Consensus.GetState(), HaveThird: e.haveThird,
 		MaxBlockSize: e.screen.MaxBlockSize, BlockSizeCeiling: e.screen.BlockSize(ledger.BlockBytesCeiling),
 		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log, Needed: e.Syncing, Explain: e.genesis.explain,
 		Consensus: newIngester(e, fail),
+		Batch:     batch,
 		Ends:      func(state sm.State, caughtUp bool, idle time.Duration) bool { return e.endsSync(state, caughtUp, idle) },
 		Done: func(state sm.State, skipWAL bool) {
 			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus

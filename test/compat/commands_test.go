@@ -101,6 +101,21 @@ func testDowngrade(t *testing.T, old string) {
 	m.Stop(0)
 	wantRaised(t, home, raisedDatabases)
 
+	// The old release rejects what a crash during a batch leaves, until the current one has been started and stopped.
+	putBack := keepDerivedStores(t, m.Home(0).DataDir())
+	startAndPay(current)
+	m.Stop(0)
+	putBack()
+	m.Replace(0, old, "start")
+	m.Start(0)
+	if code, log := m.WaitExit(0); code == 0 {
+		t.Fatalf("the old release has accepted an interrupted batch:\n%s", log)
+	}
+	m.Replace(0, current, "start")
+	m.Start(0)
+	m.WaitCaughtUp(0)
+	m.Stop(0)
+
 	startAndPay(old)
 	wantReceipts(receipts)
 	run(current, "backup", "--home", home, backup+"-downgraded") // the old release can no longer back up a running node
@@ -113,4 +128,18 @@ func testDowngrade(t *testing.T, old string) {
 	run(old, "restore", "--home", home, backup)
 	m.Start(0)
 	wantReceipts(backedUp)
+}
+
+// keepDerivedStores copies the stores that a stopped node derives from its blocks. It returns a function that puts them back, so
+// that any blocks since then are stored but not executed.
+func keepDerivedStores(t *testing.T, dataDir string) (putBack func()) {
+	kept := t.TempDir()
+	replace := func(from, to string) {
+		for _, name := range []string{"state.db", "ledger", "index"} {
+			check(t, os.RemoveAll(filepath.Join(to, name)))
+			check(t, os.CopyFS(filepath.Join(to, name), os.DirFS(filepath.Join(from, name))))
+		}
+	}
+	replace(dataDir, kept)
+	return func() { replace(kept, dataDir) }
 }

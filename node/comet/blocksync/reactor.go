@@ -53,6 +53,7 @@ type Options struct {
 	// Done starts consensus.
 	Done      func(state sm.State, skipWAL bool)
 	Consensus Consensus
+	Batch     Batch
 	// HaveThird reports whether the members that list the given nodes have more than a third of the voting power.
 	HaveThird func(nodes []p2p.ID) bool
 	// MaxBlockSize bounds the encoded size of the next block. BlockSizeCeiling bounds that of any block.

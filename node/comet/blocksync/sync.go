@@ -7,6 +7,8 @@ import (
 	"time"
 
 	sm "github.com/cometbft/cometbft/state"
+
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 const (
@@ -23,7 +25,18 @@ const (
 	raiseLimitAfter = 10 * time.Second
 	// recentAge is the age of a block that is close enough to the end of the chain for consensus to catch up.
 	recentAge = time.Minute
+	// farBehind is the number of missing blocks above which the node executes them in batches. An ordinary restart lacks
+	// fewer, so a crash during it leaves data that earlier releases can open.
+	farBehind = 1000
 )
+
+// Batch lets consecutive blocks share their disk syncs. Only the first sync uses it, because a validator must not vote on the basis
+// of blocks that a crash can lose. Both methods are idempotent.
+type Batch interface {
+	Begin()
+	// End makes the blocks since Begin durable.
+	End() error
+}
 
 // run is the state of the goroutine that executes blocks.
 type run struct {
@@ -59,6 +72,7 @@ func (s *run) catchUp() bool {
 		case <-s.stop:
 			return false
 		case <-reviews:
+			s.endBatch() // the review can change the signer's files, or start consensus
 			if s.review(time.Now()) {
 				s.o.Metrics.Syncing.Set(0)
 				s.o.Done(s.state, !s.executed.IsZero())
@@ -86,11 +100,35 @@ func (s *run) execute(first, second *fetched) {
 		s.Logger.Error("cannot execute a committed block", "height", first.height, "err", s.invalid)
 		return
 	}
+	if s.isFarBehind() {
+		s.o.Batch.Begin()
+	}
 	s.o.Blocks.SaveBlock(block, parts, commit) // after a crash, the stored block is replayed
 	if s.state, err = s.o.Executor.ApplyVerifiedBlock(s.state, commit.BlockID, block); err != nil {
 		panic(fmt.Sprintf("execute committed block %d: %v", block.Height, err))
 	}
 	s.finish(first, block)
+	if block.Height%chaindb.BatchBlocks == 0 {
+		s.endBatch()
+	}
+}
+
+// isFarBehind takes any peer's word, because a batch is safe at any height.
+func (s *run) isFarBehind() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, source := range s.pool.sources {
+		if source.height > s.pool.next+farBehind {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *run) endBatch() {
+	if err := s.o.Batch.End(); err != nil {
+		panic(err) // like CometBFT's stores
+	}
 }
 
 // review reports whether block sync ends. Otherwise it asks the peers for their heights.

@@ -14,8 +14,8 @@ import (
 )
 
 // DB lets CometBFT use the same pebble build as the ledger. In that build, synced writes reach the disk
-// before they return. If a power failure could lose a block that the application had committed, the
-// application would be ahead of the block store, and CometBFT cannot recover from that.
+// before they return, except as Chain.DeferSyncs describes. If a power failure could lose a block that the
+// application had committed, the application would be ahead of the block store, and CometBFT cannot recover from that.
 //
 // CometBFT's gossip routines outlive its stores by a few seconds, and pebble panics if it is used
 // after Close. A closed DB therefore behaves as if it were empty, and its writes fail.
@@ -164,7 +164,7 @@ func (d *DB) Close() error {
 }
 
 // NewBatch starts an atomic set of writes.
-func (d *DB) NewBatch() cometdb.Batch { return &batch{d.db.NewBatch(), d} }
+func (d *DB) NewBatch() cometdb.Batch { return &batch{Batch: d.db.NewBatch(), database: d} }
 
 // Print does nothing, because standard output belongs to the commands.
 func (d *DB) Print() error { return nil }
@@ -179,9 +179,11 @@ func (d *DB) Compact(_, _ []byte) error { return nil }
 type batch struct {
 	cosmosdb.Batch
 	database *DB
+	perBlock bool // see isPerBlock
 }
 
 func (b *batch) Set(key, value []byte) error {
+	b.perBlock = b.perBlock || isPerBlock(key)
 	return b.database.write(func() error {
 		if moved := outcomesKey(key); moved != nil {
 			return errors.Join(b.Batch.Set(moved, value), b.Batch.Delete(key))
@@ -201,7 +203,12 @@ func (b *batch) Delete(key []byte) error {
 
 func (b *batch) Write() error { return b.database.write(b.Batch.Write) }
 
-func (b *batch) WriteSync() error { return b.database.write(b.Batch.WriteSync) }
+func (b *batch) WriteSync() error {
+	if err := b.database.write(b.Batch.WriteSync); err != nil || b.perBlock {
+		return err
+	}
+	return b.database.write(b.database.db.SyncDeferred)
+}
 
 // OnDatabaseFailure must be deferred. It recovers from the panic that CometBFT's stores raise if a database
 // is corrupt or cannot be written, and passes the error to the `report` function. Any other panic continues.

@@ -14,18 +14,20 @@ import (
 // The keys of CometBFT's records in the block database. CometBFT does not export them.
 func headerKey(height int64) []byte     { return fmt.Appendf(nil, "H:%d", height) }
 func commitKey(height int64) []byte     { return fmt.Appendf(nil, "C:%d", height) }
-func seenCommitKey(height int64) []byte { return fmt.Appendf(nil, "SC:%d", height) }
+func seenCommitKey(height int64) []byte { return fmt.Appendf(nil, seenCommitPrefix+"%d", height) }
 
 // The keys of CometBFT's records in the state database.
 func validatorsKey(height int64) []byte { return fmt.Appendf(nil, "validatorsKey:%d", height) }
 func resultsKey(height int64) []byte    { return fmt.Appendf(nil, resultsPrefix+"%d", height) }
 func paramsKey(height int64) []byte     { return fmt.Appendf(nil, "consensusParamsKey:%d", height) }
 func genesisKey() []byte                { return []byte("genesisDoc") }
+func stateKey() []byte                  { return []byte("stateKey") }
 func lastResultsKey() []byte            { return []byte("lastABCIResponseKey") }
 
 const (
-	resultsPrefix  = "abciResponsesKey:"
-	outcomesPrefix = "outcomesKey:"
+	seenCommitPrefix = "SC:"
+	resultsPrefix    = "abciResponsesKey:"
+	outcomesPrefix   = "outcomesKey:"
 )
 
 // outcomesKey returns the key under which DB stores the value of a resultsKey, or nil for any other key.

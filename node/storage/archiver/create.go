@@ -133,6 +133,8 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
 			if o.Final {
 				chain.BlockStore = finalBlocks{chain.BlockStore}
+			} else {
+				chain = datadir.WithoutInterruptedBatch(chain)
 			}
 			return extend(ctx, home, chain, request, 0, o.Reporter)
 		})

@@ -41,6 +41,7 @@ type Dir struct {
 	Ledger    *store.Store
 	Databases *chaindb.Databases
 	Index     *index.Index // nil before OpenIndex
+	Batch     Batch        // can begin after OpenEngine
 }
 
 // Open checks the disk, finishes an interrupted restore, and opens the committed state. On a pruned
@@ -110,7 +111,11 @@ func (d *Dir) ExecutionOptions(o app.Options) app.Options {
 func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 	o.Genesis, o.Databases = d.Genesis.Doc, d.Databases
 	o.GenesisHash, o.GenesisMismatchFile = fmt.Sprintf("%x", d.Genesis.Hash), d.Home.GenesisMismatchFile()
+	d.Ledger.DeferSyncs(nil) // the blocks are durable, and the ledger may lag by any number of them
 	engine, err := comet.New(o)
+	if err == nil {
+		err = d.Ledger.ResumeSyncs()
+	}
 	if _, damaged := errors.AsType[*comet.DamagedError](err); damaged {
 		return nil, d.damagedChain(err)
 	}
@@ -126,6 +131,7 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 	if o.App.Network() == nil {
 		return nil, errors.New("internal error: the application was not initialised when the chain was opened")
 	}
+	d.Batch.chain, d.Batch.ledger = engine.Chain, d.Ledger
 	return engine, nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/validator/signer"
@@ -54,6 +55,7 @@ type archiveRestore struct {
 	progress func(now, last ledger.Height)
 
 	dataDir  string
+	batch    *datadir.Batch
 	chain    chaindb.Chain
 	executor *sm.BlockExecutor
 	state    sm.State
@@ -67,6 +69,7 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 		}
 	}()
 	r.dataDir = n.Home.DataDir()
+	r.batch = &n.Batch
 	r.chain = n.engine.Chain
 	r.executor = n.engine.Executor()
 	if r.state, err = r.chain.States.Load(); err != nil {
@@ -94,6 +97,14 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 			return fmt.Errorf("archive %s: %w", b.Archive.Dir, err)
 		}
 		snapshots.Committed(ctx)
+		if b.Height%chaindb.BatchBlocks == 0 {
+			if err := r.batch.End(); err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.batch.End(); err != nil {
+		return err
 	}
 	if last := ledger.Height(r.state.LastBlockHeight); last < r.last {
 		return fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
@@ -108,6 +119,9 @@ func (n *offline) snapshotOptions() snapshot.Options {
 		Base:      func() ledger.Height { return ledger.Height(n.engine.Chain.Base()) },
 		Retention: snapshot.RetentionOf(n.Config.Storage, n.Genesis),
 		Prove: func(_ context.Context, height ledger.Height) (*chainproof.Proof, error) {
+			if err := n.Batch.End(); err != nil { // a snapshot must not outlive its blocks
+				return nil, err
+			}
 			proof, _, err := snapshot.ProveHeight(n.Genesis, chainproof.Links(n.Home.LinksDir()), n.engine.Chain, int64(height))
 			return proof, err
 		},
@@ -153,6 +167,7 @@ func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
 	if err != nil {
 		return err
 	}
+	r.batch.Begin()
 	r.chain.SaveBlock(b.Block, signed.Parts, b.Commit)
 	state, err := r.executor.ApplyVerifiedBlock(r.state, signed.ID, b.Block)
 	if err != nil {

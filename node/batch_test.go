@@ -1,0 +1,217 @@
+//go:build long
+
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/blockreaders"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/node/tools/recovery"
+)
+
+// rewind leaves a stopped node's stores as a crash during a batch would: CometBFT's state and the ledger are at earlier heights
+// than the blocks. It returns the height of the last block.
+func rewind(t testing.TB, home nodehome.Dir, stateHeight, ledgerHeight int64) (top int64) {
+	t.Helper()
+	dbs := &chaindb.Databases{Dir: home.DataDir()}
+	chain, err := dbs.Chain()
+	state, loadErr := chain.States.Load()
+	err = errors.Join(err, loadErr, os.RemoveAll(home.IndexDir()))
+	for height := state.LastBlockHeight; height > stateHeight && err == nil; height-- {
+		_, _, err = sm.Rollback(chain.UpTo(func() int64 { return height }), chain.States, false)
+	}
+	results, loadErr := chain.States.LoadFinalizeBlockResponse(max(stateHeight, ledgerHeight))
+	if err = errors.Join(err, loadErr); err == nil {
+		err = chain.States.SaveFinalizeBlockResponse(max(stateHeight, ledgerHeight), results)
+	}
+	if ledgerHeight == 0 {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(home.LedgerDir(), "state.db")))
+	} else {
+		at := ledger.UnixTime(chain.LoadBlockMeta(ledgerHeight).Header.Time.Unix())
+		err = errors.Join(err, store.Rollback(home.LedgerDir(), store.Options{}, ledger.Height(ledgerHeight), at))
+	}
+	top = chain.Height()
+	if err := errors.Join(err, dbs.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return top
+}
+
+// paidChain returns a stopped sole validator that has committed some payments.
+func paidChain(t *testing.T, payments ledger.Nonce) *testnet {
+	net := newTestnet(t, 1)
+	net.calm()
+	net.startAll()
+	for nonce := range payments {
+		net.commit(0, nonce)
+	}
+	net.stop()
+	return net
+}
+
+func TestNodeExecutesTheBlocksOfAnInterruptedBatch(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 8)
+	for i, ledgerHeight := range []int64{0, 2, 4, 5} {
+		top := rewind(t, net.files.Home(0), 4, ledgerHeight)
+		node, err := New(net.configuration(0), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+		noErrors(t, err)
+		if blocks, executed := node.engine.Chain.Height(), node.data.Ledger.Height(); blocks != top || int64(executed) != top {
+			t.Errorf("with the ledger at block %d, the node opens with %d blocks and has executed %d, want %d", ledgerHeight, blocks, executed, top)
+		}
+		noErrors(t, node.Stop(t.Context()))
+		net.startAll()
+		net.commit(0, ledger.Nonce(8+i))
+		net.stop()
+	}
+	_, err := audit.OfHome(t.Context(), net.files.Home(0), auditOptions(t))
+	noErrors(t, err)
+}
+
+func TestLedgerThatIsAheadOfAnInterruptedBatchCountsAsDamage(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 8)
+	top := rewind(t, net.files.Home(0), 4, 6)
+	_, err := New(net.configuration(0), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+	errorContains(t, err, "corrupt or inconsistent")
+	_, err = audit.OfHome(t.Context(), net.files.Home(0), auditOptions(t))
+	errorContains(t, err, "so data is missing")
+	if _, last, err := datadir.BlockRange(net.files.Home(0)); err != nil || last != top {
+		t.Errorf("the blocks end at %d, want %d: %v", last, top, err)
+	}
+}
+
+// CometBFT's handshake would reject the faulty block's last commit at every start.
+func TestInterruptedBatchMayContainAFaultyBlock(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitTransferBeforeTwoTurns()
+	faulty := int64(f.commitFaultyBlock(func(c *types.Commit) { c.Round++ }).Height)
+	f.commitValidBlock()
+	f.stop(0)
+	top := rewind(t, f.files.Home(0), faulty-1, faulty-1)
+	if executed := f.start(0).data.Ledger.Height(); int64(executed) != top {
+		t.Errorf("the node has executed %d blocks, want %d", executed, top)
+	}
+}
+
+func TestOfflineToolsAcceptAnInterruptedBatch(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 8)
+	home := net.files.Home(0)
+	top := rewind(t, home, 4, 3)
+	if report, err := audit.OfHome(t.Context(), home, auditOptions(t)); err != nil || report.Last != 5 {
+		t.Errorf("the audit: %+v, %v", report, err)
+	}
+	if last := net.archived(0, t.TempDir()).Last(); last != 4 {
+		t.Errorf("the archive ends at block %d", last)
+	}
+	backup, final := t.TempDir(), t.TempDir()
+	_, _, err := recovery.Backup(t.Context(), string(home), backup, quietly)
+	noErrors(t, err, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}))
+	_, err = recovery.CheckBackup(t.Context(), backup, false, quietly)
+	noErrors(t, err)
+	if a, err := archive.Open(final); err != nil || int64(a.Last()) != top {
+		t.Errorf("the final archive does not end at block %d: %+v, %v", top, a, err)
+	}
+}
+
+func TestBlocksOfAnOpenBatchAreNotReleased(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 8)
+	home, a := net.files.Home(0), net.archived(0, t.TempDir())
+	net.forget(0)
+	noErrors(t, os.Remove(home.StartedFile()))
+	n, err := New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+	noErrors(t, err)
+	net.nodes[0] = n
+	n.spawn(func(ctx context.Context) { n.validator.Run(ctx, n.sync) })
+	n.spawnFallible(n.runIndex)
+	n.startControl()
+
+	batch, state := syncBatch{n}, n.engine.Consensus.GetState()
+	executeUpTo := func(last int64) {
+		batch.Begin()
+		for b, err := range archive.Walk([]*archive.Archive{a}, ledger.Height(state.LastBlockHeight)+1) {
+			noErrors(t, err)
+			signed, err := b.VerifyCommit(state.ChainID, state.Validators)
+			noErrors(t, err)
+			n.engine.Chain.SaveBlock(b.Block.Block, signed.Parts, b.Commit)
+			state, err = n.engine.Executor().ApplyVerifiedBlock(state, signed.ID, b.Block.Block)
+			if noErrors(t, err); b.Height == last {
+				return
+			}
+		}
+	}
+	wantReleased := func(height ledger.Height) {
+		t.Helper()
+		net.reach(0, height)
+		next, err := n.source().Block(height + 1)
+		if next != nil || err != nil || n.Height() != height || n.settledHeight() != height || n.durableChain().Height() != int64(height) {
+			t.Errorf("the node serves block %d, has settled %d and archives up to %d, want %d: %v",
+				n.Height(), n.settledHeight(), n.durableChain().Height(), height, err)
+		}
+	}
+	marked := func() bool {
+		_, err := os.Stat(home.StartedFile())
+		return err == nil
+	}
+	executeUpTo(4)
+	if wantReleased(0); marked() {
+		t.Error("the node has recorded that it has blocks, although a crash can lose them all")
+	}
+	noErrors(t, batch.End())
+	wantReleased(4)
+	net.until("the node records that it has blocks", marked)
+	executeUpTo(7)
+	wantReleased(4)
+	if last := net.archived(0, t.TempDir()).Last(); last != 3 {
+		t.Errorf("an archive of the running node ends at block %d", last)
+	}
+	noErrors(t, batch.End())
+	wantReleased(7)
+}
+
+func TestArchiveRestoreSyncsInBatchesAndBeforeEachSnapshot(t *testing.T) {
+	t.Parallel()
+	n := newReplicated(t)
+	n.grow(chaindb.BatchBlocks + 30)
+	home, archives := n.files.Home(n.replica), []*archive.Archive{n.archived(0, t.TempDir())}
+	var unsynced, snapshotsSeen int
+	check := func(now, _ ledger.Height) {
+		killed := nodehome.Dir(t.TempDir()) // Pebble keeps small writes in memory until they are synced
+		noErrors(t, os.CopyFS(killed.LedgerDir(), os.DirFS(home.LedgerDir())))
+		left, err := store.Open(killed.LedgerDir(), store.Options{BufferBytes: 1 << 20})
+		noErrors(t, err)
+		defer left.Close()
+		if unsynced = max(unsynced, int(now-left.Height())); unsynced > chaindb.BatchBlocks {
+			t.Fatalf("at block %d, a kill would leave the ledger at block %d", now, left.Height())
+		}
+		all, err := snapshot.List(home.SnapshotsDir())
+		noErrors(t, err)
+		for _, s := range all {
+			if snapshotsSeen++; s.Height+2 > left.Height() {
+				t.Fatalf("a kill would leave the ledger at block %d, and the snapshot of block %d", left.Height(), s.Height)
+			}
+		}
+	}
+	_, err := recovery.RestoreArchives(t.Context(), n.configuration(n.replica), string(home), archives, recovery.Options{Log: n.log}, check)
+	if noErrors(t, err); unsynced < 2 || snapshotsSeen == 0 {
+		t.Errorf("at most %d blocks shared a sync, and snapshots were checked %d times", unsynced, snapshotsSeen)
+	}
+}

@@ -1,0 +1,81 @@
+package chaindb
+
+import (
+	"math/rand/v2"
+	"os"
+	"testing"
+
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
+)
+
+// afterKill returns the chain that a killed process would leave in dir. Pebble keeps small writes in memory until they are synced.
+func afterKill(t *testing.T, dir string) Chain {
+	t.Helper()
+	dbs := &Databases{Dir: t.TempDir(), ReadOnly: true}
+	must(t, os.CopyFS(dbs.Dir, os.DirFS(dir)))
+	t.Cleanup(func() { must(t, dbs.Close()) })
+	c, err := dbs.Chain()
+	must(t, err)
+	return c
+}
+
+func TestOnlyTheWritesOfEachBlockAreDeferred(t *testing.T) {
+	source, dbs := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), 8, map[int64]int64{}), &Databases{Dir: t.TempDir()}
+	defer dbs.Close()
+	c, err := dbs.Chain()
+	must(t, err)
+	must(t, c.States.Save(source.After[0]))
+	execute := func() {
+		h := c.Height() + 1
+		block := source.LoadBlock(h)
+		parts, err := block.MakePartSet(types.BlockPartSizeBytes)
+		must(t, err)
+		c.SaveBlock(block, parts, source.LoadSeenCommit(h))
+		must(t, c.States.SaveFinalizeBlockResponse(h, resultsAt(h)))
+		must(t, c.States.Save(source.After[h]))
+	}
+	wantDurable := func(after string, blocks, executed int64) {
+		t.Helper()
+		left := afterKill(t, dbs.Dir)
+		state, err := left.States.Load()
+		must(t, err)
+		if left.Height() != blocks || state.LastBlockHeight != executed {
+			t.Errorf("after %s, %d blocks and the state of block %d are durable, want %d and %d", after, left.Height(), state.LastBlockHeight, blocks, executed)
+		}
+		if _, err := left.States.LoadLastFinalizeBlockResponse(executed); err != nil {
+			t.Errorf("after %s: %v", after, err)
+		}
+	}
+	execute()
+	c.DeferSyncs()
+	execute()
+	execute()
+	wantDurable("two deferred blocks", 1, 1)
+	_, _, err = c.PruneBlocks(2, source.After[3])
+	must(t, err)
+	wantDurable("pruning blocks", 3, 1)
+	execute()
+	must(t, c.States.PruneStates(1, 2, 1))
+	wantDurable("pruning states", 4, 4)
+	execute()
+	must(t, SaveHeaders(c.BlockDB, c.StateDB, []*types.LightBlock{{SignedHeader: LoadSignedHeader(source, 1), ValidatorSet: source.Founders}}))
+	wantDurable("saving headers", 5, 5)
+	execute()
+	must(t, c.ResumeSyncs())
+	wantDurable("the batch", 6, 6)
+	execute()
+	wantDurable("a later block", 7, 7)
+}
+
+func TestOnlyAGapThatABatchCanLeaveCountsAsInterrupted(t *testing.T) {
+	state := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), 1, map[int64]int64{}).After[1]
+	for gap, want := range map[int64]bool{0: false, 1: false, 2: true, BatchBlocks: true, BatchBlocks + 1: false} {
+		c := Chain{}.UpTo(func() int64 { return 1 + gap })
+		if c.InterruptedBatch(state) != want || c.InterruptedBatch(sm.State{}) {
+			t.Errorf("a gap of %d: got %t, and %t without a state", gap, c.InterruptedBatch(state), c.InterruptedBatch(sm.State{}))
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package comet
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/mempool"
+	"github.com/cometbft/cometbft/proxy"
+	sm "github.com/cometbft/cometbft/state"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
+)
+
+// finishInterruptedBatch executes the stored blocks that a crash during a batch has left beyond CometBFT's state. CometBFT's
+// handshake accepts only one such block. Deleting the others would be simpler, but could destroy the only copy of a
+// block if the state has been damaged instead.
+func finishInterruptedBatch(o Options) error {
+	chain, err := o.Databases.Chain()
+	if err != nil {
+		return err
+	}
+	state, err := chain.States.Load()
+	if err != nil || !chain.InterruptedBatch(state) {
+		return err
+	}
+	info, err := o.App.Info(context.Background(), proxy.RequestInfo)
+	if err != nil {
+		return err
+	}
+	committed := info.LastBlockHeight
+	if committed > state.LastBlockHeight+1 {
+		return nil // no crash leaves the ledger so far ahead, and the handshake reports the damage
+	}
+	o.Log.Log.Info("executing the blocks that were stored before the node was interrupted", "from", state.LastBlockHeight+1, "to", chain.Height())
+
+	conns := proxy.NewAppConns(o.Client, proxy.NopMetrics())
+	if err := conns.Start(); err != nil {
+		return err
+	}
+	defer conns.Stop() // the connections are local
+	if state, err = handshakeUpTo(max(state.LastBlockHeight, committed), chain, state, conns); err != nil {
+		return err
+	}
+	executor := sm.NewBlockExecutor(withoutPriorities{chain.States}, o.Log, conns.Consensus(), &mempool.NopMempool{}, sm.EmptyEvidencePool{}, chain.BlockStore)
+	for height := state.LastBlockHeight + 1; height <= chain.Height(); height++ {
+		if state, err = executeStored(executor, chain, state, height); err != nil {
+			return fmt.Errorf("execute stored block %d: %w", height, err)
+		}
+	}
+	return nil
+}
+
+// handshakeUpTo brings the ledger and CometBFT's state to a height, and returns that state.
+func handshakeUpTo(height int64, chain chaindb.Chain, state sm.State, conns proxy.AppConns) (sm.State, error) {
+	genesis, err := chaindb.StoredGenesis(chain.StateDB) // as in CometBFT, a replaced genesis document has no effect
+	if err != nil {
+		return state, err
+	}
+	blocks := chain.UpTo(func() int64 { return height })
+	if err := consensus.NewHandshaker(chain.States, state, blocks, genesis).Handshake(conns); err != nil {
+		return state, err
+	}
+	return chain.States.Load()
+}
+
+// executeStored applies the checks of block sync. The handshake would also verify the block's last commit, and so reject a
+// faulty block that the network has committed.
+func executeStored(executor *sm.BlockExecutor, chain chaindb.Chain, state sm.State, height int64) (sm.State, error) {
+	meta, block, err := chaindb.LoadBlock(chain, ledger.Height(height))
+	if err != nil {
+		return state, err
+	}
+	if err := executor.ValidateBlockSkipLastCommit(state, block); err != nil {
+		return state, err
+	}
+	return executor.ApplyVerifiedBlock(state, meta.BlockID, block)
+}
