@@ -123,7 +123,8 @@ func (c *mixedChain) grow(t *testing.T, x *Index) *ledger.ExecutedBlock {
 	}
 	for range c.random.IntN(6) {
 		tx := c.transaction()
-		result := ledger.TxResult{Code: []ledger.Code{ledger.Applied, ledger.Applied, ledger.CodeInsufficientBalance, ledger.CodeUnauthorized}[c.random.IntN(4)]}
+		codes := []ledger.Code{ledger.Applied, ledger.Applied, ledger.CodeInsufficientBalance, ledger.CodeUnauthorized}
+		result := ledger.TxResult{Code: codes[c.random.IntN(len(codes))]}
 		if spent, repeated := c.spent[tx.Hash]; spent || repeated && !c.spendsLate {
 			result.Code = ledger.CodeNonceSpent
 		} else if result.Code == ledger.Applied {
@@ -150,7 +151,8 @@ func (c *mixedChain) transaction() *ledger.Tx {
 // event returns a random event. Its addresses change slowly with the height, because accounts close and assets retire.
 func (c *mixedChain) event(height ledger.Height) ledger.Event {
 	address := func(kind byte) crypto.Address { return crypto.Address{kind, byte(int(height)/30 + c.random.IntN(2))} }
-	types := [][]ledger.EventType{ledger.EventTypes(), ledger.EventTypes(), ledger.MovementTypes(), {ledger.EventAccountCreated, ledger.EventAssetCreated}}[c.random.IntN(4)]
+	creations := []ledger.EventType{ledger.EventAccountCreated, ledger.EventAssetCreated}
+	types := [][]ledger.EventType{ledger.EventTypes(), ledger.EventTypes(), ledger.MovementTypes(), creations}[c.random.IntN(4)]
 	e := ledger.Event{
 		Type: types[c.random.IntN(len(types))], Account: address(1), From: address(1), To: address(1), Other: address(1), Asset: address(2),
 		Amount: ledger.NewAmount(c.random.Uint64N(3)), Reference: fmt.Sprint(c.random.IntN(3)),
