@@ -15,6 +15,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/card"
 )
@@ -90,7 +91,7 @@ func benchmarkLargeBlocks(b *testing.B) {
 	if testing.Short() {
 		before, large, payments, after = 10, 2, 100, 10
 	}
-	n := newReplicatedNetwork(b, Options{})
+	n := newReplicatedNetwork(b, Options{Genesis: func(g *ledger.Genesis) { g.Params.MaxNewAccounts = g.Params.MaxBlockSignatures }})
 	n.GenerateChain(before, "-accounts", "0")
 	extend := func(top int, flags ...any) {
 		command := []string{build(b, longChain), "-height", fmt.Sprint(top)}
