@@ -2,6 +2,7 @@ package pebbledb
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -53,19 +54,12 @@ func (d *DB) Sync() error {
 	return d.write(func() error { return d.pebble.LogData(nil, pebble.Sync) })
 }
 
-// sourceFailed reports whether the database can no longer write its log, because its source has failed.
-func (d *DB) sourceFailed() bool {
-	source := d.deferral.source.Load()
-	return source != nil && source.failure.failed()
-}
-
-// errSourceFailed does not repeat the cause, which the source reports.
 var errSourceFailed = errors.New("the database from which it is derived has failed")
 
 // following is a file system whose write-ahead logs wait for the database's source.
 type following struct {
 	vfs.FS
-	source *atomic.Pointer[DB]
+	db *DB
 }
 
 // walCategory is the category with which Pebble creates a write-ahead log.
@@ -76,7 +70,7 @@ func (f following) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	if err != nil || category != walCategory {
 		return file, err
 	}
-	return followingLog{file, f.source}, nil
+	return followingLog{file, f.db}, nil
 }
 
 func (f following) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -84,17 +78,37 @@ func (f following) ReuseForWrite(old, name string, category vfs.DiskWriteCategor
 	if err != nil {
 		return nil, err
 	}
-	return followingLog{file, f.source}, nil
+	return followingLog{file, f.db}, nil
 }
 
 type followingLog struct {
 	vfs.File
-	source *atomic.Pointer[DB]
+	db *DB
 }
 
 func (l followingLog) Write(p []byte) (int, error) {
-	if source := l.source.Load(); source != nil && source.SyncDeferred() != nil {
-		return 0, errSourceFailed
+	if source := l.db.deferral.source.Load(); source != nil {
+		if err := source.SyncDeferred(); err != nil {
+			return 0, l.check(fmt.Errorf("%w: %v", errSourceFailed, err))
+		}
 	}
-	return l.File.Write(p)
+	n, err := l.File.Write(p)
+	return n, l.check(err)
+}
+
+func (l followingLog) Sync() error     { return l.check(l.File.Sync()) }
+func (l followingLog) SyncData() error { return l.check(l.File.SyncData()) }
+
+// check records an error as the database's failure. While syncs are deferred, it also blocks the log's writer permanently,
+// which leaves the files as a crash would. The first caller to wait for the log is then often Pebble itself, when it replaces
+// the log, and it would end the process without naming the cause.
+func (l followingLog) check(err error) error {
+	if err == nil {
+		return nil
+	}
+	l.db.failure.set(err)
+	if l.db.deferral.on.Load() {
+		select {}
+	}
+	return err
 }

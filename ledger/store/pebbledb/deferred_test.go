@@ -135,3 +135,29 @@ func TestOnlyTheSourceReportsWhyItCannotBeSynced(t *testing.T) {
 		}
 	}
 }
+
+// Pebble ends the process if it cannot finish a log that it is replacing.
+func TestFullDiskIsAnErrorIfADeferredWriteReplacesTheLog(t *testing.T) {
+	for name, toFollower := range map[string]bool{"source": false, "follower": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, remaining := t.TempDir(), new(atomic.Int64)
+			remaining.Store(1000)
+			source, follower := openSmall(t, fillingDisk(image{}.mount(t, dir), remaining), dir), openSmall(t, image{}.mount(t, dir), dir)
+			source.DeferSyncs(nil)
+			follower.DeferSyncs(source)
+			db := source
+			if toFollower {
+				db = follower
+			}
+			const large = 100 << 10 // the third such write fills the memtable
+			noErrors(t, setHeight(db, 1, large), setHeight(db, 2, large), db.SyncDeferred())
+			remaining.Store(0)
+			noErrors(t, setHeight(source, 3, 0))
+			err := errors.Join(setHeight(db, 4, large), source.Close(), follower.Close())
+			if err == nil || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) {
+				t.Errorf("got %v, want an error that names the full disk", err)
+			}
+		})
+	}
+}

@@ -210,11 +210,11 @@ func (d *DB) close(limit time.Duration) error {
 		case <-time.After(limit):
 		}
 	}
-	switch {
-	case d.sourceFailed():
+	if d.failure.failed() && !d.failure.reported.Load() {
+		err = errors.Join(d.failure.report(), err)
+	}
+	if errors.Is(err, errSourceFailed) {
 		return nil // the source reports the cause
-	case d.failure.failed() && !d.failure.reported.Load():
-		return errors.Join(d.failure.report(), err)
 	}
 	return err
 }
@@ -223,7 +223,7 @@ func (d *DB) close(limit time.Duration) error {
 func (d *DB) syncAndClose() error {
 	var synced error
 	if !d.failure.failed() {
-		synced = d.SyncDeferred()
+		synced = d.ResumeSyncs()
 	}
 	d.writes.Wait()
 	closed := d.pebble.Close()

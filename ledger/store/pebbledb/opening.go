@@ -11,7 +11,7 @@ import (
 func openPebble(path string, o *pebble.Options) (*DB, error) {
 	db := &DB{failure: watchForFailure(path, o), fs: o.FS, lock: noLock}
 	db.scheduler = newScheduler(db.failure)
-	disk := &opening{FS: unlocked{following{o.FS, &db.deferral.source}}, result: make(chan error), succeeded: make(chan struct{})}
+	disk := &opening{FS: unlocked{following{o.FS, db}}, result: make(chan error), succeeded: make(chan struct{})}
 	o.FS, o.Experimental.CompactionScheduler = disk, db.scheduler
 	go func() {
 		var err error
