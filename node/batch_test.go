@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
@@ -23,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/tools/audit"
 	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/node/tools/successor"
 )
 
 // rewind leaves a stopped node's stores as a crash during a batch would: CometBFT's state and the ledger are at earlier heights
@@ -41,7 +43,9 @@ func rewind(t testing.TB, home nodehome.Dir, stateHeight, ledgerHeight int64) (t
 		err = chain.States.SaveFinalizeBlockResponse(max(stateHeight, ledgerHeight), results)
 	}
 	if ledgerHeight == 0 {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(home.LedgerDir(), "state.db")))
+		err = errors.Join(err, os.RemoveAll(home.LedgerDir()))
+		empty, openErr := store.Open(home.LedgerDir(), store.Options{})
+		err = errors.Join(err, openErr, empty.Close())
 	} else {
 		at := ledger.UnixTime(chain.LoadBlockMeta(ledgerHeight).Header.Time.Unix())
 		err = errors.Join(err, store.Rollback(home.LedgerDir(), store.Options{}, ledger.Height(ledgerHeight), at))
@@ -51,6 +55,25 @@ func rewind(t testing.TB, home nodehome.Dir, stateHeight, ledgerHeight int64) (t
 		t.Fatal(err)
 	}
 	return top
+}
+
+// afterKill returns the heights at which a kill would leave the stores of a running node. Pebble keeps small writes in memory
+// until they are synced.
+func afterKill(t *testing.T, home nodehome.Dir) (blocks, state, committed ledger.Height) {
+	t.Helper()
+	killed := nodehome.Dir(t.TempDir())
+	for _, name := range []string{"ledger", "state.db", "blockstore.db"} {
+		noErrors(t, os.CopyFS(filepath.Join(killed.DataDir(), name), os.DirFS(filepath.Join(home.DataDir(), name))))
+	}
+	left, err := store.Open(killed.LedgerDir(), store.Options{BufferBytes: 1 << 20})
+	noErrors(t, err)
+	defer left.Close()
+	noErrors(t, datadir.ReadChain(killed, func(chain chaindb.Chain) error {
+		s, err := chain.States.Load()
+		blocks, state = ledger.Height(chain.Height()), ledger.Height(s.LastBlockHeight)
+		return err
+	}))
+	return blocks, state, left.Height()
 }
 
 // paidChain returns a stopped sole validator that has committed some payments.
@@ -131,6 +154,18 @@ func TestOfflineToolsAcceptAnInterruptedBatch(t *testing.T) {
 	}
 }
 
+func TestBackupExplainsAnInterruptedFirstBatch(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 8)
+	home, dir := string(net.files.Home(0)), t.TempDir()
+	rewind(t, net.files.Home(0), 4, 0)
+	_, _, err := recovery.Backup(t.Context(), home, dir, quietly)
+	errorContains(t, err, "start the node, which executes its blocks")
+	net.startAll()
+	_, _, err = recovery.Backup(t.Context(), home, dir, quietly)
+	noErrors(t, err)
+}
+
 func TestBlocksOfAnOpenBatchAreNotReleased(t *testing.T) {
 	t.Parallel()
 	net := paidChain(t, 8)
@@ -144,13 +179,12 @@ func TestBlocksOfAnOpenBatchAreNotReleased(t *testing.T) {
 	n.spawnFallible(n.runIndex)
 	n.startControl()
 
-	batch, state := syncBatch{n}, n.engine.Consensus.GetState()
+	batch, state := &n.data.Batch, n.engine.Consensus.GetState()
 	executeUpTo := func(last int64) {
-		batch.Begin()
 		for b, err := range archive.Walk([]*archive.Archive{a}, ledger.Height(state.LastBlockHeight)+1) {
 			noErrors(t, err)
 			signed, err := b.VerifyCommit(state.ChainID, state.Validators)
-			noErrors(t, err)
+			noErrors(t, err, batch.Add())
 			n.engine.Chain.SaveBlock(b.Block.Block, signed.Parts, b.Commit)
 			state, err = n.engine.Executor().ApplyVerifiedBlock(state, signed.ID, b.Block.Block)
 			if noErrors(t, err); b.Height == last {
@@ -162,9 +196,10 @@ func TestBlocksOfAnOpenBatchAreNotReleased(t *testing.T) {
 		t.Helper()
 		net.reach(0, height)
 		next, err := n.source().Block(height + 1)
-		if next != nil || err != nil || n.Height() != height || n.settledHeight() != height || n.durableChain().Height() != int64(height) {
+		settled, _ := n.settledHead()
+		if next != nil || err != nil || n.Height() != height || settled != height || n.durableChain().Height() != int64(height) {
 			t.Errorf("the node serves block %d, has settled %d and archives up to %d, want %d: %v",
-				n.Height(), n.settledHeight(), n.durableChain().Height(), height, err)
+				n.Height(), settled, n.durableChain().Height(), height, err)
 		}
 	}
 	marked := func() bool {
@@ -183,6 +218,10 @@ func TestBlocksOfAnOpenBatchAreNotReleased(t *testing.T) {
 	if last := net.archived(0, t.TempDir()).Last(); last != 3 {
 		t.Errorf("an archive of the running node ends at block %d", last)
 	}
+	noErrors(t, n.data.Ledger.Checkpoint(t.TempDir())) // makes the ledger write its log
+	if blocks, state, committed := afterKill(t, home); blocks != 7 || state != 7 || committed != 7 {
+		t.Errorf("the ledger's write of block %d has left the blocks at %d, and CometBFT's state at %d", committed, blocks, state)
+	}
 	noErrors(t, batch.End())
 	wantReleased(7)
 }
@@ -194,19 +233,15 @@ func TestArchiveRestoreSyncsInBatchesAndBeforeEachSnapshot(t *testing.T) {
 	home, archives := n.files.Home(n.replica), []*archive.Archive{n.archived(0, t.TempDir())}
 	var unsynced, snapshotsSeen int
 	check := func(now, _ ledger.Height) {
-		killed := nodehome.Dir(t.TempDir()) // Pebble keeps small writes in memory until they are synced
-		noErrors(t, os.CopyFS(killed.LedgerDir(), os.DirFS(home.LedgerDir())))
-		left, err := store.Open(killed.LedgerDir(), store.Options{BufferBytes: 1 << 20})
-		noErrors(t, err)
-		defer left.Close()
-		if unsynced = max(unsynced, int(now-left.Height())); unsynced > chaindb.BatchBlocks {
-			t.Fatalf("at block %d, a kill would leave the ledger at block %d", now, left.Height())
+		_, _, durable := afterKill(t, home)
+		if unsynced = max(unsynced, int(now-durable)); unsynced > chaindb.BatchBlocks {
+			t.Fatalf("at block %d, a kill would leave the ledger at block %d", now, durable)
 		}
 		all, err := snapshot.List(home.SnapshotsDir())
 		noErrors(t, err)
 		for _, s := range all {
-			if snapshotsSeen++; s.Height+2 > left.Height() {
-				t.Fatalf("a kill would leave the ledger at block %d, and the snapshot of block %d", left.Height(), s.Height)
+			if snapshotsSeen++; s.Height+2 > durable {
+				t.Fatalf("a kill would leave the ledger at block %d, and the snapshot of block %d", durable, s.Height)
 			}
 		}
 	}
@@ -214,4 +249,42 @@ func TestArchiveRestoreSyncsInBatchesAndBeforeEachSnapshot(t *testing.T) {
 	if noErrors(t, err); unsynced < 2 || snapshotsSeen == 0 {
 		t.Errorf("at most %d blocks shared a sync, and snapshots were checked %d times", unsynced, snapshotsSeen)
 	}
+}
+
+func TestNodeThatHasCaughtUpSyncsEachBlock(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 1)
+	net.startAll()
+	paid := net.commit(0, 1)
+	if blocks, _, committed := afterKill(t, net.files.Home(0)); blocks < paid || committed < paid {
+		t.Errorf("after the receipt in block %d, a kill would leave %d blocks, and the ledger at block %d", paid, blocks, committed)
+	}
+}
+
+func TestToolsThatNeedTheLastBlockExplainAnInterruptedBatch(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 3)
+	home, earlier := net.files.Home(0), t.TempDir()
+	copyDerived := func(from, to string) {
+		for _, name := range []string{"state.db", "ledger", "index"} {
+			noErrors(t, os.RemoveAll(filepath.Join(to, name)), os.CopyFS(filepath.Join(to, name), os.DirFS(filepath.Join(from, name))))
+		}
+	}
+	copyDerived(home.DataDir(), earlier)
+	net.startAll()
+	net.pass(1, &ledger.SetPowerAction{Member: net.admin(0).Address(), Power: 2 * ledger.MinFoundingPower})
+	for nonce := range ledger.Nonce(4) {
+		net.commit(0, 3+nonce)
+	}
+	net.stop()
+	copyDerived(earlier, home.DataDir())
+
+	const advice = "start and stop it once"
+	final := t.TempDir()
+	errorContains(t, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}), advice)
+	_, err := successor.Export(t.Context(), successor.Options{Sources: []string{string(home)}}, genesis.Succession{}, filepath.Join(t.TempDir(), "successor"))
+	errorContains(t, err, advice)
+	net.startAll()
+	net.stop()
+	noErrors(t, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}))
 }

@@ -169,6 +169,7 @@ func (n *Node) open(c config.Config) error {
 	}
 	control.Announce(n.home.DataDir())
 	n.settled.Store(uint64(n.data.Ledger.Height()))
+	n.data.Batch.Ended = func() { n.settle(n.data.Ledger.Height()) }
 	n.stateSize = statesize.New(n.data.Ledger, n.log)
 	if n.app, err = app.New(n.data.Ledger, n.appOptions()); err != nil {
 		return err
@@ -243,7 +244,7 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 	})
 	if n.engine, err = n.data.OpenEngine(comet.Options{
 		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,
-		Batch: syncBatch{n}, Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
+		Batch: &n.data.Batch, Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
 	}); err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -68,9 +67,8 @@ func (n *Node) startServices() error {
 		needs = readers.Needs
 	}
 	n.spawn(n.snapshots.Run, func(ctx context.Context) { n.archiveAndPrune(ctx, needs) })
-	n.spawn(func(ctx context.Context) { n.engine.TrimResults(ctx, n.data.Index) }, func(ctx context.Context) {
-		n.engine.TrimWAL(ctx, func() (ledger.Height, time.Time) { return n.settledHeight(), n.sync.LastCommit() })
-	})
+	n.spawn(func(ctx context.Context) { n.engine.TrimResults(ctx, n.data.Index) })
+	n.spawn(func(ctx context.Context) { n.engine.TrimWAL(ctx, n.settledHead) })
 
 	n.registry.MustRegister(checkpoint.LastBackup(n.home), diskspace.Metric(n.home.DataDir()), n.stateSize)
 	n.startControl()

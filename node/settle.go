@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
@@ -20,6 +22,11 @@ func (n *Node) settle(height ledger.Height) {
 
 func (n *Node) settledHeight() ledger.Height { return ledger.Height(n.settled.Load()) }
 
+// settledHead returns the settled height, and the time of the latest commit.
+func (n *Node) settledHead() (ledger.Height, time.Time) {
+	return n.settledHeight(), n.sync.LastCommit()
+}
+
 // durableChain returns the stored blocks without those of an open batch.
 func (n *Node) durableChain() chaindb.Chain {
 	return n.engine.Chain.UpTo(func() int64 {
@@ -29,21 +36,4 @@ func (n *Node) durableChain() chaindb.Chain {
 		}
 		return stored
 	})
-}
-
-// syncBatch is the batch of block sync, which settles its blocks when it ends.
-type syncBatch struct{ n *Node }
-
-func (b syncBatch) Begin() { b.n.data.Batch.Begin() }
-
-func (b syncBatch) End() error {
-	data := b.n.data
-	if !data.Batch.Open() {
-		return nil
-	}
-	if err := data.Batch.End(); err != nil {
-		return err
-	}
-	b.n.settle(data.Ledger.Height())
-	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/cometbft/cometbft/mempool"
 	"github.com/cometbft/cometbft/p2p"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/proxy"
 	sm "github.com/cometbft/cometbft/state"
 	cometstore "github.com/cometbft/cometbft/store"
@@ -35,20 +36,35 @@ type batchingNode struct {
 	current int   // the number of blocks in the open batch
 	batches []int // the number of blocks in each finished batch
 	ended   chan struct{}
+
+	upgradesAfter int64         // the height at which the application announces an upgrade, or 0
+	executed      time.Time     // when it executed the latest block
+	waited        time.Duration // from the last block of the latest batch until its end
 }
 
 func (n *batchingNode) FinalizeBlock(_ context.Context, r *abci.RequestFinalizeBlock) (*abci.ResponseFinalizeBlock, error) {
 	if n.open {
 		n.current++
 	}
-	return &abci.ResponseFinalizeBlock{AppHash: fmt.Appendf(nil, "after %d", r.Height), TxResults: []*abci.ExecTxResult{{}}}, nil
+	n.executed = time.Now()
+	response := &abci.ResponseFinalizeBlock{AppHash: fmt.Appendf(nil, "after %d", r.Height), TxResults: []*abci.ExecTxResult{{}}}
+	if r.Height == n.upgradesAfter {
+		response.ConsensusParamUpdates = &cmtproto.ConsensusParams{Version: &cmtproto.VersionParams{App: 2}}
+	}
+	return response, nil
 }
 
-func (n *batchingNode) Begin() { n.open = true }
+func (n *batchingNode) Add() error {
+	n.open = true
+	return nil
+}
 
 func (n *batchingNode) End() error {
 	if n.open {
-		n.batches = append(n.batches, n.current)
+		n.batches, n.waited = append(n.batches, n.current), time.Since(n.executed)
+		if n.upgradesAfter > 0 {
+			close(n.ended)
+		}
 	}
 	n.open, n.current = false, 0
 	return nil
@@ -82,9 +98,10 @@ type scriptedPeer struct {
 
 func (p *scriptedPeer) Get(string) any { return p.tasks }
 
-// syncInBatches syncs from a peer that claims a height, and returns the sizes of the batches.
-func syncInBatches(t *testing.T, source *chaintest.Chain, claimed int64) []int {
-	n, states := &batchingNode{ended: make(chan struct{})}, sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{})
+// sync syncs from a peer that claims a height, and returns the sizes of the batches.
+func (n *batchingNode) sync(t *testing.T, source *chaintest.Chain, claimed int64) []int {
+	n.ended = make(chan struct{})
+	states := sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{})
 	if err := states.Save(source.After[0]); err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +129,7 @@ func syncInBatches(t *testing.T, source *chaintest.Chain, claimed int64) []int {
 		var err error
 		select {
 		case <-n.ended:
-			if n.open {
+			if r.StopFetching(); n.open {
 				t.Error("a batch is open while consensus runs")
 			}
 			return n.batches
@@ -140,15 +157,26 @@ func TestOnlyAFirstSyncThatIsFarBehindUsesBatches(t *testing.T) {
 		want    []int
 	}{
 		"an ordinary restart":         {farBehind, nil},
-		"far behind at first":         {farBehind + 10, []int{64}},
-		"far behind, also afterwards": {1e9, []int{64, 64, 22}},
+		"far behind at first":         {farBehind + 10, []int{9}},
+		"far behind, also afterwards": {1e9, []int{syncedTo}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			clocktest.Run(t, func(t *testing.T) {
-				if got := syncInBatches(t, source, c.claimed); !slices.Equal(got, c.want) {
+				if got := new(batchingNode).sync(t, source, c.claimed); !slices.Equal(got, c.want) {
 					t.Errorf("the batches have %v blocks, want %v", got, c.want)
 				}
 			})
 		})
 	}
+}
+
+// An outdated release never returns from the first block of an upgrade, but still serves the earlier blocks.
+func TestBatchEndsAtOnceBeforeAnUpgrade(t *testing.T) {
+	source := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), followedTo+1, map[int64]int64{})
+	clocktest.Run(t, func(t *testing.T) {
+		n := &batchingNode{upgradesAfter: 40}
+		if got := n.sync(t, source, 1e9); !slices.Equal(got, []int{40}) || n.waited != 0 {
+			t.Errorf("the batches have %v blocks, and the last one ended %s after its last block", got, n.waited)
+		}
+	})
 }

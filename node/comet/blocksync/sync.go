@@ -7,8 +7,6 @@ import (
 	"time"
 
 	sm "github.com/cometbft/cometbft/state"
-
-	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 
 const (
@@ -31,10 +29,11 @@ const (
 )
 
 // Batch lets consecutive blocks share their disk syncs. Only the first sync uses it, because a validator must not vote on the basis
-// of blocks that a crash can lose. Both methods are idempotent.
+// of blocks that a crash can lose.
 type Batch interface {
-	Begin()
-	// End makes the blocks since Begin durable.
+	// Add includes the next block in a batch.
+	Add() error
+	// End makes all added blocks durable.
 	End() error
 }
 
@@ -72,7 +71,8 @@ func (s *run) catchUp() bool {
 		case <-s.stop:
 			return false
 		case <-reviews:
-			s.endBatch() // the review can change the signer's files, or start consensus
+			// The review can change the signer's files, or start consensus. This also releases the blocks of a slow sync.
+			mustWrite(s.o.Batch.End())
 			if s.review(time.Now()) {
 				s.o.Metrics.Syncing.Set(0)
 				s.o.Done(s.state, !s.executed.IsZero())
@@ -101,15 +101,17 @@ func (s *run) execute(first, second *fetched) {
 		return
 	}
 	if s.isFarBehind() {
-		s.o.Batch.Begin()
+		mustWrite(s.o.Batch.Add())
+	} else {
+		mustWrite(s.o.Batch.End())
 	}
 	s.o.Blocks.SaveBlock(block, parts, commit) // after a crash, the stored block is replayed
 	if s.state, err = s.o.Executor.ApplyVerifiedBlock(s.state, commit.BlockID, block); err != nil {
 		panic(fmt.Sprintf("execute committed block %d: %v", block.Height, err))
 	}
 	s.finish(first, block)
-	if block.Height%chaindb.BatchBlocks == 0 {
-		s.endBatch()
+	if s.state.Version.Consensus.App != block.Version.App { // an outdated release halts within the next block
+		mustWrite(s.o.Batch.End())
 	}
 }
 
@@ -125,9 +127,10 @@ func (s *run) isFarBehind() bool {
 	return false
 }
 
-func (s *run) endBatch() {
-	if err := s.o.Batch.End(); err != nil {
-		panic(err) // like CometBFT's stores
+// mustWrite panics after a failed write, like CometBFT's stores. The sync method recovers, and stops the node.
+func mustWrite(err error) {
+	if err != nil {
+		panic(err)
 	}
 }
 

@@ -131,12 +131,15 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	offline := func() (err error) {
 		defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
-			if o.Final {
-				chain.BlockStore = finalBlocks{chain.BlockStore}
-			} else {
-				chain = datadir.WithoutInterruptedBatch(chain)
+			if !o.Final {
+				return extend(ctx, home, datadir.WithoutInterruptedBatch(chain), request, 0, o.Reporter)
 			}
-			return extend(ctx, home, chain, request, 0, o.Reporter)
+			chain.BlockStore = finalBlocks{chain.BlockStore}
+			err := extend(ctx, home, chain, request, 0, o.Reporter)
+			if chaindb.IsMissing(err) {
+				return cmp.Or(datadir.CheckNoInterruptedBatch(chain), err)
+			}
+			return err
 		})
 	}
 	if !o.Final {

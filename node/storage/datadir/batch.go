@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/tallystick/tallystick/ledger/store"
@@ -13,21 +14,30 @@ import (
 // gets ahead of the results in CometBFT's state, nor that state ahead of the blocks, so the next start only has to execute
 // blocks again.
 //
-// Only the goroutine that executes blocks may call Begin and End.
+// Only the goroutine that executes blocks may call Add and End.
 type Batch struct {
+	Ended func() // called when the blocks of a batch have become durable; optional
+
 	chain  chaindb.Chain
 	ledger *store.Store
-	open   atomic.Bool
+	blocks atomic.Int64 // in the open batch
 }
 
-// Begin opens a batch, unless one is open. The caller must end it after at most chaindb.BatchBlocks blocks.
-func (b *Batch) Begin() {
-	b.open.Store(true)
-	b.ledger.DeferSyncs(b.chain.DeferSyncs())
+// Add includes the next block in the open batch. If that batch is full, or there is none, it begins a new one.
+func (b *Batch) Add() error {
+	if b.blocks.Load() == chaindb.BatchBlocks {
+		if err := b.End(); err != nil {
+			return err
+		}
+	}
+	if b.blocks.Add(1) == 1 {
+		b.ledger.DeferSyncs(b.chain.DeferSyncs())
+	}
+	return nil
 }
 
 // Open reports whether the latest blocks may not be durable.
-func (b *Batch) Open() bool { return b.open.Load() }
+func (b *Batch) Open() bool { return b.blocks.Load() > 0 }
 
 // End makes the blocks of the open batch durable, if there is one.
 func (b *Batch) End() error {
@@ -40,6 +50,28 @@ func (b *Batch) End() error {
 	if err := b.ledger.ResumeSyncs(); err != nil {
 		return err
 	}
-	b.open.Store(false)
+	b.blocks.Store(0)
+	if b.Ended != nil {
+		b.Ended()
+	}
 	return nil
+}
+
+// WithoutInterruptedBatch makes the chain of a node that crashed during a batch look as after any other crash: it ends one block
+// beyond CometBFT's state. The validators of later blocks are unknown until the node has executed them.
+func WithoutInterruptedBatch(chain chaindb.Chain) chaindb.Chain {
+	state, err := chain.States.Load()
+	if err != nil || !chain.InterruptedBatch(state) { // a caller that needs the state reports its damage
+		return chain
+	}
+	return chain.UpTo(func() int64 { return state.LastBlockHeight + 1 })
+}
+
+// CheckNoInterruptedBatch returns an error if WithoutInterruptedBatch would omit blocks.
+func CheckNoInterruptedBatch(chain chaindb.Chain) error {
+	if WithoutInterruptedBatch(chain).Height() == chain.Height() {
+		return nil
+	}
+	return errors.New("the node was interrupted while it was catching up, and has not executed its last blocks: " +
+		"start and stop it once, and run the command again")
 }

@@ -41,7 +41,7 @@ type Dir struct {
 	Ledger    *store.Store
 	Databases *chaindb.Databases
 	Index     *index.Index // nil before OpenIndex
-	Batch     Batch        // can begin after OpenEngine
+	Batch     Batch        // usable after OpenEngine
 }
 
 // Open checks the disk, finishes an interrupted restore, and opens the committed state. On a pruned

@@ -29,19 +29,7 @@ func Lock(home nodehome.Dir) (unlock func() error, err error) {
 // Inspect locks the data directory of a stopped node and passes the node's chain, read-only, to `use`. Inspect
 // creates no database files, so it is safe to run as root. The error is store.ErrLocked if a node is running.
 func Inspect(home nodehome.Dir, use func(chaindb.Chain) error) error {
-	return whileLocked(home, func() error {
-		return ReadChain(home, func(chain chaindb.Chain) error { return use(WithoutInterruptedBatch(chain)) })
-	})
-}
-
-// WithoutInterruptedBatch makes the chain of a node that crashed during a batch look as after any other crash: it ends one block
-// beyond CometBFT's state. The validators of later blocks are unknown until the node has executed them.
-func WithoutInterruptedBatch(chain chaindb.Chain) chaindb.Chain {
-	state, err := chain.States.Load()
-	if err != nil || !chain.InterruptedBatch(state) { // a caller that needs the state reports its damage
-		return chain
-	}
-	return chain.UpTo(func() int64 { return state.LastBlockHeight + 1 })
+	return whileLocked(home, func() error { return ReadChain(home, use) })
 }
 
 // InspectBlocks is like Inspect, but substitutes an empty state database for one that is corrupt or missing, so that

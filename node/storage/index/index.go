@@ -129,12 +129,11 @@ func (x *Index) Height() ledger.Height { return ledger.Height(x.height.Load()) }
 // SyncTo makes the indexed blocks durable, unless those up to the given height already are. It must be called before the data
 // from which they were indexed is deleted.
 func (x *Index) SyncTo(height ledger.Height) error {
-	db, can := x.db.(interface{ Sync() error })
-	if !can || uint64(height) <= x.synced.Load() {
+	if uint64(height) <= x.synced.Load() {
 		return nil
 	}
 	indexed := x.height.Load()
-	if err := db.Sync(); err != nil {
+	if err := x.db.(interface{ Sync() error }).Sync(); err != nil {
 		return fmt.Errorf("receipt index: sync: %w", err)
 	}
 	x.synced.Store(indexed)

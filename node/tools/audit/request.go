@@ -73,6 +73,7 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 		return nil, err
 	}
 	err = datadir.Inspect(home, func(chain chaindb.Chain) error {
+		chain = datadir.WithoutInterruptedBatch(chain)
 		source, err := homeSource(home, chain)
 		if err != nil {
 			return err

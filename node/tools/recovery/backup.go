@@ -152,6 +152,8 @@ func sourceDamaged(ctx context.Context, home nodehome.Dir, err error) error {
 	remedy := "stop the node and recover it with `tally restore` or `tally join` " + datadir.OnlyCopyAdvice
 	if errors.Is(err, errLedgerBehind) {
 		remedy = "move " + home.LedgerDir() + " aside and start the node, which rebuilds it from a snapshot"
+	} else if errors.Is(err, errLedgerEmpty) {
+		remedy = "start the node, which executes its blocks, and run the command again"
 	}
 	return fmt.Errorf("the data of the node in %s failed verification and was not backed up: %w; %s", home, err, remedy)
 }

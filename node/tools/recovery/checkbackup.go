@@ -29,6 +29,9 @@ var errTooFewBlocks = errors.New("the backup has fewer than three blocks, so no 
 // errLedgerBehind means that the ledger needs blocks which have been pruned.
 var errLedgerBehind = errors.New("the ledger is behind the oldest retained block")
 
+// errLedgerEmpty means that the node was interrupted before the ledger had synced its first block.
+var errLedgerEmpty = errors.New("the ledger has not stored its first block")
+
 // Checked describes an intact backup.
 type Checked struct {
 	Block                   // the last block whose state is signed by the validators
@@ -152,6 +155,8 @@ func verifyChain(
 		return state, errTooFewBlocks
 	case int64(executed) < chain.Base() && chain.Base() > 1:
 		return state, fmt.Errorf("%w: it is at block %d, and the blocks start at %d", errLedgerBehind, executed, chain.Base())
+	case executed == 0:
+		return state, errLedgerEmpty
 	case executed > m.Height || newest < chain.Base():
 		return state, fmt.Errorf("the ledger is at block %d, but the stored blocks are %d to %d", executed, chain.Base(), chain.Height())
 	}

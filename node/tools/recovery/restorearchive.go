@@ -97,11 +97,6 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 			return fmt.Errorf("archive %s: %w", b.Archive.Dir, err)
 		}
 		snapshots.Committed(ctx)
-		if b.Height%chaindb.BatchBlocks == 0 {
-			if err := r.batch.End(); err != nil {
-				return err
-			}
-		}
 	}
 	if err := r.batch.End(); err != nil {
 		return err
@@ -167,7 +162,9 @@ func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
 	if err != nil {
 		return err
 	}
-	r.batch.Begin()
+	if err := r.batch.Add(); err != nil {
+		return err
+	}
 	r.chain.SaveBlock(b.Block, signed.Parts, b.Commit)
 	state, err := r.executor.ApplyVerifiedBlock(r.state, signed.ID, b.Block)
 	if err != nil {
