@@ -91,6 +91,21 @@ func (d *Disk) send(command ...any) {
 // cutAfter lets the given number of changes and syncs succeed, and cuts the power at the next one. It does not wait.
 func (d *Disk) cutAfter(operations int) { d.send("cut", operations) }
 
+// cutAfterWriting is like cutAfter, but starts to count once some bytes have been written to the files that match a pattern.
+func (d *Disk) cutAfterWriting(files string, bytes, operations int) {
+	d.send("after", bytes, operations, files)
+}
+
+// isOff reports whether the power has been cut.
+func (d *Disk) isOff() bool {
+	select {
+	case <-d.off:
+		return true
+	default:
+		return false
+	}
+}
+
 // cut cuts the power now, and kills the processes that use the disk.
 func (d *Disk) cut(users ...*process) {
 	d.send("cut", -1)

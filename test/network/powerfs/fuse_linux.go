@@ -20,6 +20,33 @@ type server struct {
 	limit      int // the value of operations at which the power is cut, or -1
 	off        bool
 	fault      readFault
+	trigger    trigger
+}
+
+// trigger sets the limit of operations once some files have been written. It places a cut by a program's progress, which
+// the number of operations does not measure if the program batches its writes.
+type trigger struct {
+	files          string
+	bytes, allowed int // bytes is what remains to be written
+}
+
+func (s *server) await(t trigger) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.trigger = t
+}
+
+// countWrite advances the trigger. The caller must hold mu.
+func (n *node) countWrite(bytes int) {
+	t := &n.trigger
+	if t.bytes <= 0 {
+		return
+	}
+	if matches, _ := path.Match(t.files, n.Path(nil)); matches {
+		if t.bytes -= bytes; t.bytes <= 0 {
+			n.limit = n.operations + t.allowed
+		}
+	}
 }
 
 // cutAfter cuts the power after more operations, or immediately if allowed is negative.
@@ -147,7 +174,10 @@ func (n *node) Read(_ context.Context, _ fs.FileHandle, to []byte, offset int64)
 }
 
 func (n *node) Write(_ context.Context, _ fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
-	n.operate(func() { n.file.write(write{int(offset), slices.Clone(data)}) })
+	n.operate(func() {
+		n.file.write(write{int(offset), slices.Clone(data)})
+		n.countWrite(len(data))
+	})
 	return uint32(len(data)), 0
 }
 

@@ -8,6 +8,8 @@
 //
 //	cut N           Allow N more changes or syncs. At the next one, or immediately if N is -1, cut the power and
 //	                print the total number of changes and syncs. All later ones block.
+//	after B N FILES Once B more bytes have been written to FILES, do as "cut N". FILES is a path.Match pattern, relative
+//	                to DIR.
 //	fail N AT FILE  Fail the Nth read that includes byte AT of FILE with EIO. FILE is relative to DIR, and belongs to a
 //	                Pebble database. The file DIR.fault contains "armed" until that read, and then "failed".
 //	save LOSS SEED  Unmount DIR, write the data that survived (see disk_linux.go) to DIR.saved, and exit.
@@ -74,6 +76,11 @@ func (s *server) readCommands(dir string) (kind loss, seed uint64, err error) {
 			if err := s.arm(fault); err != nil {
 				return "", 0, err
 			}
+			continue
+		}
+		var next trigger
+		if _, err := fmt.Sscanf(lines.Text(), "after %d %d %s", &next.bytes, &next.allowed, &next.files); err == nil {
+			s.await(next)
 			continue
 		}
 		var allowed int
