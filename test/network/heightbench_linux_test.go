@@ -59,6 +59,7 @@ func BenchmarkBlockAtHeight(b *testing.B) {
 	}
 	b.Run("current", measure)
 	if *olderBinary != "" {
+		n.omitDefaultSettings()
 		for _, i := range copies {
 			n.Replace(i, *olderBinary, "start")
 		}

@@ -124,6 +124,7 @@ func TestChainThatNeedsHorcruxContinuesAfterEachRestartOfACosigner(t *testing.T)
 func (o horcruxNetwork) restartCosigners(t *testing.T, program string) {
 	n, random := New(t, o.validators, Options{Hosts: true, Config: o.config}), Random(t)
 	h := startHorcrux(n, program)
+	n.omitDefaultSettings()
 	for _, i := range o.running {
 		if *olderBinary != "" {
 			n.Replace(i, *olderBinary, "start")

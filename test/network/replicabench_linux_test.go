@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-var olderBinary = flag.String("older", "", "the absolute path of an earlier release's tally, for BenchmarkDistantReplica, BenchmarkBlockAtHeight and the Horcrux test")
+var olderBinary = flag.String("older", "", "the absolute path of an earlier release's tally, for the benchmarks that compare releases, and the Horcrux test")
 
 // BenchmarkDistantReplica measures how much later than a validator a replica serves each block, 150 ms from four validators.
 // With -older, it also runs that release as the validators, and then as the replica too. An iteration takes two seconds.
@@ -35,6 +35,7 @@ func BenchmarkDistantReplica(b *testing.B) {
 				Hosts: true, Latency: oneDistantHost(replica, 150*time.Millisecond), Config: usualTiming, Program: programs,
 				Power: func(i int) uint64 { return card.DefaultPower * uint64(min(replica-i, 1)) },
 			})
+			n.omitDefaultSettings()
 			n.StartAll()
 			n.WaitCaughtUp(n.All()...)
 			p := payments{n: n, via: replica}
