@@ -1,9 +1,6 @@
 package ledger
 
-import (
-	"bytes"
-	"fmt"
-)
+import "fmt"
 
 // AccountPolicy determines how accounts are created.
 type AccountPolicy uint64
@@ -166,29 +163,12 @@ func (s *state) setParams(p Params) {
 }
 
 // ReadParams reads the parameters from committed state.
-func ReadParams(r Reader) (Params, error) { return new(paramsDecoder).read(r) }
-
-// paramsDecoder remembers the last record that it decoded, because every admission reads the parameters, and they
-// rarely change.
-type paramsDecoder struct {
-	record []byte // nil before the first valid record
-	params Params
-}
-
-// read implements ReadParams.
-func (d *paramsDecoder) read(r Reader) (Params, error) {
+func ReadParams(r Reader) (Params, error) {
 	value, err := r.Get([]byte(KeyParams))
 	if err != nil {
 		return Params{}, fmt.Errorf("read params: %w", err)
 	}
-	if d.record == nil || !bytes.Equal(value, d.record) {
-		params, err := DecodeParams(value)
-		if err != nil {
-			return Params{}, err
-		}
-		d.record, d.params = bytes.Clone(value), params
-	}
-	return d.params, nil
+	return DecodeParams(value)
 }
 
 func (n *Network) fields(v *visitor) {

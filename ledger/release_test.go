@@ -34,17 +34,3 @@ func TestPooledStateIsEmptyWhenReused(t *testing.T) {
 		s.release()
 	}
 }
-
-// A pooled state remembers the parameters that it last decoded, but must always return those of the given reader.
-func TestRememberedParametersFollowTheRecord(t *testing.T) {
-	changed := DefaultParams()
-	changed.MaxNewAccounts++
-	usual, other := encodeParams(DefaultParams()), encodeParams(changed)
-	var d paramsDecoder
-	for i, record := range [][]byte{nil, usual, usual, other, usual[1:], usual[1:], other, nil, usual} {
-		want, wantErr := DecodeParams(record)
-		if got, err := d.read(MapState{KeyParams: record}); got != want || (err == nil) != (wantErr == nil) {
-			t.Errorf("record %d: got %+v, %v; want %+v, %v", i, got, err, want, wantErr)
-		}
-	}
-}

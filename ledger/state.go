@@ -88,8 +88,6 @@ type tables struct {
 	punishmentTable  table[crypto.Address, punishment]
 
 	used []records // the tables that have cells
-
-	lastParams paramsDecoder // survives state.release
 }
 
 // newTables returns a state's tables before anything is read.
@@ -154,11 +152,11 @@ func (s *tables) all() [tableCount]records {
 const tableCount = 27
 
 func newState(net *Network, time UnixTime, r Reader) (*state, error) {
-	s := blankStates.Get().(*state)
-	params, err := s.lastParams.read(r)
+	params, err := ReadParams(r)
 	if err != nil {
 		return nil, err
 	}
+	s := blankStates.Get().(*state)
 	s.reader = r
 	s.net = net
 	s.time = time
