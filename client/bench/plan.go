@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -106,8 +107,7 @@ func (p *plan) body(i uint64) ledger.Body {
 	return ledger.Body{Sender: from.address, Nonce: nonce, Op: &ledger.Transfer{Legs: legs}}
 }
 
-// sign returns the signed bytes of transaction i. It costs one signature, about
-// 100 µs.
+// sign returns the signed bytes of transaction i.
 func (p *plan) sign(i uint64) []byte {
 	body := p.body(i)
 	key := p.accounts[p.sender(i)].key
@@ -127,19 +127,24 @@ func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	return p.sign(i), false
 }
 
-// slotRate is the most transactions per second that are expected for each one in flight: a latency of 1 ms.
-const slotRate = 1000
+// These determine the rate that a run without a fixed rate is expected to reach.
+const (
+	// slotRate is the most transactions per second for each one in flight: a latency of 1 ms.
+	slotRate = 1000
+	// signaturesPerCommit is a lower bound of a node's cost for a transaction, in signatures. It assumes that the node's
+	// hardware is like this host's.
+	signaturesPerCommit = 4
+	// leastRate allows for a node that is faster than a slow host.
+	leastRate = 10_000
+)
 
-// presignCount returns the number of transactions to presign, if each has size bytes and this host signs signRate per
-// second. Without a fixed rate, that is as many as the host can sign in the run's duration. A node on similar
-// hardware commits fewer, because a transaction costs it more than a signature does.
+// presignCount returns the number of transactions to presign, if each has size bytes and this host signs signRate per second.
 func (p *plan) presignCount(cfg *Config, signRate float64, size int) uint64 {
-	count := p.total
-	if count == 0 {
-		rate := min(signRate, float64(slotRate*cfg.Inflight))
-		count = uint64(rate*cfg.Duration.Seconds()) + uint64(cfg.Inflight)
+	if p.total > 0 {
+		return p.total
 	}
-	return min(count, maxPresigned, maxPresignedBytes/uint64(size))
+	rate := min(max(leastRate, signRate/signaturesPerCommit), float64(slotRate*cfg.Inflight))
+	return min(uint64(rate*cfg.Duration.Seconds())+uint64(cfg.Inflight), maxPresigned, maxPresignedBytes/uint64(size))
 }
 
 // signRate estimates the transactions per second that all cores can sign. It uses the fastest of several samples,
@@ -159,7 +164,7 @@ func (p *plan) signRate() float64 {
 
 // presign signs the run's transactions on all cores.
 func (p *plan) presign(ctx context.Context, cfg *Config) error {
-	count := p.presignCount(cfg, p.signRate(), cap(p.sign(0)))
+	count := p.presignCount(cfg, p.signRate(), len(p.sign(0)))
 	p.signed = make([][]byte, count)
 	var next atomic.Uint64
 	var workers sync.WaitGroup
@@ -170,7 +175,7 @@ func (p *plan) presign(ctx context.Context, cfg *Config) error {
 				if i >= count {
 					return
 				}
-				p.signed[i] = p.sign(i)
+				p.signed[i] = bytes.Clone(p.sign(i)) // without the spare capacity
 			}
 		})
 	}

@@ -127,13 +127,13 @@ func TestPresigningFollowsTheHostsSpeedWithinLimits(t *testing.T) {
 		size     int
 		want     uint64
 	}{
-		"fast host":          {0, 2000, 10 * time.Second, 150_000, 200, 1_502_000},
-		"slow host":          {0, 2000, 10 * time.Second, 3000, 200, 32_000},
+		"fast host":          {0, 2000, 10 * time.Second, 150_000, 200, 377_000},
+		"slow host":          {0, 2000, 10 * time.Second, 3000, 200, 102_000},
 		"one in flight":      {0, 1, 10 * time.Second, 150_000, 200, 10_001},
 		"long run":           {0, 2000, time.Hour, 150_000, 200, maxPresigned},
 		"large transactions": {0, 2000, 10 * time.Second, 3000, 256 << 10, 3200},
 		"fixed rate":         {50_000, 0, 10 * time.Second, 3000, 200, 50_000},
-		"fixed rate, large":  {50_000, 0, 10 * time.Second, 3000, 256 << 10, 3200},
+		"fixed rate, large":  {50_000, 0, 10 * time.Second, 3000, 256 << 10, 50_000},
 	} {
 		p := plan{total: c.total}
 		if got := p.presignCount(&Config{Inflight: c.inflight, Duration: c.duration}, c.signRate, c.size); got != c.want {
