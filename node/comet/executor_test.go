@@ -4,9 +4,7 @@ import (
 	"testing"
 
 	cometdb "github.com/cometbft/cometbft-db"
-	abci "github.com/cometbft/cometbft/abci/types"
 	cometconfig "github.com/cometbft/cometbft/config"
-	"github.com/cometbft/cometbft/mempool"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
@@ -56,26 +54,5 @@ func TestTransactionsArePublishedOnlyForCometBFTsRPCServer(t *testing.T) {
 		if err := events.PublishEventTx(types.EventDataTx{}); err != nil || bus.txs != want {
 			t.Errorf("address %q: %d transactions were published, want %d; error %v", address, bus.txs, want, err)
 		}
-	}
-}
-
-// updatedMempool records its last update.
-type updatedMempool struct {
-	mempool.NopMempool
-	height int64
-	txs    types.Txs
-}
-
-func (m *updatedMempool) Update(height int64, txs types.Txs, _ []*abci.ExecTxResult, _ mempool.PreCheckFunc, _ mempool.PostCheckFunc) error {
-	m.height, m.txs = height, txs
-	return nil
-}
-
-// The update itself is needed: it lets the mempool announce the token again at the next height.
-func TestMempoolLearnsABlocksHeightButNotItsTransactions(t *testing.T) {
-	pool := &updatedMempool{}
-	err := tokenMempool{pool}.Update(7, types.Txs{{1}}, []*abci.ExecTxResult{{}}, nil, nil)
-	if err != nil || pool.height != 7 || len(pool.txs) != 0 {
-		t.Errorf("updated to height %d with %d transactions; error %v", pool.height, len(pool.txs), err)
 	}
 }

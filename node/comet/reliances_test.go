@@ -55,6 +55,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		`func (n *Node) OnStart() … if n.config.RPC.ListenAddress != "" { … func makeNodeInfo( … RPCAddress: config.RPC.ListenAddress,`},
 
 	// Errors, logs and metrics.
+	{"comet.blockEvents", "node/setup.go", `if allIndexersDisabled { return nil, txIndexer, blockIndexer, nil }`},
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
 	{"comet.classifyHandshakeError", "state/store.go", textNoResults + ` … ` + textOldResults},
