@@ -13,10 +13,11 @@ import (
 )
 
 // Small blocks are pruned together, because most of their cost is in opening iterators and committing a batch. A new
-// block waits for the batch, so the batch ends with the block that reaches either limit.
+// block waits for the batch, so the batch ends with the block that reaches any limit.
 const (
-	pruneBatchBlocks = 100
-	pruneBatchKeys   = 512
+	pruneBatchBlocks   = 100
+	pruneBatchKeys     = 512
+	pruneBatchSearches = 32 // each may wait for the disk
 )
 
 // Prune removes the history up to a height, leaving the index as if it had started at that height (see Start).
@@ -126,7 +127,7 @@ func (p *pruner) receipts() (err error) {
 	for it := range scan(p.index.db.Iterator, key(spaceReceipt, height8(p.first)), key(spaceReceipt, height8(p.last+1)), &err) {
 		k, value := it.(rowReader).Row()
 		at, err := decodePlace(k[1:])
-		if err == nil && at.Index == 0 && len(p.index.writes.writes) >= pruneBatchKeys {
+		if err == nil && at.Index == 0 && p.isFull() {
 			p.last = at.Height - 1
 			break
 		}
@@ -138,6 +139,10 @@ func (p *pruner) receipts() (err error) {
 		}
 	}
 	return err
+}
+
+func (p *pruner) isFull() bool {
+	return len(p.index.writes.writes) >= pruneBatchKeys || len(p.uncached) >= pruneBatchSearches
 }
 
 // The `receipt` method removes a transaction's receipt, lookup keys and history entries.

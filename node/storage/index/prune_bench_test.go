@@ -11,16 +11,19 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
+// pruneLoads has a network whose accounts fit in the pruner's cache, and one whose accounts do not.
+var pruneLoads = []struct{ accounts, size int }{{10_000, 1000}, {10_000, 1}, {500_000, 1000}, {500_000, 1}}
+
 // BenchmarkIndexAndPrune measures the process's CPU time per transfer, including compactions and garbage collection,
-// on an index that retains 300,000 transfers between 10,000 accounts. Each iteration indexes 10,000 transfers, and
-// prunes as many. Twenty iterations include a compaction of level 0.
+// on an index that retains 300,000 transfers. Each iteration indexes 10,000 transfers, and prunes as many. Twenty
+// iterations include a compaction of level 0.
 func BenchmarkIndexAndPrune(b *testing.B) {
-	accounts, retained, round := 10_000, 300_000, 10_000
-	if testing.Short() {
-		accounts, retained, round = 100, 1000, 1000
-	}
-	for _, size := range []int{1000, 1} {
-		b.Run(fmt.Sprintf("block=%d", size), func(b *testing.B) {
+	for _, load := range pruneLoads {
+		accounts, size, retained, round := load.accounts, load.size, 300_000, 10_000
+		if testing.Short() {
+			accounts, retained, round = 100, 1000, 1000
+		}
+		b.Run(fmt.Sprintf("accounts=%d/block=%d", load.accounts, size), func(b *testing.B) {
 			p := newPayers(accounts)
 			x, err := Open(b.TempDir(), Options{Network: newChain(b, 1).genesis.Network, Genesis: p.genesis()})
 			if err != nil {
@@ -29,7 +32,7 @@ func BenchmarkIndexAndPrune(b *testing.B) {
 			defer x.Close()
 			index := func(transfers int) {
 				for range transfers / size {
-					if err := x.write(p.block(x.Height()+1, size)); err != nil {
+					if err := x.write(withCachedState(x, p.block(x.Height()+1, size))); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -51,6 +54,18 @@ func BenchmarkIndexAndPrune(b *testing.B) {
 			}
 		})
 	}
+}
+
+// withCachedState spares an index the searches for a block's balances and accounts, which a node's ledger answers from memory.
+func withCachedState(x *Index, b *ledger.ExecutedBlock) *ledger.ExecutedBlock {
+	for _, result := range b.Results {
+		e := &result.Events[0]
+		x.current.accounts[e.From] = accountRecord{Status: 1}
+		for _, account := range []crypto.Address{e.From, e.To} {
+			x.current.balances[balanceID{account, e.Asset}] = ledger.Balance{Available: ledger.NewAmount(1e12)}
+		}
+	}
+	return b
 }
 
 // payers makes executed blocks of transfers between random accounts, without the cost of signing or executing them.

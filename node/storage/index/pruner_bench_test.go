@@ -21,20 +21,20 @@ import (
 )
 
 // BenchmarkSustainedPruning measures the payment rate that the node's pruner sustains, including its rests. It removes
-// blocks, headers, states, results and receipts from disk. The index retains 300,000 transfers between 10,000 accounts, and
+// blocks, headers, states, results and receipts from disk. The index retains 300,000 transfers, and
 // indexes a new block for each that is pruned. All of that indexing delays the pruner, whereas a node does some during the rests.
 func BenchmarkSustainedPruning(b *testing.B) {
-	for _, load := range []struct{ size, blocks int }{{1000, 300}, {1, 10_000}} {
-		accounts, retained := 10_000, 300_000/load.size
+	for _, load := range pruneLoads {
+		accounts, retained, blocks := load.accounts, 300_000/load.size, min(300_000/load.size, 10_000)
 		if testing.Short() {
-			accounts, retained, load.blocks = 100, 10, 10
+			accounts, retained, blocks = 100, 10, 10
 		}
-		b.Run(fmt.Sprintf("block=%d", load.size), func(b *testing.B) {
+		b.Run(fmt.Sprintf("accounts=%d/block=%d", load.accounts, load.size), func(b *testing.B) {
 			var took time.Duration
 			for b.Loop() {
-				took += timePruning(b, &steady{payers: newPayers(accounts), size: load.size, retained: ledger.Height(retained)}, load.blocks)
+				took += timePruning(b, &steady{payers: newPayers(accounts), size: load.size, retained: ledger.Height(retained)}, blocks)
 			}
-			b.ReportMetric(float64(b.N*load.blocks*load.size)/took.Seconds(), "payments/s")
+			b.ReportMetric(float64(b.N*blocks*load.size)/took.Seconds(), "payments/s")
 			b.ReportMetric(0, "ns/op")
 		})
 	}
@@ -55,7 +55,7 @@ func (s *steady) Block(height ledger.Height) (*ledger.ExecutedBlock, error) {
 	if height > s.index.Base()+s.retained {
 		return nil, nil
 	}
-	return s.block(height, s.size), nil
+	return withCachedState(s.index, s.block(height, s.size)), nil
 }
 
 // timePruning returns the time from the pruner's start until it has removed the blocks and rested.

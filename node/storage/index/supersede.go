@@ -32,7 +32,7 @@ func (p *pruner) entry(id stateID, height ledger.Height) []byte {
 	return p.at(id.space, id.address[:], height8(height))
 }
 
-// supersede removes the entry that an entry at this height replaces. That entry must exist, and the heights of
+// supersede removes the entry that an entry at this height replaces. The new entry must exist, and the heights of
 // successive calls must not descend.
 func (p *pruner) supersede(id stateID, height ledger.Height) {
 	kept := p.index.current.kept
