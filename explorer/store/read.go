@@ -131,6 +131,7 @@ func (s *Store) publish(height ledger.Height, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.height, s.indexed = height, ok
+	s.synced = min(s.synced, height)
 	close(s.advanced)
 	s.advanced = make(chan struct{})
 }

@@ -44,6 +44,7 @@ type Store struct {
 
 	mu       sync.Mutex
 	height   ledger.Height // the cursor as known to this process; guarded by mu
+	synced   ledger.Height // the blocks up to this height are durable; guarded by mu
 	indexed  bool          // at least genesis is indexed; guarded by mu
 	advanced chan struct{} // closed when the cursor moves; guarded by mu
 }

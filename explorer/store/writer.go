@@ -212,8 +212,8 @@ func (w *Writer) write(ctx context.Context, b *rowBuffer) (err error) {
 }
 
 // Commit is the index's only commit point: the rows of whole blocks and the cursor become visible atomically.
-// After a crash before this point, the cursor is unchanged and the blocks are indexed again. A crash after this
-// point loses nothing.
+// After a crash before this point, the cursor is unchanged and the blocks are indexed again. The same holds if
+// the power fails before the commit is synced (see Store.SyncTo).
 func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
 	if err := w.Flush(ctx); err != nil { // the first commit inserts the cursor's row
 		return err
