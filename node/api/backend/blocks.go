@@ -95,8 +95,20 @@ func (b *Backend) checkRead(height ledger.Height, err error) error {
 	if err := b.checkRetained(height); err != nil { // the index is pruned before the block store
 		return err
 	}
-	if err != nil && int64(height) >= b.Blocks.Base() {
+	if err == nil {
+		return nil
+	}
+	return b.missing(height, err)
+}
+
+// missing returns the error for a record of the given height that cannot be read, and stops the node unless it has been pruned.
+// The index's base does not always show that, because a power cut can move it back until the pruner has caught up.
+func (b *Backend) missing(height ledger.Height, err error) error {
+	switch base := ledger.Height(b.Blocks.Base()); {
+	case height >= base:
 		return b.fail(err)
+	case base > 1:
+		return &native.NotKeptError{From: base + 1} // the earliest stored block needs the validators before it
 	}
 	return err
 }

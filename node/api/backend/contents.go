@@ -55,11 +55,8 @@ func BlockOf(meta *types.BlockMeta) wire.Block {
 // votes returns each validator's vote in a commit, in validator set order.
 func (b *Backend) votes(height int64, commit *types.Commit) ([]wire.CommitVote, error) {
 	set, err := chaindb.LoadValidatorsFast(b.States, height)
-	if err != nil && height < b.Blocks.Base() { // pruned in the meantime
-		return nil, fmt.Errorf("read the validators of height %d: %w", height, err)
-	}
 	if err != nil {
-		return nil, b.fail(fmt.Errorf("read the validators of height %d: %w", height, err))
+		return nil, b.missing(ledger.Height(height), fmt.Errorf("read the validators of height %d: %w", height, err))
 	}
 	if commit == nil || len(commit.Signatures) != len(set.Validators) {
 		return nil, b.fail(fmt.Errorf("the commit of block %d does not match its %d validators", height, len(set.Validators)))
