@@ -200,7 +200,10 @@ func (h *Host) Needs() (r prune.Reader, ok bool) {
 	// Without an archive, the explorer could never index a pruned block, so blocks are kept for as
 	// long as there is disk space.
 	r.Always = h.o.Config.Storage.Archive == "" && disk.CheckSpare(h.o.Home.DataDir(), "", "") == nil
-	r.Above = h.Height()
+	if db := h.db.Load(); db != nil {
+		r.Above, _ = db.Height()
+		r.SyncTo = db.SyncTo
+	}
 	return r, !h.stranded.Load()
 }
 

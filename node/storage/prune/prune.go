@@ -6,7 +6,8 @@
 // chainproof) are written with the snapshot, and are never pruned.
 //
 // Pruning runs in the background in small steps, and resumes after an interruption. The index is pruned before the
-// blocks, so if a block is missing, the index's base height shows whether that block was pruned.
+// blocks, so if a block is missing, the index's base height shows whether that block was pruned. A power cut can
+// undo the index's pruning, so the pruner repeats that before anything else.
 package prune
 
 import (
@@ -83,6 +84,9 @@ type Reader struct {
 	// If Always is true, the pruner keeps all blocks that the reader has not read, however far behind it is. If
 	// Always is false, those blocks are kept for up to twice the retention period.
 	Always bool
+	// SyncTo is nil if a power cut cannot move Above back. Otherwise it makes the reader's progress up to a height durable,
+	// unless it already is. It returns a height that is durable, even after an error.
+	SyncTo func(context.Context, ledger.Height) (ledger.Height, error)
 }
 
 // Pruner removes old blocks.
@@ -118,11 +122,15 @@ func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 	if err != nil || state.LastBlockHeight == 0 {
 		return false, err
 	}
-	// Remove expired headers first, because the expire method needs the remaining headers to be consecutive.
+	// The block store syncs its pruning, but the index does not.
+	if first, indexed := ledger.Height(p.Blocks.Base()), p.Index.Base(); first > 1 && indexed < first {
+		return true, p.Index.Prune(ctx, min(first, indexed+step))
+	}
+	// Remove expired headers before blocks, because the expire method needs the remaining headers to be consecutive.
 	if more, err := p.expire(&state); more || err != nil || p.Keep == (config.Keep{}) {
 		return more, err
 	}
-	base, first := p.base(&state), p.Blocks.Base()
+	base, first := p.base(ctx, &state), p.Blocks.Base()
 	if end := min(base, ledger.Height(first+step)); p.Archive != nil && int64(end) > first {
 		if err := p.Archive.Confirm(ledger.Height(first), end-1); err != nil {
 			return false, fmt.Errorf("cannot verify the archived copy: %w", err)
@@ -155,39 +163,60 @@ func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 }
 
 // base returns the height of the newest snapshot below which no block is needed, or 0.
-func (p *Pruner) base(state *sm.State) ledger.Height {
-	limit := p.lastExpired(state, 1)
+func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
+	limit, snapshots := p.lastExpired(state, 1), p.Snapshots()
 	for name, reader := range p.Readers() {
 		at, floor := reader.Above, ledger.Height(0)
+		var unsynced error
+		if reader.SyncTo != nil { // at most one sync for each snapshot
+			needed := snapshotUpTo(snapshots, min(at, limit))
+			if durable, err := reader.SyncTo(ctx, needed); durable < needed {
+				at, unsynced = durable, err
+			}
+		}
 		if at >= limit {
 			continue
 		}
 		if !reader.Always {
 			floor = p.lastExpired(state, 2) // a stalled reader must not fill the disk
 		}
-		if now := time.Now(); now.Sub(p.warned[name]) > warnInterval {
-			p.warned[name] = now
-			text := "pruning is delayed by a lagging reader"
-			if at < floor {
-				text = "pruning blocks that a reader still needs, because it lags by more than twice storage.keep"
-				if p.Archive != nil {
-					text += "; the blocks remain in the archive"
-				}
-			}
-			p.Log.Warn(text, "reader", name, "height", at)
-		}
+		p.warn(name, at, at < floor, unsynced)
 		limit = min(limit, max(at, floor))
 	}
 	if p.Archive != nil {
 		limit = min(limit, p.Archive.Sealed())
 	}
-	snapshots := p.Snapshots()
+	return snapshotUpTo(snapshots, limit)
+}
+
+// snapshotUpTo returns the newest snapshot up to a height at which the retained history may start, or 0.
+func snapshotUpTo(snapshots []ledger.Height, limit ledger.Height) ledger.Height {
 	above, _ := slices.BinarySearch(snapshots, limit+1)
 	above = min(above, len(snapshots)-1) // a joining node may be fetching the second newest, and needs the later blocks
 	if above <= 0 {
 		return 0
 	}
 	return snapshots[above-1]
+}
+
+// warn logs a lagging reader, at most once per warnInterval. `unsynced` is the error from syncing its progress, or nil.
+func (p *Pruner) warn(name string, at ledger.Height, abandoned bool, unsynced error) {
+	if time.Since(p.warned[name]) <= warnInterval {
+		return
+	}
+	p.warned[name] = time.Now()
+	text := "pruning is delayed by a lagging reader"
+	if abandoned {
+		text = "pruning blocks that a reader still needs, because it lags by more than twice storage.keep"
+		if p.Archive != nil {
+			text += "; the blocks remain in the archive"
+		}
+	}
+	log := p.Log.With("reader", name, "height", at)
+	if unsynced != nil {
+		log = log.With("err", unsynced)
+	}
+	log.Warn(text)
 }
 
 // lastExpired returns the highest block whose age exceeds `times` retention periods.

@@ -71,11 +71,11 @@ func TestPruningStopsAtTheLatestSnapshotThatKeepsAllNeededBlocks(t *testing.T) {
 				return heights
 			},
 		})
-		if got := p.base(&sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != test.want {
+		if got := p.base(t.Context(), &sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != test.want {
 			t.Errorf("%s: the blocks may begin at %d, and not at %d", name, got, test.want)
 		}
 		p.Archive = &archived{sealed: 250}
-		if got := p.base(&sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != min(test.want, 200) {
+		if got := p.base(t.Context(), &sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != min(test.want, 200) {
 			t.Errorf("%s, with an archive of 250 blocks: the blocks may begin at %d", name, got)
 		}
 	}
