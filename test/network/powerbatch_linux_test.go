@@ -103,6 +103,7 @@ func newBatchedNetwork(t *testing.T) (n *Network, archived string) {
 			}
 		},
 	})
+	n.ShortenEvidenceAge()
 	n.GenerateChain(int(batchedChain), "-change-validators", "150", "-upgrade", "1500")
 	n.Start(batchSource)
 	n.WaitHeight(batchSource, batchedChain+1)
