@@ -12,7 +12,7 @@ import (
 
 const (
 	// window limits the heights that are requested ahead, and requestsPerPeer the requests that one peer has not answered.
-	// The first sync exceeds both for small blocks (runs.go).
+	// The first sync exceeds both for small blocks from a single peer (runs.go).
 	window          = 64
 	requestsPerPeer = 20
 	// budgetBlocks limits the bytes of unverified blocks, in blocks of the largest size. The next two blocks are extra.
@@ -39,9 +39,6 @@ type pool struct {
 	// progressed is when a block was last executed, or a node first reported its blocks.
 	progressed time.Time
 	following  bool // consensus is running, and the rules of sources.go apply
-
-	preferred *source   // the source of the current or latest run, or nil
-	exceeded  time.Time // when a request last took a source beyond requestsPerPeer in a run
 }
 
 // source is a node that has reported its blocks. Its latency and fault remain if it reconnects.
@@ -251,7 +248,7 @@ func (p *pool) transferTime() (total time.Duration) {
 // schedule requests the missing blocks that no responsive peer has been asked for. The `request` function reports whether
 // it has sent a request.
 func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64) bool) {
-	if s := p.runSource(now); s != nil {
+	if s := p.runSource(); s != nil {
 		p.requestRun(s, now, request)
 		return
 	}

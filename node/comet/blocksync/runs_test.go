@@ -33,6 +33,8 @@ type queuedPeer struct {
 	// answer, if set, returns the block to send for a height, or nil to send nothing yet. Its blocks bypass the link.
 	answer func(s *linkSync, height int64) *Block
 
+	connectsAt int64 // the pool's next height when the peer connects
+
 	queue   []queuedRequest
 	partial int // the bytes of the first response that have been sent
 	longest int // the greatest length of the queue
@@ -42,6 +44,12 @@ type queuedPeer struct {
 type queuedRequest struct {
 	height int64
 	due    time.Time
+}
+
+// from makes the peer connect once the node needs a height.
+func (p *queuedPeer) from(height int64) *queuedPeer {
+	p.connectsAt = height
+	return p
 }
 
 func peerAt(roundTrip time.Duration) *queuedPeer {
@@ -73,9 +81,13 @@ func (s linkSync) finish(t *testing.T) linkSync {
 	s.run = slowRun(s.now)
 	for i, peer := range s.peers {
 		peer.id = p2p.ID(fmt.Sprint(i))
-		s.pool.claim(peer, 1, int64(len(s.chain)), s.now)
 	}
 	for reviewed := s.now; s.pool.next < int64(len(s.chain))-1; {
+		for _, peer := range s.peers {
+			if s.pool.sourceOf(peer) == nil && s.pool.next >= peer.connectsAt {
+				s.pool.claim(peer, 1, int64(len(s.chain)), s.now)
+			}
+		}
 		step := 10 * time.Millisecond
 		if s.pool.lastSize > fullBlock || s.now.Sub(s.pool.progressed) > 2*basePatience {
 			step = time.Second / 2 // a large block takes seconds
@@ -175,34 +187,39 @@ func (s *linkSync) deliver(peer *queuedPeer, height int64, b *Block) bool {
 
 func TestDistanceHardlySlowsSmallBlocksAndOlderPeersDropNoRequest(t *testing.T) {
 	const ms, blocks = time.Millisecond, 10_000
-	for _, roundTrips := range [][]time.Duration{{100 * ms}, {100 * ms, 100 * ms}, {150 * ms, 100 * ms, 120 * ms}, {400 * ms, 0}} {
-		s := linkSync{chain: chainOf(blocks, 0), bytesPerSec: fastLink}
-		for _, roundTrip := range roundTrips {
-			s.peers = append(s.peers, peerAt(roundTrip))
+	for _, roundTrip := range []time.Duration{0, 100 * ms, 150 * ms} {
+		peer := peerAt(roundTrip)
+		s := linkSync{chain: chainOf(blocks, 0), bytesPerSec: fastLink, peers: []*queuedPeer{peer}}.finish(t)
+		if peer.longest+releasedRequests > releasedQueue {
+			t.Errorf("%s: a queue of %d leaves no room for the peer's own requests", roundTrip, peer.longest)
 		}
-		served := 0
-		s = s.finish(t)
-		for _, peer := range s.peers {
-			if served += peer.served; peer.longest+releasedRequests > releasedQueue {
-				t.Errorf("%v: a queue of %d leaves no room for the peer's own requests", roundTrips, peer.longest)
-			}
-		}
-		if execution := blocks * 3 * ms / 2; s.took > execution*4/3 || served > len(s.chain)+runWindow {
-			t.Errorf("%v: the sync took %s, of which execution took %s, and the peers sent %d blocks", roundTrips, s.took, execution, served)
+		if execution := blocks * 3 * ms / 2; s.took > execution*4/3 || peer.served > len(s.chain) {
+			t.Errorf("%s: the sync took %s, of which execution took %s, and the peer sent %d blocks", roundTrip, s.took, execution, peer.served)
 		}
 	}
 }
 
 func TestSyncFinishesIfTheBlocksOfARunAreLarge(t *testing.T) {
 	for _, rate := range []int{linkRate, 10 * linkRate, 20 * linkRate, fastLink} {
-		for count := 1; count <= 4; count++ {
-			s := linkSync{chain: chainOf(1000+17*count, 150), bytesPerSec: rate}
-			for range count {
-				s.peers = append(s.peers, peerAt(100*time.Millisecond))
+		for others := range 3 {
+			s := linkSync{chain: chainOf(1000+17*others, 150), bytesPerSec: rate, peers: []*queuedPeer{peerAt(100 * time.Millisecond)}}
+			for range others {
+				s.peers = append(s.peers, peerAt(100*time.Millisecond).from(1000))
 			}
-			if s = s.finish(t); !slices.ContainsFunc(s.peers, func(p *queuedPeer) bool { return p.most > window }) {
-				t.Errorf("at %d bytes per second, none of %d peers was asked for a run", rate, count)
+			if s = s.finish(t); s.peers[0].most <= window {
+				t.Errorf("at %d bytes per second, the first peer was not asked for a run", rate)
 			}
+		}
+	}
+}
+
+// A run would use the bandwidth of only one of them.
+func TestSeveralPeersShareTheOrdinaryRequests(t *testing.T) {
+	peers := []*queuedPeer{peerAt(100 * time.Millisecond), peerAt(100 * time.Millisecond), peerAt(100 * time.Millisecond)}
+	s := linkSync{chain: chainOf(2000, 0), bytesPerSec: fastLink, peers: peers}.finish(t)
+	for _, peer := range peers {
+		if peer.most > creditedBlocks || peer.served < len(s.chain)/4 {
+			t.Errorf("peer %s had %d requests, and sent %d blocks", peer.id, peer.most, peer.served)
 		}
 	}
 }
@@ -223,7 +240,7 @@ func TestChainWithFrequentLargeBlocksGetsNoRuns(t *testing.T) {
 	}
 }
 
-// Each faulty peer is the quickest, and serves the blocks below a height correctly.
+// Each faulty peer serves the blocks below a height correctly. An honest peer connects only then.
 func TestFaultyPeerDelaysARunNoMoreThanOtherRequests(t *testing.T) {
 	const from = 1000
 	// trickle sends the blocks that the pool needs, just before it would ask another peer.
@@ -253,7 +270,7 @@ func TestFaultyPeerDelaysARunNoMoreThanOtherRequests(t *testing.T) {
 					}
 					return answer(s, height)
 				}
-				peers := []*queuedPeer{faulty, peerAt(50 * time.Millisecond)}
+				peers := []*queuedPeer{faulty, peerAt(50 * time.Millisecond).from(from - 1)}
 				took := linkSync{chain: chainOf(from, 0), bytesPerSec: fastLink, peers: peers, withoutRuns: withoutRuns}.finish(t).took
 				if !withoutRuns && name == "silent" && faultyFrom == from && faulty.most <= window {
 					t.Errorf("the faulty peer had only %d requests", faulty.most)
@@ -263,7 +280,7 @@ func TestFaultyPeerDelaysARunNoMoreThanOtherRequests(t *testing.T) {
 			return sync(from) - sync(1e9)
 		}
 		with, without := delay(false), delay(true)
-		if t.Logf("%s: a delay of %s, and %s without runs", name, with, without); with > without+maxRunLatency {
+		if t.Logf("%s: a delay of %s, and %s without runs", name, with, without); with > without+basePatience {
 			t.Errorf("%s: runs prolong the delay", name)
 		}
 	}
@@ -282,20 +299,17 @@ func TestFaultyPeerCannotPutANeededBlockBehindARun(t *testing.T) {
 			return nil
 		},
 	} {
-		for _, latency := range []time.Duration{0, 300 * time.Millisecond} { // the faulty peer is preferred, or is not
-			faulty := peerAt(0)
+		for _, connectsAt := range []int64{0, small - 50, small + 5} {
+			faulty := peerAt(0).from(connectsAt)
 			faulty.answer = func(s *linkSync, height int64) *Block {
-				switch {
-				case s.now.Sub(s.pool.sources["0"].asked[height]) < latency:
-					return nil
-				case height < small-5:
+				if height < small-5 {
 					return smallBlock
 				}
 				return answer(s, height)
 			}
 			s := linkSync{chain: chainOf(small, 150), bytesPerSec: linkRate, peers: []*queuedPeer{faulty, peerAt(20 * time.Millisecond)}}.finish(t)
 			if limit := creditedBlocks * fullBlock * time.Second / linkRate; s.stall > limit {
-				t.Errorf("%s after %s: the sync stalled for %s, want at most %s", name, latency, s.stall, limit)
+				t.Errorf("%s from block %d: the sync stalled for %s, want at most %s", name, connectsAt, s.stall, limit)
 			}
 		}
 	}
@@ -309,6 +323,17 @@ func poolWithSmallBlocks(peer p2p.Peer, now time.Time) *pool {
 	return p
 }
 
+func TestRunReplacesAnotherSourcesCopy(t *testing.T) {
+	now, first, other := time.Unix(1, 0), &simulatedPeer{id: "first"}, &simulatedPeer{id: "other"}
+	p := poolWithSmallBlocks(first, now)
+	p.schedule(now, recordRequest)
+	p.claim(other, 1, 1e9, now)
+	p.schedule(now.Add(basePatience), recordRequest)
+	if !p.add(other, 5, falseBlock, now) || !p.add(first, 5, smallBlock, now) || p.blocks[5].Block != smallBlock {
+		t.Error("the pool has discarded the run's copy")
+	}
+}
+
 func TestRunStartsOnlyAfterTheBlocksOfOtherSources(t *testing.T) {
 	for _, arrived := range []bool{false, true} {
 		now, other, quick := time.Unix(1, 0), &simulatedPeer{id: "other"}, &simulatedPeer{id: "quick"}
@@ -317,8 +342,10 @@ func TestRunStartsOnlyAfterTheBlocksOfOtherSources(t *testing.T) {
 		if p.sourceOf(other).ask(1, now); arrived {
 			p.add(other, 1, smallBlock, now)
 		}
+		p.claim(other, 0, 0, now)
 		p.schedule(now, recordRequest)
 		before := len(quick.requests)
+		p.disconnect(other)
 		p.advance(1000, now)
 		if p.schedule(now, recordRequest); before != requestsPerPeer || len(quick.requests) != runWindow {
 			t.Errorf("the peer had %d requests before the other's block was executed, and %d afterwards", before, len(quick.requests))
@@ -336,33 +363,12 @@ func TestOnlyOneSourceOwesARun(t *testing.T) {
 	}
 }
 
-func TestNoRunAfterASlowResponseOrALargeBlock(t *testing.T) {
-	for name, change := range map[string]func(*pool, *source){
-		"a slow response":         func(_ *pool, s *source) { s.latency = maxRunLatency },
-		"a block over the budget": func(p *pool, _ *source) { p.expected = fullBlock },
-	} {
-		now, peer := time.Unix(1, 0), &simulatedPeer{}
-		p := poolWithSmallBlocks(peer, now)
-		p.sourceOf(peer).waiting = now
-		change(p, p.sourceOf(peer))
-		if p.schedule(now, recordRequest); len(peer.requests) > requestsPerPeer {
-			t.Errorf("after %s, the peer got %d requests", name, len(peer.requests))
-		}
-	}
-}
-
-func TestSlowRunYieldsToAPeerThatWasSlowOnlyOnce(t *testing.T) {
-	nearby := peerAt(0)
-	nearby.answer = func(s *linkSync, height int64) *Block {
-		if height == 1000 && s.now.Sub(s.pool.sources["0"].asked[height]) < time.Second {
-			return nil
-		}
-		return smallBlock
-	}
-	slow := peerAt(maxRunLatency - 50*time.Millisecond)
-	linkSync{chain: chainOf(20_000, 0), bytesPerSec: fastLink, peers: []*queuedPeer{nearby, slow}}.finish(t)
-	if slow.most <= window || slow.served > nearby.served {
-		t.Errorf("the slow peer had %d requests and sent %d blocks, and the nearby one sent %d", slow.most, slow.served, nearby.served)
+func TestNoRunAfterABlockThatExceededTheBudget(t *testing.T) {
+	now, peer := time.Unix(1, 0), &simulatedPeer{}
+	p := poolWithSmallBlocks(peer, now)
+	p.expected = fullBlock
+	if p.schedule(now, recordRequest); len(peer.requests) > requestsPerPeer {
+		t.Errorf("the peer got %d requests", len(peer.requests))
 	}
 }
 
