@@ -14,7 +14,7 @@ func (d *DB) Checkpoint(dir string) error {
 	if err := d.write(d.pebble.Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
 		return err
 	}
-	err := d.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
+	err := d.write(func() error { return d.pebble.Checkpoint(dir, pebble.WithFlushedWAL()) })
 	if record.IsInvalidRecord(err) {
 		// The database does not fail, because it works while it is open, and its data may be unavailable afterwards.
 		return &FailedError{Dir: d.failure.dir, Corrupt: true, Err: fmt.Errorf("%w, so it may not open again", errManifestDamaged)}

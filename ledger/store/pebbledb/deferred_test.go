@@ -3,6 +3,7 @@ package pebbledb
 import (
 	"encoding/binary"
 	"errors"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -159,5 +160,26 @@ func TestFullDiskIsAnErrorIfADeferredWriteReplacesTheLog(t *testing.T) {
 				t.Errorf("got %v, want an error that names the full disk", err)
 			}
 		})
+	}
+}
+
+func TestCheckpointReturnsIfTheLogCannotBeWritten(t *testing.T) {
+	dir, logs := t.TempDir(), new(atomic.Int64)
+	db := openSmall(t, errorfs.Wrap(image{}.mount(t, dir), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if !strings.HasSuffix(op.Path, ".log") {
+			return nil
+		}
+		if op.Kind == errorfs.OpCreate {
+			logs.Add(1)
+		} else if op.Kind == errorfs.OpFileWrite && logs.Load() > 1 { // the checkpoint's flush has replaced the first log
+			return syscall.ENOSPC
+		}
+		return nil
+	})), dir)
+	defer db.Close()
+	db.DeferSyncs(nil)
+	noErrors(t, setHeight(db, 1, 0))
+	if err := db.Checkpoint(filepath.Join(dir, "copy")); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v, want an error that names the full disk", err)
 	}
 }
