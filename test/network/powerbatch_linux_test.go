@@ -65,6 +65,7 @@ func TestPowerCutsDuringBatchedSyncsAreRecoverable(t *testing.T) {
 		lane(name, Rounds(t, 1, 1, 70), func(n *Network, random *rand.Rand) int {
 			c := newCatchUp(n, node, random, counts)
 			run(c)
+			c.restorePower(Discarded) // ends the node, and saves its last-sign state for the next lap
 			return c.cuts
 		})
 	}
