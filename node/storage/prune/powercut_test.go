@@ -51,9 +51,10 @@ func TestBlocksArePrunedOnlyOnceTheirReaderHasSyncedThem(t *testing.T) {
 		"no sync is needed":                      {config.Keep{Blocks: 610}, true, false, 300, durable},
 		"nothing is pruned":                      {config.Keep{}, true, false, 1, durable},
 	} {
-		synced := ledger.Height(durable)
+		synced, failures := ledger.Height(durable), 0
 		reader := Reader{Above: 1000, Always: test.always, SyncTo: func(_ context.Context, height ledger.Height) (ledger.Height, error) {
 			if test.fails && height > synced {
+				failures++
 				return synced, errors.New("disk fault")
 			}
 			synced = max(synced, height)
@@ -68,8 +69,8 @@ func TestBlocksArePrunedOnlyOnceTheirReaderHasSyncedThem(t *testing.T) {
 		if ledger.Height(blocks.base) != test.first || index.Base() > test.first || synced != test.synced {
 			t.Errorf("%s: the blocks start at %d and the index at %d, and the reader has synced %d", name, blocks.base, index.Base(), synced)
 		}
-		if strings.Contains(log.String(), "disk fault") != test.fails {
-			t.Errorf("%s: the log is %q", name, &log)
+		if strings.Contains(log.String(), "disk fault") != test.fails || failures > 1 { // each failure can take half a minute
+			t.Errorf("%s: %d syncs failed, and the log is %q", name, failures, &log)
 		}
 	}
 }

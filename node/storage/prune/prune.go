@@ -37,6 +37,8 @@ const (
 	restFactor = 2
 	// retryInterval is the delay after an error.
 	retryInterval = time.Minute
+	// resyncInterval is the delay before a Reader is synced again after an error. An attempt can take far longer than a step.
+	resyncInterval = 10 * time.Minute
 	// warnInterval is how often the pruner warns about a lagging Reader.
 	warnInterval = 24 * time.Hour
 )
@@ -92,8 +94,9 @@ type Reader struct {
 // Pruner removes old blocks.
 type Pruner struct {
 	Options
-	warned  map[string]time.Time // when each lagging reader was last logged
-	cleared int64                // states and results below this height have been removed; 0 if unknown
+	warned     map[string]time.Time // when each lagging reader was last logged
+	syncFailed time.Time            // when a reader last failed to sync
+	cleared    int64                // states and results below this height have been removed; 0 if unknown
 }
 
 // New returns a Pruner.
@@ -170,7 +173,7 @@ func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
 		var unsynced error
 		if reader.SyncTo != nil { // at most one sync for each snapshot
 			needed := snapshotUpTo(snapshots, min(at, limit))
-			if durable, err := reader.SyncTo(ctx, needed); durable < needed {
+			if durable, err := p.sync(ctx, reader, needed); durable < needed {
 				at, unsynced = durable, err
 			}
 		}
@@ -187,6 +190,17 @@ func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
 		limit = min(limit, p.Archive.Sealed())
 	}
 	return snapshotUpTo(snapshots, limit)
+}
+
+// sync calls the reader's SyncTo. Soon after an error, it only asks for the height that is already durable.
+func (p *Pruner) sync(ctx context.Context, reader Reader, height ledger.Height) (durable ledger.Height, err error) {
+	if time.Since(p.syncFailed) < resyncInterval {
+		height = 0
+	}
+	if durable, err = reader.SyncTo(ctx, height); err != nil {
+		p.syncFailed = time.Now()
+	}
+	return durable, err
 }
 
 // snapshotUpTo returns the newest snapshot up to a height at which the retained history may start, or 0.
