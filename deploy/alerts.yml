@@ -49,7 +49,10 @@ groups:
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#lagging-node
 
       - alert: TallystickIndexBehind
-        expr: tallystick_app_height - tallystick_node_index_height > 10
+        # A node that is far behind indexes its blocks in batches.
+        expr: >-
+          tallystick_app_height - tallystick_node_index_height > 10
+          unless on (instance) tallystick_node_catching_up == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -9,6 +9,8 @@ tests:
       - {series: 'tallystick_node_ready{instance="unready"}', values: 0x1500}
       - {series: 'tallystick_node_seconds_since_commit{instance="still"}', values: 0+60x1500}
       - {series: 'tallystick_node_catching_up{instance="behind"}', values: 1x1500}
+      - {series: 'tallystick_app_height{instance="behind"}', values: 100+64000x1500}
+      - {series: 'tallystick_node_index_height{instance="behind"}', values: 64+64000x1500}
       - {series: 'tallystick_app_height{instance="index"}', values: 100x1500}
       - {series: 'tallystick_node_index_height{instance="index"}', values: 89x1500}
       - {series: 'tallystick_node_peers_connected{instance="peers"}', values: 2x1500}

@@ -5,16 +5,20 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/blockreaders"
+	"github.com/tallystick/tallystick/node/comet/blocksync"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -287,4 +291,42 @@ func TestToolsThatNeedTheLastBlockExplainAnInterruptedBatch(t *testing.T) {
 	net.startAll()
 	net.stop()
 	noErrors(t, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}))
+}
+
+func TestOpenBatchIsNotReportedAsALaggingIndex(t *testing.T) {
+	f := newFaultyPeer(t)
+	const height = 12
+	for range height {
+		f.commitValidBlock()
+	}
+	blocks := f.takeChain()
+	f.serve = func(_ int, h int64) proto.Message {
+		if blocks[h] == nil {
+			return nil
+		}
+		return &blocksync.Block{Encoded: blocks[h]}
+	}
+	node := f.start(0)
+	f.claim(1, 1e6)
+	f.until("the node serves the synced blocks", func() bool {
+		if reasons := strings.Join(node.monitor.Unready(), "; "); strings.Contains(reasons, "receipt index") {
+			t.Fatalf("the node is not ready: %s", reasons)
+		}
+		return node.Height() >= height-1
+	})
+}
+
+func TestRebuildOfTheLedgerIsLogged(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 1)
+	home, log := net.files.Home(0), filepath.Join(t.TempDir(), "log")
+	file, err := os.Create(log)
+	noErrors(t, err, os.RemoveAll(home.LedgerDir()))
+	defer file.Close()
+	net.log = slog.New(slog.NewTextHandler(file, nil))
+	net.start(0)
+	net.stop()
+	if text, err := os.ReadFile(log); err != nil || !strings.Contains(string(text), "executing stored blocks") {
+		t.Errorf("the log is %q: %v", text, err)
+	}
 }

@@ -66,6 +66,8 @@ const (
 	// indexWait is the longest time that Start waits for the receipt index. It is short, because the validator
 	// does not vote meanwhile, and rebuilding the whole index can take hours.
 	indexWait = 5 * time.Second
+	// replayLogBlocks is the number of blocks between progress messages while the ledger is rebuilt.
+	replayLogBlocks = 10_000
 )
 
 // Options are a node's inputs other than its configuration. The zero value works.
@@ -220,8 +222,11 @@ func (n *Node) committed(height ledger.Height) {
 	if !n.data.Batch.Open() {
 		n.settle(height)
 	}
-	if n.engine == nil {
-		return // New is replaying stored blocks, and the later components do not exist yet
+	if n.engine == nil { // New is replaying stored blocks, and the later components do not exist yet
+		if height%replayLogBlocks == 1 {
+			n.log.Info("executing stored blocks; the node serves clients afterwards", "height", height)
+		}
+		return
 	}
 	n.sync.Committed()
 	n.snapshots.Committed(n.data.Ledger.Time())

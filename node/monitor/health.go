@@ -120,7 +120,8 @@ func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []st
 	if now.State == syncstatus.Behind {
 		reasons = append(reasons, now.Reason)
 	}
-	if at, has := m.Data.Ledger.Height(), m.Data.Index.Height(); at > has+maxIndexLag {
+	mayBatch := now.State == syncstatus.Behind && m.Engine.Syncing() // the index then gets blocks only after their batch
+	if at, has := m.Data.Ledger.Height(), m.Data.Index.Height(); at > has+maxIndexLag && !mayBatch {
 		reasons = append(reasons, fmt.Sprintf("the receipt index is at height %d of %d", has, at))
 	}
 	if want := len(m.Peers()); want > 0 && m.Engine.Switch().Peers().Size() == 0 {
