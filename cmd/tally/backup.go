@@ -101,7 +101,7 @@ func checkBackup(c *cobra.Command, dir string, previous bool) error {
 		return backupFailure(err, dir, previous)
 	}
 	return show(c, checked, "The backup is intact, and the validators have signed its state at the height below.\n"+
-		fmt.Sprintf("It ends at block %d. The last two blocks were checked too, but the signatures on their state are in later blocks.\n", checked.LastBlock)+
+		fmt.Sprintf("It ends at block %d. The blocks after that height were checked too, but not the signatures on their state.\n", checked.LastBlock)+
 		checkHashText(&checked.Block))
 }
 
