@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -67,7 +68,7 @@ func afterKill(t *testing.T, home nodehome.Dir) (blocks, state, committed ledger
 	t.Helper()
 	killed := nodehome.Dir(t.TempDir())
 	for _, name := range []string{"ledger", "state.db", "blockstore.db"} {
-		noErrors(t, os.CopyFS(filepath.Join(killed.DataDir(), name), os.DirFS(filepath.Join(home.DataDir(), name))))
+		copyAtRest(t, filepath.Join(home.DataDir(), name), filepath.Join(killed.DataDir(), name))
 	}
 	left, err := store.Open(killed.LedgerDir(), store.Options{BufferBytes: 1 << 20})
 	noErrors(t, err)
@@ -78,6 +79,27 @@ func afterKill(t *testing.T, home nodehome.Dir) (blocks, state, committed ledger
 		return err
 	}))
 	return blocks, state, left.Height()
+}
+
+// copyAtRest copies a directory, and repeats that if a flush or compaction has changed it meanwhile.
+func copyAtRest(t *testing.T, from, to string) {
+	t.Helper()
+	list := func() (files string) {
+		_ = filepath.Walk(from, func(path string, info os.FileInfo, err error) error {
+			if err == nil {
+				files += fmt.Sprintln(path, info.Size(), info.ModTime())
+			}
+			return nil
+		})
+		return files
+	}
+	for {
+		before := list()
+		if err := errors.Join(os.RemoveAll(to), os.CopyFS(to, os.DirFS(from))); list() == before {
+			noErrors(t, err)
+			return
+		}
+	}
 }
 
 // paidChain returns a stopped sole validator that has committed some payments.
