@@ -75,6 +75,22 @@ func TestBlocksArePrunedOnlyOnceTheirReaderHasSyncedThem(t *testing.T) {
 	}
 }
 
+// The daily warning is usually logged between two attempts.
+func TestSyncErrorIsRepeatedUntilTheNextAttempt(t *testing.T) {
+	fault := errors.New("disk fault")
+	p, reader := New(Options{}), Reader{SyncTo: func(_ context.Context, height ledger.Height) (ledger.Height, error) {
+		if height > 5 {
+			return 5, fault
+		}
+		return 5, nil
+	}}
+	for range 2 {
+		if durable, err := p.sync(t.Context(), reader, 9); durable != 5 || err != fault {
+			t.Errorf("block %d is durable: %v", durable, err)
+		}
+	}
+}
+
 // Queries rely on the index's base to tell which blocks are retained, so it must catch up even if no more blocks may be pruned.
 func TestIndexIsPrunedAgainIfAPowerCutUndidItsPruning(t *testing.T) {
 	for _, keep := range []config.Keep{{}, {Blocks: 100}} {

@@ -96,6 +96,7 @@ type Pruner struct {
 	Options
 	warned     map[string]time.Time // when each lagging reader was last logged
 	syncFailed time.Time            // when a reader last failed to sync
+	syncErr    error                // of that attempt
 	cleared    int64                // states and results below this height have been removed; 0 if unknown
 }
 
@@ -192,13 +193,14 @@ func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
 	return snapshotUpTo(snapshots, limit)
 }
 
-// sync calls the reader's SyncTo. Soon after an error, it only asks for the height that is already durable.
+// sync calls the reader's SyncTo. Soon after an error, it only asks for the height that is already durable, and repeats the error.
 func (p *Pruner) sync(ctx context.Context, reader Reader, height ledger.Height) (durable ledger.Height, err error) {
 	if time.Since(p.syncFailed) < resyncInterval {
-		height = 0
+		durable, _ = reader.SyncTo(ctx, 0) // needs no sync, so it cannot fail
+		return durable, p.syncErr
 	}
 	if durable, err = reader.SyncTo(ctx, height); err != nil {
-		p.syncFailed = time.Now()
+		p.syncFailed, p.syncErr = time.Now(), err
 	}
 	return durable, err
 }
