@@ -49,10 +49,11 @@ groups:
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#lagging-node
 
       - alert: TallystickIndexBehind
-        # A node that is far behind indexes its blocks in batches.
+        # A node that is far behind indexes its blocks in batches of 64, so two batches of lag are normal.
         expr: >-
           tallystick_app_height - tallystick_node_index_height > 10
-          unless on (instance) tallystick_node_catching_up == 1
+          unless on (instance)
+          (tallystick_app_height - tallystick_node_index_height <= 128 and on (instance) tallystick_node_catching_up == 1)
         for: 5m
         labels: {severity: warning}
         annotations:

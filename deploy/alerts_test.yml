@@ -161,3 +161,15 @@ tests:
               summary: "The state would fill the memory of flooded within 6 hours; the fastest growth is by Bank B"
               description: "Ask the member whether the growth is expected, and when it will end. The member can freeze the account responsible, or the other members can vote to."
               runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size
+
+  # While a node catches up, only a lag of more than two batches counts.
+  - interval: 1m
+    input_series:
+      - {series: 'tallystick_node_catching_up{instance="stuck"}', values: 1x10}
+      - {series: 'tallystick_app_height{instance="stuck"}', values: 200x10}
+      - {series: 'tallystick_node_index_height{instance="stuck"}', values: 71x10}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing", alertname=~".*IndexBehind"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{instance="stuck"}', value: 1}
