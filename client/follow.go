@@ -8,8 +8,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 

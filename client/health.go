@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 )
 
 // node is the connection to one URL. It connects on first use, and reconnects

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 )
 
 // The limits for repeating a payment's call that a node has rate limited. Beyond them, the call fails over to the next node.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/viper"
 
-	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/config/tomlfile"
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/internal/tomlfile"
 )
 
 // MaxFileBytes is the largest file that Load reads. It also bounds the TOML parser's recursion.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/tomlfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/tomlfile"
 )
 
 // AddPeers adds nodes to p2p.peers in the file at path, or updates their addresses.

@@ -3,7 +3,7 @@ package ledger
 import (
 	"strings"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 )
 
 // Kind identifies a type of operation in the native envelope. Numbers are never reused.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 )
 
 // RotateValidatorKey replaces the consensus key of the sender's validator. The new key takes effect two blocks

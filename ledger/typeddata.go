@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 )
 
 // TypedDataDigest is what a wallet signs for body: keccak256(0x1901 ‖

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 )
 
 // fielded is implemented by operations, actions and the structs within them. The fields

@@ -24,8 +24,8 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
-	"github.com/tallystick/tallystick/node/tools/doctor"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 // put writes a file in a directory, and returns its path.

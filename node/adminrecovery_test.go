@@ -14,8 +14,8 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/tools/audit"
-	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/tools/audit"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 // wantRecoveryFinding checks whether `tally doctor` reports a pending admin key recovery for validator 0's member.

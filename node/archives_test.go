@@ -20,8 +20,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/replay"
-	"github.com/tallystick/tallystick/node/tools/archiveproof"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/archiveproof"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func (n *testnet) rebuild(i int, from ...*archive.Archive) (*recovery.Block, error) {

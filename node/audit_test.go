@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/audit"
 	"github.com/tallystick/tallystick/test/compat/homes"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 // recorded unpacks validator home directories that an earlier release wrote, and returns their parent directory. Their

@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
-	"github.com/tallystick/tallystick/node/tools/audit"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/audit"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // After a rollback, CometBFT records a different height for the last change of its consensus parameters. The audit must

@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
-	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // A validator that lost its home can be restored from a backup taken while it was running or stopped.

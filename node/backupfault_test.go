@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // backupFixture is a stopped sole validator with a backup, and an archive that has later blocks.

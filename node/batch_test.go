@@ -27,9 +27,9 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
-	"github.com/tallystick/tallystick/node/tools/audit"
-	"github.com/tallystick/tallystick/node/tools/recovery"
-	"github.com/tallystick/tallystick/node/tools/successor"
+	"github.com/tallystick/tallystick/tools/audit"
+	"github.com/tallystick/tallystick/tools/recovery"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 // rewind leaves a stopped node's stores as a crash during a batch would: CometBFT's state and the ledger are at earlier heights

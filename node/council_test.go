@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/setup/layout"

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/doctor"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/doctor"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // Each command runs in a child process, because the limit applies to a whole process.

@@ -19,8 +19,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
-	"github.com/tallystick/tallystick/node/tools/audit"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/audit"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // This test runs the recovery procedure in docs/OLDER-RELEASES.md#faulty-blocks on a chain that contains a faulty block.

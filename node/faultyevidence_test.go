@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/layout"
-	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 // evidenceNet has two real validators, which are not connected to each other, and seven that the test simulates. The

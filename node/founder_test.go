@@ -14,9 +14,9 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/peers/keepalive"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // emptyVolume simulates the loss of a stopped node's data volume. Its keys, settings and genesis document remain.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/comet"
-	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 // One validator's genesis document differs in an asset name. The test checks the diagnosis and the repair described under

@@ -8,7 +8,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 

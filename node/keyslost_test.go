@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/node/blockreaders"
-	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func TestUnsettingKeysFileDoesNotDisableAuth(t *testing.T) {

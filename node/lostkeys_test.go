@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func TestLostIndexKeysFailNoBackupAndAreRebuiltAfterARestore(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // The block store syncs its pruning and the receipt index does not, so a power cut can leave an index that lists pruned blocks.

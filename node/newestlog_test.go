@@ -20,8 +20,8 @@ import (
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/audit"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/audit"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // prunedValidator is a sole validator that has pruned the first blocks in its databases' newest logs.

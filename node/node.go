@@ -34,9 +34,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/api/backend"

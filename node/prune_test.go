@@ -16,8 +16,8 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/explorer/remote"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"

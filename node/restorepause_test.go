@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/node/storage/datadir"
-	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // pausedByRestore reports whether a restore has paused the voting of the stopped validator i.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // Validators that were restored from one backup agree on its height. If they took that for the end of the chain, a client

@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // A faulty release computes a wrong state on half of the validators, and the chain halts. All roll back the block,

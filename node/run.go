@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 )
 
 // StopWithin is how long Run gives a node to stop. Tests lengthen it for slow machines.

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/storage/replay"
-	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 // Once a block is indexed, its execution results are deleted from CometBFT's store. Proofs, the explorer, audits and index

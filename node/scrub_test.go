@@ -20,8 +20,8 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/scrub"
-	"github.com/tallystick/tallystick/node/tools/doctor"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/doctor"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func TestScrubReportsCorruptFilesUntilRepaired(t *testing.T) {

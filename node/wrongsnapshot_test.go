@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // dropBalances rewrites a snapshot without its balances, but with valid chunk hashes.

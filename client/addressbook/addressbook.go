@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
 // Book is an address book. It is immutable and safe for concurrent use. A nil *Book is empty.

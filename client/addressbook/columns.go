@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
 // AddressColumn is the column of ledger addresses in a list of accounts.

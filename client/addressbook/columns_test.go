@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
 func TestLoadPayeesRejectsAmbiguousAddressColumns(t *testing.T) {

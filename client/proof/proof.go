@@ -12,8 +12,8 @@ import (
 
 	"github.com/cometbft/cometbft/crypto/merkle"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )

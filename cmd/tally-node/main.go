@@ -7,7 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/internal/program"
-	"github.com/tallystick/tallystick/cmd/strictflags"
+	"github.com/tallystick/tallystick/cmd/internal/strictflags"
 	"github.com/tallystick/tallystick/node"
 )
 

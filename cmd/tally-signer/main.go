@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/cmd/internal/program"
-	"github.com/tallystick/tallystick/cmd/signing"
-	"github.com/tallystick/tallystick/cmd/strictflags"
+	"github.com/tallystick/tallystick/cmd/internal/signing"
+	"github.com/tallystick/tallystick/cmd/internal/strictflags"
 	"github.com/tallystick/tallystick/node/validator/pkcs11"
 )
 

@@ -4,8 +4,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/addressbook"
-	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
 // bookFlag is the optional --address-book of the commands that pay or authorise an account.

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/admission"
-	"github.com/tallystick/tallystick/client/consequence"
-	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/admission"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // admitFlags are the flags of account admit.

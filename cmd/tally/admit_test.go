@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/admission"
+	"github.com/tallystick/tallystick/wallet/admission"
 )
 
 func TestAdmitCommandRejectsFlagsThatDoNotApply(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client/admission"
-	"github.com/tallystick/tallystick/client/clearsign"
-	"github.com/tallystick/tallystick/client/consequence"
-	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/admission"
+	"github.com/tallystick/tallystick/wallet/clearsign"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // maxSkippedShown limits the skipped and the unverified rows in the plan. The results list all of them.

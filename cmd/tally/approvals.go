@@ -19,12 +19,12 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/addressbook"
-	"github.com/tallystick/tallystick/client/txfile"
-	"github.com/tallystick/tallystick/cmd/approvals"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/wallet/approvals"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 const approvalsAddress = "127.0.0.1:8090"

@@ -22,7 +22,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/disk"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // archiveSummary is the JSON output of the archive commands.

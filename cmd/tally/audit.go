@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
-	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 func newAudit() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/archive"
-	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 func TestAuditReportShowsAllowancesAndRecoveries(t *testing.T) {

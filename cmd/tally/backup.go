@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/datadir"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func newBackup() *cobra.Command {

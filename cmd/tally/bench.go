@@ -17,10 +17,10 @@ import (
 	"golang.org/x/term"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/bench"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/tools/bench"
 )
 
 // benchFlags are the flags that do not map directly to a field of bench.Config.

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
-	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 func newConfigShow() *cobra.Command {

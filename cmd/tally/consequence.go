@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/consequence"
-	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // warnOfConsequences prints the warnings for t. node is nil if the command is offline. Like printStatement, it prints

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 func newDoctor() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/internal/program"
+	"github.com/tallystick/tallystick/internal/safetext"
 )
 
 // The exit codes. They are stable: scripts depend on them.

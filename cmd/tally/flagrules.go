@@ -1,6 +1,6 @@
 package main
 
-import "github.com/tallystick/tallystick/cmd/strictflags"
+import "github.com/tallystick/tallystick/cmd/internal/strictflags"
 
 // flagRules lists the exemptions from strict command-line checking. Exempt a flag only if misreading it cannot
 // change a payment's payer, payee, amount or nonce, or the data that a verification trusts.

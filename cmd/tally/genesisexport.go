@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
-	"github.com/tallystick/tallystick/node/tools/successor"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 // maxStartDelay limits --time, so that a mistyped year is noticed.

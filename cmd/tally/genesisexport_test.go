@@ -6,7 +6,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
-	"github.com/tallystick/tallystick/node/tools/successor"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 func TestGenesisExportWarnsIfTheArchiveLacksTheChainsLastBlock(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
-	"github.com/tallystick/tallystick/cmd/signing"
+	"github.com/tallystick/tallystick/cmd/internal/signing"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 

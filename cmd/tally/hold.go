@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
 func newHoldCreate() *cobra.Command {

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func newJoin() *cobra.Command {

@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/internal/program"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/safetext"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 func newKeyNew() *cobra.Command {

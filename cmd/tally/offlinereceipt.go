@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/clearsign"
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
 // nodeMarker names the empty file which shows that a command with this node URL has reported the key as paid. One store

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/client/proof"
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 func TestJSONParseErrorsIncludeTheLineAndField(t *testing.T) {

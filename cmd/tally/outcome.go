@@ -11,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/clearsign"
-	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // paymentReport is the part of an error that describes a transaction. Its fields

@@ -12,16 +12,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/consequence"
-	"github.com/tallystick/tallystick/client/payfile"
-	"github.com/tallystick/tallystick/client/payrun"
-	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/csvfile"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/consequence"
+	"github.com/tallystick/tallystick/wallet/payfile"
+	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
 const (

@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/payfile"
-	"github.com/tallystick/tallystick/client/payrun"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/payfile"
+	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
 // If the same payment file is given weeks after an interrupted run, it may be meant as a new batch. The user must then

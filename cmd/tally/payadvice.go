@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/client/payrun"
+	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
 // Users and scripts follow the hints in this file literally, so TestFollowingErrorHintsNeverPaysAnInvoiceTwice does too.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/payfile"
-	"github.com/tallystick/tallystick/client/payrun"
-	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/payfile"
+	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
 // This file has the checks of a payment file that work with any layout: --expect-total, and --strict for repeated rows.

@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/client/payrun"
-	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/csvfile"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/clearsign"
+	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
 // maxRowsShown limits the rows and the duplicates in the summary. The results list all of them.

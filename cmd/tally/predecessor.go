@@ -7,10 +7,10 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/client/payrun"
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/payrun"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 // This file has the messages about payments from the time of a successor network's predecessor.

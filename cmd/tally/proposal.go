@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/clearsign"
-	"github.com/tallystick/tallystick/client/consequence"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/client/upgrade"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
+	"github.com/tallystick/tallystick/wallet/consequence"
+	"github.com/tallystick/tallystick/wallet/upgrade"
 )
 
 func newProposalCreate() *cobra.Command {

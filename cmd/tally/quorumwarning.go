@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/quorum"
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/quorum"
 )
 
 const quorumUnknown = "warning     it is unknown whether this transaction can halt the chain: %v\n"

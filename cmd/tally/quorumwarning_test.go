@@ -5,11 +5,11 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/tallystick/tallystick/client/quorum"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/quorum"
 )
 
 func TestQuorumWarningSaysWhetherTheChainWouldHalt(t *testing.T) {

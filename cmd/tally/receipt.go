@@ -13,21 +13,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/awake"
-	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/proof"
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/internal/program"
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/internal/safetext"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/genesis"
-	"github.com/tallystick/tallystick/node/tools/archiveproof"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/tools/archiveproof"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
 func newReceiptProof() *cobra.Command {

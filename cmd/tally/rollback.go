@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 func newRollback() *cobra.Command {

@@ -14,13 +14,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/tallystick/tallystick/client/awake"
-	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/internal/program"
-	"github.com/tallystick/tallystick/cmd/signing"
+	"github.com/tallystick/tallystick/cmd/internal/signing"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 func TestPaymentOutcomeIsUnknownIfAConcurrentCommandUsesTheSameRecordFile(t *testing.T) {

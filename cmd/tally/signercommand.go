@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client/signerprogram"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/ledger"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
-	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // snapshotSummary is the JSON output of the snapshot commands.

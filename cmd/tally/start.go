@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"

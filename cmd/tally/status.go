@@ -14,14 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/doctor"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 const (

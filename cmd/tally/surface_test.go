@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/test/compat/surface"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 // Command lines written for the last release still work.

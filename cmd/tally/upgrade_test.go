@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
 func TestErrorForATooEarlyUpgradeStatesTheMinimumHeight(t *testing.T) {

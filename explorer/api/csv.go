@@ -5,7 +5,7 @@ import (
 	"io"
 	"regexp"
 
-	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/internal/safetext"
 )
 
 const csvType = "text/csv; charset=utf-8; header=present"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )

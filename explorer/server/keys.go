@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/tallystick/tallystick/client/awake"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 

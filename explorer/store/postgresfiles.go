@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // parsePostgresURL parses a URL. It first checks the TLS files that the URL or the environment names, because pgx

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 func TestOversizedTLSFilesAreRejected(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	dbm "github.com/cosmos/cosmos-db"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // A configured mempool size is valid only if it is at least the estimated memory use of the largest transaction.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 const (

@@ -31,12 +31,12 @@ func TestEveryPanicCallIsListedInTheInventory(t *testing.T) {
 	unlisted, tests := map[string]bool{}, map[string]bool{}
 	collect := func(path string, source []byte) { addSites(t, unlisted, path, source) }
 	eachGoFile(t, dir, collect, "consensus", "state", "evidence", "types")
-	eachGoFile(t, "../..", collect, "app", "node")
+	eachGoFile(t, "../..", collect, "app", "node", "tools")
 	eachGoFile(t, "../..", func(_ string, source []byte) {
 		for _, match := range testFunc.FindAllSubmatch(source, -1) {
 			tests[string(match[1])] = true
 		}
-	}, "app", "node", "ledger")
+	}, "app", "node", "tools", "ledger")
 
 	text, err := os.ReadFile(inventoryFile)
 	must(t, err)
@@ -113,7 +113,7 @@ func eachGoFile(t *testing.T, root string, visit func(path string, source []byte
 	files := os.DirFS(root)
 	for _, dir := range dirs {
 		must(t, fs.WalkDir(files, dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.IsDir() && slices.Contains([]string{"mocks", "testdata", "setup", "devnet"}, d.Name()) {
+			if err == nil && d.IsDir() && slices.Contains([]string{"mocks", "testdata", "setup", "devnet", "bench"}, d.Name()) {
 				return fs.SkipDir
 			}
 			if err != nil || !strings.HasSuffix(path, ".go") {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger/store"
 )
 

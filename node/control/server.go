@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 )
 
 const (

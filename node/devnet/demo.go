@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/layout"

@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/blockreaders"

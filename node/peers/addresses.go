@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 
 	"github.com/cometbft/cometbft/p2p"
-	"github.com/tallystick/tallystick/config/jsonfile"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // addresses resolves peers. It looks up a peer's name on every dial, and stores the last address that

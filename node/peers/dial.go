@@ -12,7 +12,7 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/comet"
 )
 

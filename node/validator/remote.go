@@ -14,8 +14,8 @@ import (
 	"github.com/cometbft/cometbft/privval"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"

@@ -13,9 +13,9 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/config/tomlfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/internal/tomlfile"
 )
 
 // ErrNoSuchKey reports that the file has no key with the given name.

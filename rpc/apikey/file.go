@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/config/tomlfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/internal/tomlfile"
 )
 
 // Limits of the file.

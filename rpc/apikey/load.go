@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // Load reads a key file for a server. It rejects a world-writable file, and logs a warning if the file is

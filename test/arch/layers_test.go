@@ -20,7 +20,7 @@ var layers = map[string][][]string{
 		{"monitor"},
 		{"api"},
 		{"blockreaders"},
-		{".", "tools"}, // node/ and its offline tools must not import each other
+		{"."},
 		{"devnet"},
 	},
 	"explorer": {
@@ -46,6 +46,9 @@ func layerOf(root, dir string) (part string, row int) {
 // layerViolation describes what is wrong if package directory dir imports target, or returns "".
 func layerViolation(dir, target string) string {
 	root, _, _ := strings.Cut(dir, "/")
+	if root == "tools" && (target == "node" || within(target, "node/devnet")) {
+		return "imports " + target + ", but a tool uses only the parts of a node, and never starts one"
+	}
 	if layers[root] == nil {
 		return ""
 	}
@@ -80,8 +83,8 @@ func TestLayerViolationsAreDetected(t *testing.T) {
 		{"node/comet", "ledger", true},
 		{"node/comet", "node/storage/index", false},
 		{"node/peers", "node/validator/signer", false},
-		{"node/tools/doctor", "node", false},
-		{"node", "node/tools/recovery", false},
+		{"tools/doctor", "node", false},
+		{"tools/doctor", "node/monitor", true},
 		{"node/unlisted", "fmt", false},
 		{"explorer/query", "explorer/index", false},
 		{"explorer/store", "explorer/web", false},
@@ -92,7 +95,7 @@ func TestLayerViolationsAreDetected(t *testing.T) {
 	}
 }
 
-// An optional service can be removed by deleting its packages and editing at most three files of node/.
+// An optional service can be removed by deleting its packages and editing at most three files of node/ and tools/.
 func TestEachOptionalServiceIsImportedByAtMostThreeNodeFiles(t *testing.T) {
 	for name, own := range map[string][]string{
 		"the explorer":     {"node/api/explorerhost", "explorer"},
@@ -107,12 +110,13 @@ func TestEachOptionalServiceIsImportedByAtMostThreeNodeFiles(t *testing.T) {
 		}
 		var users []string
 		for _, s := range sources(t, ".", parser.ImportsOnly) {
-			if !s.test && within(s.path, "node") && !belongs(s.path) && slices.ContainsFunc(s.imports, belongs) {
+			inNodeOrTools := within(s.path, "node") || within(s.path, "tools")
+			if inNodeOrTools && !s.test && !belongs(s.path) && slices.ContainsFunc(s.imports, belongs) {
 				users = append(users, s.path)
 			}
 		}
 		if len(users) == 0 || len(users) > 3 {
-			t.Errorf("%s is imported by %d files of node/, want 1 to 3: %v", name, len(users), users)
+			t.Errorf("%s is imported by %d files of node/ and tools/, want 1 to 3: %v", name, len(users), users)
 		}
 	}
 }

@@ -14,15 +14,12 @@ import (
 )
 
 // notInANode lists what neither the core nor tally-node may link: the explorer, SQL, HTML, webhooks, wallets and
-// payment files. Each entry includes its subpackages, except those in sharedWithClients.
+// payment files. Each entry includes its subpackages.
 var notInANode = []string{
-	"explorer", "node/api/explorerhost", "node/api/webhook", "node/blockreaders", "cmd/approvals",
-	"client", "crypto/keystore", "crypto/mnemonic", "client/signerprogram", "config/csvfile", "node/validator/pkcs11",
+	"explorer", "node/api/explorerhost", "node/api/webhook", "node/blockreaders",
+	"client", "wallet", "crypto/keystore", "crypto/mnemonic", "internal/signerprogram", "internal/csvfile", "node/validator/pkcs11",
 	"modernc.org/sqlite", "github.com/jackc/pgx", "github.com/pressly/goose", "github.com/danielgtaylor/huma",
 }
-
-// sharedWithClients are packages under client/ that contain no wallet code: timeouts, and escaping for terminals.
-var sharedWithClients = []string{"client/awake", "client/safetext"}
 
 // onlyForDependencies lists packages that our node code must not import. They are linked anyway, because libraries import
 // them for features that a node never enables, such as CometBFT's PostgreSQL indexer.
@@ -30,11 +27,10 @@ var onlyForDependencies = []string{"database/sql", "github.com/lib/pq", "html/te
 
 // signerPackages are all our packages that tally-signer may link. It holds keys, so each addition needs a reason.
 var signerPackages = []string{
-	"client/awake", "client/safetext",
-	"cmd/helptext", "cmd/internal/homeowner", "cmd/internal/program", "cmd/signing", "cmd/strictflags", "cmd/tally-signer",
-	"config", "config/atomicfile", "config/jsonfile", "config/textfile", "config/tomlfile",
-	"crypto", "ledger",
-	"internal/dirlock", "client/signerprogram",
+	"cmd/internal/helptext", "cmd/internal/homeowner", "cmd/internal/program", "cmd/internal/signing", "cmd/internal/strictflags",
+	"cmd/tally-signer", "config", "crypto", "ledger",
+	"internal/atomicfile", "internal/awake", "internal/dirlock", "internal/jsonfile", "internal/safetext", "internal/signerprogram",
+	"internal/textfile", "internal/tomlfile",
 	"node/comet/wal", "node/internal/reactor", "node/setup/card", "node/setup/lastsign", "node/setup/nodehome",
 	"node/validator/pkcs11", "node/validator/remotesigner", "node/validator/signer",
 }
@@ -104,7 +100,7 @@ func (c closure) expectExactly(t *testing.T, list []string) {
 func (c closure) expectNone(t *testing.T, forbidden ...string) {
 	t.Helper()
 	for _, path := range slices.AppendSeq(slices.Clone(c.foreign), maps.Keys(c.ours)) {
-		if !slices.Contains(sharedWithClients, path) && slices.ContainsFunc(forbidden, func(f string) bool { return within(path, f) }) {
+		if slices.ContainsFunc(forbidden, func(f string) bool { return within(path, f) }) {
 			t.Errorf("%s must not be linked", path)
 		}
 	}
@@ -144,7 +140,7 @@ func TestConsensusCoreImportsOnlyDocumentedPackages(t *testing.T) {
 
 func TestNodeBinaryExcludesExplorerWalletAndTools(t *testing.T) {
 	node := closureOf(t, "cmd/tally-node")
-	node.expectNone(t, append([]string{"node/tools", "node/devnet"}, notInANode...)...)
+	node.expectNone(t, append([]string{"tools", "node/devnet"}, notInANode...)...)
 }
 
 func TestSignerBinaryLinksOnlyAllowedPackages(t *testing.T) {

@@ -22,13 +22,13 @@ var reviewedReads = map[string]string{
 	"cmd/internal/homeowner.enter":       "lists directories, and reads no file",
 	"cmd/internal/homeowner.walk":        "lists directories, and reads no file",
 	"node/monitor/statesize.memoryLimit": "the kernel generates these files, which have a few lines",
-	"config/textfile.Read":               "it is the shared reader",
+	"internal/textfile.Read":             "it is the shared reader",
 
 	"client.openSocket":                    "it reads from memory",
-	"client/payfile.Read":                  "it streams up to MaxFileBytes",
-	"client/payrun.readJournal":            "it reads one line of at most maxLineBytes at a time",
+	"wallet/payfile.Read":                  "it streams up to MaxFileBytes",
+	"wallet/payrun.readJournal":            "it reads one line of at most maxLineBytes at a time",
 	"cmd/tally.readPassphraseFile":         "it stops after one line of at most maxPassphraseBytes",
-	"config/atomicfile.SyncDir":            "it opens a directory",
+	"internal/atomicfile.SyncDir":          "it opens a directory",
 	"explorer/store.parsePostgresURL":      "it checks the sizes first",
 	"node/comet/amend.decodeBlock":         "it reads the parts, in memory, of a block that this node has precommitted",
 	"node/comet/screen.checkParts":         "it reads from memory",
@@ -44,8 +44,8 @@ var reviewedReads = map[string]string{
 	"node/storage/checkpoint.poll":         "it creates an empty file",
 	"node/storage/snapshot.OpenFile":       "it streams entries through readEntry",
 	"node/storage/snapshot.readEntry":      "it checks the entry's size first",
-	"node/tools/recovery.ImportSnapshot":   "it streams entries through readEntry",
-	"node/tools/successor.transactions":    "it reads from memory",
+	"tools/recovery.ImportSnapshot":        "it streams entries through readEntry",
+	"tools/successor.transactions":         "it reads from memory",
 	"rpc/apikey.tryEdit":                   "it opens the file to identify it and to append",
 	"rpc/jsonrpc.receive":                  "its source is an io.LimitedReader",
 }
@@ -76,7 +76,7 @@ func TestProductionCodeReadsFilesWithASizeLimit(t *testing.T) {
 	used := map[string]bool{}
 	for _, s := range sources(t, ".", parser.SkipObjectResolution) {
 		dir := path.Dir(s.path)
-		if s.test || within(dir, "internal") || within(dir, "test") || within(dir, "docs") || forTests(dir) {
+		if s.test || within(dir, "test") || within(dir, "docs") || forTests(dir) {
 			continue
 		}
 		for _, declaration := range s.syntax.Decls {

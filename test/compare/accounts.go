@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/bench"
 	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/tools/bench"
 )
 
 // newPayees pays new addresses in the largest possible transfers.

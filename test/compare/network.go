@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/bench"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/tools/bench"
 )
 
 // run is a workload with one build.

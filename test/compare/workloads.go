@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/tallystick/tallystick/client/bench"
+	"github.com/tallystick/tallystick/tools/bench"
 )
 
 // workload is a network and the load that it receives.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/cmd/approvals"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/test/compat/homes"
 	"github.com/tallystick/tallystick/test/compat/released"
+	"github.com/tallystick/tallystick/wallet/approvals"
 )
 
 // The current approvals service opens a data directory that an old release wrote. The drafts, signatures, withdrawals,

@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/archive"
-	"github.com/tallystick/tallystick/node/tools/successor"
 	"github.com/tallystick/tallystick/test/compat/homes"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 // In release 0.3.0, `archive create --final` wrote no marker file. Such an archive is accepted only if the operator

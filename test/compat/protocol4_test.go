@@ -29,9 +29,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/tools/successor"
 	"github.com/tallystick/tallystick/test/byzantine"
 	"github.com/tallystick/tallystick/test/network"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 // testMedianSwitch tests the change of block time from the legacy to the strict median of vote times in protocol 4. It

@@ -29,10 +29,10 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
-	"github.com/tallystick/tallystick/node/tools/successor"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/test/compat/homes"
 	"github.com/tallystick/tallystick/test/compat/released"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 func check(t *testing.T, err error) {

@@ -44,7 +44,7 @@ func TestVulnerabilityCheckNeverPassesWithoutADatabase(t *testing.T) {
 		"unreachable":     {down.URL, 1, "UNKNOWN"},
 		"empty directory": {"file://" + t.TempDir(), 1, "UNKNOWN"},
 	} {
-		check := exec.Command("../../scripts/check-vulnerabilities", "./config/atomicfile")
+		check := exec.Command("../../scripts/check-vulnerabilities", "./internal/atomicfile")
 		check.Env = append(os.Environ(), "GOVULNDB="+c.database)
 		if out, err := check.CombinedOutput(); check.ProcessState.ExitCode() != c.code || !strings.Contains(string(out), c.want) {
 			t.Errorf("%s: got %v, want exit code %d and %q:\n%s", name, err, c.code, c.want, out)

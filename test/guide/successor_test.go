@@ -27,9 +27,9 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
-	"github.com/tallystick/tallystick/node/tools/successor"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/test/network"
+	"github.com/tallystick/tallystick/tools/successor"
 )
 
 // The test runs every command of docs/SUCCESSOR.md with real processes. Validators 2 and 3 vanish under load.

@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
-	"github.com/tallystick/tallystick/node/tools/audit"
 	"github.com/tallystick/tallystick/test/compat/homes"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 // The test flips a bit in a stopped node's blocks or state, or in an archive. The audit must locate the damage, or

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/tools/audit"
 )
 
 // cutAudit cuts the power of an audit's work directory. An audit saves a checkpoint when it reaches a damaged file, so damaging

@@ -30,8 +30,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
-	"github.com/tallystick/tallystick/node/tools/doctor"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 // storedHeights are the heights in the data directory of a stopped node.

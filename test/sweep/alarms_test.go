@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tallystick/tallystick/client/awake"
-	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/validator/fork"
+	"github.com/tallystick/tallystick/tools/doctor"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 	"github.com/cometbft/cometbft/version"
 	"github.com/cosmos/gogoproto/proto"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/peers/headers"
 )
 

@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"

@@ -91,20 +91,20 @@ test("an invalid field is rejected with its name", () => {
 
 test("a transaction file of the command line is read, and written back unchanged", () => {
   for (const name of ["unsigned", "signed"]) {
-    const text = read(`client/txfile/testdata/${name}.json`);
+    const text = read(`wallet/txfile/testdata/${name}.json`);
     assert.equal(formatDraft(parseDraft(text)), text);
   }
 });
 
 test("a damaged transaction file and a payment record are rejected", () => {
-  const text = read("client/txfile/testdata/signed.json");
+  const text = read("wallet/txfile/testdata/signed.json");
   const file = JSON.parse(text);
   for (const [damaged, message] of [
     [text.replace('"1250"', '"1251"'), /did not sign this transaction/],
     [text.replace('"1250"', "1250"), /not an amount/],
     [JSON.stringify({ ...file, signatures: [...file.signatures, ...file.signatures] }), /signed twice/],
     [JSON.stringify({ ...file, extra: 1 }), /unknown field extra/],
-    [read("client/txfile/testdata/record.json"), /payment record/],
+    [read("wallet/txfile/testdata/record.json"), /payment record/],
     [" ".repeat(5 << 20), /exceeds 4 MiB/],
     ["", /invalid transaction file/],
   ]) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // entry is a file, directory or link in a home.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/internal/homeowner"
+	"github.com/tallystick/tallystick/internal/safetext"
 )
 
 // KeepHomeOwner applies package homeowner to every command under c that root runs with a --home.

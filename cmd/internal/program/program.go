@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/cmd/helptext"
-	"github.com/tallystick/tallystick/cmd/strictflags"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/strictflags"
+	"github.com/tallystick/tallystick/internal/safetext"
 )
 
 // The exit codes of every binary. They are stable: scripts depend on them.

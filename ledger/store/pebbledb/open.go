@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	dbm "github.com/cosmos/cosmos-db"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // ErrNoDatabase means that a database to be read does not exist, or that its creation was interrupted.

@@ -23,13 +23,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/explorer"
 	explorerindex "github.com/tallystick/tallystick/explorer/index"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/explorer/server"
 	explorerstore "github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/setup/nodehome"

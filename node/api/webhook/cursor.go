@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 

@@ -10,10 +10,10 @@ import (
 	"unicode"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/config/tomlfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/internal/tomlfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/wire"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cometbft/cometbft/consensus"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // AppendEndHeight removes the damaged records from the head, and writes an end-of-height marker. Consensus must not

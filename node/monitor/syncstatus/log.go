@@ -11,7 +11,7 @@ import (
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/peers/retention"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/oasisprotocol/curve25519-voi/curve"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
 )

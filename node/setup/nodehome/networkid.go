@@ -3,8 +3,8 @@ package nodehome
 import (
 	"fmt"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // MaxGenesisBytes limits the size of the genesis file, which is read into memory.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 )
 

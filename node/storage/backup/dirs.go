@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // syncDir is a variable so that tests can observe the order of syncs.

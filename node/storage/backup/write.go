@@ -14,8 +14,8 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // Writer has exclusive write access to a backup directory.

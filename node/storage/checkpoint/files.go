@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"

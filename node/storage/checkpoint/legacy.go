@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // A 0.2.0 node has no control socket, and polls the checkpoint directory for these files instead.

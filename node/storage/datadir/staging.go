@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )

@@ -10,7 +10,7 @@ import (
 
 	dbm "github.com/cosmos/cosmos-db"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // damagedDir is where a database is moved before it is removed, so that a partly removed

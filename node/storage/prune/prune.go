@@ -22,8 +22,8 @@ import (
 	"github.com/cometbft/cometbft/evidence"
 	sm "github.com/cometbft/cometbft/state"
 
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 )

@@ -25,9 +25,9 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tallystick/tallystick/client/awake"
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
 	"github.com/tallystick/tallystick/node/storage/datadir"

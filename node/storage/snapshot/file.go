@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 

@@ -25,8 +25,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 )

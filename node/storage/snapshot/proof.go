@@ -9,7 +9,7 @@ import (
 
 	sm "github.com/cometbft/cometbft/state"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )

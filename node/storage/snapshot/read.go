@@ -11,10 +11,10 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/smt"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 )
 
 // Writer writes a snapshot into a directory. The snapshot is complete once Close succeeds.

@@ -15,9 +15,9 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/jsonfile"
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // maxConflicts bounds the stored evidence. The earliest files are kept.

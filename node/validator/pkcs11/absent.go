@@ -6,7 +6,7 @@ import (
 	"crypto"
 	"errors"
 
-	"github.com/tallystick/tallystick/client/signerprogram"
+	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/tallystick/tallystick/client/signerprogram"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/dirlock"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"

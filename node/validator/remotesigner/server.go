@@ -18,7 +18,7 @@ import (
 	cmtprivval "github.com/cometbft/cometbft/proto/tendermint/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/internal/awake"
 )
 
 const (

@@ -3,7 +3,7 @@ package signer
 import (
 	"errors"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
 )
 

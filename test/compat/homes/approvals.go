@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 // Treasury is the ledgertest name of the approvals service's account. Two of "alice", "carol" and "erin" must sign for it.

@@ -1,0 +1,42 @@
+package doctor
+
+import (
+	"errors"
+	"io/fs"
+	"strings"
+
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/node/comet"
+)
+
+// differentGenesis finds a node without blocks whose genesis document differs from that of the validators or of a peer.
+func differentGenesis(e *evidence) []Finding {
+	if height, known := e.height(); known && height > 0 {
+		return nil
+	}
+	f := Finding{Cost: "nodes with different documents reject each other's blocks", Remedy: comet.GenesisRemedy}
+	switch proven, err := textfile.Read(e.home.GenesisMismatchFile(), textfile.MaxBytes); {
+	case err == nil:
+		f.Severity, f.Problem = Failure, strings.TrimSpace(string(proven))
+	case e.genesisReason() != "":
+		f.Severity, f.Problem = Warning, e.genesisReason()
+	case !errors.Is(err, fs.ErrNotExist):
+		f.Severity, f.Problem = Unknown, "cannot check whether "+comet.GenesisDiffers+": "+err.Error()
+	default:
+		return nil
+	}
+	return []Finding{f}
+}
+
+// genesisReason returns the part of a running node's status that reports different genesis documents, or "".
+func (e *evidence) genesisReason() string {
+	if e.status == nil || e.status.Height > 0 {
+		return ""
+	}
+	for reason := range strings.SplitSeq(e.status.Reason, "; ") {
+		if strings.HasPrefix(reason, comet.GenesisDiffers) {
+			return reason
+		}
+	}
+	return ""
+}

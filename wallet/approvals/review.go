@@ -1,0 +1,273 @@
+package approvals
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/safetext"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
+	"github.com/tallystick/tallystick/wallet/consequence"
+	"github.com/tallystick/tallystick/wallet/payrun"
+)
+
+const (
+	duplicatePeriod = 14 * day // the default of `tally pay`
+	// duplicateTimeout keeps a long history from using all the time of a request.
+	duplicateTimeout = nodeTimeout / 2
+)
+
+// review is what an approver must see before signing or sending a draft.
+type review struct {
+	Overview *describe.Overview  // nil if the draft makes no payment
+	Rows     []row               // every sentence of the draft, if there are too many to read above the Sign button
+	Captures []describe.Sentence // the first Rows, which Overview does not cover
+	Holds    []*wire.OpenHold    // those that the draft captures or releases, whose parties its sentences do not name
+
+	Duplicates, Suspects repeats
+	Coverage             coverage // of the duplicate check
+	DuplicatesUnchecked  string   // why the duplicate check is incomplete
+	DuplicatesDigest     string   // see digestDuplicates
+
+	Rivals    []*summary // the other open drafts with the same nonce
+	Completes []*summary // the open drafts that would have enough signatures after this key change
+}
+
+// row is a sentence of a draft, with its warnings.
+type row struct {
+	describe.Row
+	Unlisted bool
+	Repeat   *payrun.Resemblance // nil if the row resembles no other payment
+}
+
+// repeats are the first few rows that resemble other payments, and the number of the remaining ones.
+type repeats struct {
+	Rows []row
+	More int
+}
+
+func (r *repeats) add(found row) {
+	if len(r.Rows) < describe.FewRows {
+		r.Rows = append(r.Rows, found)
+	} else {
+		r.More++
+	}
+}
+
+// review examines a draft. An incomplete duplicate check is not an error, because it would stop all payments while the
+// node has less history than the period.
+func (p *page) review(d draft) (v review, err error) {
+	body := &d.File.Body
+	describer := describe.Describer{Names: p}
+	lookups := p.lookups(d)
+	var rows []row
+	for i, sentence := range describer.Whole(body.Sender, body.Op) {
+		rows = append(rows, row{Row: describe.Row{Number: i + 1, Sentence: sentence}})
+	}
+	rowOf := func(leg int) *row { return &rows[describe.RowOfLeg(body.Op, leg)-1] }
+	outflows := describe.Outflows(body.Op)
+	for i, leg := range outflows {
+		rowOf(i).Unlisted = lookups.IsUnlisted(leg)
+	}
+	if d.Cancels == nil {
+		v.Overview = describer.Overview(body.Op, lookups)
+	}
+	if v.Overview != nil && len(outflows) > describe.FewRows {
+		v.Rows = rows
+		for _, r := range rows[:len(rows)-len(outflows)] {
+			v.Captures = append(v.Captures, r.Sentence)
+		}
+	}
+	for _, id := range settledHolds(body.Op) {
+		if hold := p.findHold(id); hold != nil {
+			v.Holds = append(v.Holds, hold)
+		}
+	}
+	if d.Outcome == wire.OutcomePaid {
+		return v, nil
+	}
+	v.Rivals = p.rivals(d)
+	if v.Completes, err = p.completedBy(d); d.Replaced == samePayment {
+		return v, err
+	}
+	found, unchecked := p.findDuplicates(p.Request.Context(), d)
+	v.DuplicatesDigest = digestDuplicates(found)
+	v.Coverage = coverageOf(unchecked)
+	if unchecked != nil {
+		v.DuplicatesUnchecked = asRejection(unchecked).message
+	}
+	for _, r := range found {
+		if rowOf(r.Leg).Repeat = &r; r.Duplicate {
+			v.Duplicates.add(*rowOf(r.Leg))
+		} else {
+			v.Suspects.add(*rowOf(r.Leg))
+		}
+	}
+	return v, err
+}
+
+// settledHolds returns the holds that an operation captures or releases.
+func settledHolds(op ledger.Operation) (ids []crypto.Address) {
+	switch op := op.(type) {
+	case *ledger.CaptureHold:
+		ids = append(ids, op.Hold)
+	case *ledger.ReleaseHold:
+		ids = append(ids, op.Hold)
+	case *ledger.Settle:
+		for _, capture := range op.Captures {
+			ids = append(ids, capture.Hold)
+		}
+	}
+	return ids
+}
+
+// lookups returns the balances and payees with which a draft's overview compares it.
+func (p *page) lookups(d draft) (l describe.Lookups) {
+	if p.Book != nil {
+		l.Listed = func(payee crypto.Address) bool {
+			_, listed := p.Book.Name(payee)
+			return listed || p.owns(payee)
+		}
+	}
+	if d.Outcome == "" {
+		l.Available = func(account, asset crypto.Address) *ledger.Amount {
+			balance, err := p.Node.Balance(p.Request.Context(), account, asset, nil)
+			if err != nil {
+				return nil
+			}
+			return &balance.Available
+		}
+	}
+	return l
+}
+
+// findDuplicates compares the organisation's payments in a draft with the other drafts and with the ledger. Withdrawn
+// drafts count, because they can still be paid. Two open drafts with one nonce do not, because only one can be.
+//
+// The period is measured from the draft's creation, so that a duplicate does not disappear while the draft waits.
+func (s *Service) findDuplicates(ctx context.Context, d draft) ([]payrun.Resemblance, error) {
+	body, period := &d.File.Body, duplicatePeriod+max(time.Since(d.Created), 0)
+	o := payrun.CompareOptions{Period: period, Accounts: s.Accounts, Checks: func(payer crypto.Address) bool {
+		return s.owns(payer) || body.Op.Kind() == ledger.KindTransferFrom
+	}}
+	for _, other := range s.store.list() {
+		switch {
+		case other.ID == d.ID:
+		case other.Outcome == wire.OutcomePaid:
+			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body, Paid: other.Transaction, Time: other.Finished})
+		case other.Outcome == "" && (d.Outcome != "" || !other.holds(body.Sender, body.Nonce)):
+			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
+	defer cancel()
+	return payrun.Compare(ctx, s.Node, body, o)
+}
+
+// brief describes another draft in one sentence.
+func (p *page) brief(d draft) *summary {
+	sentences, more := describe.Describer{Names: p}.Operation(d.File.Body.Sender, d.File.Body.Op)
+	return &summary{draft: d, Status: statusOf(d), Sentences: sentences[:1], More: more + len(sentences) - 1}
+}
+
+func (p *page) rivals(d draft) (rivals []*summary) {
+	for _, other := range p.store.list() {
+		named := d.Cancels != nil && *d.Cancels == other.ID // a cancellation's page already names its draft
+		if other.ID != d.ID && !named && other.Outcome == "" && other.holds(d.File.Body.Sender, d.File.Body.Nonce) {
+			rivals = append(rivals, p.brief(other))
+		}
+	}
+	return rivals
+}
+
+// completedBy returns the open drafts that lack signatures now, but would not if the given draft changed the keys.
+func (p *page) completedBy(d draft) (completed []*summary, err error) {
+	ctx, sender := p.Request.Context(), d.File.Body.Sender
+	change, ok := d.File.Body.Op.(*ledger.SetKeys)
+	if !ok || d.Outcome != "" {
+		return nil, nil
+	}
+	changed := func(ctx context.Context, account crypto.Address) (*wire.Authority, error) {
+		switch {
+		case account != sender:
+			return p.authority(ctx, account)
+		case len(change.Keys) == 0:
+			return &wire.Authority{Threshold: 1, Keys: []ledger.Key{{Address: sender, Weight: 1}}}, nil
+		}
+		return &wire.Authority{Threshold: change.Threshold, Keys: change.Keys}, nil
+	}
+	for _, other := range p.store.list() {
+		if other.Outcome != "" || other.holds(sender, d.File.Body.Nonce) {
+			continue
+		}
+		before, err := other.File.Progress(ctx, p.authority)
+		if err != nil {
+			return nil, err
+		}
+		after, err := other.File.Progress(ctx, changed)
+		if err != nil {
+			return nil, err
+		}
+		if after.Complete && !before.Complete {
+			completed = append(completed, p.brief(other))
+		}
+	}
+	return completed, nil
+}
+
+// fileWarnings returns the warnings of a draft's page, for someone who has submitted its file on the command line.
+func (p *page) fileWarnings(d draft, isNew bool) (warnings []string) {
+	const weekend = 3 * day
+	warn := func(format string, arguments ...any) { warnings = append(warnings, fmt.Sprintf(format, arguments...)) }
+	view, unread := p.summarise(d, 0)
+	v, err := p.review(d)
+	if err = cmp.Or(unread, err, p.loadError); err != nil {
+		warn("the draft is stored, but could not be checked, so read its page: %s", asRejection(err).message)
+	}
+	if ctx := p.Request.Context(); d.active() {
+		warnings = append(warnings, consequence.Simulate(ctx, p.Node, &d.File.Body).Check(ctx, p.Node)...)
+	}
+	for _, found := range []repeats{v.Duplicates, v.Suspects} {
+		for _, r := range found.Rows {
+			warn("row %d: %s%s", r.Number, r.Repeat.Reason, draftSuffix(r.Repeat.Draft))
+		}
+		if found.More > 0 {
+			warn("more rows like these: %d", found.More)
+		}
+	}
+	if v.DuplicatesUnchecked != "" {
+		warn("the duplicate check is incomplete: %s", v.DuplicatesUnchecked)
+	}
+	if v.Overview != nil && v.Overview.UnlistedCount != nil {
+		warn("%s", v.Overview.UnlistedCount)
+	}
+	for _, other := range v.Rivals {
+		warn("draft %s has the same nonce, so only one of the two can succeed", shortID(other.ID))
+	}
+	for _, other := range v.Completes {
+		warn("after this key change, draft %s has enough signatures", shortID(other.ID))
+	}
+	for _, e := range d.Declines {
+		warn("declined by %s: %s", cmp.Or(e.By, "an approver"), safetext.Quote(e.Reason))
+	}
+	if view.Held {
+		warn("the draft has enough signatures, but waits for the Send button on its page")
+	}
+	if until := d.File.Body.ValidUntil; isNew && !view.Sending && until != 0 && until < expiryAfter(weekend) {
+		warn("the draft is valid only until %s; to allow more time, withdraw it, and submit a file built with --nonce %d --valid-for 7d",
+			clearsign.ExpiryText(until, time.Now()), d.File.Body.Nonce)
+	}
+	return warnings
+}
+
+func draftSuffix(id *crypto.Hash) string {
+	if id == nil {
+		return ""
+	}
+	return " (draft " + shortID(*id) + ")"
+}

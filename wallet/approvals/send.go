@@ -1,0 +1,149 @@
+package approvals
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const (
+	// A draft is checked at once after each request, and then at intervals that grow from firstPause to lastPause.
+	firstPause, lastPause = 200 * time.Millisecond, 30 * time.Second
+	// requestLifetime covers a restart of the service or its node.
+	requestLifetime = 10 * time.Minute
+)
+
+// sendRequest records that someone has asked to send a draft, by completing its signatures or pressing Send. Enough
+// signatures alone never send a draft, because a key change or a restored backup can supply them.
+//
+// A request ends after requestLifetime, or when the draft is withdrawn, is declined or lacks signatures. It survives a
+// restart only if no node has rejected the draft, and the directory is not a copy (see marker.go).
+type sendRequest struct {
+	At     time.Time `json:"at"`
+	Marker time.Time `json:"marker"` // when the marker file last changed; zero until it is written
+}
+
+// request starts a request to send the draft, and makes the draft due.
+func (d *draft) request(now time.Time, shown *shownCheck) {
+	d.shown = shown
+	d.Request, d.Rejection = sendRequest{At: now}, ""
+	d.due = time.Time{}
+	d.pause = 0
+	d.failure = nil
+}
+
+// requested reports whether the service may send the draft now.
+func (s *Service) requested(d draft) bool {
+	return d.active() && !d.Request.At.IsZero() && s.now().Sub(d.Request.At).Abs() < requestLifetime
+}
+
+// requestSend is the Send button. Its form has the declines and duplicates that the page showed.
+func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
+	d, err := s.refresh(r.Context(), d)
+	if err != nil {
+		return d, err
+	}
+	keys, err := d.File.Progress(r.Context(), s.Node.Authority)
+	if err != nil {
+		return d, err
+	}
+	unseen := s.unseenWarning(r, d)
+	return s.store.update(d, func(d *draft) error {
+		switch {
+		case d.Outcome == wire.OutcomePaid: // the button was pressed twice
+		case d.Outcome != "":
+			return reject(http.StatusConflict, "this draft can no longer be sent: %s", d.Message)
+		case d.Withdrawn:
+			return reject(http.StatusConflict, "this draft was withdrawn, so the service does not send it")
+		case !keys.Sufficient(d.File.Signers()):
+			return reject(http.StatusConflict, "this draft was not sent, because it needs more signatures")
+		case r.PostForm.Has("declines") && r.PostForm.Get("declines") != strconv.Itoa(len(d.Declines)):
+			return reject(http.StatusConflict, "your request to send the draft was not carried out, because someone has declined it since you opened its page")
+		case unseen == "":
+			d.request(s.now(), shownBy(r))
+		case !s.requested(*d): // otherwise the error would deny a request that is being carried out
+			return reject(http.StatusConflict, "your request to send the draft was not carried out, because %s; "+
+				"go back and review the draft", unseen)
+		}
+		return nil
+	})
+}
+
+// send advances the open drafts until ctx ends. After a restart, every open draft is due.
+func (s *Service) send(ctx context.Context) {
+	for awake.Sleep(ctx, firstPause) {
+		for _, d := range s.store.list() {
+			if d.Outcome != "" || time.Now().Before(d.due) {
+				continue
+			}
+			failure := s.advance(ctx, d)
+			if failure != nil && d.failure == nil && ctx.Err() == nil {
+				s.Log.Warn("approvals: cannot advance a draft", "draft", d.ID, "err", failure)
+			}
+			_, _ = s.store.update(d, func(current *draft) error { // writes nothing
+				if current.Request.At.Equal(d.Request.At) { // otherwise the draft is due again
+					current.pause = min(max(2*d.pause, firstPause), lastPause)
+					current.due, current.failure = time.Now().Add(current.pause), failure
+				}
+				return nil
+			})
+		}
+	}
+}
+
+// advance checks the outcome of one draft, and sends the draft while it is requested. A rejection is not an outcome,
+// because any node that has the bytes can still include them.
+func (s *Service) advance(ctx context.Context, d draft) error {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	d, err := s.refresh(ctx, d)
+	if err != nil || !s.requested(d) {
+		return err
+	}
+	progress, err := d.File.Progress(ctx, s.Node.Authority)
+	if err != nil {
+		return err
+	}
+	unseen := false
+	if d.failure != nil && d.shown != nil { // a failure invites paying the invoice in another way
+		if unseen, err = s.recheck(ctx, d, d.shown); err != nil && !unseen {
+			return err
+		}
+	}
+	if !progress.Complete || unseen {
+		_, err := s.underRequest(d, func(d *draft) { d.Request = sendRequest{} })
+		return err
+	}
+	raw, err := d.File.Without(progress.Superfluous).Raw(s.Node.Network())
+	if err != nil {
+		return err
+	}
+	// This update orders the attempt against a withdrawal: either the withdrawal sees Sent, or nothing is sent.
+	if current, err := s.underRequest(d, func(d *draft) { d.Sent = true }); err != nil || !current {
+		return err
+	}
+	_, failure := s.Node.Submit(ctx, raw)
+	if e, ok := errors.AsType[*client.Error](failure); ok && e.Code == wire.CodeRejected {
+		if _, err := s.underRequest(d, func(d *draft) { d.Rejection = e.Message }); err != nil {
+			return err
+		}
+	}
+	return failure
+}
+
+// underRequest changes a draft if it still has the request of seen, and reports whether it has.
+func (s *Service) underRequest(seen draft, change func(*draft)) (current bool, err error) {
+	_, err = s.store.update(seen, func(d *draft) error {
+		if current = s.requested(*d) && d.Request.At.Equal(seen.Request.At); current {
+			change(d)
+		}
+		return nil
+	})
+	return current, err
+}

@@ -1,0 +1,53 @@
+package payfile
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/internal/csvfile"
+)
+
+// checkTitle rejects the rows above the header that have an account and a number in the columns of a payment. Other text
+// beside a number may be a title, such as a company and a year, so it causes only a warning.
+func (r *reader) checkTitle(title []csvfile.Row) {
+	for _, row := range title {
+		identifiers := row.Cells[columnTo : columnName+1]
+		amount := splitAmount(row.Line, strings.Trim(row.Cells[columnAmount], "-()"), Asset{})
+		if len(numberFormat{}.readings(amount.number)) == 0 || strings.Join(identifiers, "") == "" {
+			continue
+		}
+		if _, err := r.rowPayee(row.Cells); err == nil || slices.ContainsFunc(identifiers, addressbook.ResemblesAddress) {
+			r.reject(row.Line, errors.New(csvfile.AboveHeader))
+		} else if !errors.Is(err, errTotals) {
+			r.note("Check line %d: it could be a payment of %.50q, but is not paid because it is above the header.", row.Line, amount.text)
+		}
+	}
+}
+
+// checkLabels checks the lines above the header that start with a header for the asset or the execution date, such as
+// "Currency:,EUR". Such a line applies to the rows that have no cell for that fact.
+func (c *checker) checkLabels() {
+	lackAsset := slices.ContainsFunc(c.table.Rows, func(row csvfile.Row) bool { return row.Cells[columnAsset]+row.Cells[columnCurrency] == "" })
+	lackDate := slices.ContainsFunc(c.table.Rows, func(row csvfile.Row) bool { return c.isNoDate(row.Cells[columnDate]) })
+	for _, line := range c.table.Labels {
+		if len(line.Cells) < 2 {
+			continue
+		}
+		at := cell{&checkedColumn{Unread: csvfile.Unread{Header: line.Cells[0]}, label: true}, line.Line, line.Cells[1]}
+		at.column.hints = hintsOf(csvfile.Fold(line.Cells[0]))
+		r := &rowCheck{checker: c, row: Row{Asset: c.assets.fallback}}
+		switch meaning, _ := c.meaningOf(line.Cells[0]); {
+		case lackAsset && c.unit == "" && (meaning == columnAsset || meaning == columnCurrency || meaning == columnTargetCurrency):
+			r.currency(at)
+		case lackDate && (meaning == columnDate || csvfile.Fold(line.Cells[0]) == "valuedate"):
+			r.date(at)
+		case lackAsset && c.unit == "" && meaning == columnUnknown && at.mayNameAsset() && !at.isPlaceholder():
+			if r.row.Asset != (Asset{}) && !c.assets.agrees(strings.ToUpper(at.text), r.row.Asset) {
+				at.warn("but the rows are paid in " + r.row.Asset.Symbol)
+			}
+		}
+		c.noteWarnings(at.column)
+	}
+}

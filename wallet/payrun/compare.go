@@ -1,0 +1,224 @@
+package payrun
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/payfile"
+)
+
+// Draft is a transaction that the caller of Compare keeps. It can still be paid, unless Paid is set.
+type Draft struct {
+	ID   crypto.Hash // the body hash
+	Body *ledger.Body
+	Paid *crypto.Hash // the transaction that applied it
+	Time time.Time    // when it was paid
+}
+
+// Resemblance is a leg that may repeat another payment.
+type Resemblance struct {
+	Leg       int  // an index in the transaction's legs
+	Duplicate bool // otherwise the leg is a suspect
+	Reason    string
+	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
+	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
+}
+
+// LimitError means that Compare has read all that the nodes can offer, which is less than the period's payments.
+type LimitError string
+
+func (e LimitError) Error() string { return string(e) }
+
+// IsLimit reports whether an error is a LimitError.
+func IsLimit(err error) bool {
+	_, is := errors.AsType[LimitError](err)
+	return is
+}
+
+// CompareOptions configure Compare.
+type CompareOptions struct {
+	Period time.Duration // how far the check looks back
+	Drafts []Draft
+	// Accounts count as one payer, because an organisation can pay an invoice from any of them.
+	Accounts []crypto.Address
+	// Checks reports whether to check the legs of a payer.
+	Checks func(payer crypto.Address) bool
+}
+
+// Compare applies a run's duplicate rule to a transaction that belongs to no run. It compares each leg with the
+// drafts, the node's pending transactions, the payer's history and the earlier legs, and returns at most one
+// resemblance for each leg, in order. After an error, the result covers the sources that could be read.
+func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions) (found []Resemblance, failure error) {
+	id := node.Network().BodyHash(body)
+	knownBodies, drafted := map[crypto.Hash]bool{id: true}, draftsByPayer(o.Drafts)
+	for _, d := range o.Drafts {
+		knownBodies[d.ID] = true
+	}
+	plans := slices.DeleteFunc(plansOf(body, o.Accounts), func(p *payerPlan) bool { return !o.Checks(p.Payer) })
+	searches := make([][]*search, len(plans))
+	for i, p := range plans {
+		for _, payer := range p.payers {
+			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows}, node: node}
+			review := &Review{Since: time.Now().Add(-o.Period)}
+			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
+			s.compared, s.knownBodies = &id, knownBodies
+			failure = cmp.Or(failure, s.readRecent(ctx))
+			searches[i] = append(searches[i], s)
+		}
+	}
+	readOtherNodes(ctx, node, slices.Concat(searches...)) // only now, because a slow node can use all the remaining time
+	for i, p := range plans {
+		var candidates []*candidate
+		for _, s := range searches[i] {
+			if failure == nil {
+				failure = s.limit()
+			}
+			for _, part := range drafted[s.Payer] { // last, because the node has the exact time of a payment
+				s.addFromNode(part.origin, part.legs)
+			}
+			for _, c := range s.candidates {
+				c.From, c.payer = p.Payer, s.Payer
+			}
+			candidates = append(candidates, s.candidates...)
+		}
+		found = append(found, p.resemblances(candidates, o.Drafts)...)
+	}
+	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
+	return found, failure
+}
+
+// Overlap counts the legs of body that are duplicates of the legs of other, and those that are suspects.
+func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
+	var candidates []*candidate
+	for _, leg := range legsOf(other) {
+		candidates = append(candidates, &candidate{payment: payment{Leg: leg}})
+	}
+	for _, p := range plansOf(body, nil) {
+		for _, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
+			if m.evidence == sameReference {
+				duplicates++
+			} else {
+				suspects++
+			}
+		}
+	}
+	return duplicates, suspects
+}
+
+// payerPlan is one payer's part of a transaction.
+type payerPlan struct {
+	Plan
+	op     ledger.Operation
+	legs   []int            // the index of each row among the transaction's legs
+	payers []crypto.Address // Payer, and then the other accounts that count as that payer
+}
+
+// plansOf splits a transaction by payer, and counts the accounts of group as one. It omits transfers to the payer
+// itself, such as cancellations.
+func plansOf(body *ledger.Body, group []crypto.Address) (plans []*payerPlan) {
+	byPayer := map[crypto.Address]*payerPlan{}
+	for i, leg := range legsOf(body) {
+		if leg.From == leg.To {
+			continue
+		}
+		p := byPayer[leg.From]
+		if p == nil {
+			p = &payerPlan{Plan: Plan{Payer: leg.From}, op: body.Op, payers: []crypto.Address{leg.From}}
+			if body.Op.Kind() == ledger.KindTransferFrom {
+				p.Spender = body.Sender
+			}
+			byPayer[leg.From], plans = p, append(plans, p)
+			inGroup := slices.Contains(group, leg.From)
+			for _, account := range group {
+				if inGroup && byPayer[account] == nil {
+					byPayer[account], p.payers = p, append(p.payers, account)
+				}
+			}
+		}
+		p.Rows = append(p.Rows, payfile.Row{To: leg.To, Asset: payfile.Asset{Address: leg.Asset}, Amount: leg.Amount, Reference: leg.Reference})
+		p.legs = append(p.legs, i)
+	}
+	return plans
+}
+
+func (p *payerPlan) resemblances(candidates []*candidate, drafts []Draft) (found []Resemblance) {
+	byRow, legs := map[int]Resemblance{}, describe.Legs(p.op)
+	for row, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
+		r := Resemblance{p.legs[row], m.evidence == sameReference, m.describe(p.payment(row)), m.draft, m.hash}
+		if m.payer != legs[r.Leg].From {
+			r.Reason += " (from your other account " + m.payer.String() + ")"
+		}
+		if i := slices.IndexFunc(drafts, func(d Draft) bool { return d.Paid != nil && m.hash != nil && *d.Paid == *m.hash }); i >= 0 {
+			r.Draft = &drafts[i].ID
+		}
+		byRow[row] = r
+	}
+	for _, repeated := range p.RepeatedRows() {
+		if !byRow[repeated.Row].Duplicate {
+			reason := fmt.Sprintf("row %d has the same payee, amount and reference", describe.RowOfLeg(p.op, p.legs[repeated.Earlier]))
+			byRow[repeated.Row] = Resemblance{Leg: p.legs[repeated.Row], Duplicate: true, Reason: reason}
+		}
+	}
+	for _, r := range byRow {
+		found = append(found, r)
+	}
+	return found
+}
+
+// readRecent adds the node's payments. It returns an error if the latest ones may be missing.
+func (s *search) readRecent(ctx context.Context) (err error) {
+	if s.status, err = s.node.Status(ctx); err != nil {
+		return err
+	}
+	s.review.Since = periodStart(s.status, time.Now(), s.options.Period)
+	if err := s.readNode(ctx); err != nil {
+		return err
+	}
+	return checkCurrent(s.status)
+}
+
+// limit returns a LimitError unless a successful search has covered the whole period.
+func (s *search) limit() error {
+	switch predecessor := s.status.Predecessor; {
+	case predecessor != nil && s.review.Since.Unix() <= int64(predecessor.BlockTime):
+		return LimitError("the node lacks the payments of the earlier network " + predecessor.NetworkID)
+	case s.review.Pruned:
+		return LimitError("the node has pruned blocks after " + describe.UTC(uint64(s.review.Since.Unix())))
+	case s.review.SpenderOnly:
+		return LimitError("the API key cannot read the payments of " + s.Payer.String())
+	}
+	return nil
+}
+
+// draftPart is one payer's part of a draft.
+type draftPart struct {
+	origin origin
+	legs   []ledger.Leg
+}
+
+// draftsByPayer splits the drafts, so that a collection from many payers does not read every draft for each of them.
+func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
+	parts := map[crypto.Address][]draftPart{}
+	for _, d := range drafts {
+		o := origin{validUntil: d.Body.ValidUntil, draft: &d.ID}
+		if d.Paid != nil {
+			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
+		}
+		for _, leg := range legsOf(d.Body) {
+			list := parts[leg.From]
+			if len(list) == 0 || list[len(list)-1].origin.draft != o.draft {
+				list = append(list, draftPart{origin: o})
+			}
+			last := &list[len(list)-1]
+			last.legs, parts[leg.From] = append(last.legs, leg), list
+		}
+	}
+	return parts
+}

@@ -1,0 +1,106 @@
+package payrun
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+const (
+	cacheDirectory = "cache"
+	cacheSuffix    = ".fingerprints"
+	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
+	cacheVersion    = "1 " + unicode.Version
+	fingerprintSize = 8
+	// maxCacheFileBytes holds four million payments, far more than one run signs.
+	maxCacheFileBytes = 64 << 20
+)
+
+// fingerprint is a digest of a payment's payee, asset and amount, and of one form of its reference. Payments that can
+// be duplicates share a fingerprint.
+type fingerprint [fingerprintSize]byte
+
+// appendFingerprints appends the fingerprints of the legs that have a reference.
+func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
+	for _, leg := range legs {
+		if leg.Reference == "" {
+			continue
+		}
+		prefix := slices.Concat(leg.To[:], leg.Asset[:], []byte(leg.Amount.String()+" "))
+		for _, form := range []string{words(leg.Reference), compact(leg.Reference)} {
+			sum := sha256.Sum256(append(prefix, form...))
+			list = append(list, fingerprint(sum[:]))
+		}
+	}
+	return list
+}
+
+// journalCache has a file for each journal, with its fingerprints followed by a checksum. The payer's lock guards it.
+// A missing or damaged file only means that its journal is parsed again, so writes are not synced, and may fail.
+type journalCache struct {
+	dir  string
+	used map[string]bool // the keys of the existing journals
+}
+
+func newJournalCache(payerDir string) *journalCache {
+	return &journalCache{filepath.Join(payerDir, cacheDirectory), map[string]bool{}}
+}
+
+// key returns the name of a journal's file in the cache, which changes if the journal is modified.
+func (c *journalCache) key(path string) (string, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.Sum256(fmt.Appendln(nil, cacheVersion, filepath.Base(filepath.Dir(path)), info.Name(), info.Size(), info.ModTime().UnixNano()))
+	key := fmt.Sprintf("%x%s", sum[:16], cacheSuffix)
+	c.used[key] = true
+	return key, nil
+}
+
+func cacheChecksum(key string, data []byte) []byte {
+	h := sha256.New()
+	h.Write([]byte(key))
+	h.Write(data)
+	return h.Sum(nil)
+}
+
+func (c *journalCache) load(key string) (list []fingerprint, cached bool) {
+	data, _, err := textfile.ReadRegular(filepath.Join(c.dir, key), maxCacheFileBytes)
+	end := len(data) - sha256.Size
+	if err != nil || end < 0 || !slices.Equal(data[end:], cacheChecksum(key, data[:end])) {
+		return nil, false
+	}
+	list = make([]fingerprint, end/fingerprintSize)
+	for i := range list {
+		list[i] = fingerprint(data[i*fingerprintSize:])
+	}
+	return list, true
+}
+
+func (c *journalCache) store(key string, list []fingerprint) {
+	data := make([]byte, 0, len(list)*fingerprintSize+sha256.Size)
+	for _, f := range list {
+		data = append(data, f[:]...)
+	}
+	if os.MkdirAll(c.dir, 0o700) == nil {
+		_ = os.WriteFile(filepath.Join(c.dir, key), append(data, cacheChecksum(key, data)...), 0o600)
+	}
+}
+
+// removeUnused deletes the files of journals that have been modified, renamed or deleted.
+func (c *journalCache) removeUnused() {
+	files, _ := os.ReadDir(c.dir)
+	for _, file := range files {
+		if name := file.Name(); strings.HasSuffix(name, cacheSuffix) && !c.used[name] {
+			_ = os.Remove(filepath.Join(c.dir, name))
+		}
+	}
+}
