@@ -90,7 +90,8 @@ func (t *AllowanceTerms) fields(v *visitor) {
 	v.uint("expiry", (*uint64)(&t.Expiry))
 	v.limit("payees", len(t.Payees), MaxPayees, "items")
 	v.refuse(t.AnyPayee != (len(t.Payees) == 0) || !strictlyAscending(t.Payees), CodeInvalidField)
-	v.refuse(t.Period != 0 && (t.Monthly || t.Period < MinAllowancePeriod || t.Period > MaxAllowancePeriod), CodeInvalidField)
+	periodInRange := MinAllowancePeriod <= t.Period && t.Period <= MaxAllowancePeriod
+	v.refuse(t.Period != 0 && (t.Monthly || !periodInRange), CodeInvalidField)
 	v.refuse(t.Amount == MaxAmount, CodeUnlimitedAllowance)
 }
 

@@ -6,6 +6,7 @@ package ledger
 func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
 	hold := func(h Hold, _ bool, err error) (bool, error) { return from < h.Expiry && h.Expiry <= to, err }
 	proposal := func(p Proposal, _ bool, err error) (bool, error) { return from < p.Due && p.Due <= to, err }
+	expiresOrRenews := func(a Allowance) bool { return a.Expiry <= to || a.Periodic() && a.Renews <= to }
 	switch o := body.Op.(type) {
 	case *CaptureHold:
 		return hold(ReadHold(r, o.Hold))
@@ -21,7 +22,7 @@ func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
 		return proposal(ReadProposal(r, ProposalID(o.Proposal)))
 	}
 	for _, use := range body.AllowanceUses() {
-		if a, ok, err := ReadAllowance(r, use.AllowanceID, from); ok && (a.Expiry <= to || a.Periodic() && a.Renews <= to) || err != nil {
+		if a, ok, err := ReadAllowance(r, use.AllowanceID, from); ok && expiresOrRenews(a) || err != nil {
 			return ok, err
 		}
 	}

@@ -17,7 +17,8 @@ var (
 // for any other data, and for a call that also sends a value.
 func (f *ethFields) tokenCall(selector [4]byte, addresses ...*crypto.Address) (amount *uint256.Int, ok bool) {
 	const word, padding = 32, 32 - crypto.AddressSize
-	if len(f.to) == 0 || len(f.data) != len(selector)+word*(len(addresses)+1) || [4]byte(f.data) != selector || !f.value.IsZero() {
+	dataMatches := len(f.data) == len(selector)+word*(len(addresses)+1) && [4]byte(f.data) == selector
+	if len(f.to) == 0 || !dataMatches || !f.value.IsZero() {
 		return nil, false
 	}
 	rest := f.data[len(selector):]
