@@ -43,7 +43,7 @@ func (s *Signer) OpenExternal(c Consensus, key crypto.PubKey, head string) error
 	damaged := own.damage.incomplete >= last.at.Height && !s.lock.saved
 	lost = last.at.Step != 0 && (lost || damaged)
 	// Resuming has turned the probes off, so nothing can replace a record that was saved since.
-	unprobed := s.hold != nil && s.hold.Recorded && s.hold.Resumed >= last.at.Height && !s.lock.saved
+	unprobed := s.resumedThrough(last.at.Height) && s.recordLostSinceResume()
 	if height := last.at.Height; (lost || unprobed) && !s.restored() {
 		s.holdForLostLock(height, fmt.Sprintf("it signed at height %d, but its record of those votes is lost or damaged", height))
 	}

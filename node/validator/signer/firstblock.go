@@ -17,7 +17,8 @@ func (s *Signer) PauseFirstBlock(commitsAlone bool) {
 	defer s.mu.Unlock()
 	// A new home that uses a remote signer never has a state for that signer's key, but the signer has one.
 	replaced := s.KeyReplaced && (s.Remote == nil || commitsAlone)
-	if (s.Lost || replaced) && s.hold == nil && s.blank() {
+	lacksLastSignState := s.Lost || replaced
+	if lacksLastSignState && s.hold == nil && s.blank() {
 		s.hold = &VoteHold{Height: 1, Reason: FirstBlockReason}
 		s.waitsAt(1)
 	}

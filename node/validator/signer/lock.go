@@ -107,10 +107,13 @@ func (s *Signer) checkLock(r Request, l *lockState) error {
 func (s *Signer) SaveSlowRound() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l := s.lock; !l.saved && l.counted != nil && time.Since(l.since) >= slowRound && l.Request.Height > s.chain.Height() {
+	if l := s.lock; !l.saved && l.slow() && l.Request.Height > s.chain.Height() {
 		_ = s.saveLock() // a failure stops the node
 	}
 }
+
+// slow reports whether consensus has been at the record's height for at least slowRound.
+func (l *lockState) slow() bool { return l.counted != nil && time.Since(l.since) >= slowRound }
 
 // saveLock saves the record, or ends all signing and stops the node. The caller must hold mu.
 func (s *Signer) saveLock() error {

@@ -51,7 +51,9 @@ func (s *Signer) openLock(last signedVote) (lost bool, err error) {
 // rebuildLock adds the WAL's precommits and the locked block to the record. The caller must hold mu.
 func (s *Signer) rebuildLock(last, known HRS) (lost bool, err error) {
 	l := &s.lock
-	evident := last.Step != 0 && last.Round == 0 || l.Lock != nil && l.Lock.Round == last.Round
+	lastSignedInRound0 := last.Step != 0 && last.Round == 0
+	lockedInLastRound := l.Lock != nil && l.Lock.Round == last.Round
+	evident := lastSignedInRound0 || lockedInLastRound
 	if !evident {
 		logged, err := s.readLoggedLock(last, known)
 		if err != nil {
@@ -77,7 +79,10 @@ func (s *Signer) requestOf(m signedVote) (Request, bool) {
 		return Request{HRS: m.at}, true
 	}
 	var v cmtproto.CanonicalVote
-	if protoio.UnmarshalDelimited(m.bytes, &v) != nil || v.ChainID != s.ChainID || v.Height != m.at.Height || v.Round != int64(m.at.Round) {
+	if protoio.UnmarshalDelimited(m.bytes, &v) != nil {
+		return Request{}, false
+	}
+	if v.ChainID != s.ChainID || v.Height != m.at.Height || v.Round != int64(m.at.Round) {
 		return Request{}, false
 	}
 	r, parts := Request{HRS: m.at, Time: v.Timestamp}, v.BlockID.GetPartSetHeader()
@@ -91,7 +96,9 @@ func (s *Signer) requestOf(m signedVote) (Request, bool) {
 func (s *Signer) adopt(m signedVote) {
 	l := &s.lock
 	r, ok := s.requestOf(m)
-	if order := r.Compare(l.Request.HRS); !ok || order < 0 || order == 0 && r.BlockID.Equals(l.Request.BlockID) {
+	order := r.Compare(l.Request.HRS)
+	alreadyRecorded := order == 0 && r.BlockID.Equals(l.Request.BlockID)
+	if !ok || order < 0 || alreadyRecorded {
 		return
 	}
 	if r.Height > l.Request.Height {
@@ -120,7 +127,9 @@ func (s *Signer) StartHeight(height int64) LockRecord {
 	if l.Request.Height != height || s.isStale() {
 		return LockRecord{}
 	}
-	if s.hold != nil && s.hold.overridden() && s.hold.Height >= height && s.walLags && !s.walTrimmed && !l.saved {
+	resumed := s.hold != nil && s.hold.overridden() && s.hold.Height >= height
+	lacksHeightData := s.walLags && !s.walTrimmed && !l.saved
+	if resumed && lacksHeightData {
 		// The operators have resumed voting without any of the height's data, so its block may be lost too. From round 0,
 		// Blocked can report the votes that conflict with the last signature.
 		return LockRecord{Lock: l.Lock, Parts: l.Parts}

@@ -29,9 +29,12 @@ type Request struct {
 	Time    time.Time     `json:"time"`
 }
 
+// precommitsBlock reports whether r is a precommit for a block, and not for nil.
+func (r Request) precommitsBlock() bool { return r.Step == StepPrecommit && !r.BlockID.IsZero() }
+
 // lockAfter returns the lock of a validator that had the given lock, or nil, and has also signed r.
 func (r Request) lockAfter(lock *Lock) *Lock {
-	if r.Step == StepPrecommit && !r.BlockID.IsZero() && (lock == nil || lock.Round <= r.Round) {
+	if r.precommitsBlock() && (lock == nil || lock.Round <= r.Round) {
 		return &Lock{r.Round, r.BlockID}
 	}
 	return lock
@@ -40,7 +43,8 @@ func (r Request) lockAfter(lock *Lock) *Lock {
 // needsMajority reports whether r must pass lockRule.check. A validator may always propose, precommit nil, and prevote
 // for its locked block. Without a lock, it may cast any prevote.
 func (r Request) needsMajority(lock *Lock) bool {
-	return r.Step == StepPrecommit && !r.BlockID.IsZero() || r.Step == StepPrevote && lock != nil && !r.BlockID.Equals(lock.ID)
+	prevotesAgainstLock := r.Step == StepPrevote && lock != nil && !r.BlockID.Equals(lock.ID)
+	return r.precommitsBlock() || prevotesAgainstLock
 }
 
 // lockRule checks the votes of one height.

@@ -50,7 +50,8 @@ func (s *Signer) readLoggedLock(last, known HRS) (*loggedLock, error) {
 	for i := 0; err == nil && !l.hasStart && i < len(files); i++ {
 		err = wal.Scan(files[i], l.visit, nil)
 	}
-	l.hasStart = l.hasStart || !s.walTrimmed && (len(files) > 0 || last.Height == 1)
+	walMissing := len(files) == 0 && last.Height != 1 // a new node has no WAL yet
+	l.hasStart = l.hasStart || !s.walTrimmed && !walMissing
 	return l, err
 }
 

@@ -61,7 +61,9 @@ func (s *Signer) lastSigned() HRS {
 // checkRepeat refuses a second value at the step of the latest request. The record lacks the value of a proposal, so a
 // proposal is never requested twice. The caller must hold mu.
 func (s *Signer) checkRepeat(r Request) error {
-	if first := s.lock.Request; s.remoteKey() != nil && r.HRS == first.HRS && (r.Step == StepProposal || !r.BlockID.Equals(first.BlockID)) {
+	first := s.lock.Request
+	valueMayDiffer := r.Step == StepProposal || !r.BlockID.Equals(first.BlockID)
+	if s.remoteKey() != nil && r.HRS == first.HRS && valueMayDiffer {
 		return fmt.Errorf("the remote signer may have already signed a different %s", r.HRS)
 	}
 	return nil

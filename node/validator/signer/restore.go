@@ -20,7 +20,9 @@ func PauseRestored(file string) error {
 	if err != nil && !errors.Is(err, errDamaged) {
 		return err
 	}
-	if h == nil || h.Height == 0 || h.Reason == FirstBlockReason || h.Reason == unseenReason {
+	hasHeight := h != nil && h.Height != 0
+	mayEndEarly := hasHeight && (h.Reason == FirstBlockReason || h.Reason == unseenReason) // without quietHeights
+	if !hasHeight || mayEndEarly {
 		return atomicfile.WriteFile(file, 0o600, []byte(restoredMarker))
 	}
 	h.Restored = true

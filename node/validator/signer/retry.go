@@ -75,7 +75,7 @@ func (s *Signer) signMissed() *types.Vote {
 	defer s.mu.Unlock()
 	vote := s.retry.vote
 	s.retry.vote = nil
-	if vote == nil || s.retry.stopped || vote.Height < s.chain.Height() || VoteHRS(vote).Compare(s.lock.Request.HRS) < 0 {
+	if vote == nil || s.retry.stopped || s.superseded(vote) {
 		return nil
 	}
 	s.retry.running = true
@@ -85,4 +85,10 @@ func (s *Signer) signMissed() *types.Vote {
 	}
 	late, _ := types.VoteFromProto(vote) // the vote has passed checkEncodable
 	return late
+}
+
+// superseded reports whether the chain has a later block than a vote's, or the lock record has a later request. The caller
+// must hold mu.
+func (s *Signer) superseded(vote *cmtproto.Vote) bool {
+	return vote.Height < s.chain.Height() || VoteHRS(vote).Compare(s.lock.Request.HRS) < 0
 }

@@ -128,13 +128,15 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	s.walLags = logged == nil || logged.at.Compare(last) < 0
 	s.walTrimmed = own.trimmed
 	overflowed := own.trimmed && own.ended == 0 // peers have filled the WAL within one height
-	s.walLost = !overflowed && own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
+	reachesLastHeight := own.ended >= last.Height-1 || logged != nil && logged.at.Height >= last.Height
+	s.walLost = !overflowed && !reachesLastHeight
 	precommit := last // the latest precommit that the validator may have signed at its last height
 	if last.Step != StepPrecommit {
 		precommit.Round, precommit.Step = last.Round-1, StepPrecommit
 	}
+	lacksPrecommit := precommit.Round >= 0 && (logged == nil || logged.at.Compare(precommit) < 0)
 	// Without a gap, a precommit that the WAL lacks is what a power loss leaves, and was never sent.
-	lostPrecommit := own.damage.gap && precommit.Round >= 0 && (logged == nil || logged.at.Compare(precommit) < 0)
+	lostPrecommit := own.damage.gap && lacksPrecommit
 	s.unlogged = own.damage.incomplete
 	if s.walLost || lostPrecommit {
 		s.unlogged = max(s.unlogged, last.Height)
@@ -161,7 +163,9 @@ func (s *Signer) openHold() (err error) {
 		return err
 	}
 	// A pause that has begun keeps its height, unless it can end without quietHeights at the end of the chain.
-	s.Lost = s.Lost && (s.hold == nil || s.restored() || s.hold.provisional() || s.hold.Reason == FirstBlockReason)
+	begun := s.hold != nil && !s.restored()
+	mayEndEarly := begun && (s.hold.provisional() || s.hold.Reason == FirstBlockReason)
+	s.Lost = s.Lost && (!begun || mayEndEarly)
 	return nil
 }
 
@@ -191,14 +195,17 @@ func (s *Signer) Open(c Consensus) error {
 		s.walLost, s.unlogged = false, 0 // the lock record has all that the validator needs from the WAL
 	}
 	// If a pause already covers the last-sign state, that vote may have come from a peer, which still has its round.
-	votesLost := s.restored() && s.walLags || s.walLost && (s.hold == nil || s.hold.provisional() || s.hold.Height < record.Height)
+	coveredByPause := s.hold != nil && !s.hold.provisional() && s.hold.Height >= record.Height
+	lostInRestore := s.restored() && s.walLags
+	votesLost := lostInRestore || s.walLost && !coveredByPause
 	if votesLost || lockLost {
 		s.unlogged = max(s.unlogged, record.Height)
 	}
 	if s.unlogged > s.chain.Height() {
 		s.holdForLostLock(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
 		hasBlock := s.lock.saved && s.lock.Parts != nil // so resuming can only commit that block again
-		if votesLost && s.hold.Height == record.Height && !s.hold.overridden() && !hasBlock {
+		pausedAtLastHeight := s.hold.Height == record.Height && !s.hold.overridden()
+		if votesLost && pausedAtLastHeight && !hasBlock {
 			s.hold.Precommitted = precommittedBlock(record)
 			s.saveHold()
 		}

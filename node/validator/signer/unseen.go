@@ -46,7 +46,7 @@ func (s *Signer) nextProbe(height int64, last HRS) Request {
 // voting. It omits no round, because another node could use the signer between any two requests. The caller must hold mu.
 func (s *Signer) probe(r Request) error {
 	last := s.lastSigned()
-	if s.remoteKey() == nil || r.Height < s.lock.Request.Height || s.hold != nil && s.hold.Resumed >= r.Height {
+	if s.remoteKey() == nil || r.Height < s.lock.Request.Height || s.resumedThrough(r.Height) {
 		return nil
 	}
 	for p := s.nextProbe(r.Height, last); p.Round < r.Round; p = s.nextProbe(r.Height, p.HRS) {

@@ -118,11 +118,20 @@ func (s *Signer) holdFor(height int64, reason string) {
 // holdForLostLock is like holdFor, but also cancels an override that preceded a lock record which is now lost. The caller
 // must hold mu.
 func (s *Signer) holdForLostLock(height int64, reason string) {
-	if s.hold != nil && s.hold.Recorded && s.hold.overridden() && !s.lock.saved {
+	if s.recordLostSinceResume() && s.hold.overridden() {
 		s.hold = nil
 	}
 	s.holdFor(height, reason)
 }
+
+// recordLostSinceResume reports whether the validator has saved a lock record since Resume, but openLock has found none
+// that accounts for the last signature. The caller must hold mu.
+func (s *Signer) recordLostSinceResume() bool {
+	return s.hold != nil && s.hold.Recorded && !s.lock.saved
+}
+
+// resumedThrough reports whether the operators have resumed voting at a height or a later one. The caller must hold mu.
+func (s *Signer) resumedThrough(height int64) bool { return s.hold != nil && s.hold.Resumed >= height }
 
 // saveHold stores the pause, or stops the node. The caller must hold mu.
 func (s *Signer) saveHold() {
@@ -184,7 +193,8 @@ func (s *Signer) Stale() bool {
 
 // isStale implements Stale. The caller must hold mu.
 func (s *Signer) isStale() bool {
-	return s.Lost || s.restored() || s.hold != nil && !s.hold.overridden() && !s.hold.provisional()
+	firmlyPaused := s.hold != nil && !s.hold.overridden() && !s.hold.provisional()
+	return s.Lost || s.restored() || firmlyPaused
 }
 
 // LastVotedBlock returns the latest block that a Stale validator's own votes show to be certainly or probably committed. It

@@ -37,7 +37,9 @@ func readDamage(files []string, own ownRecords) (d walDamage, err error) {
 			return
 		}
 		m := own.candidate(message)
-		if m == nil || seen[string(m.signature)] || sinceMarker && !own.key.VerifySignature(m.bytes, m.signature) {
+		newCandidate := m != nil && !seen[string(m.signature)]
+		failsVerification := newCandidate && sinceMarker && !own.key.VerifySignature(m.bytes, m.signature)
+		if !newCandidate || failsVerification {
 			d.gap = d.gap || sinceOwn && !nested
 			return
 		}
