@@ -43,6 +43,11 @@ type LaterBlock struct {
 	addedBy string // the validator whose limit the block counts against; see maxUnconfirmedBlocks
 }
 
+// hasPrecommitOf reports whether a validator's precommit is already counted. The block may be nil.
+func (b *LaterBlock) hasPrecommitOf(address string) bool {
+	return b != nil && slices.Contains(b.Validators, address)
+}
+
 // maxUnconfirmedBlocks limits the blocks that one validator adds to the report while at most a third of the power has
 // precommitted them, because a faulty validator can sign any number. Its further precommits still count for the blocks
 // that others add.
@@ -66,7 +71,11 @@ type precommitTally struct {
 // key, so the vote is added for every validator, and add keeps the copy whose signature is valid.
 func (t *precommitTally) addSigned(last *privval.FilePVLastSignState) {
 	var v cmtproto.CanonicalVote
-	if protoio.UnmarshalDelimited(last.SignBytes, &v) != nil || v.Type != cmtproto.PrecommitType || v.Height <= t.state.LastBlockHeight || v.BlockID == nil {
+	if protoio.UnmarshalDelimited(last.SignBytes, &v) != nil {
+		return
+	}
+	precommitsLaterBlock := v.Type == cmtproto.PrecommitType && v.Height > t.state.LastBlockHeight && v.BlockID != nil
+	if !precommitsLaterBlock {
 		return
 	}
 	id := cmtproto.BlockID{Hash: v.BlockID.Hash, PartSetHeader: cmtproto.PartSetHeader(v.BlockID.PartSetHeader)}
@@ -180,7 +189,7 @@ func (t *precommitTally) add(message *cmtproto.Vote) {
 		return
 	}
 	_, validator := set.GetByAddress(vote.ValidatorAddress)
-	if validator == nil || b != nil && slices.Contains(b.Validators, address) || vote.Verify(t.state.ChainID, validator.PubKey) != nil {
+	if validator == nil || b.hasPrecommitOf(address) || vote.Verify(t.state.ChainID, validator.PubKey) != nil {
 		return
 	}
 	if b == nil {

@@ -17,7 +17,8 @@ func (c *Consensus) releaseLock(round int32) {
 		rs.LockedBlock = nil
 		rs.LockedBlockParts = nil
 	}
-	if ok && c.restored != nil && c.restored.Round < round && !chosen.Equals(c.restored.ID) {
+	restoredLockIsOlder := c.restored != nil && c.restored.Round < round
+	if ok && restoredLockIsOlder && !chosen.Equals(c.restored.ID) {
 		c.restored = nil
 	}
 }

@@ -309,12 +309,17 @@ func ReadValidatorKey(home Dir) (ValidatorKey, error) {
 	if errors.Is(missing, fs.ErrNotExist) {
 		return key, err
 	}
-	var movedKey struct{ ConsensusKey string }
-	if err == nil && json.Unmarshal(moved, &movedKey) == nil && movedKey.ConsensusKey != "" &&
-		movedKey.ConsensusKey != fmt.Sprintf("0x%x", key.PrivKey.PubKey().Bytes()) {
+	if err == nil && namesAnotherKey(moved, key) {
 		return key, nil
 	}
 	return ValidatorKey{}, fmt.Errorf("%w: see %s", ErrMoved, home.MovedKeyFile())
+}
+
+// namesAnotherKey reports whether the content of MovedKeyFile can be decoded, and names a different consensus key.
+func namesAnotherKey(moved []byte, key ValidatorKey) bool {
+	var movedKey struct{ ConsensusKey string }
+	return json.Unmarshal(moved, &movedKey) == nil && movedKey.ConsensusKey != "" &&
+		movedKey.ConsensusKey != fmt.Sprintf("0x%x", key.PrivKey.PubKey().Bytes())
 }
 
 func readValidatorFile(path string) (ValidatorKey, error) {
