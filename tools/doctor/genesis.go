@@ -15,28 +15,16 @@ func differentGenesis(e *evidence) []Finding {
 		return nil
 	}
 	f := Finding{Cost: "nodes with different documents reject each other's blocks", Remedy: comet.GenesisRemedy}
+	claimed := e.reported().genesisDiffers
 	switch proven, err := textfile.Read(e.home.GenesisMismatchFile(), textfile.MaxBytes); {
 	case err == nil:
 		f.Severity, f.Problem = Failure, strings.TrimSpace(string(proven))
-	case e.genesisReason() != "":
-		f.Severity, f.Problem = Warning, e.genesisReason()
+	case claimed != "":
+		f.Severity, f.Problem = Warning, claimed
 	case !errors.Is(err, fs.ErrNotExist):
 		f.Severity, f.Problem = Unknown, "cannot check whether "+comet.GenesisDiffers+": "+err.Error()
 	default:
 		return nil
 	}
 	return []Finding{f}
-}
-
-// genesisReason returns the part of a running node's status that reports different genesis documents, or "".
-func (e *evidence) genesisReason() string {
-	if e.status == nil || e.status.Height > 0 {
-		return ""
-	}
-	for reason := range strings.SplitSeq(e.status.Reason, "; ") {
-		if strings.HasPrefix(reason, comet.GenesisDiffers) {
-			return reason
-		}
-	}
-	return ""
 }

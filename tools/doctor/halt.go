@@ -3,12 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/tallystick/tallystick/node/monitor"
-	"github.com/tallystick/tallystick/node/peers/retention"
-	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -19,18 +15,21 @@ const longHalt = time.Hour
 // lastingHalt finds a chain that has been halted for a long time. It measures the halt by block time, so a restart of
 // the node does not reset it. A node with too few peers cannot tell a halt from its own isolation, and reports both.
 func lastingHalt(e *evidence) []Finding {
-	s := e.status
-	if s == nil || s.Height == 0 || s.Halted != "" || retention.IsGap(s.Reason) || strings.HasPrefix(s.Reason, monitor.CommitStuck) {
+	s, cause := e.status, e.reported()
+	if s == nil || s.Height == 0 {
 		return nil
 	}
-	if s.Reason == index.CatchingUp { // the status does not show the latest block
+	if s.Halted != "" || cause.peersPruned || cause.commitStuck { // reported by halted
+		return nil
+	}
+	if cause.indexBehind { // the status does not show the latest block
 		return nil
 	}
 	last := time.Unix(int64(s.BlockTime), 0)
 	age := e.now.Sub(last)
 	peerAhead := slices.ContainsFunc(e.peers, func(p wire.Peer) bool { return p.Height != nil && *p.Height > s.Height+1 })
 	// A node reports no reason for a while after it starts. Without other evidence, the clock may simply be wrong.
-	if age < max(longHalt, 3*e.settings.Consensus.HeartbeatInterval) || peerAhead || e.chainReason() == "" && !e.quorumUnreachable() {
+	if age < max(longHalt, 3*e.settings.Consensus.HeartbeatInterval) || peerAhead || cause.chain == "" && !e.quorumUnreachable() {
 		return nil
 	}
 	cost := chainHalted

@@ -11,7 +11,6 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger/nodeowner"
 	"github.com/tallystick/tallystick/node/comet/screen"
-	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/peers/retention"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
@@ -64,28 +63,28 @@ func unresponsiveServers(e *evidence) (out []Finding) {
 // The `halted` check finds the reason why a running node is not committing blocks or not voting.
 func halted(e *evidence) []Finding {
 	const stale = "the node serves stale data, rejects transactions, and does not vote"
-	switch s := e.status; {
+	switch s, cause := e.status, e.reported(); {
 	case s == nil:
 		return nil
 	case s.Halted != "":
 		return []Finding{{Severity: Failure, Problem: "the node has halted: " + s.Halted, Cost: stale,
 			Remedy: "install the required release, and start it with the same home directory"}}
-	case strings.HasPrefix(s.Reason, monitor.CommitStuck):
+	case cause.commitStuck:
 		problem, remedy, _ := strings.Cut(s.Reason, "; ")
 		return []Finding{{Severity: Failure, Problem: problem, Cost: "the node commits no blocks, and a validator does not vote", Remedy: remedy}}
-	case retention.IsGap(s.Reason):
+	case cause.peersPruned:
 		problem, _, _ := strings.Cut(s.Reason, "; ")
 		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
 	case slices.ContainsFunc(differentGenesis(e), func(f Finding) bool { return f.Severity == Failure }): // a mere claim hides nothing
 		return nil
-	case strings.HasSuffix(s.Reason, signer.LostVotesRemedy): // reported by pausedVoting
+	case cause.lostVotes != "": // reported by pausedVoting
 		return nil
 	case s.CatchingUp:
-		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
+		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + cause.chain, Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
-	case e.chainReason() == "":
+	case cause.chain == "":
 		return nil
-	case strings.Contains(e.chainReason(), signer.RemoteProblem):
+	case cause.signerFailing:
 		return []Finding{e.failingSigner()}
 	case !e.stalled():
 		if e.pauseReason() != "" || e.rotatedKeyProblem() != "" {
@@ -93,7 +92,7 @@ func halted(e *evidence) []Finding {
 		}
 		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: notVoting, Remedy: "start the validator's signer, and check its log"}}
 	default:
-		return []Finding{{Severity: Failure, Problem: e.chainReason(), Cost: chainHalted,
+		return []Finding{{Severity: Failure, Problem: cause.chain, Cost: chainHalted,
 			Remedy: "contact the operators of the validators whose votes are missing: the chain resumes when more than two thirds of the voting power votes. " +
 				"A restored validator may have paused voting: " + e.resumeAdvice()}}
 	}
@@ -113,18 +112,9 @@ func (e *evidence) resumeAdvice() string {
 	return "see `tally resume-votes --help`"
 }
 
-// chainReason returns the reason in the node's status, without any trailing message about a rotated key.
-func (e *evidence) chainReason() string {
-	reason := e.status.Reason
-	if rotated := e.rotatedKeyProblem(); rotated != "" {
-		reason, _, _ = strings.Cut(reason, rotated)
-	}
-	return strings.TrimSuffix(reason, "; ")
-}
-
 // stalled reports whether the network has stopped committing blocks.
 func (e *evidence) stalled() bool {
-	return e.chainReason() != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
+	return e.reported().chain != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
 }
 
 // pauseReason returns why this validator's voting is paused, or "" if voting is not paused. A damaged pause
@@ -143,17 +133,18 @@ func (e *evidence) pauseReason() string {
 // pausedVoting finds a validator that has paused voting.
 func pausedVoting(e *evidence) []Finding {
 	reason := e.pauseReason()
-	if e.status != nil && strings.HasSuffix(e.status.Reason, signer.LostVotesRemedy) {
+	if e.reported().lostVotes != "" {
 		reason = e.status.Reason
 	}
 	if reason == "" || e.rotatedKeyProblem() != "" { // with a rotated key, the pause cannot end and does not matter
 		return nil
 	}
-	if problem, lost := strings.CutSuffix(reason, "; "+signer.LostVotesRemedy); lost {
-		return []Finding{{Severity: Failure, Problem: problem, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
+	cause := causesIn(reason)
+	if cause.lostVotes != "" {
+		return []Finding{{Severity: Failure, Problem: cause.lostVotes, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
 	}
 	problem := "this validator has paused voting: "
-	if reason == signer.FirstBlockReason && (e.status == nil || e.status.Height == 0) {
+	if cause.firstBlock && (e.status == nil || e.status.Height == 0) {
 		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
 			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see docs/STARTUP.md#empty-volumes"}}
 	}
@@ -407,7 +398,7 @@ func readiness(e *evidence) (out []Finding) {
 		if s := e.status; s != nil && (s.Halted != "" && strings.Contains(s.Halted, reason) || s.Reason != "" && strings.Contains(s.Reason, reason)) {
 			continue
 		}
-		if e.status != nil && strings.HasPrefix(reason, monitor.CommitStuck) && strings.HasPrefix(e.status.Reason, monitor.CommitStuck) {
+		if causesIn(reason).commitStuck && e.reported().commitStuck {
 			continue // the same reason with a different duration
 		}
 		out = append(out, Finding{

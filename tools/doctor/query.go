@@ -176,7 +176,7 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 		return err
 	}
 	e.status = status
-	if strings.HasPrefix(status.Reason, monitor.CommitStuck) { // the remaining calls could block
+	if e.reported().commitStuck { // the remaining calls could block
 		return nil
 	}
 	if status.Height == 0 { // there is no state yet

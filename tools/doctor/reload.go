@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -28,7 +27,7 @@ func servedCertificate(e *evidence) []Finding {
 	if expiry.Unix() == 0 || expiry.Sub(e.now) >= minCertificateLife {
 		return nil
 	}
-	if slices.ContainsFunc(configuration(e), func(f Finding) bool { return strings.HasPrefix(f.Problem, "the TLS certificate") }) {
+	if slices.ContainsFunc(configuration(e), func(f Finding) bool { return causesIn(f.Problem).badCertificate }) {
 		return nil // the file is already reported
 	}
 	return []Finding{{Severity: Warning,

@@ -13,7 +13,7 @@ import (
 func (e *evidence) rotatedKeyProblem() string {
 	switch {
 	case e.status != nil:
-		return liveness.RotatedKeyProblem(e.status.Reason)
+		return e.reported().rotatedKey
 	case !e.running && e.stored.rotated != nil:
 		return e.stored.rotated.Problem()
 	}
