@@ -147,6 +147,11 @@ func (e *Error) Temporary() bool {
 	return e.Code == wire.CodeUnavailable && e.Name != NamePredecessor || e.Name == NameUnreachable
 }
 
+// waitingMayHelp reports whether the failure is temporary, and can end without the node's operator.
+func (e *Error) waitingMayHelp() bool {
+	return e.Temporary() && e.Name != nameHalted
+}
+
 // The final method reports whether asking another node is pointless: a node understood the call and rejected it,
 // or the context ended.
 func (e *Error) final() bool {
@@ -155,7 +160,7 @@ func (e *Error) final() bool {
 
 // retryable reports whether the call may succeed if it is repeated on the same node.
 func (e *Error) retryable() bool {
-	return e.Temporary() && e.Name != nameHalted || e.Name == NameAnswer || e.Name == nameUnknown
+	return e.waitingMayHelp() || e.Name == NameAnswer || e.Name == nameUnknown
 }
 
 // accessDenied reports whether the node rejected the client's API key, or denied this call to it. Another node may
@@ -178,7 +183,9 @@ func (e *Error) overloaded() bool {
 // routinely differ.
 func (e *Error) invalidAsSigned() bool {
 	code := e.LedgerCode
-	return ledger.Applied < code && code < ledger.CodeUnknownSender || ledger.CodeTooManySignatures <= code && code <= ledger.CodeLifetimeRequired
+	badEncoding := ledger.Applied < code && code < ledger.CodeUnknownSender
+	badSignatures := ledger.CodeTooManySignatures <= code && code <= ledger.CodeLifetimeRequired
+	return badEncoding || badSignatures
 }
 
 // Rejected returns the error that a node would return for a transaction with

@@ -200,7 +200,7 @@ func (p *payCall) load(ctx context.Context) (r keyRecord, version int, e *Error)
 	switch {
 	case !rawMatches && !bodyMatches:
 		return r, 0, r.conflict("on another network", "find its outcome on that network before you use a new key")
-	case !rawMatches || !bodyMatches || r.Outcome == wire.OutcomePaid && !r.ownsReceipt():
+	case !rawMatches || !bodyMatches || r.hasForeignReceipt():
 		return r, 0, p.storeError(errors.New("the record is corrupt: its fields describe different transactions"))
 	case network.BodyHash(withTimesOf(p.body, &r.Tx)) != r.BodyHash:
 		return r, 0, r.conflict("for a different payment", "repeat the original payment, or give a new payment a new key")
@@ -238,6 +238,11 @@ func (r keyRecord) ownsReceipt() bool {
 	return r.Receipt.BodyHash == r.BodyHash || r.Receipt.Hash == crypto.Keccak256(r.Raw)
 }
 
+// hasForeignReceipt reports whether the record claims to be paid, but with the receipt of another transaction.
+func (r keyRecord) hasForeignReceipt() bool {
+	return r.Outcome == wire.OutcomePaid && !r.ownsReceipt()
+}
+
 func parseKeyRecord(data []byte, key string) (r keyRecord, err error) {
 	if len(data) > maxKeyRecordBytes {
 		return r, fmt.Errorf("the record exceeds %d bytes", maxKeyRecordBytes)
@@ -245,8 +250,10 @@ func parseKeyRecord(data []byte, key string) (r keyRecord, err error) {
 	if err := json.Unmarshal(data, &r); err != nil {
 		return r, fmt.Errorf("the record is corrupt: %w", err)
 	}
-	paid := r.Outcome == wire.OutcomePaid && r.Receipt != nil && r.Receipt.Code == 0 && validReceipt(r.Receipt)
-	if r.Format != keyRecordFormat || r.Key != key || r.Tx.Op == nil || !paid && r.Outcome != wire.OutcomeFailed && r.Outcome != wire.OutcomeUnknown {
+	paid := r.Outcome == wire.OutcomePaid && showsApplied(r.Receipt)
+	validOutcome := paid || r.Outcome == wire.OutcomeFailed || r.Outcome == wire.OutcomeUnknown
+	isRecordOfKey := r.Format == keyRecordFormat && r.Key == key
+	if !isRecordOfKey || r.Tx.Op == nil || !validOutcome {
 		return r, errors.New("the record is corrupt, or was written by a newer release")
 	}
 	return r, nil

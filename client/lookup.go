@@ -87,7 +87,7 @@ func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *E
 		default:
 			failure = cmp.Or(failure, e)
 		}
-		retry = retry || e.Temporary() && e.Name != nameHalted
+		retry = retry || e.waitingMayHelp()
 	}
 	if failure == nil && unsupported {
 		return nil, nil, false
@@ -114,7 +114,7 @@ func (p *payCall) lookUpOn(ctx context.Context, node *Client) (*keyRecord, error
 			return nil, &Error{Code: wire.CodeUnavailable, Name: "catchingUp", Node: node.nodes[0].url,
 				Message: "node " + node.nodes[0].url + " is behind: it lists a failed attempt as pending"}
 		}
-	case found.Status == wire.PaymentApplied && receipt != nil && receipt.Hash == tx.Hash && receipt.Code == 0 && validReceipt(receipt):
+	case found.Status == wire.PaymentApplied && showsApplied(receipt) && receipt.Hash == tx.Hash:
 		receipt.Adopted = true
 		r.Outcome, r.Receipt = wire.OutcomePaid, receipt
 	default:

@@ -58,7 +58,7 @@ func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire
 	var failure error
 	for _, at := range c.order() {
 		o, err := c.At(at).nodeOutcome(ctx, tx, id)
-		twin := err == nil && tx.Raw != nil && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash
+		twin := err == nil && tx.Raw != nil && showsTwin(o.Receipt, tx)
 		if twin {
 			o, err = c.At(at).twinOutcome(ctx, tx, id, o)
 		}
@@ -91,12 +91,15 @@ func (c *Client) nodeOutcome(ctx context.Context, tx *ledger.Tx, id identity) (*
 	if err != nil {
 		return nil, err
 	}
-	consistent := o.Outcome == wire.OutcomeUnknown && o.Reason != wire.ReasonApplied && o.Reason != wire.ReasonRefused ||
-		o.Outcome == wire.OutcomeFailed && (o.Reason == wire.ReasonExpired || o.Reason == wire.ReasonNonceSkipped)
+	undecided := o.Outcome == wire.OutcomeUnknown && o.Reason != wire.ReasonApplied && o.Reason != wire.ReasonRefused
+	failedWithNonceUnspent := o.Outcome == wire.OutcomeFailed && (o.Reason == wire.ReasonExpired || o.Reason == wire.ReasonNonceSkipped)
+	consistent := undecided || failedWithNonceUnspent // any other outcome needs a receipt
 	if r := o.Receipt; r != nil {
 		implied := wire.OutcomeOf(tx.BodyHash, r)
-		consistent = r.Sender == tx.Sender && r.Nonce == uint64(tx.Nonce) && validReceipt(r) &&
-			(r.Hash != tx.Hash || r.BodyHash == tx.BodyHash) && implied.Outcome == o.Outcome && implied.Reason == o.Reason
+		sameNonce := r.Sender == tx.Sender && r.Nonce == uint64(tx.Nonce)
+		hashesAgree := r.Hash != tx.Hash || r.BodyHash == tx.BodyHash // the same bytes cannot have another body
+		supportsOutcome := validReceipt(r) && implied.Outcome == o.Outcome && implied.Reason == o.Reason
+		consistent = sameNonce && hashesAgree && supportsOutcome
 	}
 	if !consistent || o.BodyHash != tx.BodyHash {
 		return nil, badAnswer(c.nodes[0].url, errors.New("the outcome is inconsistent or belongs to another transaction"))
@@ -115,6 +118,11 @@ func (c *Client) outcomeByNonce(ctx context.Context, tx *ledger.Tx) (*wire.Outco
 			Message: "the node has no receipt for the transaction's nonce"}, nil
 	}
 	return wire.OutcomeOf(tx.BodyHash, spender), nil
+}
+
+// showsTwin reports whether r, which may be nil, is the receipt of tx's body under another hash.
+func showsTwin(r *wire.Receipt, tx *ledger.Tx) bool {
+	return r != nil && r.BodyHash == tx.BodyHash && r.Hash != tx.Hash
 }
 
 // twinOutcome decides the outcome of tx after its body was committed under another hash. It first fetches and
@@ -149,6 +157,11 @@ func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o 
 	}
 	o.Reason = wire.ReasonNonceSpent
 	return o, nil
+}
+
+// showsApplied reports whether r, which may be nil, is a valid receipt of an applied transaction.
+func showsApplied(r *wire.Receipt) bool {
+	return r != nil && r.Code == 0 && validReceipt(r)
 }
 
 // validReceipt reports whether a receipt's status matches its code. Without this check, a missing code would

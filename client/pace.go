@@ -84,7 +84,8 @@ func (n *node) pacedAttempt(ctx context.Context, limit time.Duration, result any
 			return err
 		}
 		e.unsent = e.unsent && retries == 0
-		paced := paying && e.Name == "rateLimited" && 0 < e.RetryAfter && e.RetryAfter <= maxPacedWait && retries < maxPacedRetries
+		brieflyLimited := e.Name == "rateLimited" && 0 < e.RetryAfter && e.RetryAfter <= maxPacedWait
+		paced := paying && brieflyLimited && retries < maxPacedRetries
 		if !paced || !awake.Sleep(ctx, e.RetryAfter) || !n.pacer.wait(ctx, start, min(e.RetryAfter, maxSpacing)) {
 			return err
 		}

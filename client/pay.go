@@ -124,7 +124,8 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 
 // lostNonce reports whether a sent transaction failed because other transactions took or skipped its nonce.
 func (e *Error) lostNonce() bool {
-	return e.Outcome == wire.OutcomeFailed && e.Submitted != nil && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)
+	sentAndFailed := e.Submitted != nil && e.Outcome == wire.OutcomeFailed
+	return sentAndFailed && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)
 }
 
 // SignPayment signs a body as Pay does, with randomised signatures. It is for callers that choose nonces

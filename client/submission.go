@@ -59,8 +59,12 @@ func (s *submission) wait(ctx context.Context) (*wire.Receipt, *Error) {
 		if receipt == nil {
 			receipt, failure = s.resolve(ctx, failure)
 		}
-		if receipt != nil || failure.Outcome == wire.OutcomeFailed || s.ambiguous || failure.Name == NamePredecessor || !retry && ctx.Err() == nil {
+		if receipt != nil || failure.Outcome == wire.OutcomeFailed {
 			return receipt, failure
+		}
+		undecidable := s.ambiguous || failure.Name == NamePredecessor
+		if undecidable || !retry && ctx.Err() == nil { // an ended context is reported below, as a timeout
+			return nil, failure
 		}
 		if !pause.wait(ctx) {
 			timeout := &Error{Name: NameTimeout, Message: "no receipt arrived in time", cause: ctx.Err()}
@@ -98,7 +102,7 @@ func (s *submission) transient(e *Error) bool {
 		return e.retryable() || nonceConflict || e.LedgerCode == ledger.CodeNonceTooHigh
 	}
 	sameBody := s.tx != nil && e.BodyHash != nil && *e.BodyHash == s.tx.BodyHash
-	return e.Temporary() && e.Name != nameHalted || nonceConflict && sameBody
+	return e.waitingMayHelp() || nonceConflict && sameBody
 }
 
 // waitOn makes one call to one node, and waits for the receipt.
@@ -137,7 +141,8 @@ func (s *submission) note(ctx context.Context, err error) *Error {
 	// If the transaction decodes, CodeTooLarge refers to this node's mempool limit; other nodes may accept
 	// it.
 	invalid := e.invalidAsSigned() && (s.tx == nil || e.LedgerCode != ledger.CodeTooLarge)
-	s.inDoubt = s.inDoubt || s.identity == bySignatures || !e.accessDenied() && !e.overloaded() && !invalid
+	mayBeAdmitted := !e.accessDenied() && !e.overloaded() && !invalid
+	s.inDoubt = s.inDoubt || s.identity == bySignatures || mayBeAdmitted
 	return e
 }
 
@@ -145,7 +150,9 @@ func (s *submission) note(ctx context.Context, err error) *Error {
 // transaction was committed, and otherwise an error that states the outcome.
 func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Error) {
 	// Under a rate limit, outcome queries would use up the calls that concurrent submissions need for sending.
-	if s.tx == nil || ctx.Err() != nil || e.Name == "rateLimited" || !s.inDoubt && e.Code != wire.CodeRejected {
+	canQuery := s.tx != nil && ctx.Err() == nil && e.Name != "rateLimited"
+	mayHaveBeenValidated := s.inDoubt || e.Code == wire.CodeRejected
+	if !canQuery || !mayHaveBeenValidated {
 		return nil, s.report(e, wire.OutcomeUnknown)
 	}
 	o, err := s.client.outcome(ctx, s.tx, s.identity)
@@ -174,7 +181,9 @@ func (s *submission) provesFailure(e *Error) bool {
 		return false
 	}
 	if e.LedgerCode == ledger.CodeNonceSpent {
-		return e.Hash != nil && *e.Hash != s.hash && e.BodyHash != nil && *e.BodyHash != s.tx.BodyHash
+		spentByOtherBytes := e.Hash != nil && *e.Hash != s.hash
+		spentByOtherBody := e.BodyHash != nil && *e.BodyHash != s.tx.BodyHash
+		return spentByOtherBytes && spentByOtherBody
 	}
 	// The ledger checks the nonce first, so "expired" implies that the nonce is unspent.
 	return e.LedgerCode == ledger.CodeExpired

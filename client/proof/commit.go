@@ -49,6 +49,12 @@ func headerOf(name string, w *wire.ProofHeader) (*types.Header, error) {
 	return h, nil
 }
 
+// directlyFollows reports whether next is the block after header, with the validators that header announces.
+func directlyFollows(next, header *types.Header) bool {
+	consecutive := next.ChainID == header.ChainID && next.Height == header.Height+1
+	return consecutive && bytes.Equal(next.LastBlockID.Hash, header.Hash()) && bytes.Equal(header.NextValidatorsHash, next.ValidatorsHash)
+}
+
 // unlessEmpty converts an empty slice to nil, as CometBFT represents it.
 func unlessEmpty(b wire.Bytes) []byte {
 	if len(b) == 0 {

@@ -130,8 +130,7 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if err != nil {
 		return nil, err
 	}
-	if next.ChainID != header.ChainID || next.Height != header.Height+1 || !bytes.Equal(next.LastBlockID.Hash, header.Hash()) ||
-		!bytes.Equal(header.NextValidatorsHash, next.ValidatorsHash) {
+	if !directlyFollows(next, header) {
 		return nil, errors.New("nextHeader does not directly follow header")
 	}
 	txLeaf := sha256.Sum256(p.Raw)
