@@ -160,12 +160,14 @@ func (r Registrar) explain(ctx context.Context, row *Row, rejection *client.Erro
 func (r Registrar) explainByAccount(ctx context.Context, row *Row, rejection *client.Error, bad Status) error {
 	account, err := r.Node.AccountInfo(ctx, *row.Account, nil)
 	exists := rejection.LedgerCode == ledger.CodeAccountExists
-	switch e, _ := errors.AsType[*client.Error](err); {
+	e, _ := errors.AsType[*client.Error](err)
+	missingOrHidden := e != nil && (e.Name == client.NameNotFound || client.IsNotPermitted(err))
+	switch {
 	case err == nil:
 		row.Status, row.Reason = r.existing(account, bad)
 	case exists && client.IsNotPermitted(err):
 		row.Status, row.Reason = Unverified, "the account already exists; the API key cannot check which member sponsors it"
-	case exists || e == nil || e.Name != client.NameNotFound && !client.IsNotPermitted(err):
+	case exists || !missingOrHidden:
 		return err
 	case rejection.LedgerCode == ledger.CodePayeeNotPermitted:
 		row.Status, row.Reason = bad, "the allowance does not permit this account"

@@ -21,7 +21,13 @@ const maxOpen = 200
 // holds reports whether the draft has a nonce. A draft frees its nonce only by failing without a receipt. A spent nonce stays
 // taken, because a lagging node can report it as unspent.
 func (d draft) holds(account crypto.Address, nonce ledger.Nonce) bool {
-	return d.File.Body.Sender == account && d.File.Body.Nonce == nonce && (d.Outcome == "" || d.Transaction != nil)
+	keepsNonce := d.Outcome == "" || d.Transaction != nil
+	return d.File.Body.Sender == account && d.File.Body.Nonce == nonce && keepsNonce
+}
+
+// canShareNonce reports whether the draft is open, but lets a file or a cancellation use its nonce.
+func (d draft) canShareNonce() bool {
+	return d.Outcome == "" && (d.Withdrawn || d.Cancels != nil)
 }
 
 // reserve returns a nonce that no draft holds, and that the service gives to nobody else for the lifetime of a draft.
@@ -67,7 +73,7 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 	defer s.store.mu.Unlock()
 	open, holder := 0, draft{}
 	for _, other := range s.store.drafts {
-		replaceable := earlier == nil && other.Outcome == "" && (other.Withdrawn || other.Cancels != nil)
+		replaceable := earlier == nil && other.canShareNonce()
 		if other.ID == d.ID || earlier != nil && earlier(other) {
 			return other, nil
 		} else if other.holds(body.Sender, body.Nonce) && !replaceable {

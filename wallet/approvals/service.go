@@ -143,7 +143,8 @@ func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from 
 		case len(added) > 0:
 			d.File = d.File.Without(nil) // a copy, because readers share the stored file
 			d.File.Merge(signed)
-			asks = fullySigned || from != fromStalePage && !wasComplete && keys.Sufficient(d.File.Signers())
+			completes := !wasComplete && keys.Sufficient(d.File.Signers())
+			asks = fullySigned || completes && from != fromStalePage
 		}
 		if asks && d.active() && len(d.Declines) == 0 {
 			d.request(s.now(), shown)

@@ -51,13 +51,18 @@ func (d Describer) WithAssets(find func(crypto.Address) *wire.Asset) Describer {
 	return d
 }
 
+// hasValidUnit reports whether the ledger allows the decimals and the symbol that a node reports for an asset.
+func hasValidUnit(asset *wire.Asset) bool {
+	return asset.Decimals <= ledger.MaxDecimals && ledger.ValidSymbol(asset.Symbol)
+}
+
 // Online reads details from a node. It falls back to Offline's text if a request fails
 // or returns a different object than was requested. The Describer is not safe for concurrent use.
 func Online(ctx context.Context, node *client.Client) Describer {
 	return Describer{
 		findAsset: cached(func(address crypto.Address) (*wire.Asset, bool) {
 			asset, err := node.Asset(ctx, address.String())
-			return asset, err == nil && asset.Asset == address && asset.Decimals <= ledger.MaxDecimals && ledger.ValidSymbol(asset.Symbol)
+			return asset, err == nil && asset.Asset == address && hasValidUnit(asset)
 		}),
 		findHold: cached(func(id crypto.Address) (*wire.OpenHold, bool) {
 			hold, err := node.Hold(ctx, id)

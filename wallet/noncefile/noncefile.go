@@ -94,7 +94,9 @@ func (f File) Reservations() (current nonces.Reservations) {
 // Claim tries to reserve a nonce that the user chose, so that later senders skip that nonce.
 func (f File) Claim(body *ledger.Body) {
 	_ = f.update(func(r nonces.Reservations) {
-		if until, reserved := r[body.Nonce]; !reserved || until != 0 && (body.ValidUntil == 0 || body.ValidUntil > until) {
+		until, reserved := r[body.Nonce]
+		outlastsReservation := until != 0 && (body.ValidUntil == 0 || body.ValidUntil > until) // 0 means no expiry
+		if !reserved || outlastsReservation {
 			r[body.Nonce] = body.ValidUntil
 		}
 	})

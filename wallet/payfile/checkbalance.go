@@ -159,9 +159,11 @@ func (r *rowCheck) amountPaid(at cell, paid *big.Int) {
 	if hasTotal {
 		bill = total.high
 	}
-	switch open := new(big.Int).Sub(bill, paid); {
+	open := new(big.Int).Sub(bill, paid)
+	amountMayBeRemainder := r.isOpen || r.openStated || open.Sign() < 0
+	switch {
 	case r.openStated && open.Sign() != 0: // otherwise the "open" amount may be one that a payment does not change
-	case !hasTotal && (r.isOpen || r.openStated || open.Sign() < 0):
+	case !hasTotal && amountMayBeRemainder:
 		at.warn("so the bill may be settled")
 		return
 	case open.Sign() <= 0:

@@ -24,8 +24,9 @@ type nodeList interface {
 // pendingTransaction reads a transaction that a node has just listed. It returns nil only if every node lacks it.
 func (s *search) pendingTransaction(ctx context.Context, hash crypto.Hash) (*wire.Transaction, error) {
 	found, err := s.node.Transaction(ctx, hash)
+	missing := found == nil && (err == nil || pruned(err))
 	nodes, isList := s.node.(nodeList)
-	if found != nil || err != nil && !pruned(err) || !isList || len(nodes.URLs()) == 1 {
+	if !missing || !isList || len(nodes.URLs()) == 1 {
 		return found, err
 	}
 	var failure error

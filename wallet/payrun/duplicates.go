@@ -245,7 +245,7 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 	switch o, err := s.outcomeOf(ctx, run.network, tx); {
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
-	case run.old && !run.countsAtAnyAge() && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
+	case run.old && !run.countsAtAnyAge() && beyondHistory(o, err):
 		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.identical()[normal(p.Leg)] })
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		s.add(pending, map[txLeg]int{}, payments)
@@ -254,6 +254,14 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 		s.add(origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, run: run}, map[txLeg]int{}, payments)
 	}
 	return nil
+}
+
+// beyondHistory reports whether a result of outcomeOf means that the node lacks the blocks that decide the outcome.
+func beyondHistory(o *wire.Outcome, err error) bool {
+	if err != nil {
+		return pruned(err)
+	}
+	return o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor
 }
 
 // outcomeOf returns the outcome of a journaled transaction, or of a draft if tx has no bytes.

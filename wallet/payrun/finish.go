@@ -78,7 +78,8 @@ func (s *search) noteRuns() {
 				s.review.Unfinished, s.review.Repeating = run.Started, s.review.Repeating || run.Repeats != 0
 			}
 			// Release 0.3.0 never closed the journal of a run that another one completed, and did not record skipped payments.
-			if run.overlaps && run.Rows == nil && run.Started.Before(s.review.Since) && !s.isEarlier(run.network) {
+			oldLegacyRun := run.Rows == nil && run.Started.Before(s.review.Since)
+			if run.overlaps && oldLegacyRun && !s.isEarlier(run.network) {
 				s.review.Undecided = run.Started
 			}
 		}

@@ -149,7 +149,8 @@ func pair(plan Plan, rows []int, candidates []*candidate, on OnDuplicate) map[in
 	p.passSpellings(sameReference, false, func(c *candidate, row payment) bool { return c.invoice == "" || row.invoice == "" })
 	// Different texts without references are different invoices, unless the file is expected to contain paid rows.
 	p.passSpellings(otherInvoice, false, func(c *candidate, _ payment) bool {
-		return c.Reference != "" || on == Skip || on == Continue || c.unfinished()
+		expectsPaidRows := on == Skip || on == Continue || c.unfinished()
+		return c.Reference != "" || expectsPaidRows
 	})
 	p.pass(sameInvoice, func(p payment) payment { return payment{p.withReference(""), p.message, p.invoice} },
 		func(c *candidate, _ payment) bool { return c.message != "" && c.invoice != "" })

@@ -223,7 +223,9 @@ func (r *Run) load(network *ledger.Network) error {
 	r.paidAt = map[int]uint64{}
 	read, err := readJournal(r.journal.path, network, func(_ *contents, e *entry, a *attempt) error {
 		for i, row := range e.Rows {
-			if row < 0 || row >= len(r.Rows) || a != nil && legsOf(&a.tx.Body)[i] != r.leg(row) {
+			inFile := 0 <= row && row < len(r.Rows)
+			matchesFile := inFile && (a == nil || legsOf(&a.tx.Body)[i] == r.leg(row))
+			if !matchesFile {
 				return errors.New("the entry does not match the file's rows")
 			}
 			if was := r.Results[row].Status; e.Status == Unknown && was != Unsent && was != Failed {
@@ -249,7 +251,8 @@ func (r *Run) load(network *ledger.Network) error {
 	r.resumed = &read.header
 	for i, row := range r.Rows {
 		earlier := read.invoice(i)
-		r.OtherInvoices = r.OtherInvoices || earlier != row.Invoice && earlier != "" && row.Invoice != ""
+		bothNameInvoices := earlier != "" && row.Invoice != ""
+		r.OtherInvoices = r.OtherInvoices || bothNameInvoices && earlier != row.Invoice
 	}
 	return nil
 }

@@ -105,10 +105,14 @@ func (f *File) addVerified(s wire.Signature) error {
 // CheckBody is like ledger.CheckBody, but works even if the settlement asset is unknown. It accepts a zero
 // transfer of any asset from an account to itself, because such a transfer may be a cancellation.
 func CheckBody(network *ledger.Network, body *ledger.Body) ledger.Code {
-	if t, ok := body.Op.(*ledger.Transfer); ok && len(t.Legs) == 1 && t.Legs[0].Amount.IsZero() && t.Legs[0].From == t.Legs[0].To {
+	if t, ok := body.Op.(*ledger.Transfer); ok && isZeroSelfTransfer(t) {
 		return ledger.Applied
 	}
 	return ledger.CheckBody(network, body)
+}
+
+func isZeroSelfTransfer(t *ledger.Transfer) bool {
+	return len(t.Legs) == 1 && t.Legs[0].Amount.IsZero() && t.Legs[0].From == t.Legs[0].To
 }
 
 // IsUnsigned reports whether data is a transaction file without signatures.
