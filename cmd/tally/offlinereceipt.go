@@ -40,7 +40,8 @@ func (f *sendFlags) markNodes() {
 // on the same nodes.
 func (f *sendFlags) resumeOffline(o *operationBuilder) error {
 	e, fromNode := errors.AsType[*client.Error](o.err)
-	if !fromNode || e.Node == "" || e.Name == client.NameNetwork || !slices.ContainsFunc(f.node.urls, f.isMarked) {
+	noNodeServes := fromNode && e.Node != "" && e.Name != client.NameNetwork
+	if !noNodeServes || !slices.ContainsFunc(f.node.urls, f.isMarked) {
 		return o.err
 	}
 	from, err := f.sender()

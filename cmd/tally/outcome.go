@@ -73,7 +73,8 @@ func predictRejection(ctx context.Context, node *client.Client, t consequence.Tr
 	if client.IsNotPermitted(e) {
 		return e
 	}
-	if !failed || e.Code != wire.CodeRejected || e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow {
+	rejected := failed && e.Code == wire.CodeRejected
+	if !rejected || e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow {
 		return nil
 	}
 	if status, err := node.Status(ctx); err != nil || status.CatchingUp {

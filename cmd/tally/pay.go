@@ -287,7 +287,7 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 		return runFailure(&payrun.JournalError{Path: p.flags.journals, Err: err})
 	}
 	switch {
-	case !p.run.Resumed || p.flags.recent(p.run.Started) && !p.run.OtherInvoices || p.flags.resume:
+	case !p.run.Resumed || p.resumesAutomatically() || p.flags.resume:
 	case p.flags.restart:
 		p.run.Restart()
 	default:
@@ -295,6 +295,11 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 		return unfinishedRunFailure(p.run)
 	}
 	return nil
+}
+
+// resumesAutomatically reports whether the unfinished run continues without --resume.
+func (p *payCommand) resumesAutomatically() bool {
+	return p.flags.recent(p.run.Started) && !p.run.OtherInvoices
 }
 
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {

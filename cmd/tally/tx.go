@@ -217,7 +217,8 @@ func submitFile(ctx context.Context, node *client.Client, t *txfile.File) (*wire
 // file keeps all its signatures, because a later attempt may need different signatures if the keys change.
 func withoutSurplus(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, rejection error) *txfile.File {
 	e, rejected := errors.AsType[*client.Error](rejection)
-	if t.IsRecord || !rejected || e.LedgerCode != ledger.CodeSuperfluous && e.LedgerCode != ledger.CodeTooManySignatures {
+	rejectedForSurplus := rejected && (e.LedgerCode == ledger.CodeSuperfluous || e.LedgerCode == ledger.CodeTooManySignatures)
+	if t.IsRecord || !rejectedForSurplus {
 		return nil
 	}
 	progress, err := t.Progress(ctx, node.Authority)
