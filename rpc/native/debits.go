@@ -61,7 +61,8 @@ func takePayees(req *jsonrpc.Request) map[crypto.Address]bool {
 }
 
 func (f debitFilter) matches(e wire.Event) bool {
-	return e.Type == ledger.EventTransfer && e.From == f.account && e.Asset == f.asset && (f.payees == nil || f.payees[e.To])
+	isDebit := e.Type == ledger.EventTransfer && e.From == f.account && e.Asset == f.asset
+	return isDebit && (f.payees == nil || f.payees[e.To])
 }
 
 // listDebits returns the part of an account's history that matches the filter. It never reads a payee's history,
