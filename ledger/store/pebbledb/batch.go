@@ -6,10 +6,10 @@ import (
 )
 
 // NewBatch starts an atomic set of writes.
-func (d *DB) NewBatch() dbm.Batch { return &batch{d.pebble.NewBatch(), d} }
+func (d *DB) NewBatch() dbm.Batch { return &batch{engine(d).NewBatch(), d} }
 
 // NewBatchWithSize is like NewBatch, but preallocates the given number of bytes.
-func (d *DB) NewBatchWithSize(size int) dbm.Batch { return &batch{d.pebble.NewBatchWithSize(size), d} }
+func (d *DB) NewBatchWithSize(size int) dbm.Batch { return &batch{engine(d).NewBatchWithSize(size), d} }
 
 // batch is a set of writes. Its `pebble` field is nil once the batch is written or closed.
 type batch struct {

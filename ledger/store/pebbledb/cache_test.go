@@ -28,20 +28,20 @@ func checkCache(t *testing.T, open func(name, dir string, bufferBytes int64) (*D
 			t.Fatal(err)
 		}
 	}
-	if err := errors.Join(db.Set(key, []byte("value")), db.pebble.Flush()); err != nil {
+	if err := errors.Join(db.Set(key, []byte("value")), engine(db).Flush()); err != nil {
 		t.Fatal(err)
 	}
 	// Compact first, so that the table cannot be replaced between the reads.
-	if err := db.pebble.Compact(t.Context(), key, []byte("z"), false); err != nil {
+	if err := engine(db).Compact(t.Context(), key, []byte("z"), false); err != nil {
 		t.Fatal(err)
 	}
-	before := db.pebble.Metrics().BlockCache.Hits
+	before := engine(db).Metrics().BlockCache.Hits
 	for range 10 {
 		if value, err := db.Get(key); err != nil || string(value) != "value" {
 			t.Fatalf("Get = %q, %v", value, err)
 		}
 	}
-	if hits := db.pebble.Metrics().BlockCache.Hits - before; hits < 9 {
+	if hits := engine(db).Metrics().BlockCache.Hits - before; hits < 9 {
 		t.Errorf("ten reads of one key had %d cache hits", hits)
 	}
 }
@@ -76,7 +76,7 @@ func TestPrefixLookupsAreCorrectWithAndWithoutBloomFilters(t *testing.T) {
 				err = errors.Join(err, db.Delete(key(i)))
 			}
 			if n == 500 {
-				err = errors.Join(err, db.pebble.Flush())
+				err = errors.Join(err, engine(db).Flush())
 			}
 		}
 		for i := range prefixes {
@@ -85,11 +85,11 @@ func TestPrefixLookupsAreCorrectWithAndWithoutBloomFilters(t *testing.T) {
 			}
 		}
 		if filtered {
-			before := db.pebble.Metrics().Filter.Hits
+			before := engine(db).Metrics().Filter.Hits
 			if got, err := db.HasPrefixes(prefixes); err != nil || !slices.Equal(got, want) {
 				t.Errorf("round %d: HasPrefixes gives wrong answers: %v", round, err)
 			}
-			if db.pebble.Metrics().Filter.Hits == before {
+			if engine(db).Metrics().Filter.Hits == before {
 				t.Errorf("round %d: no filter was used", round)
 			}
 		}

@@ -11,10 +11,10 @@ import (
 // Checkpoint copies the database's current content to dir, which must not exist, while writes
 // continue. Data files are immutable, so they are hard-linked if dir is on the same file system.
 func (d *DB) Checkpoint(dir string) error {
-	if err := d.write(d.pebble.Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
+	if err := d.write(engine(d).Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
 		return err
 	}
-	err := d.write(func() error { return d.pebble.Checkpoint(dir, pebble.WithFlushedWAL()) })
+	err := d.write(func() error { return engine(d).Checkpoint(dir, pebble.WithFlushedWAL()) })
 	if record.IsInvalidRecord(err) {
 		// The database does not fail, because it works while it is open, and its data may be unavailable afterwards.
 		return &FailedError{Dir: d.failure.dir, Corrupt: true, Err: fmt.Errorf("%w, so it may not open again", errManifestDamaged)}

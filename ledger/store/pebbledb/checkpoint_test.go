@@ -16,7 +16,7 @@ func TestWritesDoNotStallWhenCompactionsAreDisabled(t *testing.T) {
 	}
 	defer db.Close()
 	for range 14 {
-		if err := errors.Join(db.Set([]byte("key"), []byte("value")), db.pebble.Flush()); err != nil {
+		if err := errors.Join(db.Set([]byte("key"), []byte("value")), engine(db).Flush()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,16 +14,16 @@ import (
 // settle flushes the memtable, and waits until Pebble has run every compaction that the new tables cause.
 func settle(t *testing.T, db *DB) *pebble.Metrics {
 	t.Helper()
-	noErrors(t, db.pebble.Flush())
+	noErrors(t, engine(db).Flush())
 	lacksStats := func(table pebble.SSTableInfo) bool { return table.TableStats.NumEntries == 0 }
 	for ; ; time.Sleep(time.Millisecond) {
-		before := db.pebble.Metrics()
-		levels, err := db.pebble.SSTables()
+		before := engine(db).Metrics()
+		levels, err := engine(db).SSTables()
 		noErrors(t, err)
 		if slices.ContainsFunc(slices.Concat(levels...), lacksStats) { // Pebble counts a table's deletions in the background
 			continue
 		}
-		if m := db.pebble.Metrics(); m.Compact.NumInProgress == 0 && m.Compact.Count == before.Compact.Count {
+		if m := engine(db).Metrics(); m.Compact.NumInProgress == 0 && m.Compact.Count == before.Compact.Count {
 			return m
 		}
 	}

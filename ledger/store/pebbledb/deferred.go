@@ -51,7 +51,7 @@ func (d *DB) SyncDeferred() error {
 
 // Sync makes all earlier writes durable.
 func (d *DB) Sync() error {
-	return d.write(func() error { return d.pebble.LogData(nil, pebble.Sync) })
+	return d.write(func() error { return engine(d).LogData(nil, pebble.Sync) })
 }
 
 var errSourceFailed = errors.New("the database from which it is derived has failed")

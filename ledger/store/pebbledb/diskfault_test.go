@@ -155,7 +155,7 @@ func (w twin) fillOld(t *testing.T, random *rand.Rand, dir string, o *pebblev1.O
 func compactAll(t *testing.T, db *DB) error {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel() // a failed database would never start the compaction
-	return db.write(func() error { return db.pebble.Compact(ctx, []byte("a"), []byte("z"), false) })
+	return db.write(func() error { return engine(db).Compact(ctx, []byte("a"), []byte("z"), false) })
 }
 
 // compare uses every kind of read. It returns their errors, and fails the test if any result is wrong.
@@ -206,8 +206,8 @@ func forEachDatabase(t *testing.T, test func(t *testing.T, tune tuning, im image
 			dir, want := t.TempDir(), twin{}
 			db, err := tune.open(vfs.Default, dir)
 			noErrors(t, err)
-			want.fill(t, seeded(t), db.Set, db.Delete, db.pebble.Flush, func() error { return compactAll(t, db) })
-			levels, err := db.pebble.SSTables(pebble.WithProperties())
+			want.fill(t, seeded(t), db.Set, db.Delete, engine(db).Flush, func() error { return compactAll(t, db) })
+			levels, err := engine(db).SSTables(pebble.WithProperties())
 			noErrors(t, err, db.Close())
 			for _, table := range slices.Concat(levels...) {
 				if table.Properties.IndexPartitions < 2 {

@@ -226,7 +226,7 @@ func (d *DB) syncAndClose() error {
 		synced = d.ResumeSyncs()
 	}
 	d.writes.Wait()
-	closed := d.pebble.Close()
+	closed := engine(d).Close()
 	if d.failure.failed() {
 		closed = nil // it would repeat the failure
 	}

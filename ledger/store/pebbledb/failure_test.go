@@ -22,7 +22,7 @@ func corruptDatabase(t *testing.T, dir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(db.Set([]byte("a"), []byte("first")), db.Set([]byte("z"), []byte("last")), db.pebble.Flush(), db.Close()); err != nil {
+	if err := errors.Join(db.Set([]byte("a"), []byte("first")), db.Set([]byte("z"), []byte("last")), engine(db).Flush(), db.Close()); err != nil {
 		t.Fatal(err)
 	}
 	tables, err := filepath.Glob(filepath.Join(dir, "x.db", "*.sst"))
@@ -124,10 +124,10 @@ func TestCloseReturnsACompactionErrorThatWasNotYetReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(db.pebble.Set([]byte("k"), nil, pebble.NoSync), db.pebble.Flush()); err != nil {
+	if err := errors.Join(engine(db).Set([]byte("k"), nil, pebble.NoSync), engine(db).Flush()); err != nil {
 		t.Fatal(err)
 	}
-	if err := db.pebble.Compact(t.Context(), []byte("a"), []byte("z"), false); err == nil {
+	if err := engine(db).Compact(t.Context(), []byte("a"), []byte("z"), false); err == nil {
 		t.Fatal("the corrupt table was compacted")
 	}
 	wantCorrupt(t, "Close", db.Close(), table)

@@ -11,17 +11,17 @@ import (
 
 // Iterator iterates over a snapshot of the keys in [start, end). A nil bound is unlimited.
 func (d *DB) Iterator(start, end []byte) (dbm.Iterator, error) {
-	return d.iterator(start, end, (*pebble.Iterator).First, (*pebble.Iterator).Next)
+	return newIterator(d, start, end, (*pebble.Iterator).First, (*pebble.Iterator).Next)
 }
 
 // ReverseIterator is like Iterator, but returns keys in descending order.
 func (d *DB) ReverseIterator(start, end []byte) (dbm.Iterator, error) {
-	return d.iterator(start, end, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
+	return newIterator(d, start, end, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
 }
 
 // HasPrefixes reports for each prefix, as defined for OpenCached, whether a key has it.
 func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
-	it, err := d.pebble.NewIter(nil) // skips the last level's filters, which may not fit in the cache
+	it, err := engine(d).NewIter(nil) // skips the last level's filters, which may not fit in the cache
 	if err != nil {
 		return nil, err
 	}
@@ -43,11 +43,11 @@ func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
 	return found, d.failure.checkRead(err)
 }
 
-func (d *DB) iterator(start, end []byte, first, next func(*pebble.Iterator) bool) (dbm.Iterator, error) {
+func newIterator(d *DB, start, end []byte, first, next func(*pebble.Iterator) bool) (dbm.Iterator, error) {
 	if start != nil && len(start) == 0 || end != nil && len(end) == 0 {
 		return nil, errKeyEmpty
 	}
-	it, err := d.pebble.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
+	it, err := engine(d).NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func replayHistory(t *testing.T, dir, history string) (image, twin) {
 			want[string(twinKey(i))] = history
 			noErrors(t, db.Set(twinKey(i), []byte(history)))
 		case 'f':
-			noErrors(t, db.pebble.Flush())
+			noErrors(t, engine(db).Flush())
 		case 'b':
 			noErrors(t, db.Checkpoint(filepath.Join(dir, fmt.Sprint("backup", i))))
 		case 'l':

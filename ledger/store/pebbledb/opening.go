@@ -10,9 +10,10 @@ import (
 // The caller holds any lock, and starts the scheduler.
 func openPebble(path string, o *pebble.Options) (*DB, error) {
 	db := &DB{failure: watchForFailure(path, o), fs: o.FS, lock: noLock}
-	db.scheduler = newScheduler(db.failure)
+	scheduler := newScheduler(db.failure)
+	db.scheduler = scheduler
 	disk := &opening{FS: unlocked{following{o.FS, db}}, result: make(chan error), succeeded: make(chan struct{})}
-	o.FS, o.Experimental.CompactionScheduler = disk, db.scheduler
+	o.FS, o.Experimental.CompactionScheduler = disk, scheduler
 	go func() {
 		var err error
 		defer func() { disk.result <- err }()

@@ -124,10 +124,10 @@ var (
 // DB is a pebble database. It must not be used after Close. After a background error or a read
 // that finds corruption, all writes return a *FailedError, including those already waiting.
 type DB struct {
-	pebble      *pebble.DB
+	pebble      any // a *pebble.DB; see engine
 	fs          vfs.FS
 	lock        io.Closer
-	scheduler   *scheduler
+	scheduler   interface{ start() }
 	mayLackKeys bool
 	failure     *failure
 	deferral    deferral
@@ -135,6 +135,10 @@ type DB struct {
 }
 
 var _ dbm.DB = (*DB)(nil)
+
+// engine returns d's Pebble database. No field or method of DB may have a type that leads to *pebble.DB. Otherwise the
+// compiler generates Pebble's generic code again in every package that can reach a DB, which slows the build.
+func engine(d *DB) *pebble.DB { return d.pebble.(*pebble.DB) }
 
 // Open opens or creates the database <name>.db in dir and locks it against other processes. It raises an old format.
 // Memtables use up to twice bufferBytes, and recently read blocks another quarter; 0 means DefaultBufferBytes.
@@ -172,7 +176,7 @@ func openWithCache(name, dir string, o *pebble.Options, cacheBytes uint64) (*DB,
 // are complete and never change, but a compaction can delete them at any time.
 func Tables(db dbm.DB) (paths []string) {
 	if d, ok := db.(*DB); ok {
-		levels, _ := d.pebble.SSTables() // fails only with options
+		levels, _ := engine(d).SSTables() // fails only with options
 		for _, t := range slices.Concat(levels...) {
 			paths = append(paths, filepath.Join(d.failure.dir, t.BackingSSTNum.String()+".sst"))
 		}
@@ -186,7 +190,7 @@ func (d *DB) Get(key []byte) ([]byte, error) {
 	if len(key) == 0 {
 		return nil, errKeyEmpty
 	}
-	value, closer, err := d.pebble.Get(key)
+	value, closer, err := engine(d).Get(key)
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
 		return nil, nil
@@ -209,7 +213,7 @@ func (d *DB) Set(key, value []byte) error { return d.set(key, value, pebble.NoSy
 func (d *DB) SetSync(key, value []byte) error { return d.set(key, value, pebble.Sync) }
 
 func (d *DB) set(key, value []byte, o *pebble.WriteOptions) error {
-	b := &batch{d.pebble.NewBatch(), d}
+	b := &batch{engine(d).NewBatch(), d}
 	defer b.Close()
 	if err := b.Set(key, value); err != nil {
 		return err
@@ -224,7 +228,7 @@ func (d *DB) Delete(key []byte) error { return d.delete(key, pebble.NoSync) }
 func (d *DB) DeleteSync(key []byte) error { return d.delete(key, pebble.Sync) }
 
 func (d *DB) delete(key []byte, o *pebble.WriteOptions) error {
-	b := &batch{d.pebble.NewBatch(), d}
+	b := &batch{engine(d).NewBatch(), d}
 	defer b.Close()
 	if err := b.Delete(key); err != nil {
 		return err

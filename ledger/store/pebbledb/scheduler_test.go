@@ -9,7 +9,7 @@ func TestCompactionsStartIfLevelZeroIsAlreadyFullOnOpening(t *testing.T) {
 		db, err := open("x", dir)
 		noErrors(t, err)
 		for range 30 {
-			noErrors(t, db.Set([]byte("key"), []byte("value")), db.pebble.Flush())
+			noErrors(t, db.Set([]byte("key"), []byte("value")), engine(db).Flush())
 		}
 		noErrors(t, db.Close())
 	}

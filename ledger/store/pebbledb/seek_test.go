@@ -14,7 +14,7 @@ func TestSeekLastReadsAnyRangeOfTheOriginalSnapshot(t *testing.T) {
 	for _, k := range "abcde" {
 		err = errors.Join(err, db.Set([]byte{byte(k)}, []byte{}))
 	}
-	if err := errors.Join(err, db.pebble.Flush(), db.Delete([]byte("c"))); err != nil {
+	if err := errors.Join(err, engine(db).Flush(), db.Delete([]byte("c"))); err != nil {
 		t.Fatal(err)
 	}
 	it, err := db.Iterator([]byte("m"), []byte("m"))
@@ -42,7 +42,7 @@ func TestSeekLastKeepsTheErrorOfAnEarlierRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := errors.Join(db.Set([]byte("z"), []byte{}), db.pebble.Flush(), db.Set([]byte("a"), []byte{})); err != nil {
+	if err := errors.Join(db.Set([]byte("z"), []byte{}), engine(db).Flush(), db.Set([]byte("a"), []byte{})); err != nil {
 		t.Fatal(err)
 	}
 	path := Tables(db)[0]
