@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// notInANode lists what neither the core nor tally-node may link: the explorer, SQL, HTML, webhooks, wallets and
-// payment files. Each entry includes its subpackages.
+// notInANode lists what neither the core nor tally-node may link: the explorer, SQL, webhooks, clients, the wallet and
+// its files. Each entry includes its subpackages.
 var notInANode = []string{
 	"explorer", "node/api/explorerhost", "node/api/webhook", "node/blockreaders",
 	"client", "wallet", "crypto/keystore", "crypto/mnemonic", "internal/signerprogram", "internal/csvfile", "node/validator/pkcs11",
@@ -41,7 +41,7 @@ type closure struct {
 	foreign []string
 }
 
-// closureOf returns the closure of our packages in the given directories.
+// closureOf returns the closure of our packages in the given directories, which may end in "/...".
 func closureOf(t *testing.T, dirs ...string) closure {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Imports")
@@ -141,6 +141,10 @@ func TestConsensusCoreImportsOnlyDocumentedPackages(t *testing.T) {
 func TestNodeBinaryExcludesExplorerWalletAndTools(t *testing.T) {
 	node := closureOf(t, "cmd/tally-node")
 	node.expectNone(t, append([]string{"tools", "node/devnet"}, notInANode...)...)
+}
+
+func TestLedgerCryptoRPCAndClientDoNotDependOnTheNodesSettings(t *testing.T) {
+	closureOf(t, "ledger/...", "crypto/...", "rpc/...", "client/...").expectNone(t, "config")
 }
 
 func TestSignerBinaryLinksOnlyAllowedPackages(t *testing.T) {
