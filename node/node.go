@@ -12,8 +12,8 @@
 //	monitor    sync status, health checks and metrics
 //	api        JSON-RPC, the embedded explorer and webhooks
 //
-// Package tools has the offline tools, which do not use Node, and devnet runs several nodes in one
-// process.
+// Package devnet runs several nodes in one process. The offline tools, which do not use Node, are in
+// the top-level directory tools.
 package node
 
 import (
