@@ -1,6 +1,8 @@
 package arch
 
 import (
+	"go/parser"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -8,20 +10,19 @@ import (
 	"testing"
 )
 
-func TestReadmeMapsEveryTopLevelDirectory(t *testing.T) {
-	var directories, mapped []string
-	walk(t, ".", func(name string) {
-		if top, _, nested := strings.Cut(name, "/"); nested && !slices.Contains(directories, top) {
-			directories = append(directories, top)
-		}
-	})
+// Only directories with Go code are required, because an unpacked source archive can also contain a user's homes.
+func TestReadmeMapsEveryTopLevelSourceDirectory(t *testing.T) {
 	_, section, _ := strings.Cut(readText(t, path.Join(root, "README.md")), "\n## Source tree\n")
+	var mapped []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\|").FindAllStringSubmatch(section, -1) {
 		mapped = append(mapped, row[1])
+		if _, err := os.Stat(path.Join(root, row[1])); err != nil {
+			t.Errorf("README.md maps a missing directory: %v", err)
+		}
 	}
-	slices.Sort(directories)
-	slices.Sort(mapped)
-	if !slices.Equal(mapped, directories) {
-		t.Errorf("README.md maps the directories %v, but the repository has %v", mapped, directories)
+	for _, s := range sources(t, ".", parser.PackageClauseOnly) {
+		if top, _, _ := strings.Cut(s.path, "/"); !slices.Contains(mapped, top) {
+			t.Fatalf("README.md does not map the directory of %s", s.path)
+		}
 	}
 }

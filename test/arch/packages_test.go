@@ -101,10 +101,12 @@ var packages = []pkg{
 			"internal/atomicfile", "internal/awake", "internal/textfile",
 		},
 		"the tools work from outside a node, on its files or through its API, and only the commands import them"},
+	{"tools/bench", []string{"client", "crypto", "ledger", "rpc/wire", "internal/awake"},
+		"the load generator is an ordinary client of a node"},
 	{"cmd",
 		[]string{
 			"client", "config", "crypto", "explorer", "ledger", "node", "node/blockreaders", "rpc/apikey", "rpc/wire", "tools",
-			"wallet", "wallet/approvals",
+			"tools/bench", "wallet", "wallet/approvals",
 			"internal/atomicfile", "internal/awake", "internal/csvfile", "internal/jsonfile", "internal/safetext",
 			"internal/signerprogram", "internal/textfile",
 		},
