@@ -2,11 +2,7 @@
 
 package doctor
 
-import (
-	"testing"
-
-	"github.com/tallystick/tallystick/node/validator/signer"
-)
+import "testing"
 
 // The sentences are written out, because nodes of earlier releases send them.
 func TestCausesAreRecognisedInMessagesOfReleasedNodes(t *testing.T) {
@@ -16,6 +12,8 @@ func TestCausesAreRecognisedInMessagesOfReleasedNodes(t *testing.T) {
 		genesis = "the genesis documents differ: this node's has the hash 01"
 		remote  = "this validator cannot vote: its remote signer is disconnected"
 		lost    = "block 9 exists; it precommitted"
+		remedy  = "tell the other operators, and fetch or restore that block from any node, backup or archive that has it; " +
+			`if there is no copy, follow "Continuing without lost blocks" in docs/RECOVERY.md`
 	)
 	for message, want := range map[string]causes{
 		"":      {},
@@ -25,7 +23,7 @@ func TestCausesAreRecognisedInMessagesOfReleasedNodes(t *testing.T) {
 		"the receipt index is catching up with the stored blocks":     {indexBehind: true},
 		"it has no last-sign state and could start a second history":  {firstBlock: true},
 		"the TLS certificate has expired: clients will reject it":     {badCertificate: true},
-		lost + "; " + signer.LostVotesRemedy:                          {lostVotes: lost},
+		lost + "; " + remedy:                                          {lostVotes: lost},
 		missing + "; " + genesis + "; " + remote:                      {genesisDiffers: genesis, signerFailing: true},
 		missing + "; " + rotated + "; install the new key; " + remote: {rotatedKey: rotated, chain: missing},
 	} {
