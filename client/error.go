@@ -178,14 +178,14 @@ func (e *Error) overloaded() bool {
 	return false
 }
 
-// invalidAsSigned reports whether a transaction was rejected for its encoding or its
-// signatures. Other rejections depend on balances, nonces or time, on which nodes
-// routinely differ.
+// invalidAsSigned reports whether a transaction was rejected for its bytes alone, or for its
+// signatures, including co-signatures without validUntil. Other rejections depend on balances, nonces or
+// time, on which nodes routinely differ.
 func (e *Error) invalidAsSigned() bool {
 	code := e.LedgerCode
-	badEncoding := ledger.Applied < code && code < ledger.CodeUnknownSender
-	badSignatures := ledger.CodeTooManySignatures <= code && code <= ledger.CodeLifetimeRequired
-	return badEncoding || badSignatures
+	invalidBytes := ledger.Applied < code && code < ledger.CodeUnknownSender
+	invalidSignatures := ledger.CodeTooManySignatures <= code && code <= ledger.CodeLifetimeRequired
+	return invalidBytes || invalidSignatures
 }
 
 // Rejected returns the error that a node would return for a transaction with

@@ -78,8 +78,8 @@ func (s *search) noteRuns() {
 				s.review.Unfinished, s.review.Repeating = run.Started, s.review.Repeating || run.Repeats != 0
 			}
 			// Release 0.3.0 never closed the journal of a run that another one completed, and did not record skipped payments.
-			oldLegacyRun := run.Rows == nil && run.Started.Before(s.review.Since)
-			if run.overlaps && oldLegacyRun && !s.isEarlier(run.network) {
+			earlyRunWithoutDigests := run.Rows == nil && run.Started.Before(s.review.Since)
+			if run.overlaps && earlyRunWithoutDigests && !s.isEarlier(run.network) {
 				s.review.Undecided = run.Started
 			}
 		}

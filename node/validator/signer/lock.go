@@ -112,7 +112,7 @@ func (s *Signer) SaveSlowRound() {
 	}
 }
 
-// slow reports whether consensus has been at the record's height for at least slowRound.
+// slow reports whether slowRound has passed since the first request at the record's height, or since consensus resumed there.
 func (l *lockState) slow() bool { return l.counted != nil && time.Since(l.since) >= slowRound }
 
 // saveLock saves the record, or ends all signing and stops the node. The caller must hold mu.

@@ -21,7 +21,8 @@ func PauseRestored(file string) error {
 		return err
 	}
 	hasHeight := h != nil && h.Height != 0
-	mayEndEarly := hasHeight && (h.Reason == FirstBlockReason || h.Reason == unseenReason) // without quietHeights
+	// These pauses can end before quietHeights blocks are committed.
+	mayEndEarly := hasHeight && (h.Reason == FirstBlockReason || h.Reason == unseenReason)
 	if !hasHeight || mayEndEarly {
 		return atomicfile.WriteFile(file, 0o600, []byte(restoredMarker))
 	}

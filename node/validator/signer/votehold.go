@@ -193,8 +193,8 @@ func (s *Signer) Stale() bool {
 
 // isStale implements Stale. The caller must hold mu.
 func (s *Signer) isStale() bool {
-	firmlyPaused := s.hold != nil && !s.hold.overridden() && !s.hold.provisional()
-	return s.Lost || s.restored() || firmlyPaused
+	confirmedPause := s.hold != nil && !s.hold.overridden() && !s.hold.provisional()
+	return s.Lost || s.restored() || confirmedPause
 }
 
 // LastVotedBlock returns the latest block that a Stale validator's own votes show to be certainly or probably committed. It
