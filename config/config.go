@@ -24,7 +24,7 @@
 // docs/ARCHITECTURE.md lists the steps.
 //
 // The package accesses only the configuration file, and imports no other Tallystick package except
-// its subpackages.
+// small libraries in internal.
 package config
 
 import (
