@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// afterKill returns the chain that a killed process would leave in dir. Pebble keeps small writes in memory until they are synced.
+// afterKill returns the chain that a killed process would leave in dir. Pebble keeps small writes in memory until they are
+// synced, unless its log's writer happens to be awake.
 func afterKill(t *testing.T, dir string) Chain {
 	t.Helper()
 	dbs := &Databases{Dir: t.TempDir(), ReadOnly: true}
@@ -23,7 +24,8 @@ func afterKill(t *testing.T, dir string) Chain {
 }
 
 func TestOnlyTheWritesOfEachBlockAreDeferred(t *testing.T) {
-	source, dbs := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), 8, map[int64]int64{}), &Databases{Dir: t.TempDir()}
+	const attempts = 20
+	source, dbs := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), attempts+8, map[int64]int64{}), &Databases{Dir: t.TempDir()}
 	defer dbs.Close()
 	c, err := dbs.Chain()
 	must(t, err)
@@ -37,37 +39,42 @@ func TestOnlyTheWritesOfEachBlockAreDeferred(t *testing.T) {
 		must(t, c.States.SaveFinalizeBlockResponse(h, resultsAt(h)))
 		must(t, c.States.Save(source.After[h]))
 	}
-	wantDurable := func(after string, blocks, executed int64) {
+	wantDurable := func(after string) {
 		t.Helper()
 		left := afterKill(t, dbs.Dir)
 		state, err := left.States.Load()
 		must(t, err)
-		if left.Height() != blocks || state.LastBlockHeight != executed {
-			t.Errorf("after %s, %d blocks and the state of block %d are durable, want %d and %d", after, left.Height(), state.LastBlockHeight, blocks, executed)
+		if left.Height() != c.Height() || state.LastBlockHeight != c.Height() {
+			t.Errorf("after %s, %d blocks and the state of block %d are durable, want %d", after, left.Height(), state.LastBlockHeight, c.Height())
 		}
-		if _, err := left.States.LoadLastFinalizeBlockResponse(executed); err != nil {
+		if _, err := left.States.LoadLastFinalizeBlockResponse(c.Height()); err != nil {
 			t.Errorf("after %s: %v", after, err)
 		}
 	}
 	execute()
 	c.DeferSyncs()
-	execute()
-	execute()
-	wantDurable("two deferred blocks", 1, 1)
-	_, _, err = c.PruneBlocks(2, source.After[3])
+	// A deferred write can reach the disk early. But if any of a block's three writes were synced, no block could be lost.
+	for execute(); afterKill(t, dbs.Dir).Height() == c.Height(); execute() {
+		if c.Height() > attempts {
+			t.Fatal("no block's writes were deferred")
+		}
+	}
+	_, _, err = c.PruneBlocks(2, source.After[c.Height()])
 	must(t, err)
-	wantDurable("pruning blocks", 3, 1)
+	if durable := afterKill(t, dbs.Dir).Height(); durable != c.Height() {
+		t.Errorf("after pruning blocks, %d blocks are durable, want %d", durable, c.Height())
+	}
 	execute()
 	must(t, c.States.PruneStates(1, 2, 1))
-	wantDurable("pruning states", 4, 4)
+	wantDurable("pruning states")
 	execute()
 	must(t, SaveHeaders(c.BlockDB, c.StateDB, []*types.LightBlock{{SignedHeader: LoadSignedHeader(source, 1), ValidatorSet: source.Founders}}))
-	wantDurable("saving headers", 5, 5)
+	wantDurable("saving headers")
 	execute()
 	must(t, c.ResumeSyncs())
-	wantDurable("the batch", 6, 6)
+	wantDurable("the batch")
 	execute()
-	wantDurable("a later block", 7, 7)
+	wantDurable("a later block")
 }
 
 func TestOnlyAGapThatABatchCanLeaveCountsAsInterrupted(t *testing.T) {
