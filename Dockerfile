@@ -1,5 +1,5 @@
 # Tallystick as two static binaries, tally and tally-node, the manual and the licences, in an otherwise empty image.
-# See docs/DOCKER.md for how to run it.
+# See docs/operate/docker.md for how to run it.
 
 # scripts/release uses the same Go version. `scripts/check-kit toolchain` reports a newer patch release.
 FROM golang:1.26.12-bookworm AS build

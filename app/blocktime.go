@@ -15,7 +15,7 @@ const maxCatchUpBlocks = 3
 // timeGuard decides whether a block's time is too stale to include transactions.
 // A block is dated by the votes for its predecessor, so the first block after a
 // halt is dated before the halt, and one empty block brings the time up to date.
-// See docs/decisions/0036-stale-block-time.md. Application.mu guards all fields.
+// See docs/internals/decisions/0036-stale-block-time.md. Application.mu guards all fields.
 type timeGuard struct {
 	decidedAt time.Time     // when this process last finalized a block; zero before the first
 	excused   time.Duration // lag that is tolerated because empty blocks did not remove it: clock skew, or slow blocks

@@ -60,12 +60,12 @@ func TestBlockThatSkipsAnUpgradeKeepsTheProtocolVersionOnAllNodes(t *testing.T) 
 	told.reopen()
 }
 
-// SkipMark is the special transaction that skips an upgrade. It is stored in blocks, so FORMATS.md must specify its
+// SkipMark is the special transaction that skips an upgrade. It is stored in blocks, so docs/reference/formats.md must specify its
 // bytes.
 func TestTransactionThatSkipsAnUpgradeIsDocumented(t *testing.T) {
-	formats, err := os.ReadFile("../docs/FORMATS.md")
+	formats, err := os.ReadFile("../docs/reference/formats.md")
 	if err != nil || !strings.Contains(string(formats), "\n    "+string(SkipMark)+"\n") || len(SkipMark) != 49 {
-		t.Errorf("docs/FORMATS.md has not the %d bytes of %q (%v)", len(SkipMark), SkipMark, err)
+		t.Errorf("docs/reference/formats.md has not the %d bytes of %q (%v)", len(SkipMark), SkipMark, err)
 	}
 }
 

@@ -22,7 +22,7 @@
 // failed or is unknown. Without an idempotency key, only wire.OutcomeFailed makes it safe to sign the payment again. After
 // wire.OutcomeUnknown, resend the same bytes: with ResumePayment if they came from Pay, and otherwise with
 // SubmitAndWait. To survive a crash, store the bytes before they are sent (PayOptions.Record).
-// docs/CLIENT-AUTHORS.md explains the rule.
+// docs/reference/retries.md explains the rule.
 //
 // # Allowances
 //

@@ -20,7 +20,7 @@ const (
 	keyRecordFormat = "tallystick-idempotency-record-1"
 )
 
-// keyRecord is the latest attempt under an idempotency key. docs/FORMATS.md specifies it.
+// keyRecord is the latest attempt under an idempotency key. docs/reference/formats.md specifies it.
 type keyRecord struct {
 	Format   string        `json:"format"`
 	Key      string        `json:"key"`

@@ -101,7 +101,7 @@ func (c *Config) settings() []setting {
 		live(list("rpc.trusted_proxies", "The networks of your reverse proxies. The node reads the client's address from\n"+
 			"X-Forwarded-For only on connections from these networks.", proxyForm, &c.RPC.TrustedProxies, maxProxies, proxyKey)),
 
-		file("webhooks.file", "The file that defines the webhooks (see docs/WEBHOOKS.md). If empty, webhooks are disabled.\n"+
+		file("webhooks.file", "The file that defines the webhooks (see docs/payments/webhooks.md). If empty, webhooks are disabled.\n"+
 			"The path is absolute or relative to the home directory.", &c.Webhooks.File),
 		listener("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.", &c.Metrics.Listen),
 		boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
@@ -188,7 +188,7 @@ func (c *Config) settings() []setting {
 			&c.Consensus.TimeoutCommit, 0, time.Minute),
 		heights("consensus.skip_upgrades", "The heights of upgrades to skip, for a network halted at an upgrade that no release supports.\n"+
 			"The node resumes once validators with more than two thirds of the voting power list the\n"+
-			"same height. See docs/UPGRADES.md for the procedure.", &c.Consensus.SkipUpgrades),
+			"same height. See docs/network/protocol-upgrades.md for the procedure.", &c.Consensus.SkipUpgrades),
 
 		whole("admission.workers", 0, "The number of signatures to verify in parallel. 0 means one per CPU core.", "",
 			&c.Admission.Workers, 0, 1024),

@@ -10,7 +10,7 @@ import (
 
 func TestConfigurationReferenceIsCurrent(t *testing.T) {
 	const (
-		path  = "../docs/CONFIGURATION.md"
+		path  = "../docs/reference/configuration.md"
 		begin = "<!-- Generated from config/keys.go by: go test ./config -update -->\n"
 		end   = "<!-- End of generated text -->\n"
 	)

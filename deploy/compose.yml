@@ -1,5 +1,5 @@
 # A trial network of four members on one machine, each in its own container. Build the image and `tally`
-# as in docs/DOCKER.md, then run in this directory:
+# as in docs/operate/docker.md, then run in this directory:
 #
 #   export TALLY_PASSPHRASE='only for trying it out' TALLY_USER="$(id -u):$(id -g)"
 #   for m in bank-a bank-b bank-c bank-d; do

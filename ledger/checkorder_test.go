@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// docs/FORMATS.md has a table of the result codes that each operation and governance action can return. Its rows must
+// docs/reference/formats.md has a table of the result codes that each operation and governance action can return. Its rows must
 // be in numerical order, and each row must list the codes in the order in which the Go source checks them.
 func TestDocumentedOrderOfChecksMatchesTheSource(t *testing.T) {
 	rows := tableOf(t, "| operation | order |")

@@ -14,7 +14,7 @@ import "fmt"
 // signature, so CodeInvalidSignature takes precedence over every code that depends on the sender, including
 // CodeZeroAmount for the settlement asset.
 //
-// The precedence of refusals is the order of each operation's checks, which FORMATS.md
+// The precedence of refusals is the order of each operation's checks, which docs/reference/formats.md
 // documents.
 type Code uint32
 
@@ -169,7 +169,7 @@ type CodeInfo struct {
 	Meaning string // one sentence: what was wrong and, if useful, what to do
 }
 
-// codeTable lists every code in order of precedence. FORMATS.md and the RPC
+// codeTable lists every code in order of precedence. docs/reference/formats.md and the RPC
 // error table are checked against it.
 var codeTable = []CodeInfo{
 	{Applied, "applied", "the transaction was applied"},

@@ -28,5 +28,5 @@
 // environment, such as a failed read or a corrupt record, and must stop the node. The
 // two are never mixed.
 //
-// Every byte format of the package is specified in docs/FORMATS.md.
+// Every byte format of the package is specified in docs/reference/formats.md.
 package ledger

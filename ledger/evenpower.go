@@ -3,7 +3,7 @@ package ledger
 import "github.com/tallystick/tallystick/crypto"
 
 // From ProtocolAllowances, all voting powers are even. Validators with less than a third of the power then cannot
-// choose the block time; see docs/decisions/0038-median-time.md.
+// choose the block time; see docs/internals/decisions/0038-median-time.md.
 
 // evenPower refuses an odd target power if the active protocol version requires even powers.
 func (s *state) evenPower(power uint64) Code {

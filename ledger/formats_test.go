@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-var formatsPath = filepath.Join("..", "docs", "FORMATS.md")
+var formatsPath = filepath.Join("..", "docs", "reference", "formats.md")
 
-// Each example in FORMATS.md is enclosed by a start marker line and an end marker line.
+// Each example in docs/reference/formats.md is enclosed by a start marker line and an end marker line.
 var (
 	marker    = regexp.MustCompile(`^<!-- (golden|file)(?: (\w+))?: ?(.*?) ?-->$`)
 	markerEnd = "<!-- end -->"
 	prefix    = regexp.MustCompile(`"[^"]*"|\S+`)
 )
 
-// The examples in docs/FORMATS.md must match the golden files. The -update flag rewrites the examples.
+// The examples in docs/reference/formats.md must match the golden files. The -update flag rewrites the examples.
 func TestDocumentedFormatExamplesMatchTheGoldenFiles(t *testing.T) {
 	text, err := os.ReadFile(formatsPath)
 	if err != nil {

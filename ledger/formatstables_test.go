@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// tableOf returns the cells of the only table in docs/FORMATS.md that has the given heading.
+// tableOf returns the cells of the only table in docs/reference/formats.md that has the given heading.
 func tableOf(t *testing.T, heading string) (rows [][]string) {
 	t.Helper()
 	text, err := os.ReadFile(formatsPath)
@@ -39,7 +39,7 @@ func tableOf(t *testing.T, heading string) (rows [][]string) {
 	return rows
 }
 
-// The tables in FORMATS.md list every operation, action and event by number and name, and each event's fields.
+// The tables in docs/reference/formats.md list every operation, action and event by number and name, and each event's fields.
 func TestDocumentedOperationActionAndEventNumbersMatchTheCode(t *testing.T) {
 	var kinds, actions, events []string
 	for _, k := range ledger.Kinds() {
@@ -79,7 +79,7 @@ func TestDocumentedOperationActionAndEventNumbersMatchTheCode(t *testing.T) {
 	}
 }
 
-// The parameter table in docs/FORMATS.md must give each parameter's actual range and default.
+// The parameter table in docs/reference/formats.md must give each parameter's actual range and default.
 func TestDocumentedParameterRangesAndDefaultsMatchTheCode(t *testing.T) {
 	var want, is []string
 	for _, p := range append(ledger.DefaultParams().List(), ledger.MaxNewRecordsParameter(ledger.DefaultMaxNewRecords)) {
@@ -93,7 +93,7 @@ func TestDocumentedParameterRangesAndDefaultsMatchTheCode(t *testing.T) {
 	}
 }
 
-// The state table in docs/FORMATS.md must list exactly the keys that keys.go declares.
+// The state table in docs/reference/formats.md must list exactly the keys that keys.go declares.
 func TestDocumentedStateKeysMatchTheCode(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "keys.go", nil, 0)
 	if err != nil {
@@ -120,7 +120,7 @@ func TestDocumentedStateKeysMatchTheCode(t *testing.T) {
 	}
 }
 
-// FORMATS.md lists exactly the EIP-712 types that wallets sign, ignoring white space.
+// docs/reference/formats.md lists exactly the EIP-712 types that wallets sign, ignoring white space.
 func TestDocumentedEIP712TypesMatchTheCode(t *testing.T) {
 	text, err := os.ReadFile(formatsPath)
 	if err != nil {

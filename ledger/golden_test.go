@@ -19,7 +19,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-var update = flag.Bool("update", false, "rewrite the golden files and the examples in docs/FORMATS.md")
+var update = flag.Bool("update", false, "rewrite the golden files and the examples in docs/reference/formats.md")
 
 // golden collects the lines of a golden file in testdata. Each line has the form "name = value".
 type golden struct {

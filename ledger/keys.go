@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// State keys. Every key of the state is built here and listed in FORMATS.md.
+// State keys. Every key of the state is built here and listed in docs/reference/formats.md.
 const (
 	KeyNetwork = "network" // the network's identity
 	KeyParams  = "params"  // the parameters

@@ -15,7 +15,7 @@ import (
 )
 
 // One validator's genesis document differs in an asset name. The test checks the diagnosis and the repair described under
-// "Different genesis documents" in docs/TROUBLESHOOTING.md.
+// "Different genesis documents" in docs/recover/troubleshooting.md.
 func TestGenesisMismatchIsDiagnosed(t *testing.T) {
 	t.Parallel()
 	const odd = 3

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// This test runs "Replacing a node key" from docs/KEYS.md on three validators, all of which are needed for a quorum.
+// This test runs "Replacing a node key" from docs/operate/keys.md on three validators, all of which are needed for a quorum.
 func TestLostNodeKeyIsReplacedOnAHaltedChain(t *testing.T) {
 	t.Parallel()
 	n, next := newTestnet(t, 3), nodehome.Dir(t.TempDir())

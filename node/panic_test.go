@@ -90,7 +90,7 @@ func flawAt(rs *cstypes.RoundState, proposer string) string {
 }
 
 // failReplay restarts the node after a consensus panic. It checks that the WAL replay panics too, and that the node
-// discards messages and exits. See "Consensus panic" in docs/TROUBLESHOOTING.md.
+// discards messages and exits. See "Consensus panic" in docs/recover/troubleshooting.md.
 func (f *faultyPeer) failReplay(rs *cstypes.RoundState, proposer string) {
 	f.t.Helper()
 	f.start(0)

@@ -199,7 +199,7 @@ func TestGrantErrorIsTheSameForFrozenAndMissingSpenders(t *testing.T) {
 }
 
 // An allowance to admit accounts lets its spender find out whether an account exists. This known disclosure is listed in
-// docs/BOUND-KEYS.md, under "What a customer can learn".
+// docs/reference/bound-keys.md, under "What a customer can learn".
 func TestAllowanceToAdmitAccountsRevealsWhetherAnAccountExists(t *testing.T) {
 	k := newBankWithAllowances(t)
 	admit := k.terms(k.shop, 5)

@@ -15,9 +15,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-const docsPath = "../docs/RPC.md"
+const docsPath = "../docs/reference/json-rpc.md"
 
-// The generated parts of docs/RPC.md lie between marker comments; the rest is written by hand.
+// The generated parts of docs/reference/json-rpc.md lie between marker comments; the rest is written by hand.
 func TestGeneratedRPCReferenceIsUpToDate(t *testing.T) {
 	raw, err := os.ReadFile(docsPath)
 	if err != nil {

@@ -37,7 +37,7 @@ func deposits(ctx context.Context, node *ethclient.Client, asset, account common
 }
 
 func TestEthereumDocsShowTheTestedDepositExample(t *testing.T) {
-	page, err := os.ReadFile("../docs/ETHEREUM.md")
+	page, err := os.ReadFile("../docs/reference/ethereum.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestGoEthereumClientFindsDepositsInLogsButComputesWrongHashes(t *testing.T)
 	}
 	txs := block.Transactions()
 	if len(txs) != 2 || txs[0].Hash() != txs[1].Hash() || block.Hash() == common.Hash(done.Hash) {
-		t.Error("the warning in docs/ETHEREUM.md is out of date")
+		t.Error("the warning in docs/reference/ethereum.md is out of date")
 	}
 	found, err := deposits(t.Context(), c, common.Address(asset), common.Address(shop), height, height)
 	if err != nil || len(found) != 2 {

@@ -8,10 +8,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// docs/ETHEREUM.md lists every served Ethereum method, and marks any other listed method as refused. A row can name
+// docs/reference/ethereum.md lists every served Ethereum method, and marks any other listed method as refused. A row can name
 // several methods.
 func TestEthereumDocsListEveryServedMethod(t *testing.T) {
-	raw, err := os.ReadFile("../docs/ETHEREUM.md")
+	raw, err := os.ReadFile("../docs/reference/ethereum.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func TestAccessPolicyTableInDocsIsUpToDate(t *testing.T) {
 		table += fmt.Sprintf("| %s | `%s` |\n", policy, strings.Join(names, "`, `"))
 	}
 	const (
-		path  = "../docs/BOUND-KEYS.md"
+		path  = "../docs/reference/bound-keys.md"
 		begin = "<!-- begin policies -->\n"
 		end   = "<!-- end policies -->"
 	)

@@ -1,4 +1,4 @@
-# The checks are in .ci/run, so that they also run without GitHub. See docs/CONTRIBUTING.md#running-the-checks.
+# The checks are in .ci/run, so that they also run without GitHub. See docs/internals/contributing.md#running-the-checks.
 name: CI
 
 on:

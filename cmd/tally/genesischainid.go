@@ -22,7 +22,7 @@ func warnOfDerivedChainID(c *cobra.Command, networkID string, chosen uint64, rem
 WARNING: the chain ID %d, derived from the network ID, exceeds 31 bits.
 Some Ethereum indexers cannot store it, and it cannot change after the start.
 To use a smaller ID, %s with --chain-id.
-All members must pass the same number: see docs/FOUNDING.md#choosing-the-chain-id.
+All members must pass the same number: see docs/network/founding.md#choosing-the-chain-id.
 `, derived, remedy)
 	}
 }

@@ -29,7 +29,7 @@ func newGenesisExport() *cobra.Command {
 		Use:   "export CARD...",
 		Short: "Create the genesis of a halted network's successor",
 		Long: "Create the genesis of a new network that continues the state of a permanently halted one. " +
-			"This is an agreement between the members outside consensus: read docs/SUCCESSOR.md first.\n\n" +
+			"This is an agreement between the members outside consensus: read docs/recover/successor.md first.\n\n" +
 			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, " +
 			"verifies its state by re-execution, and changes nothing in those directories. " +
 			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +

@@ -38,7 +38,7 @@ func warnOfOlderDevnet(c *cobra.Command, active uint64) {
 	if active < ledger.Protocol {
 		fmt.Fprintf(c.ErrOrStderr(), `
 WARNING: the existing devnet was resumed with protocol %d; the latest is %d.
-Upgrade it by vote (docs/UPGRADES.md), or add --reset, which deletes its data.
+Upgrade it by vote (docs/network/protocol-upgrades.md), or add --reset, which deletes its data.
 `, active, ledger.Protocol)
 	}
 }

@@ -76,8 +76,8 @@ var commandHints = map[string]string{
 	ledger.CodeOddPower.String():             "choose an even power; to admit a member, ask it for a new card (`tally member card --power`)",
 	ledger.CodeMemberNotActive.String(): "reinstate a suspended member first with `tally proposal create --reinstate`; " +
 		"a removed member cannot be recovered",
-	ledger.CodeMemberUnconfirmed.String():  "only the account's current keys can confirm the membership, for example by voting; see docs/ADMIN-RECOVERY.md",
-	ledger.CodeRecoveryPending.String():    "`tally member show` shows its keys; to replace it, see docs/ADMIN-RECOVERY.md#withdrawing-a-wrong-recovery",
+	ledger.CodeMemberUnconfirmed.String():  "only the account's current keys can confirm the membership, for example by voting; see docs/recover/admin-keys.md",
+	ledger.CodeRecoveryPending.String():    "`tally member show` shows its keys; to replace it, see docs/recover/admin-keys.md#withdrawing-a-wrong-recovery",
 	ledger.CodeNoRecovery.String():         "a recovery is pending only after its proposal takes effect: check `tally proposal list` and `tally member show`",
 	ledger.CodeUnknownAllowance.String():   "check the owner, spender, purpose and asset; " + listAllowancesHint,
 	ledger.CodePayeeNotPermitted.String():  "`tally allowance show` lists the permitted payees",
@@ -89,7 +89,7 @@ var commandHints = map[string]string{
 	ledger.CodeAllowanceHasTerms.String():  "use `tally allowance grant` or `tally allowance revoke`",
 	ledger.CodeUnlimitedAllowance.String(): "use a smaller --amount; with --period, the amount renews",
 	ledger.CodeGrowthLimit.String(): "`tally proposal params` shows the limit, " +
-		"and `tally proposal create --set-parameter maxNewRecords=N` proposes another; see docs/GOVERNANCE.md#state-growth",
+		"and `tally proposal create --set-parameter maxNewRecords=N` proposes another; see docs/network/governance.md#state-growth",
 	ledger.CodeInvalidField.String(): "no address may be zero, " +
 		"a hold or clawback must have a recipient other than the payer, and text must not contain control characters",
 	ledger.CodeLimitExceeded.String(): fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference "+

@@ -13,13 +13,13 @@ import (
 // The CLI must replace error hints that mention RPC methods with hints that mention commands. The test skips errors of
 // eth_* methods, which the CLI never receives.
 func TestCLIErrorHintsDoNotMentionRPCMethods(t *testing.T) {
-	data, err := os.ReadFile("../../docs/RPC.md")
+	data, err := os.ReadFile("../../docs/reference/json-rpc.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := regexp.MustCompile("(?m)^\\| -?[0-9]+ \\| `([A-Za-z]+)` \\| (.*) \\| (.*) \\|$").FindAllSubmatch(data, -1)
 	if len(rows) < 100 {
-		t.Fatalf("docs/RPC.md has %d errors", len(rows))
+		t.Fatalf("docs/reference/json-rpc.md has %d errors", len(rows))
 	}
 	methods := regexp.MustCompile(`\b(ledger_|eth_|rpc\.|data\.)`)
 	for _, row := range rows {

@@ -148,7 +148,7 @@ func join(c *cobra.Command, settings config.Config, home string, only, newest bo
 // chooseSideText gives the command that joins each side of a conflict. The addresses are those in p2p.peers.
 func chooseSideText(conflict *recovery.ConflictError, addresses []string, home string) string {
 	var t strings.Builder
-	t.WriteString(`ask the members which history is valid (see docs/FORKS.md), and run its command:`)
+	t.WriteString(`ask the members which history is valid (see docs/recover/forks.md), and run its command:`)
 	for _, side := range conflict.Sides {
 		var peers []string
 		for _, id := range side.Peers {

@@ -81,7 +81,7 @@ func strandedText(ctx context.Context, node *client.Client, member crypto.Addres
 		text += fmt.Sprintf("            For the totals and all assets, run: tally member sponsored %s\n", member)
 	}
 	return text + "            The member's accounts cannot pay, or issue and manage assets, until another registrar adopts them.\n" + retired +
-		"            If the member has only lost its admin key, use --recover-admin instead: see docs/ADMIN-RECOVERY.md\n"
+		"            If the member has only lost its admin key, use --recover-admin instead: see docs/recover/admin-keys.md\n"
 }
 
 // unknownReason explains a failure of Client.SponsoredSample.

@@ -211,7 +211,7 @@ func runFailure(err error) error {
 			hint: "a run cannot be resumed on another network, and its rows may be paid: " +
 				"move the journal back to its own network's directory, and see " + earlierRunsPage}
 	case fromJournal:
-		return &failure{code: exitConfig, name: "journal", err: err, hint: "see docs/PAYMENT-RUNS.md#journals"}
+		return &failure{code: exitConfig, name: "journal", err: err, hint: "see docs/reference/payment-runs.md#journals"}
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // warnOfFoundingPowers warns on standard error if the founders' voting powers are affected by the median-time
-// advisory in docs/SECURITY.md.
+// advisory in docs/start/security.md.
 func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 	powers := mapItems(cards, func(founder *card.Card) uint64 { return founder.Power })
 	if warning := mediantime.Warning(powers); warning != "" && !asJSON(c) {
@@ -24,7 +24,7 @@ func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 	}
 }
 
-// powerWarning returns a warning if the median-time advisory in docs/SECURITY.md applies to the voting powers
+// powerWarning returns a warning if the median-time advisory in docs/start/security.md applies to the voting powers
 // during or after the change that the actions make. Otherwise it returns "". The advisory never applies
 // from ledger.ProtocolAllowances, which keeps all powers even.
 func powerWarning(ctx context.Context, node *client.Client, actions ledger.ActionList) (string, error) {
@@ -40,7 +40,7 @@ func powerWarning(ctx context.Context, node *client.Client, actions ledger.Actio
 }
 
 // upgradeAdvice is the last line of a median-time warning.
-const upgradeAdvice = "            Alternatively, first upgrade to protocol 3, which keeps all powers even: see docs/UPGRADES.md#upgrading-to-protocol-3\n"
+const upgradeAdvice = "            Alternatively, first upgrade to protocol 3, which keeps all powers even: see docs/network/protocol-upgrades.md#upgrading-to-protocol-3\n"
 
 // exposureText returns the most serious median-time warning for a sequence of voting power sets. The last set
 // is permanent, and each of the others lasts for one block.

@@ -15,7 +15,7 @@ import (
 
 // This file has the messages about payments from the time of a successor network's predecessor.
 
-const earlierRunsPage = "docs/BULK-PAYMENTS.md#successor-networks"
+const earlierRunsPage = "docs/payments/bulk.md#successor-networks"
 
 // predecessorOf returns the predecessor of the node's network. It returns nil if there is none, or if no node answers.
 func predecessorOf(ctx context.Context, node *client.Client) *ledger.Predecessor {

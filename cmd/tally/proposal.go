@@ -30,9 +30,9 @@ func newProposalCreate() *cobra.Command {
 			"MEMBER is the address of a member's admin account.\n\n" +
 			"Propose a suspension or removal on its own, because the member may be able to make another action fail.\n\n" +
 			"Use --file for actions that have no flag, such as a resolution with a document's hash. " +
-			"The file is a JSON list such as [{\"setPower\": {…}}, …]; see docs/FORMATS.md#governance.\n\n" +
+			"The file is a JSON list such as [{\"setPower\": {…}}, …]; see docs/reference/formats.md#governance.\n\n" +
 			"--recover-admin proposes new keys for a member that has lost the keys of its admin account. " +
-			"It needs protocol 3, and must be the proposal's only action; see docs/ADMIN-RECOVERY.md.",
+			"It needs protocol 3, and must be the proposal's only action; see docs/recover/admin-keys.md.",
 		Example: "  tally proposal create --set-power 0x7099…=2000000 --set-threshold removeMember=3/4 --voting-period 7d\n" +
 			"  tally proposal create --admit bank-e.json --voting-period 72h --delay 24h\n" +
 			"  tally proposal create --file actions.json\n" +

@@ -114,7 +114,7 @@ func newMemberCancelRecovery() *cobra.Command {
 		Long: "Cancel the pending recovery of your member's admin account, so that the account keeps its current keys. " +
 			"The sender must be the admin account, and its current keys must sign.\n\n" +
 			"A recovery is pending for 7 days after its proposal takes effect, and `tally member show` shows it. " +
-			"While the proposal is still open, vote no on it instead. See docs/ADMIN-RECOVERY.md.",
+			"While the proposal is still open, vote no on it instead. See docs/recover/admin-keys.md.",
 		Example: "  tally member cancel-recovery --from 0x90F79bf6EB2c4f870365E785982E1f101E93b906",
 	}, func(*operationBuilder) ledger.Operation { return &ledger.CancelRecovery{} })
 }

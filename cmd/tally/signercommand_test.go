@@ -59,7 +59,7 @@ func TestCommandsSignWithExternalSignerPrograms(t *testing.T) {
 	runMemberScripts(t, "testdata/signer", startMembers(t))
 }
 
-// The test runs the commands from docs/SIGNERS.md to set up a SoftHSM token and give its key control of an account.
+// The test runs the commands from docs/payments/signing.md to set up a SoftHSM token and give its key control of an account.
 func TestSoftHSMKeySignsPaymentsAndVotes(t *testing.T) {
 	if _, err := exec.LookPath("softhsm2-util"); err != nil {
 		t.Skip("it needs SoftHSM: apt-get install softhsm2")
@@ -68,7 +68,7 @@ func TestSoftHSMKeySignsPaymentsAndVotes(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", dir, "../tally-signer").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	guide, err := os.ReadFile("../../docs/SIGNERS.md")
+	guide, err := os.ReadFile("../../docs/payments/signing.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ maintenanceImage: ""
 # The type of the Service that exposes the port of p2p.listen to peers.
 service: LoadBalancer
 
-# The size of a new volume. For an existing one, see docs/KUBERNETES.md#enlarging-a-volume.
+# The size of a new volume. For an existing one, see docs/operate/kubernetes.md#enlarging-a-volume.
 disk: 100Gi
 storageClass: ""
 # Add limits.memory, or the alerts on the state's size compare it with the whole host's memory.

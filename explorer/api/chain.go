@@ -83,7 +83,7 @@ type TransactionParams struct {
 	Sender  string `query:"sender" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only transactions that this account sent"`
 	Kind    string `query:"kind" pattern:"^[a-zA-Z]{1,32}$" example:"transfer" doc:"Only transactions of this kind"`
 	Status  string `query:"status" enum:"applied,refused" doc:"Only transactions with this status"`
-	Code    string `query:"code" pattern:"^[0-9]{1,5}$" doc:"Only transactions with this result code; docs/RPC.md lists the codes"`
+	Code    string `query:"code" pattern:"^[0-9]{1,5}$" doc:"Only transactions with this result code; docs/reference/json-rpc.md lists the codes"`
 }
 
 func (s *server) transactions(ctx context.Context, in *TransactionParams) (*response[query.List[query.Transaction]], error) {

@@ -104,7 +104,7 @@ func (s *server) routes() []routeGroup {
 				Description: "Returns the same result as the JSON-RPC method ledger_getReceipt."}},
 			{"/transactions/{hash}/proof", filtered, forward(s.receiptProof), huma.Operation{OperationID: "getReceiptProof", Summary: "Get a receipt proof",
 				Description: "The proof lets you verify a transaction's result without trusting this explorer or " +
-					"its node. Check it with `tally receipt verify`; docs/FORMATS.md specifies the format. " +
+					"its node. Check it with `tally receipt verify`; docs/reference/formats.md specifies the format. " +
 					"The explorer fetches the proof from the node. " +
 					"The endpoint returns 409 with Retry-After until the next block exists, " +
 					"410 if the node has pruned the block, and 502 if the node does not respond.",

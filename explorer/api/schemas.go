@@ -61,7 +61,7 @@ func object(doc string, properties map[string]*huma.Schema, required ...string) 
 }
 
 func (eventJSON) Schema(huma.Registry) *huma.Schema {
-	return object("An event's type and the fields of that type, which docs/FORMATS.md lists",
+	return object("An event's type and the fields of that type, which docs/reference/formats.md lists",
 		map[string]*huma.Schema{"type": enumOf(ledger.EventTypes())}, "type")
 }
 

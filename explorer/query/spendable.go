@@ -14,7 +14,7 @@ import (
 
 // Restriction is a reason why an account cannot spend all of its available balance.
 type Restriction struct {
-	Reason  string `json:"reason" doc:"A stable name, which docs/EXPLORER.md lists"`
+	Reason  string `json:"reason" doc:"A stable name, which docs/reference/explorer.md lists"`
 	Message string `json:"message" doc:"The reason in plain words"`
 }
 

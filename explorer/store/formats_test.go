@@ -13,16 +13,16 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// The tables, primary keys and schema version in docs/FORMATS.md must match both SQLite and PostgreSQL. The document's
+// The tables, primary keys and schema version in docs/reference/formats.md must match both SQLite and PostgreSQL. The document's
 // example queries must run on SQLite.
 func TestDocumentedExplorerSchemaMatchesTheDatabase(t *testing.T) {
-	text, err := os.ReadFile("../../docs/FORMATS.md")
+	text, err := os.ReadFile("../../docs/reference/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, ok := strings.Cut(string(text), "\n## The explorer's tables\n")
 	if !ok {
-		t.Fatal("docs/FORMATS.md has no section about the explorer's tables")
+		t.Fatal("docs/reference/formats.md has no section about the explorer's tables")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	listed := map[string]string{}
@@ -39,23 +39,23 @@ func TestDocumentedExplorerSchemaMatchesTheDatabase(t *testing.T) {
 			t.Fatal(err)
 		}
 		if format := fmt.Sprintf("format %d:", version); !strings.Contains(section, format) {
-			t.Errorf("docs/FORMATS.md does not say %q", format)
+			t.Errorf("docs/reference/formats.md does not say %q", format)
 		}
 		there := keysOf(t, db)
 		for _, name := range slices.Sorted(maps.Keys(there)) {
 			if listed[name] != there[name] {
-				t.Errorf("%s has the key (%s), and in docs/FORMATS.md (%s)", name, there[name], listed[name])
+				t.Errorf("%s has the key (%s), and in docs/reference/formats.md (%s)", name, there[name], listed[name])
 			}
 		}
 		for name := range listed {
 			if _, ok := there[name]; !ok {
-				t.Errorf("docs/FORMATS.md has a table %s, which is not there", name)
+				t.Errorf("docs/reference/formats.md has a table %s, which is not there", name)
 			}
 		}
 		if d.Kind == "sqlite" {
 			examples := regexp.MustCompile(`(?m)^    SELECT [^;]+`).FindAllString(section, -1)
 			if len(examples) == 0 {
-				t.Error("docs/FORMATS.md has no examples")
+				t.Error("docs/reference/formats.md has no examples")
 			}
 			for _, example := range examples {
 				rows, err := db.Query(t.Context(), example)

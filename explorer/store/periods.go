@@ -12,7 +12,7 @@ import (
 // PeriodKind is the type of a row in validator_periods. The values are stored in the database.
 type PeriodKind int64
 
-// The period kinds. docs/decisions/0044-validator-outages.md gives the reasons for these definitions.
+// The period kinds. docs/internals/decisions/0044-validator-outages.md gives the reasons for these definitions.
 const (
 	// A term is the time for which a consensus key is in the validator set.
 	PeriodTerm PeriodKind = 1

@@ -1,5 +1,5 @@
 // Package signerprogram implements both ends of the protocol between tally and a signer program, which signs with
-// an account key that tally cannot read. docs/FORMATS.md specifies the protocol.
+// an account key that tally cannot read. docs/reference/formats.md specifies the protocol.
 //
 // Start runs a program and sends it one JSON request per line. The program answers each with one line:
 //

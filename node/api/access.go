@@ -61,7 +61,7 @@ func warnOfUnrestrictedKeys(keys []apikey.Key, log *slog.Logger) {
 			}
 		}
 		if len(names) > 0 {
-			log.Warn(message+" to their entries in rpc.keys_file (see docs/ACCESS.md)", "count", len(names), "keys", truncate(names))
+			log.Warn(message+" to their entries in rpc.keys_file (see docs/operate/api-access.md)", "count", len(names), "keys", truncate(names))
 		}
 	}
 	warn("customers' API keys can submit every operation, including createAsset: add operations",

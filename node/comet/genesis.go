@@ -20,7 +20,7 @@ const (
 	GenesisDiffers = "the genesis documents differ"
 	// GenesisRemedy is the advice for such a difference.
 	GenesisRemedy = "compare the hash that `tally genesis verify genesis.json` prints with the other members', " +
-		`and see "Different genesis documents" in docs/TROUBLESHOOTING.md`
+		`and see "Different genesis documents" in docs/recover/troubleshooting.md`
 )
 
 var validGenesisHash = regexp.MustCompile(`^[0-9a-f]{64}$`)

@@ -15,7 +15,7 @@ import (
 
 // A block's time is a weighted median of the vote times in its last commit. CometBFT proposes the strict median, and
 // also accepts the legacy one. Release 0.3.0 and earlier accept only the legacy median, so this file proposes it while
-// they can be part of the network. See docs/decisions/0038-median-time.md.
+// they can be part of the network. See docs/internals/decisions/0038-median-time.md.
 
 // usesLegacyMedian reports whether the next block needs the legacy median. The header's version cannot decide this: it
 // has already changed in a block that skips the upgrade, which earlier releases must accept.

@@ -19,7 +19,7 @@ import (
 const (
 	// replayFunction is the name of the method that replays the WAL.
 	replayFunction = "catchupReplay"
-	panicRunbook   = `; see "Consensus panic" in docs/TROUBLESHOOTING.md`
+	panicRunbook   = `; see "Consensus panic" in docs/recover/troubleshooting.md`
 )
 
 // consensusPanic describes the panic that ended consensus.

@@ -13,7 +13,7 @@ import (
 )
 
 // CancelRecoveryAdvice tells a member how to stop the recovery of its admin account.
-const CancelRecoveryAdvice = "run `tally member cancel-recovery` with the current admin keys; see docs/ADMIN-RECOVERY.md#cancelling-a-recovery"
+const CancelRecoveryAdvice = "run `tally member cancel-recovery` with the current admin keys; see docs/recover/admin-keys.md#cancelling-a-recovery"
 
 // Recovery is a pending replacement of the keys of a member's admin account.
 type Recovery struct {

@@ -99,7 +99,7 @@ func (f *Filter) MembersChanged() { reactor.TrySend(f.changed, struct{}{}) }
 // refusalOf returns the reason why a node may not connect, or "" if it may.
 func (f *Filter) refusalOf(id string) string {
 	if f.o.Diverged(id) {
-		return "the node has a different history; see docs/FORKS.md"
+		return "the node has a different history; see docs/recover/forks.md"
 	}
 	if f.closed.holdTooMuch(p2p.ID(id), time.Now()) {
 		return "the node's closed connections still occupy too much memory; it can connect again within " + releasedAfter.String()

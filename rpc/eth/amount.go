@@ -33,7 +33,7 @@ const (
 	GasValue uint64 = 21_000 // a transaction without data
 	GasCall  uint64 = 65_000 // any other transaction
 	// GasLimit is the block gas limit. The real limits are on bytes, legs and
-	// signatures (docs/FORMATS.md), and they keep a block's gas far below GasLimit.
+	// signatures (docs/reference/formats.md), and they keep a block's gas far below GasLimit.
 	GasLimit uint64 = 1_000_000_000_000
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 )
 
-// No fees are charged. docs/decisions/0019-ethereum-json-rpc.md explains why the base fee is reported as zero
+// No fees are charged. docs/internals/decisions/0019-ethereum-json-rpc.md explains why the base fee is reported as zero
 // instead of omitted.
 
 // FeeHistory is the result of eth_feeHistory.

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Limits of one eth_getLogs call, which docs/ETHEREUM.md lists. They do not apply if the range is a single block,
+// Limits of one eth_getLogs call, which docs/reference/ethereum.md lists. They do not apply if the range is a single block,
 // because no smaller range can be requested.
 const (
 	maxLogs        = 10_000    // logs returned

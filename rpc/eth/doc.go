@@ -37,5 +37,5 @@
 // accounts. Transaction and log indexes, gas, blooms and roots are computed from
 // those transactions alone. Package visible decides how much of each is shown.
 //
-// docs/ETHEREUM.md describes this mapping for users, method by method.
+// docs/reference/ethereum.md describes this mapping for users, method by method.
 package eth

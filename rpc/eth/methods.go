@@ -49,7 +49,7 @@ var (
 )
 
 // Methods returns the methods in documentation order. Package openrpc has their descriptions.
-// docs/ETHEREUM.md says which are exact, adapted or unsupported.
+// docs/reference/ethereum.md says which are exact, adapted or unsupported.
 func (a *API) Methods() []*jsonrpc.Method {
 	return []*jsonrpc.Method{
 		{Name: "eth_chainId", Handle: a.chainId, Bound: jsonrpc.Allow},

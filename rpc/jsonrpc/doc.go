@@ -32,7 +32,7 @@
 // # Errors
 //
 // Every error has a code, a message that says what was wrong and what to do,
-// and data (wire.ErrorData) with a stable name. docs/RPC.md lists them. Only
+// and data (wire.ErrorData) with a stable name. docs/reference/json-rpc.md lists them. Only
 // wire.CodeUnavailable means that resending the same request may succeed. Codes
 // and HTTP statuses that client libraries retry automatically are never used
 // for permanent errors.

@@ -7,7 +7,7 @@ const askOutcome = "sign under a new nonce only if ledger_getOutcome says failed
 
 // Hints tell the user what to do next, for result codes whose description does not make that obvious.
 var Hints = map[ledger.Code]string{
-	ledger.CodeMalformed:     "encode the transaction as specified in docs/FORMATS.md, or use ledger_sendTransaction",
+	ledger.CodeMalformed:     "encode the transaction as specified in docs/reference/formats.md, or use ledger_sendTransaction",
 	ledger.CodeWrongNetwork:  "ledger_status returns this network's chainId",
 	ledger.CodeUnknownSender: "check the sender's address; an account is created when it first receives funds or a member admits it",
 	ledger.CodeNonceSpent: "data.hash, if present, is the transaction that spent the nonce, " +

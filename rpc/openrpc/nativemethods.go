@@ -370,7 +370,7 @@ var nativeDocs = map[string]methodDoc{
 	"ledger_getStateProof": {
 		summary:     "Get a state value with a Merkle proof, or a proof of its absence.",
 		description: "Uses the latest state whose root is in a block header. The root for a height appears in the next block's header.",
-		params:      []paramDoc{{"key", schemaNamed("StateKey"), "The state key in hex, as specified in docs/FORMATS.md."}},
+		params:      []paramDoc{{"key", schemaNamed("StateKey"), "The state key in hex, as specified in docs/reference/formats.md."}},
 		result:      returns("proof", schemaOf[wire.StateProof]()),
 	},
 	"ledger_getReceiptProof": {
@@ -378,7 +378,7 @@ var nativeDocs = map[string]methodDoc{
 		description: "The proof contains the transaction, its result, their Merkle paths to two consecutive headers, " +
 			"and the validators' signatures on the second header. " +
 			"The hash of the result appears in the following block's header, so the method returns the error notYetProvable until that block exists. " +
-			"Verify the proof with `tally receipt verify`, or as specified in docs/FORMATS.md.",
+			"Verify the proof with `tally receipt verify`, or as specified in docs/reference/formats.md.",
 		params: []paramDoc{paramHash},
 		result: returnsOrNull("proof", "no committed transaction has this hash", schemaOf[wire.ReceiptProof]()),
 		errors: []int{wire.CodeNotFound},

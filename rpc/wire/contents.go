@@ -23,7 +23,7 @@ type BlockTransaction struct {
 }
 
 // SignedBlock is the result of ledger_getSignedBlock: a block and its commit, as
-// CometBFT protobuf messages. The Archives section of docs/FORMATS.md lists the
+// CometBFT protobuf messages. The Archives section of docs/reference/formats.md lists the
 // messages.
 type SignedBlock struct {
 	Height     uint64  `json:"height"`

@@ -10,7 +10,7 @@ import (
 )
 
 // The largest receipt is that of a direct debit in which every leg exhausts an allowance and creates an account.
-// docs/RPC.md states its size.
+// docs/reference/json-rpc.md states its size.
 func TestLargestReceiptHasTheDocumentedSize(t *testing.T) {
 	var leg []Event
 	for _, kind := range []ledger.EventType{ledger.EventAllowanceUsed, ledger.EventAccountCreated, ledger.EventTransfer, ledger.EventAllowanceEnded} {

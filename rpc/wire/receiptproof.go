@@ -14,7 +14,7 @@ const (
 
 // ReceiptProof is the result of ledger_getReceiptProof, and the file that the explorer
 // offers for download. It contains a transaction's result and everything needed to verify that result, given
-// only the network's validator set. docs/FORMATS.md specifies the verification, and package client/proof
+// only the network's validator set. docs/reference/formats.md specifies the verification, and package client/proof
 // implements it.
 //
 // Every field is bound by the signatures on NextHeader, so a change to any of them is

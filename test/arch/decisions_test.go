@@ -14,8 +14,8 @@ import (
 )
 
 func TestDesignDecisionPagesHaveUniqueNumbersAndAreListedInTheReadme(t *testing.T) {
-	for _, problem := range decisionProblems(t, os.DirFS(path.Join(root, "docs/decisions")), pagesIn(t, "docs/decisions")) {
-		t.Errorf("docs/decisions/%s", problem)
+	for _, problem := range decisionProblems(t, os.DirFS(path.Join(root, "docs/internals/decisions")), pagesIn(t, "docs/internals/decisions")) {
+		t.Errorf("docs/internals/decisions/%s", problem)
 	}
 }
 

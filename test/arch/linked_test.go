@@ -113,10 +113,10 @@ func (c closure) expectNone(t *testing.T, forbidden ...string) {
 	}
 }
 
-// corePackages returns the packages that docs/ARCHITECTURE.md lists under "The consensus-critical core".
+// corePackages returns the packages that docs/internals/architecture.md lists under "The consensus-critical core".
 func corePackages(t *testing.T) (dirs []string) {
 	t.Helper()
-	_, section, _ := strings.Cut(readText(t, filepath.Join(root, "docs", "ARCHITECTURE.md")), "# The consensus-critical core\n")
+	_, section, _ := strings.Cut(readText(t, filepath.Join(root, "docs", "internals", "architecture.md")), "# The consensus-critical core\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]+`).FindAllString(section, -1) {
 		for _, name := range inlineCode.FindAllString(cell, -1) {
@@ -124,12 +124,12 @@ func corePackages(t *testing.T) (dirs []string) {
 		}
 	}
 	if !slices.Contains(dirs, "ledger") {
-		t.Fatalf("the table of the core in docs/ARCHITECTURE.md lists %v", dirs)
+		t.Fatalf("the table of the core in docs/internals/architecture.md lists %v", dirs)
 	}
 	return dirs
 }
 
-// docs/ARCHITECTURE.md lists the consensus-critical packages for auditors. Those packages must not import any other
+// docs/internals/architecture.md lists the consensus-critical packages for auditors. Those packages must not import any other
 // package of this module.
 func TestConsensusCoreImportsOnlyDocumentedPackages(t *testing.T) {
 	listed := corePackages(t)

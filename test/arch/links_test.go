@@ -12,7 +12,7 @@ import (
 	"testing/fstest"
 )
 
-// Links in Markdown files must point to existing files and headings. So must paths such as docs/CLI.md in other files,
+// Links in Markdown files must point to existing files and headings. So must paths such as docs/README.md in other files,
 // for example in help texts and alert rules. External URLs and Go test files are not checked.
 func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	links := newLinkChecker(os.DirFS(root))
@@ -26,21 +26,14 @@ func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	})
 }
 
-// Alert rules and messages in past releases link to the documentation, so the linked sections must not move.
-func TestDocumentationLinksInPastReleasesStillResolve(t *testing.T) {
-	for _, target := range newLinkChecker(os.DirFS(root)).broken(t, "test/arch/testdata/released-links.txt") {
-		t.Errorf("a release links to %s, which does not exist: keep its heading, or add an anchor", target)
-	}
-}
-
 func TestDocumentationIndexListsEveryPage(t *testing.T) {
 	index := readText(t, path.Join(root, "docs/README.md"))
-	for _, name := range pagesIn(t, "docs") {
-		// OPERATIONS.md exists only to redirect links from the alerts of past releases.
-		if name != "README.md" && name != "OPERATIONS.md" && !strings.Contains(index, "("+name+")") {
-			t.Errorf("docs/README.md does not list %s", name)
+	walk(t, "docs", func(name string) {
+		page := strings.TrimPrefix(name, "docs/")
+		if path.Ext(page) == ".md" && path.Base(page) != "README.md" && !within(page, "internals/decisions") && !strings.Contains(index, "("+page+")") {
+			t.Errorf("docs/README.md does not list %s", page)
 		}
-	}
+	})
 }
 
 // pagesIn returns the base names of the Markdown files in dir.

@@ -1,5 +1,5 @@
 // Package compat tests that the current code works with every release in released.All.
-// docs/COMPATIBILITY.md lists the guarantees, and package surface checks the interfaces.
+// docs/reference/compatibility.md lists the guarantees, and package surface checks the interfaces.
 // The tests of this package need the long build tag.
 //
 // # Stored data

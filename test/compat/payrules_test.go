@@ -8,7 +8,7 @@ import "slices"
 const exitRejected = 3
 
 // A relation says how closely a row matches an earlier payment, by reference and invoice text. The values follow the
-// duplicates table in docs/PAYMENT-RUNS.md, and matches are tried in this order.
+// duplicates table in docs/reference/payment-runs.md, and matches are tried in this order.
 type relation int
 
 const (

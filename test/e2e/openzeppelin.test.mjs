@@ -1,5 +1,5 @@
 // Makes the same ERC-20 calls on a devnet asset and on OpenZeppelin's contract, and compares success, logs, balances
-// and allowances. It also asserts each difference that docs/ETHEREUM.md lists.
+// and allowances. It also asserts each difference that docs/reference/ethereum.md lists.
 //
 // CAMPAIGN_SEED selects the random calls, and CAMPAIGN_PERCENT=100 makes 5,000 of them.
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// Foundry's cast signs through the adapter in docs/SIGNERS.md. The adapter and the first payment are taken from that page.
+// Foundry's cast signs through the adapter in docs/payments/signing.md. The adapter and the first payment are taken from that page.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ const [url] = devnet.info.rpc;
 
 const here = (name) => fileURLToPath(new URL(name, import.meta.url));
 const write = (name, text, mode) => writeFileSync(path.join(devnet.dir, name), text, { mode });
-const examples = [...readFileSync(here("../../docs/SIGNERS.md"), "utf8").matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]);
+const examples = [...readFileSync(here("../../docs/payments/signing.md"), "utf8").matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]);
 const example = (start) => examples.find((text) => text.startsWith(start)).trim();
 
 const { address, privateKey } = Wallet.fromPhrase(`${"test ".repeat(11)}junk`);

@@ -9,11 +9,11 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// The test runs the commands of docs/APPROVALS.md in one shell, on other ports. test/e2e/approvals.test.mjs
+// The test runs the commands of docs/payments/approvals.md in one shell, on other ports. test/e2e/approvals.test.mjs
 // follows the steps in the browser.
 func TestApprovalsGuideCommandsWork(t *testing.T) {
 	t.Parallel()
-	const guide = "../../docs/APPROVALS.md"
+	const guide = "../../docs/payments/approvals.md"
 	address := devnettest.FreeAddress(t)
 	script := strings.NewReplacer(
 		"approvals serve ", "approvals serve --listen "+address+" ",

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// The test runs the shell blocks of docs/CUSTOMERS.md in one shell.
+// The test runs the shell blocks of docs/payments/customers.md in one shell.
 func TestCustomersGuideCommandsWork(t *testing.T) {
-	script := "set -eu\n" + strings.Join(commands(t, "../../docs/CUSTOMERS.md"), "")
+	script := "set -eu\n" + strings.Join(commands(t, "../../docs/payments/customers.md"), "")
 	out := run(t, freshPorts(t, script))
 	for _, want := range []string{"clawback: the issuer can take", "EUR         100", "paid 12.34 EUR to", "\nexit code 3", "not created: exit code 3"} {
 		if !strings.Contains(out, want) {

@@ -22,11 +22,11 @@ import (
 
 func TestMain(m *testing.M) { network.Main(m) }
 
-// The test runs every command of docs/FOUNDING.md in one shell, with the real binary. It replaces the guide's
+// The test runs every command of docs/network/founding.md in one shell, with the real binary. It replaces the guide's
 // ports, which may be in use.
 func TestFoundingGuideCommandsWork(t *testing.T) {
 	t.Parallel()
-	blocks := commands(t, "../../docs/FOUNDING.md")
+	blocks := commands(t, "../../docs/network/founding.md")
 	var script strings.Builder
 	fmt.Fprintln(&script, "set -eu")
 	for i, block := range blocks {

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// separateMachines gives each party of HOLDS.md a home with only its own key. `on PARTY` selects that home.
+// separateMachines gives each party of docs/payments/holds.md a home with only its own key. `on PARTY` selects that home.
 const separateMachines = `on() { export HOME="$PWD/$1" TALLY_HOME="$PWD/$1/wallet"; mkdir -p "$HOME"; }
 index=0
 for party in Bank Alice Bob; do
@@ -39,7 +39,7 @@ tally tx send settlement.json
 // In one home, the parties would share their keys and nonce reservations, which hides a recipe's dependence on either.
 func TestHoldRecipesWorkWithEachPartyOnItsOwnMachine(t *testing.T) {
 	t.Parallel()
-	examples := readExamples(t, "../../docs/HOLDS.md")
+	examples := readExamples(t, "../../docs/payments/holds.md")
 	examples[0].commands += separateMachines
 	party := regexp.MustCompile(`(?m)^# (Bank|Alice|Bob)$`)
 	for i := 1; i < len(examples); i++ {

@@ -20,17 +20,17 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// The indexes of the keys that docs/INCIDENTS.md imports.
+// The indexes of the keys that docs/payments/incidents.md imports.
 const thiefKey, bobKey, carolKey, newBobKey = 9, 21, 22, 27
 
 func guideKey(index uint32) *crypto.PrivateKey { return layout.DeriveKeys(index, 1)[0] }
 
-// The test runs every recipe of docs/INCIDENTS.md. Between the page's blocks, it adds the parties that a reader does not play.
+// The test runs every recipe of docs/payments/incidents.md. Between the page's blocks, it adds the parties that a reader does not play.
 func TestIncidentRecipesWork(t *testing.T) {
 	t.Parallel()
 	base := devnettest.FreePorts(t, 4)
 	url := fmt.Sprintf("http://127.0.0.1:%d", base)
-	examples := readExamples(t, "../../docs/INCIDENTS.md")
+	examples := readExamples(t, "../../docs/payments/incidents.md")
 	// Every list has several pages, and each remedy that pays a fixed amount is repeated.
 	remedy := regexp.MustCompile(`(?m)^.*(--holder \$(alice|nobody)|refund-7|--asset GOLD2) .*\n`)
 	for i, e := range examples {

@@ -14,22 +14,22 @@ import (
 	"testing"
 )
 
-// The code blocks of docs/FOUNDING.md and docs/MEMBERSHIP.md become the shell functions of the scenario in
+// The code blocks of docs/network/founding.md and docs/network/members.md become the shell functions of the scenario in
 // testdata/membership.sh. Prometheus then evaluates the alert rules on the nodes' metrics.
 func TestMembersAreAddedMovedAndRemovedWithoutRestartingOthers(t *testing.T) {
 	t.Parallel()
-	founding := commands(t, "../../docs/FOUNDING.md")
+	founding := commands(t, "../../docs/network/founding.md")
 	find := func(text string) int {
 		i := slices.IndexFunc(founding, func(block string) bool { return strings.Contains(block, text) })
 		if i < 0 {
-			t.Fatalf("no code block of FOUNDING.md contains %q", text)
+			t.Fatalf("no code block of docs/network/founding.md contains %q", text)
 		}
 		return i
 	}
 	newcomer, vote, stop := find("init --home bank-e"), find("--admit bank-e.json"), len(founding)-1
 	blocks := append([]string{
 		strings.Join(founding[:newcomer], ""), strings.Join(founding[newcomer:vote], ""), strings.Join(founding[vote:stop], ""), founding[stop],
-	}, commands(t, "../../docs/MEMBERSHIP.md")...)
+	}, commands(t, "../../docs/network/members.md")...)
 	names := []string{
 		"found", "prepare_admission", "admit", "stop_network",
 		"stop_for_move", "start_after_move", "sign_card", "apply_card",

@@ -30,7 +30,7 @@ func TestOtherLanguagesGuidePrintsTheDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	python, dir := pythonExample(t)
 	setup := example{commands: fmt.Sprintf("cp '%s'/*.py .\nexport no_proxy='*' PATH=\"%s:$PATH\"\n", dir, filepath.Dir(python))}
-	checkExamples(t, append([]example{setup}, readExamples(t, "../../docs/OTHER-LANGUAGES.md")...), devnettest.FreePorts(t, 4))
+	checkExamples(t, append([]example{setup}, readExamples(t, "../../docs/payments/other-languages.md")...), devnettest.FreePorts(t, 4))
 }
 
 // In each round, three workers execute the same orders in different sequences while messages are lost. Two workers are

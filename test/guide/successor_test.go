@@ -32,7 +32,7 @@ import (
 	"github.com/tallystick/tallystick/tools/successor"
 )
 
-// The test runs every command of docs/SUCCESSOR.md with real processes. Validators 2 and 3 vanish under load.
+// The test runs every command of docs/recover/successor.md with real processes. Validators 2 and 3 vanish under load.
 // Bank A, which runs validator 0, has pruned its blocks and stopped earlier than Bank B.
 func TestSuccessorGuideCommandsWork(t *testing.T) {
 	t.Parallel()
@@ -162,7 +162,7 @@ func must[T any](value T, err error) func(*testing.T) T {
 // successorChainID is the chain ID on which the banks agree.
 const successorChainID = 1_234_567_891
 
-// succession holds the banks that found the successor network, and the commands of docs/SUCCESSOR.md that they run.
+// succession holds the banks that found the successor network, and the commands of docs/recover/successor.md that they run.
 type succession struct {
 	t         *testing.T
 	old       *network.Network
@@ -180,7 +180,7 @@ type bank struct {
 
 func newSuccession(t *testing.T, old *network.Network) *succession {
 	names := []string{"stop_old", "new_node", "export_state", "verify", "start", "destroy", "adopt", "start_history", "old_receipt"}
-	blocks := commands(t, "../../docs/SUCCESSOR.md")
+	blocks := commands(t, "../../docs/recover/successor.md")
 	if len(blocks) != len(names) {
 		t.Fatalf("the page has %d code blocks, and the test runs %d", len(blocks), len(names))
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A thief keeps taking cents from Bob's account in docs/INCIDENTS.md, with its key, its allowance and its hold. Unlike
+// A thief keeps taking cents from Bob's account in docs/payments/incidents.md, with its key, its allowance and its hold. Unlike
 // the command line, it submits transactions without simulating them.
 type thief struct {
 	node               *client.Client

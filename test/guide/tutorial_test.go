@@ -27,7 +27,7 @@ const patientCurl = `curl() {
 // some of the lines that the preceding sh block must print.
 func TestTutorialCommandsPrintTheDocumentedOutput(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"TUTORIAL.md", "ASSETS.md", "HOLDS.md"} {
+	for _, page := range []string{"start/tutorial.md", "payments/assets.md", "payments/holds.md"} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			checkExamples(t, readExamples(t, "../../docs/"+page), devnettest.FreePorts(t, 4))

@@ -12,12 +12,12 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// The test runs every command of docs/WALLETS.md in one shell, on other ports.
+// The test runs every command of docs/payments/wallets.md in one shell, on other ports.
 func TestWalletsGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	var script strings.Builder
 	fmt.Fprintln(&script, "set -eu")
-	for i, block := range commands(t, "../../docs/WALLETS.md") {
+	for i, block := range commands(t, "../../docs/payments/wallets.md") {
 		fmt.Fprintf(&script, "echo '== %d'\n%s", i, block)
 	}
 	out := run(t, otherBase(t, script.String(), "8545"))
@@ -49,7 +49,7 @@ func TestWalletsGuideCommandsWork(t *testing.T) {
 
 // The guide must include the commands that a reader needs to set up MetaMask.
 func TestWalletsGuideHasTheSetupCommands(t *testing.T) {
-	blocks := strings.Join(commands(t, "../../docs/WALLETS.md"), "")
+	blocks := strings.Join(commands(t, "../../docs/payments/wallets.md"), "")
 	for _, want := range []string{"tally status", "tally asset show", "tally asset list", "tally key export", "tally key import"} {
 		if !regexp.MustCompile(`(?m)^` + want + " ").MatchString(blocks) {
 			t.Errorf("the guide has no command %q", want)

@@ -212,7 +212,7 @@ func (s *survey) checkUnchanged(t *testing.T, before []*answer) {
 	problems, after := problemsOf(t), s.ask(calls)
 	for i, a := range after {
 		mayDiffer := progressFields
-		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // hold counts are public (docs/BOUND-KEYS.md)
+		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // hold counts are public (docs/reference/bound-keys.md)
 			mayDiffer = append(slices.Clone(mayDiffer), "holds")
 		}
 		if a.entry == "ledger_simulate" && strings.Contains(a.text, `"approve":`) { // "expiry" depends on the block time

@@ -34,7 +34,7 @@ const (
 	checkMargin = ledger.RecoveryCheckInterval*time.Second + 2*stallTimeout
 )
 
-// recoveryDrill is a network whose members follow docs/ADMIN-RECOVERY.md.
+// recoveryDrill is a network whose members follow docs/recover/admin-keys.md.
 type recoveryDrill struct {
 	*Network
 	book    *runbook
@@ -45,7 +45,7 @@ type recoveryDrill struct {
 	nonce   ledger.Nonce   // the nonce of the next payment that is sent to trigger a block
 }
 
-// The test runs every command of docs/ADMIN-RECOVERY.md, on validators whose clocks advance by weeks.
+// The test runs every command of docs/recover/admin-keys.md, on validators whose clocks advance by weeks.
 func TestAdminRecoveryRunbookReplacesALostAdminKey(t *testing.T) {
 	t.Parallel()
 	d := newRecoveryDrill(t)
@@ -97,7 +97,7 @@ func newRecoveryDrill(t *testing.T) *recoveryDrill {
 		d.keys = append(d.keys, d.keysOf(i))
 	}
 	d.newKeys = t.TempDir() + "/keys"
-	d.book = readRunbook(t, "../../docs/ADMIN-RECOVERY.md", program[0], strings.NewReplacer("/srv/tally", string(d.Home(lost))))
+	d.book = readRunbook(t, "../../docs/recover/admin-keys.md", program[0], strings.NewReplacer("/srv/tally", string(d.Home(lost))))
 	d.book.env = append(d.book.env, d.clock.variable(), "TALLY_RPC=http://"+d.validators[0].rpc, "ADMIN="+d.admin.String())
 	d.WaitCaughtUp(0, lost)
 	return d

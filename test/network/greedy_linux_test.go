@@ -92,7 +92,7 @@ func (n *Network) consensusHeight(i int) (height int) {
 
 // customerNetwork starts a network with two members and a single validator, which is limited to 2 GiB of memory. With
 // one validator, gossip cannot delay a transaction. It returns a client with an unrestricted staff API key, and two
-// customer clients with the limits of docs/CUSTOMERS.md.
+// customer clients with the limits of docs/payments/customers.md.
 func customerNetwork(t *testing.T) (*Network, map[string]*Client) {
 	people := []string{"staff", "greedy", "ordinary"}
 	n := New(t, 2, Options{

@@ -20,7 +20,7 @@ import (
 // History records the calls of clients that share one account. Each client uses a single validator: it reads the
 // account's nonce and sends a payment with that nonce, racing the other clients.
 //
-// Check verifies that the responses are consistent with a single ledger (docs/decisions/0029).
+// Check verifies that the responses are consistent with a single ledger (docs/internals/decisions/0029).
 type History struct {
 	n        *Network
 	began    time.Time

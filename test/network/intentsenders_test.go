@@ -23,7 +23,7 @@ import (
 )
 
 // intent is one payment that a user wants to make, over any number of attempts. Its send function follows the retry rule
-// in docs/CLIENT-AUTHORS.md, and returns the receipt, or nil if the payment failed.
+// in docs/reference/retries.md, and returns the receipt, or nil if the payment failed.
 type intent struct {
 	id       int
 	account  int

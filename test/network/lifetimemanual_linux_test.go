@@ -71,7 +71,7 @@ func (l *lifetime) configure(who int, edit func(*config.Config)) {
 	l.must(config.Write(l.Home(who).ConfigFile(), c))
 }
 
-// createNode follows steps 1 and 2 of FOUNDING.md.
+// createNode follows steps 1 and 2 of docs/network/founding.md.
 func (l *lifetime) createNode(who int) {
 	v := l.validators[who]
 	l.run(who, "init", "--light", "--name", v.name(), "--address", v.p2p, "--rpc-listen", v.rpc, "--metrics-listen", v.metrics)
@@ -87,7 +87,7 @@ func (l *lifetime) createNode(who int) {
 	write(l.t, l.cardFile(who), l.run(who, "member", "card", "--network-id", lifetimeNetwork))
 }
 
-// found creates and starts the network, following docs/FOUNDING.md.
+// found creates and starts the network, following docs/network/founding.md.
 func (l *lifetime) found(protocol uint64) {
 	l.t.Logf("founding with protocol %d", protocol)
 	var cards []string
@@ -117,7 +117,7 @@ func (l *lifetime) found(protocol uint64) {
 	l.waitVoting(l.members...)
 }
 
-// createGenesis follows step 3 of FOUNDING.md, and returns the document.
+// createGenesis follows step 3 of docs/network/founding.md, and returns the document.
 func (l *lifetime) createGenesis(protocol uint64, cards []string) string {
 	g, startFile := genesisOf(Options{}), filepath.Join(l.dir, "start.json")
 	start, err := json.Marshal(map[string]any{"settlement": g.Settlement, "assets": g.Assets, "accounts": g.Accounts, "balances": g.Balances})
@@ -156,7 +156,7 @@ func (l *lifetime) addPeers(who int, peers ...int) {
 	l.run(who, command...)
 }
 
-// admit follows "Add an organisation" in FOUNDING.md.
+// admit follows "Add an organisation" in docs/network/founding.md.
 func (l *lifetime) admit(s step) {
 	l.createNode(s.who)
 	l.run(s.who, "genesis", "install", "--join", l.genesisFile())
@@ -195,7 +195,7 @@ func (l *lifetime) stopNode(who int) {
 	l.checkProgress()
 }
 
-// remove follows "Keeping the quorum" in GOVERNANCE.md.
+// remove follows "Keeping the quorum" in docs/network/governance.md.
 func (l *lifetime) remove(who int) {
 	leaving := l.voteOut(who)
 	staying := l.members
@@ -229,7 +229,7 @@ func (l *lifetime) voteOut(who int) wire.Status {
 	return leaving
 }
 
-// rotate follows "Rotating a consensus key" in KEYS.md.
+// rotate follows "Rotating a consensus key" in docs/operate/keys.md.
 func (l *lifetime) rotate(who int) {
 	next, proof := l.Home(who)+"-next", filepath.Join(l.dir, "proof.json")
 	l.waitVoting(l.members...)
@@ -251,7 +251,7 @@ func (l *lifetime) rotate(who int) {
 	l.waitVoting(who)
 }
 
-// replaceBinary follows "Installing a release" in UPGRADES.md, exchanging tally and tally-node. TestMixedReleasesRunInOneNetwork in
+// replaceBinary follows "Installing a release" in docs/network/protocol-upgrades.md, exchanging tally and tally-node. TestMixedReleasesRunInOneNetwork in
 // test/compat covers earlier releases.
 func (l *lifetime) replaceBinary(who int) {
 	l.addBackup(who)
@@ -265,7 +265,7 @@ func (l *lifetime) replaceBinary(who int) {
 	l.waitVoting(who)
 }
 
-// scheduleUpgrade follows "Protocol upgrades" in UPGRADES.md. It does not wait for the upgrade to take effect. If the
+// scheduleUpgrade follows "Protocol upgrades" in docs/network/protocol-upgrades.md. It does not wait for the upgrade to take effect. If the
 // chain reaches the upgrade height before the vote ends, it proposes a later height.
 func (l *lifetime) scheduleUpgrade(who int, notice uint64) {
 	for ; ; notice *= 2 {
@@ -278,7 +278,7 @@ func (l *lifetime) scheduleUpgrade(who int, notice uint64) {
 	}
 }
 
-// prune follows "Pruning" in PRUNING.md.
+// prune follows "Pruning" in docs/operate/pruning.md.
 func (l *lifetime) prune(who int) {
 	l.configure(who, func(c *config.Config) { c.Storage.Keep = retainedBlocks + " blocks" })
 	l.stopNode(who)
@@ -292,7 +292,7 @@ func (l *lifetime) prune(who int) {
 	})
 }
 
-// addBackup follows "Creating a backup" in BACKUP.md, with a new directory.
+// addBackup follows "Creating a backup" in docs/operate/backups.md, with a new directory.
 func (l *lifetime) addBackup(who int) {
 	dir := fmt.Sprintf("%s-backup%d", l.Home(who), len(l.backups[who]))
 	l.run(who, "backup", dir)

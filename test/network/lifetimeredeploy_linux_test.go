@@ -60,7 +60,7 @@ func (l *lifetime) emptyVolumes(s step) {
 }
 
 // redeploy restarts a validator from the machine image that was taken when it was set up. Only a validator that founded
-// the network alone can then fork the chain, and it must detect the fork (see "When a validator signs" in STARTUP.md).
+// the network alone can then fork the chain, and it must detect the fork (see "When a validator signs" in docs/recover/not-voting.md).
 func (l *lifetime) redeploy(s step) {
 	l.stopRedundant(s.who)
 	l.replaceVolume(s.who)
@@ -127,7 +127,7 @@ func (l *lifetime) redeploySoleFounder(late time.Duration) (forked bool) {
 	return forked
 }
 
-// replaceNodeKey follows "Replacing a node key" in KEYS.md.
+// replaceNodeKey follows "Replacing a node key" in docs/operate/keys.md.
 func (l *lifetime) replaceNodeKey(who int) {
 	old, next := l.WaitHeight(who, 0).NodeID, l.Home(who)+"-node"
 	l.stopNode(who)

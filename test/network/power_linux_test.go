@@ -66,7 +66,7 @@ func busyStorage(t *testing.T) func(int, *config.Config) {
 
 // cut cuts the power of the given validators once validators[0] has made a random number of disk operations, fewer than
 // `within`. Unsynced writes are reordered only on validators[0], because reordering can make a validator pause voting
-// (docs/decisions/0027).
+// (docs/internals/decisions/0027).
 func (g *grid) cut(within int, loss Loss, validators ...int) {
 	g.t.Helper()
 	first := validators[0]

@@ -151,7 +151,7 @@ func newRehearsal(t *testing.T) *rehearsal {
 	regions = append(regions, regions[r.leaving])
 	r.makeHosts(Latency{Between: func(a, b int) time.Duration { return roundTripMs[regions[a]][regions[b]] * time.Millisecond }})
 	t.Cleanup(r.cleanUp)
-	for _, v := range r.validators { // "Wide-area networks" in NETWORKING.md
+	for _, v := range r.validators { // "Wide-area networks" in docs/operate/networking.md
 		r.inside(v.host, "", "ip", "route", "replace", "10.0.0.0/8", "dev", "eth0", "congctl", "bbr")
 	}
 	return r

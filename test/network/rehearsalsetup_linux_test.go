@@ -97,7 +97,7 @@ func (r *rehearsal) nodeID(who int) string {
 // publicNodes lists the nodes that other members dial.
 func (r *rehearsal) publicNodes() []int { return append(allBut(r.members, bankC), sentryNode) }
 
-// foundNetwork follows FOUNDING.md, "Joining a network" in DEPLOYMENT.md and "Sentry nodes" in NETWORKING.md.
+// foundNetwork follows docs/network/founding.md, "Joining a network" in docs/operate/deployment.md and "Sentry nodes" in docs/operate/networking.md.
 func (r *rehearsal) foundNetwork() {
 	var cards []string
 	for _, who := range r.nodes() {
@@ -155,7 +155,7 @@ func (r *rehearsal) generateChain() {
 	}
 }
 
-// setUpSigner follows "Remote signer" in KEYS.md.
+// setUpSigner follows "Remote signer" in docs/operate/keys.md.
 func (r *rehearsal) setUpSigner() {
 	home, sealed := r.signerHome(bankB), r.file("sealed-key.json")
 	var invited struct{ Invitation string }
@@ -172,7 +172,7 @@ func (r *rehearsal) startSigner() {
 		"--network", lifetimeNetwork, "--node", r.nodeID(bankB)+"@"+signerAddress)
 }
 
-// setUpReplica follows ACCESS.md, WEBHOOKS.md and EXPLORER.md. The files that backups omit are outside the home.
+// setUpReplica follows docs/operate/api-access.md, docs/payments/webhooks.md and docs/reference/explorer.md. The files that backups omit are outside the home.
 func (r *rehearsal) setUpReplica() {
 	for name, flags := range map[string][]string{
 		"operator":   {"--scope", "read,admin"},

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-const listNode = "its member must list it with `tally member nodes set`; for a new node key, see \"Replacing a node key\" in docs/KEYS.md"
+const listNode = "its member must list it with `tally member nodes set`; for a new node key, see \"Replacing a node key\" in docs/operate/keys.md"
 
 // listed reports whether the node's ledger lets a node connect. It returns true if no members are known.
 func (e *evidence) listed(id string) bool {

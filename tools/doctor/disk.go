@@ -28,7 +28,7 @@ func diskSpace(e *evidence) []Finding {
 		return nil
 	}
 	remedy := "free some disk space or move the home directory to a larger disk (enabling pruning " +
-		"with `storage.keep` frees nothing for one retention period: see docs/PRUNING.md)"
+		"with `storage.keep` frees nothing for one retention period: see docs/operate/pruning.md)"
 	if e.spareBytes == 0 {
 		return []Finding{{
 			Severity: Failure,

@@ -44,7 +44,7 @@ func lastingHalt(e *evidence) []Finding {
 		Remedy: "bring the missing validators back, from their keys and a backup if necessary: " +
 			"the chain then resumes automatically. Only if a third or more of the voting power is lost permanently, " +
 			"with its keys, the remaining members can agree to continue the ledger on a successor network: " +
-			"see docs/SUCCESSOR.md",
+			"see docs/recover/successor.md",
 	}}
 }
 

@@ -50,7 +50,7 @@ func TestDoctorRefersToTheRunbookAfterALongChainHalt(t *testing.T) {
 		found := lastingHalt(e)
 		if (len(found) == 1) != c.reported ||
 			c.reported && (!strings.HasPrefix(found[0].Remedy, "bring the missing validators back") ||
-				!strings.Contains(found[0].Remedy, "docs/SUCCESSOR.md")) {
+				!strings.Contains(found[0].Remedy, "docs/recover/successor.md")) {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

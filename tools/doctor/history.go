@@ -127,7 +127,7 @@ func missingData(e *evidence) []Finding {
 func conflictingHistories(e *evidence) (out []Finding) {
 	dir := e.home.ConflictsDir()
 	conflicts, err := fork.ReadConflicts(dir)
-	remedy := "stop accepting payments, keep a copy of " + dir + ", and agree with the other operators which history is valid; see docs/FORKS.md"
+	remedy := "stop accepting payments, keep a copy of " + dir + ", and agree with the other operators which history is valid; see docs/recover/forks.md"
 	for _, c := range conflicts {
 		out = append(out, Finding{Severity: Failure, Problem: "the network has two histories: " + c.String(),
 			Cost: "receipts issued on one history are invalid on the other", Remedy: remedy})

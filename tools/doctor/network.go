@@ -29,7 +29,7 @@ const (
 
 	// compareHistory precedes advice that relies on the members' lists, which differ on the two sides of a fork.
 	compareHistory = "compare a recent block's hash (`tally block show HEIGHT`) with other members; " +
-		"if it differs, see docs/FORKS.md"
+		"if it differs, see docs/recover/forks.md"
 )
 
 // unresponsiveServers finds servers of a running node that do not respond.
@@ -104,7 +104,7 @@ func (e *evidence) resumeAdvice() string {
 		return "resolve the archive finding first"
 	}
 	if e.status != nil && e.status.CatchingUp {
-		return "first make sure that this node has every block; see \"Resuming voting\" in docs/KEYS.md"
+		return "first make sure that this node has every block; see \"Resuming voting\" in docs/operate/keys.md"
 	}
 	if len(e.settings.P2P.Peers) == 0 {
 		return "add any nodes that have joined the network to p2p.peers, because they may have later blocks; if there are none, see `tally resume-votes --help`"
@@ -146,7 +146,7 @@ func pausedVoting(e *evidence) []Finding {
 	problem := "this validator has paused voting: "
 	if cause.firstBlock && (e.status == nil || e.status.Height == 0) {
 		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
-			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see docs/STARTUP.md#empty-volumes"}}
+			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see docs/recover/not-voting.md#empty-volumes"}}
 	}
 	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
 		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up

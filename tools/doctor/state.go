@@ -69,7 +69,7 @@ func stateGrowth(e *evidence) (out []Finding) {
 			Problem:  s.text(),
 			Cost:     "a node that runs out of memory is killed, and neither a restart nor pruning shrinks the state",
 			Remedy: "add memory, or raise the limit of the node's container or systemd unit; " +
-				"to stop unexpected growth, see docs/TROUBLESHOOTING.md#state-size",
+				"to stop unexpected growth, see docs/recover/troubleshooting.md#state-size",
 		})
 	}
 	limit, used := sample(e.metrics, statesize.BudgetMetric), byLastLabel(e.metrics, statesize.BudgetUsedMetric+"{admin")
@@ -82,7 +82,7 @@ func stateGrowth(e *evidence) (out []Finding) {
 				Cost: "at the limit, those accounts cannot create accounts, balances or holds until 00:00 UTC",
 				Remedy: "if the growth is expected, " +
 					"propose a higher limit with `tally proposal create --set-parameter maxNewRecords=N`; " +
-					"otherwise see docs/TROUBLESHOOTING.md#state-size",
+					"otherwise see docs/recover/troubleshooting.md#state-size",
 			})
 		}
 	}

@@ -42,7 +42,7 @@ func missingOwnVotes(e *evidence) []Finding {
 		if missed >= longWindow && strings.Contains(labels, `",own="true",`) {
 			return []Finding{{Severity: Failure, Cost: notVoting,
 				Problem: fmt.Sprintf("this validator has not signed the last %.0f blocks", missed),
-				Remedy:  "read the logs of the node and any signer; see docs/TROUBLESHOOTING.md#validator-not-signing"}}
+				Remedy:  "read the logs of the node and any signer; see docs/recover/troubleshooting.md#validator-not-signing"}}
 		}
 	}
 	return nil
@@ -67,7 +67,7 @@ func exposedPowers(e *evidence) []Finding {
 		Problem:  warning,
 		Cost:     "a delayed block time postpones the expiry of holds and transactions, and an invalid one halts the chain",
 		Remedy: fmt.Sprintf("if the network has members, upgrade it to protocol %d, "+
-			"which makes all voting powers even (docs/UPGRADES.md#protocol-upgrades). "+
+			"which makes all voting powers even (docs/network/protocol-upgrades.md#protocol-upgrades). "+
 			"Until then, give every validator an even voting power with a proposal (`tally proposal create`)",
 			ledger.ProtocolAllowances),
 	}}

@@ -1,5 +1,5 @@
 // Package approvals is a web service that collects the signatures of one organisation's transactions, and sends each
-// transaction when it has enough. It holds no signing key. docs/APPROVALS.md describes its use.
+// transaction when it has enough. It holds no signing key. docs/payments/approvals.md describes its use.
 //
 // A draft is one transaction body, identified by its body hash. The body never changes, and the service cannot sign
 // another, so resending a draft after any crash pays it at most once. Only a node decides that a draft is paid or has

@@ -70,6 +70,6 @@ func (c *checker) adoptions(accounts []crypto.Address) {
 	}
 	if len(lines) > 0 {
 		c.warn("adoption lets the existing keys and allowances of these accounts spend their funds and control their assets again:\n%s\n"+
-			"Adopt them only if their keys are known to be safe: see docs/INCIDENTS.md#failed-member", strings.Join(lines, "\n"))
+			"Adopt them only if their keys are known to be safe: see docs/payments/incidents.md#failed-member", strings.Join(lines, "\n"))
 	}
 }

@@ -24,10 +24,10 @@ func (c *checker) suspensions(actions ledger.ActionList) {
 		switch {
 		case net[member] > 0:
 			c.warn("while %s is suspended, any customers that it sponsors can no longer pay, and no other member can adopt them.\n"+
-				"If only its validator is offline, propose --set-power %[1]s=0 instead: see docs/INCIDENTS.md#long-outage-of-a-validator", member)
+				"If only its validator is offline, propose --set-power %[1]s=0 instead: see docs/payments/incidents.md#long-outage-of-a-validator", member)
 		case net[member] < 0:
 			c.warn("after %s is reinstated, the same keys, allowances and holds of its accounts work again.\n"+
-				"If a thief controls its admin account, remove the member instead: see docs/INCIDENTS.md#failed-member", member)
+				"If a thief controls its admin account, remove the member instead: see docs/payments/incidents.md#failed-member", member)
 		}
 		delete(net, member)
 	}

@@ -7,7 +7,7 @@ import (
 
 func (c *checker) unfreezing(account crypto.Address) {
 	c.warn("once %s is no longer frozen, the same keys, allowances and holds work again.\n"+
-		"If a key was stolen, the thief can act before the owner: see docs/INCIDENTS.md#stolen-customer-key", account)
+		"If a key was stolen, the thief can act before the owner: see docs/payments/incidents.md#stolen-customer-key", account)
 }
 
 // unfreezingByRegistrar warns unless a node confirms that the members' freeze remains.

@@ -6,7 +6,7 @@
 //
 // A CSV header has a meaning only if it is in the table in headers.go, or the user maps it. Some columns are read into
 // payments. The others are checked by the rules in check*.go, which can only stop a run or warn.
-// docs/PAYMENT-FILES.md describes both formats.
+// docs/reference/payment-files.md describes both formats.
 package payfile
 
 import (

@@ -21,7 +21,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A journal is a file of JSON lines: a header, and then entries. docs/FORMATS.md specifies it.
+// A journal is a file of JSON lines: a header, and then entries. docs/reference/formats.md specifies it.
 const (
 	journalSuffix  = ".jsonl"
 	journalFormat  = "tallystick-payment-journal"

@@ -75,7 +75,7 @@ type candidate struct {
 	origin
 }
 
-// evidence is the reason why a row is matched with an earlier payment. The table in docs/PAYMENT-RUNS.md defines it.
+// evidence is the reason why a row is matched with an earlier payment. The table in docs/reference/payment-runs.md defines it.
 type evidence int
 
 const (

@@ -12,9 +12,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The expected results are read from the table of duplicate rules in docs/PAYMENT-RUNS.md.
+// The expected results are read from the table of duplicate rules in docs/reference/payment-runs.md.
 func TestDuplicateHandlingMatchesTheDocumentedTable(t *testing.T) {
-	manual := string(must(os.ReadFile("../../docs/PAYMENT-RUNS.md")))
+	manual := string(must(os.ReadFile("../../docs/reference/payment-runs.md")))
 	// Each example is two payments, written MESSAGE-ID:REFERENCE:INVOICE.
 	for conditions, examples := range map[string][]string{
 		"Equal, or both empty | Equal, or one is unknown": {"m:1:a m:01:a", "m:1:a n:1:", ":1: :1:a", "::a ::a", "::a ::", ":: ::"},
@@ -74,7 +74,7 @@ func paidCandidates(earlier Plan) (candidates []*candidate) {
 	return candidates
 }
 
-// tableEvidence applies the duplicate rules in docs/PAYMENT-RUNS.md to a row and an earlier payment that have the same
+// tableEvidence applies the duplicate rules in docs/reference/payment-runs.md to a row and an earlier payment that have the same
 // payee, asset and amount.
 func tableEvidence(row, earlier payment, on OnDuplicate) evidence {
 	switch equal := equalReferences(row.Reference, earlier.Reference); {

@@ -1,5 +1,5 @@
 // Package txfile reads and writes transaction files and payment records, which
-// docs/FORMATS.md specifies. A file contains everything that a signature covers, so it
+// docs/reference/formats.md specifies. A file contains everything that a signature covers, so it
 // can be signed offline. The package never signs or sends a transaction.
 package txfile
 

@@ -87,8 +87,8 @@ func TestGoldenTransactionFilesRoundTrip(t *testing.T) {
 			t.Errorf("IsUnsigned is wrong for %s", name)
 		}
 	}
-	if !bytes.Contains(read(t, "../../docs/FORMATS.md"), read(t, "testdata/signed.json")) {
-		t.Error("docs/FORMATS.md does not show testdata/signed.json")
+	if !bytes.Contains(read(t, "../../docs/reference/formats.md"), read(t, "testdata/signed.json")) {
+		t.Error("docs/reference/formats.md does not show testdata/signed.json")
 	}
 }
 

@@ -1,4 +1,4 @@
-// The EIP-712 structs of docs/FORMATS.md. They also define the order of fields in the native encoding.
+// The EIP-712 structs of docs/reference/formats.md. They also define the order of fields in the native encoding.
 // A question mark follows each field that a transaction's JSON can omit.
 import type { Operations } from "./openrpc.js";
 

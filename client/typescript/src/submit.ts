@@ -1,4 +1,4 @@
-// The retry rule of docs/CLIENT-AUTHORS.md: resend only the same bytes, and ask for the outcome after any error.
+// The retry rule of docs/reference/retries.md: resend only the same bytes, and ask for the outcome after any error.
 // No error proves a failure, because the bytes may have reached another node.
 import { sameAddress } from "./address.js";
 import { fromHex, keccak, toHex } from "./bytes.js";

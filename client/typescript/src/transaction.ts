@@ -1,4 +1,4 @@
-// The native envelope of docs/FORMATS.md. Hashes are computed locally, so they are known even if no node answers.
+// The native envelope of docs/reference/formats.md. Hashes are computed locally, so they are known even if no node answers.
 import { concat, fromHex, type Hex, keccak, toHex, uintBytes, utf8 } from "./bytes.js";
 import { type Message, toMessage, type Value, zeroHash } from "./message.js";
 import type { UnsignedTransaction } from "./openrpc.js";

@@ -70,7 +70,7 @@ func Run(c *cobra.Command, home string, o node.Options, prepare func() (config.C
 	} else if err != nil {
 		return HomeFailure(err, home, "`tally init` generates a node's keys only once, "+
 			"and backups do not contain them; restore your own copy, or create a new node in another --home; "+
-			"if only node_key.json is lost, see \"Replacing a node key\" in docs/KEYS.md")
+			"if only node_key.json is lost, see \"Replacing a node key\" in docs/operate/keys.md")
 	}
 	if _, err := genesis.Read(dir.GenesisFile()); err != nil {
 		return HomeFailure(err, home, "get genesis.json from another member and install it with `tally genesis install`")

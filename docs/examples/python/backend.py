@@ -1,4 +1,4 @@
-"""A back end that pays orders and credits deposits. docs/OTHER-LANGUAGES.md describes its settings."""
+"""A back end that pays orders and credits deposits. docs/payments/other-languages.md describes its settings."""
 
 import argparse
 import json

@@ -1,4 +1,4 @@
-"""Applies each order at most once, by the rules of docs/CLIENT-AUTHORS.md.
+"""Applies each order at most once, by the rules of docs/reference/retries.md.
 
 Only bytes that were read from the store are sent, and a new attempt is signed only as the successor of a failed one.
 At most one attempt can therefore be paid, however many workers run and whenever they crash.

@@ -1,4 +1,4 @@
-"""Encodes, hashes and signs native transactions, as docs/FORMATS.md specifies.
+"""Encodes, hashes and signs native transactions, as docs/reference/formats.md specifies.
 
 Amounts are in the asset's smallest unit, and times are Unix seconds.
 """

@@ -1,5 +1,5 @@
 // Package amend holds every change that Tallystick makes to the state machine of CometBFT's consensus.
-// docs/CONSENSUS.md explains each change, and why it is safe.
+// docs/internals/consensus.md explains each change, and why it is safe.
 //
 // The changes keep the chain moving. Agreement does not depend on them: they alter which votes consensus requests, and
 // package node/validator/signer refuses any vote that the algorithm forbids.

@@ -107,7 +107,7 @@ func (c *Consensus) restoreLock(lock *Lock) {
 	}
 	if err != nil {
 		c.state.Logger.Error("this validator has precommitted a block that is now invalid, and cannot prevote until its lock is released; "+
-			`see "Invalid locked block" in docs/TROUBLESHOOTING.md`, "height", rs.Height, "round", lock.Round, "err", err)
+			`see "Invalid locked block" in docs/recover/troubleshooting.md`, "height", rs.Height, "round", lock.Round, "err", err)
 		c.restored = nil
 		return
 	}

@@ -6,7 +6,7 @@
 //
 // Reports are not signed, so consensus uses them only to avoid waiting and duplicate messages. A peer that falsely
 // reports a validator restores the configured timeouts, or delays relayed votes until a block is late. A peer
-// cannot hide a validator that is reachable by another path. See docs/decisions/0048-validator-presence.md.
+// cannot hide a validator that is reachable by another path. See docs/internals/decisions/0048-validator-presence.md.
 package presence
 
 import (

@@ -14,7 +14,7 @@ import (
 
 // CometBFT's gossip sends a block to every peer that has not yet reported a majority for it, so while heights are late,
 // each node would receive each block from all its peers. A node therefore acknowledges a block as soon as it has every part,
-// and gives the proposer a head start before it relays parts to a meshed peer. See docs/decisions/0067-gossip-cost.md.
+// and gives the proposer a head start before it relays parts to a meshed peer. See docs/internals/decisions/0067-gossip-cost.md.
 
 const (
 	// headStartRounds is the number of a height's rounds that have a head start. Liveness never depends on these rounds.

@@ -105,7 +105,7 @@ func (s *Screen) Blame(node p2p.ID, fault error) {
 
 func (s *Screen) report(member string, fault error, details ...any) {
 	s.faults.WithLabelValues(member).Inc()
-	s.warn("rejected a faulty message; see docs/SECURITY.md", member, append([]any{"reason", fault.Error()}, details...)...)
+	s.warn("rejected a faulty message; see docs/start/security.md", member, append([]any{"reason", fault.Error()}, details...)...)
 }
 
 func (s *Screen) warn(text, member string, details ...any) {

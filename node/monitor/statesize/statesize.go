@@ -29,7 +29,7 @@ const (
 )
 
 const (
-	// recordBytes is the resident memory that a record adds to a busy node; see "State memory" in docs/PERFORMANCE.md.
+	// recordBytes is the resident memory that a record adds to a busy node; see "State memory" in docs/reference/performance.md.
 	recordBytes = 500
 	windowHours = 24
 	hourSeconds = 3600

@@ -94,7 +94,7 @@ func (o *observer) status(v *view) Status {
 		return Status{Behind, v.gap.String()}
 	}
 	if v.diverged > 0 && s.State == Behind { // also unverified, so it only explains the state
-		conflict := fmt.Sprintf(`this node's history differs from that of %d of its peers: see docs/FORKS.md`, v.diverged)
+		conflict := fmt.Sprintf(`this node's history differs from that of %d of its peers: see docs/recover/forks.md`, v.diverged)
 		if v.alone {
 			return Status{Behind, conflict}
 		}

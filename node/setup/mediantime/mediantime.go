@@ -9,7 +9,7 @@
 // 6} is not, and neither is any other set of even powers.
 //
 // The package only produces warnings and has no effect on consensus. See
-// docs/decisions/0038-median-time.md.
+// docs/internals/decisions/0038-median-time.md.
 package mediantime
 
 import (

@@ -51,7 +51,7 @@ func TestCometBFTMedianBlockTimesMatchKnownValues(t *testing.T) {
 	} {
 		if legacy, strict := blockTime(t, state.MedianTimeLegacy, c.votes), blockTime(t, state.MedianTime, c.votes); legacy != c.legacy || strict != c.strict {
 			t.Errorf("the medians of %v are %d and %d, want %d and %d: "+
-				"this CometBFT version would split a network of mixed releases; see docs/decisions/0038-median-time.md",
+				"this CometBFT version would split a network of mixed releases; see docs/internals/decisions/0038-median-time.md",
 				c.votes, legacy, strict, c.legacy, c.strict)
 		}
 	}

@@ -174,7 +174,7 @@ func TestPrunedNodeCanStartOrExtendAnArchive(t *testing.T) {
 	}
 }
 
-// The manifest, which includes each file's checksum, must match the golden file. FORMATS.md describes the format.
+// The manifest, which includes each file's checksum, must match the golden file. docs/reference/formats.md describes the format.
 func TestGoldenArchiveManifestIsUnchanged(t *testing.T) {
 	w := writer(t.TempDir(), newChain(t, 7, 31))
 	extend(t, w, 30, 30)

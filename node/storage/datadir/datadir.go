@@ -213,7 +213,7 @@ func Remedy(home nodehome.Dir, database string) string {
 }
 
 // OnlyCopyAdvice follows advice to replace the blocks of a node.
-const OnlyCopyAdvice = `(if no other node has the chain, first see "Corrupt database" in docs/TROUBLESHOOTING.md)`
+const OnlyCopyAdvice = `(if no other node has the chain, first see "Corrupt database" in docs/recover/troubleshooting.md)`
 
 func rejoinAdvice(home nodehome.Dir) string {
 	return "move the contents of " + home.DataDir() + " aside, except priv_validator_*.json, and run `tally join` to fetch the ledger from peers, " +

@@ -191,7 +191,7 @@ type receiptRecord struct {
 }
 
 // eventRecord is a stored event. Zero addresses and hashes are stored empty. Some event fields (see
-// docs/FORMATS.md) share a slot:
+// docs/reference/formats.md) share a slot:
 //
 //	Account    issuer, arbiter
 //	From       owner

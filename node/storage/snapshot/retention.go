@@ -109,5 +109,5 @@ func (p *Pruning) String() string {
 		when = p.AtTime.Format(time.RFC3339) + " and " + when
 	}
 	return fmt.Sprintf("the blocks below the snapshot at height %d are kept until the chain reaches %s; "+
-		"to free space sooner, lower storage.keep (see \"Enabling pruning later\" in docs/PRUNING.md)", p.Below, when)
+		"to free space sooner, lower storage.keep (see \"Enabling pruning later\" in docs/operate/pruning.md)", p.Below, when)
 }

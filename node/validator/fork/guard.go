@@ -24,7 +24,7 @@ const (
 	// matchedFor is how long Matched relies on a comparison. A peer that was behind may fetch another history meanwhile.
 	matchedFor = 5 * time.Minute
 	// runbook is the reference that is appended to messages about forks.
-	runbook = "see docs/FORKS.md"
+	runbook = "see docs/recover/forks.md"
 	// lossRunbook is the reference for messages about lost blocks.
 	lossRunbook = "see docs/RECOVERY.md"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// This file checks that the signer's rules in docs/CONSENSUS.md are enough for agreement, by searching every history of
+// This file checks that the signer's rules in docs/internals/consensus.md are enough for agreement, by searching every history of
 // three rounds. There are four validators of equal power. One is faulty and signs everything, so two honest votes make a
 // majority. Consensus may ask any honest validator for any message at any time, and may hide any prevotes from it.
 // Rule 1 is assumed. Rules 2 and 3 are the real code in lockrule.go.

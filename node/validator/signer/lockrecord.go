@@ -45,7 +45,7 @@ func (r LockRecord) covers(last HRS) bool {
 	return r.Request.Height > 0 && (last == r.Request.HRS || last.Compare(r.Previous) <= 0)
 }
 
-// lockFile is the stored form of a LockRecord; see docs/CONSENSUS.md.
+// lockFile is the stored form of a LockRecord; see docs/internals/consensus.md.
 type lockFile struct {
 	Version int           `json:"version"`
 	CRC     string        `json:"crc"`

@@ -10,7 +10,7 @@ import (
 )
 
 // This file is Tendermint's locking rule. Together with the rule against signing twice, it ensures that no two blocks
-// are committed at one height while less than a third of the voting power is faulty; see docs/CONSENSUS.md. It trusts
+// are committed at one height while less than a third of the voting power is faulty; see docs/internals/consensus.md. It trusts
 // nothing that consensus has concluded.
 
 // ErrLockRule means that consensus requested a vote that the locking rule forbids.

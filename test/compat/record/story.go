@@ -250,7 +250,7 @@ func (m *maker) exercise() {
 	}
 }
 
-// rotateKey rotates the validator's consensus key, following docs/KEYS.md.
+// rotateKey rotates the validator's consensus key, following docs/operate/keys.md.
 func (m *maker) rotateKey() {
 	m.tally("init", "--home", "next", "--moniker", "next")
 	next, err := os.ReadFile(filepath.Join(m.dir, "next/keys/priv_validator_key.json"))

@@ -10,7 +10,7 @@ import (
 )
 
 // recordSuccessor exports the stopped home to a successor whose only member is Bank A, following
-// docs/SUCCESSOR.md. It runs the successor for one payment, and saves its responses and its home.
+// docs/recover/successor.md. It runs the successor for one payment, and saves its responses and its home.
 func (m *maker) recordSuccessor() {
 	must(os.CopyFS(filepath.Join(m.dir, "predecessor"), os.DirFS(m.output(homes.Stopped))))
 	admin, err := filepath.Glob(filepath.Join(m.home(), "keys", "UTC--*"))

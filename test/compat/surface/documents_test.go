@@ -127,7 +127,7 @@ func TestRESTSchemaStaysCompatibleWithEarlierReleases(t *testing.T) {
 
 func compareOpenAPI(old, now object) []string {
 	// Up to 0.5.0, the OpenAPI documents set additionalProperties: false on every object. New fields are still
-	// compatible, because REST clients must ignore unknown fields (docs/COMPATIBILITY.md).
+	// compatible, because REST clients must ignore unknown fields (docs/reference/compatibility.md).
 	c := &comparison{old: old, now: now, strict: strictly, found: map[string][]string{}}
 	var changes []string
 	for _, path := range slices.Sorted(maps.Keys(in(old, "paths"))) {

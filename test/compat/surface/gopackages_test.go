@@ -43,14 +43,14 @@ func TestCompatibilityGuaranteeListsEveryCryptoPackage(t *testing.T) {
 	for where, tree := range trees {
 		for _, name := range cryptoPackages(t, tree) {
 			if !slices.Contains(promised, name) {
-				t.Errorf("%s has the package %s: add it to promised and to docs/COMPATIBILITY.md", where, name)
+				t.Errorf("%s has the package %s: add it to promised and to docs/reference/compatibility.md", where, name)
 			}
 		}
 	}
 }
 
 func TestCompatibilityPageListsEveryStableGoPackage(t *testing.T) {
-	page, err := os.ReadFile(path.Join(moduleRoot, "docs/COMPATIBILITY.md"))
+	page, err := os.ReadFile(path.Join(moduleRoot, "docs/reference/compatibility.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestCompatibilityPageListsEveryStableGoPackage(t *testing.T) {
 	item, _, _ = strings.Cut(item, "\n- ")
 	for _, name := range promised {
 		if !strings.Contains(item, "`"+name+"`") {
-			t.Errorf("docs/COMPATIBILITY.md: the guarantee for Go packages omits %s", name)
+			t.Errorf("docs/reference/compatibility.md: the guarantee for Go packages omits %s", name)
 		}
 	}
 }

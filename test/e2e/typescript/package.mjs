@@ -129,7 +129,7 @@ test("an ES module bundle runs without node_modules: it pays after 1,030 drafts,
   assert.equal((await runIn(path.dirname(bundle), "node", bundle, node, wallets[6].privateKey, newAddress(), asset)).stdout, "7 true\n");
 });
 
-test("the opening examples of WALLETS.md and PAYMENTS.md run as written, and the key pays once from any directory", async (t) => {
+test("the opening examples of docs/payments/wallets.md and docs/PAYMENTS.md run as written, and the key pays once from any directory", async (t) => {
   const port = basePort + 20;
   const { stop } = await startDevnet(port, "--validators", "1", "--protocol", "latest");
   t.after(stop);
@@ -144,7 +144,7 @@ test("the opening examples of WALLETS.md and PAYMENTS.md run as written, and the
     return (await runIn(directory, "node", "pay.mjs")).stdout;
   };
 
-  assert.match(await runExample("WALLETS.md", "wallets"), /^0x[0-9a-f]{64}\n$/);
+  assert.match(await runExample("payments/wallets.md", "wallets"), /^0x[0-9a-f]{64}\n$/);
   assert.equal(await payeeBalance(), before + 1234n);
   const first = await runExample("PAYMENTS.md", "first");
   assert.equal(await runExample("PAYMENTS.md", "first"), first);

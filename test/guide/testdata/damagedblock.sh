@@ -1,11 +1,11 @@
 # A sole validator with a damaged old block. TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged defines a function for each
-# code block of the procedure in docs/BACKUP.md.
+# code block of the procedure in docs/operate/backups.md.
 set -eu
 # Without heartbeats, the chain is idle one block after each payment, so the node is never stopped in the middle of a height.
 export TALLY_PASSPHRASE=trial TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1h TALLY_RPC=http://127.0.0.1:8545
 PAYEE=0x70997970C51812dc3A010C7d01b50e0d17dc79C8
 OLD=qZ7xW2vK9j NEW=mY4pT8hB3g # references, by which the test finds a block in a file
-PROCEDURE='"Recovering from a damaged old block" in docs/BACKUP.md'
+PROCEDURE='"Recovering from a damaged old block" in docs/operate/backups.md'
 
 await() {
 	tries=0

@@ -1,5 +1,5 @@
 # One validator with a remote signer, and one replica. TestRecoveryGuideCommandsWork defines a function for
-# each code block of docs/RECOVERY.md and docs/STARTUP.md.
+# each code block of docs/RECOVERY.md and docs/recover/not-voting.md.
 set -eu
 export TALLY_PASSPHRASE=trial TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1s TALLY_RPC=http://127.0.0.1:8545
 REPLICA_RPC=http://127.0.0.1:8546

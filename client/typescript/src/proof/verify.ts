@@ -1,4 +1,4 @@
-// Verifies a full receipt proof from the network's genesis hash alone, without a node. docs/FORMATS.md specifies the rules.
+// Verifies a full receipt proof from the network's genesis hash alone, without a node. docs/reference/formats.md specifies the rules.
 import { sha256 } from "@noble/hashes/sha2.js";
 import { addressOfHash } from "../address.js";
 import { keccak, toHex, uintBytes, utf8 } from "../bytes.js";
