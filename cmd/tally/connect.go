@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/internal/textfile"
@@ -37,6 +38,7 @@ func addNodeFlags(c *cobra.Command) *nodeFlags {
 	f := &nodeFlags{command: c}
 	addressFlag(c, &f.urls, "JSON-RPC `URL` of a node (http or ws), or a comma-separated list to try in order; overrides $"+rpcVariable)
 	durationVar(c, &f.timeout, "timeout", 30*time.Second, "maximum time to wait for the node")
+	helptext.Connection.Mark(c, "timeout")
 	f.access.add(c)
 	return f
 }
@@ -197,17 +199,19 @@ const (
 // addressFlag adds --rpc, its aliases and --home.
 func addressFlag(c *cobra.Command, urls *[]string, usage string) {
 	c.Flags().StringSliceVar(urls, "rpc", []string{defaultRPC}, usage)
+	helptext.Connection.Mark(c, "rpc")
 	if c.Flags().Lookup("url") == nil {
 		alias(c, "rpc", "url", "rpc-url", "node")
 	}
-	addLocalHomeFlag(c)
+	addLocalHomeFlag(c, helptext.Connection)
 }
 
-// addLocalHomeFlag adds --home, unless the command already has it. fillFlags derives --rpc and
+// addLocalHomeFlag adds --home to a group, unless the command already has it. fillFlags derives --rpc and
 // --keys from it.
-func addLocalHomeFlag(c *cobra.Command) {
+func addLocalHomeFlag(c *cobra.Command, g helptext.Group) {
 	if c.Flags().Lookup("home") == nil {
 		c.Flags().String("home", "", "home `DIR` of a local node, which provides the defaults for --rpc and --keys")
+		g.Mark(c, "home")
 	}
 }
 
@@ -286,6 +290,7 @@ func (f *accessFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.authorities, "rpc-ca", "",
 		"PEM `FILE` of the certificate authorities to trust for https and wss; "+
 			"defaults to $"+authorityVariable+", or the system's")
+	helptext.Connection.Mark(c, "api-key-file", "rpc-ca")
 }
 
 // options reads the API key and the certificate authorities. The key is never taken from the command line, where

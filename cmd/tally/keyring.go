@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
@@ -37,7 +38,8 @@ func addKeyFlags(c *cobra.Command) *keyFlags {
 	c.Flags().StringVar(&f.dir, "keys", defaultKeys(), "the `DIR` of key files")
 	c.Flags().StringVar(&f.passphraseFile, "passphrase-file", "",
 		"a `FILE` whose first line is the passphrase; if omitted, use $"+passphraseVariable+" or prompt")
-	addLocalHomeFlag(c)
+	helptext.Keystore.Mark(c, "keys", "passphrase-file")
+	addLocalHomeFlag(c, helptext.Keystore)
 	return f
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 )
 
-// Each command has a man page. The test writes the pages to $TALLY_MAN_PAGES for scripts/release.
+// Each command has a man page with all of its flags. The test writes the pages to $TALLY_MAN_PAGES for scripts/release.
 func TestManPagesAreGeneratedForEveryCommand(t *testing.T) {
 	dir := os.Getenv("TALLY_MAN_PAGES")
 	if dir == "" {
@@ -31,6 +31,11 @@ func TestManPagesAreGeneratedForEveryCommand(t *testing.T) {
 		page, err := os.ReadFile(filepath.Join(dir, name+".1"))
 		if err != nil || !strings.Contains(string(page), ".SH EXAMPLE") {
 			t.Errorf("the page of `%s`: %.100q, %v", c.CommandPath(), page, err)
+		}
+		for _, f := range visibleFlags(c) {
+			if !strings.Contains(string(page), `\fB--`+f.Name+`\fP`) {
+				t.Errorf("the page of `%s` lacks --%s", c.CommandPath(), f.Name)
+			}
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -59,6 +60,9 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().BoolVar(&f.skipLookup, "skip-lookup", false, "do not ask the node whether the idempotency key has already paid; a lost store then pays again")
 	c.Flags().Func("since", "`TIME` at which the idempotency key's order was created (RFC 3339); "+
 		"pay only after searching a node whose history starts an hour earlier, or is complete", f.setSince)
+	helptext.Transaction.Mark(c, "memo", "nonce", "valid-for", "build")
+	helptext.Signing.Mark(c, "from", "also-sign", "yes")
+	helptext.Retrying.Mark(c, "record", "idempotency-key", "idempotency-store", "skip-lookup", "since")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "build")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "nonce")
 	return f

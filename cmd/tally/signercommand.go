@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/ledger"
@@ -35,6 +36,7 @@ func addSigningFlags(c *cobra.Command) *keyFlags {
 	c.Flags().StringVar(&s.line, "signer-command", "", "sign with the key of a `PROGRAM`, "+
 		"which can be followed by arguments and runs without a shell; overrides $"+signerVariable)
 	durationVar(c, &s.timeout, "signer-timeout", 2*time.Minute, "maximum time to wait for each answer of the signer program")
+	helptext.Signing.Mark(c, "keys", "passphrase-file", "signer-command", "signer-timeout")
 	s.line, s.inherited = os.LookupEnv(signerVariable) // not the flag's default, which --help would print
 	s.program = sync.OnceValues(func() (*signerprogram.Program, error) {
 		if s.timeout <= 0 {

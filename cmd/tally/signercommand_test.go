@@ -72,7 +72,11 @@ func TestSoftHSMKeySignsPaymentsAndVotes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	examples := strings.Split(strings.ReplaceAll(string(guide), "```sh", "```"), "```")
+	_, section, found := strings.Cut(string(guide), "### An HSM\n")
+	if !found {
+		t.Fatal("the guide has no section on HSMs")
+	}
+	examples := strings.Split(strings.ReplaceAll(section, "```sh", "```"), "```")
 	rows := "to,amount,reference\n"
 	for i := range 1000 {
 		rows += fmt.Sprintf("0x90F79bf6EB2c4f870365E785982E1f101E93b906,0.25,INV-%d\n", i)

@@ -1,4 +1,5 @@
-// Package helptext wraps the help of cobra commands to the width of a terminal.
+// Package helptext wraps the help of cobra commands to the width of a terminal, and lists a
+// command's own flags before those that it shares with other commands.
 //
 // Write each paragraph and each flag description as one line. Indented lines, such as examples
 // and tables, are printed unchanged. The first back-quoted word of a flag description is shown as
@@ -17,9 +18,14 @@ import (
 // Columns is the width to which text is wrapped.
 const Columns = 80
 
-// Install makes root and its subcommands wrap their help.
+func init() { cobra.AddTemplateFunc("groupedFlags", groupedFlags) }
+
+// Install makes root and its subcommands wrap their help and group their flags.
 func Install(root *cobra.Command) {
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages ", fmt.Sprintf("Flags.FlagUsagesWrapped %d ", Columns)))
+	root.SetUsageTemplate(strings.NewReplacer(
+		"Flags:\n{{.LocalFlags.FlagUsages ", "{{groupedFlags . ",
+		".InheritedFlags.FlagUsages ", fmt.Sprintf(".InheritedFlags.FlagUsagesWrapped %d ", Columns),
+	).Replace(root.UsageTemplate()))
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) {
 		for line := range strings.SplitSeq(cmp.Or(c.Long, c.Short), "\n") {
 			if strings.TrimLeft(line, " \t") == line {

@@ -36,3 +36,39 @@ func TestHelpWrapsParagraphsButNotIndentedLines(t *testing.T) {
 		t.Errorf("got %q, %v; want the prefix %q", &out, err, want)
 	}
 }
+
+func TestHelpListsOwnFlagsFirstAndSharedFlagsByGroup(t *testing.T) {
+	root := &cobra.Command{Use: "root"}
+	root.PersistentFlags().Bool("json", false, "global")
+	c := &cobra.Command{Use: "sub", Run: func(*cobra.Command, []string) {}}
+	c.Flags().SortFlags = false // applies only to the command's own flags
+	for _, name := range []string{"rpc", "yes", "from", "record", "to", "amount"} {
+		c.Flags().Bool(name, false, "text")
+	}
+	Connection.Mark(c, "rpc")
+	Signing.Mark(c, "yes", "from")
+	Retrying.Mark(c, "record")
+	c.Flags().Lookup("record").Hidden = true
+	root.AddCommand(c)
+	Install(root)
+	const want = `Usage:
+  root sub [flags]
+
+Flags:
+      --to       text
+      --amount   text
+
+Signing Flags:
+      --from   text
+      --yes    text
+
+Connection Flags:
+      --rpc   text
+
+Global Flags:
+      --json   global
+`
+	if got := c.UsageString(); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}

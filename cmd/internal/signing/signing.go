@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -57,6 +58,7 @@ func addModuleFlags(c *cobra.Command, defaultLabel string) *moduleFlags {
 	c.Flags().StringVar(&f.Token, "token", "", "the `LABEL` of the HSM's token")
 	c.Flags().StringVar(&f.Label, "key-label", defaultLabel, "the `LABEL` of the key on the token")
 	c.Flags().StringVar(&f.PINFile, "pin-file", "", "a `FILE` whose first line is the token's PIN; read at every start")
+	helptext.HSM.Mark(c, "module", "token", "key-label", "pin-file")
 	return f
 }
 
