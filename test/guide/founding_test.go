@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,10 +24,22 @@ import (
 func TestMain(m *testing.M) { network.Main(m) }
 
 // The test runs every command of docs/network/founding.md in one shell, with the real binary. It replaces the guide's
-// ports, which may be in use.
+// ports, which may be in use. For a network of two, it omits the lines that the guide says to omit.
 func TestFoundingGuideCommandsWork(t *testing.T) {
 	t.Parallel()
-	blocks := commands(t, "../../docs/network/founding.md")
+	for _, banks := range []int{4, 2} {
+		t.Run(fmt.Sprintf("%d banks", banks), func(t *testing.T) {
+			t.Parallel()
+			blocks := commands(t, "../../docs/network/founding.md")
+			lines := slices.Collect(strings.Lines(blocks[0]))
+			blocks[0] = strings.Join(lines[:len(lines)-(4-banks)], "")
+			checkFounding(t, blocks, banks)
+		})
+	}
+}
+
+func checkFounding(t *testing.T, blocks []string, banks int) {
+	t.Helper()
 	var script strings.Builder
 	fmt.Fprintln(&script, "set -eu")
 	for i, block := range blocks {
@@ -37,24 +50,19 @@ func TestFoundingGuideCommandsWork(t *testing.T) {
 		text  string
 		times int
 	}{
-		{"is now a node of \"Bank ", 4},
-		{"network     eu-clearing-1 ", 4 + 3}, // printed by status on four nodes, by create twice, and by verify
-		{", up to date", 4},
+		{"is now a node of \"Bank ", banks},
+		{"network     eu-clearing-1 ", banks + 3}, // printed by status on each node, by create twice, and by verify
+		{", up to date", banks},
 		{fmt.Sprintf("protocol    %d", ledger.Protocol), 3},
 		{"applied  setKeys", 1},
 		{"applied  issue", 1}, // signed by two of the bank's officers
 		{"applied  transfer", 1},
 		{"12.34", 1},
-		{"bank-e is now a node of eu-clearing-1", 1},
-		{"Bank E ", 1}, // in the member list from Bank E's own node
 		{"each with a card that has three valid signatures", 3},
 	} {
 		if got := strings.Count(out, want.text); got < want.times {
 			t.Errorf("%q is shown %d times, want %d", want.text, got, want.times)
 		}
-	}
-	if strings.Contains(out[strings.LastIndex(out, "withdraw"):], "unconfirmed") {
-		t.Error("the guide leaves the new member unconfirmed")
 	}
 	drawn := regexp.MustCompile(`(?m)^CHAIN_ID=(1\d{9})$`).FindStringSubmatch(out)
 	if drawn == nil || !strings.Contains(out, "eu-clearing-1 (chain "+drawn[1]+")") || strings.Contains(out, "WARNING") {

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -19,19 +18,11 @@ import (
 func TestMembersAreAddedMovedAndRemovedWithoutRestartingOthers(t *testing.T) {
 	t.Parallel()
 	founding := commands(t, "../../docs/network/founding.md")
-	find := func(text string) int {
-		i := slices.IndexFunc(founding, func(block string) bool { return strings.Contains(block, text) })
-		if i < 0 {
-			t.Fatalf("no code block of docs/network/founding.md contains %q", text)
-		}
-		return i
-	}
-	newcomer, vote, stop := find("init --home bank-e"), find("--admit bank-e.json"), len(founding)-1
-	blocks := append([]string{
-		strings.Join(founding[:newcomer], ""), strings.Join(founding[newcomer:vote], ""), strings.Join(founding[vote:stop], ""), founding[stop],
-	}, commands(t, "../../docs/network/members.md")...)
+	stop := len(founding) - 1
+	blocks := append([]string{strings.Join(founding[:stop], ""), founding[stop]}, commands(t, "../../docs/network/members.md")...)
 	names := []string{
-		"found", "prepare_admission", "admit", "stop_network",
+		"found", "stop_network",
+		"create_node", "add_peer", "propose_admission", "vote_on_admission", "start_new_node", "reload", "confirm", "withdraw",
 		"stop_for_move", "start_after_move", "sign_card", "apply_card",
 		"check_others", "propose_removal", "vote", "retire", "remove_peers",
 	}
@@ -40,7 +31,8 @@ func TestMembersAreAddedMovedAndRemovedWithoutRestartingOthers(t *testing.T) {
 	}
 	examples := strings.NewReplacer(
 		"/srv/tally", "$home", "MEMBER-ADDRESS", "$MEMBER", "NODE-ID", "$NODE", "PROPOSAL yes", "$PROPOSAL yes --yes", "--remove", "--yes --remove",
-		"tally init", "tally init --light",
+		"--admit", "--yes --admit", "--resolution", "--yes --resolution", "PROPOSAL\n", "$PROPOSAL --yes\n", "tally init", "tally init --light",
+		"node.bank-e.example:26656", "127.0.0.1:4105 --rpc-listen 127.0.0.1:4205 --metrics-listen 127.0.0.1:4305",
 	)
 	metrics := t.TempDir()
 	var script strings.Builder

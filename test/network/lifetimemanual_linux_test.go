@@ -156,7 +156,7 @@ func (l *lifetime) addPeers(who int, peers ...int) {
 	l.run(who, command...)
 }
 
-// admit follows "Add an organisation" in docs/network/founding.md.
+// admit follows "Adding a member" in docs/network/members.md.
 func (l *lifetime) admit(s step) {
 	l.createNode(s.who)
 	l.run(s.who, "genesis", "install", "--join", l.genesisFile())
@@ -195,7 +195,7 @@ func (l *lifetime) stopNode(who int) {
 	l.checkProgress()
 }
 
-// remove follows "Keeping the quorum" in docs/network/governance.md.
+// remove follows "Keeping the quorum" in docs/network/members.md.
 func (l *lifetime) remove(who int) {
 	leaving := l.voteOut(who)
 	staying := l.members

@@ -11,9 +11,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Each case corrupts the example start file in docs/network/founding.md, which describes a new network's initial state.
+// Each case corrupts the example start file in docs/reference/start-file.md, which describes a new network's initial state.
 func TestInvalidFieldsInAStartFileAreReportedWithLineNumbers(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/network/founding.md")
+	guide, err := os.ReadFile("../../../docs/reference/start-file.md")
 	if err != nil {
 		t.Fatal(err)
 	}

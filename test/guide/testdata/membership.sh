@@ -6,6 +6,7 @@ export TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1s
 at() { home=$1; "$2"; }
 eventually() { until "$@"; do sleep 1; done; }
 address() { tally key list --keys "$1" | cut -d ' ' -f 1; }
+open_proposal() { tally proposal list --open --home "$1" --json | sed 's/.*"proposal":\([0-9]*\).*/\1/'; }
 shows() { pattern=$1; shift; "$@" > shown.txt 2>&1 || true; cat shown.txt; grep -qE "$pattern" shown.txt; }
 
 systemctl() {
@@ -38,9 +39,22 @@ eventually shows '^EUR +500$' tally account show "$(address payer)" --home bank-
 traffic > traffic.log 2>&1 &
 traffic=$!
 
-prepare_admission
+shows 'bank-e is now a node of eu-clearing-1' at bank-e create_node
+for bank in bank-a bank-b bank-c bank-d; do at $bank add_peer; done
 eventually diagnoses bank-a 'awaits admission'
-admit
+at bank-d propose_admission
+PROPOSAL=$(open_proposal bank-d)
+for bank in bank-b bank-c; do
+  eventually tally proposal show "$PROPOSAL" --home $bank
+  at $bank vote_on_admission
+done
+at bank-e start_new_node
+for bank in bank-a bank-b bank-c bank-d; do at $bank reload; done
+at bank-e confirm
+PROPOSAL=$(open_proposal bank-e)
+at bank-e withdraw > members.txt
+grep 'Bank E ' members.txt
+if grep unconfirmed members.txt; then exit 1; fi
 
 eventually at bank-c stop_for_move
 eventually shows '^missing .*127.0.0.1:4103 +\(Bank C\)' tally peers --home bank-a
@@ -61,7 +75,7 @@ MEMBER=$(address bank-d/keys)
 NODE=$(sed -n 's/.*"nodeId": "\(.*\)".*/\1/p' bank-d.json)
 eventually at bank-d check_others
 at bank-b propose_removal
-PROPOSAL=$(tally proposal list --open --home bank-b --json | sed 's/.*"proposal":\([0-9]*\).*/\1/')
+PROPOSAL=$(open_proposal bank-b)
 for bank in bank-c bank-d bank-e; do
   eventually tally proposal show "$PROPOSAL" --home $bank
   at $bank vote
