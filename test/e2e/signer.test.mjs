@@ -37,7 +37,7 @@ function succeeds(command) {
 }
 
 test("the documented command pays with cast's signature of the typed data", async () => {
-  const { hash } = JSON.parse(succeeds(`${example("tally transfer")} --yes --json`));
+  const { hash } = JSON.parse(succeeds(`${example("tally transfer --to")} --yes --json`));
   const receipt = await call(url, "ledger_getReceipt", hash);
   assert.deepEqual([receipt.code, receipt.sender], [0, address]);
   assert.deepEqual(receipt.events.map((event) => [event.to, event.amount]), [[payee, "1234"]]);
@@ -70,6 +70,6 @@ test("an offline device sees the hashes that tally shows, and its signature pays
   assert.equal(domainSeparator, TypedDataEncoder.hashDomain(typedData.domain));
   assert.equal(structHash, TypedDataEncoder.hashStruct(typedData.primaryType, types, typedData.message));
   const signature = await new Wallet(privateKey).signTypedData(typedData.domain, types, typedData.message);
-  succeeds(example("tally tx show").replace("ADDRESS", address).replace("SIGNATURE", signature));
+  succeeds(example("tally tx show draft.json").replace("ADDRESS", address).replace("SIGNATURE", signature));
   succeeds("tally tx send draft.json");
 });

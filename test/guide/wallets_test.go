@@ -5,6 +5,7 @@ package guide
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,15 +13,24 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// The test runs every command of docs/payments/wallets.md in one shell, on other ports.
-func TestWalletsGuideCommandsWork(t *testing.T) {
+// The test runs every command of docs/payments/wallets.md, and those of docs/payments/signing.md that use key files. Each
+// page gets its own shell and ports. cmd/tally and test/e2e run the commands that need a signer program.
+func TestWalletsAndSigningGuideCommandsWork(t *testing.T) {
 	t.Parallel()
-	var script strings.Builder
-	fmt.Fprintln(&script, "set -eu")
-	for i, block := range commands(t, "../../docs/payments/wallets.md") {
-		fmt.Fprintf(&script, "echo '== %d'\n%s", i, block)
+	signing := commands(t, "../../docs/payments/signing.md")
+	firstHSM := slices.IndexFunc(signing, func(block string) bool { return strings.HasPrefix(block, "softhsm2-util") })
+	if firstHSM < 0 {
+		t.Fatal("docs/payments/signing.md has no commands for an HSM")
 	}
-	out := run(t, otherBase(t, script.String(), "8545"))
+	var out string
+	for _, blocks := range [][]string{commands(t, "../../docs/payments/wallets.md"), signing[:firstHSM]} {
+		var script strings.Builder
+		fmt.Fprintln(&script, "set -eu")
+		for i, block := range blocks {
+			fmt.Fprintf(&script, "echo '== %d'\n%s", i, block)
+		}
+		out += run(t, otherBase(t, script.String(), "8545"))
+	}
 	for _, want := range []struct {
 		text  string
 		times int
