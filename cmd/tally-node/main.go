@@ -8,7 +8,6 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/cmd/internal/strictflags"
-	"github.com/tallystick/tallystick/node"
 )
 
 // version is set in release builds by -ldflags '-X main.version=v1.2.3'.
@@ -16,15 +15,4 @@ var version string
 
 func main() { program.Run(newRoot(), strictflags.Rules{AllowRepeat: []string{"start --*"}}) }
 
-func newRoot() *cobra.Command {
-	build := program.ReadBuild(version)
-	root := &cobra.Command{
-		Use:   "tally-node",
-		Short: "Run a Tallystick validator or replica",
-		Long: "Run a Tallystick validator or replica, without the explorer and webhooks. " +
-			"Use `tally` to create, inspect, back up and recover the node.\n\n" + program.ManualHelp,
-		Version: build.Version,
-	}
-	root.AddCommand(nodecmd.Start("tally-node", node.Options{Version: build.Version}), build.Command("tally-node"))
-	return root
-}
+func newRoot() *cobra.Command { return nodecmd.Root(program.ReadBuild(version)) }

@@ -4,8 +4,6 @@
 package main
 
 import (
-	"github.com/spf13/cobra"
-
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/cmd/internal/signing"
 	"github.com/tallystick/tallystick/cmd/internal/strictflags"
@@ -13,8 +11,6 @@ import (
 )
 
 func main() {
-	root := &cobra.Command{Use: "tally-signer", Short: "Sign with a validator's consensus key or an account key in an HSM"}
-	root.AddCommand(signing.Commands("tally-signer", pkcs11.Modules{})...)
-	root.AddCommand(signing.AccountCommands(pkcs11.OpenAccountKey))
+	root := signing.Root(pkcs11.Modules{}, pkcs11.OpenAccountKey)
 	program.Run(root, strictflags.Rules{AllowEmpty: []string{"start --network"}})
 }

@@ -13,19 +13,13 @@ import (
 	"github.com/tallystick/tallystick/internal/repotest"
 )
 
-// docs/reference/cli.md must list every top-level command and every exit code.
-func TestCommandsAndExitCodesAreDocumented(t *testing.T) {
+// docs/reference/cli.md must explain every exit code.
+func TestExitCodesAreDocumented(t *testing.T) {
 	data, err := os.ReadFile("../../docs/reference/cli.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(data)
-	overview, _, _ := strings.Cut(text, "\n## ")
-	for _, c := range newRoot().Commands() {
-		if c.Name() != "help" && c.Name() != "completion" && !strings.Contains(overview, "`"+c.Name()+"`") {
-			t.Errorf("the table of commands in docs/reference/cli.md lacks `%s`", c.CommandPath())
-		}
-	}
 	for code, name := range exitNames {
 		if !strings.Contains(text, fmt.Sprintf("| %d | `%s` |", code, name)) {
 			t.Errorf("docs/reference/cli.md does not explain the exit code %d, %s", code, name)

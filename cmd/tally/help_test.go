@@ -27,18 +27,30 @@ func TestEveryTopLevelCommandBelongsToAHelpGroup(t *testing.T) {
 	}
 }
 
-// eachHelpPage visits every command of tally and of tally-signer, which has extra flags for HSMs.
-func eachHelpPage(t *testing.T, visit func(*cobra.Command)) {
-	t.Setenv("HOME", "/home/user") // a fixed value, because flag defaults in the help include $HOME
+// programs returns the root commands of tally, tally-node and tally-signer, for a user with the given home directory.
+func programs(t *testing.T, home string) []*cobra.Command {
+	t.Setenv("HOME", home) // flag defaults include $HOME
 	t.Setenv(nodecmd.HomeVariable, "")
-	signer := &cobra.Command{Use: "tally-signer"}
-	signer.AddCommand(signing.Commands(signer.Use, struct{ remotesigner.Modules }{})...)
-	signer.AddCommand(signing.AccountCommands(nil))
+	node, signer := nodecmd.Root(build), signing.Root(struct{ remotesigner.Modules }{}, nil)
+	node.InitDefaultVersionFlag()
+	helptext.Install(node)
 	helptext.Install(signer)
-	for queue := []*cobra.Command{newRoot(), signer}; len(queue) > 0; queue = queue[1:] {
-		queue[0].InitDefaultHelpFlag()
-		visit(queue[0])
-		queue = append(queue, queue[0].Commands()...)
+	return []*cobra.Command{newRoot(), node, signer}
+}
+
+// withSubcommands returns each of the commands, followed by all the commands under it.
+func withSubcommands(commands ...*cobra.Command) (all []*cobra.Command) {
+	for _, c := range commands {
+		all = append(append(all, c), withSubcommands(c.Commands()...)...)
+	}
+	return all
+}
+
+// eachHelpPage visits every command of every program.
+func eachHelpPage(t *testing.T, visit func(*cobra.Command)) {
+	for _, c := range withSubcommands(programs(t, "/home/user")...) {
+		c.InitDefaultHelpFlag()
+		visit(c)
 	}
 }
 

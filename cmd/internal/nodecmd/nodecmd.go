@@ -34,6 +34,19 @@ func HomeFlag(c *cobra.Command) *string {
 	return c.Flags().String("home", cmp.Or(os.Getenv(HomeVariable), nodehome.UserPath("node")), "the node's home `DIR`; can also be set with $"+HomeVariable)
 }
 
+// Root returns the root command of tally-node.
+func Root(build program.Build) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "tally-node",
+		Short: "Run a Tallystick validator or replica",
+		Long: "Run a Tallystick validator or replica, without the explorer and webhooks. " +
+			"Use `tally` to create, inspect, back up and recover the node.\n\n" + program.ManualHelp,
+		Version: build.Version,
+	}
+	root.AddCommand(Start("tally-node", node.Options{Version: build.Version}), build.Command("tally-node"))
+	return root
+}
+
 // Start returns the start command of the named binary.
 func Start(binary string, o node.Options) *cobra.Command {
 	c := &cobra.Command{

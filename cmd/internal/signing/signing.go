@@ -26,6 +26,14 @@ type binary struct {
 	modules remotesigner.Modules
 }
 
+// Root returns the root command of tally-signer.
+func Root(modules remotesigner.Modules, open OpenAccountKey) *cobra.Command {
+	root := &cobra.Command{Use: "tally-signer", Short: "Sign with a validator's consensus key or an account key in an HSM"}
+	root.AddCommand(Commands("tally-signer", modules)...)
+	root.AddCommand(AccountCommands(open))
+	return root
+}
+
 // Commands returns the signer's commands. The name argument is their prefix in help and messages, such as "tally
 // signer". The modules argument is nil if the binary does not support HSMs.
 func Commands(name string, modules remotesigner.Modules) []*cobra.Command {
