@@ -10,12 +10,12 @@ import (
 	"testing"
 )
 
-// TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged runs "Recovering from a damaged old block" in docs/operate/backups.md. The
+// TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged runs "Recovering from a damaged old block" in docs/recover/one-node.md. The
 // section's code blocks become the shell functions of the scenario in testdata/damagedblock.sh.
 func TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged(t *testing.T) {
 	t.Parallel()
 	names := []string{"restore_scratch", "archive_backup", "archive_node", "verify", "move_aside", "restore", "resume"}
-	blocks := commands(t, "../../docs/operate/backups.md")
+	blocks := commands(t, "../../docs/recover/one-node.md")
 	first := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "/srv/scratch") })
 	if first < 0 || len(blocks)-first != len(names) {
 		t.Fatalf("the page does not end with the procedure's %d code blocks", len(names))

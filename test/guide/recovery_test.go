@@ -14,7 +14,10 @@ import (
 // blocks become the shell functions of the scenario in testdata/recovery.sh.
 func TestRecoveryGuideCommandsWork(t *testing.T) {
 	t.Parallel()
-	names := []string{"find_latest", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer", "consent", "start_over"}
+	names := []string{
+		"find_latest", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer",
+		"diagnose", "resume_paused", "consent", "start_over",
+	}
 	blocks := append(commands(t, "../../docs/RECOVERY.md"), commands(t, "../../docs/recover/not-voting.md")...)
 	if len(blocks) != len(names) {
 		t.Fatalf("the pages have %d code blocks, and the scenario runs %d", len(blocks), len(names))

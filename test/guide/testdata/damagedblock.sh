@@ -1,5 +1,5 @@
 # A sole validator with a damaged old block. TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged defines a function for each
-# code block of the procedure in docs/operate/backups.md.
+# code block of the procedure in docs/recover/one-node.md.
 set -eu
 # Without heartbeats, the chain is idle one block after each payment, so the node is never stopped in the middle of a height.
 export TALLY_PASSPHRASE=trial TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1h TALLY_RPC=http://127.0.0.1:8545

@@ -42,6 +42,8 @@ pause_after_restore() {
 	await reached 1
 	[ "$(height)" = "$LAST" ]
 	await paused
+	diagnose >diagnosis.out 2>&1 || : # the commands fail if they find a problem
+	grep -q 'this validator has paused voting' diagnosis.out
 	stop $VALIDATOR
 }
 
@@ -113,7 +115,7 @@ fails 1 'tally archive restore' env TALLY_STORAGE_ARCHIVE="$PWD/mnt/archive" tal
 fails 1 'cannot tell whether' env TALLY_STORAGE_ARCHIVE="$PWD/mnt/unmounted" tally resume-votes --home srv/tally --height $((LAST + 1))
 
 echo '== a deliberate fork survives the return of the replica'
-resume
+resume_paused
 start_validator
 await reached $((LAST + 2)) # the first empty block is the same in both histories
 start_replica
