@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables in docs/reference/payment-files.md")
+var update = flag.Bool("update", false, "rewrite the tables in docs/reference/payment-file-headers.md")
 
 func TestDocumentedCSVHeadersAndValuesMatchTheCode(t *testing.T) {
 	headers := "| Column | Synonyms that are read | Synonyms that are only checked |\n| --- | --- | --- |\n"
@@ -33,7 +33,7 @@ func TestDocumentedCSVHeadersAndValuesMatchTheCode(t *testing.T) {
 	} {
 		values += fmt.Sprintf("| %s | %s |\n", row[0], row[1])
 	}
-	const path = "../../docs/reference/payment-files.md"
+	const path = "../../docs/reference/payment-file-headers.md"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
