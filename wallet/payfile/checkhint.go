@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Release 0.4.0 stopped at a contradiction under an unknown header that suggests a currency, a payee or an account. It was
-// sometimes right, so such a cell causes a warning. These patterns match folded headers.
+// An unknown header can suggest a currency, a payee or an account. A cell under it that contradicts the payment is
+// only sometimes a mistake, so it causes a warning. These patterns match folded headers.
 var (
 	assetHint   = regexp.MustCompile(`currenc[yi]|ccy|wahrung|devise|moneda|token|crypto|^coin|^asset(id|code|name|type)`)
 	payeeHint   = regexp.MustCompile(`(payee|beneficiary|recipient|receiver|creditor|empfanger)(name)?\d?$`)
