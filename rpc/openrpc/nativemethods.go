@@ -77,7 +77,7 @@ var nativeDocs = map[string]methodDoc{
 	},
 	"ledger_getReceiptByNonce": {
 		summary: "Get the receipt of the transaction that spent a nonce.",
-		description: "Sender and nonce together are an idempotency key: once this method returns a receipt, " +
+		description: "A sender can spend each nonce only once: after this method returns a receipt, " +
 			"the result never changes. The error notKept means that the nonce may have been spent in a pruned block, " +
 			"or on the network's predecessor.",
 		params: []paramDoc{
@@ -297,7 +297,7 @@ var nativeDocs = map[string]methodDoc{
 			{"since", schemaNamed("UnixTime"), "The earliest block time, in Unix seconds. Defaults to 0."},
 			paramPage,
 			{"payees", schemaNamed("Payees"), "Return only the transactions in which the account transferred the asset to one of these 1 to 4096 addresses. " +
-				"Defaults to any payee. Releases up to 0.6.0 reject this parameter with invalidParams; repeat the call without it."},
+				"Defaults to any payee."},
 		},
 		result: returns("page", schemaOf[wire.HistoryPage]()),
 		errors: []int{wire.CodeNotFound},

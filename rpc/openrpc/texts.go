@@ -122,7 +122,7 @@ var typeTexts = map[string]string{
 		"`next` is the cursor of the following page, or null on the last page.",
 	"PendingItem": "A pending transaction, how long it has been pending on this node, and why it is still pending, if known.",
 	"Peers": "The connected peers, sorted by node ID. `nodeId` identifies the responding node. " +
-		"`missing` lists the disconnected peers in its `p2p.peers`, and is omitted by releases up to 0.6.0.",
+		"`missing` lists the disconnected peers in its `p2p.peers`.",
 	"MissingPeer": "A configured peer that is not connected. `memberName` is empty if no member lists the node. " +
 		"`reason` says why the latest dial failed, and is empty if unknown. `rejects` is true if the peer is reachable, but closes every connection at once.",
 	"Peer": "A connected peer. `moniker` is its self-reported name. `member` is the member that registered the node, " +

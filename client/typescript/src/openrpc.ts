@@ -1043,7 +1043,7 @@ export type Peer = {
   validatorAddress?: Bytes;
 };
 
-/** The connected peers, sorted by node ID. `nodeId` identifies the responding node. `missing` lists the disconnected peers in its `p2p.peers`, and is omitted by releases up to 0.6.0. */
+/** The connected peers, sorted by node ID. `nodeId` identifies the responding node. `missing` lists the disconnected peers in its `p2p.peers`. */
 export type Peers = {
   nodeId: string;
   items: Array<Peer>;
