@@ -54,7 +54,7 @@ func TestCompatibilityPageListsEveryStableGoPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, item, _ := strings.Cut(string(page), "\n- **Go packages.**")
+	_, item, _ := strings.Cut(string(page), "\n- Go packages:")
 	item, _, _ = strings.Cut(item, "\n- ")
 	for _, name := range promised {
 		if !strings.Contains(item, "`"+name+"`") {
