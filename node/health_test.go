@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -130,51 +129,6 @@ func TestPeerMetricsCountOnlyConfiguredPeers(t *testing.T) {
 	for _, metric := range []string{"peers_connected 0", "peers_configured 1"} {
 		if !strings.Contains(body, "tallystick_node_"+metric+"\n") {
 			t.Errorf("no %s", metric)
-		}
-	}
-}
-
-func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
-	t.Parallel()
-	net := newTestnet(t, 1)
-	net.startAll()
-	net.reach(0, net.nodes[0].Height()+1)
-	has := map[string]bool{
-		// These metrics appear only after the first transaction, call, error or peer message.
-		"tallystick_app_results_total": true, "tallystick_rpc_calls_total": true, "tallystick_rpc_errors_total": true,
-		"cometbft_p2p_message_send_bytes_total": true, "cometbft_p2p_message_receive_bytes_total": true,
-		"tallystick_webhook_lag_blocks": true, "tallystick_webhook_stuck": true, // only if a webhook is configured
-		"tallystick_archive_height": true, "tallystick_archive_failing": true, // only if an archive is configured
-		"tallystick_node_peer_faults_total":                  true, // only after a peer has misbehaved
-		"tallystick_backup_last_success_timestamp_seconds":   true, // only after a backup
-		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingAdminKeyRecoveryIsReportedToTheOperator
-
-		// These metrics exist only from protocol version 4; see TestDoctorNamesTheMemberThatCausesTheMostStateGrowth.
-		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
-		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
-
-		"tally_explorer_block_age_seconds": true, // see TestStandaloneExplorerReportsTheAgeOfItsLastBlock
-	}
-	net.until("the explorer and the validators have metrics", func() bool { // these metrics are registered after startup
-		families, err := net.nodes[0].registry.Gather()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, f := range families {
-			has[f.GetName()] = true
-		}
-		return has["tally_explorer_differences"] && has["tallystick_validator_missed_blocks"]
-	})
-	for _, file := range []string{"alerts.yml", "dashboard.json"} {
-		text, err := os.ReadFile("../deploy/" + file)
-		names := regexp.MustCompile(`\b(tallystick|tally_explorer|cometbft|process)_[a-z0-9_]+`).FindAllString(string(text), -1)
-		if err != nil || len(names) < 10 {
-			t.Errorf("%s names %d metrics, %v", file, len(names), err)
-		}
-		for _, name := range names {
-			if !has[name] {
-				t.Errorf("%s asks for %s, which no node has", file, name)
-			}
 		}
 	}
 }

@@ -3,9 +3,12 @@
 package network
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -57,21 +60,43 @@ func TestStandaloneExplorerReportsTheAgeOfItsLastBlock(t *testing.T) {
 			return err
 		})
 	}
+	checkMetricsAreDocumented(t, address)
 	e.Stop()
+}
+
+// checkMetricsAreDocumented checks that the manual has every metric that is served at the address, with its description.
+func checkMetricsAreDocumented(t *testing.T, address string) {
+	t.Helper()
+	page, readErr := os.ReadFile("../../docs/reference/metrics.md")
+	text, scrapeErr := scrapeText(address)
+	described := regexp.MustCompile(`(?m)^# HELP (tally\w+) (.*)$`).FindAllStringSubmatch(text, -1)
+	if len(described) == 0 || readErr != nil {
+		t.Fatalf("%d metrics have a description (%v)", len(described), errors.Join(readErr, scrapeErr))
+	}
+	for _, metric := range described {
+		if !regexp.MustCompile("`" + metric[1] + "`.*" + regexp.QuoteMeta(metric[2])).Match(page) {
+			t.Errorf("docs/reference/metrics.md lacks %s: %s", metric[1], metric[2])
+		}
+	}
+}
+
+func scrapeText(address string) (string, error) {
+	response, err := http.Get("http://" + address + "/metrics")
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	return string(body), err
 }
 
 // scrapeGauge returns the value of a metric that has no labels.
 func scrapeGauge(address, name string) (value float64, err error) {
-	response, err := http.Get("http://" + address + "/metrics")
+	text, err := scrapeText(address)
 	if err != nil {
 		return 0, err
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		return 0, err
-	}
-	_, sample, found := strings.Cut(string(body), "\n"+name+" ")
+	_, sample, found := strings.Cut(text, "\n"+name+" ")
 	if !found {
 		return 0, fmt.Errorf("there is no metric %s", name)
 	}

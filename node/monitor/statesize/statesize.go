@@ -28,6 +28,21 @@ const (
 	BudgetUsedMetric  = "tallystick_state_daily_used_records"
 )
 
+var (
+	memberLabels = []string{"admin", "member"}
+
+	recordsDesc     = prometheus.NewDesc(RecordsMetric, "Records in the state.", nil, nil)
+	bytesDesc       = prometheus.NewDesc(BytesMetric, "Estimated resident memory that the state needs.", nil, nil)
+	memoryLimitDesc = prometheus.NewDesc(MemoryLimitMetric,
+		"The host's memory, or the node's cgroup limit if that is lower; absent if unknown.", nil, nil)
+	growthDesc = prometheus.NewDesc(GrowthMetric,
+		"Net records that a member's accounts added in the last 24 hours, or since this node started if that is later.", memberLabels, nil)
+	budgetDesc = prometheus.NewDesc(BudgetMetric,
+		"Records that each member may add per day (maxNewRecords); absent before protocol 4.", nil, nil)
+	budgetUsedDesc = prometheus.NewDesc(BudgetUsedMetric,
+		"The part of its daily limit that a member has used; absent before protocol 4.", memberLabels, nil)
+)
+
 const (
 	// recordBytes is the resident memory that a record adds to a busy node; see "State memory" in docs/reference/performance.md.
 	recordBytes = 500
@@ -58,12 +73,10 @@ func New(s *store.Store, log *slog.Logger) *Tracker {
 			log.Warn("cannot read the members' state growth", "err", err)
 		}
 		if limit := memoryLimit(os.DirFS("/"), memory.TotalMemory()); limit > 0 {
-			out = append(out, gauge(MemoryLimitMetric,
-				"The host's memory, or the node's cgroup limit if that is lower; absent if unknown.", float64(limit), nil))
+			out = append(out, gauge(memoryLimitDesc, float64(limit)))
 		}
 		records := float64(s.Records())
-		return append(out, gauge(RecordsMetric, "Records in the state.", records, nil),
-			gauge(BytesMetric, "Estimated resident memory that the state needs.", records*recordBytes, nil))
+		return append(out, gauge(recordsDesc, records), gauge(bytesDesc, records*recordBytes))
 	})
 	return t
 }
@@ -101,7 +114,7 @@ func (t *Tracker) memberMetrics(state ledger.Reader, now ledger.UnixTime) (out [
 		return nil, err
 	}
 	if limit > 0 {
-		out = append(out, gauge(BudgetMetric, "Records that each member may add per day (maxNewRecords); absent before protocol 4.", float64(limit), nil))
+		out = append(out, gauge(budgetDesc, float64(limit)))
 	}
 	for _, admin := range append(members, crypto.Address{}) {
 		m, _, memberErr := ledger.ReadMember(state, admin)
@@ -109,24 +122,25 @@ func (t *Tracker) memberMetrics(state ledger.Reader, now ledger.UnixTime) (out [
 		if err := cmp.Or(memberErr, usedErr); err != nil {
 			return nil, err
 		}
-		labels := prometheus.Labels{"admin": admin.String(), "member": cmp.Or(m.Name, "unsponsored accounts")}
-		out = append(out, gauge(GrowthMetric,
-			"Net records that a member's accounts added in the last 24 hours, or since this node started if that is later.",
-			float64(t.recent(admin, now)), labels))
+		labels := []string{admin.String(), cmp.Or(m.Name, "unsponsored accounts")}
+		out = append(out, gauge(growthDesc, float64(t.recent(admin, now)), labels...))
 		if limit > 0 {
-			out = append(out, gauge(BudgetUsedMetric,
-				"The part of its daily limit that a member has used; absent before protocol 4.", float64(used.Records), labels))
+			out = append(out, gauge(budgetUsedDesc, float64(used.Records), labels...))
 		}
 	}
 	return out, nil
 }
 
-func gauge(name, help string, value float64, labels prometheus.Labels) prometheus.Metric {
-	return prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), prometheus.GaugeValue, value)
+func gauge(desc *prometheus.Desc, value float64, labels ...string) prometheus.Metric {
+	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
 }
 
-// Describe sends nothing, because the set of metrics changes with the members and the protocol version.
-func (*Tracker) Describe(chan<- *prometheus.Desc) {}
+// Describe sends the descriptions of all metrics, including those that are absent for now.
+func (*Tracker) Describe(out chan<- *prometheus.Desc) {
+	for _, desc := range []*prometheus.Desc{recordsDesc, bytesDesc, memoryLimitDesc, growthDesc, budgetDesc, budgetUsedDesc} {
+		out <- desc
+	}
+}
 
 // Collect sends the current metrics.
 func (t *Tracker) Collect(out chan<- prometheus.Metric) {
