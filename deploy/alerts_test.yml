@@ -160,7 +160,7 @@ tests:
             exp_annotations:
               summary: "The state would fill the memory of flooded within 6 hours; the fastest growth is by Bank B"
               description: "Ask the member whether the growth is expected, and when it will end. The member can freeze the account responsible, or the other members can vote to."
-              runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/recover/troubleshooting.md#state-size
+              runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickstategrowsfast
 
   # While a node catches up, only a lag of more than two batches counts.
   - interval: 1m
