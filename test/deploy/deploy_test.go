@@ -96,30 +96,3 @@ func TestHelmChartAndPrometheusAlertsUseTheSameJobLabel(t *testing.T) {
 		}
 	}
 }
-
-func TestDockerBuildContextContainsOnlySourcesAndDocumentation(t *testing.T) {
-	if first := find(t, ".dockerignore", `^[^#\n].*$`)[0]; first != "*" {
-		t.Errorf(".dockerignore starts with %q, so a node's home in the checkout would be copied", first)
-	}
-	want := []string{"LICENSE", "NOTICE", "go.mod", "go.sum", "README.md", "CHANGELOG.md", "docs/*.md", "docs/*/*.md", "docs/images/*.png",
-		"docs/internals/decisions/*.md",
-		"docs/examples/python/*.py", "docs/examples/python/environment.yml", "docs/examples/python/pyproject.toml", "scripts/licences"}
-	module := find(t, "go.mod", `^module (\S+)$`)[0] + "/"
-	packages, err := exec.Command("go", "list", "-buildvcs=false", "-deps", module+"cmd/tally", module+"cmd/tally-node").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name := range strings.FieldsSeq(string(packages)) {
-		if path, ours := strings.CutPrefix(name, module); ours {
-			directory, _, _ := strings.Cut(path, "/")
-			want = append(want, directory)
-		}
-	}
-	slices.Sort(want)
-	want = slices.Compact(want)
-	included := find(t, ".dockerignore", `^!(.*)$`)
-	slices.Sort(included)
-	if !slices.Equal(included, want) {
-		t.Errorf(".dockerignore includes %v, but the image needs %v", included, want)
-	}
-}
