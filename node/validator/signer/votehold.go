@@ -37,7 +37,8 @@ type VoteHold struct {
 	Precommitted string `json:"precommitted,omitempty"`
 }
 
-// LostVotesRemedy is the advice for a validator whose own lost votes keep it from voting.
+// LostVotesRemedy is the advice for a validator whose own lost votes keep it from voting. Released versions of
+// tally doctor compare this text, so it must not change.
 const LostVotesRemedy = "tell the other operators, and fetch or restore that block from any node, backup or archive that has it; " +
 	`if there is no copy, follow "Continuing without lost blocks" in docs/RECOVERY.md`
 
