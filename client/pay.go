@@ -65,7 +65,7 @@ type PayOptions struct {
 // payment, and fails with ledger.CodeUnauthorized if it would have to sign.
 //
 // Unless the store has a receipt for the key, Pay first asks the nodes for the payment, and adopts it instead of
-// paying again: see Receipt.Adopted, and docs/PAYMENTS.md for the limits. If a recovery has replaced the block of a stored
+// paying again: see Receipt.Adopted, and docs/reference/retries.md for the limits. If a recovery has replaced the block of a stored
 // receipt, the error is NameHistoryChanged, which has no Outcome.
 //
 // Without a key, Pay tells identical payments apart by their randomised signatures. With an external signer that is

@@ -21,7 +21,7 @@
 //
 // # Adding a setting
 //
-// docs/internals/architecture.md lists the steps.
+// docs/internals/extending.md lists the steps.
 //
 // The package accesses only the configuration file, and imports no other Tallystick package except
 // small libraries in internal.

@@ -23,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/tools/recovery"
 )
 
-// This test runs the recovery procedure in docs/releases/upgrading.md#faulty-blocks on a chain that contains a faulty block.
+// This test runs the recovery procedure in docs/releases/faulty-blocks.md on a chain that contains a faulty block.
 func TestNodeCanJoinFromASnapshotTakenAfterAMalformedBlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw     archive.Flaw

@@ -10,7 +10,7 @@
 //	apikey     API keys and their file
 //	ratelimit  client addresses and rate limits
 //
-// docs/internals/architecture.md lists the steps for adding a method.
+// docs/internals/extending.md lists the steps for adding a method.
 //
 // The package never reads the chain or the state itself: the node supplies a
 // Backend.

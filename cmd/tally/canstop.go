@@ -33,7 +33,7 @@ func checkCanStop(c *cobra.Command, base string, wait time.Duration) error {
 		return exitError(exitUnhealthy, fmt.Errorf("%s: %w", stopcheck.Unknown, err), "check the node with `tally doctor`")
 	case h.Answer != stopcheck.Yes:
 		return exitError(exitUnhealthy, fmt.Errorf("%s: %s", h.Answer, strings.Join(h.Reasons, "; ")),
-			"agree with the other operators before you stop this node; see docs/operate/monitoring.md#before-you-stop-a-validator")
+			"agree with the other operators before you stop this node; see docs/operate/restart-and-upgrade.md#before-you-stop-a-validator")
 	}
 	return show(c, h, fmt.Sprintf("yes, at height %d: the chain would continue without this node's vote, if no other validator stops\n", h.Height))
 }

@@ -80,7 +80,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	}
 	if f.settlement == "" && len(f.settlementFlags) > 0 {
 		return exitError(exitUsage, errors.New("--settlement-flags needs --settlement"),
-			"for an asset in --file, set its flags in that file: see docs/network/founding.md#start-file")
+			"for an asset in --file, set its flags in that file: see docs/reference/start-file.md")
 	}
 	cards, err := tryMapItems(files, readCard)
 	if err != nil {
@@ -132,7 +132,7 @@ func warnOfLargeGenesis(c *cobra.Command, f genesis.Founding) {
 WARNING: --file lists %s and %s.
 A large genesis document may not fit in the Helm chart, and is copied into every
 full receipt proof. Consider admitting and funding customers after the start:
-see docs/network/founding.md#adding-many-customers.
+see docs/reference/start-file.md#adding-many-customers.
 `, english.Plural(len(f.Accounts), "account", ""), english.Plural(len(f.Balances), "balance", ""))
 	}
 }
@@ -294,7 +294,7 @@ func newGenesisInstall() *cobra.Command {
 		if errors.Is(err, genesis.ErrSecondNode) {
 			return exitError(exitConfig, err, "only one node can use a consensus key; for a second node, create a replica with "+
 				"`tally init` in a new directory, without the --signer flags, and install the document there with --join. "+
-				"To move the validator to it later, see docs/operate/keys.md#moving-a-validator-to-a-replica")
+				"To move the validator to it later, see docs/operate/remote-signers.md#moving-a-validator-to-a-replica")
 		}
 		if err != nil {
 			return exitError(exitConfig, err, "")

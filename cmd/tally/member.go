@@ -124,7 +124,7 @@ func newMemberRotateKey() *cobra.Command {
 			"  7. Wait until `tally health --voting` succeeds on the node.\n\n" +
 			"With a remote signer, create the key with `tally signer init --home NEXT`. " +
 			"In step 6, stop the node and the old signer, set signer.key and signer.id, " +
-			"and start the node and the new signer. For other signers, see docs/operate/keys.md.\n\n" +
+			"and start the node and the new signer. For other signers, see docs/operate/remote-signers.md.\n\n" +
 			"Never install the new key before step 5 is complete, because the network would still be waiting for votes " +
 			"from the old key. Do not change data/priv_validator_state.json.",
 		Example: "  tally member rotate-key --proof proof.json\n" +

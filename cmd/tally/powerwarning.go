@@ -16,7 +16,7 @@ import (
 )
 
 // warnOfFoundingPowers warns on standard error if the founders' voting powers are affected by the median-time
-// advisory in docs/start/security.md.
+// advisory in docs/releases/advisories.md.
 func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 	powers := mapItems(cards, func(founder *card.Card) uint64 { return founder.Power })
 	if warning := mediantime.Warning(powers); warning != "" && !asJSON(c) {
@@ -24,7 +24,7 @@ func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 	}
 }
 
-// powerWarning returns a warning if the median-time advisory in docs/start/security.md applies to the voting powers
+// powerWarning returns a warning if the median-time advisory in docs/releases/advisories.md applies to the voting powers
 // during or after the change that the actions make. Otherwise it returns "". The advisory never applies
 // from ledger.ProtocolAllowances, which keeps all powers even.
 func powerWarning(ctx context.Context, node *client.Client, actions ledger.ActionList) (string, error) {

@@ -86,7 +86,7 @@ func (v validatorChange) text(members quorum.Members, validators *wire.Validator
 			"because they will have %d of %d voting power:\n", risk.Power, risk.Total) +
 			joinItems(risk.Uncertain, "", uncertainLine) +
 			"            A halted chain cannot undo the change, so a wrong consensus key halts it permanently.\n" +
-			"            See docs/network/governance.md#keeping-the-quorum\n"
+			"            See docs/network/members.md#keeping-the-quorum\n"
 	case text != "" && risk.Power > 0:
 		text += fmt.Sprintf("            A validator with a wrong key cannot vote. "+
 			"The chain would continue with %d of %d voting power.\n", risk.Total-risk.Power, risk.Total)

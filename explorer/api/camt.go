@@ -21,7 +21,7 @@ import (
 )
 
 // This file maps a statement to ISO 20022 camt.053. camtamounts.go has the rounding, and camtxml.go has the XML.
-// docs/payments/statements.md specifies the mapping.
+// docs/reference/statement-formats.md specifies the mapping.
 
 // Limits of text in ISO 20022.
 const (

@@ -23,7 +23,7 @@ func upgradeHint(state ledger.Reader, needed uint64) (string, error) {
 		return "", err
 	}
 	next, scheduled, err := ledger.ReadUpgrade(state)
-	how := fmt.Sprintf("the members can upgrade with `tally proposal create --schedule-upgrade %d@HEIGHT:NAME` (see docs/network/governance.md#upgrades)", needed)
+	how := fmt.Sprintf("the members can upgrade with `tally proposal create --schedule-upgrade %d@HEIGHT:NAME` (see docs/network/protocol-upgrades.md)", needed)
 	if scheduled && next.Version >= needed {
 		how = fmt.Sprintf("the upgrade is scheduled for height %d", next.Height)
 	}

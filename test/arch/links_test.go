@@ -13,7 +13,7 @@ import (
 )
 
 // Links in Markdown files must point to existing files and headings. So must paths such as docs/README.md in other files,
-// for example in help texts and alert rules. External URLs and Go test files are not checked.
+// for example in help texts and alert rules, and the titles that they cite. External URLs and Go test files are not checked.
 func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	links := newLinkChecker(os.DirFS(root))
 	walk(t, ".", func(name string) {
@@ -26,12 +26,19 @@ func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	})
 }
 
-func TestDocumentationIndexListsEveryPage(t *testing.T) {
-	index := readText(t, path.Join(root, "docs/README.md"))
+// The manual's index lists its folders, and each folder's index lists its pages.
+func TestDocumentationIndexesListEveryPage(t *testing.T) {
 	walk(t, "docs", func(name string) {
-		page := strings.TrimPrefix(name, "docs/")
-		if path.Ext(page) == ".md" && path.Base(page) != "README.md" && !within(page, "internals/decisions") && !strings.Contains(index, "("+page+")") {
-			t.Errorf("docs/README.md does not list %s", page)
+		if path.Ext(name) != ".md" || name == "docs/README.md" || within(name, "docs/examples") {
+			return
+		}
+		dir := path.Dir(name)
+		if path.Base(name) == "README.md" {
+			dir = path.Dir(dir)
+		}
+		index, link := path.Join(dir, "README.md"), strings.TrimPrefix(name, dir+"/")
+		if !strings.Contains(readText(t, path.Join(root, index)), "("+link+")") {
+			t.Errorf("%s does not list %s", index, link)
 		}
 	})
 }
@@ -53,13 +60,14 @@ func pagesIn(t *testing.T, dir string) (names []string) {
 func TestBrokenLinksAreDetected(t *testing.T) {
 	const page = "# A member's `eth_call`\n## Twice\n## Twice\n<a id=\"old\"></a>\n```sh\n# comment\n```\n"
 	for _, c := range []struct{ name, text, broken string }{
-		{"README.md", "[a](docs/PAGE.md#a-members-eth_call) [b](docs/PAGE.md#twice-1) [c](docs/PAGE.md#old)", ""},
+		{"README.md", "[a](docs/PAGE.md#a-members-eth_call) [b](docs/PAGE.md#twice-1) [c](docs/PAGE.md#old)", "docs/PAGE.md#old"},
 		{"README.md", "# Top\n[a](#top) [b](docs/) [c](https://example.com/x) `f[0](x)`", ""},
 		{"README.md", "[two\nlines](PAGE.md) ![image](gone.png \"title\") [a](#gone)", "PAGE.md gone.png #gone"},
 		{"README.md", "[label]: docs/PAGE.md#twice-2", "docs/PAGE.md#twice-2"},
 		{"docs/OTHER.md", "[`code`](PAGE.md#comment)", "PAGE.md#comment"},
 		{"cmd/help.go", `"See docs/PAGE.md#twice, or PAGE.md."`, ""},
 		{"cmd/help.go", `"See\ndocs/GONE.md, or PAGE.md#gone."`, "docs/GONE.md PAGE.md#gone"},
+		{"cmd/help.go", `"See \"Twice\" in docs/PAGE.md, or \"Long gone\" in docs/PAGE.md"`, "docs/PAGE.md#long-gone"},
 		{"alerts.yml", "url: " + repositoryURL + "docs/PAGE.md#gone", "docs/PAGE.md#gone"},
 		{"cmd/help.go", "// https://example.com/docs/SPEC.md", ""},
 	} {
@@ -77,10 +85,11 @@ var (
 	inlineCode      = regexp.MustCompile("`[^`]*`")
 	markdownLink    = regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]\n]+\]: +)([^\s)]+)`)
 	markdownHeading = regexp.MustCompile(`(?m)^#+ +(.+)$`)
-	htmlAnchor      = regexp.MustCompile(`<a id="([^"]+)"`)
 	notInAnchor     = regexp.MustCompile(`[^\pL\pN_ -]`)
 	// pageMention also matches whole URLs, so that their paths are not mistaken for local pages.
 	pageMention = regexp.MustCompile(`(https?://\S+|(?:docs/[\w/-]+|[A-Z]+)\.md\b(?:#[\w-]+)?)`)
+	// citedTitle matches `"Title" in docs/PAGE.md`. Within a string literal, the quotation marks can be escaped.
+	citedTitle = regexp.MustCompile(`"([A-Z][\w ,'.-]*)\\?" in (docs/[\w/-]+\.md)`)
 )
 
 type linkChecker struct {
@@ -107,6 +116,9 @@ func (c linkChecker) broken(t *testing.T, name string) (broken []string) {
 		text = inlineCode.ReplaceAllString(fencedCode.ReplaceAllString(text, ""), "")
 	case strings.Contains(text, ".md") && !strings.Contains(text, "\x00"):
 		text, pattern = strings.ReplaceAll(text, repositoryURL, ""), pageMention
+		for _, cited := range citedTitle.FindAllStringSubmatch(text, -1) {
+			text += "\n" + cited[2] + "#" + anchorOf(cited[1])
+		}
 		dirs = append(dirs, ".", "docs")
 	default:
 		return nil
@@ -142,19 +154,20 @@ func (c linkChecker) exists(name, anchor string) bool {
 	return slices.Contains(c.anchors[name], anchor)
 }
 
-// anchors returns a page's explicit anchors and those that GitHub derives from its headings.
+// anchors returns the anchors that GitHub derives from a page's headings. A hidden HTML anchor is not a valid target.
 func anchors(page string) (ids []string) {
 	page = fencedCode.ReplaceAllString(page, "")
 	for _, match := range markdownHeading.FindAllStringSubmatch(page, -1) {
-		base := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
+		base := anchorOf(match[1])
 		id := base
 		for n := 1; slices.Contains(ids, id); n++ {
 			id = fmt.Sprintf("%s-%d", base, n)
 		}
 		ids = append(ids, id)
 	}
-	for _, match := range htmlAnchor.FindAllStringSubmatch(page, -1) {
-		ids = append(ids, match[1])
-	}
 	return ids
+}
+
+func anchorOf(heading string) string {
+	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }

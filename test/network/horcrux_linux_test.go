@@ -28,7 +28,7 @@ type horcrux struct {
 	processes    [cosigners]*process
 }
 
-// startHorcrux moves the key of the stopped validator 0 to a cluster, as docs/operate/keys.md describes.
+// startHorcrux moves the key of the stopped validator 0 to a cluster, as docs/operate/remote-signers.md describes.
 func startHorcrux(n *Network, program string) *horcrux {
 	h := &horcrux{installation: &installation{Network: n}, program: program, dir: n.t.TempDir()}
 	run := func(arguments ...string) {

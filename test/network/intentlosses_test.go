@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// storeLosses simulates lost idempotency stores, by deleting them or rolling them back. docs/PAYMENTS.md promises no
+// storeLosses simulates lost idempotency stores, by deleting them or rolling them back. docs/reference/retries.md promises no
 // double payment after such a loss under two conditions, which the test meets: senders use one up-to-date node that has
 // every block, and calls with the same idempotency key never overlap.
 type storeLosses struct {

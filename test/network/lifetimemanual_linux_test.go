@@ -251,7 +251,7 @@ func (l *lifetime) rotate(who int) {
 	l.waitVoting(who)
 }
 
-// replaceBinary follows "Installing a release" in docs/network/protocol-upgrades.md, exchanging tally and tally-node. TestMixedReleasesRunInOneNetwork in
+// replaceBinary follows "Installing a release" in docs/operate/restart-and-upgrade.md, exchanging tally and tally-node. TestMixedReleasesRunInOneNetwork in
 // test/compat covers earlier releases.
 func (l *lifetime) replaceBinary(who int) {
 	l.addBackup(who)

@@ -21,7 +21,7 @@ import (
 const deliveryTime = 3 * time.Second
 
 // loseAndRecover destroys a validator's data. It then follows "Restoring a backup" or "Recovering from peers" in
-// docs/operate/backups.md, or "Empty volumes" in docs/recover/not-voting.md.
+// docs/recover/one-node.md, or "Empty volumes" in docs/recover/not-voting.md.
 func (l *lifetime) loseAndRecover(s step) {
 	home, peers := l.Home(s.who), allBut(l.members, s.who)
 	l.stopRedundant(s.who)
@@ -162,7 +162,7 @@ func (l *lifetime) stopBefore(who int, pending uint64) bool {
 	return false
 }
 
-// resumeVotes follows "Resuming voting" in docs/operate/keys.md.
+// resumeVotes follows "Resuming voting" in docs/recover/not-voting.md.
 func (l *lifetime) resumeVotes(who int, pending uint64) {
 	l.t.Logf("resuming voting at height %d", pending)
 	l.run(who, "resume-votes", "--height", fmt.Sprint(pending))

@@ -60,7 +60,7 @@ func (l *lifetime) emptyVolumes(s step) {
 }
 
 // redeploy restarts a validator from the machine image that was taken when it was set up. Only a validator that founded
-// the network alone can then fork the chain, and it must detect the fork (see "When a validator signs" in docs/recover/not-voting.md).
+// the network alone can then fork the chain, and it must detect the fork (see "When a validator signs" in docs/reference/validator-signing.md).
 func (l *lifetime) redeploy(s step) {
 	l.stopRedundant(s.who)
 	l.replaceVolume(s.who)

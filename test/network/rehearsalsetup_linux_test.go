@@ -155,7 +155,7 @@ func (r *rehearsal) generateChain() {
 	}
 }
 
-// setUpSigner follows "Remote signer" in docs/operate/keys.md.
+// setUpSigner follows docs/operate/remote-signers.md.
 func (r *rehearsal) setUpSigner() {
 	home, sealed := r.signerHome(bankB), r.file("sealed-key.json")
 	var invited struct{ Invitation string }
@@ -172,7 +172,8 @@ func (r *rehearsal) startSigner() {
 		"--network", lifetimeNetwork, "--node", r.nodeID(bankB)+"@"+signerAddress)
 }
 
-// setUpReplica follows docs/operate/api-access.md, docs/payments/webhooks.md and docs/reference/explorer.md. The files that backups omit are outside the home.
+// setUpReplica follows docs/operate/api-access.md, docs/payments/webhooks.md and docs/operate/explorer.md.
+// The files that backups omit are outside the home.
 func (r *rehearsal) setUpReplica() {
 	for name, flags := range map[string][]string{
 		"operator":   {"--scope", "read,admin"},

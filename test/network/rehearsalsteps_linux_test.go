@@ -25,7 +25,7 @@ func (r *rehearsal) install(who int) {
 	r.Replace(who, defaultProgram(r.t, who, r.settings(who))...)
 }
 
-// upgradeNodes follows "Installing a release" in docs/network/protocol-upgrades.md. Verifying a backup takes minutes on a shared machine, so only
+// upgradeNodes follows "Installing a release" in docs/operate/restart-and-upgrade.md. Verifying a backup takes minutes on a shared machine, so only
 // the node that will be restored has one.
 func (r *rehearsal) upgradeNodes() {
 	for _, who := range r.upgradeOrder {
@@ -79,7 +79,7 @@ func (r *rehearsal) cutOffRegion() {
 	r.waitRejoined(r.cutOff[0])
 }
 
-// damageDisk corrupts the blocks of a running validator, and follows "Recovering from peers" in docs/operate/backups.md.
+// damageDisk corrupts the blocks of a running validator, and follows "Recovering from peers" in docs/recover/one-node.md.
 func (r *rehearsal) damageDisk() {
 	who, home := r.damaged, r.Home(r.damaged)
 	r.damageTables(filepath.Join(home.DataDir(), "blockstore.db"))
@@ -124,7 +124,7 @@ func (r *rehearsal) damageTables(dir string) {
 	}
 }
 
-// restoreNode destroys a node's home, and follows "Restoring a backup" in docs/operate/backups.md. The backup precedes both upgrades.
+// restoreNode destroys a node's home, and follows "Restoring a backup" in docs/recover/one-node.md. The backup precedes both upgrades.
 func (r *rehearsal) restoreNode() {
 	who := r.restored
 	r.Kill(who)

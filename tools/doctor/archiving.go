@@ -30,7 +30,7 @@ func stalledArchive(e *evidence) []Finding {
 		f.Problem = fmt.Sprintf("archiving has stopped: the archive %s ends at block %d, but this node's history starts at block %d",
 			a.dir, a.last, e.base())
 		f.Remedy = "extend a copy of the archive with `tally archive create` on a node that has the missing blocks, " +
-			"or start another archive in a new directory; see \"Closing a gap\" in docs/operate/pruning.md"
+			"or start another archive in a new directory; see \"Closing a gap\" in docs/operate/archives.md"
 	case failing:
 		f.Problem = "the node cannot extend or verify its archive (storage.archive)"
 		f.Remedy = "find the cause in the node's log, and check that the archive's volume is mounted, is writable and has free space"

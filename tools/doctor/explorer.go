@@ -37,5 +37,5 @@ func wrongExplorer(e *evidence) []Finding {
 	return []Finding{{Severity: Failure,
 		Problem: fmt.Sprintf("the explorer differs from the ledger in %.0f of its records", differences),
 		Cost:    "pages and statements may show wrong balances",
-		Remedy:  "see the explorer's page /network#differences, and reindex as docs/reference/explorer.md#troubleshooting describes"}}
+		Remedy:  "see the explorer's page /network#differences, and reindex as docs/operate/explorer.md#troubleshooting describes"}}
 }

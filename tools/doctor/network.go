@@ -104,7 +104,7 @@ func (e *evidence) resumeAdvice() string {
 		return "resolve the archive finding first"
 	}
 	if e.status != nil && e.status.CatchingUp {
-		return "first make sure that this node has every block; see \"Resuming voting\" in docs/operate/keys.md"
+		return "first make sure that this node has every block; see \"Resuming voting\" in docs/recover/not-voting.md"
 	}
 	if len(e.settings.P2P.Peers) == 0 {
 		return "add any nodes that have joined the network to p2p.peers, because they may have later blocks; if there are none, see `tally resume-votes --help`"

@@ -42,7 +42,7 @@ func missingOwnVotes(e *evidence) []Finding {
 		if missed >= longWindow && strings.Contains(labels, `",own="true",`) {
 			return []Finding{{Severity: Failure, Cost: notVoting,
 				Problem: fmt.Sprintf("this validator has not signed the last %.0f blocks", missed),
-				Remedy:  "read the logs of the node and any signer; see docs/recover/troubleshooting.md#validator-not-signing"}}
+				Remedy:  "read the logs of the node and any signer; see docs/recover/not-voting.md"}}
 		}
 	}
 	return nil

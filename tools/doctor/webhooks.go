@@ -18,7 +18,7 @@ var stuckReasons = []struct{ label, problem, remedy string }{
 	{webhook.StuckPruned, "this node does not retain the blocks after the webhook's cursor",
 		"fetch the missed notices from another node, then stop this node, advance the cursor in data/webhooks/ and restart it"},
 	{webhook.StuckHistoryChanged, "a recovery replaced blocks before the webhook's cursor",
-		"stop this node, rewind the receiver and the cursor in data/webhooks/ to the first lost block, and restart it; see docs/payments/webhooks.md"},
+		"stop this node, rewind the receiver and the cursor in data/webhooks/ to the first lost block, and restart it; see docs/recover/lost-payments.md#webhooks"},
 }
 
 // stuckWebhooks reports the webhooks of a running node that make no progress.

@@ -44,6 +44,6 @@ func (a joinArchive) gapWarning(height ledger.Height) string {
 	return fmt.Sprintf("Warning: with the snapshot of height %d, the archive %s will lack blocks %d to %d. "+
 		"The node will run, but will neither archive nor prune until you close that gap. "+
 		"Ask a member that has those blocks to run `tally archive create`, or start a new archive: "+
-		`see "Closing a gap" in docs/operate/pruning.md. Nothing has been restored yet; to recover from a backup instead, press Ctrl-C.`,
+		`see "Closing a gap" in docs/operate/archives.md. Nothing has been restored yet; to recover from a backup instead, press Ctrl-C.`,
 		height, a.dir, first, last)
 }

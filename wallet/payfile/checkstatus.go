@@ -9,7 +9,7 @@ import (
 
 // words is a set of values that match after folding.
 type words struct {
-	list   string // as in docs/reference/payment-files.md
+	list   string // as in docs/reference/payment-file-headers.md
 	folded map[string]bool
 }
 

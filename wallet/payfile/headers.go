@@ -44,7 +44,7 @@ const (
 	columnUnknown
 )
 
-// A meaning is a row of the header table in docs/reference/payment-files.md. Its name is a header too.
+// A meaning is a row of the header table in docs/reference/payment-file-headers.md. Its name is a header too.
 type meaning struct {
 	name string
 	// read lists the headers whose cells make up a payment. It must never change: a file's rows would no longer match the

@@ -149,7 +149,7 @@ func (s *run) review(now time.Time) bool {
 	for _, source := range s.pool.sources {
 		if source.rejected != nil && source.rejected.height >= s.pool.next {
 			// The peer is not blamed, because every honest peer also serves a faulty block that was committed.
-			s.o.Log.Warn("block sync ends at a block that it cannot verify; if no peer's block can be verified, see docs/releases/upgrading.md#faulty-blocks",
+			s.o.Log.Warn("block sync ends at a block that it cannot verify; if no peer's block can be verified, see docs/releases/faulty-blocks.md",
 				"peer", string(source.id), "reason", source.rejected.reason.Error())
 		}
 	}

@@ -35,7 +35,7 @@ func (f Flaw) Describe(height int64) string {
 
 // FlawAdvice says how to start a node whose chain has a Flaw at height.
 func FlawAdvice(height int64) string {
-	return fmt.Sprintf("start new nodes from a snapshot of height %d or later (see docs/releases/upgrading.md#faulty-blocks)", height+1)
+	return fmt.Sprintf("start new nodes from a snapshot of height %d or later (see docs/releases/faulty-blocks.md)", height+1)
 }
 
 // At returns the error for a flaw at height. An altered copy of a sound chain can have the same symptoms, and

@@ -194,7 +194,7 @@ func (w *Writer) next(a *Archive, to ledger.Height) (ledger.Height, error) {
 		return 0, fmt.Errorf("the archive %s begins with block %d, but the node's blocks start earlier, at %d: use another directory", w.Dir, a.First(), base)
 	case a.Last()+1 < base:
 		return 0, fmt.Errorf("the archive %s ends with block %d, but the node's first block is %d: extend it from a node that has the blocks in between, "+
-			`or use another directory (see "Closing a gap" in docs/operate/pruning.md)`, w.Dir, a.Last(), base)
+			`or use another directory (see "Closing a gap" in docs/operate/archives.md)`, w.Dir, a.Last(), base)
 	}
 	common := min(to, a.Last())
 	if common < a.First() {

@@ -40,7 +40,7 @@ const lockWait = 30 * time.Second
 // corruptAdvice replaces the general advice for a corrupt database, because a restore would lose the blocks that the operator
 // is trying to save.
 const corruptAdvice = "check the disk; if no other node has the chain, keep this node's data and see " +
-	`"Recovering from a damaged old block" in docs/operate/backups.md; ` + "otherwise recover the node with `tally restore` or `tally join`"
+	`"Recovering from a damaged old block" in docs/recover/one-node.md; ` + "otherwise recover the node with `tally restore` or `tally join`"
 
 // RangeBlocks overrides archive.RangeBlocks in tests, unless it is 0.
 var RangeBlocks ledger.Height

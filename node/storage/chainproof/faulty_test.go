@@ -28,7 +28,7 @@ func faultyChain(t *testing.T, fault chaintest.Fault, link int64) *chain {
 	return &chain{chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), faultyHeight+4, map[int64]int64{link - 1: 1500}, faults)}
 }
 
-// A node can start from a snapshot of the block after a faulty block, as docs/releases/upgrading.md says.
+// A node can start from a snapshot of the block after a faulty block, as docs/releases/faulty-blocks.md says.
 func TestProofIsValidForTheBlockAfterAFaultyBlock(t *testing.T) {
 	t.Parallel()
 	for name, fault := range flaws {

@@ -66,7 +66,7 @@ func Remedy(home nodehome.Dir, name string) string {
 	}
 	if isChainDatabase(name) {
 		return "check the disk, stop the node, then " + datadir.Remedy(home, file) +
-			" from before the loss; if no other node has the chain, first read docs/operate/backups.md#lost-blocks-and-validator-sets"
+			" from before the loss; if no other node has the chain, first read docs/recover/one-node.md#lost-blocks-and-validator-sets"
 	}
 	return "check the disk, stop the node, then " + datadir.Remedy(home, filepath.Dir(file))
 }

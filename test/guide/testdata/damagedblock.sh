@@ -5,7 +5,7 @@ set -eu
 export TALLY_PASSPHRASE=trial TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1h TALLY_RPC=http://127.0.0.1:8545
 PAYEE=0x70997970C51812dc3A010C7d01b50e0d17dc79C8
 OLD=qZ7xW2vK9j NEW=mY4pT8hB3g # references, by which the test finds a block in a file
-PROCEDURE='"Recovering from a damaged old block" in docs/operate/backups.md'
+PROCEDURE='"Recovering from a damaged old block" in docs/recover/one-node.md'
 
 await() {
 	tries=0
