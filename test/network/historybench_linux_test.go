@@ -139,21 +139,25 @@ func newReplicatedNetwork(b *testing.B, o Options) *Network {
 
 // omitDefaultSettings shortens the nodes' configuration files, because an earlier release rejects a newer setting.
 func (n *Network) omitDefaultSettings() {
+	for who := range n.validators {
+		n.omitDefaultSettingsOf(who)
+	}
+}
+
+func (n *Network) omitDefaultSettingsOf(who int) {
 	read := func(file string) (sections map[string]any) {
 		text, err := os.ReadFile(file)
 		n.must(err)
 		n.must(toml.Unmarshal(text, &sections))
 		return sections
 	}
-	file := filepath.Join(n.t.TempDir(), "defaults.toml")
-	n.must(config.Write(file, config.Default()))
-	for _, v := range n.validators {
-		settings := read(v.home.ConfigFile())
-		deleteEqual(settings, read(file))
-		text, err := toml.Marshal(settings)
-		n.must(err)
-		n.must(os.WriteFile(v.home.ConfigFile(), text, 0o600))
-	}
+	defaults, file := filepath.Join(n.t.TempDir(), "defaults.toml"), n.Home(who).ConfigFile()
+	n.must(config.Write(defaults, config.Default()))
+	settings := read(file)
+	deleteEqual(settings, read(defaults))
+	text, err := toml.Marshal(settings)
+	n.must(err)
+	n.must(os.WriteFile(file, text, 0o600))
 }
 
 func deleteEqual(settings, defaults map[string]any) {

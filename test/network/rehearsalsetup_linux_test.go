@@ -80,6 +80,12 @@ func (r *rehearsal) generateDeployment() {
 	r.stopService(r.signer)
 }
 
+// configure edits a node's settings, in a form that the latest release also accepts.
+func (r *rehearsal) configure(who int, edit func(*config.Config)) {
+	r.lifetime.configure(who, edit)
+	r.omitDefaultSettingsOf(who)
+}
+
 // initNode creates a node's home.
 func (r *rehearsal) initNode(who int) {
 	r.run(who, "init", "--light", "--name", r.name(who), "--address", r.validators[who].p2p,
