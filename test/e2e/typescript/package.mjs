@@ -131,23 +131,26 @@ test("an ES module bundle runs without node_modules: it pays after 1,030 drafts,
 
 test("the opening examples of docs/payments/wallets.md and docs/PAYMENTS.md run as written, and the key pays once from any directory", async (t) => {
   const port = basePort + 20;
+  const runExample = async (page, name) => {
+    const directory = inProject(name);
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(path.join(directory, "pay.mjs"), firstExample(inRepository(`docs/${page}`)).replace(":8545", `:${port}`));
+    return (await promisify(execFile)("node", ["pay.mjs"], { cwd: directory, signal: t.signal })).stdout;
+  };
+  const startedDuringOutage = runExample("PAYMENTS.md", "first");
   const { stop } = await startDevnet(port, "--validators", "1", "--protocol", "latest");
   t.after(stop);
   const reader = await open({ nodes: [`http://127.0.0.1:${port}`], apiKey: undefined });
   const usd = (await reader.asset("USD")).asset;
   const payeeBalance = async () => (await reader.balance(wallets[1].address, usd)).available;
-  const before = await payeeBalance();
-  const runExample = async (page, name) => {
-    const directory = inProject(name);
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(path.join(directory, "pay.mjs"), firstExample(inRepository(`docs/${page}`)).replace(":8545", `:${port}`));
-    return (await runIn(directory, "node", "pay.mjs")).stdout;
-  };
 
-  assert.match(await runExample("payments/wallets.md", "wallets"), /^0x[0-9a-f]{64}\n$/);
-  assert.equal(await payeeBalance(), before + 1234n);
-  const first = await runExample("PAYMENTS.md", "first");
+  const first = await startedDuringOutage;
+  assert.match(first, /outcome: 'paid'/);
+  const paid = (await reader.balance(wallets[2].address, usd)).available + 1234n; // test accounts start with equal balances
+  assert.equal(await payeeBalance(), paid);
   assert.equal(await runExample("PAYMENTS.md", "first"), first);
   assert.match(await runExample("PAYMENTS.md", "elsewhere"), /adopted: true/);
-  assert.equal(await payeeBalance(), before + 2468n);
+  assert.equal(await payeeBalance(), paid);
+  assert.match(await runExample("payments/wallets.md", "wallets"), /^0x[0-9a-f]{64}\n$/);
+  assert.equal(await payeeBalance(), paid + 1234n);
 });
