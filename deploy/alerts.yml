@@ -76,7 +76,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The validator {{ $labels.instance }} is not voting"
-          description: "The log has the reason. If the remote signer is offline, start it. If double-sign protection has paused voting, it resumes after four blocks. If the chain is halted, make sure that no other machine uses the key, then run `tally resume-votes`."
+          description: "The log has the reason. If the remote signer is offline, start it. If double-sign protection has paused voting, it resumes after four blocks. If the chain is halted, follow the runbook before you run `tally resume-votes`, because resuming at a committed height forks the chain."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickvotesheld
 
       # A single commit often lacks a healthy validator's vote, so these two count consecutive blocks.

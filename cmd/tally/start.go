@@ -43,7 +43,7 @@ func localCommand(c *cobra.Command, f func(n localNode, arguments []string) erro
 
 // forkWarning is part of the help of resume-votes, and is printed whenever that command succeeds.
 const forkWarning = "Warning: if any node, backup or archive already has a block at that height, continuing " +
-	"forks the chain and voids the receipts issued from that block on. See docs/RECOVERY.md."
+	"forks the chain and voids the receipts issued from that block on. See docs/recover/not-voting.md#resuming-voting."
 
 func newResumeVotes() *cobra.Command {
 	c := &cobra.Command{
