@@ -56,10 +56,13 @@ func TestDockerBuildContextContainsTheWholeManualButNoHome(t *testing.T) {
 }
 
 // inBuildContext applies the rules of a .dockerignore file: the last one that matches the file or a parent directory decides.
-// It supports ** only as the first element of a pattern.
+// It supports ** only as the first element of a pattern. Like Buildah, it ignores an exception with a wildcard in its directory.
 func inBuildContext(rules []string, name string) bool {
 	for _, rule := range slices.Backward(rules) {
 		pattern, admits := strings.CutPrefix(rule, "!")
+		if admits && strings.Contains(path.Dir(pattern), "*") {
+			continue
+		}
 		pattern, anyDepth := strings.CutPrefix(pattern, "**/")
 		for place := name; place != "."; place = path.Dir(place) {
 			subject := place
