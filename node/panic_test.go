@@ -119,7 +119,7 @@ func TestConsensusLockSurvivesAPanic(t *testing.T) {
 	bug.panicAt("received complete proposal block", fatal.id.Hash.String())
 	for range 2 { // the faulty proposer sends its block again after the node has recovered
 		f.propose(fatal)
-		f.wantExit(0, flawAt(rs, proposer), "TROUBLESHOOTING")
+		f.wantExit(0, flawAt(rs, proposer), "troubleshooting.md")
 		f.failReplay(rs, proposer)
 		f.connect()
 		f.awaitPrecommit(first)

@@ -345,7 +345,7 @@ func TestDoctorReportsTheShareOfMissingVotingPower(t *testing.T) {
 func TestUnlistedPeerSuggestsAForkOnlyIfHistoriesDiffer(t *testing.T) {
 	for metrics, want := range map[string]bool{"": false, "tallystick_diverged_peers 1\n": true} {
 		e := &evidence{home: nodehome.Dir(t.TempDir()), responses: responses{metrics: metrics}}
-		if remedy := e.unlistedPeerRemedy("a"); strings.Contains(remedy, "FORKS") != want {
+		if remedy := e.unlistedPeerRemedy("a"); strings.Contains(remedy, "forks.md") != want {
 			t.Errorf("with the metrics %q: %s", metrics, remedy)
 		}
 	}

@@ -18,7 +18,7 @@ systemctl() {
 }
 
 # diagnoses HOME PATTERN succeeds if the doctor gives that explanation, and no misleading one.
-diagnoses() { shows "$2" tally doctor --home "$1" && ! grep -qE 'firewall|FORKS' shown.txt; }
+diagnoses() { shows "$2" tally doctor --home "$1" && ! grep -qE 'firewall|forks\.md' shown.txt; }
 
 traffic() {
   until [ -e finished ]; do
