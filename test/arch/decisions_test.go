@@ -19,6 +19,20 @@ func TestDesignDecisionPagesHaveUniqueNumbersAndAreListedInTheReadme(t *testing.
 	}
 }
 
+// pagesIn returns the base names of the Markdown files in dir.
+func pagesIn(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	walk(t, dir, func(name string) {
+		if path.Dir(name) == dir && path.Ext(name) == ".md" {
+			names = append(names, path.Base(name))
+		}
+	})
+	if len(names) == 0 {
+		t.Fatalf("%s has no pages", dir)
+	}
+	return names
+}
+
 func TestMisnumberedOrUnlistedDesignDecisionPagesAreDetected(t *testing.T) {
 	const index = "- [8. JSON-RPC server](0008-json-rpc-server.md)\n- [9. Old title](0009-node.md)\n"
 	for _, c := range []struct{ name, text, problem string }{

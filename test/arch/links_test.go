@@ -43,20 +43,6 @@ func TestDocumentationIndexesListEveryPage(t *testing.T) {
 	})
 }
 
-// pagesIn returns the base names of the Markdown files in dir.
-func pagesIn(t *testing.T, dir string) (names []string) {
-	t.Helper()
-	walk(t, dir, func(name string) {
-		if path.Dir(name) == dir && path.Ext(name) == ".md" {
-			names = append(names, path.Base(name))
-		}
-	})
-	if len(names) == 0 {
-		t.Fatalf("%s has no pages", dir)
-	}
-	return names
-}
-
 func TestBrokenLinksAreDetected(t *testing.T) {
 	const page = "# A member's `eth_call`\n## Twice\n## Twice\n<a id=\"old\"></a>\n```sh\n# comment\n```\n"
 	for _, c := range []struct{ name, text, broken string }{
