@@ -83,7 +83,7 @@ rm approvals.log
 grow 2
 tally archive create --home srv/tally mnt/archive
 stop $VALIDATOR $SIGNER
-rm -r srv/tally/data
+mv srv/tally/data srv/tally/damaged
 
 echo '== follow the runbook'
 find_latest >latest.out
@@ -92,6 +92,10 @@ LAST=$(awk '/^  blocks/ { last = $4 + 0 } END { print last }' latest.out)
 start_signer
 restore
 pause_after_restore
+# The check must report the data that was moved aside, which is ahead of the archive and of the restored data.
+check_moved_data >moved.out
+[ "$(awk '/^It ends at block/ { print $5 + 0 }' moved.out)" -gt "$LAST" ]
+rm -r srv/tally/damaged # the rest of the scenario continues without those blocks
 resume 2>resume.out
 grep -q 'forks the chain and voids' resume.out
 start_validator
