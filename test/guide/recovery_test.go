@@ -15,7 +15,7 @@ import (
 func TestRecoveryGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	names := []string{
-		"find_latest", "check_moved_data", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer",
+		"find_latest", "copy_moved_data", "save_moved_data", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer",
 		"diagnose", "resume_paused", "consent", "start_over",
 	}
 	blocks := append(commands(t, "../../docs/RECOVERY.md"), commands(t, "../../docs/recover/not-voting.md")...)

@@ -93,8 +93,10 @@ start_signer
 restore
 pause_after_restore
 # The check must report the data that was moved aside, which is ahead of the archive and of the restored data.
-check_moved_data >moved.out
+copy_moved_data
+save_moved_data >moved.out
 [ "$(awk '/^It ends at block/ { print $5 + 0 }' moved.out)" -gt "$LAST" ]
+[ "$(awk '/^  blocks/ { last = $4 + 0 } END { print last }' moved.out)" -gt "$LAST" ]
 rm -r srv/tally/damaged # the rest of the scenario continues without those blocks
 resume 2>resume.out
 grep -q 'forks the chain and voids' resume.out
