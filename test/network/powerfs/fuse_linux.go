@@ -156,8 +156,9 @@ func (n *node) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, o
 const openFlags = fuse.FOPEN_KEEP_CACHE | fuse.FOPEN_NOFLUSH
 
 func (n *node) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
-	// Reads of a Pebble database bypass the page cache, which would hide a readFault by retrying.
-	if flags&syscall.O_ACCMODE == syscall.O_RDONLY && path.Ext(path.Dir(n.Path(nil))) == ".db" {
+	// Readers bypass the page cache. It would hide a readFault by retrying, and during an append it ends before the size
+	// that Getattr has reported.
+	if flags&syscall.O_ACCMODE == syscall.O_RDONLY {
 		return nil, openFlags | fuse.FOPEN_DIRECT_IO, 0
 	}
 	return nil, openFlags, 0

@@ -10,8 +10,8 @@
 //	                print the total number of changes and syncs. All later ones block.
 //	after B N FILES Once B more bytes have been written to FILES, do as "cut N". FILES is a path.Match pattern, relative
 //	                to DIR.
-//	fail N AT FILE  Fail the Nth read that includes byte AT of FILE with EIO. FILE is relative to DIR, and belongs to a
-//	                Pebble database. The file DIR.fault contains "armed" until that read, and then "failed".
+//	fail N AT FILE  Fail the Nth read that includes byte AT of FILE with EIO. FILE is relative to DIR, and must be
+//	                opened read-only. The file DIR.fault contains "armed" until that read, and then "failed".
 //	save LOSS SEED  Unmount DIR, write the data that survived (see disk_linux.go) to DIR.saved, and exit.
 //
 // If the input ends, it unmounts DIR and exits, so a killed test leaves no mount behind. It is a separate process
