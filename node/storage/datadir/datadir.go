@@ -153,6 +153,7 @@ func (d *Dir) OpenIndex(chain chaindb.Chain, network *ledger.Network) (err error
 	o := index.Options{
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
+		LastBlock: func() ledger.Height { return ledger.Height(chain.Height()) },
 		StateAt: func(h ledger.Height) ledger.Reader {
 			if view, err := d.Ledger.At(h); err == nil {
 				return view

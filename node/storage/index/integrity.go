@@ -116,6 +116,9 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 	if err != nil {
 		return err
 	}
+	if o.LastBlock != nil && ledger.Height(m.Height) > o.LastBlock() {
+		return &damageError{fmt.Sprintf("it is at block %d, but the last stored block is %d, so this node has lost committed blocks", m.Height, o.LastBlock())}
+	}
 	if raw == nil || mayLackKeys {
 		found, err := x.count(m.Counts)
 		if err == nil {
