@@ -22,7 +22,7 @@ RUN mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
 COPY LICENSE NOTICE /
-COPY README.md CHANGELOG.md /usr/share/doc/tallystick/
+COPY LICENSE NOTICE README.md CHANGELOG.md /usr/share/doc/tallystick/
 COPY docs /usr/share/doc/tallystick/docs
 COPY --from=build /out/licences /usr/share/doc/tallystick/licences
 COPY --from=build /out/tally /out/tally-node /
