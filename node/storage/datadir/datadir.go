@@ -7,6 +7,7 @@
 package datadir
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -153,7 +154,12 @@ func (d *Dir) OpenIndex(chain chaindb.Chain, network *ledger.Network) (err error
 	o := index.Options{
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
-		LastBlock: func() ledger.Height { return ledger.Height(chain.Height()) },
+		Lost: func(b index.BlockInfo) bool {
+			if stored := chain.LoadBlockMeta(int64(b.Height)); stored != nil {
+				return !bytes.Equal(stored.BlockID.Hash, b.Hash[:])
+			}
+			return int64(b.Height) > chain.Height() // an earlier block may have been pruned
+		},
 		StateAt: func(h ledger.Height) ledger.Reader {
 			if view, err := d.Ledger.At(h); err == nil {
 				return view

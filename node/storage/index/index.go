@@ -54,9 +54,9 @@ type Options struct {
 	// Start returns the starting point of a new or rebuilt index on a node that lacks early blocks. If Start is
 	// nil, the index starts at the genesis.
 	Start func() (*Start, error)
-	// LastBlock is optional, and returns the height of the node's last stored block. An index that is further ahead
-	// has receipts of lost blocks, and counts as damaged.
-	LastBlock func() ledger.Height
+	// Lost is optional, and reports whether the node's chain ends before this block, or has another block at its
+	// height. An index whose last block is lost counts as damaged.
+	Lost func(BlockInfo) bool
 	// StateAt is optional, and speeds up indexing. It returns the ledger's state after a block, or nil if that
 	// state is not available.
 	StateAt func(ledger.Height) ledger.Reader

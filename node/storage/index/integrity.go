@@ -86,6 +86,9 @@ func (x *Index) open(dir string, o Options) error {
 	if err = x.begin(o, mayLackKeys); err == nil && o.Successor != nil {
 		err = x.loadOpening()
 	}
+	if err == nil && o.Lost != nil {
+		err = x.checkLastBlock(o.Lost)
+	}
 	if err == nil {
 		err = x.openSupplement(mayLackKeys)
 	}
@@ -115,9 +118,6 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 	m, err := x.cursor(raw)
 	if err != nil {
 		return err
-	}
-	if o.LastBlock != nil && ledger.Height(m.Height) > o.LastBlock() {
-		return &damageError{fmt.Sprintf("it is at block %d, but the last stored block is %d, so this node has lost committed blocks", m.Height, o.LastBlock())}
 	}
 	if raw == nil || mayLackKeys {
 		found, err := x.count(m.Counts)
@@ -152,6 +152,18 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 	x.height.Store(m.Height)
 	if m.Format == formatRekeyed {
 		return x.rekey(&m, rekeyBatchSize)
+	}
+	return nil
+}
+
+// checkLastBlock reports damage if the index has outlived the blocks from which it was built.
+func (x *Index) checkLastBlock(lost func(BlockInfo) bool) error {
+	last, err := x.block(x.Height())
+	if err != nil {
+		return unreadable("the last block", err)
+	}
+	if last != nil && lost(*last) {
+		return &damageError{fmt.Sprintf("it ends at block %d, which is not in the stored chain, so this node has lost committed blocks", last.Height)}
 	}
 	return nil
 }

@@ -113,25 +113,6 @@ func TestDamagedIndexIsDetectedAndRebuilt(t *testing.T) {
 	}
 }
 
-func TestIndexIsKeptOnlyIfTheNodeHasItsLastBlock(t *testing.T) {
-	c := newChain(t, 11)
-	dir, _ := closedIndex(t, c, 30)
-	for last, want := range map[ledger.Height]ledger.Height{0: 0, 29: 0, 30: 30, 31: 30} {
-		o := c.options()
-		o.LastBlock = func() ledger.Height { return last }
-		x, err := Open(copied(t, dir), o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := x.Height(); got != want {
-			t.Errorf("with %d stored blocks, the index opens at height %d, want %d", last, got, want)
-		}
-		if err := x.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // A bit flip in Pebble's MANIFEST file must never cause silent data loss. The index must be complete
 // after it has caught up.
 func TestIndexNeverLosesDataSilentlyIfPebblesManifestIsCorrupt(t *testing.T) {

@@ -25,6 +25,11 @@ func (x *Index) Block(height ledger.Height) (info *BlockInfo, err error) {
 	if height > x.Height() {
 		return nil, nil
 	}
+	return x.block(height)
+}
+
+// block is like Block, but does not report a failure to Options.Failed.
+func (x *Index) block(height ledger.Height) (*BlockInfo, error) {
 	raw, err := x.db.Get(key(spaceBlock, height8(height)))
 	if err != nil || raw == nil {
 		return nil, err
