@@ -3,11 +3,13 @@
 package node
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/blockreaders"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
@@ -60,4 +62,24 @@ func heightOfOpenedIndex(t *testing.T, net *testnet) ledger.Height {
 	height := node.data.Index.Height()
 	noErrors(t, node.Stop(t.Context()))
 	return height
+}
+
+func TestUnreadableLastIndexedBlockIsReportedWithoutAPanic(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 1)
+	home, behind, indexed := net.files.Home(0), t.TempDir(), heightOfOpenedIndex(t, net)
+	noErrors(t, os.CopyFS(behind, os.DirFS(home.IndexDir())))
+	net.startAll()
+	for nonce := range ledger.Nonce(3) { // CometBFT reads the newest blocks before the index is opened
+		net.commit(0, 1+nonce)
+	}
+	net.stop()
+	noErrors(t, os.RemoveAll(home.IndexDir()), os.Rename(behind, home.IndexDir()))
+	dbs := &chaindb.Databases{Dir: home.DataDir()}
+	chain, err := dbs.Chain()
+	noErrors(t, err)
+	noErrors(t, chain.BlockDB.SetSync(fmt.Appendf(nil, "H:%d", indexed), []byte("junk")), dbs.Close())
+
+	_, err = New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+	errorContains(t, err, "read the stored blocks for the receipt index")
 }

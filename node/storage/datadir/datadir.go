@@ -151,6 +151,7 @@ func (d *Dir) damagedChain(cause error) error {
 
 // OpenIndex opens the receipt index. On a pruned node, a new index starts at a snapshot.
 func (d *Dir) OpenIndex(chain chaindb.Chain, network *ledger.Network) (err error) {
+	defer pebbledb.Recover(&err, "read the stored blocks for the receipt index")
 	o := index.Options{
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
