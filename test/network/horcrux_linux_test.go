@@ -3,6 +3,7 @@
 package network
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/btcsuite/btcd/btcec/v2"
 
 	"github.com/tallystick/tallystick/config"
 )
@@ -35,7 +38,9 @@ func startHorcrux(n *Network, program string) *horcrux {
 		n.inside(n.validators[0].host, "", append([]string{program}, arguments...)...)
 	}
 	shards := []string{"--shards", fmt.Sprint(cosigners), "--out", h.dir, "--home", h.dir}
-	run(append([]string{"create-ecies-shards"}, shards...)...)
+	for intact := false; !intact; intact = h.eciesKeysAreIntact() {
+		run(append([]string{"create-ecies-shards"}, shards...)...)
+	}
 	run(append([]string{"create-ed25519-shards", "--chain-id", n.Ledger.ID, "--key-file", n.Home(0).ValidatorKeyFile(), "--threshold", "2"}, shards...)...)
 	h.listenForSigner("signer.listen", horcruxNode)
 	configure := []string{"config", "init", "--node", "tcp://" + horcruxNode, "--threshold", "2"}
@@ -48,6 +53,23 @@ func startHorcrux(n *Network, program string) *horcrux {
 	}
 	n.t.Cleanup(h.cleanUp)
 	return h
+}
+
+// eciesKeysAreIntact reports whether the cosigners' public encryption keys are valid. Horcrux v3.3.2 writes an invalid key
+// if a coordinate starts with a zero byte, and then cannot sign while that key's cosigner is the leader.
+func (h *horcrux) eciesKeysAreIntact() bool {
+	data, err := os.ReadFile(filepath.Join(h.home(0), "ecies_keys.json"))
+	h.check(err)
+	var file struct {
+		Keys [][]byte `json:"eciesPubs"`
+	}
+	h.check(json.Unmarshal(data, &file))
+	for _, key := range file.Keys {
+		if _, err := btcec.ParsePubKey(key); err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 func (h *horcrux) home(i int) string { return filepath.Join(h.dir, fmt.Sprint("cosigner_", i+1)) }
