@@ -1,5 +1,5 @@
-// Package released lists the releases that later code must stay compatible with, and
-// builds their binaries from the repository's history.
+// Package released lists the releases, and builds their binaries from the repository's history. The stored data of all of
+// them must open, whereas programs and peers are compared only with the latest.
 package released
 
 import (
@@ -32,6 +32,7 @@ var All = []Release{
 	{"0.5.0", "454ff8634a412b293142b04b0dd0e8d20d52c4f3", 4},
 	{"0.6.0", "473e5ec2436dde9b9872ba0604ad9b1a51ebebd1", 4},
 	{"0.7.0", "f7472b68e1c3af4c802fa3db0dc2df8e49485755", 4},
+	{"0.8.0", "24ee79bb40d759210002bafe64f1ef6a05a40af3", 4},
 }
 
 // Latest returns the newest release.
