@@ -1,5 +1,5 @@
-// Package compat tests that the current code works with every release in released.All.
-// docs/reference/compatibility.md lists the guarantees, and package surface checks the interfaces.
+// Package compat tests that the current code opens the data of every release in released.All, and shares a network with the
+// latest. docs/reference/compatibility.md lists the guarantees, and package surface checks the interfaces.
 // The tests of this package need the long build tag.
 //
 // # Stored data
@@ -18,7 +18,7 @@
 //
 // # Mixed networks
 //
-// TestMixedReleasesRunInOneNetwork runs released and current validators in one network. It builds the releases
+// TestMixedReleasesRunInOneNetwork runs validators of the latest release beside current ones. It builds the release
 // from Git history:
 //
 //	go test -tags long ./test/compat -run TestMixedReleasesRunInOneNetwork

@@ -90,3 +90,78 @@ func (m *mixed) payAndRead(i int, earlier []wire.Receipt) []wire.Receipt {
 	}
 	return receipts
 }
+
+// testDowngrade upgrades a node from a release to the current code, and then downgrades it. The old release must
+// run on the migrated home directory, back it up, and restore a backup that the current code made.
+func testDowngrade(t *testing.T, old string) {
+	current := network.Build(t)
+	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 1, network.Options{People: []string{payer}})}
+	home, backup := string(m.Home(0)), filepath.Join(t.TempDir(), "backup")
+	run := func(program string, arguments ...string) {
+		t.Helper()
+		if out, err := exec.Command(program, arguments...).CombinedOutput(); err != nil {
+			t.Fatalf("%s %v: %v\n%s", program, arguments, err, out)
+		}
+	}
+	var receipts []wire.Receipt
+	startAndPay := func(program string) {
+		m.Replace(0, program, "start")
+		m.Start(0)
+		m.WaitCaughtUp(0)
+		for range 3 {
+			receipts = append(receipts, m.mustSend(0, payer, m.payment()))
+		}
+	}
+	wantReceipts := func(receipts []wire.Receipt) {
+		t.Helper()
+		for _, want := range receipts {
+			m.WaitHeight(0, want.Height)
+			var got wire.Receipt
+			if m.Read(0, &got, network.Ask("ledger_getReceipt", want.Hash)); got.Height != want.Height {
+				t.Errorf("got receipt %+v, want %+v", got, want)
+			}
+		}
+	}
+	m.useRelease(0, old)
+	startAndPay(old)
+	run(old, "backup", "--home", home, backup)
+	m.Stop(0)
+
+	startAndPay(current)
+	run(current, "backup", "--home", home, backup)
+	backedUp := receipts
+	m.Stop(0)
+	wantRaised(t, home, raisedDatabases)
+
+	// The old release must finish the work that a crash during a batch of blocks leaves.
+	putBack := keepDerivedStores(t, m.Home(0).DataDir())
+	startAndPay(current)
+	m.Stop(0)
+	putBack()
+
+	startAndPay(old)
+	wantReceipts(receipts)
+	run(old, "backup", "--home", home, backup+"-downgraded")
+	m.Stop(0)
+	run(old, "restore", "--check", backup+"-downgraded")
+
+	check(t, os.RemoveAll(m.Home(0).DataDir()))
+	run(old, "restore", "--check", backup)
+	run(old, "restore", "--home", home, backup)
+	m.Start(0)
+	wantReceipts(backedUp)
+}
+
+// keepDerivedStores copies the stores that a stopped node derives from its blocks. It returns a function that puts them back, so
+// that any blocks since then are stored but not executed.
+func keepDerivedStores(t *testing.T, dataDir string) (putBack func()) {
+	kept := t.TempDir()
+	replace := func(from, to string) {
+		for _, name := range []string{"state.db", "ledger", "index"} {
+			check(t, os.RemoveAll(filepath.Join(to, name)))
+			check(t, os.CopyFS(filepath.Join(to, name), os.DirFS(filepath.Join(from, name))))
+		}
+	}
+	replace(dataDir, kept)
+	return func() { replace(kept, dataDir) }
+}

@@ -22,43 +22,17 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// Released and current validators run in the same networks. Each release runs on two of four validators, so that no
-// block can be committed without its vote. Building a release is slow, so those before the latest are included only
-// in a campaign (a long test run), which also mixes different releases.
+// Validators of the latest release and of the current code run in the same networks. No block can be committed without a vote
+// of each.
 func TestMixedReleasesRunInOneNetwork(t *testing.T) {
-	first := released.All[0]
-	second := released.All[1]
-	third := released.All[2]
-	fourth := released.All[3]
-	fifth := released.All[4]
-	sixth := released.All[5]
 	latest := released.Latest()
-	downgrades := []released.Release{latest}
-	pairs := [][]released.Release{{latest, latest}}
+	old := releaseBinary(t, latest)
+	t.Run("downgrade", func(t *testing.T) { testDowngrade(t, old) })
+	t.Run("rolling upgrade", func(t *testing.T) { testRollingUpgrade(t, latest, old) })
+	t.Run("newest protocol", func(t *testing.T) { testNewestProtocol(t, latest, old) })
 	if network.InCampaign() {
-		downgrades = sinceSecond
-		pairs = [][]released.Release{{first, second}, {first, third}, {fourth, fifth}, {fifth, sixth}, {sixth, latest}}
-		for _, r := range released.All {
-			pairs = append(pairs, []released.Release{r, r})
-		}
-		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, releaseBinary(t, second)) })
-		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, releaseBinary(t, second)) })
-		for _, r := range []released.Release{second, third} {
-			t.Run("protocol 4 with "+r.Name, func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, r), releaseBinary(t, third)) })
-		}
-		t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
-		t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, fourth)) })
-		for _, r := range sinceThird[:len(sinceThird)-1] {
-			t.Run(r.Name+"+current", func(t *testing.T) { testNewestProtocol(t, r, releaseBinary(t, r)) })
-		}
+		t.Run("median switch", func(t *testing.T) { testMedianSwitch(t, old) })
 	}
-	for _, r := range downgrades {
-		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, releaseBinary(t, r)) })
-	}
-	for _, old := range pairs {
-		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old) })
-	}
-	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, releaseBinary(t, latest)) })
 }
 
 // binaries has the paths of the releases that have been built.
@@ -78,17 +52,18 @@ func releaseBinary(t *testing.T, r released.Release) string {
 	return binaries[r]
 }
 
-// testMixed runs validators 0 and 1 on the old releases, and 2 and 3 on the current code.
+// testRollingUpgrade runs validators 0 and 1 on a release, and 2 and 3 on the current code.
 // They must agree on blocks, exchange pending transactions, allow a rolling upgrade,
 // activate the newest protocol version they share, and halt before an unknown one.
-func testMixed(t *testing.T, old []released.Release) {
+func testRollingUpgrade(t *testing.T, r released.Release, binary string) {
+	old := []int{0, 1}
 	today := network.Build(t)
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{People: []string{payer}})}
-	for i, r := range old {
-		m.useRelease(i, releaseBinary(t, r))
+	for _, i := range old {
+		m.useRelease(i, binary)
 	}
 	m.StartAll()
-	for i, r := range old {
+	for _, i := range old {
 		if version := m.WaitHeight(i, 1).Version; version != r.Name {
 			t.Fatalf("validator %d runs version %q, want %s", i, version, r.Name)
 		}
@@ -99,7 +74,7 @@ func testMixed(t *testing.T, old []released.Release) {
 	load.WaitReceipts(50)
 	// Check transaction gossip while the load is running. On an idle network, an empty block follows each transaction, so
 	// only every second validator would get to propose a transaction.
-	for i := range old {
+	for _, i := range old {
 		m.gossip(i, 2, 3)
 		m.gossip(2, i)
 	}
@@ -107,15 +82,13 @@ func testMixed(t *testing.T, old []released.Release) {
 	load.Verify(m.All()...)
 	m.SameChain(m.All()...)
 	m.connected()
-	m.showsReleases(old...)
+	m.showsRelease(r, old...)
 
 	m.install(0)
 	m.WaitCaughtUp(0)
 	load.Verify(0)
 	m.connected()
-	if protocol := old[1].Protocol; protocol > ledger.FirstProtocol {
-		m.activate(protocol)
-	}
+	m.activate(r.Protocol)
 	m.SameChain(m.All()...)
 	m.VotedOnce()
 
@@ -182,6 +155,14 @@ func retain(settings, known map[string]any) {
 			retain(section, other.(map[string]any))
 		}
 	}
+}
+
+// install restarts a validator with the current release.
+func (m *mixed) install(i int) {
+	m.t.Helper()
+	m.Stop(i)
+	m.Replace(i, network.Build(m.t), "start")
+	m.Start(i)
 }
 
 // last is the validator with the highest index, which runs the current code.

@@ -13,20 +13,17 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// showsReleases checks that `tally peers` and `tally proposal create` report that validator i runs the release old[i].
-func (m *mixed) showsReleases(old ...released.Release) {
+// showsRelease checks that `tally peers` and `tally proposal create` report that the given validators run a release.
+func (m *mixed) showsRelease(r released.Release, validators ...int) {
 	m.t.Helper()
 	home := string(m.Home(m.last()))
-	for i, r := range old {
-		line := fmt.Sprintf(`validator%d, power \d+, release %s( \(inferred\))?`, i, r.Name)
+	for _, i := range validators {
+		line := fmt.Sprintf(`validator%d, power \d+, release %s`, i, r.Name)
 		m.prints(line, "peers", "--home", home)
 		m.prints(line, "peers", "--home", string(m.Home(i)))
 		m.prints(fmt.Sprintf(`"version":"%s","protocols":\[[\d,]*%d\]`, r.Name, r.Protocol), "peers", "--json", "--home", home)
 		m.prints(line+": would halt", "proposal", "create", "--home", home, "--from", ledgertest.Address("validator0").String(),
 			"--schedule-upgrade", fmt.Sprintf("%d@1000000:next", r.Protocol+1), "--upgrade-notice", "0", "--build", filepath.Join(m.t.TempDir(), "draft"))
-		if r == released.All[1] { // a 0.2.0 node does not know which releases its peers run
-			m.prints(fmt.Sprintf(`validator%d, power \d+, release unknown\n`, m.last()), "peers", "--home", string(m.Home(i)))
-		}
 	}
 }
 

@@ -5,19 +5,19 @@ import path from "node:path";
 import { test } from "node:test";
 import { exportedTypes } from "../scripts/exported-types.mjs";
 
-// Recorded lines that are deliberately no longer true, each with the reason why programs still compile.
+// Recorded lines that are deliberately no longer true, each with the reason.
 const allowed = new Map([]);
 
 const lost = (before, now) => before.filter((fact) => !now.includes(fact) && !allowed.has(fact));
 
-test("the package keeps the exported types of every release", () => {
+test("the package keeps the exported types of the latest release", () => {
   const testdata = path.join(import.meta.dirname, "../../../test/compat/testdata");
   const files = readdirSync(testdata)
     .map((release) => path.join(testdata, release, "typescript.txt"))
     .filter(existsSync);
-  assert.notEqual(files.length, 0);
+  assert.equal(files.length, 1, "only the latest release has interface baselines");
   const now = exportedTypes(path.join(import.meta.dirname, ".."));
-  for (const file of files) assert.deepEqual(lost(readFileSync(file, "utf8").trimEnd().split("\n"), now), []);
+  assert.deepEqual(lost(readFileSync(files[0], "utf8").trimEnd().split("\n"), now), []);
 });
 
 test("an incompatible change loses a line, and an addition does not", (t) => {

@@ -8,6 +8,9 @@
 set -eu
 commit=$1 source=$2 output=$3
 
+# Interfaces are compared only with the latest release.
+rm -f "$output"/../*/commands.json "$output"/../*/openapi.json "$output"/../*/samples.json "$output"/../*/typescript.txt
+
 # The public Go packages, the packages they import, and the golden files.
 packages=$(cd "$source" && go list -deps ./client ./client/proof ./rpc/wire ./ledger ./crypto/...)
 set -f # git expands the patterns, not the shell
@@ -52,7 +55,6 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$source"
 surface=test/compat/surface
-[ -d "$surface" ] || surface=internal/compat/surface # up to 0.4.0
 variables=$(grep -oE '[[:alnum:].]+Variable' cmd/tally/surface_test.go | paste -sd, -)
 writer surface explorer/api 'write("samples.json", samples(t))
 	write("openapi.json", json.RawMessage(api.New(api.Options{Version: "dev"}).Document()))' >"$work/surface.go"

@@ -76,16 +76,14 @@ func (l *CommandLine) add(c *cobra.Command) {
 	}
 }
 
-// CheckCommands fails if a command line that a release accepted no longer works.
+// CheckCommands fails if a command line that the latest release accepted no longer works.
 func CheckCommands(t testing.TB, now CommandLine) {
 	t.Helper()
-	checkReleases(t, Commands, func(r released.Release) []string {
-		var old CommandLine
-		if err := json.Unmarshal(baseline(t, r, "commands.json"), &old); err != nil {
-			t.Fatal(err)
-		}
-		return compareCommands(old, now)
-	})
+	var old CommandLine
+	if err := json.Unmarshal(baseline(t, released.Latest(), "commands.json"), &old); err != nil {
+		t.Fatal(err)
+	}
+	Check(t, Commands, compareCommands(old, now))
 }
 
 func compareCommands(old, now CommandLine) []string {

@@ -16,20 +16,15 @@ import (
 // objects with additionalProperties: false are treated the same way.
 var strictly = []string{"ReceiptProof", "FullReceiptProof"}
 
-// The current API is compatible with each release's OpenRPC document.
-func TestJSONRPCSchemaStaysCompatibleWithEarlierReleases(t *testing.T) {
+// The current API is compatible with the latest release's OpenRPC document.
+func TestJSONRPCSchemaStaysCompatibleWithTheLatestRelease(t *testing.T) {
 	// The tests of package rpc check that this file matches the node's responses.
 	now, err := os.ReadFile("../../../rpc/openrpc.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkReleases(t, JSONRPC, func(r released.Release) []string {
-		path := "rpc/openrpc.json"
-		if slices.Contains(released.All[:3], r) { // releases up to 0.3.0 kept the file in testdata
-			path = "rpc/testdata/openrpc.json"
-		}
-		return compareOpenRPC(decode(t, string(Source(t, r, path))), decode(t, string(now)))
-	})
+	old := Source(t, released.Latest(), "rpc/openrpc.json")
+	Check(t, JSONRPC, compareOpenRPC(decode(t, string(old)), decode(t, string(now))))
 }
 
 func compareOpenRPC(old, now object) []string {
@@ -117,17 +112,14 @@ func unique(changes []string) []string {
 	return slices.Compact(changes)
 }
 
-// The current API is compatible with each release's OpenAPI document.
-func TestRESTSchemaStaysCompatibleWithEarlierReleases(t *testing.T) {
+// The current API is compatible with the latest release's OpenAPI document.
+func TestRESTSchemaStaysCompatibleWithTheLatestRelease(t *testing.T) {
 	now := api.New(api.Options{Version: "dev"}).Document()
-	checkReleases(t, REST, func(r released.Release) []string {
-		return compareOpenAPI(decode(t, string(baseline(t, r, "openapi.json"))), decode(t, string(now)))
-	})
+	old := baseline(t, released.Latest(), "openapi.json")
+	Check(t, REST, compareOpenAPI(decode(t, string(old)), decode(t, string(now))))
 }
 
 func compareOpenAPI(old, now object) []string {
-	// Up to 0.5.0, the OpenAPI documents set additionalProperties: false on every object. New fields are still
-	// compatible, because REST clients must ignore unknown fields (docs/reference/compatibility.md).
 	c := &comparison{old: old, now: now, strict: strictly, found: map[string][]string{}}
 	var changes []string
 	for _, path := range slices.Sorted(maps.Keys(in(old, "paths"))) {

@@ -17,7 +17,7 @@ import (
 // packages' golden files can be regenerated, so this test compares those files with each release's. Lines may only
 // be added.
 func TestGoldenFilesStillContainEveryLineFromEarlierReleases(t *testing.T) {
-	checkReleases(t, Formats, func(r released.Release) []string { return changedGoldenFiles(t, r) })
+	checkStored(t, Formats, func(r released.Release) []string { return changedGoldenFiles(t, r) })
 }
 
 func changedGoldenFiles(t *testing.T, r released.Release) []string {

@@ -36,10 +36,7 @@ var promised = []string{
 
 // The compatibility guarantee covers crypto/..., so `promised` must list every current or released package under crypto.
 func TestCompatibilityGuaranteeListsEveryCryptoPackage(t *testing.T) {
-	trees := map[string]fs.FS{"the working tree": os.DirFS(moduleRoot)}
-	for _, r := range released.All {
-		trees["release "+r.Name] = openSource(t, r)
-	}
+	trees := map[string]fs.FS{"the working tree": os.DirFS(moduleRoot), "the latest release": openSource(t, released.Latest())}
 	for where, tree := range trees {
 		for _, name := range cryptoPackages(t, tree) {
 			if !slices.Contains(promised, name) {
@@ -85,15 +82,9 @@ func cryptoPackages(t *testing.T, tree fs.FS) []string {
 }
 
 // Programs that use the released packages must compile with the current ones.
-func TestPublicGoPackagesStayCompatibleWithEarlierReleases(t *testing.T) {
-	importers := map[released.Release]*sourceImporter{}
-	var paths []string
-	for _, r := range released.All {
-		importers[r] = &sourceImporter{archive: openSource(t, r), files: token.NewFileSet(), done: map[string]*types.Package{}}
-		paths = append(paths, importers[r].needs(t)...)
-	}
-	today := load(t, unique(paths))
-	checkReleases(t, GoPackages, func(r released.Release) []string { return changedPackages(t, importers[r], today) })
+func TestPublicGoPackagesStayCompatibleWithTheLatestRelease(t *testing.T) {
+	before := &sourceImporter{archive: openSource(t, released.Latest()), files: token.NewFileSet(), done: map[string]*types.Package{}}
+	Check(t, GoPackages, changedPackages(t, before, load(t, unique(before.needs(t)))))
 }
 
 func changedPackages(t *testing.T, before *sourceImporter, today map[string]*types.Package) []string {

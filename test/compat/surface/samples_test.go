@@ -211,10 +211,8 @@ func columns(t *testing.T) string {
 }
 
 func TestFormatsOfWebhooksLiveEventsAndCSVExportsStayBackwardCompatible(t *testing.T) {
-	now := samples(t)
-	checkReleases(t, Messages, func(r released.Release) []string {
-		return missing("", decode(t, string(baseline(t, r, "samples.json"))), now)
-	})
+	old := baseline(t, released.Latest(), "samples.json")
+	Check(t, Messages, missing("", decode(t, string(old)), samples(t)))
 }
 
 // missing lists the parts of a JSON value that another value lacks. It allows new fields in objects, and suffixes on

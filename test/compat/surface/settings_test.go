@@ -25,7 +25,7 @@ import (
 // Each old release's settings must load to the same values, whether they come from a file, the
 // defaults or the environment.
 func TestSettingsOfEarlierReleasesStillLoadToTheSameValues(t *testing.T) {
-	checkReleases(t, Settings, func(r released.Release) (changes []string) {
+	checkStored(t, Settings, func(r released.Release) (changes []string) {
 		// A subtest, so that one release's environment variables are unset before the next.
 		t.Run(r.Name, func(t *testing.T) { changes = changedSettings(t, r) })
 		return changes

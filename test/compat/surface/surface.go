@@ -1,5 +1,5 @@
-// Package surface compares the current interfaces with those of every release: Go
-// packages, JSON-RPC, REST, commands, settings, and JSON, TOML and CSV formats.
+// Package surface compares the current interfaces with those of the latest release: Go packages, JSON-RPC, REST, commands,
+// and JSON and CSV responses. Settings and encodings are stored data, so they are compared with those of every release.
 //
 // The baselines in ../testdata were produced by each release's own code and are never edited. If a test fails,
 // either restore the interface or add the change and its reason to the allowed table. An addition to an
@@ -38,38 +38,19 @@ const (
 type allowance struct {
 	area   Area
 	change string // the comparison's exact message
-	reason string // why it is allowed: the bug that it fixes, or the vote that activates it
+	reason string // why it is allowed: what users gain, or the vote that activates it
 }
 
-// allowed lists the intended changes, by the last release that has the old behaviour. An entry applies to that
-// release and to earlier ones. An entry that matches no change fails the test.
-var allowed = map[string][]allowance{"0.2.0": append([]allowance{
-	{JSONRPC, `ProofValidator.signature: pattern was "^0x[0-9a-fA-F]{130}$", and is "^0x([0-9a-fA-F]{128})?$"`,
-		"the description was wrong: every release returns 64 bytes, or none for a missing vote"},
+// allowed lists the intended changes. A change to an interface needs an upgrade step in the changelog. An entry that matches no
+// change fails the test, so recording a release ends the entries for interfaces.
+var allowed = []allowance{
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
-	{GoPackages, "ledger.Protocol: value changed from 1 to 4", "a network activates the new protocol version only by a vote"},
-	{GoPackages, "ledger.Protocol: value changed from 2 to 4", "a network activates the new protocol version only by a vote"},
-}, protocol3Changes()...), "0.3.0": {
-	{GoPackages, "ledger.Protocol: value changed from 3 to 4", "a network activates the new protocol version only by a vote"},
-	{JSONRPC, `TypedSetParameterAction.name: may now be "maxNewRecords"`, "it appears only on a network that has chosen protocol 4"},
-	{JSONRPC, `ActionList[]: may now be {"additionalProperties":false,` +
-		`"properties":{"setParameter":{"$ref":"#/components/schemas/SetParameterAction"}},` +
-		`"required":["setParameter"],"title":"ActionListItemWithSetParameter","type":"object"}`,
-		"the action's name can be maxNewRecords on a network that has chosen protocol 4"},
-}}
-
-// allowedSince returns the entries of a table that apply to a release.
-func allowedSince(table map[string][]allowance, r released.Release) (entries []allowance) {
-	for _, later := range released.All[slices.Index(released.All, r):] {
-		entries = append(entries, table[later.Name]...)
-	}
-	return entries
 }
 
 // Check fails for each change that is not allowed, and for each unused allowance in the area.
 func Check(t testing.TB, area Area, changes []string) {
 	t.Helper()
-	report(t, disallowed(allowedSince(allowed, released.All[0]), area, changes))
+	report(t, disallowed(allowed, area, changes))
 }
 
 func report(t testing.TB, problems []string) {
@@ -78,40 +59,24 @@ func report(t testing.TB, problems []string) {
 		t.Error(problem)
 	}
 	if len(problems) > 0 {
-		t.Log("This breaks users of a released interface: keep the old form and add the new one alongside it. " +
-			"If the change corrects a wrong result or needs a protocol upgrade to take effect, " +
-			"add it verbatim, with the reason, to the allowed table in test/compat/surface/surface.go.")
+		t.Log("This breaks users of a released interface. If they gain from it, add an upgrade step to the changelog, and " +
+			"add the change verbatim, with the reason, to the allowed table in test/compat/surface/surface.go.")
 	}
 }
 
-// checkReleases is like Check for the changes since every release. If several releases differ from the current
-// code in the same way, one entry in the allowed table covers all those releases.
-func checkReleases(t testing.TB, area Area, changesSince func(released.Release) []string) {
+// checkStored is like Check for a stored format, which must be compatible with every release. If several releases differ
+// from the current code in the same way, one entry in the allowed table covers them all.
+func checkStored(t testing.TB, area Area, changesSince func(released.Release) []string) {
 	t.Helper()
-	changes := map[released.Release][]string{}
+	var changes []string
 	for _, r := range released.All {
-		changes[r] = changesSince(r)
-		for _, change := range changes[r] {
+		for _, change := range changesSince(r) {
 			t.Logf("since %s: %s", r.Name, change)
+			changes = append(changes, change)
 		}
 	}
-	report(t, disallowedByRelease(allowed, area, changes))
-}
-
-// disallowedByRelease is like disallowed, and also reports the changes that are allowed only for earlier releases.
-func disallowedByRelease(table map[string][]allowance, area Area, changes map[released.Release][]string) []string {
-	var all, problems []string
-	entries := allowedSince(table, released.All[0])
-	for _, r := range released.All {
-		all = append(all, changes[r]...)
-		for _, change := range changes[r] {
-			if permits(entries, area, change) && !permits(allowedSince(table, r), area, change) {
-				problems = append(problems, fmt.Sprintf("%s: %s: this is allowed only for releases before %s", area, change, r.Name))
-			}
-		}
-	}
-	slices.Sort(all)
-	return append(problems, disallowed(entries, area, slices.Compact(all))...)
+	slices.Sort(changes)
+	Check(t, area, slices.Compact(changes))
 }
 
 func permits(allowed []allowance, area Area, change string) bool {

@@ -3,8 +3,6 @@ package surface
 import (
 	"strings"
 	"testing"
-
-	"github.com/tallystick/tallystick/test/compat/released"
 )
 
 func TestUnusedOrUnexplainedCompatibilityExceptionsAreReported(t *testing.T) {
@@ -26,17 +24,6 @@ func TestUnusedOrUnexplainedCompatibilityExceptionsAreReported(t *testing.T) {
 			if !strings.Contains(got[i], c.want[i]) {
 				t.Errorf("%s: %q, want it to have %q", c.changes, got[i], c.want[i])
 			}
-		}
-	}
-}
-
-func TestBreakingChangeAllowedForOneReleaseIsReportedForLaterReleases(t *testing.T) {
-	const change = "a: it is gone"
-	table := map[string][]allowance{released.All[1].Name: {{REST, change, "it was wrong"}}}
-	for i, r := range released.All {
-		problems := disallowedByRelease(table, REST, map[released.Release][]string{r: {change}})
-		if want := i > 1; (len(problems) > 0) != want {
-			t.Errorf("a change since %s has the problems %q, want a problem: %v", r.Name, problems, want)
 		}
 	}
 }

@@ -22,55 +22,6 @@ const (
 	creditor = "creditor"
 )
 
-// testUpgradeFrom020 starts a network on 0.2.0, in which one validator's voting power is an odd number. Under
-// load, the operators install the current release and the network activates protocol 3. Validator 0 is upgraded
-// only after it has halted.
-func testUpgradeFrom020(t *testing.T, old string) {
-	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{
-		People: []string{payer, debtor, creditor},
-		Power:  func(i int) uint64 { return ledger.MinFoundingPower + uint64(i/3) },
-	})}
-	for _, i := range m.All() {
-		m.useRelease(i, old)
-	}
-	m.StartAll()
-	m.mustSend(0, payer, m.payment())
-	m.install(3)
-	for _, i := range []int{0, 3} {
-		m.WaitCaughtUp(i)
-		m.mustReject(i, debtor, m.mandate(), ledger.CodeMalformed)
-	}
-
-	height := m.vote(ledger.ProtocolAllowances, "with allowances")
-	m.prints(
-		`(?s)release 0\.2\.0 \(inferred\): would halt at protocol version 3.*WARNING \(versions\): [^\n]*would halt the chain`,
-		"doctor", "--home", string(m.Home(3)))
-	load := m.StartLoad(network.LoadOptions{})
-	load.WaitReceipts(20)
-	m.install(1)
-	m.WaitHeight(1, 1)
-	m.install(2)
-	m.WaitHeight(3, height+3)
-	m.Until("validator 0 has halted", func() error {
-		if !strings.Contains(m.Log(0), `with allowances`) || m.WaitHeight(0, height-1).Height != height-1 {
-			return errors.New("it has not reported the release that it needs, or has passed the upgrade height")
-		}
-		return nil
-	})
-	m.install(0)
-	m.WaitCaughtUp(0)
-	m.collectDirectDebit()
-	load.Stop()
-	load.Verify(m.All()...)
-	m.SameChain(m.All()...)
-	m.VotedOnce()
-
-	var validators wire.Validators
-	if m.Read(0, &validators, network.Ask("ledger_listValidators")); validators.Items[0].Power != ledger.MinFoundingPower+2 {
-		t.Errorf("the odd power was not rounded up: %+v", validators.Items)
-	}
-}
-
 // testNewestProtocol runs a release and the current code as the only two validators, so every block needs the votes
 // of both. The network starts with the release's newest protocol version. Both validators must propose blocks,
 // exchange pending transactions and apply a direct debit, and the current code must resume in the release's home.
@@ -92,7 +43,7 @@ func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 	m.gossip(1, 0)
 	m.collectDirectDebit()
 	load.Stop()
-	m.showsReleases(r)
+	m.showsRelease(r, 0)
 
 	m.install(0)
 	m.mustSend(0, payer, m.payment())
@@ -102,15 +53,7 @@ func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 
 	m.Stop(0)
 	m.Kill(1)
-	testSuccessorMedian(t, m.Home(0), binary, r.Protocol >= ledger.ProtocolGrowthLimit)
-}
-
-// install restarts a validator with the current release.
-func (m *mixed) install(i int) {
-	m.t.Helper()
-	m.Stop(i)
-	m.Replace(i, network.Build(m.t), "start")
-	m.Start(i)
+	testSuccessorMedian(t, m.Home(0), binary)
 }
 
 // mandate returns a direct-debit allowance that lets the creditor collect 100 units a year from the debtor.

@@ -35,10 +35,10 @@ import (
 )
 
 // testMedianSwitch tests the change of block time from the legacy to the strict median of vote times in protocol 4. It
-// runs two old releases, a current validator, and a faulty validator that always proposes the wrong median. The last two
-// have three quarters of the voting power, so the old releases would exit if the current validator accepted such a
-// block. The network then upgrades to protocol 4, and a new node syncs and audits the chain.
-func testMedianSwitch(t *testing.T, oldest, third string) {
+// runs two validators of a release, a current one, and a faulty one that always proposes the wrong median. The last two
+// have three quarters of the voting power, so such a block would be committed if the current validator accepted
+// it. The network then upgrades to protocol 4, and a new node syncs and audits the chain.
+func testMedianSwitch(t *testing.T, old string) {
 	const (
 		faulty   = 2
 		current  = 3
@@ -46,8 +46,8 @@ func testMedianSwitch(t *testing.T, oldest, third string) {
 	)
 	m := newDated(t, current, 1, 1, 2, 4, 0)
 	relay := m.Corrupt(faulty, 1, byzantine.Member{OnlyAlters: m.swapMedian}, 1)
-	m.useRelease(0, oldest)
-	m.useRelease(1, third)
+	m.useRelease(0, old)
+	m.useRelease(1, old)
 	honest := []int{0, 1, current}
 	for _, i := range honest {
 		m.Start(i)
@@ -82,13 +82,13 @@ func testMedianSwitch(t *testing.T, oldest, third string) {
 	if out, err := exec.Command(network.Build(t), "audit", "--home", string(m.Home(newcomer)), "--work", t.TempDir()).CombinedOutput(); err != nil {
 		t.Fatalf("audit: %v\n%s", err, out)
 	}
-	testSuccessorMedian(t, m.Home(current), network.Build(t), true)
+	testSuccessorMedian(t, m.Home(current), network.Build(t))
 }
 
 // testSuccessorMedian checks the block times of a successor network that starts from a stopped node's state. One
 // validator runs the given binary, and the other runs the current code. With two validators of equal power, the legacy
 // and the strict median of the vote times always differ.
-func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string, strict bool) {
+func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string) {
 	m := newDated(t, 1, 1, 1)
 	terms := genesis.Succession{NetworkID: "second"}
 	for _, i := range m.All() {
@@ -110,9 +110,7 @@ func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string, strict b
 		_, err = genesis.Install(m.Home(i), filepath.Join(output, successor.GenesisName), false)
 		check(t, err)
 	}
-	if strict {
-		m.lastLegacy = 0
-	}
+	m.lastLegacy = 0
 	m.useRelease(0, binary)
 	m.StartAll()
 	m.checkMedians(func(*types.Block) bool { return true })
