@@ -24,7 +24,7 @@ import (
 // paymentReport is the part of an error that describes a transaction. Its fields
 // appear in JSON errors if they are set.
 type paymentReport struct {
-	Outcome string          `json:"outcome,omitempty"` // wire.OutcomeFailed or wire.OutcomeUnknown
+	Outcome string          `json:"outcome,omitempty"` // wire.OutcomePaid only for an earlier command's transaction
 	Hash    *crypto.Hash    `json:"hash,omitempty"`    // of the bytes that were sent
 	File    string          `json:"file,omitempty"`    // the file with which `tally tx send` retries
 	Key     string          `json:"idempotencyKey,omitempty"`
@@ -37,6 +37,8 @@ func (p paymentReport) summary() string {
 	switch {
 	case p.Hash == nil:
 		return ""
+	case p.Outcome == wire.OutcomePaid:
+		return fmt.Sprintf("transaction %s was paid", p.Hash)
 	case p.Outcome == wire.OutcomeFailed:
 		return fmt.Sprintf("transaction %s was not paid", p.Hash)
 	}
@@ -96,6 +98,12 @@ func warnOfRejection(c *cobra.Command, e *client.Error) {
 // reportOutcome prints the result of a submission and returns the matching failure. It
 // calls retryFile only if the outcome is unknown.
 func reportOutcome(c *cobra.Command, d clearsign.Describer, r *wire.Receipt, err error, retryFile func() string) error {
+	_, err = deliverOutcome(c, d, r, err, retryFile)
+	return err
+}
+
+// deliverOutcome is like reportOutcome, but also reports whether it has printed a receipt.
+func deliverOutcome(c *cobra.Command, d clearsign.Describer, r *wire.Receipt, err error, retryFile func() string) (printed bool, _ error) {
 	// The exit code must reflect the transaction's outcome even if the output cannot be written.
 	signal.Ignore(syscall.SIGPIPE)
 	if r == nil {
@@ -103,16 +111,16 @@ func reportOutcome(c *cobra.Command, d clearsign.Describer, r *wire.Receipt, err
 		if f.payment.Outcome == wire.OutcomeUnknown {
 			f.payment.File = retryFile()
 		}
-		return f
+		return false, f
 	}
 	err = show(c, r, receiptText(d, r))
 	if ledger.Code(r.Code) != ledger.Applied {
-		return refusedInBlock(r)
+		return err == nil, refusedInBlock(r)
 	}
 	if err != nil {
 		warn(c, "transaction %s was paid, but its receipt could not be printed: %v", r.Hash, err)
 	}
-	return nil
+	return err == nil, nil
 }
 
 func refusedInBlock(r *wire.Receipt) error {

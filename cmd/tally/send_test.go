@@ -52,7 +52,7 @@ func TestDraftIsWrittenWithAWarningIfTheNonceFileIsCorrupt(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("null"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeDraft(c, "-", tx.Network, &tx.Body, false); err != nil || !strings.Contains(output.String(), "corrupt") {
+	if err := (draft{name: "-", network: tx.Network, body: &tx.Body}).write(t.Context(), c); err != nil || !strings.Contains(output.String(), "corrupt") {
 		t.Errorf("%v: %s", err, &output)
 	}
 }

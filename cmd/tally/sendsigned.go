@@ -13,6 +13,11 @@ import (
 
 // pay makes the payment with client.Pay, which signs again under another nonce if the first nonce is taken.
 func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.RecordWriter) error {
+	if f.key == "" {
+		if err := f.checkNotRepeated(o, body); err != nil {
+			return err
+		}
+	}
 	network := o.node.Network()
 	allocator := nonceFile(network, body.Sender).Allocator(body.Nonce, body.ValidUntil)
 	defer allocator.Close()
@@ -24,13 +29,13 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 		}
 		return err
 	}
-	var latest *ledger.Tx
-	options := client.PayOptions{Nonces: allocator, Record: func(tx *ledger.Tx) error {
-		if latest = tx; f.record == "" {
-			return nil
-		}
-		return record.Write(txfile.FromTx(network, tx, true))
-	}}
+	var saved outboxRecord
+	defer saved.writer.Close()
+	write := record.Write
+	if f.record == "" {
+		record, write = &saved.writer, saved.write
+	}
+	options := client.PayOptions{Nonces: allocator, Record: func(tx *ledger.Tx) error { return write(txfile.FromTx(network, tx, true)) }}
 	if f.key != "" {
 		if err := f.saveBuilt(body); err != nil {
 			return exitError(exitConfig, fmt.Errorf("--idempotency-store: %w", err), "")
@@ -49,12 +54,17 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 			warn(o.c, "the payment failed, but its record could not be removed; the file must be deleted, not sent: %v", err)
 		}
 	}
-	return reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string {
+	printed, err := deliverOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string {
 		if f.record != "" || f.key != "" {
 			return f.record
 		}
-		return saveUnresolved(network, latest, true)
+		return saved.abandon()
 	})
+	if err == nil {
+		interrupted := o.c.Context().Err() != nil // a wrapper such as timeout(1) then reports a failure
+		saved.finish(printed && !interrupted)
+	}
+	return err
 }
 
 // sendWithNonce signs and sends a transaction under the nonce that the user chose.
@@ -77,5 +87,7 @@ func (f *sendFlags) sendWithNonce(o *operationBuilder, body ledger.Body) error {
 		return &failure{code: exitRefused, name: e.Name, err: errors.New(e.Message), payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: e.Submitted},
 			hint: fmt.Sprintf("an earlier run of this command may have made the payment: check `tally tx get %s` before you use another nonce", e.Hash)}
 	}
-	return reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string { return saveUnresolved(o.node.Network(), tx, false) })
+	return reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string {
+		return saveUnresolved(txfile.FromTx(o.node.Network(), tx, false))
+	})
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/contenthash"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/clearsign"
 	"github.com/tallystick/tallystick/wallet/txfile"
@@ -36,6 +38,7 @@ func newTxBuild() *cobra.Command {
 		Short: "Write an unsigned transaction to a file",
 		Long: "Write an unsigned transaction to a file. Each signer then runs `tally tx sign` on it, and anyone can submit it with `tally tx send`.\n\n" +
 			"Give either one or more --leg flags, which are applied atomically, or --body with the transaction in JSON. " +
+			"A body without validUntil expires after 24 hours. " +
 			"No node is needed if you give --body, --network-id and --chain-id.",
 		Example: "  tally tx build --leg 0xf39F…:0x7099…:EUR:100:invoice-7 --leg 0x7099…:0xf39F…:GOLD:1.5 --out swap.json\n" +
 			"  tally tx build --body body.json --network-id my-network --chain-id 7077 --out tx.json",
@@ -71,7 +74,7 @@ func (f *buildFlags) build(c *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		return writeDraft(c, f.out, network, &body, true)
+		return draft{name: f.out, network: network, body: &body, explicitNonce: true}.write(c.Context(), c)
 	}
 	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) (err error) {
 		var body ledger.Body
@@ -84,7 +87,8 @@ func (f *buildFlags) build(c *cobra.Command) error {
 			return err
 		}
 		warnOfDraft(ctx, c, node, &body)
-		return writeDraft(c, f.out, node.Network(), &body, f.body != "" || c.Flags().Changed("nonce"))
+		explicitNonce := f.body != "" || c.Flags().Changed("nonce")
+		return draft{name: f.out, network: node.Network(), node: node, body: &body, explicitNonce: explicitNonce}.write(ctx, c)
 	})
 }
 
@@ -95,6 +99,12 @@ func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network) (body l
 	}
 	if err := jsonfile.UnmarshalStrict(data, jsonfile.SchemaOf(&body), &body); err != nil {
 		return body, exitError(exitConfig, fmt.Errorf("transaction in %s: %w", f.body, err), "")
+	}
+	var given struct {
+		ValidUntil *uint64 `json:"validUntil"`
+	}
+	if json.Unmarshal(data, &given) != nil || given.ValidUntil == nil { // an explicit 0 means no expiry
+		body.ValidUntil = ledger.UnixTime(time.Now().Add(f.terms.validFor).Unix())
 	}
 	if code := txfile.CheckBody(network, &body); code != ledger.Applied {
 		return body, client.InvalidBody(&body, code)
@@ -169,11 +179,7 @@ func newTxSend() *cobra.Command {
 		ctx, node, done, err := f.connect(c.Context())
 		if err != nil { // an earlier command may have sent the file
 			unsent := asFailure(fromClient(err))
-			unsent.payment = paymentReport{Outcome: wire.OutcomeUnknown, File: arguments[0]}
-			if raw, err := t.Raw(t.Network); err == nil {
-				hash := crypto.Keccak256(raw)
-				unsent.payment.Hash = &hash
-			}
+			unsent.payment = paymentReport{Outcome: wire.OutcomeUnknown, File: arguments[0], Hash: hashOf(t)}
 			return unsent
 		}
 		defer done()
@@ -192,6 +198,12 @@ func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txf
 	if needed := withoutSurplus(ctx, c, node, t, err); needed != nil {
 		receipt, err = submitFile(ctx, node, needed)
 	}
+	outbox().Mark(name, sentOutcome(receipt, err).Outcome)
+	if hash := paidVersion(ctx, node, t, err); hash != nil {
+		return &failure{code: exitRefused, name: ledger.CodeNonceSpent.String(), payment: paymentReport{Outcome: wire.OutcomeUnknown},
+			err:  fmt.Errorf("%s cannot be paid, because transaction %s has made an equal payment with its nonce", name, hash),
+			hint: "if that is another draft of this payment, do not pay again"}
+	}
 	err = withPolicyHint(ctx, node, err)
 	if needed := ledger.OperationProtocol(t.Body.Op); needed > ledger.FirstProtocol { // the file is valid, so the node does not know the operation
 		hint := fmt.Sprintf("`tally proposal params` shows whether protocol version %d is active or scheduled; "+
@@ -199,6 +211,25 @@ func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txf
 		err = withHint(withHint(err, ledger.CodeMalformed.String(), hint), ledger.CodeInvalidField.String(), hint)
 	}
 	return reportOutcome(c, clearsign.Online(ctx, node), receipt, err, func() string { return name })
+}
+
+// paidVersion returns the hash of the applied transaction that has spent a draft's nonce, if it differs from the draft
+// only in its expiries. A draft that was built twice has such a version, so its failure does not show that the payment
+// is still due. Otherwise paidVersion returns nil.
+func paidVersion(ctx context.Context, node *client.Client, t *txfile.File, rejection error) *crypto.Hash {
+	e, rejected := errors.AsType[*client.Error](rejection)
+	if t.IsRecord || !rejected || e.Outcome != wire.OutcomeFailed || e.LedgerCode != ledger.CodeNonceSpent {
+		return nil
+	}
+	receipt, err := node.ReceiptByNonce(ctx, t.Body.Sender, t.Body.Nonce)
+	if err != nil || receipt == nil || ledger.Code(receipt.Code) != ledger.Applied {
+		return nil
+	}
+	spender, err := node.Transaction(ctx, receipt.Hash)
+	if err != nil || spender == nil || contenthash.Of(t.Network, &spender.Tx) != contenthash.Of(t.Network, &t.Body) {
+		return nil
+	}
+	return &receipt.Hash
 }
 
 func submitFile(ctx context.Context, node *client.Client, t *txfile.File) (*wire.Receipt, error) {

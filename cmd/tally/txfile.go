@@ -5,20 +5,16 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
-	"github.com/tallystick/tallystick/wallet/clearsign"
 	"github.com/tallystick/tallystick/wallet/noncefile"
 	"github.com/tallystick/tallystick/wallet/txfile"
 )
@@ -117,40 +113,9 @@ func readForUpdate(c *cobra.Command, name string) (*txfile.File, error) {
 	return readDraft(c, name)
 }
 
-// writeDraft writes an unsigned transaction, and replaces an existing file only if the file also holds an
-// unsigned transaction. Unless the user chose the nonce, the draft gets the first nonce from body.Nonce
-// onwards that no other local draft or payment has reserved, and body is updated.
-func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) (err error) {
-	stream, replaces := isStream(name), false
-	if !stream {
-		old, err := textfile.Read(name, txfile.MaxBytes)
-		if replaces = !errors.Is(err, fs.ErrNotExist); replaces && (err != nil || !txfile.IsUnsigned(textfile.Plain(old))) {
-			return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", name), "choose another file, or remove this one")
-		}
-	}
-	if reserved := nonceFile(network, body.Sender); explicitNonce {
-		reserved.Claim(body)
-	} else {
-		if replaces {
-			warn(c, "%s is replaced by a draft with a new nonce; copies of the old draft can still be signed and paid", name)
-		}
-		if body.Nonce, err = reserved.ReserveDraft(body.Nonce, body.ValidUntil); errors.Is(err, noncefile.ErrTooManyDrafts) {
-			return exitError(exitFailed, err, fmt.Sprintf("send some of them first, or delete %s if they are abandoned", reserved))
-		} else if err != nil {
-			warn(c, "cannot reserve a nonce (%v); this draft has a random nonce, so check that no other draft uses it", err)
-		}
-	}
-	if err := writeTx(c, name, &txfile.File{Network: network, Body: *body}); err != nil || stream && asJSON(c) {
-		return err
-	}
-	expiry := "valid until " + clearsign.ExpiryText(body.ValidUntil, time.Now())
-	if stream {
-		fmt.Fprintln(c.ErrOrStderr(), expiry)
-		return nil
-	}
-	return show(c, map[string]any{"file": name, "bodyHash": network.BodyHash(body), "validUntil": body.ValidUntil},
-		fmt.Sprintf("wrote %s (body hash %s)\n%s\nsign it with `tally tx sign %s` (add --rpc to see asset names), then send it with `tally tx send %s`\n",
-			name, network.BodyHash(body), expiry, program.ShellWord(name), program.ShellWord(name)))
+// writeDraft writes a draft without asking a node about the file that it replaces.
+func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) error {
+	return draft{name: name, network: network, body: body, explicitNonce: explicitNonce}.write(c.Context(), c)
 }
 
 // nonceFile returns the file of nonce reservations that all of this user's commands share.
@@ -178,12 +143,14 @@ func checkRecordUnused(w *txfile.RecordWriter) error {
 		err: fmt.Errorf("%s already exists, so another command may have made this payment", w.Path)}
 }
 
-// saveUnresolved saves a transaction whose outcome is unknown in the user's directory.
-// It returns the path, or "" if the file cannot be written.
-func saveUnresolved(network *ledger.Network, tx *ledger.Tx, isRecord bool) string {
-	path := filepath.Join(nodehome.UserPath("payments"), tx.Hash.String()+".json")
-	if atomicfile.MkdirAll(filepath.Dir(path), 0o700) != nil || txfile.FromTx(network, tx, isRecord).Save(path) != nil {
-		return ""
+// hashOf returns the hash of a signed file's transaction. It returns nil if t is nil, or cannot be encoded.
+func hashOf(t *txfile.File) *crypto.Hash {
+	if t == nil {
+		return nil
 	}
-	return path
+	raw, err := t.Raw(t.Network)
+	if err != nil {
+		return nil
+	}
+	return new(crypto.Keccak256(raw))
 }

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/program"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/txfile"
+)
+
+// This file keeps a command from paying again if it is repeated after an unknown outcome or a crash.
+
+// outbox returns the directory of unreported transactions that all of this user's commands share.
+func outbox() txfile.Outbox { return txfile.Outbox(nodehome.UserPath("payments")) }
+
+// outboxRecord is the record of a payment that has neither --record nor an idempotency key.
+type outboxRecord struct {
+	writer txfile.RecordWriter
+	latest *txfile.File // the last attempt, even if it could not be written
+}
+
+// write saves an attempt before it is sent. The payment continues without a record if the home directory is read-only.
+// It stops only if the record would otherwise show an earlier attempt, whose failure would invite a second payment.
+func (r *outboxRecord) write(attempt *txfile.File) (err error) {
+	if r.latest = attempt; r.writer.Written() {
+		return r.writer.Write(attempt)
+	}
+	if r.writer.Path, err = outbox().NewPath(&attempt.Body); err == nil {
+		_ = r.writer.Write(attempt)
+	}
+	return nil
+}
+
+// abandon returns the path of the record after an unknown outcome, or "" if there is none.
+func (r *outboxRecord) abandon() string {
+	if r.writer.Written() {
+		return r.writer.Path
+	}
+	return saveUnresolved(r.latest) // needs neither hard links nor locks
+}
+
+// finish ends the record of a paid transaction. Unless the caller has received the outcome, it may repeat the command,
+// so the record stays. Deleting must be the command's last step, without a sync, because a command that is killed
+// afterwards leaves no trace.
+func (r *outboxRecord) finish(received bool) {
+	switch {
+	case !r.writer.Written():
+	case received:
+		_ = os.Remove(r.writer.Path)
+	default:
+		outbox().Mark(r.writer.Path, wire.OutcomePaid)
+	}
+}
+
+// saveUnresolved saves a transaction whose outcome is unknown. It returns the path, or "" if the file cannot be written.
+func saveUnresolved(t *txfile.File) string {
+	path, err := outbox().NewPath(&t.Body)
+	if err != nil || t.Save(path) != nil {
+		return ""
+	}
+	return path
+}
+
+// checkNotRepeated fails if an equal command has abandoned a transaction that is paid, or may be.
+func (f *sendFlags) checkNotRepeated(o *operationBuilder, body ledger.Body) error {
+	ctx, cancel := f.node.newTimeout(o.c.Context())
+	defer cancel()
+	body.Memo = f.memo // without the random tag
+	var unknown, paid error
+	for _, entry := range outbox().Abandoned(&body, time.Now()) {
+		outcome := finishAbandoned(ctx, o.node, entry)
+		if outcome == nil {
+			continue
+		}
+		outbox().Mark(entry.Path, outcome.Outcome)
+		switch {
+		case outcome.Outcome == wire.OutcomeFailed:
+		case outcome.Outcome == wire.OutcomePaid || entry.Paid:
+			paid = repeatOfPaid(entry, outcome)
+		default:
+			unknown = repeatOfUnknown(entry, outcome)
+		}
+	}
+	return cmp.Or(unknown, paid)
+}
+
+// finishAbandoned returns the outcome of an abandoned transaction, or nil if it belongs to an unrelated network. It
+// resends a transaction that is still open, because the first command may have died before it reached a node.
+func finishAbandoned(ctx context.Context, node *client.Client, entry txfile.Entry) *wire.Outcome {
+	t := entry.File
+	if t == nil {
+		return &wire.Outcome{Outcome: wire.OutcomeUnknown, Message: "its record cannot be read: " + entry.Err.Error()}
+	}
+	if checkNetwork(t, entry.Path, node) != nil {
+		outcome, err := node.OutcomeOn(ctx, t.Network, t.Body)
+		if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNetwork {
+			return nil
+		} else if err != nil {
+			return sentOutcome(nil, err)
+		}
+		return outcome
+	}
+	if outcome, err := readOutcome(ctx, node, t); err == nil && outcome.Reason != wire.ReasonOpen {
+		return outcome
+	}
+	return sentOutcome(submitFile(ctx, node, t))
+}
+
+// sentOutcome converts the result of a submission to an outcome. An unknown outcome has the reason wire.ReasonOpen.
+func sentOutcome(receipt *wire.Receipt, err error) *wire.Outcome {
+	if receipt != nil {
+		return wire.OutcomeOf(receipt.BodyHash, receipt)
+	}
+	if e, is := errors.AsType[*client.Error](err); is && e.Outcome == wire.OutcomeFailed {
+		return &wire.Outcome{Outcome: wire.OutcomeFailed, Message: e.Message}
+	}
+	return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonOpen, Message: asFailure(fromClient(err)).Error()}
+}
+
+func repeatOfPaid(entry txfile.Entry, outcome *wire.Outcome) error {
+	report, when := paymentReport{Outcome: wire.OutcomePaid, Hash: hashOf(entry.File)}, ""
+	if r := outcome.Receipt; outcome.Outcome == wire.OutcomePaid {
+		report.Hash, when = &r.Hash, fmt.Sprintf(" in block %d, at %s", r.Height, describe.UTC(r.BlockTime))
+	}
+	return &failure{code: exitDuplicates, name: nameAlreadyPaid, payment: report, hint: secondPaymentHint(),
+		err: fmt.Errorf("the transaction of an equal, interrupted command was applied%s, so this command signed nothing", when)}
+}
+
+func repeatOfUnknown(entry txfile.Entry, outcome *wire.Outcome) error {
+	next := fmt.Sprintf("do not pay again: `tally tx send %s` finishes that transaction", program.ShellWord(entry.Path))
+	if outcome.Reason != wire.ReasonOpen { // resending cannot help
+		next = "look for the transaction in the explorer or on a node with more history, and then delete " + program.ShellWord(entry.Path)
+	}
+	return &failure{code: exitDuplicates, name: nameMayBePaid, hint: joinClauses(next, secondPaymentHint()),
+		payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: hashOf(entry.File)},
+		err:     fmt.Errorf("the transaction of an equal, interrupted command may be applied (%s), so this command signed nothing", outcome.Message)}
+}
+
+// The names of the refusals. Their exit code is not exitPending, because a program would then send the earlier
+// transaction, and take its receipt for that of an intended second payment.
+const (
+	nameAlreadyPaid = "alreadyPaid"
+	nameMayBePaid   = "mayBePaid"
+)
+
+// secondPaymentHint includes --since, without which a new key cannot pay through a node that has pruned.
+func secondPaymentHint() string {
+	return "only if you intend a second transaction, add --idempotency-key with a new key, and --since " + time.Now().UTC().Format(time.RFC3339)
+}
