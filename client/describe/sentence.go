@@ -134,7 +134,7 @@ func (d Describer) asset(a crypto.Address) Part {
 func (d Describer) money(amount ledger.Amount, asset crypto.Address) Part {
 	p := Part{Kind: Money, ID: asset.String(), Amount: amount}
 	if name, ok := d.Names.Asset(asset); ok {
-		p.Text = Decimal(amount, name.Decimals) + " " + name.Symbol
+		p.Text = WithSymbol(Decimal(amount, name.Decimals), name.Symbol)
 	} else {
 		p.Text = Decimal(amount, 0) + " smallest units of " + p.ID
 	}

@@ -168,7 +168,7 @@ func reportText(r *audit.Report) string {
 		t.WriteString("\nTotal balances and supply of each asset:\n\n")
 	}
 	for _, a := range r.Assets {
-		fmt.Fprintf(&t, "  %-10s %s of %s\n", a.Symbol, describe.Decimal(a.Balances, a.Decimals), describe.Decimal(a.Supply, a.Decimals))
+		fmt.Fprintf(&t, "  %-9s  %s of %s\n", a.Symbol, describe.Decimal(a.Balances, a.Decimals), describe.Decimal(a.Supply, a.Decimals))
 	}
 	writeAuditOpening(&t, r.Opening, r.Assets)
 	for _, p := range r.Periods {

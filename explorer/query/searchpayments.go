@@ -17,7 +17,8 @@ func (s *search) payment(text string) {
 		return
 	}
 	for _, m := range s.movementsOf([]match{{movementKey: key}}, Page{}) {
-		s.add(scoreExact, "payment", m.ID, describe.Decimal(m.Amount, m.Decimals)+" "+m.Symbol, describe.Spaced(m.Type)+", "+describe.UTC(m.Time))
+		amount := describe.WithSymbol(describe.Decimal(m.Amount, m.Decimals), m.Symbol)
+		s.add(scoreExact, "payment", m.ID, amount, describe.Spaced(m.Type)+", "+describe.UTC(m.Time))
 	}
 }
 

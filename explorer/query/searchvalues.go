@@ -118,7 +118,7 @@ func (s *search) moved(a ledger.Amount, decimals uint8, symbol string) {
 			continue
 		}
 		s.addHit(Hit{Kind: "amount", ID: m.hash.String(), Payment: paymentID(placeOf(m.position, m.ms), m.n),
-			Label: describe.Decimal(a, decimals) + " " + m.asset.Symbol, Score: scoreAmount - float64(i)/1e6,
+			Label: describe.WithSymbol(describe.Decimal(a, decimals), m.asset.Symbol), Score: scoreAmount - float64(i)/1e6,
 			Note: fmt.Sprintf("%s, %s", describe.Spaced(ledger.EventType(m.kind).Name()), describe.UTC(uint64(m.ms/1000)))})
 	}
 }

@@ -109,7 +109,7 @@ func (b *Balance) restrict(general []Restriction, asset ledger.AssetStatus, hold
 		b.Spendable = rest
 	}
 	if !b.FrozenAmount.IsZero() {
-		amount := describe.Decimal(b.FrozenAmount, b.Decimals) + " " + b.Symbol
+		amount := describe.WithSymbol(describe.Decimal(b.FrozenAmount, b.Decimals), b.Symbol)
 		b.Restrictions = append(b.Restrictions, Restriction{"balanceFrozen", "the issuer has frozen " + amount})
 	}
 }

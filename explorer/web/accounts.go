@@ -235,7 +235,8 @@ func balanceChart(points []query.BalancePoint, asset query.AssetRef) *Chart {
 		totals[i] = query.SupplyPoint{Time: p.Time, Supply: p.Total}
 	}
 	c, _, lowest, highest := amountChart("Balance over time", totals, asset)
-	c.Summary = fmt.Sprintf("The balance ranged from %s to %s %s, and is now %s", lowest, highest, asset.Symbol, strings.TrimSuffix(c.Now, " "+asset.Symbol))
+	now, _, _ := strings.Cut(c.Now, " ")
+	c.Summary = fmt.Sprintf("The balance ranged from %s to %s, and is now %s", lowest, describe.WithSymbol(highest, asset.Symbol), now)
 	return c
 }
 

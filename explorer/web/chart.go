@@ -148,13 +148,13 @@ func amountChart(title string, points []query.SupplyPoint, asset query.AssetRef)
 	bySupply := func(a, b query.SupplyPoint) int { return a.Supply.Cmp(b.Supply) }
 	low, high := slices.MinFunc(points, bySupply).Supply, slices.MaxFunc(points, bySupply).Supply
 	for _, p := range points {
-		values = append(values, value{p.Supply.Uint256().Float64(), describe.UTC(p.Time) + ": " + write(p.Supply) + " " + asset.Symbol})
+		values = append(values, value{p.Supply.Uint256().Float64(), describe.UTC(p.Time) + ": " + describe.WithSymbol(write(p.Supply), asset.Symbol)})
 	}
 	last := points[len(points)-1]
 	c.SVG = line(values, true)
 	c.Times = true
 	c.Top = write(high)
-	c.Now = write(last.Supply) + " " + asset.Symbol
+	c.Now = describe.WithSymbol(write(last.Supply), asset.Symbol)
 	if floorOf(values) > 0 {
 		c.Bottom = write(low)
 	}

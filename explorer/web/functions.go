@@ -59,6 +59,7 @@ func (s *site) functions() template.FuncMap {
 		"plural":   describe.Count,
 		"decimal":  describe.Decimal,
 		"total":    shownTotal,
+		"unit":     describe.Unit,
 		"utc":      describe.UTC,
 		"machine":  machineTime,
 		"lasting":  describe.Lasting,

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -53,9 +54,9 @@ func (p *plan) fund(ctx context.Context, c *client.Client, cfg *Config) error {
 		}
 	}
 	if len(unfunded) > 0 && share.Lt(need.Uint256()) {
-		return fmt.Errorf("account %s has %s %s, and the run needs %s for each of %d accounts: "+
+		return fmt.Errorf("account %s has %s, and the run needs %s for each of %d accounts: "+
 			"use a funding account with a higher balance (--mnemonic, --keystore), another asset, or a shorter run",
-			funder, client.FormatDecimal(b.Available, p.asset.Decimals), p.asset.Symbol,
+			funder, describe.WithSymbol(client.FormatDecimal(b.Available, p.asset.Decimals), p.asset.Symbol),
 			client.FormatDecimal(need, p.asset.Decimals), len(p.accounts))
 	}
 	for done := 0; done < len(unfunded); done += fundingLegs {

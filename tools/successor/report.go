@@ -173,7 +173,8 @@ func (r *Report) addStranded(old ledger.Reader) error {
 	for _, m := range r.Gone {
 		err := audit.Scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
 			total, _ := b.Available.Add(b.Held) // at most the asset's supply
-			m.Balances = append(m.Balances, describe.Decimal(total, assets[string(id)].Decimals)+" "+assets[string(id)].Symbol)
+			asset := assets[string(id)]
+			m.Balances = append(m.Balances, describe.WithSymbol(describe.Decimal(total, asset.Decimals), asset.Symbol))
 		})
 		if err != nil {
 			return err

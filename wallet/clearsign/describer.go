@@ -154,9 +154,9 @@ func (d Describer) render(s describe.Sentence, detailed bool) string {
 // Money returns the number of smallest units and the asset's address.
 func (d Describer) Money(amount ledger.Amount, address crypto.Address) string {
 	if asset := d.findAsset(address); asset != nil && d.padded {
-		return describe.Decimal(amount, asset.Decimals) + " " + asset.Symbol
+		return describe.WithSymbol(describe.Decimal(amount, asset.Decimals), asset.Symbol)
 	} else if asset != nil {
-		return client.FormatDecimal(amount, asset.Decimals) + " " + asset.Symbol
+		return describe.WithSymbol(client.FormatDecimal(amount, asset.Decimals), asset.Symbol)
 	}
 	return fmt.Sprintf("%s units of asset %s", amount, address)
 }
