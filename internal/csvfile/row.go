@@ -50,7 +50,7 @@ func (h *header) check(r record, ragged func() bool) string {
 			"if the row is complete, add a line break after it", len(r.cells), len(h.names))
 	case slices.EqualFunc(r.cells, h.names, func(c cell, name string) bool { return c.text == name }):
 		return "this row repeats the header: delete it"
-	case h.swallowsRows(r):
+	case h.swallowsRows(r, ragged):
 		return "a quoted cell continues on the next line, which looks like a separate row: remove the stray quotes or the line break"
 	}
 	for i, at := range h.index {
@@ -65,26 +65,64 @@ func (h *header) check(r record, ragged func() bool) string {
 }
 
 // swallowsRows reports whether r spans several lines that could each be a row. Two stray quotes have this effect.
-func (h *header) swallowsRows(r record) bool {
+// A line of prose, such as "of January 5, 2026", also has a separator and digits. It is told from a row by having too few
+// cells in a file whose rows are all complete, a space after each separator, and no value that a column recognises.
+func (h *header) swallowsRows(r record, ragged func() bool) bool {
 	first, rest, _ := strings.Cut(r.raw, "\n")
-	return rest != "" && h.couldBeRow(first) && slices.ContainsFunc(strings.Split(rest, "\n"), h.couldBeRow)
+	if rest == "" || !h.couldBeRow(h.splitLine(first)) {
+		return false
+	}
+	for line := range strings.SplitSeq(rest, "\n") {
+		cells := h.splitLine(line)
+		if line == "" || !h.couldBeRow(cells) {
+			continue
+		}
+		complete := len(cells) >= len(h.names)
+		if complete || h.holdsKnownValue(cells) || h.enclosesBareSeparator(r) || ragged() {
+			return true
+		}
+	}
+	return false
 }
 
-// couldBeRow reports whether line has a cell for every required column, and digits for every number column.
-func (h *header) couldBeRow(line string) bool {
+// splitLine returns the cells that a line would have without its quotes.
+func (h *header) splitLine(line string) []cell {
 	s := scanner{rest: strings.ReplaceAll(line, `"`, ""), separator: h.body.separator}
-	r := s.next(nil)
+	return s.next(nil).cells
+}
+
+// couldBeRow reports whether there is a cell for every required column, and digits for every number column.
+func (h *header) couldBeRow(cells []cell) bool {
 	for i, at := range h.index {
 		if at < 0 || !h.columns[i].Required {
 			continue
 		}
 		hasDigit := func(c cell) bool { return strings.ContainsAny(c.text, "0123456789") }
 		// Without its quotes, an earlier cell may have been split, which moves the number to the right.
-		if at >= len(r.cells) || h.columns[i].Number && !slices.ContainsFunc(r.cells[at:], hasDigit) {
+		if at >= len(cells) || h.columns[i].Number && !slices.ContainsFunc(cells[at:], hasDigit) {
 			return false
 		}
 	}
-	return line != ""
+	return true
+}
+
+// holdsKnownValue reports whether a column recognises its cell.
+func (h *header) holdsKnownValue(cells []cell) bool {
+	for i, at := range h.index {
+		if holds := h.columns[i].Holds; holds != nil && at >= 0 && at < len(cells) && holds(cells[at].text) {
+			return true
+		}
+	}
+	return false
+}
+
+// enclosesBareSeparator reports whether a cell of several lines contains a separator that no whitespace follows.
+func (h *header) enclosesBareSeparator(r record) bool {
+	separator := string(h.body.separator)
+	return slices.ContainsFunc(r.cells, func(c cell) bool {
+		inProse := strings.Count(c.text, separator+" ") + strings.Count(c.text, separator+"\n")
+		return strings.Contains(c.text, "\n") && strings.Count(c.text, separator) > inProse
+	})
 }
 
 var (
