@@ -68,7 +68,15 @@ func (r *reader) checkPayer(text string) (known bool, err error) {
 	return len(accounts) > 0, err
 }
 
-var mangledReference = regexp.MustCompile(`^(\d([.,]\d+)?E\+\d\d+|#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!)|#{3,})$`)
+// mangledReference matches what a spreadsheet saves in place of a value. Error values are translated, so they are
+// matched by their shape. Ordinary references, such as #1042 and #INV-7, have digits or small letters.
+var mangledReference = regexp.MustCompile(`^(` + strings.Join([]string{
+	`\d([.,]\d+)?E\+\d\d+`,             // a long number
+	`#{3,}`,                            // a column that is too narrow
+	`#[¡¿]?\p{Lu}[\p{Lu}_/. -]*0?[!?]`, // #REF!, #DIV/0!, #¿NOMBRE?
+	`#\p{Lu}[\p{Lu}_/.]+`,              // #N/A, #NV, #Н/Д
+	`Err:5\d\d`,                        // LibreOffice
+}, "|") + `)$`)
 
 // checkReference applies the ledger's rules for a reference, and detects text that was damaged in an export.
 func checkReference(reference string) error {
@@ -83,8 +91,9 @@ func checkReference(reference string) error {
 		return fmt.Errorf("reference %q contains a line break or control character: remove it", reference)
 	case strings.ContainsRune(reference, unicode.ReplacementChar):
 		return fmt.Errorf("reference %q contains a character that was lost in a conversion: enter it again", reference)
-	case strings.ContainsAny(reference, "+#") && mangledReference.MatchString(reference):
-		return fmt.Errorf("a spreadsheet replaced the reference with %q: format the column as text, and enter it again", reference)
+	case strings.ContainsAny(reference, "+#:") && mangledReference.MatchString(reference):
+		return fmt.Errorf("a spreadsheet replaced the reference with %q: format the column as text, and enter it again "+
+			"(if the text is intended, write it differently, for example without #)", reference)
 	}
 	return nil
 }
