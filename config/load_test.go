@@ -135,7 +135,7 @@ func TestEnvironmentVariablesOverrideTheConfigFile(t *testing.T) {
 var refusedFiles = []struct{ name, file, want string }{
 	{"empty", "", "the file is empty"},
 	{"blank", " \n\t\n", "the file is empty"},
-	{"zeros", strings.Repeat("\x00", 512), "line 1, column 1: "},
+	{"zeros", strings.Repeat("\x00", 512), "line 1 has zero bytes"},
 	{"binary", "\x7fELF\x02\x01\xff\xfe", "line 1 has"},
 	{"not UTF-8", "moniker = \"\xff\"", "line 1 has"},
 	{"no TOML", "moniker: x", "line 1, column 8: "},

@@ -31,7 +31,7 @@ func (f *bookFlag) load() (err error) {
 	if f.path != "" && f.book == nil {
 		f.book, err = addressbook.LoadPayees(f.path, f.columns)
 	}
-	return exitError(exitConfig, err, "")
+	return inputFailure(err, convertHint)
 }
 
 // account resolves a flag's value, which is an address, or a name or IBAN in the address book.

@@ -76,7 +76,7 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 	}
 	list, err := admission.Parse(data, f.columns)
 	if err != nil {
-		return exitError(exitConfig, fmt.Errorf("%s: %w", f.file, err), "")
+		return inputFailure(prefixError(f.file, err), convertHint)
 	}
 	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) error {
 		registrar, keys, err := f.registrar(ctx, c, node)

@@ -165,7 +165,7 @@ func (f *keyFlags) unlock(c *cobra.Command, k keyFile) (*crypto.PrivateKey, erro
 		defer debug.FreeOSMemory()
 		return keystore.Load(k.File, p)
 	})
-	return key, exitError(exitConfig, err, "")
+	return key, inputFailure(err, "")
 }
 
 // signer finds a key and returns a signer for it. It decrypts a key file.
@@ -276,6 +276,9 @@ func (p passphrase) try(open func(passphrase string) (*crypto.PrivateKey, error)
 	if errors.Is(err, keystore.ErrPassphrase) && p.raw != p.normalised {
 		return open(p.raw)
 	}
+	if errors.Is(err, keystore.ErrPassphrase) && p.decodeErr != nil {
+		return nil, fmt.Errorf("%w; check the passphrase's file, because %w", err, p.decodeErr)
+	}
 	return key, err
 }
 
@@ -310,7 +313,7 @@ func (f *keyFlags) newPassphrase(c *cobra.Command, prompt string) (string, error
 	case err != nil:
 		return "", err
 	case p.decodeErr != nil:
-		return "", exitError(exitConfig, fmt.Errorf("the passphrase is not valid text: %w", p.decodeErr), "nothing was written")
+		return "", inputFailure(fmt.Errorf("the passphrase is not valid text: %w", p.decodeErr), "nothing was written")
 	case p.normalised == "":
 		return "", exitError(exitUsage, errors.New("the passphrase is empty"), "choose a passphrase to protect the key")
 	case strings.TrimSpace(p.raw) == p.normalised && strings.TrimRight(p.raw, "\r\n") != p.normalised:
@@ -337,7 +340,10 @@ func readPassphraseFile(flag, path string) (passphrase, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return passphrase{}, exitError(exitConfig, fmt.Errorf("%s: %w", flag, err), "")
 	}
-	line, _, _ := strings.Cut(string(textfile.Plain(text)), "\n")
 	raw, _, _ := strings.Cut(string(text), "\n")
+	line := raw
+	if decoded, err := textfile.Decode(text); err == nil {
+		line, _, _ = strings.Cut(string(decoded), "\n")
+	}
 	return passphraseOf(line, strings.TrimRight(raw, "\r\n")), nil
 }

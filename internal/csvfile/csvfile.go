@@ -1,9 +1,9 @@
 // Package csvfile reads tables as people save them from spreadsheets, editors and accounting software.
 //
-// The caller names the columns that it needs. The package detects the encoding and the separator, finds the header
+// The caller names the columns that it needs. The package detects the separator, finds the header
 // row, and returns each row's cells in the caller's order. Blank rows are skipped. Every other line becomes a row,
 // a problem or a note, so nothing is dropped silently. A header is required, because the meaning of a column is
-// never guessed. Cells are returned as text, and the caller interprets them.
+// never guessed. Neither is the encoding. Cells are returned as text, and the caller interprets them.
 package csvfile
 
 import (
@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"golang.org/x/text/encoding"
 
 	"github.com/tallystick/tallystick/internal/textfile"
 )
@@ -75,7 +77,7 @@ type Table struct {
 	Ignored  []string  // the headers that match no requested column
 	Unread   []Unread  // those columns, except the ones that the user has chosen to ignore
 	Units    []string  // for each requested column, the unit or bracketed remark in its header
-	Notes    []string  // sentences for the user about the encoding and the ignored lines and columns
+	Notes    []string  // sentences for the user about the ignored lines and columns
 
 	header *header
 }
@@ -96,7 +98,13 @@ func Read(path string, columns []Column, mapping Mapping) (*Table, error) {
 // Parse reads a table. It returns an error if data is too large, is not text, or has no usable header. A table
 // without rows is not an error.
 func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
-	text, legacy, err := decode(data)
+	return ParseEncoded(data, nil, columns, mapping)
+}
+
+// ParseEncoded is like Parse, for data in an encoding that the user has named. If named is nil, data must be in an
+// encoding that textfile.Decode accepts.
+func ParseEncoded(data []byte, named encoding.Encoding, columns []Column, mapping Mapping) (*Table, error) {
+	text, err := decode(data, named)
 	if err != nil {
 		return nil, err
 	}
@@ -105,9 +113,6 @@ func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 		return nil, err
 	}
 	t := &Table{Units: h.units, header: h}
-	if legacy {
-		t.Notes = append(t.Notes, "The file is not UTF-8, so it was read as Windows-1252.")
-	}
 	t.readTitle(h)
 	if err := t.readRows(h); err != nil {
 		return nil, err

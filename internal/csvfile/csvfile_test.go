@@ -47,7 +47,6 @@ func TestCSVDialectsAndEncodingsParseToTheSameRows(t *testing.T) {
 		"Ctrl-Z":              plain + "\x1a",
 		"BOM":                 "\ufeff" + plain,
 		"UTF-16":              utf16(strings.ReplaceAll(plain, ",", "\t")),
-		"Windows-1252":        strings.ReplaceAll(plain, "ë", "\xeb"),
 		"sep line":            "sep=:\n" + strings.ReplaceAll(plain, ",", ":"),
 		"title":               "\"March, \"\"final\n\nPrepared by;Accounts\n" + plain,
 		"blank rows":          "\n,,\nto,amount,reference\n\n , ,\nZoë,1.50,A-1\n\"\",,\nBob,2,\n\n",
@@ -72,9 +71,8 @@ func TestCSVDialectsAndEncodingsParseToTheSameRows(t *testing.T) {
 }
 
 func TestParserReportsIgnoredColumnsAndTitleLines(t *testing.T) {
-	table := parse(t, "M\xe4rz\r\n\r\nIBAN,Amount in EUR,Note,\r\na,1,\"two\r\nlines\",x\r\nb,2,,\r\n")
+	table := parse(t, "März\r\n\r\nIBAN,Amount in EUR,Note,\r\na,1,\"two\r\nlines\",x\r\nb,2,,\r\n")
 	want := []string{
-		"The file is not UTF-8, so it was read as Windows-1252.",
 		"The header is on line 3; the text above it is ignored.",
 		`These columns are ignored: "Note", "column 4".`,
 	}
@@ -139,7 +137,9 @@ func TestParserRejectsEmptyBinaryAndHeaderlessFiles(t *testing.T) {
 		"%PDF-1.7":                    "PDF",
 		plain + "Al,1,\x00\n":         "zero bytes",
 		plain + "Ren\xe9,1,\n":        "line 4 has invalid bytes",
-		utf16(plain)[:len(plain)|1]:   "UTF-16",
+		utf16(plain)[:len(plain)|1]:   "invalid bytes",
+		utf16(plain)[2:]:              "without a byte-order mark",
+		"to,amount\nZo\xeb,1\n":       "line 2 has invalid bytes",
 		"to,amount\n" + tooManyRows(): fmt.Sprintf("more than %d rows", MaxRows),
 	} {
 		if _, err := Parse([]byte(text), testColumns, Mapping{}); err == nil || !strings.Contains(err.Error(), want) {
@@ -172,7 +172,7 @@ func FuzzParse(tf *testing.F) {
 	f.Add(utf16("sep=\t\nto\tamount\na\t1\n"))
 	f.Fuzz(func(t *testing.T, data string) {
 		table, err := Parse([]byte(data), testColumns, Mapping{})
-		text, _, _ := decode([]byte(data))
+		text, _ := decode([]byte(data), nil)
 		if err != nil || strings.Contains(text, `"`) || separatorLine.MatchString(text) {
 			return
 		}

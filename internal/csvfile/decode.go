@@ -7,7 +7,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/tallystick/tallystick/internal/textfile"
 )
@@ -24,30 +26,58 @@ var otherFormats = []struct{ prefix, message string }{
 	{"\x1f\x8b", "this file is compressed with gzip: decompress it first"},
 }
 
-// decode returns data as UTF-8 with \n line endings. legacy reports that data was read as Windows-1252.
-func decode(data []byte) (text string, legacy bool, err error) {
+// decode returns data as UTF-8 with \n line endings. named is the encoding that the user has named, or nil.
+func decode(data []byte, named encoding.Encoding) (text string, err error) {
 	for _, format := range otherFormats {
 		if bytes.HasPrefix(data, []byte(format.prefix)) {
-			return "", false, errors.New(format.message)
+			return "", errors.New(format.message)
 		}
 	}
 	if len(data) > MaxFileBytes {
-		return "", false, fmt.Errorf("the file is larger than %d MiB, the limit for CSV: split it", MaxFileBytes>>20)
+		return "", fmt.Errorf("the file is larger than %d MiB, the limit for CSV: split it", MaxFileBytes>>20)
+	}
+	if named != nil {
+		if data, err = convert(data, named); err != nil {
+			return "", err
+		}
 	}
 	decoded, err := textfile.Decode(data)
-	if err != nil && couldBeWindows1252(data) {
-		decoded, err = charmap.Windows1252.NewDecoder().Bytes(data)
-		legacy = true
-	}
 	switch {
 	case err != nil:
-		return "", false, err
-	case bytes.IndexByte(decoded, 0) >= 0:
-		return "", false, errors.New("the file contains zero bytes, so it is damaged or not text: export it again as CSV")
+		return "", err
 	case bytes.HasPrefix(bytes.TrimSpace(decoded), []byte("<")):
-		return "", false, errors.New("this is XML or HTML, not CSV: if it is a workbook, " + howToExport)
+		return "", errors.New("this is XML or HTML, not CSV: if it is a workbook, " + howToExport)
 	}
-	return withLineFeeds(bytes.TrimSuffix(decoded, []byte("\x1a"))), legacy, nil // DOS programs end a file with Ctrl-Z.
+	return withLineFeeds(bytes.TrimSuffix(decoded, []byte("\x1a"))), nil // DOS programs end a file with Ctrl-Z.
+}
+
+// ErrOtherEncoding reports that a file has text in UTF-8, which the named encoding would garble.
+var ErrOtherEncoding = errors.New("the file does not seem to be in the named encoding")
+
+// convert converts data to UTF-8. A byte-order mark takes precedence over the named encoding.
+func convert(data []byte, named encoding.Encoding) ([]byte, error) {
+	converted, _, err := transform.Bytes(unicode.BOMOverride(named.NewDecoder()), data)
+	if err != nil || bytes.HasSuffix(data, converted) {
+		return converted, err
+	}
+	if line := firstUTF8Line(data); line > 0 {
+		return nil, fmt.Errorf("%w, because line %d is UTF-8", ErrOtherEncoding, line)
+	}
+	return converted, nil
+}
+
+// firstUTF8Line returns the first line with UTF-8 beyond ASCII, or 0. A line in another encoding can be valid UTF-8 by
+// chance, as SPÓŁKA is in Windows-1250. Unless the whole file is valid, only common Latin characters therefore count.
+func firstUTF8Line(data []byte) int {
+	const lastLatin = 'ſ' // the end of Latin Extended-A
+	whole, number := utf8.Valid(data), 0
+	counts := func(r rune) bool { return r >= utf8.RuneSelf && (whole || r <= lastLatin) }
+	for line := range bytes.Lines(data) {
+		if number++; utf8.Valid(line) && bytes.ContainsFunc(line, counts) {
+			return number
+		}
+	}
+	return 0
 }
 
 // withLineFeeds replaces CRLF and CR with LF, and copies data only once.
@@ -62,17 +92,4 @@ func withLineFeeds(data []byte) string {
 		text.WriteByte('\n')
 		data = bytes.TrimPrefix(rest, []byte("\n"))
 	}
-}
-
-// couldBeWindows1252 reports whether data shows no sign of UTF-16 or UTF-8. Reading a file that mixes encodings as
-// Windows-1252 would garble its UTF-8 parts.
-func couldBeWindows1252(data []byte) bool {
-	for len(data) > 0 {
-		r, size := utf8.DecodeRune(data)
-		if r == 0 || size > 1 {
-			return false
-		}
-		data = data[size:]
-	}
-	return true
 }

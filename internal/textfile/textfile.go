@@ -10,75 +10,63 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	utf16 "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// ErrEncoding reports that the input is neither UTF-8 nor UTF-16.
+// ErrEncoding reports that the input is neither UTF-8 nor UTF-16 with a byte-order mark.
 var ErrEncoding = errors.New("the text is not valid UTF-8: save it again as UTF-8")
 
-var mark = []byte("\ufeff")
-
-// Decode converts text to UTF-8 without a byte-order mark. The result may alias text. The error
-// wraps ErrEncoding and never quotes the input.
+// Decode converts UTF-8, or UTF-16 with a byte-order mark, to UTF-8 without a mark. The result may alias text. The
+// error wraps ErrEncoding, names the line, and never quotes the input.
 func Decode(text []byte) ([]byte, error) {
-	if order, wide := inUTF16(text); wide {
-		decoded, err := utf16.UTF16(order, utf16.UseBOM).NewDecoder().Bytes(text)
-		if err != nil || bytes.ContainsAny(decoded, "\x00\ufffd") {
-			return nil, fmt.Errorf("%w (it starts like UTF-16 but cannot be decoded)", ErrEncoding)
-		}
-		return decoded, nil
+	if utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 { // a large file is not copied
+		return bytes.TrimPrefix(text, []byte("\ufeff")), nil
 	}
-	text = bytes.TrimPrefix(text, mark)
-	if utf8.Valid(text) {
-		return text, nil
+	decoded, _, err := transform.Bytes(utf16.BOMOverride(transform.Nop), text)
+	if err != nil {
+		return nil, fmt.Errorf("%w (%w)", ErrEncoding, err)
 	}
-	at := 0
-	for r, size := utf8.DecodeRune(text); r != utf8.RuneError || size > 1; r, size = utf8.DecodeRune(text[at:]) {
-		at += size
+	line := func(at int) int { return 1 + bytes.Count(decoded[:at], []byte("\n")) }
+	if at := bytes.IndexByte(decoded, 0); at >= 0 {
+		return nil, fmt.Errorf("%w (line %d has zero bytes, so it is damaged, or in UTF-16 without a byte-order mark, "+
+			"which `iconv -f UTF-16LE -t UTF-8` converts)", ErrEncoding, line(at))
 	}
-	return nil, fmt.Errorf("%w (line %d has invalid bytes)", ErrEncoding, 1+bytes.Count(text[:at], []byte("\n")))
+	if at := bytes.IndexRune(decoded, utf8.RuneError); at >= 0 {
+		return nil, fmt.Errorf("%w (line %d has invalid bytes)", ErrEncoding, line(at))
+	}
+	return decoded, nil
 }
 
-// Plain is like Decode, for ASCII formats such as PEM and key files. It returns undecodable text unchanged.
+// Plain is like Decode, for the ASCII-based formats of a node's home, such as PEM, JSON and TOML. It returns
+// undecodable text unchanged. It also accepts UTF-16 without a mark, so that such a file does not stop a node. Do not
+// use it for payments or passphrases, which have no syntax that would reveal a wrong decoding.
 func Plain(text []byte) []byte {
-	if decoded, err := Decode(text); err == nil {
+	marked := text
+	switch head := text[:min(len(text), 8)]; {
+	case asciiLittleEndian.Match(head):
+		marked = append([]byte{0xff, 0xfe}, text...)
+	case asciiBigEndian.Match(head):
+		marked = append([]byte{0xfe, 0xff}, text...)
+	}
+	if decoded, err := Decode(marked); err == nil {
 		return decoded
 	}
 	return text
 }
+
+var asciiLittleEndian, asciiBigEndian = regexp.MustCompile(`^([^\x00]\x00)+$`), regexp.MustCompile(`^(\x00[^\x00])+$`)
 
 // Lines is like Plain, for text that people compare by hash. It also normalises line endings and
 // ends the text with exactly one newline.
 func Lines(text []byte) []byte {
 	text = bytes.ReplaceAll(Plain(text), []byte("\r\n"), []byte("\n"))
 	return append(bytes.TrimRight(text, "\n"), '\n')
-}
-
-// inUTF16 reports whether text is UTF-16, and its byte order. Without a byte-order mark, it
-// assumes that the text starts with ASCII and looks for alternating zero bytes, which are
-// very unlikely even in a random secret.
-func inUTF16(text []byte) (order utf16.Endianness, is bool) {
-	const enough = 8
-	head := text[:min(len(text), enough)]
-	switch {
-	case bytes.HasPrefix(head, []byte{0xff, 0xfe}):
-		return utf16.LittleEndian, true
-	case bytes.HasPrefix(head, []byte{0xfe, 0xff}):
-		return utf16.BigEndian, true
-	case len(head) < 2:
-		return order, false
-	}
-	zeroFirst := head[0] == 0
-	for i, b := range head {
-		if (b == 0) != (zeroFirst == (i%2 == 0)) {
-			return order, false
-		}
-	}
-	return utf16.Endianness(!zeroFirst), true // little-endian is true
 }
 
 // Secret is Decode, but also trims the whitespace and invisible characters that are often copied

@@ -21,12 +21,11 @@ func wide(text string, little bool) []byte {
 	return b
 }
 
-func TestDecodeAcceptsUTF8AndUTF16WithOrWithoutBOM(t *testing.T) {
+func TestDecodeAcceptsUTF8AndMarkedUTF16(t *testing.T) {
 	for _, text := range []string{"", "a", "moniker = \"Zürich 🏦\"\r\n", "{\"a\": 1}\n", " grün "} {
 		for how, saved := range map[string][]byte{
 			"UTF-8": []byte(text), "UTF-8 with a mark": []byte("\ufeff" + text),
 			"UTF-16LE with a mark": wide("\ufeff"+text, true), "UTF-16BE with a mark": wide("\ufeff"+text, false),
-			"UTF-16LE": wide(text, true), "UTF-16BE": wide(text, false),
 		} {
 			got, err := Decode(saved)
 			if err != nil || string(got) != text {
@@ -54,16 +53,29 @@ func TestDecodeRejectsTextThatIsNotUTF8OrUTF16(t *testing.T) {
 	}{
 		"Latin-1":       {[]byte("a = 1\nname = \"Z\xfcrich\""), "line 2"},
 		"half a letter": {[]byte("Z\xc3"), "line 1"},
-		"UTF-16 cut":    {wide("\ufeffsecret", true)[:11], "UTF-16"},
+		"UTF-16 cut":    {wide("\ufeffsecret", true)[:11], "line 1 has invalid bytes"},
+		"UTF-16LE":      {wide("secret", true), "without a byte-order mark"},
+		"UTF-16BE":      {wide("secret", false), "without a byte-order mark"},
 		"UTF-32":        {[]byte("\xff\xfe\x00\x00s\x00\x00\x00"), "UTF-16"},
-		"half a pair":   {[]byte("\xff\xfe\x3c\xd8"), "UTF-16"},
+		"half a pair":   {[]byte("\xff\xfe\x3c\xd8"), "line 1 has invalid bytes"},
 	} {
 		got, err := Decode(c.text)
 		if !errors.Is(err, ErrEncoding) || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "secret") || got != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
-		if got := Plain(c.text); !bytes.Equal(got, c.text) {
-			t.Errorf("%s: %q, want it as it was", name, got)
+	}
+}
+
+func TestPlainReadsEveryFormOfASettingsFile(t *testing.T) {
+	const text = "moniker = \"Zürich\"\n"
+	for _, saved := range [][]byte{[]byte("\ufeff" + text), wide("\ufeff"+text, true), wide(text, true), wide(text, false)} {
+		if got := Plain(saved); string(got) != text {
+			t.Errorf("%q: %q", saved, got)
+		}
+	}
+	for _, kept := range []string{"", "# Z\xfcrich", "name = \"\ufffd\"", "a\x00binary secret", "\x00\x00\x00\x00", "\xff\xfe\x3c\xd8"} {
+		if got := Plain([]byte(kept)); !bytes.Equal(got, []byte(kept)) {
+			t.Errorf("%q: %q, want it as it was", kept, got)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestParseReadsAccountListsAndMarksInvalidRows(t *testing.T) {
 		"a plain list":             {"\nONE\n\nTWO", "2:ready 4:ready"},
 		"a plain list in UTF-16":   {utf16, "1:ready 2:ready"},
 		"a mistyped first address": {"0x123\nONE\nTWO,Bob\n", "1:invalid 2:ready 3:invalid"},
-		"an address book":          {"Name;Address;IBAN\nM\xfcller;ONE;DE1\nM\xfcller;ONE;DE2\nBob;TWO;\n", "2:ready 3:skipped 4:ready"},
+		"an address book":          {"Name;Address;IBAN\nMüller;ONE;DE1\nMüller;ONE;DE2\nBob;TWO;\n", "2:ready 3:skipped 4:ready"},
 		"every bad row":            {"account,name\n,Ann\nZERO,Bob\nCarl,ONE\nONE,a,b\nTWO,Dan\n", "2:invalid 3:invalid 4:invalid 5:invalid 6:ready"},
 		"columns without a header": {"ONE,Ann\n", "the file has no header row"},
 		"a list of holders":        {"HolderAddress,Balance\nONE,5\n", "2:ready"},

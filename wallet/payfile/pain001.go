@@ -42,7 +42,11 @@ type tally struct {
 var errTooManyPayments = fmt.Errorf("the file has more than %d payments: split it", MaxRows)
 
 func (r *reader) readPain001(input *bufio.Reader) error {
-	m := &message{reader: r, document: newDocument(input), header: newFields(), byName: map[crypto.Address]string{}}
+	d, err := newDocument(input)
+	if err != nil {
+		return err
+	}
+	m := &message{reader: r, document: d, header: newFields(), byName: map[crypto.Address]string{}}
 	root, _, err := m.child()
 	if err != nil {
 		return err

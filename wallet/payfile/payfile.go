@@ -57,6 +57,8 @@ type Options struct {
 	IsSymbol func(text string) (is, known bool)
 	// DecimalMark is --decimal-mark: "point", "comma", or "" to infer it. It applies only to CSV.
 	DecimalMark string
+	// Encoding is --encoding. It applies only to CSV, because XML declares its encoding.
+	Encoding Encoding
 	// Columns is --column. It applies only to CSV.
 	Columns csvfile.Mapping
 	// Require is --require. A pain.001 file has no columns, so it meets no requirement.

@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/tallystick/tallystick/internal/csvfile"
 )
@@ -35,45 +38,45 @@ func isXML(input *bufio.Reader) bool {
 	return false
 }
 
-var declaredEncodings = map[string]encoding.Encoding{
-	"iso-8859-1": charmap.Windows1252, "latin1": charmap.Windows1252, "windows-1252": charmap.Windows1252,
-	"iso-8859-2": charmap.ISO8859_2, "iso-8859-15": charmap.ISO8859_15, "windows-1250": charmap.Windows1250,
-	// Some programs declare UTF-16 but write UTF-8. Real UTF-16 is recognised by its first bytes.
-	"us-ascii": encoding.Nop, "utf8": encoding.Nop, "utf-16": encoding.Nop,
-}
-
 // A document is an XML file that is read one element at a time, so that memory use does not depend on its size.
 type document struct {
 	decoder *xml.Decoder
 	input   *io.LimitedReader // N is what the current token may still read
 }
 
-func newDocument(input *bufio.Reader) document {
-	head, _ := input.Peek(3)
-	var detected encoding.Encoding
-	switch {
-	case bytes.HasPrefix(head, []byte("\ufeff")):
-		detected = unicode.UTF8BOM
-	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("<\x00")):
-		detected = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case bytes.HasPrefix(head, []byte("\xfe\xff")), bytes.HasPrefix(head, []byte("\x00<")):
-		detected = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
+// newDocument reads input in the encoding of its byte-order mark, or else of its declaration, or else as UTF-8.
+func newDocument(input *bufio.Reader) (document, error) {
+	head, _ := input.Peek(2)
+	if bytes.IndexByte(head, 0) >= 0 {
+		return document{}, errors.New("the XML starts with a zero byte, so it is damaged, or in UTF-16 without a byte-order mark: " +
+			"export the file as UTF-8")
 	}
-	limited := &io.LimitedReader{R: input}
-	if detected != nil {
-		limited.R = detected.NewDecoder().Reader(input)
-	}
+	marked := head[0] >= utf8.RuneSelf // isXML allows only a mark or ASCII here
+	limited := &io.LimitedReader{R: transform.NewReader(input, unicode.BOMOverride(transform.Nop))}
 	decoder := xml.NewDecoder(limited)
 	decoder.CharsetReader = func(name string, rest io.Reader) (io.Reader, error) {
-		if detected != nil {
+		if marked {
 			return rest, nil
 		}
-		if declared, ok := declaredEncodings[strings.ToLower(name)]; ok {
-			return declared.NewDecoder().Reader(rest), nil
-		}
+		return declaredReader(name, rest)
+	}
+	return document{decoder, limited}, nil
+}
+
+// declaredReader converts the rest of a file without a byte-order mark from its declared encoding to UTF-8.
+func declaredReader(name string, rest io.Reader) (io.Reader, error) {
+	// A declaration that could be read as ASCII is not in UTF-16. The XML decoder rejects invalid UTF-8.
+	if slices.Contains([]string{"utf8", "us-ascii", "utf-16"}, strings.ToLower(name)) {
+		return rest, nil
+	}
+	declared, err := ianaindex.IANA.Encoding(name)
+	if err != nil || declared == nil {
 		return nil, errors.New("this encoding is not supported: export the file as UTF-8")
 	}
-	return document{decoder, limited}
+	if declared == charmap.ISO8859_1 {
+		declared = charmap.Windows1252 // it differs only in having characters such as € in place of control codes
+	}
+	return declared.NewDecoder().Reader(rest), nil
 }
 
 func (d document) line() int {
