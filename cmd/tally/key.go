@@ -31,13 +31,13 @@ func newKeyNew() *cobra.Command {
 	}
 	f := addKeyFlags(c)
 	words := c.Flags().Int("words", 0, "derive the key from a new mnemonic with this `NUMBER` of words: 12, 15, 18, 21 or 24")
-	mnemonicPassphraseFile := mnemonicPassphraseFlag(c)
+	mnemonicPassphrase := addMnemonicPassphraseFlag(c)
 	light := lightFlag(c)
 	return withAction(c, func(c *cobra.Command, _ []string) error {
-		if *mnemonicPassphraseFile != "" && !c.Flags().Changed("words") {
+		if mnemonicPassphrase.path != "" && !c.Flags().Changed("words") {
 			return exitError(exitUsage, errors.New("--mnemonic-passphrase-file applies only to a mnemonic"), "add --words")
 		}
-		key, phrase, err := generateKey(c, *words, *mnemonicPassphraseFile)
+		key, phrase, err := generateKey(c, *words, mnemonicPassphrase)
 		if err != nil {
 			return err
 		}
@@ -62,14 +62,8 @@ func lightFlag(c *cobra.Command) *bool {
 	return c.Flags().Bool("light", false, "use weaker key derivation, which is faster but makes the passphrase easier to brute-force")
 }
 
-func mnemonicPassphraseFlag(c *cobra.Command) *string {
-	return c.Flags().String("mnemonic-passphrase-file", "",
-		"a `FILE` whose first line is the mnemonic's optional BIP-39 passphrase; "+
-			"a mistyped passphrase gives different keys, not an error")
-}
-
 // generateKey returns a random key, and its mnemonic if --words is set.
-func generateKey(c *cobra.Command, words int, passphraseFile string) (*crypto.PrivateKey, string, error) {
+func generateKey(c *cobra.Command, words int, passphraseFile *mnemonicPassphraseFlag) (*crypto.PrivateKey, string, error) {
 	if !c.Flags().Changed("words") {
 		key, err := crypto.GenerateKey()
 		return key, "", err
@@ -78,7 +72,7 @@ func generateKey(c *cobra.Command, words int, passphraseFile string) (*crypto.Pr
 	if err != nil {
 		return nil, "", exitError(exitUsage, fmt.Errorf("--words %d: %w", words, err), "")
 	}
-	keys, err := deriveKeys(c, phrase, passphraseFile, 0, 1)
+	keys, err := deriveKeys(phrase, passphraseFile, 0, 1)
 	if err != nil {
 		return nil, "", err
 	}
@@ -89,21 +83,13 @@ func generateKey(c *cobra.Command, words int, passphraseFile string) (*crypto.Pr
 const maxImported = 100
 
 // deriveKeys derives count consecutive keys from a mnemonic, starting at index.
-func deriveKeys(c *cobra.Command, phrase, passphraseFile string, index, count uint32) ([]*crypto.PrivateKey, error) {
-	passphrase := ""
-	if passphraseFile != "" {
-		given, err := readPassphraseFile("--mnemonic-passphrase-file", passphraseFile)
-		if err != nil {
-			return nil, err
-		}
-		if passphrase = given.raw; given.normalised != passphrase || given.decodeErr != nil {
-			fmt.Fprintf(c.ErrOrStderr(), "tally: %s: the mnemonic's passphrase is used byte for byte, including surrounding spaces, a\n"+
-				"byte-order mark or an unusual encoding; typing it into a wallet will give different addresses\n", passphraseFile)
-		}
+func deriveKeys(phrase string, passphraseFile *mnemonicPassphraseFlag, index, count uint32) ([]*crypto.PrivateKey, error) {
+	passphrase, err := passphraseFile.read()
+	if err != nil {
+		return nil, err
 	}
 	keys := make([]*crypto.PrivateKey, count)
 	for i := range count {
-		var err error
 		if keys[i], err = mnemonic.Derive(phrase, passphrase, index+i); err != nil {
 			return nil, exitError(exitConfig, err, secretForms)
 		}
@@ -165,7 +151,8 @@ func newKeyImport() *cobra.Command {
 	f := addKeyFlags(c)
 	index := c.Flags().Uint32("index", 0, "the `INDEX` i of the key to derive from a mnemonic, at the path m/44'/60'/0'/0/i")
 	count := c.Flags().Uint32("count", 1, "the `NUMBER` of keys to derive from a mnemonic, starting at --index")
-	mnemonicPassphraseFile := mnemonicPassphraseFlag(c)
+	mnemonicPassphrase := addMnemonicPassphraseFlag(c)
+	mnemonicPassphrase.addAcceptFlag(c)
 	from := c.Flags().String("from-passphrase-file", "",
 		"a `FILE` whose first line is the passphrase of the imported key file; "+
 			"if omitted, that passphrase is read in the same way as the new passphrase")
@@ -178,7 +165,7 @@ func newKeyImport() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		keys, err := f.parseSecret(c, secret, *index, *count, *mnemonicPassphraseFile, *from)
+		keys, err := f.parseSecret(c, secret, *index, *count, mnemonicPassphrase, *from)
 		if err != nil {
 			return err
 		}
@@ -206,7 +193,7 @@ func readSecret(c *cobra.Command, name string) (string, error) {
 		return "", err
 	}
 	secret, err := textfile.Secret(data)
-	return string(secret), exitError(exitConfig, prefixError("read "+name, err), "")
+	return string(secret), inputFailure(prefixError("read "+name, err), "")
 }
 
 const secretForms = "provide 64 hex digits, a mnemonic or a key file"
@@ -214,7 +201,7 @@ const secretForms = "provide 64 hex digits, a mnemonic or a key file"
 // parseSecret returns the keys in a secret, which is a JSON key file, a mnemonic or a hex private
 // key. Only a mnemonic can yield more than one key.
 func (f *keyFlags) parseSecret(
-	c *cobra.Command, secret string, index, count uint32, mnemonicPassphraseFile, passphraseFile string,
+	c *cobra.Command, secret string, index, count uint32, mnemonicPassphrase *mnemonicPassphraseFlag, passphraseFile string,
 ) ([]*crypto.PrivateKey, error) {
 	isFile := strings.HasPrefix(secret, "{")
 	if !isFile {
@@ -224,8 +211,8 @@ func (f *keyFlags) parseSecret(
 	case secret == "":
 		return nil, exitError(exitConfig, errors.New("there is nothing to import"), secretForms)
 	case !isFile && hasWords(secret):
-		return deriveKeys(c, secret, mnemonicPassphraseFile, index, count)
-	case count > 1 || index > 0 || mnemonicPassphraseFile != "":
+		return deriveKeys(secret, mnemonicPassphrase, index, count)
+	case count > 1 || index > 0 || mnemonicPassphrase.path != "":
 		return nil, exitError(exitUsage, errors.New("--index, --count and --mnemonic-passphrase-file apply only to a mnemonic"), "omit these flags")
 	case isFile:
 		old := keyFlags{passphraseFile: cmp.Or(passphraseFile, f.passphraseFile)}

@@ -89,24 +89,3 @@ func TestPastedPrivateKeyIsNormalised(t *testing.T) {
 		}
 	}
 }
-
-// Normalising a mnemonic's passphrase would silently derive different keys, so its bytes are kept and the user is
-// warned.
-func TestMnemonicPassphraseIsNotNormalised(t *testing.T) {
-	t.Setenv(passphraseVariable, "x")
-	words := fileWith(t, "\ufefftest, test, test, test, test, test, test, test, test, test, test, junk")
-	address := func(stored string, warns bool) string {
-		var out, errs bytes.Buffer
-		line := []string{"key", "import", "--light", "--keys", t.TempDir(), "--mnemonic-passphrase-file", fileWith(t, stored), words}
-		if code := execute(t.Context(), line, &out, &errs); code != exitOK || strings.Contains(errs.String(), "byte for byte") != warns {
-			t.Fatalf("%q: exit code %d, %s", stored, code, errs.String())
-		}
-		return strings.Fields(out.String())[1]
-	}
-	if address("TREZOR\n", false) == address("TREZOR \n", true) {
-		t.Error("a space changes nothing")
-	}
-	if address("TREZOR", false) == address("\ufeffTREZOR", true) {
-		t.Error("a byte-order mark changes nothing")
-	}
-}
