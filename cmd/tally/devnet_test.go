@@ -154,7 +154,7 @@ func TestHaltedDevnetResumesAfterSkippingAnUnsupportedUpgrade(t *testing.T) {
 		runs(t, exitOK, "proposal", "create", "--keys", member, "--yes", "--rpc", url, "--upgrade-notice", "0",
 			"--schedule-upgrade", fmt.Sprintf("99@%d:v2", height))
 		for top() < height-1 { // send payments to produce blocks; the last may time out when the chain halts
-			_ = execute(t.Context(), append(pay, url, "--timeout", "1s"), io.Discard, io.Discard)
+			_ = execute(t.Context(), append(pay, url, "--timeout", "1s", "--reference", fmt.Sprint(top())), io.Discard, io.Discard)
 		}
 		advice := fmt.Sprintf("consensus.skip_upgrades = [%d]", height)
 		for _, said := range []string{
