@@ -52,8 +52,8 @@ func TestEthereumDocsShowTheTestedDepositExample(t *testing.T) {
 	}
 }
 
-// Two customers pay the same amount under the same nonce. go-ethereum computes one hash for both native transactions.
-func TestGoEthereumClientFindsDepositsInLogsButComputesWrongHashes(t *testing.T) {
+// Two customers pay the same amount under the same nonce. go-ethereum must not take them for one transaction.
+func TestGoEthereumClientKeepsEqualDepositsApart(t *testing.T) {
 	g := memoryGenesis()
 	g.Balances = append(g.Balances, ledger.GenesisBalance{Account: bob, Symbol: "TALLY", Amount: ledger.NewAmount(5)})
 	h := newHarnessOf(t, jsonrpc.Options{}, newMemoryOf(t, g))
@@ -75,8 +75,11 @@ func TestGoEthereumClientFindsDepositsInLogsButComputesWrongHashes(t *testing.T)
 		t.Fatal(err)
 	}
 	txs := block.Transactions()
-	if len(txs) != 2 || txs[0].Hash() != txs[1].Hash() || block.Hash() == common.Hash(done.Hash) {
-		t.Error("the warning in docs/reference/ethereum.md is out of date")
+	if len(txs) != 2 || txs[0].Hash() == txs[1].Hash() {
+		t.Fatalf("the block's %d transactions do not have two hashes", len(txs))
+	}
+	if block.Hash() == common.Hash(done.Hash) {
+		t.Error("the note on block hashes in docs/reference/ethereum.md is out of date")
 	}
 	found, err := deposits(t.Context(), c, common.Address(asset), common.Address(shop), height, height)
 	if err != nil || len(found) != 2 {
@@ -85,6 +88,12 @@ func TestGoEthereumClientFindsDepositsInLogsButComputesWrongHashes(t *testing.T)
 	for i, r := range done.Receipts {
 		if amount := found[fmt.Sprintf("%s-%d", r.Hash, i)]; amount == nil || amount.Int64() != 5 {
 			t.Errorf("payment %s is not among %v", r.Hash, found)
+		}
+		if sender, err := c.TransactionSender(t.Context(), txs[i], common.Hash(done.Hash), uint(i)); err != nil || sender != common.Address(r.Sender) {
+			t.Errorf("payment %s has the sender %s: %v", r.Hash, sender, err)
+		}
+		if alone, _, err := c.TransactionByHash(t.Context(), common.Hash(r.Hash)); err != nil || alone.Hash() != txs[i].Hash() {
+			t.Errorf("payment %s differs from its copy in the block: %v", r.Hash, err)
 		}
 		receipt, err := c.TransactionReceipt(t.Context(), common.Hash(r.Hash))
 		if err != nil || receipt.TxHash != common.Hash(r.Hash) || receipt.BlockHash != common.Hash(done.Hash) {

@@ -126,7 +126,7 @@ func (a *API) show(b *apikey.Binding, raw []byte, r *wire.Receipt, at *Place) *T
 }
 
 // excerpt returns what is shown of a transaction that a key cannot see whole, given the key's part of the receipt.
-// An excerpt has no input and no signature. If the key sees exactly one payment, made by the sender from its own
+// An excerpt has no input and no real signature. If the key sees exactly one payment, made by the sender from its own
 // funds or under an allowance, the excerpt has the `to` and `value` that a wallet would have sent, so that programs
 // that scan blocks find the payment.
 func excerpt(net *ledger.Network, r *wire.Receipt) *fields {

@@ -55,8 +55,8 @@ type Place struct {
 // nil, and NewTransaction recovers the signers (30 to 120 µs each).
 //
 // An Ethereum envelope is shown exactly as it was signed. A native transaction
-// is shown as a legacy transaction with v, r and s all zero: go-ethereum,
-// ethers, viem and web3.js accept that without verifying the signature, and
+// is shown as a legacy transaction with a placeholder signature: go-ethereum,
+// ethers, viem and web3.js accept that without verifying it, and
 // take the sender from "from". An operation that a wallet could have sent is
 // shown in that form: as a value, or as a call of transfer, approve or transferFrom. Every
 // other operation is shown as a call to the network's address (from the EIP-712
@@ -91,6 +91,8 @@ func (f *fields) transaction(net *ledger.Network, hash crypto.Hash, sender crypt
 	}
 	if f.signed != nil {
 		out.addSigned(f.signed)
+	} else {
+		out.addPlaceholder()
 	}
 	if at == nil {
 		return out
@@ -112,6 +114,19 @@ func (t *Transaction) addSigned(signed *types.Transaction) {
 	}
 	t.MaxFeePerGas, t.MaxPriorityFeePerGas = new(bigQuantity(signed.GasFeeCap())), new(bigQuantity(signed.GasTipCap()))
 	t.YParity, t.AccessList = new(hexutil.Uint64(v.Uint64())), &types.AccessList{}
+}
+
+// placeholderR is the smallest positive number that is no x coordinate of secp256k1, so no sender can be recovered
+// from a signature with this r.
+const placeholderR = 5
+
+// addPlaceholder adds a well-formed EIP-155 signature that is unique to the transaction. go-ethereum computes a hash
+// from the fields, which omit the sender, so two customers' payments would otherwise get the same one.
+func (t *Transaction) addPlaceholder() {
+	v, s := (*uint256.Int)(&t.V), (*uint256.Int)(&t.S)
+	v.SetUint64(uint64(t.ChainID)).Lsh(v, 1).AddUint64(v, 35)
+	t.R = hexutil.U256{placeholderR}
+	s.SetBytes32(t.Hash[:]).Rsh(s, 2) // EIP-2 requires at most half the curve's order
 }
 
 func bigQuantity(v *big.Int) hexutil.U256 {

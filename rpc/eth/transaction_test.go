@@ -7,9 +7,11 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	ethcrypto "github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func shownOf(t testing.TB, net *ledger.Network, c *Content) ([]*Transaction, []*types.Transaction) {
@@ -63,8 +65,9 @@ func TestNativeTransactionsDecodeAsEthereumTransactions(t *testing.T) {
 		{5, c.Receipts[5].Sender, own, 0, c.Raw[5]},
 	} {
 		s, r := shown[want.index], read[want.index]
-		v, rr, ss := r.RawSignatureValues()
-		if v.Sign() != 0 || rr.Sign() != 0 || ss.Sign() != 0 || r.Type() != types.LegacyTxType || r.GasPrice().Sign() != 0 {
+		_, rr, ss := r.RawSignatureValues()
+		wellFormed := r.ChainId().Uint64() == f.Net.ChainID && ethcrypto.ValidateSignatureValues(0, rr, ss, true)
+		if !wellFormed || r.Type() != types.LegacyTxType || r.GasPrice().Sign() != 0 {
 			t.Errorf("%d: %+v", want.index, s)
 		}
 		if s.From != common.Address(want.from) || *r.To() != want.to || r.Value().Cmp(big.NewInt(want.value)) != 0 || !bytes.Equal(r.Data(), want.data) {
@@ -73,9 +76,21 @@ func TestNativeTransactionsDecodeAsEthereumTransactions(t *testing.T) {
 		if s.Hash != common.Hash(crypto.Keccak256(c.Raw[want.index])) || uint64(*s.BlockNumber) != 1 || int(*s.TransactionIndex) != want.index {
 			t.Errorf("%d: %+v", want.index, s)
 		}
-		if _, err := types.Sender(types.HomesteadSigner{}, r); err == nil {
-			t.Errorf("%d: a sender comes out of no signature", want.index)
+		if _, err := types.Sender(types.LatestSignerForChainID(r.ChainId()), r); err == nil {
+			t.Errorf("%d: a sender was recovered from the placeholder signature", want.index)
 		}
+	}
+}
+
+// A bound key is shown equal excerpts of two customers' batches, apart from their senders and hashes.
+func TestGoEthereumComputesDifferentHashesForEqualExcerpts(t *testing.T) {
+	f, _ := newFixture(t)
+	computed := func(hash crypto.Hash, sender crypto.Address) common.Hash {
+		shown := excerpt(f.Net, &wire.Receipt{Sender: sender}).transaction(f.Net, hash, sender, nil)
+		return through[types.Transaction](t, shown).Hash()
+	}
+	if hash := computed(crypto.Hash{1}, alice); hash == computed(crypto.Hash{2}, bob) {
+		t.Errorf("both have the hash %s", hash)
 	}
 }
 

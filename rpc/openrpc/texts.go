@@ -161,7 +161,7 @@ var typeTexts = map[string]string{
 
 	"EthBlock": "A block in Ethereum's format. `hash` is CometBFT's block hash, not a hash of these fields. " +
 		"`stateRoot` is the header's AppHash, which is the root of the state before the block.",
-	"EthTransaction": "A transaction in Ethereum's format. For a native transaction, v, r and s are 0x0. " +
+	"EthTransaction": "A transaction in Ethereum's format. For a native transaction, v, r and s are placeholders. " +
 		"The block and index fields are null while it is pending.",
 	"EthReceipt": "A receipt in Ethereum's format. `status` is 0x1 if the transaction was applied and 0x0 " +
 		"if it was refused; ledger_getReceipt gives the reason.",
