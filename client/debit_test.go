@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/proof"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -88,7 +89,8 @@ func checkIdenticalDebits(ctx context.Context, t *testing.T, c *client.Client) {
 	}
 
 	must(c.Pay(ctx, leg.From, &ledger.RevokeAllAllowances{}, client.PayOptions{}, owner)) // proving the debit needs one more block
-	proven := must(proof.Verify(must(c.ReceiptProof(ctx, hash)), proof.Trust{Network: c.Network()}))
+	p := must(c.ReceiptProof(ctx, hash))
+	proven := must(proof.Verify(p, proof.Trust{Network: c.Network(), ValidatorsHash: crypto.Hash(p.NextHeader.ValidatorsHash)}))
 	if len(proven.Events) != 3 || proven.Events[1].From != leg.From || proven.Tx.Signers[0] != leg.To {
 		t.Errorf("the proof shows %+v", proven)
 	}

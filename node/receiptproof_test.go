@@ -130,7 +130,7 @@ func TestReceiptProofsVerifyAgainstTheGenesis(t *testing.T) {
 			3*got.Signed <= 2*got.Power || len(proven.Signers) != 4 {
 			t.Errorf("transaction %d is signed by %+v", i, proven)
 		}
-		if unknown, err := proof.Verify(read, proof.Trust{}); err != nil || unknown.Trusted != (proof.Trusted{}) {
+		if unknown, err := proof.Verify(read, proof.Trust{}); !errors.Is(err, proof.ErrNotTrusted) {
 			t.Errorf("without trust: %+v, %v", unknown, err)
 		}
 	}
@@ -246,7 +246,8 @@ func checkOtherChain(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trus
 	foreign := other.transfer(other.nodes[0].backend.Net, 0)
 	other.settle(foreign)
 	p := other.proofOfReceipt(0, foreign.Hash)
-	if _, err := proof.Verify(p, proof.Trust{}); err != nil {
+	foreignSet := proof.Trust{ValidatorsHash: crypto.Hash(p.NextHeader.ValidatorsHash)}
+	if _, err := proof.Verify(p, foreignSet); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := proof.Verify(p, trust); err == nil {
@@ -258,7 +259,7 @@ func checkOtherChain(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trus
 	}
 	mixed := net.proofOfReceipt(1, tx.Hash)
 	mixed.Commit, mixed.Validators = p.Commit, p.Validators
-	if got, err := proof.Verify(mixed, proof.Trust{}); err == nil {
+	if got, err := proof.Verify(mixed, foreignSet); err == nil {
 		t.Errorf("another network's signatures are taken: %+v", got)
 	}
 }

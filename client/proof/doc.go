@@ -10,10 +10,11 @@
 //  3. The next header refers to the first by its hash.
 //  4. The next header is signed by more than two thirds of its validators' voting power.
 //
-// The caller must still establish that these are the right validators. A Trust holds what the caller knows
-// about them: the genesis document, or a validator set hash from an independent source. Proven reports how
-// the signers relate to that Trust. A proof never shows that the chain has not forked (which would require
-// more than a third of the voting power to double-sign), or what happened to the transaction's effects later.
+// Verify also checks that these are the right validators, so it requires a Trust: the genesis document, or a
+// validator set hash from an independent source. Proven reports how the signers relate to that Trust.
+//
+// A proof never shows that the chain has not forked (which would require more than a third of the voting power to
+// double-sign), or what happened to the transaction's effects later.
 //
 // The package does not access the network or the clock. It never panics on any
 // input, and rejects a proof in which any single value was changed.

@@ -117,7 +117,7 @@ func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Prove
 		}
 		at.next = crypto.Hash(header.NextValidatorsHash)
 	}
-	out, err := Verify(&p.Receipt, Trust{Network: trust.Network, Assets: trust.Assets})
+	out, err := verify(&p.Receipt, Trust{Network: trust.Network, Assets: trust.Assets})
 	if err != nil {
 		return nil, fmt.Errorf("receipt: %w", err)
 	}

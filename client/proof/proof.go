@@ -109,9 +109,17 @@ func values(data []byte) (v any, tokens int) {
 }
 
 // Verify verifies a proof and returns what it establishes. The error names the
-// first check that fails. The cost is one signature check (about 0.1 ms) per
-// validator and per transaction signature.
+// first check that fails, and is ErrNotTrusted if trust names no validators. The cost is
+// one signature check (about 0.1 ms) per validator and per transaction signature.
 func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
+	if len(trust.Validators) == 0 && trust.ValidatorsHash == (crypto.Hash{}) {
+		return nil, fmt.Errorf("%w: the Trust names no validators: get one from proof.Genesis, or set ValidatorsHash", ErrNotTrusted)
+	}
+	return verify(p, trust)
+}
+
+// verify is Verify, but accepts any signers if trust names no validators.
+func verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if p.Format != wire.ReceiptProofFormat {
 		return nil, fmt.Errorf("the format is %q, but this release supports %q", p.Format, wire.ReceiptProofFormat)
 	}

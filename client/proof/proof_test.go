@@ -109,14 +109,14 @@ func TestChangingAnyFieldInvalidatesAReceiptProof(t *testing.T) {
 		c := newChain(t, 6)
 		c.missing, c.power = 1, 3
 		p := c.prove(t, at)
-		if _, err := proof.Verify(p, proof.Trust{}); err != nil {
+		if _, err := proof.Verify(p, claimed(p)); err != nil {
 			t.Fatal(err)
 		}
 		tried := 0
 		before := mustJSON(t, p)
 		changes(reflect.ValueOf(p).Elem(), "", func(path string) {
 			tried++
-			if _, err := proof.Verify(p, proof.Trust{}); err == nil {
+			if _, err := proof.Verify(p, claimed(p)); err == nil {
 				t.Errorf("%s: taken", path)
 			}
 		})
@@ -179,6 +179,22 @@ func TestProofFromNewValidatorSetNeedsOverAThirdOfTheTrustedPower(t *testing.T) 
 	}
 }
 
+// claimed trusts the validators that a proof names, so that only the proof's consistency is checked.
+func claimed(p *wire.ReceiptProof) (t proof.Trust) {
+	copy(t.ValidatorsHash[:], p.NextHeader.ValidatorsHash)
+	return t
+}
+
+// Anyone can start a network with the same name and chain ID, so neither is a root of trust.
+func TestProofIsRejectedWithoutTrustedValidators(t *testing.T) {
+	c := newChain(t, 2)
+	for _, trust := range []proof.Trust{{}, {Network: c.network}, {GenesisHash: [32]byte{1}}} {
+		if got, err := proof.Verify(c.prove(t, 0), trust); got != nil || !errors.Is(err, proof.ErrNotTrusted) {
+			t.Errorf("%+v: %+v, %v", trust, got, err)
+		}
+	}
+}
+
 // Both the network ID and the chain ID must match.
 func TestProofFromAnotherNetworkIsRejected(t *testing.T) {
 	c := newChain(t, 2)
@@ -203,7 +219,7 @@ func TestEthereumValueProofNeedsTheSettlementAsset(t *testing.T) {
 	c := newChain(t, 2)
 	c.ethereumValue(t, 1)
 	p := c.prove(t, 1)
-	if got, err := proof.Verify(p, proof.Trust{}); err == nil {
+	if got, err := proof.Verify(p, claimed(p)); err == nil {
 		t.Errorf("without the settlement asset: %+v", got)
 	}
 	p.Network.Settlement = &wire.ProofSettlement{Asset: c.network.Settlement, Decimals: c.network.SettlementDecimals}
@@ -217,13 +233,13 @@ func TestEthereumValueProofNeedsTheSettlementAsset(t *testing.T) {
 		{Asset: c.network.Settlement, Decimals: 200},
 	} {
 		p.Network.Settlement = &wrong
-		if got, err := proof.Verify(p, proof.Trust{}); err == nil {
+		if got, err := proof.Verify(p, claimed(p)); err == nil {
 			t.Errorf("%+v: %+v", wrong, got)
 		}
 	}
 	native := c.prove(t, 0)
 	native.Network.Settlement = &wire.ProofSettlement{Asset: c.network.Settlement, Decimals: 2}
-	if _, err := proof.Verify(native, proof.Trust{}); err == nil || !strings.Contains(err.Error(), "must be omitted") {
+	if _, err := proof.Verify(native, claimed(native)); err == nil || !strings.Contains(err.Error(), "must be omitted") {
 		t.Errorf("a superfluous settlement asset: %v", err)
 	}
 }
@@ -233,7 +249,7 @@ func TestUndecodableTransactionHasAValidProof(t *testing.T) {
 	c := newChain(t, 2)
 	c.txs[1], c.results[1] = []byte{0x99}, ledger.TxResult{Code: ledger.CodeMalformed}
 	p := c.prove(t, 1)
-	if got, err := proof.Verify(p, proof.Trust{}); err == nil {
+	if got, err := proof.Verify(p, claimed(p)); err == nil {
 		t.Errorf("with a network: %+v", got)
 	}
 	p.Network = nil
@@ -347,7 +363,7 @@ func FuzzVerifyReceiptProof(tf *testing.F) {
 		if err != nil {
 			return
 		}
-		_, _ = proof.Verify(p, proof.Trust{})
+		_, _ = proof.Verify(p, claimed(p))
 		got, err := proof.Verify(p, trust)
 		if err != nil {
 			return

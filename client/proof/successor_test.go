@@ -88,7 +88,7 @@ func TestProofYieldsAssetDetailsOnlyWithATrustedGenesis(t *testing.T) {
 		if a := proven.Assets[h.network.Settlement]; len(proven.Assets) != want || a.Symbol == "" || a.Decimals != h.network.SettlementDecimals {
 			t.Errorf("%s: assets %v, want %d", h.network.ID, proven.Assets, want)
 		}
-		if proven, err = proof.Verify(&full.Receipt, proof.Trust{}); err != nil || len(proven.Assets) != 0 {
+		if proven, err = proof.Verify(&full.Receipt, claimed(&full.Receipt)); err != nil || len(proven.Assets) != 0 {
 			t.Errorf("%s, without a genesis: %+v, %v", h.network.ID, proven, err)
 		}
 	}

@@ -19,8 +19,8 @@ import (
 )
 
 // Trust is what the caller knows about a network from an independent source.
-// All fields are optional. With the zero Trust, Proven only reports which
-// validators signed.
+// Verify requires Validators or ValidatorsHash, because anyone can sign a proof
+// on a private network with the same name. The other fields are optional.
 type Trust struct {
 	// Network is the network's identity, or nil if unknown.
 	Network *ledger.Network
@@ -28,8 +28,8 @@ type Trust struct {
 	// ones. More than a third of their voting power must have signed, unless
 	// ValidatorsHash is set and matches.
 	Validators []Validator
-	// ValidatorsHash is CometBFT's hash of the set that must have signed. Zero
-	// accepts any set.
+	// ValidatorsHash is CometBFT's hash of the set that must have signed, or
+	// zero. Never take it from the proof.
 	ValidatorsHash crypto.Hash
 	// GenesisHash is the SHA-256 of the document passed to Genesis, and otherwise
 	// zero.

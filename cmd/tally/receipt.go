@@ -1,154 +1,24 @@
 package main
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
-	"github.com/gorilla/websocket"
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/proof"
-	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
-	"github.com/tallystick/tallystick/internal/atomicfile"
-	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/rpc/wire"
-	"github.com/tallystick/tallystick/tools/archiveproof"
 	"github.com/tallystick/tallystick/wallet/clearsign"
 )
-
-func newReceiptProof() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "proof HASH",
-		Short: "Export a transaction's receipt with its proof",
-		Long: "Write a transaction's receipt and its proof to a file, " +
-			"which anyone can check with `tally receipt verify` without trusting a node. " +
-			"The explorer offers the same file on the transaction's page. " +
-			"The command waits for the next block, whose header commits to the outcome.\n\n" +
-			"With --full, the proof can be verified with only the network's genesis hash, however often the validators have changed.\n\n" +
-			"With --archive, no node is needed, so this also works for pruned transactions. " +
-			"The archives must start at block 1, because all blocks up to the transaction are replayed.",
-		Example: "  tally receipt proof 0x5f3c… --out receipt.json\n" +
-			"  tally receipt proof 0x5f3c… --full --out receipt.json\n" +
-			"  tally receipt proof 0x5f3c… --archive /mnt/archive --out receipt.json\n" +
-			"  tally receipt proof 0x5f3c… | tally receipt verify - --genesis genesis.json",
-	}
-	f := addNodeFlags(c)
-	out := c.Flags().String("out", "-", "write to a new `FILE`, or - for standard output")
-	full := c.Flags().Bool("full", false, "include every validator set change since genesis")
-	archives := c.Flags().StringSlice("archive", nil, "read from the archive in `DIR` instead of a node; separate several with commas")
-	return withAction(c, func(c *cobra.Command, arguments []string) error {
-		hash, err := parseTxHash(arguments[0])
-		if err != nil {
-			return err
-		}
-		if len(*archives) > 0 {
-			return proveFromArchives(c, *archives, hash, *out, *full)
-		}
-		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
-			var p any
-			if *full {
-				p, err = awaitProof(ctx, node, hash, node.FullReceiptProofNow)
-				err = withFullProofHint(err)
-			} else {
-				p, err = awaitProof(ctx, node, hash, node.ReceiptProofNow)
-			}
-			if err != nil {
-				return err
-			}
-			return writeProof(c, *out, p)
-		})
-	})
-}
-
-// withFullProofHint explains the failures that the genesis document in a full proof causes.
-func withFullProofHint(err error) error {
-	if errors.Is(err, websocket.ErrReadLimit) {
-		return withHint(err, client.NameUnreachable, "a full proof contains the genesis document, "+
-			"which is too large for WebSocket here: give --rpc the node's http:// or https:// URL")
-	}
-	return withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, "+
-		"which lists other accounts: omit --full, or ask the node's operator for the full proof")
-}
-
-// proveFromArchives writes the receipt proof of an archived transaction to out.
-func proveFromArchives(c *cobra.Command, dirs []string, hash crypto.Hash, out string, full bool) error {
-	if c.Flags().Changed("rpc") {
-		return exitError(exitUsage, errors.New("--archive and --rpc cannot be used together"), "")
-	}
-	archives, err := tryMapItems(dirs, openArchive)
-	if err != nil {
-		return err
-	}
-	p, err := archiveproof.ProveReceipt(c.Context(), archives, hash, counter[ledger.Height](newProgress(c), "Replayed block %d of at most %d"))
-	switch {
-	case errors.Is(err, archiveproof.ErrNotArchived):
-		return exitError(exitNotFound, err, "check the hash; for a later transaction, ask a node")
-	case err != nil:
-		return exitError(exitFailed, err, "")
-	case full:
-		return writeProof(c, out, p)
-	}
-	return writeProof(c, out, &p.Receipt)
-}
-
-// proofPollInterval is the time between requests for a proof while the next block is not committed.
-const proofPollInterval = 250 * time.Millisecond
-
-// awaitProof repeats the request for a proof until the block after the transaction is committed.
-func awaitProof[T any](ctx context.Context, node *client.Client, hash crypto.Hash, request func(context.Context, crypto.Hash) (*T, error)) (*T, error) {
-	for {
-		p, err := request(ctx, hash)
-		if err == nil && p == nil {
-			err := unknownTx(ctx, node, hash)
-			if asFailure(err).name == "" {
-				err = exitError(exitNotFound, fmt.Errorf("no committed transaction has the hash %s", hash), "`tally tx get` shows whether it is pending")
-			}
-			return nil, err
-		}
-		if e, ok := errors.AsType[*client.Error](err); !ok || e.Name != "notYetProvable" {
-			return p, err
-		}
-		if !awake.Sleep(ctx, proofPollInterval) {
-			return nil, err
-		}
-	}
-}
-
-// writeProof writes a *wire.ReceiptProof with indentation, or a *wire.FullReceiptProof in its
-// canonical, compact encoding.
-func writeProof(c *cobra.Command, name string, p any) error {
-	var data bytes.Buffer
-	encoder := json.NewEncoder(&data)
-	next := "Anyone with the network's genesis hash can verify it:\n\n  tally receipt verify %s --genesis-hash …\n"
-	if _, full := p.(*wire.FullReceiptProof); !full {
-		encoder.SetIndent("", "  ")
-		next = "Anyone with the network's genesis document can verify it:\n\n  tally receipt verify %s --genesis genesis.json\n"
-	}
-	if err := encoder.Encode(p); err != nil {
-		return err
-	}
-	if isStream(name) {
-		return writeStream(c, name, atomicfile.Bytes(data.Bytes()))
-	}
-	if err := writeNew(name, data.Bytes()); err != nil {
-		return exitError(exitConfig, err, "choose another --out, or remove the existing file")
-	}
-	return show(c, map[string]string{"file": name}, fmt.Sprintf("Wrote %s. "+next, name, program.ShellWord(name)))
-}
 
 // verifyFlags specify what the user trusts, independently of the proof.
 type verifyFlags struct{ genesis, genesisHash, validators string }
@@ -159,12 +29,12 @@ func newReceiptVerify() *cobra.Command {
 		Short: "Verify a receipt proof offline",
 		Long: "Verify the receipt proof in FILE without a node, then show the outcome and the signers. " +
 			"The command checks that the transaction is in its block, that the next block commits to its outcome, " +
-			"and that validators with more than two thirds of the voting power signed that next block.\n\n" +
-			"To confirm that the signers are the network's validators, give a trusted reference. " +
+			"and that validators with more than two thirds of the voting power signed that next block. " +
+			"If the proof is genuine but the transaction was refused, the exit code is 7.\n\n" +
+			"The signers must be the network's validators, so one of --genesis, --genesis-hash and --validators is required. " +
 			"With --genesis, more than a third of the genesis validators' power must have signed, " +
 			"and the output notes whether the set has changed. " +
-			"With --validators, the set must have the given hash, which you get from a person or node that you trust. " +
-			"With neither, the proof is only checked for internal consistency.\n\n" +
+			"With --validators, the set must have the given hash, which you get from a person or node that you trust.\n\n" +
 			"A full proof (`tally receipt proof --full`) includes every validator set change, " +
 			"so it needs only --genesis-hash, which `tally genesis verify` prints. " +
 			"FILE can also contain the text of the explorer's QR codes, in any order.",
@@ -185,6 +55,14 @@ func newReceiptVerify() *cobra.Command {
 		data, err := readProof(c, arguments[0])
 		if err != nil {
 			return err
+		}
+		if f == (verifyFlags{}) {
+			return &failure{
+				code: exitUsage, name: "trustRequired",
+				err: fmt.Errorf("%s was not verified: anyone can sign a proof on a private network, so a root of trust is required", arguments[0]),
+				hint: "pass --genesis with the network's genesis document, --genesis-hash for a full proof, or --validators; " +
+					"get the value from a member that you trust, not from the proof's sender",
+			}
 		}
 		if proof.IsFull(data) {
 			return f.verifyFull(c, arguments[0], data, trust)
@@ -266,7 +144,11 @@ func showProven(c *cobra.Command, name string, proven *proof.Proven, trust *proo
 	if err != nil {
 		return exitError(exitFailed, fmt.Errorf("%s is not a valid proof: %w", name, err), "do not rely on it; request the proof from another source")
 	}
-	return show(c, provenJSON(proven, trust), provenText(proven, trust))
+	if err := show(c, provenJSON(proven, trust), provenText(proven, trust)); err != nil || proven.Code == ledger.Applied {
+		return err
+	}
+	// Anyone can get a genuine proof of a refused payment of any amount.
+	return exitError(exitRefused, fmt.Errorf("%s is genuine, but its transaction was refused, and moved no funds", name), "")
 }
 
 func (f *verifyFlags) trust() (t proof.Trust, err error) {
@@ -324,7 +206,7 @@ type provenSigner struct {
 
 // provenTrust describes how the proof's signers relate to the validators that the user trusts.
 type provenTrust struct {
-	By string `json:"by"` // "genesis" (a full proof), "validators", "founders" (the set of the genesis), "someFounders" or "nothing"
+	By string `json:"by"` // "genesis" (a full proof), "validators", "founders" (the set of the genesis) or "someFounders"
 
 	GenesisHash         string `json:"genesisHash,omitempty"`
 	FoundersPower       uint64 `json:"foundersPower,omitempty"`
@@ -346,7 +228,6 @@ func provenJSON(p *proof.Proven, t *proof.Trust) provenDocument {
 	for _, s := range p.Signers {
 		d.Validators = append(d.Validators, provenSigner{s.PublicKey[:], s.Power, s.Vote})
 	}
-	d.Trust.By = "nothing"
 	if t.Network != nil {
 		d.Trust = provenTrust{
 			By:                  "someFounders",
@@ -426,9 +307,6 @@ func trustText(p *proof.Proven, t *proof.Trust) string {
 				"get the set's hash from a trusted source and pass it with --validators.")
 		}
 		b.WriteString("\n")
-	case !p.Trusted.Set:
-		b.WriteString("The proof does not show that these are the network's validators. Compare the set's hash with\n" +
-			"one from a trusted source, or pass the genesis document with --genesis.\n")
 	}
 	b.WriteString("The proof cannot rule out a conflicting block at this height, but that would require\n" +
 		"validators with a third of the voting power to sign twice.\n")

@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// testReceipt fetches a receipt proof from a real node, and verifies it with the genesis document, with the validator
-// set's hash, and with neither. An altered file, another network's genesis and another validator set are each rejected
+// testReceipt fetches a receipt proof from a real node, and verifies it with the genesis document and with the validator
+// set's hash. An altered file, another network's genesis and another validator set are each rejected
 // with a hint.
 func testReceipt(t *testing.T, devnet, url string) {
 	t.Setenv("HOME", t.TempDir())
@@ -70,9 +70,8 @@ func testReceipt(t *testing.T, devnet, url string) {
 		proven.Tx == nil || len(proven.Validators) != 1 || proven.Trust.FoundersSignedPower != proven.Power {
 		t.Errorf("proved is %+v", proven)
 	}
-	says(tally(exitOK, "receipt", "verify", path),
-		"does not show that these are the network's validators", "paid 125 units of asset", "decimals are not proven")
-	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()), "the set given with --validators", "paid 125 units of asset")
+	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()),
+		"the set given with --validators", "paid 125 units of asset", "decimals are not proven")
 	says(tally(exitFailed, "receipt", "verify", path, "--validators", crypto.Hash{1}.String()),
 		"not signed by trusted validators", "not from the validators that you trust")
 	tally(exitUsage, "receipt", "verify", path, "--validators", "0x12")
@@ -86,7 +85,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 	says(tally(exitOK, "receipt", "verify", full, "--genesis", genesis, "--json"), `"by":"genesis"`)
 	says(tally(exitFailed, "receipt", "verify", full, "--genesis-hash", strings.Repeat("ab", 32)),
 		"not signed by trusted validators", hash, "to run `tally genesis verify`")
-	says(tally(exitUsage, "receipt", "verify", full), "give only --genesis-hash")
+	says(tally(exitUsage, "receipt", "verify", full, "--validators", proven.ValidatorsHash.String()), "give only --genesis-hash")
 	says(tally(exitUsage, "receipt", "verify", path, "--genesis-hash", hash), "not a full receipt proof")
 
 	source := sourceAt(t, url)
@@ -100,7 +99,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 
 	changed := file("changed.json", bytes.Replace(proof, []byte(`"code": 0`), []byte(`"code": 100`), 1))
 	says(tally(exitFailed, "receipt", "verify", changed, "--genesis", genesis), "is not a valid proof", "do not rely on it")
-	says(tally(exitConfig, "receipt", "verify", file("bad.json", append(proof, '1'))), "after the JSON value")
+	says(tally(exitConfig, "receipt", "verify", file("bad.json", append(proof, '1')), "--genesis", genesis), "after the JSON value")
 	tally(exitConfig, "receipt", "verify", filepath.Join(dir, "nothing"))
 	tally(exitConfig, "receipt", "verify", path, "--genesis", path)
 	document, err := os.ReadFile(genesis)

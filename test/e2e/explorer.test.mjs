@@ -603,7 +603,7 @@ test("a receipt proof downloads with and without JavaScript, and verifies agains
   const dir = mkdtempSync(path.join(tmpdir(), "tally-proof-"));
   const tx = await until("a transfer two blocks ago", async () => {
     const { height } = await api("/status");
-    return (await api("/transactions?kind=transfer")).items.find((t) => t.height + 1 < height);
+    return (await api("/transactions?kind=transfer")).items.find((t) => t.status === "applied" && t.height + 1 < height);
   });
   for (const javaScriptEnabled of [true, false]) {
     const page = await (await newContext({ javaScriptEnabled, acceptDownloads: true })).newPage();
@@ -624,7 +624,7 @@ test("a receipt proof downloads with and without JavaScript, and verifies agains
     changed.code = changed.code === 0 ? 100 : 0;
     const wrong = path.join(dir, "changed.json");
     writeFileSync(wrong, JSON.stringify(changed));
-    assert.equal(verify(wrong).code, 1);
+    assert.equal(verify(wrong, "--validators", proven.validatorsHash).code, 1);
 
     await page.getByRole("link", { name: "Printable receipt" }).click();
     const [whole] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Download the proof" }).click()]);
