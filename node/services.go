@@ -52,10 +52,15 @@ func (o Options) CheckServices(c config.Config) (err error) {
 }
 
 func (n *Node) openServices() error {
-	if err := n.openSnapshots(); err != nil || n.options.BlockReaders == nil {
+	if err := n.openSnapshots(); err != nil {
 		return err
 	}
-	return n.options.BlockReaders.Open(n.data, n.api, n.backend, n.source(), n.registry)
+	if readers := n.options.BlockReaders; readers != nil {
+		if err := readers.Open(n.data, n.api, n.backend, n.source(), n.registry); err != nil {
+			return err
+		}
+	}
+	return n.data.ClearRestored()
 }
 
 func (n *Node) startServices() error {

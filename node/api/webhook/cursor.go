@@ -15,6 +15,7 @@ import (
 type cursorFile struct {
 	path    string
 	network string // the network ID; a cursor is meaningless on another network
+	node    string // the node ID
 }
 
 // cursorRecord is the file's content, in JSON.
@@ -22,9 +23,19 @@ type cursorRecord struct {
 	NetworkID   string `json:"networkId"`
 	wire.Cursor `json:"cursor"`
 	Block       passedBlock `json:"block,omitzero"`
+	NodeID      string      `json:"nodeId,omitempty"` // of the node that wrote the file, if known
 }
 
-// read returns the cursor. ok is false if the file does not exist.
+// isForeign reports whether another node wrote a cursor, and the operator has not edited it since. It then shows the
+// progress of that node's receiver.
+func (f cursorFile) isForeign(r cursorRecord) bool {
+	return r.NodeID != "" && r.NodeID != f.node && r.Block.Height == passedHeight(r.Cursor)
+}
+
+// errCursorLost means that a webhook had no cursor after a join or a restore.
+var errCursorLost = errors.New("the webhook has no cursor, and the node's data was restored")
+
+// read returns the cursor. ok is false if the file does not exist. The error is errCursorLost after markLost.
 func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	text, err := textfile.Read(f.path, maxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -33,8 +44,11 @@ func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	if err != nil {
 		return c, false, fmt.Errorf("webhook cursor: %w", err)
 	}
-	var r cursorRecord
-	if err := json.Unmarshal(text, &r); err != nil || r.NetworkID == "" || r.Cursor.Index < wire.IndexBlockBegin {
+	var r struct {
+		cursorRecord
+		Cursor *wire.Cursor `json:"cursor"` // nil if lost
+	}
+	if err := json.Unmarshal(text, &r); err != nil || r.NetworkID == "" || r.Cursor != nil && r.Cursor.Index < wire.IndexBlockBegin {
 		return c, false, fmt.Errorf("webhook cursor %s is damaged: set it to the last cursor "+
 			"that the receiver processed, {\"networkId\":%q,\"cursor\":{\"height\":…,\"index\":…}}, "+
 			"or delete it to reset the webhook", f.path, f.network)
@@ -42,12 +56,25 @@ func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	if r.NetworkID != f.network {
 		return c, false, fmt.Errorf("webhook cursor %s belongs to the network %q, not %q: delete it to reset the webhook", f.path, r.NetworkID, f.network)
 	}
-	return r, true, nil
+	if r.Cursor == nil {
+		return c, false, errCursorLost
+	}
+	r.cursorRecord.Cursor = *r.Cursor
+	return r.cursorRecord, true, nil
 }
 
 // write replaces the cursor atomically and durably.
 func (f cursorFile) write(c wire.Cursor, block passedBlock) error {
-	text, err := json.Marshal(cursorRecord{f.network, c, block})
+	return f.replace(cursorRecord{f.network, c, block, f.node})
+}
+
+// markLost stores a null cursor, so that a later start does not take the webhook for a new one.
+func (f cursorFile) markLost() error {
+	return f.replace(map[string]any{"networkId": f.network, "cursor": nil})
+}
+
+func (f cursorFile) replace(content any) error {
+	text, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}

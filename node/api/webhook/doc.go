@@ -24,10 +24,12 @@
 // Each webhook's cursor is synced to a file after a delivery is acknowledged and before the next is sent. If
 // the node crashes between the acknowledgement and the write, it resends those notices, possibly together
 // with later ones. A receiver should therefore store the cursor of the last notice that it processed, in the
-// same transaction as that notice's effects, and skip notices at or before that cursor.
+// same transaction as that notice's effects, and skip notices at or before that cursor. Webhooks advance
+// independently, so a receiver needs one cursor for each network and webhook.
 //
 // The file also has the hash of the cursor's block. If a recovery replaces that block, the webhook stops,
-// because it would skip the new blocks up to its cursor.
+// because it would skip the new blocks up to its cursor. A webhook also stops if it has neither a cursor nor a
+// configured start after a join or a restore, because the cursor may have been lost with the node's data.
 //
 // Each webhook is one goroutine that reads the feed at its receiver's pace. Only the current delivery is
 // held in memory, and its size is limited. URLs come only from the operator's configuration, never from

@@ -13,7 +13,7 @@ const StuckMetric = "tallystick_webhook_stuck"
 const (
 	StuckFailing  = "failing"   // stuckAfter consecutive attempts failed
 	StuckTooLarge = "too_large" // the receiver answered a single notice with HTTP 413
-	StuckPruned   = "pruned"    // the blocks after the cursor are not retained
+	StuckPruned   = "pruned"    // the blocks after the cursor are not retained, or the cursor is lost
 
 	StuckHistoryChanged = "history_changed" // the cursor's block has another hash
 )

@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -46,8 +47,10 @@ var defaultTiming = timing{timeout: 30 * time.Second, minRetry: time.Second, max
 // Options are a Sender's dependencies.
 type Options struct {
 	Dir       string // holds the cursor files; created if missing
+	Restored  bool   // this is the first start after a join or a restore
 	NetworkID string
 	ChainID   uint64
+	NodeID    string
 	Feed      *feed.Feed
 	Logger    *slog.Logger
 	Metrics   prometheus.Registerer // optional
@@ -70,6 +73,7 @@ type hookSender struct {
 	file     cursorFile
 	acked    wire.Cursor   // the last acknowledged cursor, as stored in file
 	loaded   passedBlock   // the block in file at startup
+	lost     bool          // file has no cursor, so the webhook must not run
 	height   atomic.Uint64 // of acked
 	scanned  atomic.Uint64 // the last block after which nothing was left to deliver
 	items    []feed.Item   // the current block's unsent notices
@@ -96,15 +100,10 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 	}
 	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless
 	for _, h := range hooks {
-		w := &hookSender{Hook: h, Sender: s, file: cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID}, log: o.Logger.With("webhook", h.Name)}
-		stored, ok, err := w.file.read()
-		if err == nil && !ok {
-			// Save the starting point now, so that no notice is missed if the node stops before the
-			// first delivery is acknowledged.
-			stored.Cursor = h.initialCursor(o.Feed.Height())
-			err = w.file.write(stored.Cursor, passedBlock{})
-		}
-		if err != nil {
+		file := cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID, o.NodeID}
+		w := &hookSender{Hook: h, Sender: s, file: file, log: o.Logger.With("webhook", h.Name)}
+		stored, err := w.loadCursor()
+		if w.lost = errors.Is(err, errCursorLost); err != nil && !w.lost {
 			return nil, err
 		}
 		w.acked = stored.Cursor
@@ -115,6 +114,25 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 	}
 	s.registerMetrics(o.Metrics)
 	return s, nil
+}
+
+// loadCursor returns the stored cursor. If there is none, it stores the starting point at once, so that no notice is
+// missed if the node stops before the first delivery. After a join or a restore, a webhook without a cursor may have
+// lost it, and starting at the next block would skip notices. Unless From is set, the error is then errCursorLost.
+func (w *hookSender) loadCursor() (cursorRecord, error) {
+	stored, ok, err := w.file.read()
+	lost := errors.Is(err, errCursorLost)
+	if err != nil && !lost {
+		return stored, err
+	}
+	if fromOtherBackup := w.options.Restored && w.file.isForeign(stored); ok && !fromOtherBackup {
+		return stored, nil
+	}
+	if w.From == nil && (lost || w.options.Restored) {
+		return cursorRecord{}, cmp.Or(w.file.markLost(), errCursorLost)
+	}
+	initial := w.initialCursor(w.options.Feed.Height())
+	return cursorRecord{Cursor: initial}, w.file.write(initial, passedBlock{})
 }
 
 // Needs returns, by webhook name, the highest block that the webhook no longer needs.
@@ -134,20 +152,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	for _, w := range s.hooks {
 		group.Go(func() error {
 			err := w.run(ctx)
-			if errors.Is(err, feed.ErrNotKept) {
-				w.setStuck(StuckPruned)
-				// Stop this webhook, because continuing would skip notices. The other webhooks keep running.
-				w.log.Error("the webhook has stopped because the blocks after its cursor are not retained; "+
-					"fetch the missed notices from another node, then advance the cursor file and restart the node", "err", err, "file", w.file.path)
-				return nil
-			}
-			if errors.Is(err, errHistoryChanged) {
-				w.setStuck(StuckHistoryChanged)
-				w.log.Error("the webhook has stopped because a recovery replaced blocks before its cursor; "+
-					"rewind the receiver and the cursor file to the first lost block, then restart the node", "err", err, "file", w.file.path)
-				return nil
-			}
-			if ctx.Err() != nil {
+			if w.reportGap(err) || ctx.Err() != nil {
 				return nil
 			}
 			return fmt.Errorf("webhook %s: %w", w.Name, err)
@@ -156,8 +161,37 @@ func (s *Sender) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
+// reportGap reports a webhook that has stopped because continuing would skip notices, and returns false for any other
+// error. The other webhooks keep running.
+func (w *hookSender) reportGap(err error) bool {
+	var reason, message string
+	switch {
+	case errors.Is(err, errCursorLost):
+		reason = StuckPruned
+		message = "the webhook has stopped because it has no cursor after a join or a restore; " +
+			"set its `from` to the first block that the receiver still needs, then restart the node; " +
+			"if this node lacks that block, first fetch the missed notices from another node"
+	case errors.Is(err, feed.ErrNotKept):
+		reason = StuckPruned
+		message = "the webhook has stopped because the blocks after its cursor are not retained; " +
+			"fetch the missed notices from another node, then advance the cursor file and restart the node"
+	case errors.Is(err, errHistoryChanged):
+		reason = StuckHistoryChanged
+		message = "the webhook has stopped because a recovery replaced blocks before its cursor; " +
+			"rewind the receiver and the cursor file to the first lost block, then restart the node"
+	default:
+		return false
+	}
+	w.setStuck(reason)
+	w.log.Error(message, "err", err, "file", w.file.path)
+	return true
+}
+
 // run sends to one webhook until ctx ends, or something fails.
 func (w *hookSender) run(ctx context.Context) error {
+	if w.lost {
+		return errCursorLost
+	}
 	if err := w.checkHistory(ctx); err != nil {
 		return err
 	}
@@ -328,8 +362,14 @@ func (w *hookSender) post(ctx context.Context, d *delivery, body []byte) (after 
 	if response.StatusCode/100 == 2 {
 		return 0, nil
 	}
-	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16); err == nil {
-		after = time.Duration(seconds) * time.Second
+	return parseRetryAfter(response.Header.Get("Retry-After"), time.Now()), statusError{response.StatusCode, response.Status}
+}
+
+// parseRetryAfter returns the delay that a Retry-After header gives in seconds or as a date, or 0 if it gives none.
+func parseRetryAfter(header string, now time.Time) time.Duration {
+	if date, err := http.ParseTime(header); err == nil {
+		return max(date.Sub(now), 0)
 	}
-	return after, statusError{response.StatusCode, response.Status}
+	seconds, _ := strconv.ParseUint(header, 10, 32) // 0 if invalid, and the maximum if out of range
+	return time.Duration(seconds) * time.Second
 }

@@ -191,6 +191,8 @@ type rig struct {
 	source  feed.Source // the chain, or a replacement
 	dir     string
 	metrics *prometheus.Registry
+
+	restored bool // see Options.Restored
 }
 
 func newRig(t testing.TB, top ledger.Height) *rig {
@@ -211,7 +213,7 @@ func (r *rig) sender(t testing.TB, hooks ...Hook) *Sender {
 func (r *rig) make(t testing.TB, hooks ...Hook) (*Sender, error) {
 	r.metrics = prometheus.NewRegistry()
 	return New(hooks, Options{
-		Dir: r.dir, NetworkID: "test", ChainID: 7, Feed: feed.New(t.Context(), r.source),
+		Dir: r.dir, Restored: r.restored, NetworkID: "test", ChainID: 7, NodeID: "ours", Feed: feed.New(t.Context(), r.source),
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: r.metrics,
 	})
 }
@@ -472,14 +474,14 @@ func TestWebhookStopsIfItsBlocksArePruned(t *testing.T) {
 	eventually(t, "the old one is reported", func() bool { return g.stuck(t) == "pruned old" })
 	eventually(t, "the other is done", func() bool { return len(r.cursors()) == len(want) })
 	stop()
-	if c, ok, err := (cursorFile{filepath.Join(g.dir, "old.json"), "test"}).read(); err != nil || !ok || c.Height != 5 {
+	if c, ok, err := (cursorFile{path: filepath.Join(g.dir, "old.json"), network: "test"}).read(); err != nil || !ok || c.Height != 5 {
 		t.Errorf("the old one's cursor: %v %v %v", c, ok, err)
 	}
 }
 
 func TestCursorFileRoundTripsAndRejectsInvalidContent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
-	f := cursorFile{path, "test"}
+	f := cursorFile{path: path, network: "test"}
 	if _, ok, err := f.read(); ok || err != nil {
 		t.Errorf("none yet: %v %v", ok, err)
 	}
@@ -508,7 +510,7 @@ func TestCursorFileRoundTripsAndRejectsInvalidContent(t *testing.T) {
 	if _, err := g.make(t, r.hook("erp")); err == nil {
 		t.Error("a sender began with a damaged cursor")
 	}
-	gone := cursorFile{filepath.Join(t.TempDir(), "no", "x.json"), "test"}
+	gone := cursorFile{path: filepath.Join(t.TempDir(), "no", "x.json"), network: "test"}
 	if err := gone.write(wire.Cursor{}, passedBlock{}); err == nil {
 		t.Error("a cursor was written where there is no directory")
 	}

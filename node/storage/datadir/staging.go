@@ -95,6 +95,9 @@ func moveRestored(home nodehome.Dir) error {
 	if err := os.Remove(home.ScrubFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if err := MarkRestored(home); err != nil {
+		return err
+	}
 	last := func(e fs.DirEntry) int {
 		if e.Name() == filepath.Base(staged.LedgerDir()) {
 			return 1
