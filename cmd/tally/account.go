@@ -220,7 +220,8 @@ func newAccountKeysSet() *cobra.Command {
 			"The account keeps its address, and its current keys must sign this change. " +
 			"Afterwards, each transaction needs signatures whose weights add up to --threshold. " +
 			"Check the addresses carefully: a wrong one can lock the account permanently.\n\n" +
-			"The allowances that the account has granted stay valid, and the command lists them.",
+			"The allowances that the account has granted stay valid. If there are any, the command lists them, " +
+			"and needs --accept survivingAllowances.",
 		Example: "  tally account keys set --threshold 2 --key 0xf39F…=1 --key 0x7099…=1 --key 0x3C44…=1\n" +
 			"  tally account keys set --own-key",
 	}

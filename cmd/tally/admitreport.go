@@ -24,7 +24,7 @@ const maxSkippedShown = 10
 
 // printPlan shows what the command will sign, and each row that needs attention. Like printStatement, it prints
 // nothing for a program.
-func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admission.Registrar, list *admission.List, warnings consequence.Warnings) {
+func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admission.Registrar, list *admission.List, findings consequence.Findings) {
 	if asJSON(c) && (f.yes || f.dryRun) {
 		return
 	}
@@ -58,13 +58,13 @@ func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admi
 			}
 		}
 	}
-	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.String()+warnings.Text()))
+	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.String()+findings.Text()))
 }
 
 // report prints each row's result and returns the run's failure. stopped is the error that ended the run early.
-func (f *admitFlags) report(c *cobra.Command, list *admission.List, warnings consequence.Warnings, stopped error) error {
+func (f *admitFlags) report(c *cobra.Command, list *admission.List, findings consequence.Findings, stopped error) error {
 	signal.Ignore(syscall.SIGPIPE) // the exit code must reflect the outcome even if the output cannot be written
-	if err := printAdmissions(c, list, warnings); err != nil {
+	if err := printAdmissions(c, list, findings); err != nil {
 		warn(c, "the results could not be printed: %v", err)
 	}
 	count := func(status admission.Status) int { return len(list.With(status)) }
@@ -102,10 +102,10 @@ func (f *admitFlags) report(c *cobra.Command, list *admission.List, warnings con
 	return nil
 }
 
-func printAdmissions(c *cobra.Command, list *admission.List, warnings consequence.Warnings) error {
+func printAdmissions(c *cobra.Command, list *admission.List, findings consequence.Findings) error {
 	if asJSON(c) {
 		notes := append([]string{}, list.Notes...)
-		return show(c, map[string]any{"rows": list.Rows, "notes": append(notes, warnings...)}, "")
+		return show(c, map[string]any{"rows": list.Rows, "notes": append(notes, findings.Texts()...)}, "")
 	}
 	records := [][]string{{"line", "account", "status", "hash", "reason"}}
 	for _, r := range list.Rows {

@@ -286,7 +286,9 @@ func newAssetFreezeBalance() *cobra.Command {
 		Use:   "freeze-balance ASSET ACCOUNT",
 		Short: "Freeze part of an account's balance of a freezable asset",
 		Long: "Freeze an amount of an account's available balance. Funds that are already on hold can still be captured; " +
-			"`tally asset freeze` stops captures too.",
+			"`tally asset freeze` stops captures too.\n\n" +
+			"The ledger keeps one frozen amount for each holder, so give the total of all the orders that remain in force. " +
+			"If an amount is already frozen, the command shows it, and needs --accept replacedFreeze.",
 		Example: "  tally asset freeze-balance GOLD 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --amount 5 --reference case-17",
 	}
 	amount := c.Flags().String("amount", "", "`AMOUNT` that the account cannot spend; replaces the previous amount, and 0 removes the freeze")

@@ -54,7 +54,8 @@ func (f *sendFlags) loadBuilt(sender crypto.Address) (body ledger.Body, found bo
 
 // neutralFlags do not affect which payment a command makes.
 var neutralFlags = []string{
-	"rpc", "timeout", "api-key-file", "rpc-ca", "json", "yes", "passphrase-file", "valid-for", "idempotency-store", "skip-lookup", "since",
+	"rpc", "timeout", "api-key-file", "rpc-ca", "json", "yes", "accept", "passphrase-file", "valid-for",
+	"idempotency-store", "skip-lookup", "since",
 }
 
 // paymentArguments returns a command line without its neutralFlags.

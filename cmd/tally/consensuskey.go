@@ -8,6 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // consensusKeyFlags are the three ways to give a new consensus key.
@@ -52,42 +53,10 @@ func parseConsensusKey(text string) (key ledger.ConsensusKey, err error) {
 
 // checkConsensusKeys rejects an operation that introduces an invalid consensus key.
 func checkConsensusKeys(op ledger.Operation) error {
-	for _, key := range newConsensusKeys(op) {
+	for _, key := range consequence.NewConsensusKeys(op) {
 		if err := card.CheckKey(key); err != nil {
-			return exitError(exitConfig, prefixError("consensusKey", err), "build the transaction from "+proofSource(op))
+			return exitError(exitConfig, prefixError("consensusKey", err), "build the transaction from "+consequence.ProofSource(op))
 		}
 	}
 	return nil
-}
-
-// proofSource names the file that proves possession of a key that op introduces.
-func proofSource(op ledger.Operation) string {
-	if op.Kind() == ledger.KindRotateValidatorKey {
-		return "the output of `tally signer prove` (`tally member rotate-key --proof`)"
-	}
-	return "the member's card (`tally proposal create --admit`)"
-}
-
-// newConsensusKeys returns the keys that op introduces.
-func newConsensusKeys(op ledger.Operation) (keys []ledger.ConsensusKey) {
-	if rotation, ok := op.(*ledger.RotateValidatorKey); ok {
-		keys = append(keys, rotation.ConsensusKey)
-	}
-	for _, admission := range admissionsIn(op) {
-		if !admission.ConsensusKey.IsZero() {
-			keys = append(keys, admission.ConsensusKey)
-		}
-	}
-	return keys
-}
-
-func admissionsIn(op ledger.Operation) (admissions []*ledger.AdmitMemberAction) {
-	if proposal, ok := op.(*ledger.Propose); ok {
-		for _, action := range proposal.Actions {
-			if admission, ok := action.(*ledger.AdmitMemberAction); ok {
-				admissions = append(admissions, admission)
-			}
-		}
-	}
-	return admissions
 }

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,24 +14,87 @@ import (
 	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
-// warnOfConsequences prints the warnings for t. node is nil if the command is offline. Like printStatement, it prints
-// nothing for a program.
-func warnOfConsequences(ctx context.Context, c *cobra.Command, node *client.Client, t consequence.Transaction) {
+// acceptFlag is --accept, the only way to sign a transaction that can do irreversible harm.
+type acceptFlag struct {
+	command *cobra.Command
+	harms   []consequence.Harm
+}
+
+func addAcceptFlag(c *cobra.Command) *acceptFlag {
+	a := &acceptFlag{command: c}
+	c.Flags().Var(a, "accept", "proceed despite the irreversible harms with these `NAMES`, which the command's refusal gives")
+	return a
+}
+
+func (a *acceptFlag) Type() string { return "stringSlice" }
+
+func (a *acceptFlag) String() string { return harmNames(a.harms) }
+
+// Append marks the flag as a list, which may be repeated.
+func (a *acceptFlag) Append(text string) error { return a.Set(text) }
+
+func (a *acceptFlag) Set(text string) error {
+	for name := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
+		harm, err := consequence.ParseHarm(name)
+		if err != nil {
+			return err
+		}
+		a.harms = append(a.harms, harm)
+	}
+	return nil
+}
+
+func harmNames(harms []consequence.Harm) string {
+	return joinItems(harms, ",", func(h consequence.Harm) string { return string(h) })
+}
+
+// check refuses if the findings include a harm that the flag does not name. The caller has shown the findings to a
+// person, so the error repeats them only for a program.
+func (a *acceptFlag) check(findings consequence.Findings) error {
+	unaccepted := findings.Unaccepted(a.harms)
+	if len(unaccepted) == 0 {
+		return nil
+	}
+	harms := unaccepted.Harms()
+	message := "nothing was signed, because the transaction could " + joinItems(harms, ", and ", consequence.Harm.Risk)
+	if asJSON(a.command) {
+		message += ": " + strings.Join(unaccepted.Texts(), "\n")
+	}
+	hint := "to proceed anyway, repeat the command with --accept " + harmNames(harms)
+	for _, f := range unaccepted {
+		hint = joinClauses(hint, f.FollowUp)
+	}
+	return &failure{code: exitRefused, name: string(harms[0]), err: errors.New(message), hint: hint}
+}
+
+// printFindings prints findings on standard error. Like printStatement, it prints nothing for a program.
+func printFindings(c *cobra.Command, findings consequence.Findings) {
 	if yes, _ := c.Flags().GetBool("yes"); !yes || !asJSON(c) {
-		printConsequences(ctx, c, node, t)
+		fmt.Fprint(c.ErrOrStderr(), safetext.Escape(findings.Text()))
 	}
 }
 
-func printConsequences(ctx context.Context, c *cobra.Command, node *client.Client, t consequence.Transaction) {
-	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.Check(ctx, node).Text()))
+// checkDraft prints the findings for a transaction that is about to be written to a file unsigned, and refuses as a
+// signer would, because its signers may be offline. node is nil if this command is offline too.
+func (a *acceptFlag) checkDraft(ctx context.Context, node *client.Client, body *ledger.Body, proven ...ledger.ConsensusKey) error {
+	t := consequence.Transaction{Body: body}
+	if node != nil {
+		t = consequence.Simulate(ctx, node, body)
+		warnOfRejection(a.command, predictRejection(ctx, node, t))
+	}
+	t.SenderOnly, t.Proven = true, proven // a co-signer checks the expiry, which needs no node
+	findings := t.Assess(ctx, node)
+	if !asJSON(a.command) {
+		printFindings(a.command, findings)
+	}
+	return a.check(findings)
 }
 
-// warnOfDraft prints the warnings for a transaction that is written to a file unsigned.
 func warnOfDraft(ctx context.Context, c *cobra.Command, node *client.Client, body *ledger.Body) {
-	t := consequence.Simulate(ctx, node, body)
-	warnOfRejection(c, predictRejection(ctx, node, t))
-	t.SenderOnly = true // co-signers are warned when they sign
-	if !asJSON(c) {
-		warnOfConsequences(ctx, c, node, t)
-	}
+	_ = (&acceptFlag{command: c}).checkDraft(ctx, node, body)
 }
+
+func warnOfAllowances(context.Context, *cobra.Command, *client.Client, *ledger.Body) {}
+func warnOfQuorum(context.Context, *cobra.Command, *client.Client, *ledger.Body, []ledger.ConsensusKey) {
+}
+func (*signFlags) warnOfProposal(context.Context, *cobra.Command, *client.Client, ledger.Operation) {}

@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // flooder creates many assets, holds and other ledger objects, to try to increase the RPC traffic of another user's
@@ -165,9 +166,10 @@ func (f *flooder) checkRemovalWarnings() {
 	for member, want := range map[crypto.Address]struct {
 		named int
 		total string
-	}{f.victim: {0, "0 customer accounts and 0 assets"}, f.signer.Address(): {maxStrandedNames, "48 customer accounts and 1,123 assets"}} {
-		text := strandedText(f.t.Context(), f.node, member)
-		if !strings.Contains(text, "at least") || !strings.Contains(text, "tally member sponsored") || strings.Count(text, "\nstranded") != want.named {
+	}{f.victim: {0, "0 customer accounts and 0 assets"}, f.signer.Address(): {10, "48 customer accounts and 1,123 assets"}} {
+		removal := &ledger.Body{Op: &ledger.Propose{Actions: ledger.ActionList{&ledger.RemoveMemberAction{Member: member}}}}
+		text := consequence.Transaction{Body: removal}.Assess(f.t.Context(), f.node).Text()
+		if !strings.Contains(text, "at least") || !strings.Contains(text, "tally member sponsored") || strings.Count(text, "  asset ") != want.named {
 			f.t.Errorf("the warning is:\n%s", text)
 		}
 		if got := runs(f.t, exitOK, "member", "sponsored", member.String(), "--rpc", f.node.URLs()[0]); !strings.HasPrefix(got, want.total) {

@@ -7,7 +7,7 @@ import "github.com/tallystick/tallystick/cmd/internal/strictflags"
 var flagRules = strictflags.Rules{
 	AllowEmpty: []string{
 		// For free text and lists, an empty value means no text or no items.
-		"* --memo", "* --reference", "* --also-sign",
+		"* --memo", "* --reference", "* --also-sign", "* --accept",
 		"asset create --flags", "asset metadata --uri", "asset metadata --hash",
 		"audit --snapshot", "bench --registrar", "devnet --allow-origin",
 		"explorer --listen", "explorer --trusted-proxies", "explorer --archive",

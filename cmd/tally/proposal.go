@@ -13,7 +13,6 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/clearsign"
@@ -66,7 +65,7 @@ func newProposalCreate() *cobra.Command {
 	})
 }
 
-// The actions method builds the actions of a new proposal, and prints the warnings about them.
+// The actions method builds the actions of a new proposal.
 func (o *operationBuilder) actions(flags actionFlags, checkNotice func(upgrade.Chain, uint64) error) (list ledger.ActionList) {
 	if len(flags) == 0 {
 		o.fail(exitError(exitUsage, errors.New("there is no action to propose"), "run `tally proposal create --help`"))
@@ -80,7 +79,7 @@ func (o *operationBuilder) actions(flags actionFlags, checkNotice func(upgrade.C
 		}
 	}
 	if o.connected() {
-		o.err = warnOfActions(o.ctx, o.c, o.node, o.flags.node.timeout, list, checkNotice)
+		o.err = checkUpgradeNotice(o.ctx, o.node, list, checkNotice)
 	}
 	return list
 }
@@ -102,9 +101,7 @@ func newProposalVote() *cobra.Command {
 		if !known {
 			o.fail(exitError(exitUsage, fmt.Errorf("vote %q: must be yes, no or veto", o.arguments[1]), ""))
 		}
-		if p := o.proposal(id); p != nil && choice == ledger.ChoiceYes {
-			o.fail(warnOfActions(o.ctx, o.c, o.node, o.flags.node.timeout, p.Actions, nil))
-		}
+		o.proposal(id)
 		return &ledger.CastVote{Proposal: uint64(id), Choice: choice}
 	})
 }
@@ -143,15 +140,11 @@ func newProposalShow() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		warning := ""
-		if _, pending := dueLabels[p.Status]; pending {
-			if warning, err = powerWarning(ctx, node, p.Actions); err != nil {
-				return err
-			}
-			warning += validatorChange{op: &ledger.Propose{Actions: p.Actions}}.warning(ctx, node)
-			warning += consequence.Proposal(ctx, node, p).Text()
+		text := proposalText(clearsign.Online(ctx, node), p)
+		if !asJSON(c) {
+			text += consequence.Proposal(ctx, node, p).Text()
 		}
-		return show(c, p, proposalText(clearsign.Online(ctx, node), p)+warning)
+		return show(c, p, text)
 	})
 }
 
@@ -258,34 +251,20 @@ func paramsText(p *wire.Params) string {
 	return t.String()
 }
 
-// warnOfActions prints a warning for each upgrade and removal among actions, and any warning about voting powers.
-// The check function, if not nil, is called first and can reject an upgrade's height.
-func warnOfActions(
-	ctx context.Context, c *cobra.Command, node *client.Client, timeout time.Duration,
-	actions ledger.ActionList, check func(upgrade.Chain, uint64) error,
-) error {
+// checkUpgradeNotice passes the height of each upgrade among actions to check.
+func checkUpgradeNotice(ctx context.Context, node *client.Client, actions ledger.ActionList, check func(upgrade.Chain, uint64) error) error {
 	for _, action := range actions {
 		u, ok := action.(*ledger.ScheduleUpgradeAction)
 		if !ok {
 			continue
 		}
 		chain, err := upgrade.ReadChain(ctx, node)
-		if err == nil && check != nil {
-			err = check(chain, u.Height)
-		}
 		if err != nil {
 			return err
 		}
-		if !asJSON(c) {
-			fmt.Fprint(c.ErrOrStderr(), safetext.Escape(chain.Warning(u)+supportText(upgrade.ReadSupport(ctx, node, u.Version))))
+		if err := check(chain, u.Height); err != nil {
+			return err
 		}
 	}
-	if asJSON(c) {
-		return nil
-	}
-	// The other half of the timeout remains for building the transaction.
-	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(removalWarning(ctx, node, actions, timeout/2)))
-	warning, err := powerWarning(ctx, node, actions)
-	fmt.Fprint(c.ErrOrStderr(), warning)
-	return err
+	return nil
 }

@@ -32,6 +32,7 @@ type sendFlags struct {
 	validFor time.Duration
 	memo     string
 	yes      bool
+	accept   *acceptFlag
 	out      string
 	record   string
 	key      string // --idempotency-key
@@ -42,7 +43,7 @@ type sendFlags struct {
 }
 
 func addSendFlags(c *cobra.Command) *sendFlags {
-	f := &sendFlags{command: c, node: addNodeFlags(c), keys: addSigningFlags(c)}
+	f := &sendFlags{command: c, node: addNodeFlags(c), keys: addSigningFlags(c), accept: addAcceptFlag(c)}
 	c.Flags().StringVar(&f.from, "from", "", "address or file of the sender's `KEY`; optional if there is only one key")
 	c.Flags().StringSliceVar(&f.also, "also-sign", nil, "additional `KEYS` to sign with, if the transaction needs them")
 	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "use exactly nonce `N`; defaults to the account's next free nonce")
@@ -60,7 +61,7 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().Func("since", "`TIME` at which the idempotency key's order was created (RFC 3339); "+
 		"pay only after searching a node whose history starts an hour earlier, or is complete", f.setSince)
 	helptext.Transaction.Mark(c, "memo", "nonce", "valid-for", "build")
-	helptext.Signing.Mark(c, "from", "also-sign", "yes")
+	helptext.Signing.Mark(c, "from", "also-sign", "yes", "accept")
 	helptext.Retrying.Mark(c, "record", "idempotency-key", "idempotency-store", "skip-lookup", "since")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "build")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "nonce")
@@ -102,12 +103,12 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	if o.err != nil {
 		return keyFailure(f.key, f.resumeBuilt(o))
 	}
-	warnOfAllowances(o.ctx, c, o.node, &body)
-	warnOfQuorum(o.ctx, c, o.node, &body, o.proven)
 	switch {
 	case f.out != "":
-		warnOfDraft(o.ctx, c, o.node, &body)
-		return writeDraft(c, f.out, o.node.Network(), &body, c.Flags().Changed("nonce"))
+		if err := f.accept.checkDraft(o.ctx, o.node, &body, o.proven...); err != nil {
+			return err
+		}
+		return f.draftOf(o.node, &body).write(o.ctx, c)
 	case c.Flags().Changed("nonce"):
 		return withKindHint(op.Kind(), f.sendWithNonce(o, body))
 	case f.key != "":
@@ -119,7 +120,7 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	return withKindHint(op.Kind(), f.pay(o, body, record))
 }
 
-// authorise simulates a transaction, asks the user to confirm it, and unlocks its keys.
+// authorise simulates and assesses a transaction, asks the user to confirm it, and unlocks its keys.
 func (f *sendFlags) authorise(o *operationBuilder, body ledger.Body) (confirmedTx, []client.Signer, error) {
 	keys, err := f.signingKeys(o.ctx, o.node, body, o.from)
 	if err != nil {
@@ -128,10 +129,15 @@ func (f *sendFlags) authorise(o *operationBuilder, body ledger.Body) (confirmedT
 	d := clearsign.Online(o.ctx, o.node)
 	simulated := consequence.Simulate(o.ctx, o.node, &body)
 	e := predictRejection(o.ctx, o.node, simulated)
-	warnOfConsequences(o.ctx, o.c, o.node, simulated)
+	simulated.Proven = o.proven
+	findings := simulated.Assess(o.ctx, o.node)
+	printFindings(o.c, findings)
 	if e != nil {
 		printStatement(o.c, d, o.node.Network(), body, f.yes)
 		return confirmedTx{}, nil, withPolicyHint(o.ctx, o.node, e)
+	}
+	if err := f.accept.check(findings); err != nil {
+		return confirmedTx{}, nil, err
 	}
 	confirmed, err := review(o.c, d, o.node.Network(), body, f.yes, signingQuestion(keys))
 	if err != nil {

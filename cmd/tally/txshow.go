@@ -67,8 +67,8 @@ func newTxShow() *cobra.Command {
 		}
 		return f.withOptional(c.Context(), func(ctx context.Context, node *client.Client) error {
 			if node == nil {
-				warnings := consequence.Transaction{Body: &t.Body}.Check(ctx, nil)
-				return show(c, v, statement(clearsign.Offline)+warnings.Text()+hashes+signersText(t))
+				findings := consequence.Transaction{Body: &t.Body}.Assess(ctx, nil)
+				return show(c, v, statement(clearsign.Offline)+findings.Text()+hashes+signersText(t))
 			}
 			status, err := readTxStatus(ctx, node, t, arguments[0])
 			if err != nil {
@@ -77,7 +77,7 @@ func newTxShow() *cobra.Command {
 			v["progress"], v["outcome"] = status.progress, status.outcome
 			text := statement(clearsign.Online(ctx, node))
 			if status.outcome.Outcome == wire.OutcomeUnknown && status.outcome.Reason != wire.ReasonPredecessor && !asJSON(c) {
-				text += status.simulated.Check(ctx, node).Text()
+				text += status.simulated.Assess(ctx, node).Text()
 			}
 			return show(c, v, text+hashes+status.text(arguments[0]))
 		})

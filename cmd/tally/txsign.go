@@ -27,6 +27,7 @@ type signFlags struct {
 	given  string // --signature
 	scheme uint8
 	yes    bool
+	accept *acceptFlag
 }
 
 func newTxSign() *cobra.Command {
@@ -35,12 +36,13 @@ func newTxSign() *cobra.Command {
 		Short: "Add a signature to a transaction file",
 		Long: "Show what the transaction in FILE does, sign it, and add the signature to the file. " +
 			"No node is needed. With --rpc, " +
-			"the command also shows asset names and rejects a key that belongs to none of the accounts that must sign.",
+			"the command also shows asset names, checks the transaction's effects on the ledger's current state, " +
+			"and rejects a key that belongs to none of the accounts that must sign.",
 		Example: "  tally tx sign swap.json --from 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n" +
 			"  tally tx sign swap.json --rpc http://127.0.0.1:8545\n" +
 			"  tally tx sign swap.json --from 0x7E5F… --signature 0x8ca3…",
 	}
-	f := signFlags{node: addOptionalNodeFlags(c), keys: addSigningFlags(c)}
+	f := signFlags{node: addOptionalNodeFlags(c), keys: addSigningFlags(c), accept: addAcceptFlag(c)}
 	c.Flags().StringVar(&f.from, "from", "", "address or file of the `KEY` to sign with; optional if there is only one key")
 	c.Flags().Uint8Var(&f.scheme, "scheme", 0, "signature scheme `N`: 0 signs EIP-712 typed data, as wallets do; 1 signs the body hash")
 	c.Flags().StringVar(&f.given, "signature", "", "add this `SIGNATURE`, which the key of --from made elsewhere: 64 bytes, 65 bytes or DER, in hexadecimal")
@@ -71,16 +73,13 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 	if err != nil {
 		return err
 	}
-	if err := checkBeforeSigning(ctx, c, node, t, name, k.Address); err != nil {
+	if err := f.checkBeforeSigning(ctx, c, node, t, name, k.Address); err != nil {
 		return err
 	}
 	d := clearsign.Offline
 	if node != nil {
 		d = clearsign.Online(ctx, node)
 	}
-	warnOfAllowances(ctx, c, node, &t.Body)
-	f.warnOfProposal(ctx, c, node, t.Body.Op)
-	warnOfQuorum(ctx, c, node, &t.Body, nil)
 	confirmed, err := review(c, d, t.Network, t.Body, f.yes, "Sign as "+k.Address.String()+"?")
 	if err != nil {
 		return err
@@ -107,10 +106,9 @@ func (f *signFlags) attach(ctx context.Context, c *cobra.Command, node *client.C
 	if err != nil {
 		return exitError(exitFailed, err, "nothing was written; check --from, and compare the device's hashes with those of `tally tx show`")
 	}
-	if err := checkBeforeSigning(ctx, c, node, t, name, signer); err != nil {
+	if err := f.checkBeforeSigning(ctx, c, node, t, name, signer); err != nil {
 		return err
 	}
-	warnOfQuorum(ctx, c, node, &t.Body, nil)
 	return f.save(c, node, name, t, signature, signer)
 }
 
@@ -118,16 +116,17 @@ const unneededSignerHint = "nothing was signed; `tally tx show` with --rpc lists
 
 // checkBeforeSigning rejects a key whose signature cannot be added. If node is not nil, it also rejects a key that cannot
 // authorise the transaction, and warns if the signature is not needed or the transaction cannot be applied now.
-// It then warns of the transaction's consequences.
-func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string, key crypto.Address) error {
+// It then refuses if the transaction can do harm that the user has not accepted.
+func (f *signFlags) checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string, key crypto.Address) error {
 	switch {
 	case t.SignedBy(key):
 		return exitError(exitFailed, fmt.Errorf("%s has already signed %s", key, name), "")
 	case len(t.Signatures) >= ledger.MaxSignatures:
 		return exitError(exitFailed, fmt.Errorf("%s already has the maximum of %d signatures", name, ledger.MaxSignatures), "")
 	case node == nil:
-		warnOfConsequences(ctx, c, nil, consequence.Transaction{Body: &t.Body, SenderOnly: key == t.Body.Sender})
-		return nil
+		findings := consequence.Transaction{Body: &t.Body, SenderOnly: key == t.Body.Sender, FromDraft: true}.Assess(ctx, nil)
+		printFindings(c, findings)
+		return f.accept.check(findings)
 	}
 	status, err := readTxStatus(ctx, node, t, name)
 	if err != nil {
@@ -151,41 +150,9 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 		warnOfRejection(c, status.rejection)
 	}
 	status.simulated.SenderOnly = status.progress.SenderOnly(key)
-	// These are also printed with --json. On its own, a predicted rejection would falsely reassure a co-signer.
-	printConsequences(ctx, c, node, status.simulated)
-	return nil
-}
-
-// warnOfProposal warns of a proposal's effects if op creates the proposal or votes yes on it. node is nil
-// without --rpc. A failed lookup does not prevent signing, because signing needs no node.
-func (f *signFlags) warnOfProposal(ctx context.Context, c *cobra.Command, node *client.Client, op ledger.Operation) {
-	actions, err := supportedActions(ctx, node, op)
-	switch {
-	case len(actions) == 0:
-	case node != nil:
-		err = warnOfActions(ctx, c, node, f.node.timeout, actions, nil)
-	case !asJSON(c):
-		fmt.Fprint(c.ErrOrStderr(), removalWarning(ctx, nil, actions, 0))
-	}
-	if err != nil {
-		warn(c, "not checked: the effects of the proposal: %v", err)
-	}
-}
-
-// supportedActions returns the actions that op proposes or votes yes on. If node is nil, it returns none for a vote.
-func supportedActions(ctx context.Context, node *client.Client, op ledger.Operation) (ledger.ActionList, error) {
-	if propose, ok := op.(*ledger.Propose); ok {
-		return propose.Actions, nil
-	}
-	vote, ok := op.(*ledger.CastVote)
-	if !ok || vote.Choice != ledger.ChoiceYes || node == nil {
-		return nil, nil
-	}
-	p, err := node.Proposal(ctx, ledger.ProposalID(vote.Proposal))
-	if err != nil {
-		return nil, err
-	}
-	return p.Actions, nil
+	findings := status.simulated.Assess(ctx, node)
+	printFindings(c, findings)
+	return f.accept.check(findings)
 }
 
 // neededKeys returns keys without those whose signatures the ledger would reject as superfluous, and reports each

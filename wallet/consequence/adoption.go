@@ -2,37 +2,28 @@ package consequence
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Adoptions returns the warnings for adopting these accounts of removed members. They name every admin account and
+// Adoptions returns the findings for adopting these accounts of removed members. They name every admin account and
 // issuer, so that the user can delete them from a list.
-func Adoptions(ctx context.Context, node *client.Client, accounts []crypto.Address) Warnings {
-	ctx, cancel := awake.WithTimeout(ctx, timeout)
-	defer cancel()
-	c := &checker{ctx: ctx, node: node}
-	if len(accounts) > 0 {
-		c.adoptions(accounts)
+func Adoptions(ctx context.Context, node *client.Client, accounts []crypto.Address) Findings {
+	if len(accounts) == 0 {
+		return nil
 	}
-	return c.warnings
+	return assess(ctx, node, func(c *checker) { c.adoptions(accounts) })
 }
 
-// admission calls the node only if the simulation shows an adoption. Unlike other checks, it also reports a denial: a
-// bound API key cannot simulate an admission, but can send one, and an adoption cannot be undone.
+// admission calls the node only if the simulation shows an adoption.
 func (c *checker) admission(t Transaction, account crypto.Address) {
-	c.check("this adopts an admin account or an issuer of a removed member", func() error {
-		if client.IsNotPermitted(t.SimulationError) {
-			return errors.New("the API key may not check this; use a key that is not bound to accounts")
-		}
+	c.checkHarm(RevivedKeys, "this adopts an admin account or an issuer of a removed member", func() error {
 		if t.Simulation == nil {
 			return t.SimulationError
 		}
@@ -46,21 +37,19 @@ func (c *checker) admission(t Transaction, account crypto.Address) {
 
 func (c *checker) adoptions(accounts []crypto.Address) {
 	roles := map[crypto.Address][]string{}
-	c.check("an adopted account is an admin account", func() error {
+	c.checkHarm(RevivedKeys, "an adopted account is an admin account", func() error {
 		members, err := c.node.AllMembers(c.ctx)
 		for _, m := range members {
 			roles[m.Member] = []string{fmt.Sprintf("the admin account of %q", m.Name)}
 		}
 		return err
 	})
-	c.check("an adopted account is an issuer", func() error {
-		assets, err := c.firstAssets()
-		for _, a := range assets {
+	c.checkHarm(RevivedKeys, "an adopted account is an issuer", func() error {
+		return c.eachAsset(func(a wire.Asset) {
 			if !isRetired(a.Status) || !a.Supply.IsZero() { // retired units can still be redeemed or clawed back
 				roles[a.Issuer] = append(roles[a.Issuer], "the issuer of "+a.Symbol)
 			}
-		}
-		return err
+		})
 	})
 	var lines []string
 	for _, account := range accounts {
@@ -69,7 +58,7 @@ func (c *checker) adoptions(accounts []crypto.Address) {
 		}
 	}
 	if len(lines) > 0 {
-		c.warn("adoption lets the existing keys and allowances of these accounts spend their funds and control their assets again:\n%s\n"+
+		c.harm(RevivedKeys, "adoption lets the existing keys and allowances of these accounts spend their funds and control their assets again:\n%s\n"+
 			"Adopt them only if their keys are known to be safe: see docs/payments/incidents.md#failed-member", strings.Join(lines, "\n"))
 	}
 }

@@ -2,16 +2,36 @@ package consequence
 
 import (
 	"errors"
+	"time"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
-// grant warns if the amount that was spent under a periodic allowance uses up its replacement.
-func (c *checker) grant(owner crypto.Address, op *ledger.GrantAllowance) error {
+func (c *checker) grant(owner crypto.Address, op *ledger.GrantAllowance) {
+	if now := time.Now().UTC(); expiresInFirstPeriod(op, now) {
+		c.warn("the allowance expires in %s, before its first period ends; in a duration, m means minutes, and a year is 365d",
+			clearsign.RoundDuration(time.Unix(int64(op.Expiry), 0).Sub(now)))
+	}
+	c.check("earlier spending already uses up this allowance", func() error { return c.earlierSpending(owner, op) })
+}
+
+// expiresInFirstPeriod reports whether a periodic allowance that starts now, in UTC, would end without renewing.
+func expiresInFirstPeriod(op *ledger.GrantAllowance, now time.Time) bool {
+	start := ledger.UnixTime(now.Unix())
+	end := start + ledger.UnixTime(op.Period)
+	if op.Monthly {
+		end = ledger.UnixTime(time.Date(now.Year(), now.Month()+1, 1, 0, 0, 0, 0, time.UTC).Unix())
+	}
+	return start < op.Expiry && op.Expiry <= end
+}
+
+// earlierSpending warns if the amount that was spent under a periodic allowance uses up its replacement.
+func (c *checker) earlierSpending(owner crypto.Address, op *ledger.GrantAllowance) error {
 	next := ledger.Allowance{Owner: owner, AllowanceTerms: ledger.AllowanceTerms(*op)}
 	old, err := c.node.Allowance(c.ctx, next.ID())
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NameNotFound {
@@ -29,17 +49,17 @@ func (c *checker) grant(owner crypto.Address, op *ledger.GrantAllowance) error {
 	return nil
 }
 
-// handover warns of the allowances to issue that a change of issuer makes dormant or revives.
+// handover reports the allowances to issue that a change of issuer makes dormant or revives.
 func (c *checker) handover(issuer crypto.Address, op *ledger.ChangeIssuer) {
 	c.check("the old issuer leaves dormant allowances to issue", func() error {
-		return c.allowancesToIssue(issuer, op.Asset, "will be dormant, and usable again if the asset is handed back")
+		return c.allowancesToIssue("", issuer, op.Asset, "will be dormant, and usable again if the asset is handed back")
 	})
-	c.check("the new issuer has dormant allowances to issue", func() error {
-		return c.allowancesToIssue(op.To, op.Asset, "this change makes usable again")
+	c.checkHarm(SurvivingAllowances, "the new issuer has dormant allowances to issue", func() error {
+		return c.allowancesToIssue(SurvivingAllowances, op.To, op.Asset, "this change makes usable again")
 	})
 }
 
-func (c *checker) allowancesToIssue(owner, asset crypto.Address, effect string) error {
+func (c *checker) allowancesToIssue(h Harm, owner, asset crypto.Address, effect string) error {
 	list, err := c.node.Allowances(c.ctx, wire.AllowanceFilter{Owner: &owner}) // at most ledger.MaxAllowances
 	if client.IsMethodNotFound(err) {
 		return nil // the node's release has no allowances
@@ -51,7 +71,7 @@ func (c *checker) allowancesToIssue(owner, asset crypto.Address, effect string) 
 		}
 	}
 	if len(spenders) > 0 {
-		c.warn("%s has granted %s to issue this asset, which %s:\n%s\n"+
+		c.harm(h, "%s has granted %s to issue this asset, which %s:\n%s\n"+
 			"That account should revoke each with `tally allowance revoke --purpose issue --asset ASSET --spender ADDRESS`.",
 			owner, describe.Count(uint64(len(spenders)), "allowance", "allowances"), effect, firstLines(spenders))
 	}

@@ -1,8 +1,13 @@
-// Package consequence warns of the effects of a transaction that depend on the ledger's state, and that its fields do not
-// show. The command line and the approvals service display these warnings before anyone signs.
+// Package consequence finds the effects of a transaction that its fields do not show, because they depend on the ledger's
+// state. The command line and the approvals service display these findings before anyone signs.
 //
-// No warning prevents signing. The number of calls does not depend on the size of the ledger or of the transaction. A check
-// that fails becomes a warning itself, unless the node denied it to the API key. Only an admission also reports a denial.
+// A finding of irreversible damage names a Harm, and the transaction must not be signed until the user has accepted that
+// name. Any other finding is only displayed.
+//
+// A check for harm that fails, is denied or has no node to ask counts as a finding of that harm. There are two exceptions,
+// which keep routine work possible. Without a node, the signer of a draft relies on the assessment of the command that built
+// it. A payment is not stopped because its payees could not be checked. Any other check that fails becomes a warning, unless
+// the node denied it to the API key.
 package consequence
 
 import (
@@ -18,7 +23,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// maxNamed is the number of assets or accounts that one warning names.
+// maxNamed is the number of assets or accounts that one finding names.
 const maxNamed = 10
 
 // timeout keeps slow checks from using all the time of a command or a page.
@@ -26,6 +31,7 @@ const timeout = 10 * time.Second
 
 var (
 	errOffline   = errors.New("no node was asked; add --rpc")
+	errBoundKey  = errors.New("the API key may not check this; use a key that is not bound to accounts")
 	errOlderNode = errors.New("the node's release does not report this; ask a node of a later release")
 )
 
@@ -35,9 +41,12 @@ type Transaction struct {
 	Simulation      *wire.Simulation // nil if there is no node, or the call failed
 	SimulationError error            // why the call failed
 	SenderOnly      bool             // the user is known to sign for no account but the sender
+	FromDraft       bool             // Body is from a draft, which was assessed when it was built
+
+	Proven []ledger.ConsensusKey // the new consensus keys whose possession the caller has verified
 }
 
-// Simulate asks a node what body would do. This is the only call that the warnings for a payment need, and the caller
+// Simulate asks a node what body would do. This is the only call that the findings for a payment need, and the caller
 // also gets its Rejection.
 func Simulate(ctx context.Context, node *client.Client, body *ledger.Body) Transaction {
 	t := Transaction{Body: body}
@@ -53,23 +62,20 @@ func (t Transaction) Rejection() error {
 	return client.SimulatedRejection(t.Simulation)
 }
 
-// Warnings are texts for a signer, each of one or more lines. They can quote a node, so escape them for display.
-type Warnings []string
-
-// Text formats the warnings like the lines of a clearsign statement.
-func (w Warnings) Text() string {
-	var t strings.Builder
-	for _, warning := range w {
-		t.WriteString("warning     " + strings.ReplaceAll(warning, "\n", "\n            ") + "\n")
-	}
-	return t.String()
+// Assess returns the findings for t. node is nil if the user is offline.
+func (t Transaction) Assess(ctx context.Context, node *client.Client) Findings {
+	return assess(ctx, node, func(c *checker) {
+		c.checkedEarlier = t.FromDraft && node == nil
+		c.operation(t)
+		c.simulatedPayees(t)
+		if !t.SenderOnly && len(t.Body.Authorisers()) > 1 {
+			c.lifetime(t.Body.ValidUntil)
+		}
+	})
 }
 
-// Check returns the warnings for t. node is nil if the user is offline.
-func (t Transaction) Check(ctx context.Context, node *client.Client) Warnings {
-	ctx, cancel := awake.WithTimeout(ctx, timeout)
-	defer cancel()
-	c := &checker{ctx: ctx, node: node}
+func (c *checker) operation(t Transaction) {
+	sender := t.Body.Sender
 	switch op := t.Body.Op.(type) {
 	case *ledger.AdmitAccount:
 		c.admission(t, op.Account)
@@ -78,50 +84,87 @@ func (t Transaction) Check(ctx context.Context, node *client.Client) Warnings {
 	case *ledger.UnfreezeHolder:
 		c.unfreezing(op.Account)
 	case *ledger.CloseAccount:
-		c.check("the account is an issuer, whose assets closing it would strand", func() error { return c.closing(op.Account) })
+		c.checkHarm(StrandedAssets, "the account is an issuer, whose assets closing it would strand", func() error { return c.closing(op.Account) })
+	case *ledger.RetireAsset:
+		c.checkHarm(StrandedAssets, "anyone but the issuer holds the asset", func() error { return c.retiring(op.Asset) })
 	case *ledger.FreezeBalance:
-		if !op.Amount.IsZero() {
-			c.check("the account has held funds, which this freeze does not cover", func() error { return c.freezing(op) })
-		}
+		c.freezing(op)
 	case *ledger.Clawback:
 		c.check("the account has held funds, which a clawback cannot take", func() error { return c.clawback(op) })
 	case *ledger.ChangeIssuer:
-		c.handover(t.Body.Sender, op)
+		c.handover(sender, op)
+	case *ledger.SetKeys:
+		c.keyChange(sender, op.Keys)
 	case *ledger.GrantAllowance:
-		c.check("earlier spending already uses up this allowance", func() error { return c.grant(t.Body.Sender, op) })
+		c.grant(sender, op)
+	case *ledger.RevokeAllAllowances:
+		c.check("the account has allowances to revoke", func() error { return c.revokingAll(sender) })
+	case *ledger.RotateValidatorKey, *ledger.SetNodes:
+		c.quorum(validatorChange{sender: sender, op: op, proven: t.Proven})
 	case *ledger.Propose:
+		c.support(validatorChange{op: op, proven: t.Proven}, op.Actions)
 		c.actions(op.Actions)
 	case *ledger.CastVote:
-		c.check(proposalFails, func() error { return c.vote(op) })
+		c.vote(op)
 	}
-	c.simulatedPayees(t)
-	if !t.SenderOnly && len(t.Body.Authorisers()) > 1 {
-		c.lifetime(t.Body.ValidUntil)
-	}
-	return c.warnings
 }
 
-// checker collects the warnings of one call.
+// checker collects the findings of one assessment.
 type checker struct {
-	ctx      context.Context
-	node     *client.Client // nil if offline
-	warnings Warnings
+	ctx            context.Context
+	node           *client.Client // nil if offline
+	checkedEarlier bool           // a check for harm that cannot run is only a warning
+	findings       Findings
 }
 
-func (c *checker) warn(format string, args ...any) {
-	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
+func assess(ctx context.Context, node *client.Client, run func(*checker)) Findings {
+	ctx, cancel := awake.WithTimeout(ctx, timeout)
+	defer cancel()
+	c := &checker{ctx: ctx, node: node}
+	run(c)
+	return c.findings
 }
 
-// check runs a check that needs a node, and reports the question as unanswered if the check fails. It is silent if the
+func (c *checker) harm(h Harm, format string, args ...any) {
+	c.findings = append(c.findings, Finding{Harm: h, Text: fmt.Sprintf(format, args...)})
+}
+
+func (c *checker) warn(format string, args ...any) { c.harm("", format, args...) }
+
+// note adds information under a label of up to 11 characters.
+func (c *checker) note(label, format string, args ...any) {
+	c.findings = append(c.findings, Finding{label: label, Text: fmt.Sprintf(format, args...)})
+}
+
+// ask runs a check that needs a node.
+func (c *checker) ask(run func() error) error {
+	if c.node == nil {
+		return errOffline
+	}
+	return run()
+}
+
+// check runs a check for a warning, and reports the question as unanswered if the check fails. It is silent if the
 // API key may not ask.
 func (c *checker) check(question string, run func() error) {
-	err := errOffline
-	if c.node != nil {
-		err = run()
-	}
-	if err != nil && !client.IsNotPermitted(err) {
+	if err := c.ask(run); err != nil && !client.IsNotPermitted(err) {
 		c.warn("it is unknown whether %s: %v", question, err)
 	}
+}
+
+// checkHarm runs a check for h, and finds h if the check fails.
+func (c *checker) checkHarm(h Harm, question string, run func() error) {
+	err := c.ask(run)
+	if err == nil {
+		return
+	}
+	if client.IsNotPermitted(err) {
+		err = errBoundKey
+	}
+	if c.checkedEarlier {
+		h = ""
+	}
+	c.harm(h, "it is unknown whether %s: %v", question, err)
 }
 
 // firstLines joins up to maxNamed lines, and counts the others.

@@ -11,27 +11,31 @@ import (
 	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
-// maxAssets is the number of assets that are searched for an issuer. The state has no index of assets by issuer.
-const maxAssets = 1000
+// assetsPerPage is the largest page that a node serves.
+const assetsPerPage = 1000
 
-// firstAssets returns up to maxAssets assets. If the ledger has more, it also returns an error.
-func (c *checker) firstAssets() ([]wire.Asset, error) {
-	page, err := c.node.Assets(c.ctx, wire.Page{Limit: maxAssets})
-	if err != nil {
-		return nil, err
+// eachAsset visits the ledger's assets until the assessment times out. The state has no index of assets by issuer.
+func (c *checker) eachAsset(visit func(wire.Asset)) error {
+	for cursor := ""; ; {
+		page, err := c.node.Assets(c.ctx, wire.Page{Limit: assetsPerPage, Cursor: cursor})
+		if err != nil {
+			return err
+		}
+		for _, a := range page.Items {
+			visit(a)
+		}
+		if page.Next == nil {
+			return nil
+		}
+		cursor = *page.Next
 	}
-	if page.Next != nil {
-		err = fmt.Errorf("only the first %d assets were checked; `tally asset list --json` shows every issuer", len(page.Items))
-	}
-	return page.Items, err
 }
 
 func (c *checker) closing(account crypto.Address) error {
-	assets, err := c.firstAssets()
 	var outstanding, empty []string
-	for _, a := range assets {
+	err := c.eachAsset(func(a wire.Asset) {
 		if a.Issuer != account {
-			continue
+			return
 		}
 		name := fmt.Sprintf("%s (%s), supply %s", a.Symbol, a.Asset, client.FormatDecimal(a.Supply, a.Decimals))
 		if !a.Supply.IsZero() {
@@ -39,13 +43,30 @@ func (c *checker) closing(account crypto.Address) error {
 		} else if !isRetired(a.Status) {
 			empty = append(empty, name+": it can never be issued again")
 		}
-	}
+	})
 	if lines := append(outstanding, empty...); len(lines) > 0 {
-		c.warn("closing %s leaves these assets without an issuer, permanently:\n%s\n"+
+		c.harm(StrandedAssets, "closing %s leaves these assets without an issuer, permanently:\n%s\n"+
 			"First redeem the whole supply, or hand over an asset that is not retired with `tally asset issuer`.",
 			account, firstLines(lines))
 	}
 	return err
+}
+
+// retiring finds harm if any unit of the asset is outside the issuer's available balance.
+func (c *checker) retiring(address crypto.Address) error {
+	asset, err := c.node.Asset(c.ctx, address.String())
+	if err != nil || asset.Supply.IsZero() {
+		return err
+	}
+	own, err := c.node.Balance(c.ctx, asset.Issuer, address, nil)
+	if err != nil {
+		return err
+	}
+	if others, ok := asset.Supply.Sub(own.Available); ok && !others.IsZero() {
+		c.harm(StrandedAssets, "holders have %s, which they can never transfer once the asset is retired.\n"+
+			"To stop transfers reversibly, run `tally asset pause`.", c.money(others, address))
+	}
+	return nil
 }
 
 func isRetired(status string) bool { return strings.HasPrefix(status, ledger.AssetRetired.String()) }
@@ -65,13 +86,26 @@ func (c *checker) money(amount ledger.Amount, asset crypto.Address) string {
 	return clearsign.Online(c.ctx, c.node).Quantity(amount, asset)
 }
 
-func (c *checker) freezing(op *ledger.FreezeBalance) error {
+func (c *checker) freezing(op *ledger.FreezeBalance) {
+	var holder *wire.Holder
+	c.checkHarm(ReplacedFreeze, "this replaces an amount that is already frozen", func() (err error) {
+		holder, err = c.node.Holder(c.ctx, op.Asset, op.Account)
+		if err == nil && !holder.FrozenAmount.IsZero() {
+			c.harm(ReplacedFreeze, "%s of the account's balance is already frozen, and this replaces that amount with %s.\n"+
+				"The ledger keeps one amount for each holder, so give the total of all the orders that remain in force.",
+				c.money(holder.FrozenAmount, op.Asset), c.money(op.Amount, op.Asset))
+		}
+		return err
+	})
+	if capturable := holder == nil || !holder.Frozen; capturable && !op.Amount.IsZero() {
+		c.check("the account has held funds, which this freeze does not cover", func() error { return c.heldFunds(op) })
+	}
+}
+
+func (c *checker) heldFunds(op *ledger.FreezeBalance) error {
 	balance, err := c.node.Balance(c.ctx, op.Account, op.Asset, nil)
 	if err != nil || balance.Held.IsZero() {
 		return err
-	}
-	if holder, err := c.node.Holder(c.ctx, op.Asset, op.Account); err == nil && holder.Frozen {
-		return nil // no capture is possible
 	}
 	c.warn("this freeze does not cover the %s that the account has on hold, which can still leave by a capture.\n"+
 		"To stop captures too, run `tally asset freeze %s %s`.", c.money(balance.Held, op.Asset), op.Asset, op.Account)

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// lifetime warns a co-signer who might rely on maxMultiPartyLifetime. The ledger applies that limit only at inclusion,
+// lifetime protects a co-signer who might rely on maxMultiPartyLifetime. The ledger applies that limit only at inclusion,
 // and only if a signer is not among the sender's keys, which the sender can change.
 func (c *checker) lifetime(until ledger.UnixTime) {
 	const advice = "\nEven if the ledger rejects it now, its sender can make it valid later, by %s.\n" +
@@ -16,16 +16,16 @@ func (c *checker) lifetime(until ledger.UnixTime) {
 	const addKey = "adding your key to its own account"
 	compare := func(limit uint64, remark string) {
 		if uint64(until) > uint64(time.Now().Unix())+limit {
-			c.warn("this transaction outlasts maxMultiPartyLifetime (%s%s)."+advice, describe.Duration(limit), remark, "waiting, or "+addKey)
+			c.harm(LongExpiry, "this transaction outlasts maxMultiPartyLifetime (%s%s)."+advice, describe.Duration(limit), remark, "waiting, or "+addKey)
 		}
 	}
 	switch {
 	case until == 0:
-		c.warn("this transaction never expires."+advice, addKey)
+		c.harm(LongExpiry, "this transaction never expires."+advice, addKey)
 	case c.node == nil:
 		compare(ledger.DefaultParams().MaxMultiPartyLifetime, " by default; no node was asked")
 	default:
-		c.check("this transaction outlasts maxMultiPartyLifetime", func() error {
+		c.checkHarm(LongExpiry, "this transaction outlasts maxMultiPartyLifetime", func() error {
 			limit, err := c.maxLifetime()
 			if err == nil {
 				compare(limit, "")

@@ -6,20 +6,17 @@ import (
 	"slices"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const payeesAct = "the payees can spend what they receive"
 
-// Payees returns the warnings for wire.Simulation.InactivePayees. It calls the node only if the list is nil.
-func Payees(ctx context.Context, node *client.Client, inactive []wire.InactivePayee) Warnings {
-	ctx, cancel := awake.WithTimeout(ctx, timeout)
-	defer cancel()
-	c := &checker{ctx: ctx, node: node}
-	c.check(payeesAct, func() error { return c.payees(inactive) })
-	return c.warnings
+// AssessPayees returns the findings for wire.Simulation.InactivePayees. It calls the node only if the list is nil.
+func AssessPayees(ctx context.Context, node *client.Client, inactive []wire.InactivePayee) Findings {
+	return assess(ctx, node, func(c *checker) {
+		c.check(payeesAct, func() error { return c.payees(inactive) })
+	})
 }
 
 func (c *checker) simulatedPayees(t Transaction) {
@@ -46,12 +43,18 @@ func (c *checker) payees(inactive []wire.InactivePayee) error {
 		}
 		return err
 	}
-	var lines []string
+	lines := map[Harm][]string{}
 	for _, payee := range inactive {
-		lines = append(lines, fmt.Sprintf("%s: %s", payee.Account, InactiveText(payee.Reason)))
+		var h Harm // a suspension is temporary
+		if payee.Reason == wire.MemberRemoved {
+			h = RemovedPayee
+		}
+		lines[h] = append(lines[h], fmt.Sprintf("%s: %s", payee.Account, InactiveText(payee.Reason)))
 	}
-	if len(lines) > 0 {
-		c.warn("these payees can receive the funds, but can neither spend nor refund them:\n%s", firstLines(lines))
+	for _, h := range []Harm{RemovedPayee, ""} {
+		if len(lines[h]) > 0 {
+			c.harm(h, "these payees can receive the funds, but can neither spend nor refund them:\n%s", firstLines(lines[h]))
+		}
 	}
 	return nil
 }

@@ -12,35 +12,62 @@ import (
 
 const proposalFails = "the proposal's actions would fail now"
 
-// Proposal returns the warnings for a result of ledger_getProposal.
-func Proposal(ctx context.Context, node *client.Client, p *wire.Proposal) Warnings {
-	c := &checker{ctx: ctx, node: node}
-	c.check(proposalFails, func() error { return c.proposal(p) })
-	return c.warnings
+// Proposal returns the findings for a yes vote on a result of ledger_getProposal.
+func Proposal(ctx context.Context, node *client.Client, p *wire.Proposal) Findings {
+	return assess(ctx, node, func(c *checker) { c.proposal(p, ledger.ChoiceYes) })
 }
 
-func (c *checker) vote(op *ledger.CastVote) error {
-	p, err := c.node.Proposal(c.ctx, ledger.ProposalID(op.Proposal))
-	if err != nil {
+func (c *checker) vote(op *ledger.CastVote) {
+	run := func() error {
+		p, err := c.node.Proposal(c.ctx, ledger.ProposalID(op.Proposal))
+		if err == nil {
+			c.proposal(p, op.Choice)
+		}
 		return err
 	}
-	return c.proposal(p)
+	if op.Choice == ledger.ChoiceYes {
+		c.checkHarm(ChainHalt, "the proposal can halt the chain, or do other irreversible harm", run)
+	} else {
+		c.check(proposalFails, run)
+	}
 }
 
-func (c *checker) proposal(p *wire.Proposal) error {
+func (c *checker) proposal(p *wire.Proposal, choice ledger.Choice) {
 	if p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String() {
-		return nil
+		return
+	}
+	if choice == ledger.ChoiceYes {
+		c.support(validatorChange{op: &ledger.Propose{Actions: p.Actions}, proposed: true}, p.Actions)
 	}
 	c.actions(p.Actions)
-	if p.DryRun == nil {
-		return errOlderNode
+	c.check(proposalFails, func() error {
+		if p.DryRun == nil {
+			return errOlderNode
+		}
+		if ledger.Code(p.DryRun.Code) != ledger.Applied {
+			c.warn("proposal %d would fail now, at action %d: %s.\n"+
+				"Unless that changes, none of its actions takes effect, even if it passes. Propose those that are still needed again.",
+				p.Proposal, p.DryRun.Failed+1, p.DryRun.Message)
+		}
+		return nil
+	})
+}
+
+// support adds the findings that concern only those who help a proposal to pass. Removals come last, because
+// counting a member's customers is slow.
+func (c *checker) support(change validatorChange, actions ledger.ActionList) {
+	c.quorum(change)
+	c.powers(actions)
+	for _, action := range actions {
+		if u, ok := action.(*ledger.ScheduleUpgradeAction); ok {
+			c.checkHarm(ChainHalt, "the validators support the upgrade", func() error { return c.upgrade(u) })
+		}
 	}
-	if ledger.Code(p.DryRun.Code) != ledger.Applied {
-		c.warn("proposal %d would fail now, at action %d: %s.\n"+
-			"Unless that changes, none of its actions takes effect, even if it passes. Propose those that are still needed again.",
-			p.Proposal, p.DryRun.Failed+1, p.DryRun.Message)
+	for _, action := range actions {
+		if r, ok := action.(*ledger.RemoveMemberAction); ok {
+			c.checkHarm(StrandedAccounts, "the removal of "+r.Member.String()+" strands customers or assets", func() error { return c.removal(r.Member) })
+		}
 	}
-	return nil
 }
 
 // actions adds the warnings that a proposer and the voters share.

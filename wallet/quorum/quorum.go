@@ -4,7 +4,7 @@
 // uncertain if it is not voting now, or if the operation replaces its key or unlists one of its nodes. The chain can
 // halt if the uncertain validators have a third or more of the power at any point of the change.
 //
-// The prediction is only advice. It assumes that the ledger accepts the operation, and that nothing else changes.
+// The prediction assumes that the ledger accepts the operation, and that nothing else changes.
 package quorum
 
 import (
@@ -61,8 +61,9 @@ func Concerns(op ledger.Operation) bool {
 	return false
 }
 
-// Assess returns the risk of sender's operation. A proposal is assumed to take effect now.
-func Assess(before Members, validators *wire.Validators, sender crypto.Address, op ledger.Operation) Risk {
+// Assess returns the risk of sender's operation. A proposal is assumed to take effect now. A validator whose
+// new key is among ready is assumed to vote.
+func Assess(before Members, validators *wire.Validators, sender crypto.Address, op ledger.Operation, ready ...ledger.ConsensusKey) Risk {
 	after := apply(before, sender, op)
 	uncertain, affected := map[crypto.Address]Validator{}, false
 	for address, m := range after {
@@ -71,7 +72,8 @@ func Assess(before Members, validators *wire.Validators, sender crypto.Address, 
 		v.Unlisted = slices.DeleteFunc(slices.Clone(old.Nodes), func(id ledger.NodeID) bool { return slices.Contains(m.Nodes, id) })
 		// A validator that commits alone needs no connections, and can correct its node list.
 		disturbed := v.NewKey || len(v.Unlisted) > 0 && !CommitsAlone(after, address)
-		if disturbed || !isVoting(validators, m.Key) {
+		isReady := v.NewKey && slices.Contains(ready, m.Key)
+		if !isReady && (disturbed || !isVoting(validators, m.Key)) {
 			uncertain[address] = v
 		}
 		affected = affected || target(m) != target(old) || disturbed && max(m.Power, target(m)) > 0
@@ -186,4 +188,28 @@ func edit(members Members, address crypto.Address, change func(*ledger.Member)) 
 		change(&m)
 		members[address] = m
 	}
+}
+
+// Records converts the API's members to the ledger's records. It ignores roles
+// that this release does not know, because only the validator role affects power.
+func Records(members []wire.Member) Members {
+	records := Members{}
+	for _, m := range members {
+		record := ledger.Member{Name: m.Name, Power: m.Power, Target: m.Target, Nodes: m.NodeIDs}
+		for _, status := range []ledger.MemberStatus{ledger.MemberActive, ledger.MemberSuspended, ledger.MemberRemoved} {
+			if status.String() == m.Status {
+				record.Status = status
+			}
+		}
+		for _, name := range m.Roles {
+			if role, err := ledger.ParseRoles([]string{name}); err == nil {
+				record.Roles |= role
+			}
+		}
+		if m.ConsensusKey != nil {
+			record.Key = *m.ConsensusKey
+		}
+		records[m.Member] = record
+	}
+	return records
 }

@@ -133,11 +133,16 @@ func (s *Support) Summary() string {
 // Text lists the validators, followed by the summary. The caller must escape it for a terminal.
 func (s *Support) Text() (text string) {
 	for _, v := range s.Validators {
-		text += fmt.Sprintf("validator   %s, power %d, %s", v.Name, v.Power, ReleaseText(v.Release))
-		if v.Release != nil && !slices.Contains(v.Release.Protocols, s.Protocol) {
-			text += fmt.Sprintf(": would halt at protocol version %d", s.Protocol)
-		}
-		text += "\n"
+		text += "validator   " + v.Describe(s.Protocol) + "\n"
 	}
 	return text + "support     " + s.Summary() + "\n"
+}
+
+// Describe states the validator's power and release, and whether it would halt at a protocol version.
+func (v Validator) Describe(protocol uint64) string {
+	text := fmt.Sprintf("%s, power %d, %s", v.Name, v.Power, ReleaseText(v.Release))
+	if v.Release != nil && !slices.Contains(v.Release.Protocols, protocol) {
+		text += fmt.Sprintf(": would halt at protocol version %d", protocol)
+	}
+	return text
 }

@@ -9,11 +9,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/clearsign"
@@ -96,26 +94,14 @@ func (c Chain) timeUntil(height uint64, interval time.Duration) string {
 	return clearsign.RoundDuration(time.Duration(left))
 }
 
-// Warning estimates when an upgrade takes effect, and warns if this binary or the node
-// does not support its version.
-func (c Chain) Warning(u *ledger.ScheduleUpgradeAction) string {
-	text := fmt.Sprintf("upgrade     height %d will be reached in about %s at one block every %s, or sooner if blocks speed up\n",
-		u.Height, c.timeUntil(u.Height, c.Interval), c.Interval.Round(time.Millisecond))
-	text += "            " + c.extremes(u.Height) + "\n"
-	var outdated []string
-	if !slices.Contains(ledger.Protocols(), u.Version) {
-		outdated = append(outdated, "this binary")
-	}
-	if !slices.Contains(orFirst(c.Protocols), u.Version) {
-		outdated = append(outdated, "the connected node")
-	}
-	if len(outdated) == 0 {
-		return text
-	}
-	return text + fmt.Sprintf("warning     protocol version %d is not supported by %s. Approve the upgrade only if\n"+
-		"            release %s is available, and install it on every node before that height, or the network will halt\n",
-		u.Version, strings.Join(outdated, " or "), safetext.Quote(u.Name))
+// Arrival estimates, in two lines, when the chain will reach a height.
+func (c Chain) Arrival(height uint64) string {
+	return fmt.Sprintf("height %d will be reached in about %s at one block every %s, or sooner if blocks speed up\n%s",
+		height, c.timeUntil(height, c.Interval), c.Interval.Round(time.Millisecond), c.extremes(height))
 }
+
+// Supports reports whether the node supports a protocol version.
+func (c Chain) Supports(version uint64) bool { return slices.Contains(orFirst(c.Protocols), version) }
 
 // orFirst returns the protocol versions in a node's status. A node that lists none supports only the first.
 func orFirst(protocols []uint64) []uint64 {

@@ -85,27 +85,15 @@ func TestUpgradeHeightIsRejectedIfItGivesTooLittleNotice(t *testing.T) {
 	}
 }
 
-func TestUpgradeWarningSaysWhetherClientOrNodeLacksTheNewProtocol(t *testing.T) {
-	known, unknown := ledger.FirstProtocol, ledger.Protocol+1
-	for _, c := range []struct {
-		version uint64
-		node    []uint64
-		want    string
-	}{
-		{unknown, []uint64{known}, "not supported by this binary or the connected node."},
-		{unknown, []uint64{known, unknown}, "not supported by this binary."},
-		{unknown, nil, "this binary or the connected node"}, // an older node that does not report its protocol versions
-		{known, nil, ""},
-	} {
-		got := Chain{
-			Height:    1000,
-			Interval:  10 * time.Second,
-			Protocols: c.node,
-		}.Warning(&ledger.ScheduleUpgradeAction{Version: c.version, Height: 9640, Name: "v2"})
-		if !strings.Contains(got, "height 9640 will be reached in about 24 hours") ||
-			!strings.Contains(got, c.want) || strings.Contains(got, "warning") != (c.want != "") {
-			t.Errorf("%+v: %s", c, got)
-		}
+func TestArrivalOfAnUpgradeIsEstimatedFromTheRecentRate(t *testing.T) {
+	if got := (Chain{Height: 1000, Interval: 10 * time.Second}).Arrival(9640); !strings.Contains(got, "height 9640 will be reached in about 24 hours") {
+		t.Error(got)
+	}
+}
+
+func TestNodeThatListsNoProtocolsSupportsOnlyTheFirst(t *testing.T) {
+	if c := (Chain{}); !c.Supports(ledger.FirstProtocol) || c.Supports(ledger.FirstProtocol+1) {
+		t.Error("wrong versions")
 	}
 }
 
@@ -118,8 +106,8 @@ func TestArrivalOfAnUpgradeIsGivenForABusyAndAnIdleChain(t *testing.T) {
 		time.Minute:           "in 5 minutes under load (a block every 29ms), or in 8 days if idle (every 1m0s)",
 	} {
 		chain := Chain{Height: 1000, Interval: interval}
-		if got := chain.Warning(&ledger.ScheduleUpgradeAction{Height: 1000 + uint64(8*day/interval)}); !strings.Contains(got, want) {
-			t.Errorf("the warning lacks %q: %s", want, got)
+		if got := chain.Arrival(1000 + uint64(8*day/interval)); !strings.Contains(got, want) {
+			t.Errorf("the estimate lacks %q: %s", want, got)
 		}
 		if err := chain.CheckNotice(1010, day, 7*day); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error lacks %q: %v", want, err)

@@ -1,4 +1,4 @@
-package main
+package consequence
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/quorum"
 )
 
 func TestUnsafeVotingPowersAreReportedEvenAtIntermediateStepsOfAChange(t *testing.T) {
@@ -26,9 +27,9 @@ func TestUnsafeVotingPowersAreReportedEvenAtIntermediateStepsOfAChange(t *testin
 		{ledger.ActionList{remove(0), remove(1), remove(2)}, "at step 1 of 2 of this change, the voting powers (total 6000001) are exposed"},
 		{ledger.ActionList{&ledger.SetPowerAction{Power: 1_000_001}}, "after this proposal, the voting powers (total 9000001) are exposed"},
 	} {
-		got := exposureText(ledger.PreviewPowers(memberRecords(members), c.actions))
+		got := exposureText(ledger.PreviewPowers(quorum.Records(members), c.actions))
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %q, want %q", actionNames(c.actions), got, c.want)
+			t.Errorf("%d actions: got %q, want %q", len(c.actions), got, c.want)
 		}
 	}
 }
