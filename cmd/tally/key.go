@@ -54,6 +54,9 @@ func newKeyNew() *cobra.Command {
 			text += fmt.Sprintf("words    %s\n\nWrite the words down and keep them safe: "+
 				"anyone who has them can derive the key (path %s).\n", phrase, mnemonic.Path(0))
 		}
+		if mnemonicPassphrase.path != "" {
+			text += "The words cannot recover the key without the mnemonic's passphrase, so keep that too.\n"
+		}
 		return show(c, out, text)
 	})
 }
