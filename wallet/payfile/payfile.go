@@ -5,7 +5,7 @@
 // invoice text. The package does not check accounts, balances or earlier payments.
 //
 // A CSV header has a meaning only if it is in the table in headers.go, or the user maps it. Some columns are read into
-// payments. The others are checked by the rules in check*.go, which can only stop a run or warn.
+// payments. The others are checked by the rules in check*.go, which can only reject a row, doubt it or warn.
 // docs/reference/payment-files.md describes both formats.
 package payfile
 
@@ -95,8 +95,11 @@ func digest(text string) string {
 type File struct {
 	Rows     []Row             // the valid payments, in the order of the file
 	Problems []csvfile.Problem // sorted by line; a row can have several
-	Notes    []string          // sentences that the user should read before confirming
-	Message  string            // the digest of a pain.001 file's message ID, or empty
+	// Doubts are sorted by line too. Each says why a row in Rows may not be due, and prevents paying it. A doubt about another
+	// line concerns every row.
+	Doubts  []csvfile.Problem
+	Notes   []string // sentences that the user should read before confirming
+	Message string   // the digest of a pain.001 file's message ID, or empty
 }
 
 // Read reads the payments in the file at path. It returns an error if the options are invalid, an asset lookup
@@ -179,6 +182,7 @@ func (r *reader) read(source io.Reader) (*File, error) {
 		r.note("The payee on line %d is the paying account.", r.file.Rows[i].Line)
 	}
 	csvfile.SortProblems(r.file.Problems)
+	csvfile.SortProblems(r.file.Doubts)
 	return &r.file, nil
 }
 
