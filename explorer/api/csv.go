@@ -12,7 +12,7 @@ const csvType = "text/csv; charset=utf-8; header=present"
 
 // newCSV starts a CSV file (RFC 4180), and returns the function that escapes users' text for it.
 func newCSV(w io.Writer, spreadsheet bool, columns []string) (out *csv.Writer, text func(string) string) {
-	out, text = csv.NewWriter(w), safetext.Cell
+	out, text = csv.NewWriter(w), safetext.SpreadsheetCell
 	out.UseCRLF = true
 	if spreadsheet {
 		text = escapeLiteral

@@ -9,8 +9,11 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/backofficetest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/internal/safetext"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
@@ -47,15 +50,14 @@ func TestStatementExportIsValidCSVWithoutFormulas(t *testing.T) {
 	}
 }
 
-func TestCSVFormulasAreEscaped(t *testing.T) {
-	for _, text := range []string{"=1+1", "+1", "-1", "@SUM(A1)", "\t=1", "\r=1", "＝1", "|cmd"} {
-		if got := safetext.Cell(text); got != "'"+text {
-			t.Errorf("%q became %q", text, got)
-		}
-	}
-	for _, text := range []string{"", "INV-1", "a=b", "'quoted"} {
-		if got := safetext.Cell(text); got != text {
-			t.Errorf("%q became %q", text, got)
+func TestEveryCSVExportEscapesAFormulaAfterASemicolon(t *testing.T) {
+	books := backofficetest.New(t)
+	tx := books.Pay("alice", "bob", 700, "INV-7;=1+1;")
+	books.Add("2025-12-01T00:00:00Z", ledger.Applied, tx)
+	h := &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), books.Chain)})}
+	for _, target := range []string{aliceStatement + "EUR", Prefix + "/payments.csv", Prefix + "/transactions/" + tx.Hash.String() + "/legs.csv"} {
+		if file := h.get(target).Body.String(); !strings.Contains(file, ",INV-7;'=1+1;,") || strings.Contains(file, ";=") {
+			t.Errorf("%s:\n%s", target, file)
 		}
 	}
 }
@@ -114,7 +116,7 @@ func TestCSVExportMatchesThePagedStatement(t *testing.T) {
 					t.Fatal(err)
 				}
 				for i := range s.Items {
-					want := statementFile{Statement: &s}.movementRow(t.Context(), &s.Items[i], safetext.Cell)
+					want := statementFile{Statement: &s}.movementRow(t.Context(), &s.Items[i], safetext.SpreadsheetCell)
 					if len(rows) == 0 || !slices.Equal(rows[0], want) {
 						t.Fatalf("%s: a line of the export is %q, want %q", asset, rows[:min(1, len(rows))], want)
 					}
