@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/contenthash"
 )
 
 // This file maps a statement to ISO 20022 camt.053. camtamounts.go has the rounding, and camtxml.go has the XML.
@@ -38,7 +39,7 @@ type camt struct {
 	network  *query.Status
 
 	mayRound         bool // the request names the currency
-	currencyDecimals int  // the limit on an amount's decimals, unless mayRound is set
+	currencyDecimals int  // as from CurrencyDecimals; the limit on an amount's decimals, unless mayRound is set
 	// rounded is set by head if a balance or a payment does not fit. Otherwise the statement adds up without
 	// adjustments, and omits any that the balances between its entries would cause.
 	rounded bool
@@ -57,12 +58,10 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	c := &camt{statementFile: f, version: in.Version, currency: in.Currency, mayRound: in.Currency != "", iban: in.IBAN}
-	if in.Currency == "" {
-		c.currency = defaultCurrency(f.Symbol)
-		if c.currencyDecimals = CurrencyDecimals(c.currency); c.currencyDecimals < 0 {
-			return nil, c.needsCurrency(f.Symbol + " is not an ISO 4217 code, and some importers would reject it")
-		}
+	c := &camt{statementFile: f, version: in.Version, mayRound: in.Currency != "", iban: in.IBAN}
+	c.currency = cmp.Or(in.Currency, defaultCurrency(f.Symbol))
+	if c.currencyDecimals = CurrencyDecimals(c.currency); c.currencyDecimals < 0 && in.Currency == "" {
+		return nil, c.needsCurrency(f.Symbol + " is not an ISO 4217 code, and some importers would reject it")
 	}
 	if c.network, err = s.q.Status(ctx); err != nil {
 		return nil, err
@@ -214,7 +213,7 @@ func (c *camt) summary(lines statementLines) (camtSummary, error) {
 
 // camt.total omits a sum that is too long, because sums are optional.
 func (c *camt) total(t *entryTotal) camtTotal {
-	if sum, ok := isoDecimal(&t.sum, c.Decimals); ok {
+	if sum, ok := c.decimal(&t.sum); ok {
 		return camtTotal{t.count, sum}
 	}
 	return camtTotal{Count: t.count}
@@ -248,8 +247,17 @@ func (c *camt) needsCurrency(reason string) error {
 
 // camt.amount converts a number of smallest units that is within ISO 20022's limits.
 func (c *camt) amount(units *big.Int) camtAmount {
-	text, _ := isoDecimal(units, c.Decimals)
+	text, _ := c.decimal(units)
 	return camtAmount{Currency: c.currency, Value: text}
+}
+
+// camt.decimal is like isoDecimal, but adds no zeros to a currency without decimals, because ISO 20022 forbids them.
+func (c *camt) decimal(units *big.Int) (text string, ok bool) {
+	text, ok = isoDecimal(units, c.Decimals)
+	if c.currencyDecimals == 0 && strings.Contains(text, ".") {
+		text = strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+	}
+	return text, ok
 }
 
 // camt.exact formats an amount with all its digits and the asset's symbol.
@@ -325,9 +333,22 @@ func (c *camt) description(ctx context.Context, l *query.StatementLine) string {
 	return line
 }
 
-// paymentTexts returns the reference, the hold's reference and the memo, without repetitions.
-func paymentTexts(l *query.StatementLine) []string {
-	return slices.Compact([]string{l.Reference, l.HoldReference, l.Memo})
+// paymentTexts returns the reference, the hold's reference and the memo, without repetitions. It omits the tag of an
+// idempotency key, because importers match these texts with invoices.
+func paymentTexts(l *query.StatementLine) (texts []string) {
+	for _, text := range []string{l.Reference, l.HoldReference, withoutTag(l.Memo)} {
+		if !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+func withoutTag(memo string) string {
+	for contenthash.HasTag(memo) {
+		memo = strings.TrimSuffix(memo[:strings.LastIndex(memo, contenthash.TagPrefix)], " ")
+	}
+	return memo
 }
 
 // transactionCode returns the ISO 20022 bank transaction code of an entry.

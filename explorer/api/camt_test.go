@@ -99,7 +99,7 @@ func TestCamtExportValidatesParametersAndFormatsValues(t *testing.T) {
 	h := backOffice(t)
 	const newest = " 2025-11-30; "
 	for parameters, want := range map[string]string{
-		"USDT18&currency=XXX&firstDay=2025-11-01&lastDay=2025-11-30": "OPBD 0.00 XXX 2025-11-01; ITBD 1.23456 XXX" + newest + "ITAV 1.23456 XXX" + newest,
+		"USDT18&currency=XXX&firstDay=2025-11-01&lastDay=2025-11-30": "OPBD 0 XXX 2025-11-01; ITBD 1.23456 XXX" + newest + "ITAV 1.23456 XXX" + newest,
 		"USDT18&currency=USD" + october:                              "OPBD 0.00 USD 2025-10-01; CLBD 0.00 USD 2025-10-31; CLAV 0.00 USD 2025-10-31; ",
 	} {
 		if got := h.camt(t, parameters).balances(); got != want {
@@ -107,12 +107,12 @@ func TestCamtExportValidatesParametersAndFormatsValues(t *testing.T) {
 		}
 	}
 	for parameters, want := range map[string]string{
-		"USDT18":                            "the balance 1.23456 USDT18 has more than the 0 decimals of the default currency XXX",
-		"EUR&iban=DE00370400440532013000":   "check digits",
-		"EUR&firstDay=2999-01-01":           "the period has not begun",
-		"EUR&from=2025-10-01&to=2025-10-01": "must be later",
-		"EUR&currency=EURO":                 "currency",
-		"EUR&period=lastMonth" + october:    "cannot be combined",
+		"USDT18":                                  "the balance 1.23456 USDT18 has more than the 0 decimals of the default currency XXX",
+		"EUR&iban=DE00370400440532013000":         "check digits",
+		"EUR&firstDay=2999-01-01":                 "the period has not begun",
+		"EUR&from=2025-10-01&to=2025-10-01T00:00": "must be later",
+		"EUR&currency=EURO":                       "currency",
+		"EUR&period=lastMonth" + october:          "cannot be combined",
 	} {
 		if w := h.get(aliceCamt + parameters); w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s", parameters, w.Code, w.Body)
@@ -144,8 +144,9 @@ func TestCamtExportFailsIfTheDefaultCurrencyCannotRepresentTheAmounts(t *testing
 	})
 	h := &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain)})}
 	for parameters, want := range map[string]string{
-		"GLD": "not an ISO 4217 code", "EURC": "such as currency=EUR", "USDC": `Ccy="XXX">12.00<`, "JPY": "pass currency=JPY",
-		"KRW": `Ccy="KRW">12.00<`, "KWD": `Ccy="KWD">12.54<`, "EURC&currency=EUR": `Ccy="EUR">12.54<`,
+		"GLD": "not an ISO 4217 code", "EURC": "such as currency=EUR", "USDC": `Ccy="XXX">12<`, "JPY": "pass currency=JPY",
+		"KRW": `Ccy="KRW">12<`, "KRW&currency=KRW": `Ccy="KRW">12<`,
+		"KWD": `Ccy="KWD">12.54<`, "EURC&currency=EUR": `Ccy="EUR">12.54<`,
 		"GLD&currency=GLD": `Ccy="GLD">12.00<`, "JPY&currency=JPY": `Ccy="JPY">12.54<`,
 	} {
 		w := h.get(aliceCamt + parameters)
@@ -172,6 +173,27 @@ func TestCamtStatementHasTheElementsThatAccountingSoftwareReads(t *testing.T) {
 		}
 		if strings.Contains(file, "<DtTm>") || strings.Count(file, "<AddtlTxInf>") != 1 {
 			t.Errorf("version %s has a time instead of a date, or AddtlTxInf hides a reference", version)
+		}
+	}
+}
+
+func TestCamtRemittanceTextHasNoIdempotencyTagAndNoRepetition(t *testing.T) {
+	tag := fmt.Sprintf("idem:%032x", 31)
+	for _, c := range []struct {
+		line query.StatementLine
+		want string
+	}{
+		{query.StatementLine{Reference: "INV-31", Memo: tag}, "INV-31"},
+		{query.StatementLine{Reference: "INV-31", Memo: "INV-31 " + tag}, "INV-31"},
+		{query.StatementLine{Reference: "INV-31", HoldReference: "ORDER-7", Memo: "INV-31"}, "INV-31|ORDER-7"},
+		{query.StatementLine{Reference: "INV-31", Memo: "INV-31"}, "INV-31"},
+		{query.StatementLine{Memo: "March " + tag}, "March"},
+		{query.StatementLine{Memo: "idem: as before"}, "idem: as before"},
+	} {
+		c.line.Height, c.line.Side = 1, "in"
+		description := (&camt{statementFile: statementFile{Statement: &query.Statement{}}}).description(t.Context(), &c.line)
+		if got := strings.Join(remittance(&c.line).Lines, "|"); got != c.want || !strings.HasSuffix(description, "issuer: "+strings.ReplaceAll(c.want, "|", " ")) {
+			t.Errorf("the memo %q gives %q and %q, want %q", c.line.Memo, got, description, c.want)
 		}
 	}
 }
