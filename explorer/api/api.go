@@ -88,10 +88,9 @@ func New(o Options) *API {
 			},
 			Components: &huma.Components{Schemas: registry},
 		},
-		Formats:                      formats,
-		DefaultFormat:                "application/json",
-		RejectUnknownQueryParameters: true,
-		Transformers:                 []huma.Transformer{transform},
+		Formats:       formats,
+		DefaultFormat: "application/json",
+		Transformers:  []huma.Transformer{transform},
 	}
 	if o.BasePath != "" {
 		config.Servers = []*huma.Server{{URL: o.BasePath}}
@@ -197,7 +196,7 @@ func register[I, O any](
 ) {
 	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity,
 		http.StatusTooManyRequests, http.StatusServiceUnavailable)
-	op.Middlewares = append(op.Middlewares, limitQueryNames(a))
+	op.Middlewares = append(op.Middlewares, checkQuery(a))
 	addFieldsParam[O](a, &op)
 	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {
 		var at query.AsOf

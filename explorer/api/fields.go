@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,8 +17,6 @@ import (
 const fieldsParam = "fields"
 
 // addFieldsParam adds the fields parameter to an operation whose response type O has a JSON body.
-// The parameter affects only the response, so it is removed from the request before huma parses the
-// input.
 func addFieldsParam[O any](a huma.API, op *huma.Operation) {
 	known := fieldNames(reflect.TypeFor[O]())
 	if known == nil {
@@ -34,7 +31,7 @@ func addFieldsParam[O any](a huma.API, op *huma.Operation) {
 	})
 	op.Middlewares = append(op.Middlewares, func(c huma.Context, next func(huma.Context)) {
 		u := c.URL()
-		query := u.Query()
+		query := u.Query() // checkQuery has validated it
 		if !query.Has(fieldsParam) {
 			next(c)
 			return
@@ -45,9 +42,7 @@ func addFieldsParam[O any](a huma.API, op *huma.Operation) {
 				&huma.ErrorDetail{Location: "query." + fieldsParam, Message: err.Error()})
 			return
 		}
-		query.Del(fieldsParam)
-		u.RawQuery = query.Encode()
-		next(&fieldSelection{request: c, url: u, fields: chosen})
+		next(&fieldSelection{request: c, fields: chosen})
 	})
 }
 
@@ -58,12 +53,8 @@ type request = huma.Context
 // fieldSelection is a request that selects some fields of the response.
 type fieldSelection struct {
 	request
-	url    url.URL
 	fields []string
 }
-
-// URL returns the request's URL without the fields parameter.
-func (c *fieldSelection) URL() url.URL { return c.url }
 
 // parseFields validates the values of the fields parameter.
 func parseFields(values, known []string) ([]string, error) {

@@ -107,7 +107,7 @@ func describeEvents(a huma.API, _ *server, op huma.Operation) {
 			Description: "With `account` or a bound key, send only {height, changed}. `changed` is true if funds may have moved since the previous event"},
 	}
 	op.Responses = fileResponse("The stream", "text/event-stream")
-	op.Responses["422"] = problemResponse("Last-Event-ID is not a height, or `account` or `notify` is invalid")
+	op.Responses["422"] = problemResponse("Last-Event-ID is not a height, or a parameter is invalid")
 	op.Responses["429"] = problemResponse("Too many streams are open")
 	a.OpenAPI().AddOperation(&op)
 }
@@ -115,7 +115,7 @@ func describeEvents(a huma.API, _ *server, op huma.Operation) {
 const description = "A read-only API over an index of the ledger's committed blocks; submit transactions to a node's JSON-RPC API. " +
 	"Amounts are decimal strings in the asset's smallest unit, accompanied by the asset's decimals. Times are Unix seconds, and addresses use EIP-55. " +
 	"Later releases can add fields to any response. Required fields are always present, unless the `fields` parameter omits them. " +
-	"Lists are paginated: pass each response's `next` field as the `cursor` parameter of the following request, until `next` is null. " +
+	"Lists are paginated: repeat the request with each response's `next` field as the `cursor` parameter, until `next` is null. " +
 	"The Tally-Height header and the asOf field state the last block that a response reflects; all pages of a list of " +
 	"balances or payments reflect the same block. A request for a past time that the index has not reached returns 503. " +
 	"A 404 does not prove that a payment failed."

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
@@ -17,7 +16,7 @@ import (
 // PageParams select a page of a list.
 type PageParams struct {
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"25" doc:"The maximum number of items"`
-	Cursor string `query:"cursor" maxLength:"1024" doc:"The 'next' field of the previous page; omit this parameter for the first page"`
+	Cursor string `query:"cursor" maxLength:"1024" doc:"The 'next' field of the previous page, whose filters and order must be repeated; omit it for the first page"`
 }
 
 func (p PageParams) page() query.Page { return query.Page{Limit: p.Limit, Cursor: p.Cursor} }
@@ -35,7 +34,7 @@ func (p OrderedParams) page() query.Page {
 // PeriodParams select a period of block times.
 type PeriodParams struct {
 	From string `query:"from" maxLength:"40" example:"2026-01-31" doc:"The start of the period, inclusive: Unix seconds, an RFC 3339 time, or a date (midnight UTC)"`
-	To   string `query:"to" maxLength:"40" example:"2026-02-01T12:00:00Z" doc:"The end of the period, in the same formats as 'from'"`
+	To   string `query:"to" maxLength:"40" example:"2026-02-01T12:00:00Z" doc:"The end of the period, in the same formats as 'from'. A date means the start of that day; 'lastDay' includes the day"`
 	// FirstDay and LastDay are both included in full.
 	FirstDay string `query:"firstDay" maxLength:"10" example:"2026-01-01" doc:"The first day of the period (UTC); an alternative to 'from'"`
 	LastDay  string `query:"lastDay" maxLength:"10" example:"2026-01-31" doc:"The last day of the period (UTC), inclusive; an alternative to 'to'"`
@@ -48,6 +47,13 @@ func (in PeriodParams) times(p *parser) (from, to *ledger.UnixTime) {
 	if from != nil && to != nil && *from > *to {
 		p.fail("to", in.To+in.LastDay, "the period ends before it begins")
 	}
+	if to != nil && *to == 0 {
+		p.fail("to", in.To, "must be later than 0; omit it for a period without an end")
+	}
+	if _, isDate := ParseDay(in.To); isDate && in.To == in.From+in.FirstDay {
+		p.fail("to", in.To, "means the start of that day, where the period also begins; use lastDay="+in.To+" to include the day")
+	}
+	p.requireClosedDay(to)
 	return from, to
 }
 
@@ -59,9 +65,12 @@ type MomentParams struct {
 }
 
 func (in MomentParams) moment(p *parser) (m query.Moment) {
-	if m.Height = optional(p, "height", in.Height, parseNumber[ledger.Height]); m.Height == nil {
-		_, m.Time = p.timeOrDay("time", in.Time, "day", in.Day)
+	if in.Height != "" && in.Day+in.Time != "" {
+		p.fail("height", in.Height, "cannot be combined with day or time")
 	}
+	m.Height = optional(p, "height", in.Height, parseNumber[ledger.Height])
+	_, m.Time = p.timeOrDay("time", in.Time, "day", in.Day)
+	p.requireClosedDay(m.Time)
 	return m
 }
 
@@ -74,29 +83,6 @@ type SpanParams struct {
 func (in SpanParams) span(p *parser) query.Span {
 	from, to := in.times(p)
 	return query.NewSpan(from, to, in.Points)
-}
-
-// Day is the number of seconds in a day. Block times have no leap seconds.
-const Day ledger.UnixTime = 24 * 3600
-
-// ParseDay parses a date and returns its first second in UTC.
-func ParseDay(value string) (ledger.UnixTime, bool) {
-	t, err := time.Parse(time.DateOnly, value)
-	return ledger.UnixTime(max(t.Unix(), 0)), err == nil && t.Unix() >= 0
-}
-
-// ParseTime parses Unix seconds, a date, or an RFC 3339 time. It also accepts a UTC time without
-// seconds, such as 2026-01-31T12:00.
-func ParseTime(value string) (ledger.UnixTime, error) {
-	if n, err := parseNumber[ledger.UnixTime](value); err == nil {
-		return n, nil
-	}
-	for _, form := range []string{time.DateOnly, time.RFC3339, "2006-01-02T15:04"} {
-		if t, err := time.Parse(form, value); err == nil && t.Unix() >= 0 {
-			return ledger.UnixTime(t.Unix()), nil
-		}
-	}
-	return 0, errors.New("must be Unix seconds, a date such as 2026-01-31, or an RFC 3339 time such as 2026-01-31T12:00:00Z")
 }
 
 func parseNumber[T ~uint32 | ~uint64](value string) (T, error) {

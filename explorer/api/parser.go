@@ -11,15 +11,14 @@ import (
 
 // A parser converts the parameters of one request. It keeps the first error, so a handler checks for errors once.
 type parser struct {
-	ctx       context.Context
-	q         *query.Reader
-	zone      Zone // of dates
-	parseTime func(string) (ledger.UnixTime, error)
-	err       error
+	ctx  context.Context
+	q    *query.Reader
+	zone Zone // of dates
+	err  error
 }
 
 func (s *server) parser(ctx context.Context) *parser {
-	return &parser{ctx: ctx, q: s.q, parseTime: ParseTime}
+	return &parser{ctx: ctx, q: s.q}
 }
 
 // pathParam is implemented by a path parameter that several operations embed in their input.
@@ -77,14 +76,13 @@ func (p *parser) optionalAsset(value string) *crypto.Address {
 // useZone makes the parser read dates, and times without an offset, in the requested time zone.
 func (p *parser) useZone(in ZoneParam) {
 	p.zone = required(p, "timeZone", in.TimeZone, ParseZone)
-	p.parseTime = p.zone.ParseTime
 }
 
 // timeOrDay parses a time parameter or its alternative day parameter, and returns the first and last second
 // that the value covers. Both are nil if neither parameter is set.
 func (p *parser) timeOrDay(name, value, dayName, day string) (first, last *ledger.UnixTime) {
 	if day == "" {
-		t := optional(p, name, value, p.parseTime)
+		t := optional(p, name, value, p.zone.ParseTime)
 		return t, t
 	}
 	start, end, ok := p.zone.ParseDay(day)
@@ -94,6 +92,20 @@ func (p *parser) timeOrDay(name, value, dayName, day string) (first, last *ledge
 		p.fail(dayName, day, "must be a date such as 2026-01-31")
 	}
 	return &start, new(end - 1)
+}
+
+// requireClosedDay fails if t is the end of a day that is over, but a block can still be added to that day. Books are
+// closed with such requests, often just after midnight, so a provisional result would lose the last payments. t can be
+// the day's last second, the next day's first second, or nil.
+func (p *parser) requireClosedDay(t *ledger.UnixTime) {
+	if t == nil {
+		return
+	}
+	for _, midnight := range []ledger.UnixTime{*t, *t + 1} {
+		if p.err == nil && p.zone.startsDay(uint64(midnight)) {
+			p.err = p.q.RequireFinalBefore(p.ctx, midnight)
+		}
+	}
 }
 
 // The `list` function responds with a page of a list, unless p has found an invalid parameter.

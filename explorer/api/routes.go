@@ -40,7 +40,7 @@ func (s *server) routes() []routeGroup {
 			{"/statistics", denied, read(s.statistics), huma.Operation{OperationID: "getStatistics", Summary: "Get network statistics over time",
 				Description: "Returns transaction and transfer counts, " +
 					"block intervals and block sizes for each period that contains a block. " +
-					"The result is limited to the newest 2,000 periods."}},
+					"The result has at most 2,000 periods: the newest if the request has no start, and otherwise more are rejected."}},
 			{"/differences", denied, read(s.differences), huma.Operation{
 				OperationID: "listDifferences",
 				Summary:     "List differences between the index and the node's proven state",

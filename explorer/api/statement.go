@@ -22,8 +22,12 @@ type StatementParams struct {
 
 func (in StatementParams) filter(p *parser) query.StatementFilter {
 	from, to := in.times(p)
-	if to != nil && in.To == "" {
-		*to++ // a statement's end is exclusive
+	// A statement's end is exclusive, and block times are whole seconds, so an end at 23:59:59.999 includes that second.
+	if to != nil && (in.To == "" || hasFraction(in.To)) {
+		*to++
+	}
+	if from != nil && hasFraction(in.From) { // the previous statement can end at the same time
+		*from++
 	}
 	return query.StatementFilter{Account: in.address, Asset: p.asset(in.Asset), From: from, To: to}
 }

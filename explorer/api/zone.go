@@ -68,26 +68,6 @@ func (z Zone) ParseDay(value string) (start, end ledger.UnixTime, ok bool) {
 	return ledger.UnixTime(max(first, 0)), ledger.UnixTime(max(next, 0)), ok
 }
 
-// ParseTime accepts the same formats as the package's ParseTime, but reads a date, or a time without an offset,
-// in the zone. It rejects a time that the zone's clocks skip or repeat.
-func (z Zone) ParseTime(value string) (ledger.UnixTime, error) {
-	if start, _, ok := z.ParseDay(value); ok {
-		return start, nil
-	}
-	t, err := ParseTime(value)
-	if err != nil {
-		return 0, errors.New("must be a date such as 2026-01-31, a time such as 2026-01-31T12:00 or 2026-01-31T12:00:00Z, or Unix seconds")
-	}
-	if _, err := time.Parse("2006-01-02T15:04", value); err != nil {
-		return t, nil
-	}
-	first, times := z.reaches(int64(t))
-	if times != 1 {
-		return 0, errors.New("is skipped or repeated by a clock change in " + z.String() + "; add seconds and an offset, as in " + value + ":00+01:00")
-	}
-	return ledger.UnixTime(max(first, 0)), nil
-}
-
 // Format formats Unix seconds for people, for example as 2026-10-25 02:30:00 CEST.
 func (z Zone) Format(seconds uint64) string { return z.At(seconds).Format("2006-01-02 15:04:05 MST") }
 

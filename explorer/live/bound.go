@@ -1,7 +1,6 @@
 package live
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -31,15 +30,12 @@ type boundPart struct {
 
 // filterByAccount applies the `account` parameter: it returns the request with a key that is bound to only that
 // account. If the parameter is invalid or the client cannot see the account, it responds and returns false.
-func (h *Hub) filterByAccount(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
-	values := r.URL.Query()["account"]
-	if cmp.Or(values...) == "" {
+func (h *Hub) filterByAccount(w http.ResponseWriter, r *http.Request, value string) (*http.Request, bool) {
+	if value == "" {
 		return r, true
 	}
-	account, err := crypto.ParseAddress(values[0])
+	account, err := crypto.ParseAddress(value)
 	switch {
-	case len(values) > 1:
-		h.o.Refuse(w, http.StatusUnprocessableEntity, "the `account` parameter is repeated: open one stream for each account")
 	case err != nil:
 		h.o.Refuse(w, http.StatusUnprocessableEntity, "the `account` parameter is invalid: "+err.Error())
 	case !apikey.BindingOf(r.Context()).Allows(account):

@@ -128,15 +128,20 @@ func TestAccountParameterFiltersTheStream(t *testing.T) {
 		synctest.Wait()
 		filter := "?account=" + customer.String()
 		unbound, wider := openBound(t, h, nil, filter), openBound(t, h, apikey.Bind(customer, stranger), filter)
-		empty := openBound(t, h, apikey.Bind(customer), "?account=")
+		repeated := openBound(t, h, nil, filter+"&after=&account="+customer.String())
 		for _, want := range []string{"15:2 20:2 21:0", "23:0", "25:2"} {
-			for _, s := range []*boundStream{unbound, wider, empty} {
+			for _, s := range []*boundStream{unbound, wider, repeated} {
 				s.want(t, want)
 			}
 			world.Grow(2)
 		}
 		for query, want := range map[string]int{
 			"?account=" + stranger.String():          http.StatusForbidden,
+			"?account=":                              http.StatusUnprocessableEntity,
+			filter + "%":                             http.StatusUnprocessableEntity,
+			"?acount=" + customer.String():           http.StatusUnprocessableEntity,
+			"?after=1&after=2":                       http.StatusUnprocessableEntity,
+			"?after=1;notify=true":                   http.StatusUnprocessableEntity,
 			"?account=0x12":                          http.StatusUnprocessableEntity,
 			filter + "&account=" + stranger.String(): http.StatusUnprocessableEntity,
 		} {

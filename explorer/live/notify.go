@@ -14,10 +14,10 @@ type Notification struct {
 	Changed bool `json:"changed"`
 }
 
-// parseNotify returns the `notify` parameter of a request that filterByAccount has returned. If the parameter is
+// parseNotify parses the `notify` parameter of a request that filterByAccount has returned. If the parameter is
 // invalid, it responds and ok is false.
-func (h *Hub) parseNotify(w http.ResponseWriter, r *http.Request) (notify, ok bool) {
-	switch value := r.URL.Query().Get("notify"); {
+func (h *Hub) parseNotify(w http.ResponseWriter, r *http.Request, value string) (notify, ok bool) {
+	switch {
 	case value == "" || value == "false":
 		return false, true
 	case value != "true":

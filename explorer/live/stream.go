@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/tallystick/tallystick/explorer/urlquery"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -24,6 +25,9 @@ const (
 	maxBehind = 30 * time.Second
 )
 
+// parameters are the query parameters of a stream. `after` is empty for a client that has not seen an event yet.
+var parameters = map[string]urlquery.Rule{"after": urlquery.MayBeEmpty, "account": urlquery.Single, "notify": urlquery.Single}
+
 // stream is one client's connection.
 type stream struct {
 	ctx        context.Context // the request's context, which ends when its key is revoked or expires
@@ -35,7 +39,12 @@ type stream struct {
 
 // ServeHTTP sends events until the client disconnects or the hub stops.
 func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	after, resumes, ok := lastSeen(r)
+	values, err := urlquery.Parse(r.URL.RawQuery, func(name string) urlquery.Rule { return parameters[name] })
+	if err != nil {
+		h.o.Refuse(w, http.StatusUnprocessableEntity, err.Error())
+		return
+	}
+	after, resumes, ok := lastSeen(r, values.Get("after"))
 	if !ok {
 		h.o.Refuse(w, http.StatusUnprocessableEntity,
 			"the Last-Event-ID header or the `after` parameter must be a height: send the ID of the last event, or omit it")
@@ -45,10 +54,10 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if apikey.BindingOf(r.Context()) != nil { // the client's key, which filterByAccount replaces
 		s.reads = h.boundReads
 	}
-	if r, ok = h.filterByAccount(w, r); !ok {
+	if r, ok = h.filterByAccount(w, r, values.Get("account")); !ok {
 		return
 	}
-	if s.notifyOnly, ok = h.parseNotify(w, r); !ok {
+	if s.notifyOnly, ok = h.parseNotify(w, r, values.Get("notify")); !ok {
 		return
 	}
 	leave, ok := h.streams.TryAcquire(h.o.Address(r))
@@ -83,8 +92,8 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // lastSeen returns the client's last block, from Last-Event-ID or the `after` parameter.
-func lastSeen(r *http.Request) (height uint64, resumes, ok bool) {
-	text := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("after"))
+func lastSeen(r *http.Request, after string) (height uint64, resumes, ok bool) {
+	text := cmp.Or(r.Header.Get("Last-Event-ID"), after)
 	if text == "" {
 		return 0, false, true
 	}

@@ -123,6 +123,7 @@ func (a *Account) set(r *store.AccountRecord) {
 func (r *Reader) Accounts(ctx context.Context, f AccountFilter, p Page) (*List[Account], error) {
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Account] {
+		p := q.matchCursor(p, f)
 		l := &list{letter: 'A', what: "accounts", from: "accounts", where: "1 = 1", texts: []string{"account"}, columns: accountColumns, joins: accountJoins}
 		if f.Member != nil {
 			l.where, l.args = "member = ?", []any{f.Member[:]}
@@ -195,7 +196,7 @@ func history[R, T any](ctx context.Context, r *Reader, kind store.RecordKind, ke
 		joins:   "JOIN blocks b ON b.height = d.height",
 	}
 	return view(ctx, r, func(q *reading) *List[T] {
-		return page(q, l, p, func(scan store.Scanner) (T, error) {
+		return page(q, l, q.matchCursor(p, kind, key), func(scan store.Scanner) (T, error) {
 			past := new(R)
 			var height, ms uint64
 			err := scan(store.Record(past), &height, &ms)
@@ -220,7 +221,7 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Balance] {
 		q.requireOwn(account)
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, account, at))
 		if tip := q.newest(); tip.Time == 0 { // even genesis can have balances
 			q.fail(&NotIndexedError{tip})
 		}
@@ -255,7 +256,7 @@ func (r *Reader) EmptiedAssets(ctx context.Context, account crypto.Address, p Pa
 		q.requireOwn(account)
 		l := holdingsOf(account, "d.asset")
 		l.only("d.funded = 0")
-		out := page(q, l, p, func(scan store.Scanner) (a AssetRef, err error) {
+		out := page(q, l, q.matchCursor(p, account), func(scan store.Scanner) (a AssetRef, err error) {
 			err = scan(store.Bytes(a.Asset[:]))
 			return a, err
 		})

@@ -32,7 +32,7 @@ func (a Allowance) WillRenew() bool { return a.Renews != nil && *a.Renews < a.Ex
 func (r *Reader) Allowances(ctx context.Context, f AllowanceFilter, p Page) (*List[Allowance], error) {
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Allowance] {
-		rows := page(q, q.allowanceList(f), p, func(scan store.Scanner) (a store.AllowanceRecord, err error) {
+		rows := page(q, q.allowanceList(f), q.matchCursor(p, f), func(scan store.Scanner) (a store.AllowanceRecord, err error) {
 			err = scan(store.Record(&a))
 			return a, err
 		})

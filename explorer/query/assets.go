@@ -86,7 +86,7 @@ func (r *Reader) Assets(ctx context.Context, f AssetFilter, p Page) (*List[Asset
 		if f.Status != "" {
 			l.only("d.status = ?", int64(status(q, f.Status, assetStatuses)))
 		}
-		return page(q, l, p, q.scanAsset)
+		return page(q, l, q.matchCursor(p, f), q.scanAsset)
 	})
 }
 

@@ -144,7 +144,7 @@ func (r *Reader) Blocks(ctx context.Context, f BlockFilter, p Page) (*List[Block
 		if f.NonEmpty {
 			l.only("transactions > 0")
 		}
-		return page(q, l, p, scanBlock)
+		return page(q, l, q.matchCursor(p, f), scanBlock)
 	})
 }
 

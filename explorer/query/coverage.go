@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -47,6 +48,16 @@ func (q *reading) requireBefore(t *ledger.UnixTime) {
 	if t != nil && *t > 0 {
 		q.requireThrough(*t - 1)
 	}
+}
+
+// RequireFinalBefore returns a *NotIndexedError if the time t has passed, but the index can still gain a block that is
+// earlier than t. Queries themselves return a provisional result in that case, if the index is up to date.
+func (r *Reader) RequireFinalBefore(ctx context.Context, t ledger.UnixTime) error {
+	tip, err := r.AsOf(ctx)
+	if passed := uint64(t) <= uint64(r.now().Unix()); err == nil && r.follower != nil && passed && tip.Time < uint64(t) {
+		return &NotIndexedError{tip}
+	}
+	return err
 }
 
 // requirePeriod checks both ends of an inclusive period. Either may be nil.

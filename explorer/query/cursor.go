@@ -1,8 +1,11 @@
 package query
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"math"
 	"strings"
 
@@ -11,9 +14,13 @@ import (
 
 // A cursor is the base64url encoding of a letter that identifies the list, followed by the sort keys of the
 // previous page's last row. Numbers take 8 bytes, and byte strings have a one-byte length prefix. A pinned
-// cursor also starts with pinnedLetter and a height.
+// cursor also starts with pinnedLetter and a height. Before all that come filterLetter and a digest of the list's
+// filter and order.
 
-const pinnedLetter = '@'
+const (
+	pinnedLetter = '@'
+	filterLetter = '#'
+)
 
 // maxCursor limits the length of cursors, which are untrusted input.
 const maxCursor = 400
@@ -46,6 +53,36 @@ func splitPinned(text string) (height ledger.Height, plain string, ok bool) {
 	c := parseCursor(pinnedLetter, text)
 	height = ledger.Height(c.number())
 	return height, cursor(c.rest).String(), !c.bad && len(c.rest) > 0
+}
+
+// matchCursor checks that the page's cursor was issued for the same order and the same `filter`, which is everything
+// else that selects the list's rows. It returns p with the digest removed from its cursor, and makes q.next add it.
+//
+// A cursor from release 0.8.0 or earlier has no digest, and is accepted with any filter.
+func (q *reading) matchCursor(p Page, filter ...any) Page {
+	q.filterDigest = digestOf(p.Ascending, filter)
+	c := parseCursor(filterLetter, p.Cursor)
+	digest := c.text()
+	if c.bad || len(c.rest) == 0 {
+		return p
+	}
+	if !bytes.Equal(digest, q.filterDigest) {
+		q.fail(&InvalidError{"cursor", "belongs to a request with other filters or another order; " +
+			"repeat those of the first page, with dates instead of a relative period if the day has changed"})
+	}
+	p.Cursor = cursor(c.rest).String()
+	return p
+}
+
+// digestOf identifies an order and a filter. Clients store cursors, so the JSON of an existing filter must never
+// change: give a new field the option omitzero.
+func digestOf(ascending bool, filter []any) []byte {
+	text, err := json.Marshal([]any{ascending, filter})
+	if err != nil {
+		panic("query: " + err.Error())
+	}
+	digest := sha256.Sum256(text)
+	return digest[:8]
 }
 
 // cursorReader parses a cursor. After the first error, it returns zero values.

@@ -32,7 +32,7 @@ func (e Event) PaymentID() string {
 func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	l := &list{letter: 'e', numbers: []string{"n"}}
 	limit := q.limit(p)
-	after := q.after(l, p)
+	after := q.after(l, q.matchCursor(p, position))
 	from := int64(0)
 	if after != nil {
 		from = after[0].(int64) + 1
@@ -95,7 +95,7 @@ func (r *Reader) AssetEvents(ctx context.Context, asset crypto.Address, p Page) 
 		columns: "d.position, d.n, b.time_ms, t.hash, d.body",
 		joins:   "JOIN blocks b ON b.height = (d.position >> 20) LEFT JOIN transactions t ON t.position = d.position"}
 	return view(ctx, r, func(q *reading) *List[Event] {
-		return page(q, l, p, func(scan store.Scanner) (e Event, err error) {
+		return page(q, l, q.matchCursor(p, asset), func(scan store.Scanner) (e Event, err error) {
 			var at, ms int64
 			err = scan(&at, &e.Order, &ms, store.OrNil(&e.Hash), store.Record(&e.Event))
 			e.Place = placeOf(at, ms)

@@ -34,7 +34,7 @@ func (h *Holder) set(r store.HolderRecord) {
 func (r *Reader) Holders(ctx context.Context, asset crypto.Address, p Page) (*List[Holder], error) {
 	p.Ascending = false
 	return view(ctx, r, func(q *reading) *List[Holder] {
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, asset, Moment{}))
 		l := &list{letter: 'H', texts: []string{"total", "account"}}
 		limit := q.limit(p)
 		var below []byte

@@ -18,8 +18,9 @@ type HolderList struct {
 // Past holders are sorted by address, because sorting them by balance would require reading all of them. A page of
 // past holders can be short or empty without being the last.
 func (r *Reader) HoldersAt(ctx context.Context, asset crypto.Address, at Moment, p Page) (*HolderList, error) {
+	p.Ascending = false // as in Holders
 	return view(ctx, r, func(q *reading) *HolderList {
-		unpinned := q.pin(p)
+		unpinned := q.pin(q.matchCursor(p, asset, at))
 		end := min(q.before(at), q.end())
 		out := &HolderList{AssetRef: q.known(asset), Supply: q.suppliesBefore(asset, []int64{end})[end]}
 		if at != (Moment{}) {

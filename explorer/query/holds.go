@@ -41,7 +41,7 @@ var holdStatuses = []store.HoldStatus{store.HoldOpen, store.HoldCaptured, store.
 // Holds lists holds in order of creation.
 func (r *Reader) Holds(ctx context.Context, f HoldFilter, p Page) (*List[Hold], error) {
 	return view(ctx, r, func(q *reading) *List[Hold] {
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, f))
 		rows := page(q, q.holdList(f), p, scanHold)
 		if q.outdated() {
 			for i, record := range recordsAt[store.HoldRecord](q, q.pinned.Height, store.KindHold, rows.Items, func(h holdRow) []byte { return h.hold[:] }) {

@@ -185,5 +185,5 @@ func (q *reading) next(l *list, keys []any) *string {
 	if q.pinNext {
 		c = c.pinnedTo(q.newest().Height)
 	}
-	return new(c.String())
+	return new(append(newCursor(filterLetter, q.filterDigest), c...).String())
 }

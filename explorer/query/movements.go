@@ -85,7 +85,7 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 		if b := q.binding(); b != nil && (f.Account == nil || !b.Allows(*f.Account)) {
 			q.fail(ErrForbidden)
 		}
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, f))
 		l := &list{
 			letter:  'm',
 			what:    "movements",

@@ -160,7 +160,7 @@ func (r *Reader) Outages(ctx context.Context, validator *ledger.ConsensusAddress
 				AND t.kind = ? AND t.validator IN (` + store.Marks(len(keys)) + "))"
 			l.args = slices.Concat(l.args, []any{int64(store.PeriodHalt), int64(store.PeriodTerm)}, keys)
 		}
-		return page(q, l, p, period.outage)
+		return page(q, l, q.matchCursor(p, validator), period.outage)
 	})
 }
 

@@ -98,7 +98,7 @@ func (r *Reader) Payment(ctx context.Context, id string) (*Payment, error) {
 // count plus one, so that later pages need not count again.
 func (r *Reader) Payments(ctx context.Context, f PaymentFilter, p Page) (*PaymentList, error) {
 	return view(ctx, r, func(q *reading) *PaymentList {
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, f))
 		l := &list{letter: 'y', numbers: []string{"position", "n", "counted"}}
 		limit, after := q.limit(p), q.after(l, p)
 		s, positions := q.newPaymentScan(f, p), f.Blocks.within(q.during(f.From, f.To))

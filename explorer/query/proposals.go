@@ -75,7 +75,7 @@ func (r *Reader) Proposals(ctx context.Context, f ProposalFilter, p Page) (*List
 		if f.Proposer != nil {
 			l.only("d.proposer = ?", f.Proposer[:])
 		}
-		rows := page(q, l, p, scanProposal)
+		rows := page(q, l, q.matchCursor(p, f), scanProposal)
 		return &List[Proposal]{rows.Stamp, q.showProposals(rows.Items), rows.Next}
 	})
 }

@@ -3,7 +3,8 @@
 //
 // Lists use keyset pagination: a cursor holds the last key of the previous page, so every page has
 // the same cost and new rows do not shift later pages. Every result is bounded and read through a
-// database index, which a test verifies in the query plans of both databases.
+// database index, which a test verifies in the query plans of both databases. A cursor is valid only with the filter
+// and order of its first page (cursor.go).
 //
 // Lists of balances and payments are pinned: their cursors carry the height of the first
 // page, and later pages reflect that block (snapshot.go). A query for a past time fails

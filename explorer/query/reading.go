@@ -25,6 +25,8 @@ type reading struct {
 
 	pinned  *AsOf // the block that the request's cursor is pinned to; nil if none
 	pinNext bool  // pin the next page's cursor to the block that the result reflects
+
+	filterDigest []byte // for the next page's cursor; set by matchCursor
 }
 
 // The `view` function builds a result from one database snapshot.

@@ -103,8 +103,8 @@ func (q *reading) stamp(end int64) Stamp {
 	return Stamp{at}
 }
 
-// pin makes every page of a list reflect the same block as its first page. Call it before any other method of
-// q. It returns p with the height removed from its cursor. The caller must ignore all positions at or after
+// pin makes every page of a list reflect the same block as its first page. Call it directly after
+// q.matchCursor. It returns p with the height removed from its cursor. The caller must ignore all positions at or after
 // q.end().
 //
 // A cursor from release 0.2.0 or earlier has no height. With such a cursor, each remaining page of the list

@@ -17,7 +17,7 @@ type StatementFilter struct {
 	Account, Asset crypto.Address
 	From, To       *ledger.UnixTime
 	// SumUpTo is the largest number of lines for which the statement has totals, at most MaxSummedLines.
-	SumUpTo int
+	SumUpTo int `json:"-"` // can differ between pages
 }
 
 // Statement lists the changes to a balance in a period. Every page has the opening and closing
@@ -78,7 +78,7 @@ var sideNames = [...]string{"out", "in", "hold", "unhold", "heldOut"}
 func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Statement, error) {
 	return view(ctx, r, func(q *reading) *Statement {
 		q.requireOwn(f.Account)
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, f))
 		s := &Statement{Account: f.Account, AssetRef: q.known(f.Asset)}
 		l := &list{letter: 's', what: "a statement", from: lines, where: "account = ? AND asset = ?", args: []any{f.Account[:], f.Asset[:]},
 			numbers: []string{"position", "line"}, span: s.period(q, f), columns: lineColumns, joins: lineJoins}

@@ -71,7 +71,7 @@ var periods = map[string]int64{Minute: 60, Hour: 3600, Day: 86400}
 const statisticColumns = "start, seconds, blocks, transactions, refused, transfers, size_bytes, max_size_bytes, interval_ms, max_interval_ms"
 
 // Statistics returns one entry for each period that contains a block, oldest first, up to
-// MaxBuckets entries.
+// MaxBuckets entries. It fails if that limit would omit periods after f.From.
 func (r *Reader) Statistics(ctx context.Context, f StatisticsFilter) ([]Statistic, error) {
 	seconds, ok := periods[f.Period]
 	if !ok {
@@ -93,7 +93,11 @@ func (r *Reader) Statistics(ctx context.Context, f StatisticsFilter) ([]Statisti
 		var first uint64 // the period of block 1, which has no preceding interval
 		q.find("the first statistics", "SELECT start FROM statistics WHERE seconds = ? ORDER BY start LIMIT 1", []any{seconds}, &first)
 		out := all(q, "statistics", func(scan store.Scanner) (Statistic, error) { return scanStatistic(scan, first) },
-			"SELECT "+statisticColumns+" FROM statistics WHERE seconds = ? AND start >= ? AND start <= ? ORDER BY start DESC LIMIT ?", seconds, from, to, limit)
+			"SELECT "+statisticColumns+" FROM statistics WHERE seconds = ? AND start >= ? AND start <= ? ORDER BY start DESC LIMIT ?", seconds, from, to, limit+1)
+		if len(out) > MaxBuckets && f.From != nil {
+			q.fail(&InvalidError{"from", "selects more than 2,000 periods; request a shorter time, or a longer period"})
+		}
+		out = out[:min(len(out), limit)]
 		slices.Reverse(out)
 		return out
 	})
@@ -139,7 +143,7 @@ func (r *Reader) Differences(ctx context.Context, p Page) (*List[Difference], er
 	l := &list{letter: 'd', what: "differences", from: "differences", where: "1 = 1", numbers: []string{"id"}, span: everything,
 		columns: "id, time, height, subject, key, indexed, proven, resolved"}
 	return view(ctx, r, func(q *reading) *List[Difference] {
-		return page(q, l, p, func(scan store.Scanner) (d Difference, err error) {
+		return page(q, l, q.matchCursor(p), func(scan store.Scanner) (d Difference, err error) {
 			var key []byte
 			err = scan(&d.ID, &d.Time, &d.Height, &d.Subject, &key, &d.Index, &d.Proven, &d.Resolved)
 			d.Key = keyText(key)

@@ -159,7 +159,7 @@ func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 // Transactions lists transactions.
 func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) (*List[Transaction], error) {
 	return view(ctx, r, func(q *reading) *List[Transaction] {
-		p := q.pin(p)
+		p := q.pin(q.matchCursor(p, f))
 		var out *List[Transaction]
 		if l, accounts := q.transactionList(f); accounts != nil {
 			out = pageOfAccounts(q, l, accounts, p, scanTransaction)

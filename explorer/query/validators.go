@@ -210,7 +210,7 @@ func (r *Reader) PowerHistory(ctx context.Context, validator ledger.ConsensusAdd
 		columns: "d.height, b.time_ms, d.power, d.validators", joins: "JOIN blocks b ON b.height = d.height"}
 	return view(ctx, r, func(q *reading) *List[PowerPoint] {
 		p.Limit, p.Ascending = min(q.limit(p), setsPerPage), false
-		return page(q, l, p, func(scan store.Scanner) (point PowerPoint, err error) {
+		return page(q, l, q.matchCursor(p, validator), func(scan store.Scanner) (point PowerPoint, err error) {
 			var ms uint64
 			var set []byte
 			err = scan(&point.Height, &ms, &point.Total, &set)

@@ -13,7 +13,7 @@ import (
 var assetStatuses = []string{"active", "paused", "pausedByNetwork", "pausedByBoth", "retired", "retiredAndPaused"}
 
 func (s *site) assets(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "issuer", "status", "cursor")
 	f := query.AssetFilter{Issuer: p.address("issuer"), Status: p.choice("status", assetStatuses...)}
 	return list(r, p, view{name: "assets", Title: "Assets", Nav: "assets"}, s.q.Assets, f)
 }
@@ -50,7 +50,7 @@ func (s *site) asset(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := parametersOf(r)
+	p := parametersOf(r, "cursor")
 	page := p.page()
 	if p.err != nil {
 		return nil, p.err

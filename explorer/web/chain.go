@@ -19,13 +19,12 @@ import (
 )
 
 func (s *site) blocks(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "from", "to", "proposer", "nonempty", "cursor")
 	f := query.BlockFilter{
-		From:     p.time("from"),
-		To:       p.until("to"),
 		Proposer: optional(p, "proposer", 42, api.ParseConsensus),
 		NonEmpty: p.choice("nonempty", "1") != "",
 	}
+	f.From, f.To = p.period()
 	return list(r, p, view{name: "blocks", Title: "Blocks", Nav: "blocks", Live: r.URL.RawQuery == ""}, s.q.Blocks, f)
 }
 
@@ -107,8 +106,9 @@ type transactionsData struct {
 }
 
 func (s *site) transactions(r *http.Request) (*view, error) {
-	p := parametersOf(r)
-	f := query.TransactionFilter{From: p.time("from"), To: p.until("to"), Account: p.address("account"), Kind: p.choice("kind", ledger.KindNames()...)}
+	p := parametersOf(r, "from", "to", "account", "kind", "result", "reference", "cursor")
+	f := query.TransactionFilter{Account: p.address("account"), Kind: p.choice("kind", ledger.KindNames()...)}
+	f.From, f.To = p.period()
 	result := p.choice("result", "applied", "refused")
 	if result != "" {
 		f.Refused = new(result == "refused")
@@ -118,7 +118,7 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 		return nil, p.err
 	}
 	if reference != "" && isCustomer(r) { // a customer cannot list movements by reference
-		return &view{location: paymentsWithReference(reference)}, nil
+		return &view{location: "/payments?" + p.values.Encode()}, nil
 	}
 	d := &transactionsData{Kind: f.Kind, Result: result, From: p.text("from", 40), To: p.text("to", 40), Account: p.text("account", 42), Reference: reference}
 	v := &view{name: "transactions", Title: "Transactions", Nav: "transactions", Live: r.URL.RawQuery == "" && !isCustomer(r), Data: d}

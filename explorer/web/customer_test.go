@@ -213,12 +213,12 @@ func (b *bank) testStrangers(t *testing.T, bob http.Handler) {
 	holds := [2]string{b.foreignHold.String(), addressOf("nobody")}
 	hashes := [2]string{b.foreign.Hash.String(), crypto.Hash{1}.String()}
 	ids := [2]string{fmt.Sprintf("P%d-1-0", b.batchHeight), fmt.Sprintf("P%d-9-0", b.batchHeight)}
-	for pattern, pair := range map[string][2]string{
+	for pattern, pair := range map[string][2]string{ // a search ignores the spaces, which keep the keys distinct
 		"/accounts/%": accounts, "/accounts/%?at=2025-01-01": accounts, "/accounts/%/statement?asset=EUR": accounts,
 		"/address/%": accounts, "/payments?account=%": accounts, "/payments?payee=%": accounts, "/holds?account=%": accounts,
-		"/transactions?account=%": accounts, "/search?q=%": accounts, "/search?account&q=%": holds, "/holds/%": holds,
-		"/transactions/%": hashes, "/tx/%": hashes, "/search?hash&q=%": hashes, "/payments/%": ids, "/search?id&q=%": ids,
-		"/search?reference&q=%": {"SECRET-PAYMENT", "ABSENT-PAYMENT"}, "/search?amount&q=%": {"7777.77", "7777.78"},
+		"/transactions?account=%": accounts, "/search?q=%": accounts, "/search?q=+%": holds, "/holds/%": holds,
+		"/transactions/%": hashes, "/tx/%": hashes, "/search?q=%+": hashes, "/payments/%": ids, "/search?q=++%": ids,
+		"/search?q=%++": {"SECRET-PAYMENT", "ABSENT-PAYMENT"}, "/search?q=+%+": {"7777.77", "7777.78"},
 	} {
 		var responses [2]string
 		for i, id := range pair {

@@ -97,7 +97,7 @@ type outageList struct {
 
 // outages reads the outages of one validator, or of all validators if `validator` is nil.
 func (s *site) outages(r *http.Request, validator *ledger.ConsensusAddress) (*outageList, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "cursor")
 	page := p.page()
 	if p.err != nil {
 		return nil, p.err
@@ -170,7 +170,7 @@ func summarizeVotes(votes string) string {
 var proposalStatuses = []string{"open", "waiting", "executed", "failed", "rejected", "vetoed", "expired", "withdrawn"}
 
 func (s *site) proposals(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "status", "proposer", "cursor")
 	f := query.ProposalFilter{Status: p.choice("status", proposalStatuses...), Proposer: p.address("proposer")}
 	return list(r, p, view{name: "proposals", Title: "Proposals", Nav: "proposals"}, s.q.Proposals, f)
 }

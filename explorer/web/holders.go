@@ -28,9 +28,15 @@ func (s *site) holders(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := parametersOf(r)
+	p := parametersOf(r, "at", "day", "time", "height", "timeZone", "cursor")
 	d := &holdersData{Zone: p.zone(), Height: p.text("height", 20)}
-	d.At = cmp.Or(p.text("at", 40), p.text("day", 40), p.text("time", 40)) // day and time are the API's parameters
+	for _, name := range []string{"at", "day", "time"} { // day and time are the API's parameters
+		text := p.text(name, 40)
+		if text != "" && d.At != "" {
+			p.fail(name, "enter only one record date")
+		}
+		d.At = cmp.Or(d.At, text)
+	}
 	page := p.page()
 	page.Limit = fitted(r.Context(), holderRows)
 	var at query.Moment
@@ -46,7 +52,7 @@ func (s *site) holders(r *http.Request) (*view, error) {
 	moment := []string{"height", fmt.Sprint(d.AsOf.Height)}
 	if at.Time != nil {
 		d.RecordTime = uint64(*at.Time)
-		moment = []string{"time", fmt.Sprint(d.RecordTime), "timeZone", d.Zone.String()}
+		moment = []string{"time", api.FormatTime(at.Time), "timeZone", d.Zone.String()}
 	}
 	d.CSV = withQuery(api.Prefix+"/assets/"+asset.Symbol+"/holders.csv", append(moment, "spreadsheet", "true")...)
 	d.Pager = pagerOf(r, d.Next, d.AsOf)

@@ -23,7 +23,7 @@ type networkData struct {
 
 // network renders the network page: statistics, governance parameters and the index status.
 func (s *site) network(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "period")
 	period := cmp.Or(p.choice("period", query.Minute, query.Hour, query.Day), query.Minute)
 	if p.err != nil {
 		return nil, p.err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/explorer/urlquery"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -25,19 +27,37 @@ func invalidParam(part, reason string) error {
 	return &clientError{http.StatusBadRequest, "Invalid “" + part + "”: " + reason + "."}
 }
 
-// The parameters type parses a page's query string. It uses the first value of each parameter.
+// The parameters type parses a page's query string.
 type parameters struct {
 	ctx    context.Context
 	values url.Values
 	err    error // the first error
 }
 
-func parametersOf(r *http.Request) *parameters {
-	values, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		err = &clientError{http.StatusBadRequest, "This link is malformed: the part after the question mark cannot be read."}
+// trackingParameter matches the parameters that mail programs and social networks add to links.
+var trackingParameter = regexp.MustCompile(`^(utm_|mc_|_hs|_g[al]$|mkt_tok$)|clid$`)
+
+// parametersOf parses the query of a page that has the named parameters. It rejects others, because the page would
+// seem to apply a filter that it ignores. A page that nobody would try to filter passes no names, and accepts all.
+func parametersOf(r *http.Request, names ...string) *parameters {
+	values, err := urlquery.Parse(r.URL.RawQuery, func(name string) urlquery.Rule {
+		switch {
+		case trackingParameter.MatchString(name):
+			return urlquery.List
+		case len(names) == 0 || slices.Contains(names, name):
+			return urlquery.MayBeEmpty // a form submits its empty fields
+		}
+		return urlquery.Unknown
+	})
+	p := &parameters{ctx: r.Context(), values: values}
+	switch {
+	case err == nil:
+	case err.Name == "":
+		p.err = &clientError{http.StatusBadRequest, "This link is malformed: the part after the question mark " + err.Reason + "."}
+	default:
+		p.fail(err.Name, err.Reason)
 	}
-	return &parameters{r.Context(), values, err}
+	return p
 }
 
 func (p *parameters) fail(part, reason string) {
@@ -53,7 +73,7 @@ func (p *parameters) text(name string, limit int) string {
 		p.fail(name, "must be at most "+strconv.Itoa(limit)+" bytes")
 		return ""
 	}
-	if strings.ContainsRune(v, 0) || strings.ToValidUTF8(v, "") != v {
+	if strings.ContainsRune(v, 0) {
 		p.fail(name, "must be valid UTF-8 text")
 		return ""
 	}
@@ -85,12 +105,7 @@ func optional[T any](p *parameters, name string, limit int, parse func(string) (
 }
 
 func (p *parameters) time(name string) *ledger.UnixTime {
-	return optional(p, name, 40, func(text string) (t ledger.UnixTime, err error) {
-		if t, err = api.ParseTime(text); err != nil {
-			err = errors.New("must be a date or time such as 2026-01-31 or 2026-01-31T12:00")
-		}
-		return t, err
-	})
+	return optional(p, name, 40, api.ParseTime)
 }
 
 // parameters.until parses an inclusive end time. A date means the last second of that day.
@@ -99,6 +114,19 @@ func (p *parameters) until(name string) *ledger.UnixTime {
 		return new(day + api.Day - 1)
 	}
 	return p.time(name)
+}
+
+// parameters.period parses `from` and `to` as the inclusive bounds of a period in UTC.
+func (p *parameters) period() (first, last *ledger.UnixTime) {
+	first, last = p.time("from"), p.until("to")
+	p.checkOrder(first, last)
+	return first, last
+}
+
+func (p *parameters) checkOrder(first, last *ledger.UnixTime) {
+	if first != nil && last != nil && *first > *last {
+		p.fail("to", "the period ends before it begins")
+	}
 }
 
 // reference parses a payment reference. Before normalization, the text may exceed the ledger's length limit.

@@ -29,7 +29,7 @@ type paymentsData struct {
 }
 
 func (s *site) payments(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "payer", "payee", "account", "reference", "type", "asset", "min", "max", "about", "period", "from", "to", "timeZone", "cursor")
 	d := &paymentsData{Period: p.zonedPeriod(), params: p}
 	d.Filter = query.PaymentFilter{
 		Payer: s.party(r, p, "payer"), Payee: s.party(r, p, "payee"), Account: s.party(r, p, "account"),
@@ -117,7 +117,7 @@ func (d *paymentsData) CSV() string {
 	pairs := []string{
 		"asset", d.Symbol, "payer", api.OrEmpty(f.Payer), "payee", api.OrEmpty(f.Payee), "account", api.OrEmpty(f.Account),
 		"minDecimal", plainNumber(f.Min, 0), "maxDecimal", plainNumber(f.Max, 0), "reference", f.Reference, "type", f.Type,
-		"from", api.OrEmpty(f.From), "to", api.OrEmpty(f.To), "timeZone", d.Period.Zone.String(), "spreadsheet", "true",
+		"from", api.FormatTime(f.From), "to", api.FormatTime(f.To), "timeZone", d.Period.Zone.String(), "spreadsheet", "true",
 	}
 	var given []string
 	for pair := range slices.Chunk(pairs, 2) {

@@ -52,9 +52,7 @@ func (p *parameters) zonedPeriod() zonedPeriod {
 	}
 	z.First, _ = p.seconds(z.Zone, "from", z.From)
 	_, z.Last = p.seconds(z.Zone, "to", z.To)
-	if z.First != nil && z.Last != nil && *z.First > *z.Last {
-		p.fail("to", "the period ends before it begins")
-	}
+	p.checkOrder(z.First, z.Last)
 	return z
 }
 

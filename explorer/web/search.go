@@ -64,7 +64,7 @@ func redirectTarget(hits []hit) (path string, ok bool) {
 
 // searchText returns the text to search for, or "" if the request has none.
 func searchText(r *http.Request) (string, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "q")
 	if p.err != nil || p.values.Get("q") == "" {
 		return "", p.err
 	}

@@ -2,7 +2,6 @@ package web
 
 import (
 	"errors"
-	"fmt"
 	"iter"
 	"log/slog"
 	"net/http"
@@ -49,10 +48,10 @@ func (v *statementView) ExportPath(extension string) string {
 func (v *statementView) ExportParams() map[string]string {
 	params := map[string]string{"asset": v.Symbol, "timeZone": v.Period.Zone.String()}
 	if v.filter.From != nil {
-		params["from"] = fmt.Sprint(v.From)
+		params["from"] = api.FormatTime(v.filter.From)
 	}
 	if v.filter.To != nil {
-		params["to"] = fmt.Sprint(v.To)
+		params["to"] = api.FormatTime(v.filter.To)
 	}
 	return params
 }
@@ -116,12 +115,12 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := parametersOf(r)
+	p := parametersOf(r, "asset", "period", "from", "to", "timeZone", "complete", "cursor")
 	period := p.zonedPeriod()
 	name := p.text("asset", 42)
 	page := p.page()
 	page.Limit, page.Ascending = fitted(r.Context(), sheetRows), true
-	if isComplete(r) {
+	if p.choice("complete", "1") != "" {
 		page.Limit, page.Cursor = query.MaxLimit, ""
 	}
 	if p.err != nil {
