@@ -15,6 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
@@ -263,7 +264,7 @@ func (c *camt) decimal(units *big.Int) (text string, ok bool) {
 // camt.exact formats an amount with all its digits and the asset's symbol.
 func (c *camt) exact(a ledger.Amount) string {
 	text, _ := isoDecimal(bigAmount(a), c.Decimals)
-	return text + " " + c.Symbol
+	return describe.WithSymbol(text, c.Symbol)
 }
 
 // camt.entry converts a payment or an adjustment.
