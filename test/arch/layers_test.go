@@ -24,7 +24,7 @@ var layers = map[string][][]string{
 		{"devnet"},
 	},
 	"explorer": {
-		{".", "limit"},
+		{".", "limit", "urlquery"},
 		{"store"},
 		{"index", "query"}, // the indexer and the queries must not import each other
 		{"remote", "api", "live"},
