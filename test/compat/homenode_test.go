@@ -197,7 +197,9 @@ func (n *opened) ask(which func(homes.Question) bool) {
 		}
 		asked++
 		now, was := decode(n.t, n.answer(q)), decode(n.t, q.Answer)
-		if !isRPC(q) {
+		if isRPC(q) {
+			dropZeroSignatures(was)
+		} else {
 			n.compareCursors(q.Path, now, was)
 		}
 		if difference := covers(now, was, ""); (difference != "") != (corrected[n.release.Name][q.Name()] != "") {
@@ -206,6 +208,24 @@ func (n *opened) ask(which func(homes.Question) bool) {
 	}
 	if asked < 100 {
 		n.t.Errorf("only %d questions were asked", asked)
+	}
+}
+
+// dropZeroSignatures removes the signatures that releases up to 0.8.0 served for native transactions in Ethereum responses. They
+// were all zero, so go-ethereum computed one hash for different payments.
+func dropZeroSignatures(response any) {
+	switch response := response.(type) {
+	case map[string]any:
+		if response["r"] == "0x0" && response["blockNumber"] != "0x0" {
+			delete(response, "v")
+			delete(response, "r")
+			delete(response, "s")
+		}
+		dropZeroSignatures(response["transactions"])
+	case []any:
+		for _, item := range response {
+			dropZeroSignatures(item)
+		}
 	}
 }
 
