@@ -141,7 +141,7 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 // result is the text that an operator sees in an editor and copies to the receiver. A binary secret is
 // returned unchanged.
 func normalizeSecret(stored []byte) []byte {
-	if text, err := textfile.Secret(stored); err == nil && !bytes.ContainsFunc(text, unicode.IsControl) {
+	if text, err := textfile.Secret(textfile.Plain(stored)); err == nil && !bytes.ContainsFunc(text, unicode.IsControl) {
 		return text
 	}
 	return stored

@@ -116,6 +116,7 @@ func TestTextSecretIsNormalised(t *testing.T) {
 		{seen, seen, false}, {seen + "\r\n", seen, false},
 		{seen + " \n", seen, true}, {"\t" + seen, seen, true}, {"\ufeff" + seen + "\n", seen, true},
 		{"\xff\xfe" + strings.Join(strings.Split(seen, ""), "\x00") + "\x00\r\x00\n\x00", seen, true},
+		{strings.Join(strings.Split(seen, ""), "\x00") + "\x00", seen, true},
 		{random + "\n", random, false},
 	} {
 		if err := os.WriteFile(filepath.Join(dir, "erp.secret"), []byte(c.stored), 0o600); err != nil {
