@@ -86,10 +86,13 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 		if err := registrar.Check(c.Context(), list, counter[int](newProgress(c), "Checked %d of %d accounts")); err != nil {
 			return withKindHint(admission.Operation(registrar.Owner, registrar.Sender).Kind(), err)
 		}
-		warnings := consequence.Adoptions(c.Context(), node, list.Adoptions())
-		f.printPlan(c, node.Network(), registrar, list, warnings)
+		findings := consequence.Adoptions(c.Context(), node, list.Adoptions())
+		f.printPlan(c, node.Network(), registrar, list, findings)
 		var stopped error
 		if ready := len(list.With(admission.Ready)); ready > 0 && !f.dryRun && len(list.With(admission.Invalid)) == 0 {
+			if err := f.accept.check(findings); err != nil {
+				return err
+			}
 			if err := confirm(c, f.yes, fmt.Sprintf("Admit %s?", countOf(ready, "account"))); err != nil {
 				return err
 			}
@@ -101,7 +104,7 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 			options := client.PayOptions{Memo: f.memo, ValidFor: cmp.Or(f.validFor, -1), Nonces: nonceFile(node.Network(), registrar.Sender).Shared()}
 			stopped = registrar.Admit(c.Context(), list, options, signers, counter[int](newProgress(c), "Processed %d of %d accounts"))
 		}
-		return f.report(c, list, warnings, stopped)
+		return f.report(c, list, findings, stopped)
 	})
 }
 
