@@ -22,7 +22,7 @@ import (
 var accountStatuses = []string{"active", "frozen", "frozenByNetwork", "frozenByBoth", "closed"}
 
 func (s *site) accounts(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "member", "status", "cursor")
 	f := query.AccountFilter{Member: p.address("member"), Status: p.choice("status", accountStatuses...)}
 	return list(r, p, view{name: "accounts", Title: "Accounts", Nav: "accounts"}, s.q.Accounts, f)
 }
@@ -69,7 +69,7 @@ func (s *site) account(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := parametersOf(r)
+	p := parametersOf(r, "asset", "at", "period", "from", "to", "timeZone", "cursor")
 	period := p.zonedPeriod()
 	at := p.until("at")
 	assetName := p.text("asset", 42)
@@ -171,7 +171,7 @@ func (s *site) accountLists(ctx context.Context, d *accountData) (err error) {
 }
 
 func (s *site) allowances(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "owner", "spender", "cursor")
 	f := query.AllowanceFilter{Owner: p.address("owner"), Spender: p.address("spender")}
 	return list(r, p, view{name: "allowances", Title: "Allowances", Nav: "accounts"}, s.q.Allowances, f)
 }
@@ -241,7 +241,7 @@ func balanceChart(points []query.BalancePoint, asset query.AssetRef) *Chart {
 }
 
 func (s *site) holds(r *http.Request) (*view, error) {
-	p := parametersOf(r)
+	p := parametersOf(r, "account", "status", "cursor")
 	f := query.HoldFilter{Account: p.address("account"), Status: p.choice("status", "open", "captured", "released", "expired")}
 	return list(r, p, view{name: "holds", Title: "Holds", Nav: holdsNav(r)}, s.q.Holds, f)
 }
