@@ -152,7 +152,7 @@ func TestHaltedDevnetResumesAfterSkippingAnUnsupportedUpgrade(t *testing.T) {
 		}
 		height = top() + 8
 		runs(t, exitOK, "proposal", "create", "--keys", member, "--yes", "--rpc", url, "--upgrade-notice", "0",
-			"--schedule-upgrade", fmt.Sprintf("99@%d:v2", height))
+			"--schedule-upgrade", fmt.Sprintf("99@%d:v2", height), "--accept", "chainHalt")
 		for top() < height-1 { // send payments to produce blocks; the last may time out when the chain halts
 			_ = execute(t.Context(), append(pay, url, "--timeout", "1s", "--reference", fmt.Sprint(top())), io.Discard, io.Discard)
 		}

@@ -23,6 +23,7 @@ import (
 // buildFlags are the flags of tx build.
 type buildFlags struct {
 	node      *nodeFlags
+	accept    *acceptFlag
 	terms     sendFlags // only --memo, --nonce and --valid-for
 	body      string
 	sender    string
@@ -43,7 +44,7 @@ func newTxBuild() *cobra.Command {
 		Example: "  tally tx build --leg 0xf39F…:0x7099…:EUR:100:invoice-7 --leg 0x7099…:0xf39F…:GOLD:1.5 --out swap.json\n" +
 			"  tally tx build --body body.json --network-id my-network --chain-id 7077 --out tx.json",
 	}
-	f := buildFlags{node: addNodeFlags(c)}
+	f := buildFlags{node: addNodeFlags(c), accept: addAcceptFlag(c)}
 	c.Flags().StringVar(&f.body, "body", "", "read the transaction in JSON from `FILE`, or - for standard input")
 	c.Flags().StringVar(&f.sender, "sender", "", "`ADDRESS` whose nonce is used; defaults to the first leg's payer")
 	c.Flags().StringArrayVar(&f.legs, "leg", nil, "add a payment `LEG`, written as FROM:TO:ASSET:AMOUNT[:REFERENCE]; can be repeated")
@@ -74,6 +75,9 @@ func (f *buildFlags) build(c *cobra.Command) error {
 		if err != nil {
 			return err
 		}
+		if err := f.accept.checkDraft(c.Context(), nil, &body); err != nil {
+			return err
+		}
 		return draft{name: f.out, network: network, body: &body, explicitNonce: true}.write(c.Context(), c)
 	}
 	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) (err error) {
@@ -86,7 +90,9 @@ func (f *buildFlags) build(c *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		warnOfDraft(ctx, c, node, &body)
+		if err := f.accept.checkDraft(ctx, node, &body); err != nil {
+			return err
+		}
 		explicitNonce := f.body != "" || c.Flags().Changed("nonce")
 		return draft{name: f.out, network: node.Network(), node: node, body: &body, explicitNonce: explicitNonce}.write(ctx, c)
 	})
