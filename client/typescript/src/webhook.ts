@@ -47,10 +47,10 @@ export function verifyWebhook({ body, signature, secret, now = Date.now() }: Web
   return parseJson(new TextDecoder().decode(bytes)) as WebhookDelivery;
 }
 
-// keyOf trims a secret as the node does, which uses a file of several lines unchanged.
+// keyOf trims a secret as the node does, which removes only the final line endings from a file of several lines.
 function keyOf(secret: string): string {
   const trimmed = secret.replace(/^[\s\u0085\u200b\u200e\u200f\u2060]+|[\s\u0085\u200b\u200e\u200f\u2060]+$/g, "");
-  return /\p{Cc}/u.test(trimmed) ? secret : trimmed;
+  return /\p{Cc}/u.test(trimmed) ? secret.replace(/[\r\n]+$/, "") : trimmed;
 }
 
 const invalid = (message: string) => new TallystickError("invalidWebhook", message);

@@ -15,10 +15,10 @@ test("an authentic delivery is returned, with exact amounts", () => {
 });
 
 test("the secret's file is read as the node reads it", () => {
-  const twoLines = `${secret}\n${secret}\n`;
   for (const [file, key] of [
     [`\ufeff ${secret}\u200b \r\n`, secret],
-    [twoLines, twoLines],
+    [`${secret}\n${secret}\n`, `${secret}\n${secret}`],
+    [` ${secret}\r\n${secret} \r\n\r\n`, ` ${secret}\r\n${secret} `],
   ]) {
     const sum = createHmac("sha256", key).update(`${seconds}.${body}`).digest("hex");
     assert.ok(verifyWebhook({ ...request, secret: file, signature: `t=${seconds},v1=${sum}` }));
