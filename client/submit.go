@@ -56,18 +56,19 @@ func (c *Client) SubmitTypedData(ctx context.Context, body ledger.Body, signatur
 }
 
 // SubmitAndWait submits signed bytes and returns the receipt. If the same body was committed with other
-// signatures, it returns that transaction's receipt, which has a different hash. A transaction that a block
-// refused is not an error: check the receipt's Code.
+// signatures, it returns that transaction's receipt, which has a different hash. A nil error means that the
+// operation was applied. If a block refused the transaction, its receipt is returned with the error.
 //
 // It resends the same bytes, skipping nodes that are offline or busy, until it has
 // the receipt, a node rejects the bytes, or ctx ends. It is safe to call repeatedly.
 // The error is an *Error with Submitted and Outcome set.
 func (c *Client) SubmitAndWait(ctx context.Context, raw []byte) (*wire.Receipt, error) {
-	return plain(c.newSubmission(raw, byBody).wait(ctx))
+	return plain(paymentResult(c.newSubmission(raw, byBody).wait(ctx)))
 }
 
 // WaitReceipt waits for the receipt of a previously submitted transaction, or
-// until ctx ends. After an error the outcome is unknown.
+// until ctx ends. After an error the outcome is unknown. Like Receipt, it only reads, so check the receipt's
+// Code: a refusal is not an error. To pay, use SubmitAndWait.
 func (c *Client) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
 	s := &submission{client: c, hash: hash, method: "ledger_waitReceipt", argument: hash, inDoubt: true}
 	return plain(s.wait(ctx))

@@ -27,13 +27,13 @@ func (n *fakeNode) gives(code ledger.Code) {
 	})
 }
 
-func TestSubmitAndWaitReturnsTheReceiptOfARefusedTransaction(t *testing.T) {
+func TestSubmitAndWaitReportsARefusalAsAFailureWithItsReceipt(t *testing.T) {
 	n := newFake(t, "net-a")
 	n.gives(ledger.CodeInsufficientBalance)
 	c := dial(t, n)
 	tx := signed(t, c)
 	r, err := c.SubmitAndWait(t.Context(), tx.Raw)
-	if err != nil || r.Hash != tx.Hash || r.Code != uint32(ledger.CodeInsufficientBalance) {
+	if wants(t, err, "insufficientBalance").Outcome != wire.OutcomeFailed || r.Hash != tx.Hash {
 		t.Errorf("receipt %+v, %v", r, err)
 	}
 }
