@@ -12,6 +12,9 @@ export interface Position {
 /** The index before everything in a block. Such a position does not depend on the block's contents, so it has no hash. */
 export const blockStart = -2;
 
+/** The index after everything in a block. */
+export const blockEnd = 2 ** 32 - 1;
+
 /** Returns a block hash's first 16 digits, which tell histories apart and keep cursors short. */
 export const shortHash = (blockHash: string) => blockHash.slice(2, 18);
 

@@ -1,6 +1,7 @@
 // Follows the deposits to a set of accounts, across reconnections and changes of node.
 import { parseAddress } from "./address.js";
-import { blockStart, formatCursor, type Position, parseCursor, shortHash } from "./cursor.js";
+import { blockEnd, blockStart, formatCursor, type Position, parseCursor, shortHash } from "./cursor.js";
+import { DefaultStart } from "./deposit-start.js";
 import { CursorPrunedError, invalidArgument, type NodeError, rpcCodes, type TallystickError } from "./errors.js";
 import { hashOfBlock, historyChanged } from "./history-check.js";
 import { HoldReferences } from "./hold-references.js";
@@ -49,7 +50,10 @@ export interface DepositOptions {
   accounts: Iterable<string>;
   /** The cursor of the last batch that was processed. */
   cursor?: string | null;
-  /** The first block to read if there is no cursor. Defaults to the next block. */
+  /**
+   * The first block to read if there is no cursor. It defaults to the next block only if the accounts have no transactions
+   * yet. Otherwise it is required, and the error is `startRequired`.
+   */
   fromHeight?: number;
   /**
    * How long deposits wait for a node that is down or lagging, if the others have pruned a captured hold's creation. They then
@@ -185,6 +189,7 @@ async function hashAt(socket: Socket, height: number): Promise<string | undefine
 
 class Follower {
   readonly #unchecked = new Map<Endpoint, Set<string>>();
+  #defaultStart: DefaultStart | undefined;
   #reportedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -202,6 +207,10 @@ class Follower {
   /** Follows one node until the connection ends, and then throws. */
   async *follow(endpoint: Endpoint): AsyncGenerator<DepositBatch, void> {
     await this.#checkAccess(endpoint);
+    if (!this.position) {
+      this.#defaultStart ??= new DefaultStart(this.accounts);
+      this.position = { height: await this.#defaultStart.choose(endpoint, this.signal), index: blockEnd };
+    }
     const socket = new Socket(endpoint, this.signal);
     try {
       // A load balancer can route the WebSocket to another node than the HTTP requests.

@@ -16,6 +16,7 @@ export type ErrorCode =
   | "idempotencyPending" // the key has a pending transaction other than the stored one
   | "idempotencyHistory" // no node can search as far back as the option since requires
   | "depositsWithheld" // an iteration ended while its deposits were waiting for a node
+  | "startRequired" // deposits has no cursor or height, and starting at the next block could skip a deposit
   | "cursorPruned"
   | "historyChanged" // a recovery has replaced the block of a stored receipt or cursor
   | "invalidProof"

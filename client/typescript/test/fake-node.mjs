@@ -13,7 +13,7 @@ export const complete = (method, result) => ({
   ...result,
 });
 
-export const status = complete("ledger_status", network);
+export const status = complete("ledger_status", { ...network, height: 9, earliestHeight: 1 });
 
 const hash = `0x${"2".repeat(64)}`;
 

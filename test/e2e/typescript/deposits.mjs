@@ -110,7 +110,8 @@ test("a captured hold has the hold's ID and reference, while it is open and afte
 
 test("a cursor names its block, also with a bound key, and a cursor of release 0.4.0 stays valid", async (t) => {
   const bound = await open({ apiKey: keys.customer, nodes });
-  const idle = (await take(follow(t, bound, { accounts: [customer] }), 0)).cursor;
+  const latest = `${client.network.networkId}:${(await client.status()).height}:${2 ** 32 - 1}`;
+  const idle = (await take(follow(t, bound, { accounts: [customer], cursor: latest }), 0)).cursor;
   const receipt = await transfer([customer, 1n]);
   const credited = (await take(follow(t, bound, { accounts: [customer], fromHeight: receipt.height }), 1)).cursor;
   for (const cursor of [idle, credited]) {
@@ -128,8 +129,11 @@ test("an unusable cursor or list of accounts is an error, and an abort ends the 
     await assert.rejects(next(options), { code: "invalidArgument" });
   }
   await assert.rejects(next({ cursor: "other-network:1:0" }), { code: "network" });
+  const paid = newAddress();
+  await transfer([paid, 1n]);
+  await assert.rejects(next({ accounts: [paid] }), { code: "startRequired" });
   const controller = new AbortController();
-  for await (const _ of client.deposits({ accounts: [customer], signal: controller.signal })) setImmediate(() => controller.abort());
+  for await (const _ of client.deposits({ accounts: [newAddress()], signal: controller.signal })) setImmediate(() => controller.abort());
 });
 
 const port = basePort + 10;
