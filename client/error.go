@@ -38,7 +38,7 @@ const (
 	NameIdempotencyConflict = "idempotencyConflict" // the key belongs to another payment or network
 	NameIdempotencyStore    = "idempotencyStore"    // the store failed, or its record is corrupt
 	NameIdempotencyPending  = "idempotencyPending"  // the key has a pending transaction other than the stored one
-	NameIdempotencyHistory  = "idempotencyHistory"  // no node can search as far back as PayOptions.Since requires
+	NameIdempotencyHistory  = "idempotencyHistory"  // no node can search far enough back to show that the key has not paid
 
 	NameHistoryChanged = wire.NameHistoryChanged // the block of a stored receipt or a cursor now has another hash
 )

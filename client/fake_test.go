@@ -78,9 +78,7 @@ func (n *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 	n.calls[call.Method]++
 	n.mu.Unlock()
 	response := map[string]any{"jsonrpc": "2.0", "id": call.ID}
-	if f == nil && call.Method == "ledger_findPayment" { // imitate a node of release 0.4.0, which lacks this method
-		response["error"] = fakeError{-32601, "no method " + call.Method, wire.ErrorData{Name: "methodNotFound"}}
-	} else if f == nil {
+	if f == nil {
 		response["error"] = fakeError{-32601, "no method " + call.Method, nil}
 	} else if result, problem := f(call.Params); problem != nil {
 		response["error"] = problem

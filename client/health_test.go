@@ -41,7 +41,6 @@ func TestPayRetriesOnlyTheRateLimitedCall(t *testing.T) {
 	setStatusLifetime(t, time.Hour)
 	const payments = 20
 	l := newNonceLedger(t)
-	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
 	var mu sync.Mutex
 	tries := map[string]int{}
 	l.on("ledger_simulate", func(params []json.RawMessage) (any, *fakeError) {
@@ -56,7 +55,7 @@ func TestPayRetriesOnlyTheRateLimitedCall(t *testing.T) {
 	statuses := l.count("ledger_status")
 	var callers sync.WaitGroup
 	for i := range payments {
-		p := newKeyedPayment(t)
+		p := newKeptPayment(t)
 		p.options.IdempotencyKey = fmt.Sprint("wage-", i)
 		callers.Go(func() {
 			if _, err := p.pay(t, c); err != nil {

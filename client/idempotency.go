@@ -43,6 +43,9 @@ func TagMemo(memo, key string) (string, error) {
 	if key == "" || len(key) > maxKeyBytes || !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl) {
 		return "", invalidKey("an idempotency key must be 1 to %d bytes of UTF-8 without control characters", maxKeyBytes)
 	}
+	if strings.HasPrefix(key, markPrefix) {
+		return "", invalidKey("idempotency keys that start with %q are reserved", markPrefix)
+	}
 	digest := keyDigest(key)
 	tag := fmt.Sprintf("idem:%x", digest[:16])
 	switch {
@@ -85,6 +88,7 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 		refusal = nil
 		failure = nil
 		failedAt = version
+		p.keyIsStored = version > 0
 		if r.Outcome == wire.OutcomeUnknown {
 			receipt, e := p.checkResend(ctx, r, version+1)
 			if e != nil && e.Name != NameTimeout { // a store may reject an ended context, which would hide the error

@@ -34,6 +34,8 @@ type nonceLedger struct {
 func newNonceLedger(t *testing.T) *nonceLedger {
 	l := &nonceLedger{fakeNode: newFake(t, "net-a"), spent: map[ledger.Nonce]*wire.Receipt{}}
 	l.network = dial(t, l.fakeNode).network
+	l.returns("ledger_status", statusFrom(1))
+	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
 	l.returns("ledger_getAccount", wire.Account{})
 	l.returns("ledger_simulate", wire.Simulation{})
 	l.on(sync_, l.commit)
@@ -115,13 +117,16 @@ func (p keyedPayment) mustPay(t *testing.T, c *Client) *wire.Receipt {
 	return r
 }
 
-// hookedStore lets a test intervene in each write.
+// hookedStore lets a test intervene in each write of an attempt.
 type hookedStore struct {
 	IdempotencyStore
 	create func(version int, write func() (bool, error)) (bool, error)
 }
 
 func (s hookedStore) Create(ctx context.Context, key string, version int, record []byte) (bool, error) {
+	if strings.HasPrefix(key, markPrefix) {
+		return s.IdempotencyStore.Create(ctx, key, version, record)
+	}
 	return s.create(version, func() (bool, error) { return s.IdempotencyStore.Create(ctx, key, version, record) })
 }
 
@@ -237,6 +242,7 @@ func TestPaySendsNothingIfItsIdempotencyKeyOrOptionsAreInvalid(t *testing.T) {
 		"long key":      func(o *PayOptions) { o.IdempotencyKey = strings.Repeat("k", 256) },
 		"line ending":   func(o *PayOptions) { o.IdempotencyKey = "invoice-17\r" },
 		"invalid UTF-8": func(o *PayOptions) { o.IdempotencyKey = "\xff" },
+		"reserved key":  func(o *PayOptions) { o.IdempotencyKey = markPrefix + "net-a" },
 		"no store":      func(o *PayOptions) { o.Store = nil },
 		"Record":        func(o *PayOptions) { o.Record = func(*ledger.Tx) error { return nil } },
 		"long memo":     func(o *PayOptions) { o.Memo = strings.Repeat("m", 219) },

@@ -59,14 +59,13 @@ func (p *payCall) lookUp(ctx context.Context) (*keyRecord, *Error) {
 	}
 }
 
-// lookUpRound returns the first definite answer, or a better one from a node with more history. If the only reachable nodes
-// lack the method, it finds nothing, unless Since is set. retry reports whether another round can help.
+// lookUpRound returns the first definite answer, or a better one from a node with more history. retry reports
+// whether another round can help.
 func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *Error, retry bool) {
 	var unreachable *Error
 	var pending *keyRecord // from a node with too little history
-	unsupported := false
 	for _, at := range p.client.order() {
-		found, err := p.lookUpSince(ctx, p.client.At(at))
+		found, err := p.lookUpCovered(ctx, p.client.At(at))
 		found = cmp.Or(found, pending)
 		if err == nil {
 			if pending == nil { // otherwise the next lookup must ask the same nodes, in case this answer's attempt has failed
@@ -79,20 +78,28 @@ func (p *payCall) lookUpRound(ctx context.Context) (found *keyRecord, failure *E
 		}
 		pending = found
 		e := asError(ctx, "", err)
-		switch {
-		case e.Code == codeMethodNotFound && e.Name == "methodNotFound" && p.options.Since.IsZero(): // a gateway's error has no name
-			unsupported = true
-		case e.Name == NameUnreachable:
+		if e.Name == NameUnreachable {
 			unreachable = e
-		default:
+		} else {
 			failure = cmp.Or(failure, e)
 		}
 		retry = retry || e.waitingMayHelp()
 	}
-	if failure == nil && unsupported {
-		return nil, nil, false
-	}
 	return nil, cmp.Or(failure, unreachable), retry
+}
+
+// lookUpCovered is like lookUpOn, but also returns an error if both the node and the store may lack an applied payment. A
+// pending transaction is returned even then.
+func (p *payCall) lookUpCovered(ctx context.Context, node *Client) (*keyRecord, error) {
+	found, err := p.lookUpOn(ctx, node)
+	switch url := node.nodes[0].url; {
+	case err != nil && asError(ctx, url, err).Code == codeMethodNotFound:
+		return nil, &Error{Name: NameIdempotencyHistory, Node: url, Message: "node " + url + " does not offer ledger_findPayment",
+			Hint: "upgrade the node, allow the method in its gateway, or add a node that offers it"}
+	case err != nil || found != nil && found.Outcome == wire.OutcomePaid:
+		return found, err
+	}
+	return found, p.checkCoverage(ctx, node)
 }
 
 // lookUpOn asks one node, and verifies that the transaction in its answer is this payment.

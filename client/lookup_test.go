@@ -98,6 +98,7 @@ func TestPayReportsAnUnknownOutcomeIfItCannotLookUpEarlierPayments(t *testing.T)
 	other := paidElsewhere(t, newNonceLedger(t), func(p *keyedPayment) { p.options.Memo = "March" })
 	for name, answer := range map[string]func(*nonceLedger){
 		"gateway":         func(l *nonceLedger) { l.fails(findPayment, codeMethodNotFound, wire.ErrorData{}) },
+		"older node":      func(l *nonceLedger) { l.fails(findPayment, codeMethodNotFound, wire.ErrorData{Name: "methodNotFound"}) },
 		"indexing":        func(l *nonceLedger) { l.fails(findPayment, wire.CodeUnavailable, wire.ErrorData{Name: "catchingUp"}) },
 		"null":            func(l *nonceLedger) { l.returns(findPayment, nil) },
 		"another payment": func(l *nonceLedger) { l.returns(findPayment, other) },
@@ -105,6 +106,7 @@ func TestPayReportsAnUnknownOutcomeIfItCannotLookUpEarlierPayments(t *testing.T)
 		older := newNonceLedger(t)
 		l := newNonceLedger(t)
 		p := newKeyedPayment(t)
+		older.fails(findPayment, codeMethodNotFound, wire.ErrorData{Name: "methodNotFound"})
 		answer(l)
 		p.options.ValidUntil = 1 // Pay waits for a node only until the expiry
 		_, err := p.pay(t, dial(t, older.fakeNode, l.fakeNode))

@@ -36,12 +36,13 @@ type PayOptions struct {
 	IdempotencyKey string
 	Store          IdempotencyStore
 	// SkipLookup makes Pay rely on Store alone, instead of asking a node whether the key has already paid. Set it only if
-	// programs with separate stores use one key for identical payments that must all be made.
+	// programs with separate stores use one key for identical payments that must all be made, or for an old order that you
+	// have found to be unpaid.
 	SkipLookup bool
 	// Since, if not zero, is the time at which the caller created the order that IdempotencyKey names. Pay then sends
 	// nothing unless it has searched a node whose history starts an hour earlier, or is complete. Otherwise the outcome is
 	// unknown. Since is not part of the payment's identity. It cannot be more than an hour in the future, or be combined
-	// with SkipLookup.
+	// with SkipLookup. Without Since, a new key needs a node with complete history, or a store that has seen one.
 	Since time.Time
 }
 
@@ -65,8 +66,9 @@ type PayOptions struct {
 // payment, and fails with ledger.CodeUnauthorized if it would have to sign.
 //
 // Unless the store has a receipt for the key, Pay first asks the nodes for the payment, and adopts it instead of
-// paying again: see Receipt.Adopted, and docs/reference/retries.md for the limits. If a recovery has replaced the block of a stored
-// receipt, the error is NameHistoryChanged, which has no Outcome.
+// paying again: see Receipt.Adopted, and docs/reference/retries.md for the limits. If neither the nodes nor the store
+// reach back far enough, the error is NameIdempotencyHistory: see PayOptions.Since and DeclareStoreKept. If a recovery has
+// replaced the block of a stored receipt, the error is NameHistoryChanged, which has no Outcome.
 //
 // Without a key, Pay tells identical payments apart by their randomised signatures. With an external signer that is
 // deterministic, identical payments from two Clients may then result in a single payment.
@@ -169,6 +171,7 @@ type payCall struct {
 	failed  []crypto.Hash // the body hashes of the key's attempts that are known to have failed
 
 	lookedUpFor crypto.Hash // the body hash of the attempt that this call has signed or adopted after a lookup
+	keyIsStored bool        // the store has a record of the key, so it has not lost this key
 }
 
 // widenSkip widens the range from which the next attempt picks a random nonce. If competing senders all retried

@@ -15,8 +15,6 @@ func statusFrom(earliest uint64) wire.Status {
 
 func TestUnusableSinceIsRejectedAndNeverFailsAPaidKey(t *testing.T) {
 	l, p := newNonceLedger(t), newKeyedPayment(t)
-	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
-	l.returns("ledger_status", statusFrom(1))
 	c := dial(t, l.fakeNode)
 	keyless, skipping, future := p, p, p
 	p.options.Since, future.options.Since = time.Now().Add(time.Hour), time.Now().Add(2*time.Hour)
@@ -56,8 +54,6 @@ func TestFailedAttemptDoesNotHideAnotherNodesPendingAttempt(t *testing.T) {
 		return l.fakeNode
 	}
 	unaware := newNonceLedger(t)
-	unaware.returns("ledger_status", statusFrom(1))
-	unaware.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
 	unaware.returnsFailureOf(failed)
 	for _, c := range []struct {
 		since time.Time

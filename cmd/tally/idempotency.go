@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -110,6 +111,7 @@ func keyFailure(key string, err error) error {
 		codes := map[string]int{client.NameIdempotencyKey: exitUsage, client.NameIdempotencyConflict: exitUsage,
 			client.NameIdempotencyStore: exitConfig, client.NameHistoryChanged: exitHistoryChanged}
 		f.payment.Key, f.code = key, cmp.Or(codes[f.name], f.code)
+		f.hint = strings.Replace(f.hint, "PayOptions.Since", "--since", 1)
 	}
 	return err
 }

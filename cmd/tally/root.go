@@ -149,7 +149,7 @@ func addCommands(root *cobra.Command) {
 		group("hold", "Reserve funds, then capture, release or settle them",
 			newHoldCreate(), newHoldCapture(), newHoldRelease(), newHoldSettle(), newHoldShow()),
 		group("tx", "Build, sign, send and look up transactions", newTxBuild(), newTxShow(), newTxSign(), newTxJoin(), newTxSend(), newTxGet(), newTxFind(),
-			newTxPending()))
+			newTxPending(), newTxDeclareStore()))
 	section("Inspecting and verifying the ledger", newExplorer(), newAudit(),
 		group("block", "Show blocks", newBlockShow()),
 		group("receipt", "Create and verify proofs of a transaction's result", newReceiptProof(), newReceiptVerify()))

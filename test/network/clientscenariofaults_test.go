@@ -103,12 +103,13 @@ func (s *scenario) neverSent(call gatewayCall) *response {
 var noFunds = replyTo("ledger_simulate", resultReply(wire.Simulation{Status: "refused",
 	Code: uint32(ledger.CodeInsufficientBalance), Authorisers: []wire.Authority{}, Events: []wire.Event{}}))
 
-// payWithLostStore deletes the idempotency store and repeats the payment. On a slow machine, the client's search for the
-// earlier payment can time out. Callers must therefore use the noFunds script: the client then fails instead of paying
-// twice, and this function tries again.
-func (s *scenario) payWithLostStore(nodes func() []string) (answer clientAnswer) {
+// payWithRestoredStore repeats the payment with a kept store that lacks the key, like an old backup. On a slow machine, the
+// client's search for the earlier payment can time out. Callers must therefore use the noFunds script: the client then fails
+// instead of paying twice, and this function tries again.
+func (s *scenario) payWithRestoredStore(nodes func() []string) (answer clientAnswer) {
 	for range triesForOptionalAnswer {
 		s.loseStore()
+		s.declareStore()
 		s.call.nodes = nodes()
 		if answer = s.client.pay(s.t, s.call); answer.result != wire.OutcomeFailed {
 			break

@@ -3,6 +3,8 @@
 package network
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -66,12 +68,64 @@ var clientScenarios = []struct {
 		keeper := s.gateway(noFunds, s.retaining(s.paidAt()))
 		for i, nodes := range [][]string{{joined, pruned, keeper}, {joined, keeper, pruned}, {pruned, joined, keeper},
 			{pruned, keeper, joined}, {keeper, joined, pruned}, {keeper, pruned, joined}} {
-			if answer := s.payWithLostStore(func() []string { return nodes }); answer != receiptAnswer(first.hash, true) {
+			if answer := s.payWithRestoredStore(func() []string { return nodes }); answer != receiptAnswer(first.hash, true) {
 				s.t.Errorf("order %d: %+v", i, answer)
 			}
 		}
 	}},
-	{"dead and failing nodes with more history do not stop a payment", 1, func(s *scenario) {
+	{"a new store does not take a short history for unpaid", 1, func(s *scenario) {
+		first := s.elsewhere(s.call)
+		s.expectMissingHistory(findsNothing, s.startingAt(2, orderTime, nil))
+		s.expectMissingHistory(findsNothing, s.startingAt(1, orderTime, new(ledger.Predecessor)))
+		s.expectMissingHistory(findsNothing, s.startingAt(0, time.Unix(0, 0), nil))
+		s.call.nodes = append(s.call.nodes, s.node.URL())
+		s.expectSame(resultAdopted, first)
+	}},
+	{"since and a skipped lookup pay on a pruned node, but do not mark the store", 2, func(s *scenario) {
+		pruned := s.startingAt(2, orderTime, nil)
+		s.call.nodes = []string{s.gateway(pruned)}
+		dated, skipped := s.call, s.call
+		dated.key, dated.since = "dated", orderTime.Add(time.Hour)
+		skipped.key, skipped.skipLookup = "skipped", true
+		s.expect(resultPaid, dated)
+		s.expect(resultPaid, skipped)
+		s.expectMissingHistory(pruned)
+	}},
+	{"a store that has seen a complete history pays after its node prunes", 3, func(s *scenario) {
+		s.expect(resultPaid, s.call)
+		s.call.key, s.call.nodes = "second", []string{s.gateway(s.startingAt(2, orderTime, nil))}
+		s.expect(resultPaid, s.call)
+		s.call.key = "third"
+		if answer := (goClient{}).pay(s.t, s.call); answer.result != resultPaid {
+			s.t.Errorf("the Go client does not share the mark: %+v", answer)
+		}
+	}},
+	{"a declared store pays on a pruned node, but since still needs the history", 1, func(s *scenario) {
+		s.declareStore()
+		s.call.since = orderTime
+		s.expectMissingHistory(s.startingAt(2, orderTime, nil))
+		s.call.since, s.call.nodes = time.Time{}, []string{s.gateway(s.startingAt(2, orderTime, nil))}
+		s.expect(resultPaid, s.call)
+	}},
+	{"a store of 0.8.0 finishes its attempt and pays new keys on a pruned node", 2, func(s *scenario) {
+		own := s.sign(7, time.Hour)
+		s.record(1, own, wire.OutcomeUnknown, nil)
+		if err := os.Remove(filepath.Join(string(s.call.store), "explicit-marks")); err != nil {
+			s.t.Fatal(err)
+		}
+		s.call.nodes = []string{s.gateway(s.startingAt(2, orderTime, nil))}
+		s.expectSame(resultPaid, clientAnswer{hash: own.Hash})
+		s.call.key = "second"
+		s.expect(resultPaid, s.call)
+	}},
+	{"an unmarked store finishes its attempt on a pruned node", 1, func(s *scenario) {
+		own := s.sign(7, time.Hour)
+		s.record(1, own, wire.OutcomeUnknown, nil)
+		s.call.nodes = []string{s.gateway(s.startingAt(2, orderTime, nil))}
+		s.expectSame(resultPaid, clientAnswer{hash: own.Hash})
+	}},
+	{"dead and failing nodes with more history do not stop a kept store's payment", 1, func(s *scenario) {
+		s.declareStore()
 		indexing := replyTo(findPayment, errorReply(jsonrpc.KindIndexing.Code, jsonrpc.KindIndexing.Name))
 		s.call.nodes = []string{s.gateway(s.retaining(2)), "http://" + devnettest.FreeAddress(s.t), s.gateway(indexing)}
 		s.expect(resultPaid, s.call)
@@ -192,7 +246,7 @@ var clientScenarios = []struct {
 	{"each call to a joined and a full node fails in turn", 1, func(s *scenario) {
 		paid := s.elsewhere(s.call)
 		s.failEachCall(func(newFault func() gatewayScript) {
-			s.expectAdoptedOrUnknown(s.payWithLostStore(func() []string {
+			s.expectAdoptedOrUnknown(s.payWithRestoredStore(func() []string {
 				fault := newFault()
 				return []string{s.gateway(noFunds, fault, s.retaining(s.paidAt()+1)), s.gateway(noFunds, fault)}
 			}), paid)
@@ -219,9 +273,12 @@ var clientScenarios = []struct {
 		s.call.skipLookup = true
 		s.expect(resultPaid, s.call)
 	}},
-	{"a node without the lookup pays", 1, func(s *scenario) {
-		s.intercept(findPayment, errorReply(jsonrpc.CodeMethodNotFound, jsonrpc.KindMethod.Name))
-		s.expect(resultPaid, s.call)
+	{"a node without the lookup leaves the outcome unknown, even with a kept store", 1, func(s *scenario) {
+		s.elsewhere(s.call)
+		lacksMethod := replyTo(findPayment, errorReply(jsonrpc.CodeMethodNotFound, jsonrpc.KindMethod.Name))
+		s.expectMissingHistory(lacksMethod)
+		s.declareStore()
+		s.expectMissingHistory(lacksMethod)
 	}},
 	{"a node without the lookup does not hide another node's answer", 1, func(s *scenario) {
 		first := s.elsewhere(s.call)

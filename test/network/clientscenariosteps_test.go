@@ -200,3 +200,9 @@ func (s *scenario) loseStore() {
 		s.t.Fatal(err)
 	}
 }
+
+func (s *scenario) declareStore() {
+	if err := s.direct.DeclareStoreKept(s.t.Context(), s.call.store); err != nil {
+		s.t.Fatal(err)
+	}
+}

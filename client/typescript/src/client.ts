@@ -7,6 +7,7 @@ import type { Draft } from "./draft.js";
 import { invalidArgument, NodeError, PaymentError, rpcCodes, TallystickError } from "./errors.js";
 import { checkKey, hasTag, type IdempotencyStore, Journal, MemoryStore } from "./idempotency.js";
 import { stringifyJson } from "./json.js";
+import { markKept } from "./kept-store.js";
 import { asNodeError, Nodes } from "./nodes.js";
 import type { Account, Asset, Balance, HistoryItem, HistorySubject, Operation, Receipt, Status } from "./openrpc.js";
 import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type SendOptions, timeoutOf } from "./options.js";
@@ -143,6 +144,18 @@ export class Client {
   async execute(operation: Operation, options: ExecuteOptions, ...extra: unknown[]): Promise<Receipt> {
     const copy = copyOf(operation);
     return this.#execute("execute", options, extra, () => copy);
+  }
+
+  /**
+   * Marks the client's store as having the records of every idempotency key that can still be repeated on this network. A new
+   * key then needs no `since`, although the nodes lack old blocks.
+   *
+   * Call it once, for example in a migration, and never at startup: it would also mark the empty store that replaces a lost
+   * one, whose keys could then pay again.
+   */
+  async declareStoreKept(): Promise<void> {
+    if (!this.#store) throw invalidArgument("the client has no store; pass one to connect");
+    await markKept(this.#store, this.network);
   }
 
   /** Builds an unsigned transaction for `signDraft` and `send`. Each call reserves a nonce, and so starts a separate payment. */

@@ -1,12 +1,15 @@
 // The entry point @tallystick/client/node.
 import { randomUUID } from "node:crypto";
 import { constants } from "node:fs";
-import { link, mkdir, open, readdir, rm, writeFile } from "node:fs/promises";
+import { link, lstat, mkdir, open, opendir, readdir, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { invalidArgument } from "./errors.js";
-import { type IdempotencyStore, keyDigest } from "./idempotency.js";
+import { type IdempotencyStore, keyDigest, markPrefix, markRecord } from "./idempotency.js";
 
 const maxRecordBytes = 16 << 20;
+// This file is created before a directory's first record. Releases up to 0.8.0 wrote neither it nor marks, so a directory
+// that has records without it counts as kept.
+const explicitMarksFile = "explicit-marks";
 
 /**
  * Keeps idempotency keys in a directory, as `DIGEST/VERSION.json`. Any number of processes can share the directory,
@@ -21,6 +24,7 @@ export class DirectoryStore implements IdempotencyStore {
   }
 
   async load(key: string): Promise<{ version: number; record: string } | undefined> {
+    if (key.startsWith(markPrefix) && (await impliesMarks(this.#root))) return { version: 1, record: markRecord };
     const directory = path.join(this.#root, keyDigest(key));
     const names = await readdir(directory).catch((error) => (error.code === "ENOENT" ? [] : Promise.reject(error)));
     const version = names.reduce((highest, name) => Math.max(highest, Number(/^([1-9]\d*)\.json$/.exec(name)?.[1] ?? 0)), 0);
@@ -34,6 +38,10 @@ export class DirectoryStore implements IdempotencyStore {
   async create(key: string, version: number, record: string): Promise<boolean> {
     const directory = path.join(this.#root, keyDigest(key));
     await makeDirectory(directory);
+    if (!(await hasRecords(this.#root))) {
+      await writeFile(path.join(this.#root, explicitMarksFile), "", { mode: 0o600 });
+      await sync(this.#root);
+    }
     const temporary = path.join(directory, `.tally-tmp-${randomUUID()}`);
     try {
       await writeFile(temporary, record, { mode: 0o600, flag: "wx" });
@@ -49,6 +57,20 @@ export class DirectoryStore implements IdempotencyStore {
     return true;
   }
 }
+
+// The records are checked first, because a concurrent writer creates the file first.
+const impliesMarks = async (root: string) => (await hasRecords(root)) && !(await exists(path.join(root, explicitMarksFile)));
+
+// hasRecords stops at the first record, because a store can have millions of keys.
+async function hasRecords(root: string): Promise<boolean> {
+  if (!(await exists(root))) return false;
+  for await (const { name } of await opendir(root)) {
+    if (/^[0-9a-f]{64}$/.test(name) && (await exists(path.join(root, name, "1.json")))) return true;
+  }
+  return false;
+}
+
+const exists = (file: string) => lstat(file).then(Boolean, (error) => (error.code === "ENOENT" ? false : Promise.reject(error)));
 
 // makeDirectory syncs the parent of each directory that it creates.
 async function makeDirectory(directory: string): Promise<void> {

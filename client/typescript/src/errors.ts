@@ -14,7 +14,7 @@ export type ErrorCode =
   | "idempotencyConflict"
   | "idempotencyStore"
   | "idempotencyPending" // the key has a pending transaction other than the stored one
-  | "idempotencyHistory" // no node can search as far back as the option since requires
+  | "idempotencyHistory" // no node can search far enough back to show that the key has not paid
   | "depositsWithheld" // an iteration ended while its deposits were waiting for a node
   | "startRequired" // deposits has no cursor or height, and starting at the next block could skip a deposit
   | "cursorPruned"

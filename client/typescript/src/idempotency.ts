@@ -13,7 +13,8 @@ import type { Network } from "./typed-data.js";
  * Stores the records of idempotency keys. Concurrent calls with one key must share a store.
  *
  * A record is opaque text. Each key has versions 1, 2, 3 and so on, which are never changed. Both methods must be safe for
- * concurrent use by every process that shares the store, and must report only data that would survive a power cut.
+ * concurrent use by every process that shares the store, and must report only data that would survive a power cut. The
+ * client also stores one record under a reserved key, which marks the store as kept: see `Client.declareStoreKept`.
  */
 export interface IdempotencyStore {
   /** Returns the key's highest version, or undefined if the key has no record. */
@@ -30,6 +31,9 @@ export type Attempt = { transaction: SignedTransaction } & (
 );
 
 const recordFormat = "tallystick-idempotency-record-1";
+/** Followed by a network's ID, this is the key of the record that marks a store as kept on that network. */
+export const markPrefix = "tallystick-kept-store:";
+export const markRecord = '{"format":"tallystick-kept-store-1"}';
 const maxKeyBytes = 255;
 const maxMemoBytes = 256;
 
@@ -41,6 +45,8 @@ export function checkKey(key: string): void {
       `an idempotency key must be a string of 1 to ${maxKeyBytes} bytes, without control characters`,
     );
   }
+  if (key.startsWith(markPrefix))
+    throw new PaymentError("failed", "idempotencyKey", `idempotency keys that start with "${markPrefix}" are reserved`);
 }
 
 /** Returns 64 hexadecimal digits that identify a key. */
@@ -85,7 +91,7 @@ export class Journal {
   #knownVersion = 0; // the store has confirmed that this version exists
 
   constructor(
-    private readonly store: IdempotencyStore,
+    readonly store: IdempotencyStore,
     readonly key: string,
     private readonly network: Network,
   ) {}

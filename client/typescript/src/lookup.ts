@@ -2,9 +2,9 @@
 import { fromHex, keccak, toHex } from "./bytes.js";
 import { NodeError, rpcCodes, TallystickError } from "./errors.js";
 import { withTiming } from "./idempotency.js";
+import { type Coverage, requireCoverage } from "./kept-store.js";
 import { alternativeTimeoutMs, asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
 import type { FoundPayment, Receipt, UnsignedTransaction } from "./openrpc.js";
-import { sinceMarginMs } from "./options.js";
 import type { SignedTransaction } from "./signed-transaction.js";
 import { spendsNonceOf } from "./submit.js";
 import { bodyHash, encodes, timingOf } from "./transaction.js";
@@ -22,15 +22,14 @@ export interface Found {
 
 /**
  * Returns the sender's transaction with the request's contents. It returns undefined if neither the first node that answers nor
- * one with more history has it, or if the nodes lack the method. With `since`, only a node with enough history can show that
- * no payment was applied. After an error, the payment may exist. A node that lists one of `failedBodies` as pending is
- * behind and may lack a later payment, so its answer does not count.
+ * one with more history has it. A node's answer does not count if both its history and the store may lack the payment. Nor does
+ * it count if the node lists one of `failedBodies` as pending, because it is behind. After an error, the payment may exist.
  */
 export function findPayment(
   nodes: Nodes,
   request: UnsignedTransaction,
   failedBodies: ReadonlySet<string>,
-  since: Date | undefined,
+  coverage: Coverage,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Found | undefined> {
@@ -42,8 +41,8 @@ export function findPayment(
     throw new NodeError("catchingUp", message, { node: endpoint.url, rpcCode: rpcCodes.unavailable });
   };
   return withTimeout(timeoutMs, signal, async (signal) => {
-    const first = await firstAnswer(nodes, search, since, signal);
-    if (!first || first.found?.receipt || nodes.endpoints.length === 1) return first?.found;
+    const first = await firstAnswer(nodes, search, coverage, signal);
+    if (first.found?.receipt || nodes.endpoints.length === 1) return first.found;
     const older = await findOlder(nodes, first.endpoint, search, waitMs, signal);
     const found = older.find((found) => found?.receipt) ?? first.found ?? older.find(Boolean);
     if (!found && signal.aborted)
@@ -78,26 +77,12 @@ async function findOn(nodes: Nodes, endpoint: Endpoint, request: UnsignedTransac
   return verify(nodes.network, endpoint, request, answer);
 }
 
-// requireHistory throws if a node may lack a payment that was applied after `since`. It follows the node's answer, and shares no
-// status, because an earlier one could include blocks that the node has pruned in between.
-async function requireHistory(nodes: Nodes, endpoint: Endpoint, since: Date, signal: AbortSignal): Promise<void> {
-  const status = await endpoint.call("ledger_status", [], signal);
-  nodes.checkNetwork(endpoint, status);
-  if (status.earliestHeight === 1 && !status.predecessor) return;
-  const start = new Date((status.earliestBlockTime ?? 0) * 1000);
-  if (!start.getTime()) throw missingHistory(endpoint, since, "does not report where its history starts");
-  if (start > searchStart(since)) throw missingHistory(endpoint, since, `has no history before ${start.toJSON()}`);
+function missingMethod({ url }: Endpoint): NodeError {
+  const hint = "upgrade the node, allow the method in its gateway, or add a node that offers it";
+  return new NodeError("idempotencyHistory", `node ${url} does not offer ledger_findPayment: ${hint}`, { node: url });
 }
 
-const searchStart = (since: Date) => new Date(Math.max(since.getTime() - sinceMarginMs, 0));
-
-function missingHistory({ url }: Endpoint, since: Date, problem: string): NodeError {
-  const hint = `add a node that can search from ${searchStart(since).toJSON()}, or follow "Old orders" in docs/PAYMENTS.md`;
-  return new NodeError("idempotencyHistory", `node ${url} ${problem}: ${hint}`, { node: url });
-}
-
-// firstAnswer returns undefined if the reachable nodes lack the method, unless `since` is set.
-async function firstAnswer(nodes: Nodes, search: Search, since: Date | undefined, signal: AbortSignal) {
+async function firstAnswer(nodes: Nodes, search: Search, coverage: Coverage, signal: AbortSignal) {
   const backoff = new Backoff();
   for (;;) {
     const errors: NodeError[] = [];
@@ -106,22 +91,18 @@ async function firstAnswer(nodes: Nodes, search: Search, since: Date | undefined
       try {
         const pending = found;
         found = (await search(endpoint, signal)) ?? pending;
-        if (since && !found?.receipt) await requireHistory(nodes, endpoint, since, signal);
+        if (!found?.receipt) await requireCoverage(nodes, endpoint, coverage, signal);
         // After a pending answer, the next lookup must ask the same nodes, in case this answer's attempt has failed.
         if (!pending) nodes.prefer(endpoint);
         return { endpoint, found };
       } catch (error) {
         const failure = asNodeError(error);
-        const lacksMethod = failure.rpcCode === rpcCodes.methodNotFound;
-        errors.push(since && lacksMethod ? missingHistory(endpoint, since, "does not offer ledger_findPayment") : failure);
+        errors.push(failure.rpcCode === rpcCodes.methodNotFound ? missingMethod(endpoint) : failure);
       }
     }
-    const failures = errors.filter(({ rpcCode }) => rpcCode !== rpcCodes.methodNotFound);
-    const isDown = ({ code }: NodeError) => code === "unreachable" && !signal.aborted; // an abort has the same code
-    if (failures.length < errors.length && failures.every(isDown)) return undefined;
-    const cause = clearest(failures);
-    if (!failures.some(({ temporary }) => temporary)) throw cause;
-    await backoff.pause(signal, retryAfterMs(failures));
+    const cause = clearest(errors);
+    if (!errors.some(({ temporary }) => temporary)) throw cause;
+    await backoff.pause(signal, retryAfterMs(errors));
     if (signal.aborted) {
       const message = `no node reported in time whether the key has paid (last error: ${cause.message})`;
       throw new TallystickError("timeout", message, { cause });

@@ -30,7 +30,7 @@ export interface ExecuteOptions extends TransactionOptions, SendOptions {
   /**
    * When you created the order that the key names. Nothing is then sent unless a node whose history starts an hour earlier, or
    * is complete, has been searched; otherwise the outcome is `unknown`. It is not part of the payment's identity, and cannot
-   * be more than an hour in the future.
+   * be more than an hour in the future. Without it, a new key needs a node with complete history, or a store that has seen one.
    */
   since?: Date;
   /** The key that authorises the transaction, or all such keys. */

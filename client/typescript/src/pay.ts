@@ -6,6 +6,7 @@ import { parseAddress } from "./address.js";
 import { IdempotencyConflictError, invalidArgument, messageOf, PaymentError, TallystickError } from "./errors.js";
 import { checkReceipt } from "./history-check.js";
 import { type Attempt, isSamePayment, type Journal, taggedMemo } from "./idempotency.js";
+import type { Coverage } from "./kept-store.js";
 import { type Found, findPayment } from "./lookup.js";
 import { toMessage } from "./message.js";
 import { alternativeTimeoutMs, type Nodes } from "./nodes.js";
@@ -81,7 +82,7 @@ export class Payment {
   ): Promise<Receipt | Failure | undefined> {
     if (failure && !failure.needsLookup) throw failure.error;
     if (attempt?.outcome === "unknown") return this.#resume(request, version, attempt.transaction, attempt.adopted);
-    const found = await this.#lookUp(request);
+    const found = await this.#lookUp(request, version > 0);
     if (found) return this.#adopt(version, found);
     if (failure) return { ...failure, needsLookup: false };
     let transaction: SignedTransaction;
@@ -124,7 +125,7 @@ export class Payment {
   // The attempt's own receipt makes the lookup unnecessary. Both are requested at once, so neither uses up the other's time.
   #lookUpWithOutcome({ tx, timeoutMs }: Request, transaction: SignedTransaction): Promise<Found | undefined> {
     return withTimeout(timeoutMs, this.options.signal, async (signal, cancel) => {
-      const lookup = findPayment(this.nodes, tx, this.#failedBodies, this.options.since, timeoutMs, signal);
+      const lookup = findPayment(this.nodes, tx, this.#failedBodies, this.#coverage(true), timeoutMs, signal);
       lookup.then(cancel, () => {});
       const receipt = await outcomeOf(this.nodes, transaction, signal);
       if (typeof receipt === "string") return lookup;
@@ -143,10 +144,14 @@ export class Payment {
     return this.options.idempotencyKey !== undefined && this.options.skipLookup !== true;
   }
 
-  async #lookUp({ tx, timeoutMs }: Request): Promise<Found | undefined> {
+  #coverage(keyIsStored: boolean): Coverage {
+    return { store: this.journal.store, keyIsStored, since: this.options.since };
+  }
+
+  async #lookUp({ tx, timeoutMs }: Request, keyIsStored: boolean): Promise<Found | undefined> {
     if (!this.#looksUp) return undefined;
     try {
-      return await findPayment(this.nodes, tx, this.#failedBodies, this.options.since, timeoutMs, this.options.signal);
+      return await findPayment(this.nodes, tx, this.#failedBodies, this.#coverage(keyIsStored), timeoutMs, this.options.signal);
     } catch (error) {
       throw withOutcome("unknown", error);
     }

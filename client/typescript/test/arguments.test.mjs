@@ -27,6 +27,7 @@ const argumentsOf = {
   signDraft: async (client) => [await signDraft(await signedDraft(client), keySigner("2".padStart(64, "0"))), signer],
   call: () => ["ledger_getHistory", { account: address }, { limit: 1 }],
   status: () => [],
+  declareStoreKept: () => [],
   asset: () => ["USD"],
   account: () => [address],
   balance: () => [address, address],
@@ -63,7 +64,7 @@ for (const [name, makeArguments] of Object.entries(argumentsOf)) {
       const reads = ["getHistory", "getAsset", "getAccount", "getBalance", "getFullReceiptProof", "getBlock"];
       const node = Object.assign(healthyNode(), Object.fromEntries(reads.map((read) => [`ledger_${read}`, refuse])));
       const { nodes, calls } = serve(t, { node });
-      const client = await connect({ nodes, network });
+      const client = await connect({ nodes, network, store: name === "declareStoreKept" ? new sdk.MemoryStore() : undefined });
       const args = await makeArguments(client);
       const started = name in sdk ? sdk[name](...args) : client[name](...args);
       modify(args);

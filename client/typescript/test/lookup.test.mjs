@@ -19,7 +19,9 @@ const silent = (arrived) => ({
 async function open(t, served) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { nodes, calls } = serve(t, served);
-  return { calls, client: await connect({ nodes, store: new MemoryStore() }) };
+  const client = await connect({ nodes, store: new MemoryStore() });
+  await client.declareStoreKept();
+  return { calls, client };
 }
 
 test("only the nodes that may have more history are also asked", async (t) => {

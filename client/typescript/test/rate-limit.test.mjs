@@ -40,6 +40,7 @@ test("200 simultaneous payments share a limit of 20 calls per second, and reads 
   const { nodes, calls } = serve(t, { node: limitedNode(20, 100) });
   await inVirtualTime(t, async () => {
     const client = await connect({ nodes, store: new MemoryStore() });
+    await client.declareStoreKept();
     const payments = Promise.all(Array.from({ length: 200 }, (_, i) => pay(client, `wage-${i}`)));
     await new Promise((resolve) => setTimeout(resolve, 2000));
     const before = calls.length;
@@ -61,7 +62,9 @@ test("without a limit, payments are not delayed, and a key adds only its lookup"
   t.mock.method(performance, "now", () => 0);
   const perPayment = ["ledger_getAccountInfo", "ledger_simulate", "ledger_sendRawTransactionSync"];
   await pay(await connect({ nodes }));
-  await pay(await connect({ nodes, store: new MemoryStore() }), "key");
+  const client = await connect({ nodes, store: new MemoryStore() });
+  await client.declareStoreKept();
+  await pay(client, "key");
   assert.deepEqual(
     calls.map(({ method }) => method),
     ["ledger_status", ...perPayment, "ledger_status", "ledger_findPayment", ...perPayment],

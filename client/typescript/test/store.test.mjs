@@ -5,7 +5,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { MemoryStore } from "@tallystick/client";
 import { DirectoryStore } from "@tallystick/client/node";
-import { taggedMemo } from "../dist/idempotency.js";
+import { keyDigest, taggedMemo } from "../dist/idempotency.js";
 import { checkStore } from "./store-contract.mjs";
 
 function temporary(t) {
@@ -28,7 +28,7 @@ test("DirectoryStore keeps records private, ignores a killed writer's file and b
   const root = temporary(t);
   const store = new DirectoryStore(root);
   await store.create("key", 1, "record");
-  const directory = path.join(root, readdirSync(root)[0]);
+  const directory = path.join(root, keyDigest("key"));
   assert.deepEqual(readdirSync(directory), ["1.json"]);
   assert.deepEqual(
     [directory, path.join(directory, "1.json")].map((file) => statSync(file).mode & 0o777),
@@ -43,7 +43,10 @@ test("DirectoryStore keeps records private, ignores a killed writer's file and b
 test("a key has the same directory and tag as in the Go client", async (t) => {
   const root = temporary(t);
   await new DirectoryStore(root).create("invoice-17", 1, "record");
-  assert.deepEqual(readdirSync(root), ["139faf691fe1c4da51581d02383694d84aecfe13616b572dae26fa68fa6d2eca"]);
+  assert.deepEqual(readdirSync(root).sort(), [
+    "139faf691fe1c4da51581d02383694d84aecfe13616b572dae26fa68fa6d2eca",
+    "explicit-marks",
+  ]);
   assert.equal(taggedMemo("invoice-17", "March"), "March idem:139faf691fe1c4da51581d02383694d8");
 });
 

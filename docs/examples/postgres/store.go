@@ -2,7 +2,8 @@
 // your program, and open the database with any database/sql driver.
 //
 // Connect to the primary server. A record that the database loses can cause a second payment, so keep synchronous_commit
-// on, and fail over only to a synchronous standby.
+// on, and fail over only to a synchronous standby. When you delete old keys, keep those that start with
+// "tallystick-kept-store:", without which new keys need PayOptions.Since once the nodes have pruned blocks.
 package postgres
 
 import (

@@ -100,7 +100,7 @@ test("a node that lists a failed attempt does not hide a later payment", async (
   assert.deepEqual(await payer.pay({ ...request, signer: neverSigns }), { ...paid, adopted: true });
 });
 
-test("only a definite answer, or a node that lacks the method, allows signing", async (t) => {
+test("only a definite answer allows signing", async (t) => {
   const other = await (await open()).pay(keyed());
   const { raw } = await client.call("ledger_getTransaction", other.hash);
   const answers = {
@@ -121,7 +121,7 @@ test("only a definite answer, or a node that lacks the method, allows signing", 
       await startGateway(t, node, { [find]: answers[second] }),
     ];
     const pair = [first, second];
-    const signs = pair.includes("none") || (pair.includes("lacking") && pair.every((name) => name === "lacking" || name === "down"));
+    const signs = pair.includes("none");
     const error = await (await open({ nodes: urls })).pay(keyed({ signer: neverSigns, signal: controller.signal })).catch((e) => e);
     assert.deepEqual([error.outcome, error.code === "signer"], signs ? ["failed", true] : ["unknown", false], String(pair));
   }

@@ -1,5 +1,6 @@
 // An idempotency store for servers that share a PostgreSQL database. Give it a pool for the primary server: a replica can
-// lag, and a connection inside a transaction would not have committed a record before its payment is sent.
+// lag, and a connection inside a transaction would not have committed a record before its payment is sent. When you delete
+// old keys, keep those that start with "tallystick-kept-store:", without which new keys need `since` once the nodes prune.
 import type { IdempotencyStore } from "@tallystick/client";
 import type { Pool } from "pg";
 
