@@ -44,7 +44,7 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open config file: %w", err)
 	}
-	if data, err = textfile.Decode(textfile.Plain(data)); err != nil {
+	if data, err = textfile.Decode(data); err != nil {
 		return nil, fmt.Errorf("config file %s: %w", path, err)
 	}
 	return data, nil

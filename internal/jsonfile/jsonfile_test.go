@@ -69,6 +69,7 @@ func TestJSONErrorsIncludeTheLineNumberAndFieldName(t *testing.T) {
 		{`7`, `true`, `line 6: limits.max: expected a whole number, found a boolean`},
 		{`7`, `7, "max": 8`, `line 6: limits: field "max" is given twice`},
 		{`3}`, `3,}`, `line 4: JSON does not allow a comma before a closing bracket (column 18)`},
+		{`3}`, "3\x00}", `line 4: found a zero byte, so the file is damaged, or in UTF-16`},
 		{`3}`, `3 // grams`, `line 4: JSON does not allow comments`},
 		{`"XAU",`, `"XAU"`, `line 4: expected a comma`},
 		{`"XAU"`, `'XAU'`, `line 3: field names and strings need double quotes`},

@@ -43,6 +43,8 @@ func syntaxProblem(data []byte, at int, library string) string {
 		return cause
 	}
 	switch c := data[at]; {
+	case c == 0:
+		return "found a zero byte, so " + textfile.ZeroBytesCause
 	case c == '/' || c == '#':
 		return "JSON does not allow comments"
 	case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimRight(data[:at], whitespace), []byte(",")):

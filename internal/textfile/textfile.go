@@ -10,7 +10,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -21,6 +20,9 @@ import (
 
 // ErrEncoding reports that the input is neither UTF-8 nor UTF-16 with a byte-order mark.
 var ErrEncoding = errors.New("the text is not valid UTF-8: save it again as UTF-8")
+
+// ZeroBytesCause explains zero bytes in a file that should be text.
+const ZeroBytesCause = "the file is damaged, or in UTF-16 without a byte-order mark, which `iconv -f UTF-16LE -t UTF-8` converts"
 
 // Decode converts UTF-8, or UTF-16 with a byte-order mark, to UTF-8 without a mark. The result may alias text. The
 // error wraps ErrEncoding, names the line, and never quotes the input.
@@ -34,8 +36,7 @@ func Decode(text []byte) ([]byte, error) {
 	}
 	line := func(at int) int { return 1 + bytes.Count(decoded[:at], []byte("\n")) }
 	if at := bytes.IndexByte(decoded, 0); at >= 0 {
-		return nil, fmt.Errorf("%w (line %d has zero bytes, so it is damaged, or in UTF-16 without a byte-order mark, "+
-			"which `iconv -f UTF-16LE -t UTF-8` converts)", ErrEncoding, line(at))
+		return nil, fmt.Errorf("%w (line %d has zero bytes, so %s)", ErrEncoding, line(at), ZeroBytesCause)
 	}
 	if at := bytes.IndexRune(decoded, utf8.RuneError); at >= 0 {
 		return nil, fmt.Errorf("%w (line %d has invalid bytes)", ErrEncoding, line(at))
@@ -43,24 +44,13 @@ func Decode(text []byte) ([]byte, error) {
 	return decoded, nil
 }
 
-// Plain is like Decode, for the ASCII-based formats of a node's home, such as PEM, JSON and TOML. It returns
-// undecodable text unchanged. It also accepts UTF-16 without a mark, so that such a file does not stop a node. Do not
-// use it for payments or passphrases, which have no syntax that would reveal a wrong decoding.
+// Plain is like Decode, for ASCII formats such as PEM and key files. It returns undecodable text unchanged.
 func Plain(text []byte) []byte {
-	marked := text
-	switch head := text[:min(len(text), 8)]; {
-	case asciiLittleEndian.Match(head):
-		marked = append([]byte{0xff, 0xfe}, text...)
-	case asciiBigEndian.Match(head):
-		marked = append([]byte{0xfe, 0xff}, text...)
-	}
-	if decoded, err := Decode(marked); err == nil {
+	if decoded, err := Decode(text); err == nil {
 		return decoded
 	}
 	return text
 }
-
-var asciiLittleEndian, asciiBigEndian = regexp.MustCompile(`^([^\x00]\x00)+$`), regexp.MustCompile(`^(\x00[^\x00])+$`)
 
 // Lines is like Plain, for text that people compare by hash. It also normalises line endings and
 // ends the text with exactly one newline.

@@ -66,14 +66,14 @@ func TestDecodeRejectsTextThatIsNotUTF8OrUTF16(t *testing.T) {
 	}
 }
 
-func TestPlainReadsEveryFormOfASettingsFile(t *testing.T) {
+func TestPlainKeepsTextThatItCannotDecode(t *testing.T) {
 	const text = "moniker = \"Zürich\"\n"
-	for _, saved := range [][]byte{[]byte("\ufeff" + text), wide("\ufeff"+text, true), wide(text, true), wide(text, false)} {
+	for _, saved := range [][]byte{[]byte("\ufeff" + text), wide("\ufeff"+text, true)} {
 		if got := Plain(saved); string(got) != text {
 			t.Errorf("%q: %q", saved, got)
 		}
 	}
-	for _, kept := range []string{"", "# Z\xfcrich", "name = \"\ufffd\"", "a\x00binary secret", "\x00\x00\x00\x00", "\xff\xfe\x3c\xd8"} {
+	for _, kept := range []string{"", "# Z\xfcrich", "name = \"\ufffd\"", "a\x00b\x00", "\x00\x00\x00\x00", "\xff\xfe\x3c\xd8"} {
 		if got := Plain([]byte(kept)); !bytes.Equal(got, []byte(kept)) {
 			t.Errorf("%q: %q, want it as it was", kept, got)
 		}

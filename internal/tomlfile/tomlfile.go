@@ -20,7 +20,7 @@ import (
 
 // Read decodes text into a pointer to a struct or map. It ignores unknown keys.
 func Read(text []byte, into any) error {
-	text, err := textfile.Decode(textfile.Plain(text))
+	text, err := textfile.Decode(text)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func Read(text []byte, into any) error {
 // ReadStrictly is like Read, but rejects unknown keys and reports up to twenty of them. The want
 // argument describes the allowed keys. The errors never quote an unknown name.
 func ReadStrictly(text []byte, into any, want string) error {
-	text, err := textfile.Decode(textfile.Plain(text))
+	text, err := textfile.Decode(text)
 	if err != nil {
 		return err
 	}

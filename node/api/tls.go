@@ -33,7 +33,7 @@ func readCertificate(c config.RPC, home nodehome.Dir, log *slog.Logger) (*tls.Ce
 	}
 	pair, err := tls.X509KeyPair(textfile.Plain(cert), textfile.Plain(key))
 	if err != nil {
-		return nil, fmt.Errorf("rpc.tls_cert = %s, rpc.tls_key = %s: %w: expected a PEM certificate and its private key", certPath, keyPath, err)
+		return nil, fmt.Errorf("rpc.tls_cert = %s, rpc.tls_key = %s: %w: expected a PEM certificate and its private key, in UTF-8", certPath, keyPath, err)
 	}
 	if info.Mode().Perm()&0o004 != 0 {
 		log.Warn("the TLS key is world-readable: run chmod o-r on it", "file", keyPath)

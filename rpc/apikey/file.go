@@ -119,7 +119,7 @@ const entriesPerPart = 50
 // decode decodes the file in parts, and stops at the first invalid part. The TOML library scans its whole input
 // for each unknown field, so it would need hours to report a field that is misspelt throughout a large file.
 func decode(text []byte) ([]entry, error) {
-	text, err := textfile.Decode(textfile.Plain(text))
+	text, err := textfile.Decode(text)
 	if err != nil {
 		return nil, err
 	}

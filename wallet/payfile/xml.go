@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/tallystick/tallystick/internal/csvfile"
+	"github.com/tallystick/tallystick/internal/textfile"
 )
 
 // These limits are far above the depth and text length that ISO 20022 allows.
@@ -48,8 +49,7 @@ type document struct {
 func newDocument(input *bufio.Reader) (document, error) {
 	head, _ := input.Peek(2)
 	if bytes.IndexByte(head, 0) >= 0 {
-		return document{}, errors.New("the XML starts with a zero byte, so it is damaged, or in UTF-16 without a byte-order mark: " +
-			"export the file as UTF-8")
+		return document{}, errors.New("the XML has zero bytes, so " + textfile.ZeroBytesCause)
 	}
 	marked := head[0] >= utf8.RuneSelf // isXML allows only a mark or ASCII here
 	limited := &io.LimitedReader{R: transform.NewReader(input, unicode.BOMOverride(transform.Nop))}

@@ -4,6 +4,8 @@ package pkcs11
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,5 +39,15 @@ func TestOnlyDeviceFailuresAtLoginAreRetried(t *testing.T) {
 	}
 	if err := loginError(pkcs11.Error(pkcs11.CKR_USER_ALREADY_LOGGED_IN), "/srv/pin"); err != nil {
 		t.Errorf("an existing login is rejected: %v", err)
+	}
+}
+
+func TestPINInUnmarkedUTF16IsNotTried(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "pin")
+	if err := os.WriteFile(file, []byte("1\x002\x003\x004\x00"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := (Modules{}).Open(remotesigner.Module{PINFile: file}); err == nil || !strings.Contains(err.Error(), "iconv") {
+		t.Error(err)
 	}
 }

@@ -145,6 +145,9 @@ func connect(m remotesigner.Module, a algorithm) (*key, error) {
 		return nil, fmt.Errorf("read the PIN: %w", err)
 	}
 	line, _, _ := bytes.Cut(textfile.Plain(pin), []byte("\n"))
+	if bytes.IndexByte(line, 0) >= 0 { // a wrong PIN counts towards locking the token
+		return nil, fmt.Errorf("the PIN in %s has zero bytes, so %s", m.PINFile, textfile.ZeroBytesCause)
+	}
 	if _, err := os.Stat(m.Library); err != nil {
 		return nil, err
 	}
