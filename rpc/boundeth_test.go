@@ -152,9 +152,10 @@ func TestEthResponsesToACustomerDoNotDependOnOtherCustomers(t *testing.T) {
 		batch, own := w.payroll(t, others)
 		w.alicePays(t, w.tally(alice, rival, rivalBalance))
 		w.node.commit(t)
-		// The batch's hash depends on all of its legs, and the transaction root depends on that hash.
+		// The batch's hash depends on all of its legs, and the transaction root and the placeholder signature depend on that hash.
 		root := walletResult[eth.RPCBlock](t, w, "supplier", "eth_getBlockByNumber", "0x1").TransactionsRoot
-		hide := strings.NewReplacer(batch.Hash.String(), "BATCH", root.String(), "ROOT")
+		s := hexutil.EncodeBig(new(big.Int).Rsh(common.Hash(batch.Hash).Big(), 2))
+		hide := strings.NewReplacer(batch.Hash.String(), "BATCH", root.String(), "ROOT", s, "S")
 		for _, call := range [][]any{
 			{"eth_getBlockByNumber", "0x0", true}, {"eth_getBlockByNumber", "0x1", true}, {"eth_getBlockByNumber", "latest", true},
 			{"eth_getBlockByHash", w.node.blocks[0].Hash, false}, {"eth_feeHistory", "0x3", "latest"},
