@@ -38,6 +38,7 @@ type payFlags struct {
 	*sendFlags
 	asset, decimalMark, journals string
 	columns                      csvfile.Mapping
+	encoding                     payfile.Encoding
 	book                         *bookFlag
 	owner                        *ownerFlag
 
@@ -46,6 +47,7 @@ type payFlags struct {
 	strict          bool
 	atomic, dryRun  bool
 	skip, repeat    bool
+	recurring       bool
 	resume, restart bool
 	period          secondsFlag
 }
@@ -56,7 +58,8 @@ func newPay() *cobra.Command {
 		Short: "Pay every row of a CSV or pain.001 file",
 		Long: "Pay every row of a CSV file or an ISO 20022 pain.001 file. A CSV file needs a header with the columns to and amount, " +
 			"and can also have the columns reference and asset.\n\n" +
-			"The command checks every row, shows the totals, and asks once. If any row is invalid or matches a recent payment, nothing is sent. " +
+			"The command checks every row, shows the totals, and asks once. " +
+			"If any row is invalid, may not be due or may have been paid, nothing is sent. " +
 			"Each row is a separate transaction, unless --atomic is given. The result of each row is printed as CSV.\n\n" +
 			"If a run is interrupted, run the same command again: it finishes the run without paying any row twice. " +
 			"Do not pay the same file from two machines at the same time.",
@@ -71,19 +74,23 @@ func newPay() *cobra.Command {
 	flags.StringVar(&f.asset, "asset", "", "symbol or address of the `ASSET`, if the file does not name it")
 	f.book = addBookFlag(c)
 	addColumnFlag(c, &f.columns, "column", "the CSV file")
+	addEncodingFlag(c, &f.encoding)
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
-	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `TOTAL`, such as USD=1287.50; repeat the flag for each asset")
+	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `TOTAL`, such as USD=1287.50; "+
+		"repeat the flag for each asset; needed if rows repeat within the file")
 	f.require.Flag = "--require"
 	flags.Var(&f.require, "require", "send nothing unless every row of the CSV file matches `HEADER=VALUE`; "+
-		"repeat the flag for other headers or alternative values")
-	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, execution dates that can mean today or later, "+
-		"and columns that are not known, required or ignored; never skip a row for a payment from before --duplicate-period")
+		"repeat the flag for other headers or alternative values; needed if a status is not known")
+	flags.BoolVar(&f.strict, "strict", false, "reject repeated rows even with --expect-total, execution dates that can mean today or later, "+
+		"and columns that are not known, required or ignored")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
 	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
 	flags.BoolVar(&f.skip, "skip-duplicates", false, "do not pay rows that match earlier payments, and pay the others")
 	flags.BoolVar(&f.repeat, "repeat-duplicates", false,
 		"also pay rows that match earlier payments; with --skip-duplicates, finish an interrupted run that had this flag")
+	flags.BoolVar(&f.recurring, "recurring", false,
+		"allow references that have been paid before, as for rent; an equal payment within --duplicate-period still stops the run")
 	flags.BoolVar(&f.resume, "resume", false, "finish an interrupted run of this file that is older than five days or --duplicate-period")
 	flags.BoolVar(&f.restart, "restart", false,
 		"abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
@@ -147,7 +154,7 @@ type payCommand struct {
 	run      *payrun.Run
 
 	mayCreateAccounts bool // a payment may create its payee's account, and the review could not check that
-	payeeWarnings     consequence.Warnings
+	payeeFindings     consequence.Findings
 }
 
 func (p *payCommand) execute(ctx context.Context) error {
@@ -193,10 +200,13 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if p.flags.resume && !p.run.Resumed && !p.flags.dryRun {
 		return errNothingToResume
 	}
+	if err := p.rejectDoubtfulRows(); err != nil {
+		return err
+	}
 	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted
-	p.payeeWarnings = consequence.Payees(ctx, p.node, review.InactivePayees)
+	p.payeeFindings = consequence.AssessPayees(ctx, p.node, review.InactivePayees)
 	p.printSummary(review)
-	if obstacle := p.obstacle(review); obstacle != nil || p.flags.dryRun {
+	if obstacle := cmp.Or(p.obstacle(review), p.flags.accept.check(p.payeeFindings)); obstacle != nil || p.flags.dryRun {
 		if err := p.printResults(review); err != nil {
 			return err
 		}
@@ -250,7 +260,7 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 	})
 	p.file, err = payfile.Read(p.name, payfile.Options{
 		Book: f.book.book, Columns: f.columns, Require: f.require, Payer: payer, Spender: spender,
-		DefaultAsset: f.asset, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
+		DefaultAsset: f.asset, Encoding: f.encoding, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
 		IsSymbol: func(text string) (is, known bool) {
 			set, complete := symbols()
 			return set[text], set[text] || complete
@@ -267,7 +277,7 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 		p.file.Notes = append(p.file.Notes, fmt.Sprintf("Check that no unknown column names another asset, "+
 			"because the node did not list the assets: %v.", unlisted))
 	}
-	return cmp.Or(unanswered, exitError(exitConfig, err, ""))
+	return cmp.Or(unanswered, payFileFailure(err))
 }
 
 // findAsset resolves a symbol or an address. The error wraps payfile.ErrUnknownAsset if the network has no such asset.
@@ -303,9 +313,9 @@ func (p *payCommand) resumesAutomatically() bool {
 }
 
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {
-	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Progress: p.progress.status}
+	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Recurring: p.flags.recurring, Progress: p.progress.status}
 	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
-	o.StopAtStale = p.flags.strict && p.flags.skip
+	o.StopAtStale = p.flags.skip
 	o.AbandonAll = p.flags.restart && p.flags.repeat && !p.flags.skip
 	if p.flags.skip && p.flags.repeat {
 		o.OnDuplicate = payrun.Continue
@@ -333,11 +343,13 @@ func (p *payCommand) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := writeDraft(p.c, p.flags.out, p.node.Network(), &body, p.c.Flags().Changed("nonce")); err != nil {
+	if err := p.flags.draftOf(p.node, &body).write(ctx, p.c); err != nil {
 		return err
 	}
 	if err := p.run.RecordDraft(body); err != nil {
-		warn(p.c, "the duplicate check will not know of this transaction file until it is sent: %v", err)
+		return &failure{code: exitConfig, name: "journal",
+			err:  fmt.Errorf("%s was written, but the duplicate check will not know of it: %w", p.flags.out, err),
+			hint: fmt.Sprintf("correct the cause, and repeat the command with --nonce %d before anyone signs the file", body.Nonce)}
 	}
 	return nil
 }

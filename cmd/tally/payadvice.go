@@ -90,11 +90,64 @@ func (p *payCommand) staleFailure(review *payrun.Review) error {
 	if f.restart || f.repeat || f.resume || review.Matches > review.Stale {
 		forNew = "use --repeat-duplicates --restart without --skip-duplicates or --resume"
 	}
-	period := secondsFlag(time.Since(review.StaleSince).Truncate(time.Hour) + 2*time.Hour)
 	return &failure{code: exitDuplicates, name: "unfinishedRun",
 		err: fmt.Errorf("an interrupted run has a payment from before the duplicate period for %d of %s, starting on %s"+sentNothing,
 			review.Stale, countOf(len(p.run.Rows), "row"), describe.UTC(uint64(review.StaleSince.Unix()))),
-		hint: "if every row is a new payment, " + forNew + "; to finish the old payments, use --duplicate-period " + period.String()}
+		hint: "if every row is a new payment, " + forNew + "; to finish the old payments, use --duplicate-period " + periodSince(review.StaleSince)}
+}
+
+// reusedFailure asks whether rows repeat paid invoices. --recurring comes last, because it pays them.
+func (p *payCommand) reusedFailure(review *payrun.Review) error {
+	hint := "delete each listed row that has been paid, and give a new reference to any difference that is still owed"
+	oldest := time.Now()
+	var appended bool
+	for _, r := range review.Reused {
+		if !r.EqualAt.IsZero() && r.EqualAt.Before(oldest) {
+			oldest, appended = r.EqualAt, true
+		}
+	}
+	if appended {
+		hint += "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest)
+	}
+	if p.flags.out != "" && !p.c.Flags().Changed("nonce") {
+		hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
+	}
+	return &failure{code: exitDuplicates, name: "reusedReference",
+		err:  fmt.Errorf("the reference has already been paid to the payee for %d of %s"+sentNothing, len(review.Reused), countOf(len(p.run.Rows), "row")),
+		hint: hint + "; if the rows are new payments that reuse their references, as rent does, add --recurring"}
+}
+
+// periodSince returns a duplicate period that reaches a payment, and little further.
+func periodSince(paid time.Time) string {
+	period := secondsFlag(time.Since(paid).Truncate(time.Hour) + 2*time.Hour)
+	return period.String()
+}
+
+// periodWithin rounds a duration down to its largest unit, so that the period still fits after a node has pruned more blocks.
+func periodWithin(covered time.Duration) string {
+	period := secondsFlag(max(covered.Truncate(time.Second), time.Second))
+	for _, unit := range []time.Duration{time.Minute, time.Hour, 24 * time.Hour} {
+		if covered >= unit {
+			period = secondsFlag(covered.Truncate(unit))
+		}
+	}
+	return period.String()
+}
+
+// shortHistoryFailure says how to complete the duplicate check. A shorter period comes last, because it checks less.
+func (p *payCommand) shortHistoryFailure(review *payrun.Review) error {
+	lacking, shorter := "part of the duplicate period", "use a shorter --duplicate-period"
+	if since := review.CoveredSince; !since.IsZero() {
+		lacking = "the payments before " + describe.UTC(uint64(since.Unix()))
+		shorter = "use --duplicate-period " + periodWithin(review.Until.Sub(since))
+	}
+	hint := "use the --journal-dir of this account's earlier runs"
+	if review.Predecessor == "" {
+		hint += ", or add a node with more history to --rpc"
+	}
+	return &failure{code: exitConfig, name: "shortHistory",
+		err:  fmt.Errorf("the rows may have been paid, because the nodes and this machine's journals lack %s"+sentNothing, lacking),
+		hint: hint + "; or, if your books show that no row was paid in the missing time, " + shorter}
 }
 
 // repeatsFirst extends a hint for a file with repeated rows, because one payment accounts for only one of them.
@@ -127,6 +180,8 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 	case len(review.Conflicts) > 0 && (f.skip || !f.repeat):
 		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, the reference and the invoice text disagree about whether the row has been paid"+sentNothing,
 			len(review.Conflicts), countOf(len(p.run.Rows), "row")), p.repeatsFirst(f.conflictHint(review)))
+	case len(review.Reused) > 0:
+		return p.reusedFailure(review)
 	case review.Matches > 0 && !f.skip && !f.repeat:
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
 		if f.out != "" && !p.c.Flags().Changed("nonce") {
@@ -149,6 +204,8 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 	case review.Later > 0 && !f.skip:
 		return exitError(exitDuplicates, fmt.Errorf("a matching payment was made for %d of %s after this run began"+sentNothing,
 			review.Later, countOf(len(p.run.Rows), "row")), "add --skip-duplicates to pay only the other rows")
+	case review.Uncovered:
+		return p.shortHistoryFailure(review)
 	case len(review.Problems) > 0 && p.flags.out != "": // as for other drafts, the funds may arrive before it is sent
 		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
 	case len(review.Problems) > 0:

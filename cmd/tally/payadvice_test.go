@@ -275,6 +275,8 @@ func (c *clerk) pay(interrupted bool) string {
 
 var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+) with (--skip-duplicates)`)
 
+var longerPeriod = regexp.MustCompile(`use (--skip-duplicates )?--duplicate-period (\w+)`)
+
 // follow edits the payment file or the flags as the command's error message suggests.
 func (c *clerk) follow(output, hint string) {
 	followed := false
@@ -296,6 +298,10 @@ func (c *clerk) follow(output, hint string) {
 	}
 	if strings.Contains(hint, "omit --skip-duplicates") {
 		c.flags, followed = slices.DeleteFunc(c.flags, func(flag string) bool { return flag == "--skip-duplicates" }), true
+	}
+	if m := longerPeriod.FindStringSubmatch(hint); m != nil {
+		c.period, followed = m[2], true
+		c.flags = append(c.flags, strings.Fields(m[1])...)
 	}
 	if m := changeFlags.FindStringSubmatch(hint); m != nil {
 		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return flag == m[2] }), m[1]+m[3]), true

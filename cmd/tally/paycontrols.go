@@ -55,8 +55,7 @@ func (p *payCommand) checkControls(ctx context.Context, plan payrun.Plan) error 
 	}
 	if p.flags.strict {
 		for _, r := range p.repeated {
-			p.file.Problems = append(p.file.Problems, csvfile.Problem{Line: plan.Rows[r.Row].Line,
-				Cause: p.describeRepetition(r) + ": delete the row, or give it another reference if it is a separate payment that has not been made"})
+			p.file.Problems = append(p.file.Problems, p.repetitionProblem(r))
 		}
 	}
 	return nil

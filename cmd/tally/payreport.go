@@ -72,16 +72,13 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	for _, note := range p.notes(review) {
 		line("note", "%s", note)
 	}
-	for _, warning := range p.olderWarnings(review) {
-		line("WARNING", "%s", warning)
-	}
-	t.WriteString(p.payeeWarnings.Text())
+	t.WriteString(p.payeeFindings.Text())
 	fmt.Fprint(p.c.ErrOrStderr(), safetext.Escape(t.String()+p.duplicateRows(review)+p.rowsWith(payrun.Invalid, len(run.Rows))))
 }
 
 func (p *payCommand) describeRow(row int) string {
 	r := p.run.Rows[row]
-	text := fmt.Sprintf("%s %s to %s", describe.Decimal(r.Amount, r.Asset.Decimals), r.Asset.Symbol, namedAccount(p.flags.book.book, r.To))
+	text := fmt.Sprintf("%s to %s", describe.WithSymbol(describe.Decimal(r.Amount, r.Asset.Decimals), r.Asset.Symbol), namedAccount(p.flags.book.book, r.To))
 	if r.Reference != "" {
 		text += ", reference " + safetext.Quote(r.Reference)
 	}
@@ -92,20 +89,25 @@ func (p *payCommand) describeRepetition(r payrun.RepeatedRow) string {
 	return fmt.Sprintf("the row repeats the payee, asset, amount and reference of line %d", p.file.Rows[r.Earlier].Line)
 }
 
-// duplicateRows lists all the conflicts, because the user must check each. If there are none, it lists the first duplicates.
+// duplicateRows lists all the conflicts and reused references, because the user must check each. If there are none, it lists
+// the first duplicates.
 func (p *payCommand) duplicateRows(review *payrun.Review) string {
-	if len(review.Conflicts) == 0 {
+	rows := slices.Concat(mapItems(review.Conflicts, func(c payrun.Conflict) int { return c.Row }),
+		mapItems(review.Reused, func(r payrun.Reuse) int { return r.Row }))
+	if len(rows) == 0 {
 		return p.rowsWith(payrun.Duplicate, maxRowsShown)
 	}
 	var t strings.Builder
-	for _, c := range review.Conflicts {
-		fmt.Fprintf(&t, "%-12sline %d: %s\n", payrun.Duplicate, p.run.Rows[c.Row].Line, p.run.Results[c.Row].Reason)
+	for _, row := range rows {
+		fmt.Fprintf(&t, "%-12sline %d: %s\n", payrun.Duplicate, p.run.Rows[row].Line, p.run.Results[row].Reason)
 	}
 	return t.String()
 }
 
 func (p *payCommand) duplicatesText(review *payrun.Review) string {
 	switch rows := countOf(review.Matches, "row"); {
+	case review.Matches == 0 && len(review.Reused) > 0:
+		return countOf(len(review.Reused), "row") + " with a reference that has been paid, and no equal payment"
 	case review.Matches == 0 && len(review.Suspects) > 0:
 		return "POSSIBLY " + countOf(len(review.Suspects), "row")
 	case review.Matches == 0 && (review.Pruned || review.Predecessor != "" || review.SpenderOnly):
@@ -139,21 +141,6 @@ func (p *payCommand) rowsWith(status payrun.Status, limit int) string {
 	return t.String()
 }
 
-// olderWarnings returns the sentences about rows that --skip-duplicates may pay again.
-func (p *payCommand) olderWarnings(review *payrun.Review) (warnings []string) {
-	if n := len(review.Unsearched); n > 0 {
-		warnings = append(warnings, fmt.Sprintf("The search for payments from before the duplicate period could not cover %s, "+
-			"starting with %s. If the file has rows of that age, they are paid again.", countOf(n, "journal"), review.Unsearched[0]))
-	}
-	older := slices.DeleteFunc(slices.Clone(review.Suspects), func(s payrun.Suspect) bool { return !s.Older })
-	if len(older) > 0 {
-		warnings = append(warnings, fmt.Sprintf("PAYING AGAIN %s, starting with line %d: the journals have an equal payment from "+
-			"before the duplicate period, which --skip-duplicates does not cover. Unless such rows are due again, delete them, "+
-			"or pass a --duplicate-period that is longer than the file's age.", countOf(len(older), "row"), p.run.Rows[older[0].Row].Line))
-	}
-	return warnings
-}
-
 // notes returns the sentences that the user should read before confirming.
 func (p *payCommand) notes(review *payrun.Review) []string {
 	notes := append([]string{}, p.file.Notes...)
@@ -176,10 +163,6 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount or reference. "+
 			"Such rows are paid, even with --skip-duplicates.", countOf(len(review.Suspects), "row"), p.run.Rows[review.Suspects[0].Row].Line))
 	}
-	if p.flags.skip && review.Stale == 0 && !review.Unfinished.IsZero() && review.Unfinished.Before(review.Since) {
-		notes = append(notes, "ROWS ARE SKIPPED because of an unfinished run that began on "+describe.UTC(uint64(review.Unfinished.Unix()))+
-			", before the duplicate period. If the file is a new set of payments, it needs --restart.")
-	}
 	if p.flags.skip && !p.flags.repeat && review.Repeating {
 		notes = append(notes, "The interrupted run was repeating payments. Without --repeat-duplicates, its remaining rows are skipped too.")
 	}
@@ -194,7 +177,7 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 	if len(p.repeated) > 0 {
 		notes = append(notes, fmt.Sprintf("REPEATED ROWS: "+
 			"the file repeats the payee, asset, amount and reference of an earlier row in %s, starting with line %d. "+
-			"Each is a separate payment. If the file lists a bill once for each line item, keep only one of those rows.",
+			"Each is a separate payment.",
 			countOf(len(p.repeated), "row"), p.run.Rows[p.repeated[0].Row].Line))
 	}
 	if p.flags.resume && !p.run.Resumed {
@@ -236,8 +219,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		repeated := mapItems(p.repeated, func(r payrun.RepeatedRow) map[string]any {
 			return map[string]any{"line": rows[r.Row].Line, "earlierLine": rows[r.Earlier].Line}
 		})
-		notes := append(p.notes(review), p.olderWarnings(review)...)
-		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(notes, p.payeeWarnings...),
+		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(p.notes(review), p.payeeFindings.Texts()...),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
 				"suspects": suspects, "repeated": repeated,
@@ -262,7 +244,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 
 // rejectFile reports the problems of a file, together with the readable rows that the ledger would reject.
 func (p *payCommand) rejectFile(ctx context.Context, plan payrun.Plan) error {
-	problems, rows := p.file.Problems, plan.AllRows()
+	problems, rows := slices.Concat(p.file.Problems, p.file.Doubts), plan.AllRows()
 	check, err := payrun.CheckRows(ctx, p.node, plan, rows, p.progress.status)
 	if err != nil {
 		warn(p.c, "the payees could not be checked: %v", err)
@@ -272,6 +254,11 @@ func (p *payCommand) rejectFile(ctx context.Context, plan payrun.Plan) error {
 			problems = append(problems, csvfile.Problem{Line: plan.Rows[row].Line, Cause: cause})
 		}
 	}
+	return p.reportProblems(problems, "", "")
+}
+
+// reportProblems prints the problems of a file, and returns a failure with the given name and hint, which can be empty.
+func (p *payCommand) reportProblems(problems []csvfile.Problem, name, hint string) error {
 	csvfile.SortProblems(problems)
 	list := make([]map[string]any, len(problems))
 	for i, problem := range problems {
@@ -282,5 +269,5 @@ func (p *payCommand) rejectFile(ctx context.Context, plan payrun.Plan) error {
 	if err := show(p.c, map[string]any{"problems": list}, ""); err != nil {
 		return err
 	}
-	return exitError(exitConfig, fmt.Errorf("%s has %s, so this command sent nothing", p.name, countOf(len(problems), "problem")), "")
+	return &failure{code: exitConfig, name: name, hint: hint, err: fmt.Errorf("%s has %s"+sentNothing, p.name, countOf(len(problems), "problem"))}
 }

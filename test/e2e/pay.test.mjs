@@ -43,7 +43,7 @@ function creditTransfers(version, amounts) {
 
 for (const version of ["pain.001.001.03", "pain.001.001.09"]) {
   test(`${version} is paid once, and only its references reach the ledger`, async () => {
-    const pay = () => tally("pay", file, "--address-book", book, "--yes", "--json");
+    const pay = (...flags) => tally("pay", file, "--address-book", book, "--yes", "--json", ...flags);
     const file = creditTransfers(version, [1200, 0.07]);
     const first = pay();
     assert.equal(first.status, 0, first.stderr + first.stdout);
@@ -62,10 +62,11 @@ for (const version of ["pain.001.001.03", "pain.001.001.09"]) {
     // Another invoice at the start of the same message moves the references.
     creditTransfers(version, [3, 1200, 0.07]);
     assert.equal(pay().status, 11);
-    const again = tally("pay", file, "--address-book", book, "--yes", "--json", "--skip-duplicates");
+    const again = pay("--skip-duplicates", "--recurring");
     assert.equal(again.status, 11);
     assert.deepEqual(JSON.parse(again.stdout).rows.map((row) => row.status), ["unsent", "duplicate", "duplicate"]);
     creditTransfers(version, [3]);
-    assert.equal(pay().status, 0);
+    assert.equal(pay().status, 11); // the exporter has reused the first reference
+    assert.equal(pay("--recurring").status, 0);
   });
 }

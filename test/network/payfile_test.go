@@ -24,10 +24,11 @@ type backOffice struct {
 	t         testing.TB
 	home, url string
 	want      map[string]int // how often each reference must be paid
+	cents     map[string]int // the total of each file, which confirms its repeated rows
 }
 
 func newBackOffice(t testing.TB, url string) *backOffice {
-	b := &backOffice{t: t, home: t.TempDir(), url: url, want: map[string]int{}}
+	b := &backOffice{t: t, home: t.TempDir(), url: url, want: map[string]int{}, cents: map[string]int{}}
 	if _, err := keystore.Store(filepath.Join(b.home, "keys"), key(0), passphrase, true); err != nil {
 		t.Fatal(err)
 	}
@@ -50,13 +51,14 @@ func (b *backOffice) writeFile(rows int) string {
 	if err := os.WriteFile(path, text.Bytes(), 0o600); err != nil {
 		b.t.Fatal(err)
 	}
+	b.cents[path] = rows
 	return path
 }
 
 func (b *backOffice) command(file string, more ...string) *exec.Cmd {
 	arguments := []string{
 		"pay", file, "--asset", Second, "--yes", "--rpc", b.url, "--keys", filepath.Join(b.home, "keys"),
-		"--journal-dir", filepath.Join(b.home, "journals"),
+		"--journal-dir", filepath.Join(b.home, "journals"), "--expect-total", fmt.Sprintf("%d.%02d", b.cents[file]/100, b.cents[file]%100),
 	}
 	cmd := exec.Command(Build(b.t), append(arguments, more...)...)
 	cmd.Env, cmd.Stderr = append(cleanEnvironment(), "TALLY_PASSPHRASE="+passphrase, "HOME="+b.home), &bytes.Buffer{}

@@ -2,6 +2,7 @@ package payfile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/internal/safetext"
 )
 
-// A checker applies the rules for the columns that are not read. A rule can stop the run or warn, but cannot change a payment.
+// A checker applies the rules for the columns that are not read. A rule can reject a row, doubt it or warn, but cannot change a
+// payment.
 type checker struct {
 	*reader
 	table   *csvfile.Table
@@ -34,7 +36,7 @@ type checkedColumn struct {
 	label   bool   // it is not a column, but a line above the header
 	hints   hints
 
-	warning  string // about the first doubtful cell
+	warning  string // about the first cell with a warning
 	warnings int
 
 	payer      string // the latest text that agrees with the paying account
@@ -140,6 +142,8 @@ func (c *checker) checkRow(row Row, cells []string, amount amountCell, unread []
 	for _, column := range c.columns {
 		if text := unread[column.index]; text != "" {
 			meanings[column.meaning].check(&c.current, cell{column, row.Line, text})
+		} else if column.meaning == columnApproved || column.meaning == columnApprovalStatus {
+			c.doubtValue(cell{column, row.Line, text}, notApproved)
 		}
 	}
 }
@@ -149,8 +153,8 @@ func (c *checker) finish() {
 	for _, column := range c.columns {
 		c.concludeDebits(column)
 		if !c.concludeCodes(column) {
-			c.warnOfCodes(column.codes)
-			c.warnOfCodes(column.statedCodes)
+			c.reportCodes(column.codes, false)
+			c.reportCodes(column.statedCodes, true)
 			c.concludeAccounts(column)
 		}
 		c.noteWarnings(column)
@@ -167,11 +171,43 @@ func (c *checker) noteWarnings(column *checkedColumn) {
 
 // stop rejects the row of a cell. advice must never lead to an overpayment, so the override comes last.
 func (c *checker) stop(at cell, finding, advice string) {
-	override := "if this line does not apply, delete it"
-	if !at.column.label {
-		override = "if the column means something else, pass " + c.flag(at.column) + "=ignore"
+	c.reject(at.line, errors.New(at.describe(finding, advice, c.ignoreAdvice(at.column))))
+}
+
+const deleteOrCorrect = "delete the row, or check and correct it"
+
+// doubt records that a cell may mean that its row is not due as it would be paid. A value that --require allows is not
+// doubtful, because the user has named it.
+func (c *checker) doubt(at cell, finding string) {
+	c.addDoubt(at, finding, c.ignoreAdvice(at.column))
+}
+
+// doubtValue is like doubt, for a column with few values. It does not fill in the value, because pasting that would pay the row.
+func (c *checker) doubtValue(at cell, finding string) {
+	header := strings.TrimPrefix(c.flag(at.column), c.Columns.Flag+" ")
+	c.addDoubt(at, finding, "if the value always means that a row is due, name each such value with --require "+header+"=VALUE; "+
+		c.ignoreAdvice(at.column))
+}
+
+func (c *checker) addDoubt(at cell, finding, override string) {
+	advice := deleteOrCorrect
+	if at.column.label {
+		advice = "check the rows, and correct the file"
 	}
-	c.reject(at.line, fmt.Errorf("%.50q is %.50q, %s: %s; %s", at.column.Header, at.text, finding, advice, override))
+	if !at.column.Required {
+		c.file.Doubts = append(c.file.Doubts, csvfile.Problem{Line: at.line, Cause: at.describe(finding, advice, override)})
+	}
+}
+
+func (c *checker) ignoreAdvice(column *checkedColumn) string {
+	if column.label {
+		return "if this line does not apply, delete it"
+	}
+	return "if the column means something else, pass " + c.flag(column) + "=ignore"
+}
+
+func (at cell) describe(finding, advice, override string) string {
+	return fmt.Sprintf("%.50q is %.50q, %s: %s; %s", at.column.Header, at.text, finding, advice, override)
 }
 
 func (c *checker) flag(column *checkedColumn) string {
@@ -181,6 +217,7 @@ func (c *checker) flag(column *checkedColumn) string {
 	return column.flag
 }
 
+// warn notes a cell that is usually harmless, because the row or the address book says what to pay.
 func (at cell) warn(finding string) {
 	if at.column.warnings++; at.column.warnings == 1 {
 		at.column.warning = fmt.Sprintf("Check line %d: %.50q is %.50q, %s", at.line, at.column.Header, at.text, finding)

@@ -105,26 +105,19 @@ func TestRowIsRejectedIfAnExtraColumnContradictsItsPayment(t *testing.T) {
 	expect(t, "name,amount\nBob,-1\n", o, deductCredit)
 }
 
-func TestAmbiguousValuesInExtraColumnsOnlyCauseAWarning(t *testing.T) {
+func TestValuesThatAreUsuallyHarmlessOnlyCauseAWarning(t *testing.T) {
 	o := inEuros(t)
 	for _, text := range []string{
-		withColumn("Notes", "new wallet "+alice), withColumn("x", alice[:41]), withColumn("Method", "CASH"), withColumn("Status", "Draft"),
-		withColumn("Pay on", "01/04/2026"), withColumn("Pay on", "next Friday"), withColumn("Balance", "0.50"), withColumn("Debit account", alice),
-		withColumn("Open balance (USD)", "0.50"), withColumn("Open balance", "n/a"), withColumn("Date paid", "2026-03-10"),
-		withColumn("Amount payable|Amount paid", "1|1.00"), withColumn("Type", "Bill Payment (Check)"), withColumn("Approved", "Pending"),
-		withColumn("Status", "Approved (paid 1 May)"), withColumn("Approval Status", "Pending"),
-		withColumn("Approval Status", "Submitted"), withColumn("Billed in", "JPY;see mail"),
+		withColumn("Notes", "new wallet "+alice), withColumn("x", alice[:41]), withColumn("Method", "CASH"),
 		withColumn("Billed in|Currency", "JPY|EUR"), withColumn("Billed in|Payment currency", "EUR|EUR;PHP|EUR"),
 		withColumn("Billed in|Currency", "EUR|EUR;EUR|USD"), withColumn("Billed in|Currency", "CASH|EUR"),
-		withColumn("Invoice currency", "Yen"), withColumn("Payout token|Currency", "BTC|EUR"),
+		withColumn("Payout token|Currency", "BTC|EUR"),
 		withColumn("address|Changed details", bob+"|"+alice), withColumn("iban|Changed details", bobIBAN+"|"+aliceIBAN),
 		withColumn("Notes", "new IBAN GB29NWBK60161331926819."), withColumn("Notes", "wallet="+alice),
-		withColumn("Final payee", "Alice"), withColumn("Final payee", "Carol"), withColumn("Alternative payee", "Carol"),
-		withColumn("Konto-Nr.", "12345678"), withColumn("New bank details", "40-47-84 70872490"), withColumn("Asset type", "BTC"),
-		"Invoice currency:,JPY\nname,amount\nBob,1",
+		withColumn("Konto-Nr.", "12345678"), withColumn("New bank details", "40-47-84 70872490"),
 		"name,amount,Released by\nBob,1," + alice + "\nUs,1," + alice, "Acme Ltd,2026\nname,amount\nBob,1",
 	} {
-		if f, err := readText(text, o); err != nil || f.Problems != nil || !strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
+		if f, err := readText(text, o); err != nil || f.Problems != nil || f.Doubts != nil || !strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
 			t.Errorf("%q: %+v, %v", text, f, err)
 		}
 	}
@@ -138,6 +131,8 @@ func TestOrdinaryCellValuesCauseNoErrorOrWarning(t *testing.T) {
 		withColumn("address|Bank details", bob+"|GB29NWBK60161331926819"), withColumn("address|Settles to", bob+"|"+bobIBAN),
 		withColumn("Final payee", "Bob;-;n/a"), withColumn("address|Final payee|Konto-Nr.", bob+"|Robert|12345678"),
 		withColumn("Debit acct no|GL account|IBAN verified", "12345678|4000|Yes"), withColumn("Bank details", bobIBAN),
+		withColumn("Status", "Awaiting Payment;not_paid;;Überfällig"), withColumn("Approved", "Yes;1;x;✓;Authorised"),
+		withColumn("Is credit note|Paid on|Paid", "No|n/a|No;0|0000-00-00|Unpaid;||"),
 		"Invoice currency:,EUR\nname,amount\nBob,1",
 		withColumn("address|Document", bob+"|0x"+strings.Repeat("ab", 32)),
 	}
@@ -146,7 +141,7 @@ func TestOrdinaryCellValuesCauseNoErrorOrWarning(t *testing.T) {
 	}
 	o := inEuros(t)
 	for _, text := range texts {
-		if f, err := readText(text, o); err != nil || f.Problems != nil || strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
+		if f, err := readText(text, o); err != nil || f.Problems != nil || f.Doubts != nil || strings.Contains(strings.Join(f.Notes, " "), "Check line ") {
 			t.Errorf("%q: %+v, %v", text, f, err)
 		}
 	}

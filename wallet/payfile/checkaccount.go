@@ -51,7 +51,7 @@ func (r *rowCheck) payer(at cell) {
 		return
 	}
 	if known, err := r.checkPayer(at.text); known && err != nil {
-		at.warn("which is not the paying account")
+		r.doubt(at, "which is not the paying account")
 	} else {
 		at.column.payer = at.text
 	}
@@ -76,6 +76,8 @@ func (r *rowCheck) freeText(at cell) {
 	accounts, err := r.accounts(text)
 	switch e := &at.column.accounts; {
 	case err == nil && slices.ContainsFunc(accounts, r.isParty):
+	case len(accounts) > 0 && at.column.hints.suggestPayee() && (!r.byName() || text != at.text):
+		r.doubt(at, maybeOther)
 	case !r.byName():
 		if len(accounts) > 0 { // a payee can also have a bank account that the address book lacks
 			at.warn(maybeOther)

@@ -12,6 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
+const wouldBePaidIn = "but the row would be paid in "
+
 var ticker = regexp.MustCompile(`^[A-Z]{3,5}$`)
 
 // currency checks a known column for the asset or currency.
@@ -24,7 +26,7 @@ func (r *rowCheck) currency(at cell) {
 		r.assetStated = true
 		r.stopAsset(at, r.row.Asset)
 	default:
-		at.warn("but the row is paid in " + r.row.Asset.Symbol)
+		r.doubt(at, wouldBePaidIn+r.row.Asset.Symbol)
 	}
 }
 
@@ -41,7 +43,7 @@ func (r *rowCheck) targetCurrency(at cell) {
 	if r.side != "source" {
 		r.currency(at)
 	} else if !r.assets.agrees(strings.ToUpper(at.text), r.row.Asset) {
-		at.warn("but the row is paid in " + r.row.Asset.Symbol)
+		r.doubt(at, wouldBePaidIn+r.row.Asset.Symbol)
 	}
 }
 
@@ -65,7 +67,7 @@ func (c *checker) stopAsset(at cell, asset Asset) {
 	if !at.column.label {
 		advice += "; if the column gives the asset of each amount, pass " + c.flag(at.column) + "=asset"
 	}
-	c.stop(at, "but the row would be paid in "+asset.Symbol, advice)
+	c.stop(at, wouldBePaidIn+asset.Symbol, advice)
 }
 
 // wordCodes are the currency codes that are also common words, names or abbreviations.
@@ -106,7 +108,7 @@ type codeEvidence struct {
 	seen     map[string]bool
 	first    []cell     // the first cell with each text
 	unlisted []string   // the texts that may or may not be symbols
-	doubts   []codeCell // the cells that may contradict their row
+	others   []codeCell // the cells that may contradict their row
 }
 
 // A codeCell is a cell that may name an asset, and the asset in which its row is paid.
@@ -128,7 +130,7 @@ func (r *rowCheck) unknown(at cell) {
 	}
 	r.classifyCode(e, at)
 	if (!e.mixed || tender()[at.text] || at.mayNameAsset()) && r.row.Asset != (Asset{}) && at.text != r.row.Asset.Symbol {
-		e.doubts = append(e.doubts, codeCell{at, r.row.Asset})
+		e.others = append(e.others, codeCell{at, r.row.Asset})
 	}
 }
 
@@ -166,15 +168,21 @@ func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 	return stopped
 }
 
-// warnOfCodes reports the contradictions that do not stop the run. Among other text, only a currency code counts,
-// unless the header suggests currencies.
-func (c *checker) warnOfCodes(e codeEvidence) {
-	onlyCodes := len(e.doubts) > 0 && !e.mixed && c.areSymbols(e)
-	for _, at := range e.doubts {
-		if !onlyCodes && !tender()[at.text] && !at.mayNameAsset() || c.assets.agrees(strings.ToUpper(at.text), at.asset) {
+// reportCodes reports the contradictions that do not reject a row. Among other text, only a currency code counts, unless the
+// header suggests currencies. If the row states its asset, the cell is usually an invoice's original currency. A symbol such
+// as CASH is usually a word. Both cause only a warning.
+func (c *checker) reportCodes(e codeEvidence, assetStated bool) {
+	onlyCodes := len(e.others) > 0 && !e.mixed && c.areSymbols(e)
+	for _, at := range e.others {
+		isCurrency := tender()[at.text] || at.mayNameAsset()
+		if !onlyCodes && !isCurrency || c.assets.agrees(strings.ToUpper(at.text), at.asset) {
 			continue
 		}
-		if address, err := crypto.ParseAddress(at.text); err != nil || address != at.asset.Address {
+		switch address, err := crypto.ParseAddress(at.text); {
+		case err == nil && address == at.asset.Address:
+		case isCurrency && !assetStated:
+			c.doubt(at.cell, wouldBePaidIn+at.asset.Symbol)
+		default:
 			at.warn("but the row is paid in " + at.asset.Symbol)
 		}
 	}

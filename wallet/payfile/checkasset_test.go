@@ -30,7 +30,7 @@ func TestIncompleteAssetListDoesNotChangeValidationResults(t *testing.T) {
 				t.Fatal(err)
 			}
 			got, err := readText(text, unlisted)
-			if err != nil || outcome(text, unlisted) != outcome(text, listed) || !slices.Equal(got.Notes, want.Notes) {
+			if err != nil || outcome(text, unlisted) != outcome(text, listed) || !slices.Equal(got.Notes, want.Notes) || !slices.Equal(got.Doubts, want.Doubts) {
 				t.Errorf("%q:\n got: %+v, %v\nwant: %+v", text, got, err, want)
 			}
 		}

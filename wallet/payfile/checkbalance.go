@@ -62,7 +62,7 @@ func (r *rowCheck) openBalance(at cell) {
 	}
 	switch {
 	case !ok:
-		at.warn(notComparable)
+		r.doubt(at, notComparable)
 		return
 	case open.high.Sign() < 0:
 		r.stop(at, "so the payee owes you money", deductCredit)
@@ -73,7 +73,7 @@ func (r *rowCheck) openBalance(at cell) {
 	case r.lineItemsExceed(at, amount, open.high):
 		r.stop(at, "which is less than the sum of the rows with this reference", payLineItems)
 	case r.exceeds(open.low):
-		at.warn("which may be less than the amount")
+		r.doubt(at, "which may be less than the amount")
 	}
 	r.openStated = true
 }
@@ -119,12 +119,12 @@ func referenceCounts(rows []csvfile.Row) map[string]int {
 	return counts
 }
 
-// balance only warns, because the column may be a running balance, or what remains after this payment.
+// balance only doubts the row, because the column may be a running balance, or what remains after this payment.
 func (r *rowCheck) balance(at cell) {
 	if at.text == r.amount.text {
 		r.openStated = true
 	} else if balance, ok := r.number(at); ok && r.exceeds(balance.low) {
-		at.warn("so less than the amount may be owed")
+		r.doubt(at, "so less than the amount may be owed")
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *rowCheck) paid(at cell) {
 		r.amountPaid(at, paid.high)
 	case r.readDate(at.text).past:
 		r.paidOn(at)
-	case !noWords.has(at.word()):
+	case !noWords.has(at.word()) || at.hasRemark():
 		r.paymentStatus(at)
 	}
 }
@@ -164,7 +164,7 @@ func (r *rowCheck) amountPaid(at cell, paid *big.Int) {
 	switch {
 	case r.openStated && open.Sign() != 0: // otherwise the "open" amount may be one that a payment does not change
 	case !hasTotal && amountMayBeRemainder:
-		at.warn("so the bill may be settled")
+		r.doubt(at, maybeSettled)
 		return
 	case open.Sign() <= 0:
 		r.stopSettled(at)

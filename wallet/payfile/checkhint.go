@@ -7,7 +7,7 @@ import (
 )
 
 // An unknown header can suggest a currency, a payee or an account. A cell under it that contradicts the payment is
-// only sometimes a mistake, so it causes a warning. These patterns match folded headers.
+// only sometimes a mistake, so it causes a doubt or a warning. These patterns match folded headers.
 var (
 	assetHint   = regexp.MustCompile(`currenc[yi]|ccy|wahrung|devise|moneda|token|crypto|^coin|^asset(id|code|name|type)`)
 	payeeHint   = regexp.MustCompile(`(payee|beneficiary|recipient|receiver|creditor|empfanger)(name)?\d?$`)
@@ -28,6 +28,8 @@ func hintsOf(folded string) hints {
 	}
 }
 
+func (h hints) suggestPayee() bool { return h.payee || h.account }
+
 func (at cell) hasDigit() bool { return strings.ContainsAny(at.text, "0123456789") }
 
 func (at cell) isFlag() bool { return yesWords.has(at.word()) || noWords.has(at.word()) }
@@ -39,17 +41,18 @@ func (at cell) mayNameAsset() bool {
 	return at.column.hints.asset && !at.hasDigit() && !at.isFlag()
 }
 
-// otherPayee warns of another name from the address book. If the row gives only a name, it also warns of a name or an
-// account that the book lacks. freeText checks addresses and IBANs.
+// otherPayee doubts another name from the address book. If the row gives only a name, it also doubts a name that the book
+// lacks, and warns of such an account, which is usually the payee's bank account. freeText checks addresses and IBANs.
 func (r *rowCheck) otherPayee(at cell) {
-	suggested := at.column.hints.payee || at.column.hints.account
-	if !suggested || at.isFlag() || at.isPlaceholder() || accountIn(at.text) != "" {
+	if !at.column.hints.suggestPayee() || at.isFlag() || at.isPlaceholder() || accountIn(at.text) != "" {
 		return
 	}
 	switch accounts := r.Book.Lookup(at.text); {
 	case slices.ContainsFunc(accounts, r.isParty):
 	case len(accounts) > 0:
-		at.warn(maybeOther)
+		r.doubt(at, maybeOther)
+	case r.byName() && at.column.hints.payee:
+		r.doubt(at, unconfirmed)
 	case r.byName():
 		at.warn(unconfirmed)
 	}

@@ -57,6 +57,8 @@ const (
 	deleteRow    = "delete the row"
 	deductCredit = "apply any unused credit to an unpaid bill of the same payee, in your books too, and then delete the credit's row"
 	payLineItems = "if these rows are one bill, reduce their sum to this value, and otherwise clear this cell"
+	notApproved  = "so the row may not be approved"
+	maybeSettled = "so the bill may be settled"
 	payBalance   = "change the amount to this value, and keep only one row for each bill"
 )
 
@@ -112,14 +114,25 @@ func (at cell) word() string {
 	return at.column.word
 }
 
+// hasRemark reports whether letters or digits follow the cell's word, as in "Approved 1/2".
+func (at cell) hasRemark() bool {
+	return at.text != at.word() && csvfile.Fold(at.text) != at.word()
+}
+
+// isNo reports whether a cell says no, or that there is nothing to report.
+func (at cell) isNo() bool {
+	value := csvfile.Fold(at.text)
+	return noWords.has(value) || emptyWords.has(value) || strings.Trim(at.text, "-–—☐") == ""
+}
+
 func isYes(text string) bool {
 	return text == "1" || text[0] > '9' && (yesWords.has(word(text)) || strings.ContainsAny(text, "✓✔✅☑"))
 }
 
 func (r *rowCheck) status(at cell) {
 	switch value := at.statusWord(); {
-	case payableWords.has(value) && strings.ContainsAny(at.text, remarkMarks):
-		at.warn("whose remark does not stop the payment")
+	case payableWords.has(value) && at.hasRemark():
+		r.doubtValue(at, "whose remark may be a reason not to pay")
 	case payableWords.has(value):
 	case settledWords.has(value) && strings.Contains(at.text, "%"):
 		r.stop(at, "so some or all of the bill is paid", deleteRow+", or change the amount to what is still owed and clear this cell")
@@ -132,7 +145,7 @@ func (r *rowCheck) status(at cell) {
 	case creditWords.has(value), value == "return":
 		r.stopCredit(at)
 	case !partlyWords.has(value):
-		at.warn("which is not a known status and does not stop the payment")
+		r.doubtValue(at, "which is not known to mean that the row is due")
 	case !r.openStated && !r.isOpen:
 		r.stopPartlyPaid(at)
 	}
@@ -150,7 +163,7 @@ func (r *rowCheck) paymentStatus(at cell) {
 // approvalStatus accepts fewer values than status: a pending bill is owed, but a pending approval has not been given.
 func (r *rowCheck) approvalStatus(at cell) {
 	if value := at.statusWord(); payableWords.has(value) && !approvedWords.has(value) {
-		at.warn("so the row may not be approved, but it is paid")
+		r.doubtValue(at, notApproved)
 	} else {
 		r.status(at)
 	}
@@ -160,19 +173,21 @@ func (r *rowCheck) documentType(at cell) {
 	if creditWords.has(at.word()) {
 		r.stopCredit(at)
 	} else if doubtfulTypes.has(at.word()) {
-		at.warn("so the row may reduce what is owed, but it is paid")
+		r.doubtValue(at, "so the row may reduce what is owed")
 	}
 }
 
 func (r *rowCheck) creditNote(at cell) {
 	if isYes(at.text) {
 		r.stopCredit(at)
+	} else if !at.isNo() {
+		r.doubtValue(at, "so the row may be a credit")
 	}
 }
 
 // hold stops at any value except a no or zero, because such columns often contain a reason or its code.
 func (r *rowCheck) hold(at cell) {
-	if value := csvfile.Fold(at.text); noWords.has(value) || emptyWords.has(value) || strings.Trim(at.text, "-–—☐") == "" {
+	if at.isNo() {
 		return
 	}
 	if held, isNumber := r.number(at); !isNumber || held.high.Sign() != 0 {
@@ -183,8 +198,8 @@ func (r *rowCheck) hold(at cell) {
 func (r *rowCheck) approved(at cell) {
 	if value := at.word(); noWords.has(value) || withheldWords.has(value) {
 		r.stopWithheld(at)
-	} else if !isYes(at.text) && value != "approved" {
-		at.warn("which is neither yes nor no, and does not stop the payment")
+	} else if !isYes(at.text) && !approvedWords.has(value) || at.hasRemark() {
+		r.doubtValue(at, notApproved)
 	}
 }
 

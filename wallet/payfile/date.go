@@ -149,17 +149,19 @@ func (r *rowCheck) date(at cell) {
 	case d.future && !d.past:
 		r.stop(at, "which is in the future, but payments are made immediately", "run the command on that date")
 	case d.future && !d.today, !d.past:
-		at.warn("which may be in the future, but the payment is made immediately")
+		r.doubt(at, "which may be in the future, but payments are made immediately")
 	}
 }
 
-// paidOn stops at the date of an earlier payment. A payroll can have today's or a later date in such a column.
+// paidOn stops at the date of an earlier payment. It only doubts today's or a later date, which a payroll can have in such a column.
 func (r *rowCheck) paidOn(at cell) {
 	switch d := r.readDate(at.text); {
 	case r.isNoDate(at.text):
 	case d.past && !d.today && !r.openStated:
 		r.stop(at, "so the row is already paid", deleteRow+", or clear this cell if the amount is the unpaid rest of the bill")
 	case d.past, d.future:
-		at.warn("so the bill may be settled")
+		r.doubt(at, maybeSettled)
+	case !at.isNo() && strings.Trim(at.text, "0-./: ") != "":
+		r.paymentStatus(at)
 	}
 }

@@ -26,9 +26,9 @@ func TestDocumentedCSVHeadersAndValuesMatchTheCode(t *testing.T) {
 		{"Result of an earlier run, in lower case under `status`", resultWords.list},
 		{"Partly paid", partlyWords.list},
 		{"Cancelled or held", withheldWords.list},
-		{"Payable, in `approval status`", approvedWords.list},
-		{"Credit note", creditWords.list}, {"Warning, in `type`", doubtfulTypes.list},
-		{"Yes", yesWords.list}, {"No", noWords.list}, {"No, in `hold`", emptyWords.list},
+		{"Payable, in `approval status` or `approved`", approvedWords.list},
+		{"Credit note", creditWords.list}, {"Doubtful, in `type`", doubtfulTypes.list},
+		{"Yes", yesWords.list}, {"No", noWords.list}, {"No, in `hold`, `is credit note` or `paid on`", emptyWords.list},
 		{"Currency code that is also a word", wordCodes.list},
 	} {
 		values += fmt.Sprintf("| %s | %s |\n", row[0], row[1])

@@ -45,7 +45,7 @@ func (c *checker) checkLabels() {
 			r.date(at)
 		case lackAsset && c.unit == "" && meaning == columnUnknown && at.mayNameAsset() && !at.isPlaceholder():
 			if r.row.Asset != (Asset{}) && !c.assets.agrees(strings.ToUpper(at.text), r.row.Asset) {
-				at.warn("but the rows are paid in " + r.row.Asset.Symbol)
+				c.doubt(at, "but the rows would be paid in "+r.row.Asset.Symbol)
 			}
 		}
 		c.noteWarnings(at.column)

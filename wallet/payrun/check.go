@@ -31,7 +31,7 @@ func (t Total) Text() string {
 	if t.Overflow {
 		return "more than the maximum amount of " + t.Asset.Symbol
 	}
-	return describe.Decimal(t.Amount, t.Asset.Decimals) + " " + t.Asset.Symbol
+	return describe.WithSymbol(describe.Decimal(t.Amount, t.Asset.Decimals), t.Asset.Symbol)
 }
 
 func (t Total) exceeds(limit ledger.Amount) bool { return t.Overflow || limit.Cmp(t.Amount) < 0 }

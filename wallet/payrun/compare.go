@@ -25,7 +25,8 @@ type Draft struct {
 // Resemblance is a leg that may repeat another payment.
 type Resemblance struct {
 	Leg       int  // an index in the transaction's legs
-	Duplicate bool // otherwise the leg is a suspect
+	Duplicate bool // the other payment has the same payee, asset, amount and reference, and is within the period
+	Reused    bool // it has the same payee, asset and reference, but another amount or is older; otherwise the leg is a suspect
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
 	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
@@ -76,22 +77,38 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	readOtherNodes(ctx, node, slices.Concat(searches...)) // only now, because a slow node can use all the remaining time
 	for i, p := range plans {
 		var candidates []*candidate
+		older := referenceIndex{}
 		for _, s := range searches[i] {
 			if failure == nil {
 				failure = s.limit()
 			}
 			for _, part := range drafted[s.Payer] { // last, because the node has the exact time of a payment
 				s.addFromNode(part.origin, part.legs)
+				s.addOlderDraft(older, part, p.Payer)
 			}
 			for _, c := range s.candidates {
 				c.From, c.payer = p.Payer, s.Payer
 			}
 			candidates = append(candidates, s.candidates...)
 		}
-		found = append(found, p.resemblances(candidates, o.Drafts)...)
+		found = append(found, p.resemblances(candidates, older, o.Drafts)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
 	return found, failure
+}
+
+// addOlderDraft adds a draft's payments to older if it was paid before the period, as if payer had made them.
+func (s *search) addOlderDraft(older referenceIndex, part draftPart, payer crypto.Address) {
+	if part.origin.pending() || int64(part.origin.time) >= s.review.Since.Unix() {
+		return
+	}
+	for _, leg := range part.legs {
+		c := &candidate{payment{Leg: leg}, part.origin}
+		if s.references().find(c.payment, anyAmount) != nil {
+			c.From, c.payer = payer, s.Payer
+			older.add(c)
+		}
+	}
 }
 
 // Overlap counts the legs of body that are duplicates of the legs of other, and those that are suspects.
@@ -148,10 +165,13 @@ func plansOf(body *ledger.Body, group []crypto.Address) (plans []*payerPlan) {
 	return plans
 }
 
-func (p *payerPlan) resemblances(candidates []*candidate, drafts []Draft) (found []Resemblance) {
+func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, drafts []Draft) (found []Resemblance) {
 	byRow, legs := map[int]Resemblance{}, describe.Legs(p.op)
-	for row, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
-		r := Resemblance{p.legs[row], m.evidence == sameReference, m.describe(p.payment(row)), m.draft, m.hash}
+	matches := pair(p.Plan, p.AllRows(), candidates, Stop)
+	matchOtherAmounts(p.Plan, p.AllRows(), candidates, matches)
+	matchBeforePeriod(p.Plan, p.AllRows(), older, matches)
+	for row, m := range matches {
+		r := Resemblance{p.legs[row], m.evidence == sameReference, m.reused, m.describe(p.payment(row)), m.draft, m.hash}
 		if m.payer != legs[r.Leg].From {
 			r.Reason += " (from your other account " + m.payer.String() + ")"
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"time"
@@ -68,4 +69,62 @@ func (s *search) notePruning(ctx context.Context, notKept error) error {
 	}
 	s.review.Pruned, s.coveredFrom = true, max(s.coveredFrom, cmp.Or(from, status.Height+1))
 	return nil
+}
+
+// checkCoverage decides whether the nodes and the journals together cover the period. A journal covers the time from which
+// its own check was complete, so a payer that keeps its journals is not affected if its node prunes later. A run with a
+// shorter period vouches only for that period.
+func (s *search) checkCoverage() error {
+	review, since := s.review, s.review.Since.Unix()
+	s.covered, s.uncovered = since, false
+	if !review.Pruned && review.Predecessor == "" {
+		if s.status.EarliestHeight == 1 && s.status.Predecessor == nil {
+			s.covered = 0
+		}
+		return nil
+	}
+	onNodes := s.nodesCoverFrom()
+	inJournals, err := s.journalsCoverFrom(since)
+	if err != nil || inJournals <= since {
+		return err
+	}
+	if from := min(onNodes, inJournals); from != never {
+		review.CoveredSince = time.Unix(from, 0)
+	}
+	s.covered = min(onNodes, inJournals, s.opened.Unix())
+	s.uncovered = len(s.Remaining()) > 0 && !s.options.OnDuplicate.repeats()
+	review.Uncovered = s.uncovered
+	return nil
+}
+
+// never is later than any Unix time.
+const never = math.MaxInt64
+
+// nodesCoverFrom returns the Unix time from which the nodes have every payment, or never if they do not report it.
+func (s *search) nodesCoverFrom() (from int64) {
+	if s.review.Pruned && s.review.RetainedSince.IsZero() {
+		return never
+	} else if s.review.Pruned {
+		from = s.review.RetainedSince.Unix()
+	}
+	if p := s.status.Predecessor; p != nil {
+		from = max(from, int64(p.BlockTime)+int64(p.Outage))
+	}
+	return from + 1 // the missing blocks can have the same time in seconds
+}
+
+// journalsCoverFrom returns the earliest Unix time that a journal covers, or never. It stops at one that covers since.
+func (s *search) journalsCoverFrom(since int64) (int64, error) {
+	from := int64(never)
+	if s.resumed != nil {
+		from = s.resumed.Covered
+	}
+	for i := 0; i < len(s.journals) && from > since; i++ {
+		h, err := readJournalHeader(s.journals[i].path)
+		if err != nil {
+			return 0, err
+		}
+		from = min(from, h.Covered)
+	}
+	return from, nil
 }

@@ -67,3 +67,58 @@ func TestDuplicateCheckFailsIfAPendingTransactionIsUnreadable(t *testing.T) {
 		t.Errorf("got %v, want an incomplete check", err)
 	}
 }
+
+// wantUncovered checks whether a run with the given period stops for lack of history.
+func (o *office) wantUncovered(p Plan, options ReviewOptions, want bool) *Review {
+	o.t.Helper()
+	run, review := o.reviewWith(p, options)
+	defer run.Close()
+	if review.Uncovered != want || want && run.Pay(o.t.Context(), o.options()) == nil {
+		o.t.Fatalf("want uncovered = %t: %+v", want, review)
+	}
+	return review
+}
+
+func TestRunStopsUnlessTheNodesOrTheJournalsCoverThePeriod(t *testing.T) {
+	o, day, hour := newOffice(t), ReviewOptions{Period: 24 * time.Hour}, ReviewOptions{Period: time.Hour}
+	o.pay(o.plan("a"), Stop, map[Status]int{Paid: 1})
+	o.prunedAt = uint64(time.Now().Add(-2 * time.Hour).Unix())
+	o.wantUncovered(o.plan("b"), day, false)
+	o.wantUncovered(o.plan("b"), ReviewOptions{Period: century}, false)
+
+	o.dir = t.TempDir() // a new machine
+	if review := o.wantUncovered(o.plan("a"), day, true); review.CoveredSince.Unix() != int64(o.prunedAt)+1 {
+		t.Errorf("%+v", review)
+	}
+	o.wantUncovered(o.plan("a"), ReviewOptions{Period: day.Period, OnDuplicate: Skip, Recurring: true}, true)
+	o.wantUncovered(o.plan("a"), ReviewOptions{Period: day.Period, OnDuplicate: Repeat}, false)
+
+	// A run with a shorter period covers that period from then on, and no more.
+	o.pay(o.plan("b"), Stop, map[Status]int{Paid: 1})
+	o.wantUncovered(o.plan("a"), day, true)
+	o.prunedAt = uint64(time.Now().Unix())
+	o.wantUncovered(o.plan("c"), hour, false)
+	o.spent(2)
+}
+
+func TestRunThatRepeatsPaymentsCoversNoMissingHistory(t *testing.T) {
+	o := newOffice(t)
+	o.prunedAt = uint64(time.Now().Unix())
+	o.pay(o.plan("a"), Repeat, map[Status]int{Paid: 1})
+	o.wantUncovered(o.plan("b"), ReviewOptions{Period: time.Hour}, true)
+}
+
+func TestInterruptedRunFinishesAfterItsNodeHasPruned(t *testing.T) {
+	o := newOffice(t)
+	o.interrupt(o.plan("a", "late"), Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.prunedAt = uint64(time.Now().Unix())
+	o.pay(o.plan("a", "late"), Stop, map[Status]int{Paid: 2})
+}
+
+func TestSuccessorNeedsThePredecessorsJournals(t *testing.T) {
+	o, hour := newOffice(t), ReviewOptions{Period: time.Hour}
+	o.interruptOnPredecessor(o.plan(numbered(4)...))
+	o.wantUncovered(o.plan("new"), hour, false)
+	o.dir = t.TempDir()
+	o.wantUncovered(o.plan("new"), hour, true)
+}

@@ -42,7 +42,9 @@ type search struct {
 
 	rows int // the number of rows
 	// These are sets of the rows' legs. Each is built on first use.
-	withoutReference, withoutAmount, identical func() map[ledger.Leg]bool
+	withoutReference, identical func() map[ledger.Leg]bool
+	// references has the rows, and is also built on first use.
+	references func() referenceIndex
 
 	journals   []journalFile
 	runs       []*otherRun
@@ -69,9 +71,15 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 	}
 	s := &search{Run: r, options: o, status: status, review: review, rows: len(rows),
 		withoutReference: setOf(func(p payment) ledger.Leg { return p.withReference("") }),
-		withoutAmount:    setOf(payment.withoutAmount),
 		identical:        setOf(func(p payment) ledger.Leg { return normal(p.Leg) }),
 		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
+	s.references = sync.OnceValue(func() referenceIndex {
+		index := make(referenceIndex, len(rows))
+		for _, row := range rows {
+			index.add(&candidate{payment: r.payment(row)})
+		}
+		return index
+	})
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
 			s.own[*result.Hash] = true
@@ -130,7 +138,7 @@ func (s *search) readCommitted(ctx context.Context) error {
 func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
 	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge()
 	for _, p := range payments {
-		resembles := s.withoutReference()[p.withReference("")] || p.Reference != "" && s.withoutAmount()[p.withoutAmount()]
+		resembles := s.withoutReference()[p.withReference("")] || s.references().find(p, anyAmount) != nil
 		if !resembles || o.hash != nil && s.own[*o.hash] {
 			continue
 		}

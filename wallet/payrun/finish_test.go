@@ -107,7 +107,7 @@ func TestUnfinishedRunIsAbandonedOnlyIfItSharesRowsWithTheNewFile(t *testing.T) 
 	o.interrupt(o.plan("a", "late 2"), Stop, map[Status]int{Paid: 1, Failed: 1})
 	o.age()
 	run := must(Open(o, o.dir, o.plan("a")))
-	review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Abandon: func(time.Time) bool { return true }, Progress: func(string) {}}))
+	review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Recurring: true, Abandon: func(time.Time) bool { return true }, Progress: func(string) {}}))
 	must(0, run.Pay(t.Context(), o.options()))
 	must(0, run.Finish())
 	if run.Close(); review.Matches != 0 || len(review.Abandoned) != 1 {
@@ -151,17 +151,6 @@ func TestRepeatModeStillDetectsDuplicatesPaidAfterTheRunBegan(t *testing.T) {
 	o.pay(plan, Repeat, map[Status]int{Paid: 1, Duplicate: 1, Failed: 1})
 	o.pay(plan, Continue, map[Status]int{Paid: 2, Skipped: 1})
 	o.spent(6)
-}
-
-func TestPaidRowWithAnEditedAmountIsAPossibleDuplicate(t *testing.T) {
-	o := newOffice(t)
-	plan := o.plan("a", "late")
-	o.interrupt(plan, Stop, map[Status]int{Paid: 1, Failed: 1})
-	plan.Rows[0].Amount = ledger.NewAmount(2)
-	run, review := o.review(plan, Skip)
-	if run.Close(); len(review.Suspects) != 2 || !strings.Contains(review.Suspects[0].Reason, "another amount") {
-		t.Errorf("%+v", review)
-	}
 }
 
 func TestOldUnfinishedJournalInLegacyFormatNeedsAUserDecision(t *testing.T) {

@@ -82,6 +82,7 @@ type office struct {
 	// noOutcomes makes outcome queries fail.
 	noOutcomes bool
 	validFor   time.Duration
+	recurring  bool // see ReviewOptions.Recurring
 
 	mu     sync.Mutex
 	signed []*ledger.Tx
@@ -128,7 +129,7 @@ func (o *office) review(p Plan, on OnDuplicate) (*Run, *Review) {
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	review, err := run.Review(o.t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: on, Progress: func(string) {}})
+	review, err := run.Review(o.t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: on, Recurring: o.recurring, Progress: func(string) {}})
 	if err != nil {
 		o.t.Fatal(err)
 	}

@@ -41,6 +41,8 @@ type header struct {
 	Rows    []rowDigests `json:"rows,omitempty"`
 	// Repeats is the block time up to which the user chose to repeat matching payments, or 0.
 	Repeats uint64 `json:"repeats,omitempty"`
+	// Covered is the Unix time from which the run's duplicate check was complete, or 0 if it knew of no gap in the history.
+	Covered int64 `json:"covered,omitempty"`
 }
 
 type rowDigests struct {
@@ -55,7 +57,7 @@ func legDigest(l ledger.Leg) string {
 
 // header returns the header of a journal for the rows with the given indexes.
 func (r *Run) header(rows []int) header {
-	h := header{Started: r.Started, Message: r.Message, Repeats: r.repeats}
+	h := header{Started: r.Started, Message: r.Message, Repeats: r.repeats, Covered: r.covered}
 	for _, row := range rows {
 		h.Rows = append(h.Rows, rowDigests{legDigest(r.leg(row)), r.Rows[row].Invoice})
 	}
@@ -214,6 +216,24 @@ func readJournal(path string, network *ledger.Network, visit func(*contents, *en
 		}
 		c.size += int64(len(line))
 	}
+}
+
+// readJournalHeader reads only the first line of a journal.
+func readJournalHeader(path string) (*header, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	c := &contents{}
+	line, err := bufio.NewReader(io.LimitReader(file, maxLineBytes)).ReadBytes('\n')
+	if err == nil {
+		err = c.readHeader(line)
+	}
+	if err != nil {
+		return nil, &JournalError{path, fmt.Errorf("line 1: %w", err)}
+	}
+	return &c.header, nil
 }
 
 func (c *contents) readHeader(line []byte) error {

@@ -17,14 +17,14 @@ const (
 	cacheDirectory = "cache"
 	cacheSuffix    = ".fingerprints"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
-	cacheVersion    = "1 " + unicode.Version
+	cacheVersion    = "2 " + unicode.Version
 	fingerprintSize = 8
 	// maxCacheFileBytes holds four million payments, far more than one run signs.
 	maxCacheFileBytes = 64 << 20
 )
 
-// fingerprint is a digest of a payment's payee, asset and amount, and of one form of its reference. Payments that can
-// be duplicates share a fingerprint.
+// fingerprint is a digest of a payment's payee and asset, and of one form of its reference. Payments of one invoice share a
+// fingerprint, whatever their amounts.
 type fingerprint [fingerprintSize]byte
 
 // appendFingerprints appends the fingerprints of the legs that have a reference.
@@ -33,7 +33,7 @@ func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 		if leg.Reference == "" {
 			continue
 		}
-		prefix := slices.Concat(leg.To[:], leg.Asset[:], []byte(leg.Amount.String()+" "))
+		prefix := slices.Concat(leg.To[:], leg.Asset[:])
 		for _, form := range []string{words(leg.Reference), compact(leg.Reference)} {
 			sum := sha256.Sum256(append(prefix, form...))
 			list = append(list, fingerprint(sum[:]))

@@ -9,13 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// olderCost counts the journals that a search for older payments parses and omits, and the rows that it finds.
-type olderCost struct{ parsed, unsearched, found int }
+// olderCost counts the journals that a search for older payments parses, and the rows that it finds.
+type olderCost struct{ parsed, found int }
 
 func (o *office) wantOlderCost(want olderCost, references ...string) {
 	o.t.Helper()
@@ -27,7 +26,7 @@ func (o *office) wantOlderCost(want olderCost, references ...string) {
 			got.parsed++
 		}
 	}}))
-	if got.unsearched, got.found = len(review.Unsearched), len(review.Suspects); got != want {
+	if got.found = len(review.Reused); got != want {
 		o.t.Fatalf("%q: got %+v, want %+v", references, got, want)
 	}
 }
@@ -48,7 +47,7 @@ func TestOldJournalIsParsedAgainOnlyIfItHasAWantedRow(t *testing.T) {
 	for _, reference := range []string{"INV-1", "inv 01", "i.n.v.1", "rent"} {
 		o.wantOlderCost(olderCost{parsed: 1, found: 1}, "new", reference)
 	}
-	o.wantOlderCost(olderCost{parsed: 2, found: 2}, "rent", "rent")
+	o.wantOlderCost(olderCost{parsed: 1, found: 2}, "rent", "rent")
 }
 
 // 112 equals both rows, and 1-12 only the first. Each row must find its payment, whichever journal is read first.
@@ -76,7 +75,7 @@ func TestJournalCacheIsDisposable(t *testing.T) {
 	for i, damaged := range [][]byte{data[fingerprintSize:], data, nil} {
 		must(0, os.WriteFile(files[i], damaged, 0o600))
 	}
-	o.wantOlderCost(olderCost{parsed: 3, found: 1}, "INV-1")
+	o.wantOlderCost(olderCost{parsed: 3, found: 1}, "new", "INV-1")
 	if !slices.Equal(original, must(os.ReadFile(journals[0]))) {
 		t.Error("the search has changed a journal")
 	}
@@ -89,25 +88,12 @@ func TestJournalCacheIsDisposable(t *testing.T) {
 
 	must(0, os.RemoveAll(cache))
 	must(0, os.WriteFile(cache, nil, 0o600)) // the cache cannot be created
-	o.wantOlderCost(olderCost{parsed: 2, found: 1}, "rent")
-}
-
-// This test is not parallel, because it changes the limit.
-func TestJournalsBeyondTheLimitAreReportedUntilTheyAreCached(t *testing.T) {
-	o := &office{Client: devnetNode, t: t, signer: client.NewLocalSigner(must(crypto.GenerateKey())), dir: t.TempDir(), validFor: time.Hour}
-	o.fund(openingBalance)
-	o.payThreeMonths()
-	defer func(limit int64) { maxOlderBytes = limit }(maxOlderBytes)
-	maxOlderBytes = 1
-	for left := 2; left >= 0; left-- {
-		o.wantOlderCost(olderCost{parsed: 1, unsearched: left}, "new")
-	}
-	o.wantOlderCost(olderCost{parsed: 1, unsearched: 1, found: 1}, "INV-1", "INV-2")
+	o.wantOlderCost(olderCost{parsed: 2, found: 1}, "new", "rent")
 }
 
 func TestFingerprintsDoNotChangeWithinACacheVersion(t *testing.T) {
 	leg := ledger.Leg{To: supplier, Asset: crypto.Address{1}, Amount: ledger.NewAmount(5), Reference: "Ré-007/1"}
-	if got := fmt.Sprintf("%x", appendFingerprints(nil, leg)); got != "[8e74a24ee8a60e1a 2e73b82682bc153c]" {
+	if got := fmt.Sprintf("%x", appendFingerprints(nil, leg)); got != "[e2cd9764b82d6d28 1d3702cadb4ebe8f]" {
 		t.Errorf("got %s: change cacheVersion, and then this test", got)
 	}
 }

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,51 +18,63 @@ func (o *office) reviewWith(p Plan, options ReviewOptions) (*Run, *Review) {
 	return run, must(run.Review(o.t.Context(), options))
 }
 
-func (o *office) wantOlder(p Plan, options ReviewOptions, want ...int) *Review {
+// wantReused checks which rows stop the run because of their references.
+func (o *office) wantReused(p Plan, options ReviewOptions, want ...int) *Review {
 	o.t.Helper()
 	run, review := o.reviewWith(p, options)
 	defer run.Close()
 	var rows []int
-	for _, s := range review.Suspects {
-		if s.Older {
-			rows = append(rows, s.Row)
-		}
+	for _, r := range review.Reused {
+		rows = append(rows, r.Row)
 	}
-	if !slices.Equal(rows, want) {
-		o.t.Fatalf("the rows %v equal older payments, want %v: %+v", rows, want, review)
+	if !slices.Equal(rows, want) || len(want) > 0 && run.Pay(o.t.Context(), o.options()) == nil {
+		o.t.Fatalf("the rows %v reuse references, want %v and no payment: %+v", rows, want, review)
 	}
 	return review
 }
 
 const century = 100 * 365 * 24 * time.Hour
 
-func TestRowPaidTooLongAgoToSkipAsADuplicateCausesAWarning(t *testing.T) {
+func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 	o, skip := newOffice(t), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}
 	transfer(o.signer, supplier, 1, "by hand")
-	o.pay(o.plan("INV-1", "", "by hand", "1-12"), Skip, map[Status]int{Paid: 3, Skipped: 1})
-	grown := o.plan("inv 01", "", "by hand", "11-2", "INV-2")
-	o.wantOlder(grown, skip)
+	o.pay(o.plan("INV-1", "", "by hand", "1-12", "-"), Skip, map[Status]int{Paid: 4, Skipped: 1})
+	grown := o.plan("inv 01", "", "by hand", "11-2", "INV-2", "-")
+	o.wantReused(grown, skip)
 	o.age()
-	o.wantOlder(grown, skip, 0, 2)
-	o.wantOlder(o.plan("by hand"), skip, 0) // the cache includes skipped rows
-	o.wantOlder(grown, ReviewOptions{Period: time.Hour})
-	if review := o.wantOlder(grown, ReviewOptions{Period: century, OnDuplicate: Skip}); review.Matches != 3 {
+	if review := o.wantReused(grown, skip, 0, 2); review.Reused[0].EqualAt.Unix() != 1 {
+		t.Errorf("%+v", review)
+	}
+	o.wantReused(o.plan("by hand"), skip, 0) // the cache includes skipped rows
+	o.wantReused(grown, ReviewOptions{Period: time.Hour}, 0, 2)
+	o.wantReused(grown, ReviewOptions{Period: time.Hour, OnDuplicate: Repeat})
+	if review := o.wantReused(grown, ReviewOptions{Period: century, OnDuplicate: Skip}); review.Matches != 4 {
 		t.Errorf("a longer period does not skip the rows: %+v", review)
 	}
+	grown.Rows[0].Amount = ledger.NewAmount(2)
+	if review := o.wantReused(grown, skip, 0, 2); !review.Reused[0].EqualAt.IsZero() {
+		t.Errorf("a longer period cannot skip a corrected amount: %+v", review)
+	}
+	grown.Rows[0].To[1]++
+	o.wantReused(grown, skip, 2)
+}
 
-	// A corrupt journal from before the duplicate-check period is reported, but does not stop the run.
-	journals := must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix)))
-	must(0, os.WriteFile(journals[0], []byte("damaged\n"), 0o600))
+func TestCorruptOldJournalStopsARunThatNeedsIt(t *testing.T) {
+	o := newOffice(t)
+	o.pay(o.plan("INV-1"), Stop, map[Status]int{Paid: 1})
+	must(0, os.WriteFile(must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix)))[0], []byte("damaged\n"), 0o600))
 	o.age()
-	if review := o.wantOlder(grown, skip); len(review.Unsearched) != 1 {
-		t.Errorf("%+v", review)
+	o.wantReused(o.plan(""), ReviewOptions{Period: time.Hour})
+	run := must(Open(o, o.dir, o.plan("INV-1")))
+	defer run.Close()
+	_, err := run.Review(t.Context(), ReviewOptions{Period: time.Hour, Progress: func(string) {}})
+	if _, is := errors.AsType[*JournalError](err); !is {
+		t.Errorf("got %v", err)
 	}
 }
 
-// Each of two payment rows is saved as a draft (an unsigned transaction), and only the first is then paid. A negative
-// Period makes that payment too old to count as a duplicate. The review must still warn about the first row, and only
-// that row.
-func TestReviewWarnsIfADraftPaidTheRowBeforeTheDuplicatePeriod(t *testing.T) {
+// Two rows are saved as drafts, and only the first is paid. A negative period makes that payment too old to be a duplicate.
+func TestReferencePaidByADraftBeforeThePeriodStopsTheRun(t *testing.T) {
 	o := newOffice(t)
 	run := must(Open(o, o.dir, o.plan("sent", "replaced")))
 	body := ledger.Body{Sender: run.Payer, Op: run.Transfer([]int{0})}
@@ -70,7 +83,7 @@ func TestReviewWarnsIfADraftPaidTheRowBeforeTheDuplicatePeriod(t *testing.T) {
 	run.Close()
 	must(o.ResumePayment(t.Context(), must(o.SignPayment(t.Context(), body, o.signer)).Raw))
 	for range 2 { // without and with the cache
-		o.wantOlder(run.Plan, ReviewOptions{Period: -time.Hour, OnDuplicate: Skip}, 0)
+		o.wantReused(run.Plan, ReviewOptions{Period: -time.Hour, OnDuplicate: Skip}, 0)
 	}
 }
 
@@ -82,7 +95,7 @@ func TestDuplicateFromAnOldInterruptedRunNeedsAUserDecision(t *testing.T) {
 			if o.age(); name == "completed late" {
 				o.pay(o.plan("late"), Stop, map[Status]int{Paid: 1})
 			}
-			june, strict := o.plan("a", "b", "c"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, StopAtStale: true}
+			june, strict := o.plan("a", "b", "c"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, StopAtStale: true, Recurring: true}
 			run, review := o.reviewWith(june, strict)
 			if review.Stale != 2 || review.StaleSince.Unix() != 1 || run.Pay(t.Context(), o.options()) == nil {
 				t.Errorf("the run has not stopped: %+v", review)
@@ -101,6 +114,7 @@ func TestDuplicateFromAnOldInterruptedRunNeedsAUserDecision(t *testing.T) {
 			run, _ = o.reviewWith(june, restart)
 			must(0, run.begin())
 			run.Close()
+			o.recurring = true
 			o.pay(june, Skip, map[Status]int{Paid: 3})
 		})
 	}

@@ -41,6 +41,7 @@ type origin struct {
 	run        *otherRun      // nil unless a journal records the payment
 	draft      *crypto.Hash   // the ID of a Draft, if it is the source
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
+	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
 }
 
 func (o origin) pending() bool { return o.time == 0 }
@@ -50,6 +51,8 @@ func (o origin) unfinished() bool { return o.run != nil && o.run.state == unfini
 // String completes a sentence whose subject is the payment.
 func (o origin) String() string {
 	switch {
+	case o.undated:
+		return "may have been made before the duplicate period"
 	case o.network != "" && o.pending():
 		return "may have been made on the earlier network " + o.network
 	case o.network != "":
@@ -83,8 +86,8 @@ const (
 	otherInvoice                  // a conflict: the reference is the same
 	sameInvoice                   // a conflict: the message ID is the same too, but the reference is not
 	sameAmount                    // a suspect
-	otherAmount                   // a suspect: the payee and the reference are the same
-	beforePeriod                  // a suspect: it would be a duplicate within the period
+	otherAmount                   // a suspect or a reuse: the payee and the reference are the same
+	beforePeriod                  // a reuse: it would be a duplicate within the period
 )
 
 // isConflict reports whether only the user can tell if the row is the earlier payment. Such a row is never skipped.
@@ -95,6 +98,7 @@ type match struct {
 	*candidate
 	evidence evidence
 	later    bool // the user's decision to repeat payments was made before this one
+	reused   bool // the row is a Reuse
 }
 
 // describe returns a sentence about the payment that the given row may repeat.
@@ -104,14 +108,17 @@ func (m match) describe(row payment) string {
 		reference = "the reference " + safetext.Quote(m.Reference)
 	}
 	suspect := "possible duplicate: a payment"
+	if m.reused {
+		suspect = "reused reference: a payment"
+	}
 	if m.unfinished() {
 		suspect += " OF AN UNFINISHED RUN"
 	}
 	switch {
-	case m.evidence == beforePeriod && m.pending():
-		return "possible duplicate: an equal payment with " + reference + " may have been made before the duplicate period"
+	case m.evidence == beforePeriod && m.undated:
+		return "reused reference: an equal payment with " + reference + " " + m.origin.String()
 	case m.evidence == beforePeriod:
-		return "possible duplicate: an equal payment with " + reference + " " + m.origin.String() + ", before the duplicate period"
+		return "reused reference: an equal payment with " + reference + " " + m.origin.String() + ", before the duplicate period"
 	case m.evidence == sameInvoice:
 		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + m.origin.String()
 	case m.evidence == otherInvoice:

@@ -56,6 +56,9 @@ func (r *Run) Pay(ctx context.Context, o PayOptions) error {
 	if count := r.Count(); count[Duplicate]+count[Invalid] > 0 {
 		return errors.New("the run has duplicate or invalid rows")
 	}
+	if r.uncovered {
+		return errors.New("the duplicate check has not covered the period")
+	}
 	s := &sender{Run: r, options: o, queue: r.Remaining(), limit: firstInFlight, stale: true,
 		inFlight: map[*attempt]bool{}, used: map[ledger.Nonce]bool{}, attempts: map[int]int{}, ended: make(chan ending, maxInFlight)}
 	if err := r.begin(); err != nil {

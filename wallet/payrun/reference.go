@@ -61,6 +61,35 @@ func isGrouped(reference string) bool {
 	return groups > 1 && digits < longNumber
 }
 
+// A referenceKey is a leg whose reference is in one of the forms in which references are compared.
+type referenceKey struct {
+	leg  ledger.Leg
+	form referenceForm
+}
+
+type referenceForm int
+
+const (
+	asWords referenceForm = iota
+	asGrouped
+	asUngrouped
+)
+
+// referenceKeys returns the keys under which to store a leg, and those under which legs with an equal reference are stored.
+func referenceKeys(leg ledger.Leg) (own, equal []referenceKey) {
+	keyOf := func(text string, form referenceForm) referenceKey {
+		return referenceKey{payment{Leg: leg}.withReference(text), form}
+	}
+	short := compact(leg.Reference)
+	spelled := keyOf(words(leg.Reference), asWords)
+	grouped := keyOf(short, asGrouped)
+	ungrouped := keyOf(short, asUngrouped)
+	if isGrouped(leg.Reference) {
+		return []referenceKey{spelled, grouped}, []referenceKey{spelled, ungrouped}
+	}
+	return []referenceKey{spelled, ungrouped}, []referenceKey{spelled, ungrouped, grouped}
+}
+
 // normal returns a leg with the Unicode form in which references are compared.
 func normal(leg ledger.Leg) ledger.Leg {
 	leg.Reference = wire.NormalReference(leg.Reference)

@@ -15,28 +15,9 @@ type RepeatedRow struct {
 // RepeatedRows returns the repeated rows in order. Invoice texts are ignored, because an export can list a bill once for
 // each of its line items.
 func (p Plan) RepeatedRows() (repeated []RepeatedRow) {
-	type form int
-	const (
-		asWords form = iota
-		asGrouped
-		asUngrouped
-	)
-	type key struct {
-		payment
-		form form
-	}
-	first := map[key]int{}
+	first := map[referenceKey]int{}
 	for _, row := range p.similarRows() {
-		reference := p.Rows[row].Reference
-		keyOf := func(text string, f form) key { return key{payment{Leg: p.payment(row).withReference(text)}, f} }
-		short := compact(reference)
-		spelled := keyOf(words(reference), asWords)
-		grouped := keyOf(short, asGrouped)
-		ungrouped := keyOf(short, asUngrouped)
-		own, equal := []key{spelled, ungrouped}, []key{spelled, ungrouped, grouped}
-		if isGrouped(reference) {
-			own, equal = []key{spelled, grouped}, []key{spelled, ungrouped}
-		}
+		own, equal := referenceKeys(p.leg(row))
 		for _, k := range equal {
 			if earlier, found := first[k]; found {
 				repeated = append(repeated, RepeatedRow{row, earlier})

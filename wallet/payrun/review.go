@@ -26,12 +26,16 @@ const (
 	Continue
 )
 
+func (on OnDuplicate) repeats() bool { return on == Repeat || on == Continue }
+
 // ReviewOptions configure Review.
 type ReviewOptions struct {
 	// Period is how far the duplicate check looks back from the start of the run. The outage before a successor
 	// network began does not count.
 	Period      time.Duration
 	OnDuplicate OnDuplicate
+	// Recurring allows rows that reuse the reference of an earlier payment, unless they are duplicates.
+	Recurring bool
 	// StopAtStale marks a row as Duplicate instead of skipping it, if its match is older than the period. Abandon then also
 	// applies to the runs that were completed late.
 	StopAtStale bool
@@ -56,7 +60,6 @@ type Suspect struct {
 	Row    int
 	Hash   *crypto.Hash // of the earlier payment; nil for a draft
 	Reason string
-	Older  bool // the payment equals the row, but is older than the period
 }
 
 // Conflict is a row whose reference and invoice text disagree about whether it is an earlier payment.
@@ -74,8 +77,8 @@ type Review struct {
 	// Earlier is the unfinished run of this plan on an earlier network, or nil. If it is set, Results are that run's,
 	// nothing was checked, and Pay fails.
 	Earlier *EarlierRun
-	// Since is the start of the period that the duplicate check had to cover.
-	Since time.Time
+	// Since is the start of the period that the duplicate check had to cover. The period is measured back from Until.
+	Since, Until time.Time
 	// Pruned reports that the nodes that answered lack part of that period. The check then covered only this machine's
 	// journals and the history from RetainedSince, which is zero if the node does not report it.
 	Pruned        bool
@@ -83,14 +86,19 @@ type Review struct {
 	// Predecessor is the ID of the predecessor network if the period begins before the node's network did. The check
 	// then covered only this machine's journals for the predecessor's part of the period.
 	Predecessor string
+	// Uncovered reports that this machine's journals do not reach back over the part of the period that the nodes lack,
+	// so the rows that remain may have been paid. Pay then fails. CoveredSince is the start of the part that the check has
+	// covered, or zero if that is unknown.
+	Uncovered    bool
+	CoveredSince time.Time
 	// Matches is the number of rows that match an earlier payment.
 	Matches int
 	// Conflicts are among those rows. They stop the run, and cannot be skipped.
 	Conflicts []Conflict
-	// Suspects are among the other rows. They are paid.
+	// Reused are among the other rows. They stop the run too, and cannot be skipped.
+	Reused []Reuse
+	// Suspects are among the rest. They are paid.
 	Suspects []Suspect
-	// Unsearched has the paths of the journals that the search for older payments omitted or could not finish.
-	Unsearched []string
 	// Stale is the number of matches that StopAtStale has stopped, and StaleSince is the time of the oldest.
 	Stale      int
 	StaleSince time.Time
@@ -125,7 +133,7 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if err := checkCurrent(status); err != nil {
 		return nil, err
 	}
-	review := &Review{Since: periodStart(status, r.Started, o.Period)}
+	review := &Review{Since: periodStart(status, r.Started, o.Period), Until: periodEnd(status, r.Started)}
 	if r.earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil {
 		return nil, err
 	}
@@ -157,10 +165,15 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	return review, nil
 }
 
-// periodStart returns the start of the duplicate period. It uses the earlier of the two clocks, so that a wrong local
-// clock cannot shorten the period.
+// periodEnd returns the time from which the duplicate period is measured. It uses the earlier of the two clocks, so that a
+// wrong local clock cannot shorten the period.
+func periodEnd(status *wire.Status, now time.Time) time.Time {
+	return time.Unix(min(now.Unix(), int64(status.BlockTime)), 0)
+}
+
+// periodStart returns the start of the duplicate period.
 func periodStart(status *wire.Status, now time.Time, period time.Duration) time.Time {
-	since := min(now.Unix(), int64(status.BlockTime)) - int64(period/time.Second)
+	since := periodEnd(status, now).Unix() - int64(period/time.Second)
 	return time.Unix(max(excludeOutage(status.Predecessor, since), 0), 0)
 }
 
@@ -243,7 +256,7 @@ func (s *search) match(rows []int) (map[int]match, error) {
 	on, since := s.options.OnDuplicate, s.continuedSince()
 	if on == Continue && since == 0 {
 		return nil, ErrNothingToContinue
-	} else if on != Continue && on != Repeat {
+	} else if !on.repeats() {
 		return matches, nil
 	}
 	if s.repeats = cmp.Or(since, s.status.BlockTime); since != 0 {
@@ -259,8 +272,8 @@ func (s *search) match(rows []int) (map[int]match, error) {
 
 // action returns what to do with a row that has a match.
 func (on OnDuplicate) action(m match) OnDuplicate {
-	switch repeats := on == Repeat || on == Continue; {
-	case repeats && !m.later:
+	switch {
+	case on.repeats() && !m.later:
 		return Repeat
 	case on == Repeat || m.evidence.isConflict():
 		return Stop
@@ -285,8 +298,8 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	if err != nil {
 		return err
 	}
-	if o.OnDuplicate == Skip {
-		s.matchOlder(ctx, rows, matches)
+	if err := s.matchReused(ctx, unsigned, matches); err != nil {
+		return err
 	}
 	withheld := map[int]bool{}
 	for i, row := range rows {
@@ -295,8 +308,13 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 			continue
 		}
 		reason := m.describe(r.payment(row))
+		if m.reused {
+			r.Results[row] = Result{Duplicate, m.hash, reason}
+			review.Reused = append(review.Reused, m.reuse(row))
+			continue
+		}
 		if m.evidence >= sameAmount {
-			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason, m.evidence == beforePeriod})
+			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason})
 			continue
 		}
 		action := o.OnDuplicate.action(m)
@@ -326,5 +344,5 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	r.unresolved = slices.DeleteFunc(r.unresolved, func(a *attempt) bool {
 		return slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] })
 	})
-	return nil
+	return s.checkCoverage()
 }

@@ -185,13 +185,3 @@ func TestRewordedRowOfAnUnfinishedRunIsReportedAsADuplicate(t *testing.T) {
 	o.paidJournal(o.export("", ":a"))
 	o.pay(o.export("", ":b", "2:c"), Stop, map[Status]int{Duplicate: 1, Unsent: 1})
 }
-
-func TestSameReferenceWithAnotherAmountIsAPossibleDuplicate(t *testing.T) {
-	o := newOffice(t)
-	transfer(o.signer, supplier, 2, "B-7")
-	transfer(o.signer, supplier, 2, "")
-	run, review := o.review(o.plan("B-7", ""), Skip)
-	if run.Close(); len(review.Suspects) != 1 || review.Suspects[0].Row != 0 || review.Matches != 0 {
-		t.Errorf("%+v", review)
-	}
-}

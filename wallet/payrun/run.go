@@ -167,6 +167,8 @@ type Run struct {
 	skipped    []txLeg    // the payments that are paired with skipped rows
 	resumed    *header    // of the loaded journal; nil for a new run
 	repeats    uint64     // see header.Repeats
+	covered    int64      // see header.Covered
+	uncovered  bool       // see Review.Uncovered
 
 	paidAt  map[int]uint64 // the block time of each row that the loaded journal records as paid
 	earlier *EarlierRun    // if not nil, the run must not pay

@@ -1,0 +1,131 @@
+package payrun
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// A reference usually names one invoice. A row that is not a duplicate can therefore still pay an invoice again, if its
+// amount was corrected or its payment has left the period. Only the user can tell such a row from a rent, so it stops the
+// run, and is never skipped.
+
+// Reuse is a row whose reference has already been paid to its payee, with another amount or before the period.
+type Reuse struct {
+	Row int
+	// EqualAt is the time of the earlier payment if a longer period would make the row its duplicate, and otherwise zero.
+	EqualAt time.Time
+}
+
+// referenceIndex finds payments by their payee, asset and reference. It keeps the first two amounts for each key, because
+// one of them differs from any row's.
+type referenceIndex map[referenceKey][]*candidate
+
+func (x referenceIndex) add(c *candidate) {
+	if !hasReference(c.Leg) {
+		return
+	}
+	own, _ := referenceKeys(c.withoutAmount())
+	for _, key := range own {
+		if list := x[key]; len(list) == 0 || len(list) == 1 && list[0].Amount != c.Amount {
+			x[key] = append(list, c)
+		}
+	}
+}
+
+// find returns a payment that has the row's payee, asset and reference, and fits. It returns nil if there is none.
+func (x referenceIndex) find(row payment, fits func(*candidate) bool) *candidate {
+	if len(x) == 0 || !hasReference(row.Leg) {
+		return nil
+	}
+	_, equal := referenceKeys(row.withoutAmount())
+	for _, key := range equal {
+		if i := slices.IndexFunc(x[key], fits); i >= 0 {
+			return x[key][i]
+		}
+	}
+	return nil
+}
+
+func anyAmount(*candidate) bool { return true }
+
+// matchOtherAmounts marks the rows that reuse the reference of a candidate with another amount. Unlike a duplicate, such a row
+// does not use up its payment, and the payment can already have a duplicate.
+func matchOtherAmounts(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
+	index := referenceIndex{}
+	for _, c := range candidates {
+		index.add(c)
+	}
+	for _, i := range undecided(rows, matches) {
+		row := plan.payment(i)
+		if c := index.find(row, func(c *candidate) bool { return c.Amount != row.Amount }); c != nil {
+			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
+		}
+	}
+}
+
+// matchBeforePeriod marks the rows that reuse the reference of an older payment.
+func matchBeforePeriod(plan Plan, rows []int, older referenceIndex, matches map[int]match) {
+	for _, i := range undecided(rows, matches) {
+		row := plan.payment(i)
+		if c := older.find(row, func(c *candidate) bool { return c.Amount == row.Amount }); c != nil {
+			matches[i] = match{candidate: c, evidence: beforePeriod, reused: true}
+		} else if c := older.find(row, anyAmount); c != nil {
+			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
+		}
+	}
+}
+
+// undecided returns the rows that are at most suspects.
+func undecided(rows []int, matches map[int]match) []int {
+	return slices.DeleteFunc(slices.Clone(rows), func(row int) bool {
+		m, found := matches[row]
+		return found && (m.evidence < sameAmount || m.reused)
+	})
+}
+
+// matchReused marks those of the given rows that reuse a reference, unless the user expects that.
+func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]match) error {
+	if s.options.Recurring || s.options.OnDuplicate.repeats() {
+		return nil
+	}
+	rows = slices.DeleteFunc(undecided(rows, matches), func(row int) bool { return !hasReference(s.leg(row)) })
+	interrupted := s.rowsOfUnfinishedRuns()
+	var continued, others []int
+	for _, row := range rows {
+		if len(interrupted) > 0 && interrupted[legDigest(s.leg(row))] {
+			continued = append(continued, row)
+		} else {
+			others = append(others, row)
+		}
+	}
+	// An unfinished run can have paid only some of a bill's line items. Its edited file must still pay the others.
+	matchOtherAmounts(s.Plan, continued, slices.DeleteFunc(slices.Clone(s.candidates), (*candidate).unfinished), matches)
+	matchOtherAmounts(s.Plan, others, s.candidates, matches)
+	older, err := s.findOlder(ctx, undecided(rows, matches))
+	matchBeforePeriod(s.Plan, rows, older, matches)
+	return err
+}
+
+// rowsOfUnfinishedRuns returns the leg digests of the rows of the payer's other unfinished runs.
+func (s *search) rowsOfUnfinishedRuns() map[string]bool {
+	digests := map[string]bool{}
+	for _, run := range s.unfinished {
+		for _, row := range run.Rows {
+			digests[row.Leg] = true
+		}
+	}
+	return digests
+}
+
+func (m match) reuse(row int) Reuse {
+	if m.evidence == beforePeriod && !m.pending() {
+		return Reuse{row, time.Unix(int64(m.time), 0)}
+	}
+	return Reuse{Row: row}
+}
+
+// hasReference reports whether a leg's reference can name an invoice. A placeholder such as a dash or zero cannot.
+func hasReference(leg ledger.Leg) bool { return leg.Reference != "" && compact(leg.Reference) != "" }
