@@ -31,7 +31,7 @@ const thisBuild = "current"
 
 const clerkPassphrase = "only for this test"
 
-// payNetwork is a test network against which old and current versions of `tally pay` run. It is safe for concurrent use.
+// payNetwork is a test network against which `tally pay` runs. It is safe for concurrent use.
 type payNetwork struct {
 	url      string
 	node     *client.Client
@@ -42,9 +42,6 @@ type payNetwork struct {
 
 func newPayNetwork(t *testing.T, clerks int) *payNetwork {
 	p := &payNetwork{programs: map[string]string{thisBuild: network.Build(t)}, symbols: map[crypto.Address]string{}, unused: make(chan string, clerks)}
-	for _, r := range payReleases() {
-		p.programs[r.Name] = releaseBinary(t, r)
-	}
 	var people []string
 	for i := range clerks {
 		people = append(people, fmt.Sprint("clerk ", i))
@@ -116,6 +113,9 @@ func (c *clerk) command(release string, s payStep) *exec.Cmd {
 	content := s.file.content(c.account)
 	check(c.t, os.WriteFile(filepath.Join(c.dir, "payments"), []byte(content), 0o600))
 	arguments := append([]string{"pay", "payments"}, s.flags...)
+	if i := slices.Index(arguments, totalFlag); i >= 0 {
+		arguments = slices.Insert(arguments, i+1, decimalAmount(s.file.total()))
+	}
 	if s.file.pain == "" && !s.file.currency && !s.file.onlyUnit {
 		arguments = append(arguments, "--asset", s.file.rows[0].asset)
 	}

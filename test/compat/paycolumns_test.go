@@ -19,9 +19,8 @@ const (
 	lookalike            // harmless, but the header or a value resembles an execution date, an asset or an account
 	contradictory        // the column contradicts a row's payee, asset or date, or marks the row as paid
 	notOwed              // the column shows that a row's amount is not owed
-	overlooked           // like contradictory, but release 0.5.0 did not recognise the header
-	doubtful             // a row may be in another currency or for another account, so the command must warn
-	unapproved           // a row may lack its approval, so the command must warn
+	doubtful             // a row may not be due as it would be paid, so the command must stop
+	unconfirmed          // the column names another currency or account, which is usually harmless, so the command must warn
 	unknownDate          // a future execution date under an unrecognised header; it looks like an invoice's due date
 	oddDate              // harmless: a past execution date in an unusual format, or "-" for no date
 	timedDate            // harmless: a past execution date with a time of day
@@ -96,16 +95,18 @@ var allExtraColumns = []extraColumns{
 	{notOwed, "Open Balance", "{amount}", "{less}", nil},
 	{notOwed, "Zahlbetrag", "{amount}", "{less}", nil},
 
-	{overlooked, "Denomination Currency|Payment Currency", "{asset}|{asset}", "JPY|{asset}", withoutCurrency},
-	{overlooked, "Disbursement Date", "{past}", "{future}", nil},
-	{doubtful, "Billed in", "{asset}", "JPY", withCurrency},
+	{contradictory, "Denomination Currency|Payment Currency", "{asset}|{asset}", "JPY|{asset}", withoutCurrency},
+	{contradictory, "Disbursement Date", "{past}", "{future}", nil},
+	{unconfirmed, "Billed in", "{asset}", "JPY", withCurrency},
 	{doubtful, "Invoice currency", "JPY", "see mail", withoutCurrency},
 	{doubtful, "Billing currency", "{asset}", "Yen", withoutCurrency},
-	{doubtful, "New details", "", "{stranger}", payeeByAddress},
-	{doubtful, "New bank details", "", "55779911", payeeByName},
+	{unconfirmed, "New details", "", "{stranger}", payeeByAddress},
+	{unconfirmed, "New bank details", "", "55779911", payeeByName},
 	{doubtful, "Final payee", "", "Unlisted Factoring Ltd", payeeByName},
 	{doubtful, "Alternative payee", "", "Unlisted Factoring Ltd", payeeByName},
-	{unapproved, "Approval Status", "Approved", "Pending", nil},
+	{doubtful, "Approval Status", "Approved", "Pending", nil},
+	{doubtful, "Status", "Open", "Stopped by compliance", nil},
+	{doubtful, "Type", "Bill", "Refund", nil},
 	{unknownDate, "Release date", "{past}", "{future}", nil},
 	{oddDate, "Payment date", "31/Dec/2020", "-", nil},
 	{timedDate, "Payment date", "31.12.2020 00:00", "12/31/2020 12:00:00 AM", nil},

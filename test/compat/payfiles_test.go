@@ -96,6 +96,13 @@ func (f paymentFile) has(e effect) bool {
 	return slices.ContainsFunc(f.extras, func(c extraColumns) bool { return c.effect == e })
 }
 
+func (f paymentFile) total() (cents int) {
+	for _, row := range f.rows {
+		cents += row.cents
+	}
+	return cents
+}
+
 func (f paymentFile) unitContradicts() bool { return f.unit != "" && f.unit != f.rows[0].asset }
 
 func (f paymentFile) content(from crypto.Address) string {
@@ -153,9 +160,8 @@ func (f paymentFile) record(i int, from crypto.Address) (headers, cells []string
 
 func (f paymentFile) xml(from crypto.Address) string {
 	var payments strings.Builder
-	total, date := 0, "2020-01-02"
+	date := "2020-01-02"
 	for _, row := range f.rows {
-		total += row.cents
 		fmt.Fprintf(&payments, `<CdtTrfTxInf><PmtId><EndToEndId>%s</EndToEndId></PmtId><Amt><InstdAmt Ccy="%s">%s</InstdAmt></Amt><Cdtr><Nm>%s</Nm></Cdtr>`,
 			cmp.Or(row.reference(), "NOTPROVIDED"), row.asset, decimalAmount(row.cents), row.payee[byName])
 		switch f.payeeBy {
@@ -176,5 +182,5 @@ func (f paymentFile) xml(from crypto.Address) string {
 <GrpHdr><MsgId>%s</MsgId><NbOfTxs>%d</NbOfTxs><CtrlSum>%s</CtrlSum></GrpHdr>
 <PmtInf><PmtInfId>1</PmtInfId><PmtMtd>TRF</PmtMtd><ReqdExctnDt>%s</ReqdExctnDt><DbtrAcct><Id><Othr><Id>%s</Id></Othr></Id></DbtrAcct>
 %s</PmtInf></CstmrCdtTrfInitn></Document>
-`, f.pain, f.rows[0].message, len(f.rows), decimalAmount(total), date, from, &payments)
+`, f.pain, f.rows[0].message, len(f.rows), decimalAmount(f.total()), date, from, &payments)
 }

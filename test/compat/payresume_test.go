@@ -16,8 +16,17 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/test/compat/released"
 	"github.com/tallystick/tallystick/test/network"
 )
+
+// payReleases returns the releases whose journals are tested: the latest, or all in a campaign.
+func payReleases() []released.Release {
+	if network.InCampaign() {
+		return sinceThird
+	}
+	return []released.Release{released.Latest()}
+}
 
 // An interruption describes when a `tally pay` run is killed, and how the user then finishes the run.
 type interruption struct {
@@ -49,6 +58,9 @@ var interruptions = []interruption{
 func TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway(t *testing.T) {
 	g, rounds := &payGenerator{Rand: network.Random(t)}, network.Rounds(t, 1, 1, 20)
 	n := newPayNetwork(t, rounds*len(payReleases())*(len(interruptions)+1))
+	for _, r := range payReleases() {
+		n.programs[r.Name] = releaseBinary(t, r)
+	}
 	for _, r := range slices.Repeat(payReleases(), rounds) {
 		for _, at := range interruptions {
 			before := g.file(at.traits, interruptedRows-1)
@@ -81,6 +93,10 @@ func (c *clerk) testInterrupted(release string, at interruption, before, after p
 	c.deliver(inFlight[:at.committed])
 
 	flags, paid := slices.Concat(at.flags, at.finish), c.transfers()
+	if !slices.Contains(flags, atomicFlag) { // the repeated row is not signed yet
+		c.run(thisBuild, after.with(flags...), exitRejected)
+		flags = append(flags, totalFlag)
+	}
 	c.run(thisBuild, after.with(append(flags, dryRunFlag)...), 0)
 	if !slices.Equal(c.transfers(), paid) {
 		c.t.Fatal("the dry run paid rows")
@@ -89,7 +105,7 @@ func (c *clerk) testInterrupted(release string, at interruption, before, after p
 	c.wantPaid(want)
 
 	c.deliver(inFlight) // the killed run's transactions arrive late, and must not pay any row twice
-	c.run(thisBuild, after.with(), exitDuplicates)
+	c.run(thisBuild, after.with(totalFlag), exitDuplicates)
 	c.wantPaid(want)
 }
 

@@ -57,26 +57,23 @@ func relate(row, earlier payRow) relation {
 
 func textsDiffer(a, b payRow) bool { return a.text != "" && b.text != "" && a.text != b.text }
 
-// payRules is a reference model of `tally pay`. It follows the documented rules, except for the known bugs in the slice.
-// It works on the generator's description of a file, and shares no code with the command.
-type payRules []*payCorrection
-
-// predict returns the exit code of a command and the rows that it pays, if no run is unfinished.
-func (rules payRules) predict(s payStep, history []payRow) (exit int, paid []payRow) {
-	if exit := rules.earlyExit(s); exit != 0 {
-		return exit, nil
+// predictPay returns the exit code of a command and the rows that it pays, if no run is unfinished. It is a reference model
+// of the documented rules, which works on the generator's description of a file, and shares no code with the command.
+func predictPay(s payStep, history []payRow) (exit int, paid []payRow) {
+	switch {
+	case s.file.has(contradictory), s.file.has(notOwed), s.file.unitContradicts():
+		return exitRejected, nil
+	case s.has(resumeFlag) && !s.has(dryRunFlag):
+		return exitDuplicates, nil
 	}
-	if s.has(repeatFlag) {
-		history = nil
+	verdicts := rowVerdicts(s, history)
+	if s.file.has(doubtful) || !s.has(totalFlag) && hasRepeats(s.file.rows, verdicts) {
+		return exitRejected, nil
 	}
-	for i, r := range rules.pair(s.file.rows, history) {
-		v := duplicatesTable[r].withoutFlag
-		if s.has(skipFlag) {
-			v = duplicatesTable[r].withSkip
-		}
-		if v == stopsRun {
-			return exitDuplicates, nil
-		}
+	if slices.Contains(verdicts, stopsRun) {
+		return exitDuplicates, nil
+	}
+	for i, v := range verdicts {
 		if v == paysRow && !s.has(dryRunFlag) {
 			paid = append(paid, s.file.rows[i])
 		}
@@ -84,56 +81,54 @@ func (rules payRules) predict(s payStep, history []payRow) (exit int, paid []pay
 	return 0, paid
 }
 
-// earlyExit returns the exit code of a command that stops before the duplicate check, or 0.
-func (rules payRules) earlyExit(s payStep) int {
-	for _, c := range rules {
-		if c.run != nil && c.run(s) {
-			return c.exit
+func rowVerdicts(s payStep, history []payRow) (verdicts []verdict) {
+	if s.has(repeatFlag) {
+		history = nil
+	}
+	for i, r := range pairRows(s.file.rows, history) {
+		v := duplicatesTable[r].withoutFlag
+		if s.has(skipFlag) {
+			v = duplicatesTable[r].withSkip
 		}
+		if v == paysRow && !s.has(recurringFlag) && slices.ContainsFunc(history, s.file.rows[i].corrects) {
+			v = stopsRun
+		}
+		verdicts = append(verdicts, v)
 	}
-	switch {
-	case s.file.has(contradictory), s.file.has(notOwed), s.file.has(overlooked), s.file.unitContradicts():
-		return exitRejected
-	case s.has(resumeFlag) && !s.has(dryRunFlag):
-		return exitDuplicates
-	}
-	return 0
+	return verdicts
 }
 
-// pair matches rows with earlier payments one to one, and returns each row's relation to its match.
-func (rules payRules) pair(rows, history []payRow) []relation {
+// corrects reports whether a row has the payee, asset and reference of an earlier payment, but another amount.
+func (r payRow) corrects(earlier payRow) bool {
+	return r.payee == earlier.payee && r.asset == earlier.asset && r.number != 0 && r.number == earlier.number && r.cents != earlier.cents
+}
+
+func (r payRow) resembles(other payRow) bool {
+	return r.payee == other.payee && r.asset == other.asset && r.cents == other.cents
+}
+
+// hasRepeats reports whether a row that is not skipped equals another row.
+func hasRepeats(rows []payRow, verdicts []verdict) bool {
+	for i, row := range rows {
+		for j, other := range rows {
+			if i != j && verdicts[i] != skipsRow && row.resembles(other) && row.number == other.number {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// pairRows matches rows with earlier payments one to one, and returns each row's relation to its match.
+func pairRows(rows, history []payRow) []relation {
 	relations, unmatched := slices.Repeat([]relation{unrelated}, len(rows)), slices.Clone(history)
 	for r := range unrelated {
 		for i, row := range rows {
-			at := slices.IndexFunc(unmatched, func(earlier payRow) bool { return rules.relate(row, earlier) == r })
+			at := slices.IndexFunc(unmatched, func(earlier payRow) bool { return row.resembles(earlier) && relate(row, earlier) == r })
 			if at >= 0 && relations[i] == unrelated {
 				relations[i], unmatched = r, slices.Delete(unmatched, at, at+1)
 			}
 		}
 	}
 	return relations
-}
-
-func (rules payRules) relate(row, earlier payRow) relation {
-	if row.payee != earlier.payee || row.asset != earlier.asset || row.cents != earlier.cents {
-		return unrelated
-	}
-	for _, c := range rules {
-		if c.pair != nil && c.pair(row, earlier) {
-			return c.treatedAs
-		}
-	}
-	return relate(row, earlier)
-}
-
-// needed returns the known bugs (payCorrections) that affect the step's exit code or payments.
-func (rules payRules) needed(s payStep, history []payRow) (needed []*payCorrection) {
-	exit, paid := rules.predict(s, history)
-	for i, c := range rules {
-		otherExit, otherPaid := slices.Concat(rules[:i], rules[i+1:]).predict(s, history)
-		if otherExit != exit || !slices.Equal(transfersOf(otherPaid), transfersOf(paid)) {
-			needed = append(needed, c)
-		}
-	}
-	return needed
 }

@@ -10,11 +10,13 @@ import (
 )
 
 const (
-	skipFlag   = "--skip-duplicates"
-	repeatFlag = "--repeat-duplicates"
-	dryRunFlag = "--dry-run"
-	resumeFlag = "--resume"
-	atomicFlag = "--atomic"
+	skipFlag      = "--skip-duplicates"
+	repeatFlag    = "--repeat-duplicates"
+	dryRunFlag    = "--dry-run"
+	resumeFlag    = "--resume"
+	atomicFlag    = "--atomic"
+	recurringFlag = "--recurring"
+	totalFlag     = "--expect-total" // clerk.command adds the file's total
 )
 
 // A payStep is one `tally pay` command.
@@ -31,9 +33,6 @@ func (s payStep) has(flag string) bool { return slices.Contains(s.flags, flag) }
 type payScenario struct {
 	name  string
 	steps []payStep
-	// If upgradeAt is not 0, the scenario also runs as an upgrade: an old release runs the steps before this index, and
-	// the current build runs the rest.
-	upgradeAt int
 }
 
 type payGenerator struct {
@@ -131,13 +130,13 @@ func (g *payGenerator) columnScenarios() (scenarios []payScenario) {
 		f := g.file(g.traits()&^isPain, 2+g.IntN(3))
 		// Remove the other extra columns. They could state the payee, currency or unpaid amount, and so override the
 		// column under test.
-		if extra.effect == contradictory || extra.effect == doubtful || extra.effect == neverPaid {
+		if extra.effect == contradictory || extra.effect == doubtful || extra.effect == unconfirmed || extra.effect == neverPaid {
 			f.extras, f.unit = nil, ""
 		}
 		f.add(extra)
 		scenarios = append(scenarios, payScenario{name: "column " + extra.headers, steps: []payStep{f.with()}})
 	}
-	return append(scenarios, payScenario{"harmless columns", []payStep{wide.with(), wide.with(skipFlag)}, 1})
+	return append(scenarios, payScenario{"harmless columns", []payStep{wide.with(), wide.with(skipFlag)}})
 }
 
 // unitScenario pays a file that names its currency only in the amount column's header. The first step omits --asset, and
@@ -208,18 +207,13 @@ func (g *payGenerator) edited(f paymentFile, change func(*payGenerator, *payment
 	return f
 }
 
-// editScenarios pays a file, and then tries each edit of it with and without --skip-duplicates.
+// editScenarios pays a file, and then tries each edit of it with more and more of the flags that let rows through.
 func (g *payGenerator) editScenarios() (scenarios []payScenario) {
 	for _, edit := range payEdits {
 		before := g.file(edit.traits, 2)
 		after := g.edited(before, edit.change)
-		s := payScenario{name: edit.name, steps: []payStep{before.with(), after.with(dryRunFlag), after.with(skipFlag)}}
-		if exit, _ := rulesOf(thisBuild).predict(after.with(skipFlag), before.rows); exit != 0 {
-			// `tally pay` rejects the edited file because of its invoice texts. Some old releases did not store those
-			// texts in the payment journal, so also run this scenario with an upgrade after the first step.
-			s.steps, s.upgradeAt = append(s.steps, after.with()), 1
-		}
-		scenarios = append(scenarios, s)
+		scenarios = append(scenarios, payScenario{edit.name, []payStep{before.with(), after.with(dryRunFlag), after.with(skipFlag),
+			after.with(skipFlag, totalFlag, recurringFlag)}})
 	}
 	return scenarios
 }
@@ -229,8 +223,9 @@ func (g *payGenerator) flagScenario() payScenario {
 	f := g.file(g.traits(), 2)
 	f.rows = append(f.rows, f.rows[0])
 	longer := g.edited(f, addRow)
-	return payScenario{name: "flags", steps: []payStep{f.with(resumeFlag, dryRunFlag), f.with(atomicFlag), f.with(resumeFlag, dryRunFlag),
-		longer.with(atomicFlag, skipFlag), longer.with(repeatFlag), g.file(g.traits(), 1).with(resumeFlag)}}
+	return payScenario{name: "flags", steps: []payStep{f.with(), f.with(totalFlag, resumeFlag, dryRunFlag), f.with(totalFlag, atomicFlag),
+		f.with(totalFlag, resumeFlag, dryRunFlag), longer.with(atomicFlag, skipFlag), longer.with(repeatFlag), longer.with(totalFlag, repeatFlag),
+		g.file(g.traits(), 1).with(resumeFlag)}}
 }
 
 // tieScenario has two rows that match the same earlier payment. The second row is the closer match, because it has no
@@ -242,20 +237,23 @@ func (g *payGenerator) tieScenario() payScenario {
 		f.rows = append(f.rows, f.rows[0])
 		f.rows[0].text = g.text()
 	})
-	return payScenario{name: "tie", steps: []payStep{one.with(), two.with(skipFlag), g.edited(two, newTexts).with(skipFlag)}}
+	return payScenario{name: "tie", steps: []payStep{one.with(), two.with(totalFlag, skipFlag), g.edited(two, newTexts).with(totalFlag, skipFlag)}}
 }
 
 // randomScenario combines edits and flags.
 func (g *payGenerator) randomScenario() payScenario {
 	const steps = 6
 	f := g.file(g.traits(), 1+g.IntN(4))
-	s := payScenario{name: "random", upgradeAt: 1 + g.IntN(steps-1)}
+	s := payScenario{name: "random"}
 	for range steps {
 		for range g.IntN(3) {
 			f = g.edited(f, pick(g, payEdits...).change)
 		}
 		flags := pick(g, nil, nil, []string{skipFlag}, []string{skipFlag}, []string{repeatFlag})
-		for _, flag := range []string{atomicFlag, dryRunFlag, resumeFlag} {
+		if g.IntN(4) != 0 {
+			flags = append(flags, totalFlag)
+		}
+		for _, flag := range []string{atomicFlag, dryRunFlag, resumeFlag, recurringFlag} {
 			if g.IntN(7) == 0 {
 				flags = append(flags, flag)
 			}
