@@ -181,7 +181,7 @@ func (a accountDocument) text(assets []*wire.Asset) string {
 		fmt.Fprintf(&t, "holds       %d\n", a.Authority.Holds)
 	}
 	for i, b := range a.Balances {
-		fmt.Fprintf(&t, "%-12s%s%s", b.Symbol, client.FormatDecimal(b.Available, assets[i].Decimals), a.frozenText(b, assets[i].Decimals))
+		fmt.Fprintf(&t, "%-10s  %s%s", b.Symbol, client.FormatDecimal(b.Available, assets[i].Decimals), a.frozenText(b, assets[i].Decimals))
 		if !b.Held.IsZero() {
 			fmt.Fprintf(&t, ", held %s", client.FormatDecimal(b.Held, assets[i].Decimals))
 			if slices.ContainsFunc(a.Frozen, func(h wire.Holder) bool { return h.Asset == b.Asset && !h.Frozen }) {

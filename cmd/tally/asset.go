@@ -355,8 +355,8 @@ func holderText(h *wire.Holder, a *wire.Asset) string {
 	if a.Flags&ledger.FlagFreezable == 0 {
 		frozen = "no: the asset is not freezable"
 	}
-	return fmt.Sprintf("account    %s\napproved   %s\nfrozen     %s\nmust keep  %s %s\n",
-		h.Account, approved, frozen, client.FormatDecimal(h.FrozenAmount, a.Decimals), a.Symbol)
+	return fmt.Sprintf("account    %s\napproved   %s\nfrozen     %s\nmust keep  %s\n",
+		h.Account, approved, frozen, describe.WithSymbol(client.FormatDecimal(h.FrozenAmount, a.Decimals), a.Symbol))
 }
 
 func yesNo(yes bool) string {

@@ -131,7 +131,7 @@ func TestCommandRPCTrafficDoesNotGrowWithOtherUsersData(t *testing.T) {
 		"proposal list --open":                                       0,
 		"pay plain.csv --asset COIN --dry-run":                       0,
 		"pay extra.csv --asset COIN --dry-run":                       1,
-		"proposal vote 2 yes --build FILE":                           1,
+		"proposal vote 2 yes --accept strandedAccounts --build FILE": 1,
 		"account show VICTIM":                                        1,
 	}
 	before := map[string]devnettest.Traffic{}
