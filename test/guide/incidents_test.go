@@ -33,8 +33,11 @@ func TestIncidentRecipesWork(t *testing.T) {
 	examples := readExamples(t, "../../docs/payments/incidents.md")
 	// Every list has several pages, and each remedy that pays a fixed amount is repeated.
 	remedy := regexp.MustCompile(`(?m)^.*(--holder \$(alice|nobody)|refund-7|--asset GOLD2) .*\n`)
+	// On a busy machine, a validator's votes can be late for several blocks, which looks like an outage.
+	adapt := strings.NewReplacer("limit=1000", "limit=1",
+		"proposal create", "proposal create --accept chainHalt", "proposal vote", "proposal vote --accept chainHalt")
 	for i, e := range examples {
-		examples[i].commands = remedy.ReplaceAllString(strings.ReplaceAll(e.commands, "limit=1000", "limit=1"), "$0$0")
+		examples[i].commands = remedy.ReplaceAllString(adapt.Replace(e.commands), "$0$0")
 	}
 	// after appends commands to the first block that contains text.
 	after := func(text string, commands ...string) {
@@ -68,7 +71,8 @@ func TestIncidentRecipesWork(t *testing.T) {
 		"tally transfer --to $carol2 --asset EUR --amount 3 --keys alice3 --yes")
 	after("--remove $bank_d", refused("transfer --to $carol2 --asset EUR --amount 1 --keys alice3"),
 		"tally allowance grant --spender $thief --purpose admit --amount 5 --any-payee --expires-in 1d --keys bank-c --yes")
-	after("--freeze $bank_d", "tally account admit $bank_d --keys bank-a --yes", "tally account show $bank_d | grep '^can act  *no'")
+	after("--freeze $bank_d", refused("account admit $bank_d --keys bank-a"),
+		"tally account admit $bank_d --keys bank-a --accept revivedKeys --yes", "tally account show $bank_d | grep '^can act  *no'")
 	after("revoke --all --from $bank_c", refused("account admit $buyer --owner $bank_c --keys thief"))
 
 	checkExamples(t, examples, base)

@@ -128,14 +128,16 @@ func (l *lifetime) createGenesis(protocol uint64, cards []string) string {
 	return l.runOnHost(0, append(create, cards...)...)
 }
 
-// decide proposes an action, has just enough members vote for it, and returns the outcome.
+// decide proposes an action, has just enough members vote for it, and returns the outcome. The callers have checked the
+// quorum, but the commands cannot tell a late validator from an offline one, and a voter has no proof of a new key.
 func (l *lifetime) decide(proposer int, action ...string) (p wire.Proposal) {
-	height := l.transact(proposer, append([]string{"proposal", "create"}, action...)...)
+	const accept = "--accept=chainHalt,strandedAccounts"
+	height := l.transact(proposer, append([]string{"proposal", "create", accept}, action...)...)
 	l.proposals++
 	last := proposer
 	for _, last = range allBut(l.members, proposer)[:2*len(l.members)/3] {
 		l.WaitHeight(last, height) // a member cannot vote before it sees the proposal
-		height = l.transact(last, "proposal", "vote", fmt.Sprint(l.proposals), "yes")
+		height = l.transact(last, "proposal", "vote", fmt.Sprint(l.proposals), "yes", accept)
 	}
 	l.Read(last, &p, Ask("ledger_getProposal", l.proposals))
 	return p

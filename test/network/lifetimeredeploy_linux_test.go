@@ -151,6 +151,6 @@ func (l *lifetime) replaceNodeKey(who int) {
 		}
 	}
 	l.waitVoting(inSync)
-	l.transact(who, "member", "nodes", "set", "--rpc", "http://"+l.validators[inSync].rpc, id)
+	l.transact(who, "member", "nodes", "set", "--accept", "chainHalt", "--rpc", "http://"+l.validators[inSync].rpc, id)
 	l.waitVoting(who)
 }
