@@ -124,6 +124,9 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 	}
 	stored = bytes.TrimRight(stored, "\r\n")
 	h.Secret = normalizeSecret(stored)
+	if 3*bytes.Count(h.Secret, []byte{0}) > len(h.Secret) { // far more than a random secret has
+		return h, fmt.Errorf("secret_file %s has many zero bytes, so %s", path, textfile.ZeroBytesCause)
+	}
 	if len(stored) < minSecretBytes || len(h.Secret) == 0 {
 		return h, fmt.Errorf("secret_file %s has %d bytes: want at least %d; "+
 			"generate a secret with `openssl rand -hex 32`",
@@ -141,7 +144,7 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 // result is the text that an operator sees in an editor and copies to the receiver. A binary secret is
 // returned unchanged.
 func normalizeSecret(stored []byte) []byte {
-	if text, err := textfile.Secret(textfile.Plain(stored)); err == nil && !bytes.ContainsFunc(text, unicode.IsControl) {
+	if text, err := textfile.Secret(stored); err == nil && !bytes.ContainsFunc(text, unicode.IsControl) {
 		return text
 	}
 	return stored

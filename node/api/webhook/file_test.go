@@ -116,7 +116,6 @@ func TestTextSecretIsNormalised(t *testing.T) {
 		{seen, seen, false}, {seen + "\r\n", seen, false},
 		{seen + " \n", seen, true}, {"\t" + seen, seen, true}, {"\ufeff" + seen + "\n", seen, true},
 		{"\xff\xfe" + strings.Join(strings.Split(seen, ""), "\x00") + "\x00\r\x00\n\x00", seen, true},
-		{strings.Join(strings.Split(seen, ""), "\x00") + "\x00", seen, true},
 		{random + "\n", random, false},
 	} {
 		if err := os.WriteFile(filepath.Join(dir, "erp.secret"), []byte(c.stored), 0o600); err != nil {
@@ -187,3 +186,15 @@ func TestVerifyRejectsInvalidWebhookSignatures(t *testing.T) {
 //
 //	printf '1700000000.{"deliveryId":"0.0-1.0"}' | openssl dgst -sha256 -hmac "a secret of some length"
 const documentedSum = "ba4d8181db1c6d45ec9bb94e79870857255171b530c7f93b63a5f23b18e76dc4"
+
+// Such a secret would be taken for a binary one, and the receiver would reject every delivery.
+func TestSecretInUnmarkedUTF16IsRejected(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "erp.secret"), []byte(strings.Repeat("a\x00", 64)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	table := hookTable{Name: "erp", URL: "https://erp.example", SecretFile: "erp.secret"}
+	if _, err := table.hook(dir); err == nil || !strings.Contains(err.Error(), "iconv") {
+		t.Error(err)
+	}
+}
