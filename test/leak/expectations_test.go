@@ -67,6 +67,7 @@ var (
 	// positionFields may differ between two batch transfers that pay the customer the same amount.
 	positionFields = []string{
 		"hash", "transactionHash", "nonce", "index", "transactionIndex", "logIndex", "id", "order", "cumulativeGasUsed",
+		"s", // of the placeholder signature, which is derived from the hash
 	}
 	// blockFields may differ between a block of other customers' transactions and an empty block.
 	blockFields = []string{"height", "number", "hash", "parentHash", "time", "timestamp", "appHash"}
