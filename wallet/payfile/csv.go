@@ -135,6 +135,10 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 	_, payerErr := r.checkPayer(cells[columnFrom])
 	dateErr := r.checkExecutionDate(cell{dates, row.Line, cells[columnDate]})
 	r.reject(row.Line, payeeErr, assetErr, amountErr, checkReference(cells[columnReference]), payerErr, dateErr)
+	// This is only a doubt, because correcting a row that an interrupted run has signed would pay it again.
+	if err := checkMangled(cells[columnReference]); err != nil {
+		r.file.Doubts = append(r.file.Doubts, csvfile.Problem{Line: row.Line, Cause: err.Error()})
+	}
 	return Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
 }
 

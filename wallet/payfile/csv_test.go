@@ -131,8 +131,6 @@ func TestCSVReferencesAndDatesAreValidated(t *testing.T) {
 		"reference\n\"a\nb\"":                   "line break",
 		"reference\na\u202eb":                   "control character",
 		"reference\nM\ufffdller":                "lost in a conversion",
-		"reference\n1.23457E+17":                "a spreadsheet replaced",
-		"reference\n#N/A":                       "a spreadsheet replaced",
 		"Payment date\n2026-03-10":              "pays Bob 100 EUR",
 		"Payment date\n02/03/2026":              "pays Bob 100 EUR",
 		"Payment date\n11.03.2026":              "is in the future",

@@ -91,7 +91,13 @@ func checkReference(reference string) error {
 		return fmt.Errorf("reference %q contains a line break or control character: remove it", reference)
 	case strings.ContainsRune(reference, unicode.ReplacementChar):
 		return fmt.Errorf("reference %q contains a character that was lost in a conversion: enter it again", reference)
-	case strings.ContainsAny(reference, "+#:") && mangledReference.MatchString(reference):
+	}
+	return nil
+}
+
+// checkMangled returns an error if a spreadsheet seems to have replaced a reference.
+func checkMangled(reference string) error {
+	if strings.ContainsAny(reference, "+#:") && mangledReference.MatchString(reference) {
 		return fmt.Errorf("a spreadsheet replaced the reference with %q: format the column as text, and enter it again "+
 			"(if the text is intended, write it differently, for example without #)", reference)
 	}

@@ -162,7 +162,7 @@ func (m *message) readTransaction() error {
 	amountErr := m.readAmount(f, &row)
 	repeatErr := f.checkSingle("PmtId/EndToEndId", "Amt/InstdAmt", "Amt/InstdAmt@Ccy", "Cdtr/Nm", "CdtrAcct",
 		"CdtrAcct/Id/IBAN", "CdtrAcct/Id/Othr/Id", "CdtrAcct/Prxy/Id")
-	errs := []error{repeatErr, payeeErr, amountErr, chequeErr, checkReference(row.Reference)}
+	errs := []error{repeatErr, payeeErr, amountErr, chequeErr, checkReference(row.Reference), checkMangled(row.Reference)}
 	if cmp.Or(errs...) == nil {
 		m.file.Rows, m.positions = append(m.file.Rows, row), append(m.positions[:len(m.file.Rows)], m.total.count)
 	} else {
