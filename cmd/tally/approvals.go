@@ -10,7 +10,9 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -21,7 +23,6 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/csvfile"
-	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/wallet/approvals"
 	"github.com/tallystick/tallystick/wallet/txfile"
@@ -64,14 +65,6 @@ func newApprovalsServe() *cobra.Command {
 		defer stop()
 		return f.with(ctx, func(timed context.Context, node *client.Client) error {
 			s.Node = node
-			s.Warnings = func(ctx context.Context, body *ledger.Body) string { // the same as those of `tally tx sign`
-				page, text := &cobra.Command{}, &strings.Builder{}
-				page.SetErr(text)
-				warnOfAllowances(ctx, page, node, body)
-				(&signFlags{node: f}).warnOfProposal(ctx, page, node, body.Op)
-				warnOfQuorum(ctx, page, node, body, nil)
-				return text.String()
-			}
 			for _, account := range s.Accounts {
 				if _, err := node.Authority(timed, account); err != nil {
 					return err
@@ -130,6 +123,9 @@ func approvalsCommand(c *cobra.Command, prepare func(argument string) (path stri
 		switch err := json.NewDecoder(io.LimitReader(response.Body, txfile.MaxBytes)).Decode(&result); {
 		case response.StatusCode == http.StatusUnauthorized:
 			return exitError(exitConfig, errors.New("the service requires a valid API key"), "give your key in --api-key-file or $"+apiKeyVariable)
+		case len(result.Unaccepted) > 0:
+			hint := "correct the file, or if you intend this, add --accept " + strings.Join(result.Unaccepted, ",")
+			return &failure{code: exitRefused, err: errors.New(result.Detail), hint: hint, name: result.Unaccepted[0]}
 		case result.Detail != "":
 			return exitError(exitFailed, errors.New(result.Detail), "")
 		case err != nil || result.Nonce == nil:
@@ -151,12 +147,19 @@ func newApprovalsSubmit() *cobra.Command {
 		Long: "Submit the transaction in FILE, and print its page's URL. " +
 			"The service never changes it, and refuses it if a draft that is not withdrawn has its nonce. " +
 			"If the service already has the transaction, it adds the file's signatures, which needs only the read scope. " +
+			"It refuses a repeated payment, an unlisted payee and irreversible harm, unless --accept names the finding. " +
 			"Build FILE with a --valid-for that gives the approvers enough time, such as 7d.",
 		Example: "  tally approvals submit payroll.json",
 	}
+	accepted := c.Flags().StringSlice("accept", nil, "continue despite the findings with these comma-separated `NAMES`, which the refusal prints")
 	return approvalsCommand(c, func(name string) (string, []byte, error) {
+		for _, finding := range *accepted {
+			if names := approvals.FindingNames(); !slices.Contains(names, finding) {
+				return "", nil, exitError(exitUsage, fmt.Errorf("--accept %q: no finding has that name", finding), "use "+strings.Join(names, ", "))
+			}
+		}
 		data, err := readInput(c, name, txfile.MaxBytes)
-		return approvals.DraftsPath, data, err
+		return approvals.DraftsPath + "?" + url.Values{approvals.AcceptParameter: *accepted}.Encode(), data, err
 	})
 }
 

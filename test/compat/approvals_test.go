@@ -3,7 +3,6 @@
 package compat
 
 import (
-	"context"
 	"log/slog"
 	"maps"
 	"net"
@@ -55,8 +54,11 @@ func TestApprovalsServiceKeepsItsDraftsAfterUpgrade(t *testing.T) {
 			t.Errorf("a repeated form leads to %v, want %s: %v", location, drafts.Paid, err)
 		}
 		// Resend the draft manually. The service does not resend automatically if its directory was copied,
-		// or written by 0.4.0.
-		_, _, err = browser.Visit(drafts.Sent+"/send", url.Values{})
+		// or written by 0.4.0. The withdrawn draft has the same reference, and can still be paid.
+		if _, _, err := browser.Visit(drafts.Sent+"/send", url.Values{}); err == nil {
+			t.Error("the service sends a draft whose reference another draft uses")
+		}
+		_, _, err = browser.Visit(drafts.Sent+"/send", url.Values{"accept": {"reusedReference"}})
 		check(t, err)
 		waitStatus(t, browser, drafts.Sent, "paid")
 		waitStatus(t, browser, drafts.HalfSigned, "awaiting signatures")
@@ -93,7 +95,7 @@ func (n *opened) serveApprovals(keysFile string) (homes.Browser, error) {
 	service := &approvals.Service{
 		Dir: filepath.Join(n.dir, homes.Approvals), AddressBook: filepath.Join(n.dir, homes.AddressBook), KeysFile: keysFile,
 		Node: n.client, Accounts: []crypto.Address{ledgertest.Address(homes.Treasury)}, ValidFor: time.Hour,
-		Log: slog.New(slog.DiscardHandler), Warnings: func(context.Context, *ledger.Body) string { return "" },
+		Log: slog.New(slog.DiscardHandler),
 	}
 	ready, done := make(chan struct{}), make(chan error, 1)
 	go func() { done <- service.Run(n.t.Context(), listener, func() { close(ready) }) }()

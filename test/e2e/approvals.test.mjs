@@ -172,6 +172,7 @@ test("on a phone, the total and the unlisted payee among 500 rows come before th
   const button = await page.getByRole("button", { name: signButton }).boundingBox();
   const payee = await page.locator("#unlisted").getByText(stranger).boundingBox();
   assert.ok(payee.y + payee.height <= phone.viewport.height, "the unlisted payee is on the first screen");
+  assert.match(await page.locator("#findings").innerText(), /347.*verified the unlisted/s);
   assert.ok(button.y < 3 * phone.viewport.height, "the rows do not push the button away");
   for (const [id, text] of [["#unlisted", /Row 347.*9,000.00 USD/s], ["#count", /500 payments to 500 payees/], ["#totals", /18,980.00 USD in total, and has [\d,.]+ USD available/], ["#largest", /^Row 347/]]) {
     assert.match(await page.locator(id).innerText(), text);
@@ -193,9 +194,15 @@ test("on a phone, the total and the unlisted payee among 500 rows come before th
   assert.match(shown, /"Employee 500"/);
 });
 
-test("a duplicate is declined, and a withdrawal that a lapsed sign-in dropped is reported", async () => {
+test("a duplicate is refused, accepted by the clerk and declined, and a withdrawal that a lapsed sign-in dropped is reported", async () => {
   await createPayment("12.50", "INV-17");
-  const url = await createPayment("12.50", "inv 17");
+  await createPayment("12.50", "inv 17");
+  await shows(clerks[0], "the draft was not created");
+  await audit(clerks[0], "repeat");
+  await clerks[0].page.getByLabel("I accept that the same payment can be made twice").check();
+  await clerks[0].press("Create draft");
+  const url = clerks[0].page.url();
+  await shows(clerks[0], "Accepted by clerk-1");
   await shows(clerks[0], "Duplicate payment");
   const [first, second] = phones;
   await first.open(url);
@@ -221,6 +228,34 @@ test("a duplicate is declined, and a withdrawal that a lapsed sign-in dropped is
   await reaches(clerk, "withdrawn, not cancelled");
   await clerk.press("Sign out");
   await audit(clerk, "sign-in");
+});
+
+test("a finding that appears after the page was loaded stops the signature, and the wallet signs only once it is accepted", async () => {
+  const url = await createPayment("30", "INV-30");
+  const [first, second] = phones;
+  await sign(first, url);
+  await second.open(url);
+  const nonce = (await team.tally("approvals", "nonce", treasury.address, "--service", team.site)).trim();
+  await team.tally("transfer", "--from", treasury.address, "--to", supplier.address, "--asset", "USD", "--amount", "30", "--reference", "INV-30", "--nonce", nonce, "--build", "direct.json");
+  await assert.rejects(team.tally("approvals", "submit", "direct.json", "--service", team.site, "--json"), { code: 7, stderr: /"name":"duplicates".*--accept duplicates/ });
+  await assert.rejects(team.tally("approvals", "submit", "direct.json", "--service", team.site, "--accept", "all"), { code: 2 });
+  const direct = (await team.tally("approvals", "submit", "direct.json", "--service", team.site, "--accept", "duplicates")).trim();
+  for (const user of [first, phones[2]]) await sign(user, direct);
+  await reaches(phones[2], "paid");
+
+  await second.press(signButton);
+  await shows(second, "Your signature was not added");
+  await audit(second, "refused");
+  assert.equal(stored(url).signatures.length, 1);
+  await second.press("Go back", "link");
+  await audit(second, "findings");
+  const signatures = second.signed.length;
+  await second.page.getByRole("button", { name: signButton }).click();
+  await second.page.locator("#findings input:focus").waitFor();
+  await second.page.keyboard.press("Space");
+  await second.press(signButton);
+  await reaches(second, "paid");
+  assert.equal(second.signed.length, signatures + 1);
 });
 
 test("an altered page, an altered file and another account's key yield no signature", async () => {
@@ -289,11 +324,12 @@ test("a director's vote passes a proposal", async () => {
   assert.equal((await rpc("ledger_getProposal", 1)).status, "executed");
 });
 
-test("a vote's page has the command line's warnings", async () => {
-  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--from", otherAdmin.address, "--yes");
+test("a vote that does irreversible harm needs the director's acceptance", async () => {
+  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--accept", "strandedAccounts,chainHalt", "--from", otherAdmin.address, "--yes");
   const [director] = phones;
   await director.open("/proposals");
   await director.press("Vote yes");
-  assert.match(await director.page.locator("#effects").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
-  await audit(director, "effects");
+  assert.match(await director.page.locator("#findings").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
+  assert.notEqual(await director.page.getByLabel("I accept that the transaction could").count(), 0);
+  await audit(director, "harm");
 });

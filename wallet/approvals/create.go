@@ -59,6 +59,11 @@ func expiryAfter(lifetime time.Duration) ledger.UnixTime {
 	return ledger.UnixTime(time.Now().Add(lifetime).Unix())
 }
 
+// newDraft returns a draft that is not stored yet, for examining it.
+func newDraft(f *txfile.File) draft {
+	return draft{state: state{Created: time.Now()}, ID: f.Network.BodyHash(&f.Body), File: f}
+}
+
 // add stores a new draft. If a draft has the same body or matches the function `earlier`, add returns that draft instead.
 // `earlier` is nil for a file or a cancellation. These can share the nonce of a withdrawn draft, and so replace it.
 func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (draft, error) {
@@ -98,20 +103,28 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 }
 
 // build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.
-// It refuses an operation that the ledger would not apply now.
+// It refuses an operation that the ledger would not apply now, or that repeats a payment.
 func (s *Service) build(
-	ctx context.Context, sender crypto.Address, op ledger.Operation,
+	r *http.Request, sender crypto.Address, op ledger.Operation,
 	validFor time.Duration, form string, earlier func(draft) bool,
 ) (d draft, err error) {
 	if d, err := s.store.find(earlier); err == nil { // before the simulation, which can fail once that draft is paid
 		return d, nil
 	}
+	ctx := r.Context()
 	f := &txfile.File{Network: s.Node.Network(), Body: ledger.Body{Sender: sender, Op: op, ValidUntil: expiryAfter(validFor)}}
 	if f.Body.Nonce, err = s.reserve(ctx, sender); err != nil {
 		return d, err
 	}
+	d = newDraft(f)
+	d.Form = form
 	if err = s.Node.Check(ctx, f.Body); err == nil {
-		d, err = s.add(ctx, draft{state: state{Form: form}, File: f}, earlier)
+		err = decisionIn(r, s.compare(ctx, d).findings).admit(&d, creating)
+	}
+	if err == nil {
+		d, err = s.add(ctx, d, earlier)
+	} else if first, missing := s.store.find(earlier); missing == nil { // a concurrent submission of the form caused the error
+		d, err = first, nil
 	}
 	if err != nil || d.File != f {
 		s.reservations(sender).Shared().Release(sender, f.Body.Nonce)
@@ -133,7 +146,8 @@ func (s *Service) cancel(r *http.Request, d draft) (draft, error) {
 }
 
 // importFile makes a transaction file a draft. If the draft exists, it adds the file's signatures.
-func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err error) {
+func (s *Service) importFile(r *http.Request, f *txfile.File) (d draft, err error) {
+	ctx := r.Context()
 	switch {
 	case f.IsRecord:
 		return d, reject(http.StatusBadRequest, "this is a payment record, which is already signed: finish it with `tally tx send`")
@@ -155,11 +169,34 @@ func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err 
 		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s%s",
 			o.Outcome, o.Message, s.spenderAdvice(ctx, f, o))
 	}
-	if d = (draft{File: f}); keys.Sufficient(f.Signers()) {
-		d.request(s.now(), nil)
-	}
-	if d, err = s.add(ctx, d, nil); err != nil || d.File == f {
+	if err := checkOperation(ctx, &f.Body); err != nil {
 		return d, err
 	}
-	return s.merge(ctx, d, f, fromFile, nil)
+	d, missing := s.store.get(f.Network.BodyHash(&f.Body))
+	if missing != nil {
+		if d, err = s.addFile(r, f, keys); err != nil || d.File == f {
+			return d, err
+		}
+	}
+	return s.merge(r, d, f, fromFile)
+}
+
+// addFile stores a file as a new draft, and requests to send it if it is fully signed. If a concurrent request has
+// stored the same transaction, it returns that draft.
+func (s *Service) addFile(r *http.Request, f *txfile.File, keys *txfile.Progress) (draft, error) {
+	d := newDraft(f)
+	decided, err := s.decide(r, d, keys)
+	switch {
+	case err != nil:
+	case keys.Sufficient(f.Signers()):
+		err = s.ask(&d, decided)
+	case len(f.Signatures) > 0:
+		err = decided.admit(&d, signing)
+	default:
+		err = decided.admit(&d, creating)
+	}
+	if err != nil {
+		return d, err
+	}
+	return s.add(r.Context(), d, nil)
 }

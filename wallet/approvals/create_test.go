@@ -234,8 +234,8 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 		}
 	}
 	st.mu.Unlock()
-	f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusTooManyRequests, "200 open drafts")
-	f.expect(f.submit(f.draftFile(50, "1")), http.StatusTooManyRequests, "200 open drafts")
+	f.expect(f.submitForm(f.openForm(), f.form("2")), http.StatusTooManyRequests, "200 open drafts")
+	f.expect(f.submit(f.draftFile(50, "2")), http.StatusTooManyRequests, "200 open drafts")
 
 	cancellation := f.expect(f.request("POST", withdrawn+"/cancel", ""), http.StatusSeeOther, "").url
 	st.mu.Lock()

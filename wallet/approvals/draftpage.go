@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +28,7 @@ type details struct {
 	Obstacle                     string // the error of the latest check or attempt, which decides nothing
 	Statement, Fields, TypedData string
 	Network                      string   // the parameter of wallet_addEthereumChain, in JSON; empty if the service has no URL for wallets
-	Effects                      string   // the results of Service.Warnings and package consequence
+	Effects                      string   // the warnings of package consequence that stop nothing
 	Permanent                    []string // what cannot be undone
 	DomainHash, MessageHash      crypto.Hash
 	CanSign, CanSend, CanCancel  bool
@@ -59,10 +60,12 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	view.CanSign = problem == nil && d.active() && !view.Progress.Complete
 	view.CanSend = problem == nil && view.Held
 	view.Pending = d.active() && !view.CanSign && !view.CanSend
+	var effects consequence.Findings
 	if view.CanSign || view.CanSend {
-		simulated := consequence.Simulate(ctx, s.Node, body)
+		var simulated consequence.Transaction
+		simulated, effects = p.assess(d, view.Progress)
 		d.failure = simulated.Rejection()
-		view.Effects = s.Warnings(ctx, body) + simulated.Check(ctx, s.Node).Text()
+		view.Effects = warningsOf(effects).Text()
 	} else if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}
@@ -73,8 +76,12 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	if problem = cmp.Or(problem, err, p.loadError); problem != nil { // the review can read more assets
 		view.CanSign, view.CanSend = false, false
 	}
-	p.Draft = view
+	p.Draft, p.Choices = view, choicesOf(d, p.findings(d, view.compared, effects))
 	return p.render(w, problem)
+}
+
+func warningsOf(effects consequence.Findings) consequence.Findings {
+	return slices.DeleteFunc(slices.Clone(effects), func(f consequence.Finding) bool { return f.Harm != "" })
 }
 
 // RequestEnd returns the time at which the service stops sending the draft.

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -127,10 +128,7 @@ func newSerialFixture(t *testing.T) *fixture {
 	book := filepath.Join(t.TempDir(), "book.csv")
 	check(t, os.WriteFile(book, []byte("address,name\n"+f.payee.String()+",<b>Payee</b>\n"), 0o600))
 	f.template = Service{Dir: t.TempDir(), Node: must(client.Dial(t.Context(), f.startProxy())), Accounts: []crypto.Address{f.account},
-		AddressBook: book, ValidFor: time.Hour, Log: slog.New(slog.DiscardHandler),
-		Warnings: func(_ context.Context, body *ledger.Body) string {
-			return "<b>effects</b> of " + body.Op.Kind().String()
-		}}
+		AddressBook: book, ValidFor: time.Hour, Log: slog.New(slog.DiscardHandler)}
 	check(t, f.start())
 	t.Cleanup(func() { _ = f.stop() })
 	return f
@@ -286,10 +284,12 @@ func (f *fixture) submitForm(token string, form url.Values) reply {
 	return f.request("POST", "/new?form="+token, form.Encode())
 }
 
-// create submits a payment form, and returns the URL path of the new draft.
+// create submits a payment form, even for a duplicate, and returns the URL path of the new draft.
 func (f *fixture) create(amount string) string {
 	f.Helper()
-	return f.expect(f.submitForm(f.openForm(), f.form(amount)), http.StatusSeeOther, "").url
+	form := f.form(amount)
+	form.Set(AcceptParameter, duplicates)
+	return f.expect(f.submitForm(f.openForm(), form), http.StatusSeeOther, "").url
 }
 
 // file reads a draft's transaction file from the service's data directory.
@@ -330,8 +330,8 @@ func (f *fixture) draftFile(nonce ledger.Nonce, cents string) *txfile.File {
 	return &txfile.File{Network: node.Network(), Body: ledger.Body{Sender: f.account, Nonce: nonce, Op: transfer(f.account, f.payee, cents)}}
 }
 
-func (f *fixture) submit(file *txfile.File) reply {
-	return f.request("POST", DraftsPath, string(must(file.Marshal())))
+func (f *fixture) submit(file *txfile.File, accepted ...string) reply {
+	return f.request("POST", DraftsPath+"?"+url.Values{AcceptParameter: accepted}.Encode(), string(must(file.Marshal())))
 }
 
 func pathOf(file *txfile.File) string { return "/drafts/" + file.Network.BodyHash(&file.Body).String() }
@@ -352,4 +352,31 @@ func inState(name string) string { return `data-state="` + name + `"` }
 
 func (f *fixture) received() string {
 	return must(node.Balance(f.Context(), f.payee, usd(), nil)).Available.String()
+}
+
+// payOutside signs a file, and sends it directly to the node.
+func (f *fixture) payOutside(file *txfile.File) {
+	must(node.SubmitAndWait(f.Context(), must(signed(file, f.keys[:2]...).Raw(node.Network()))))
+}
+
+var formField = regexp.MustCompile(`type="(?:hidden|checkbox)" name="(\w+)" value="([^"]*)"`)
+
+// formOf extracts the form fields that a page submits when the user ticks every box and presses its button.
+func formOf(page string) string {
+	form := url.Values{}
+	for _, field := range formField.FindAllStringSubmatch(page, -1) {
+		form.Add(field[1], field[2])
+	}
+	return form.Encode()
+}
+
+func withSignature(form string, file *txfile.File, key client.Signer) string {
+	return form + "&signature=" + signature(file, key).String()
+}
+
+func newManualFixture(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.manual = true
+	f.restart()
+	return f
 }

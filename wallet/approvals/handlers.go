@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"reflect"
 	"slices"
@@ -33,6 +34,8 @@ type Response struct {
 	Nonce    *ledger.Nonce `json:"nonce,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"` // about the submitted draft
 	Detail   string        `json:"detail,omitempty"`   // an error message
+	// Unaccepted has the names of the findings that have stopped the request. Detail describes them.
+	Unaccepted []string `json:"unaccepted,omitempty"`
 }
 
 // postFile imports a file. An approver's key can only add signatures to an existing draft.
@@ -50,7 +53,7 @@ func (s *Service) postFile(w http.ResponseWriter, r *http.Request) error {
 	if missing != nil && !isClerk {
 		return reject(http.StatusForbidden, "%s, and the service does not have this transaction yet", clerksOnly)
 	}
-	d, err := s.importFile(r.Context(), f)
+	d, err := s.importFile(r, f)
 	if err != nil {
 		return err
 	}
@@ -69,7 +72,8 @@ func (s *Service) postNonce(w http.ResponseWriter, r *http.Request) error {
 
 // record logs who created or changed a draft.
 func (s *Service) record(r *http.Request, d draft) {
-	s.Log.Info("approvals: "+r.Pattern, "draft", d.ID, "user", keyOf(r.Context()).Name, "signers", d.File.Signers())
+	s.Log.Info("approvals: "+r.Pattern, "draft", d.ID, "user", keyOf(r.Context()).Name, "signers", d.File.Signers(),
+		"accept", acceptedIn(r))
 }
 
 // draftOf returns the draft that the request's path names.
@@ -121,10 +125,7 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	}
 	signed := &txfile.File{Network: d.File.Network, Body: d.File.Body}
 	signed.Add(ledger.SchemeTypedData, signature, signer)
-	if d.active() && s.unseenWarning(r, d) != "" {
-		return s.merge(r.Context(), d, signed, fromStalePage, nil)
-	}
-	return s.merge(r.Context(), d, signed, fromPage, shownBy(r))
+	return s.merge(r, d, signed, fromPage)
 }
 
 // postVote returns the draft of a member's vote. Directors who make the same choice get the same draft.
@@ -136,7 +137,7 @@ func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
 		return d, reject(http.StatusBadRequest, "the member, the proposal or the choice is invalid")
 	}
 	op := &ledger.CastVote{Proposal: proposal, Choice: choice}
-	return s.build(r.Context(), member, op, s.ValidFor, "", func(d draft) bool {
+	return s.build(r, member, op, s.ValidFor, "", func(d draft) bool {
 		return d.active() && d.File.Body.Sender == member && reflect.DeepEqual(d.File.Body.Op, op)
 	})
 }
@@ -168,6 +169,10 @@ func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
 		if err = s.action(p.postPayment)(w, r); err == nil {
 			return nil
 		}
+	}
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		p.Choices = choicesOf(draft{}, refused.all)
+		err = reject(http.StatusConflict, "the draft was not created, because the payment may already have been made; check the finding below")
 	}
 	return p.render(w, err)
 }
@@ -218,7 +223,7 @@ func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
 		return d, reject(http.StatusBadRequest, "the reference has %d bytes, and the limit is %d", len(leg.Reference), ledger.MaxReferenceBytes)
 	}
 	op, form := &ledger.Transfer{Legs: []ledger.Leg{leg}}, r.Form.Get("form")
-	d, err = p.build(r.Context(), from, op, lifetime, form, func(d draft) bool { return d.Form == form })
+	d, err = p.build(r, from, op, lifetime, form, func(d draft) bool { return d.Form == form })
 	if err == nil && !reflect.DeepEqual(d.File.Body.Op, op) {
 		err = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
 	}

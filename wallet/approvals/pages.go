@@ -65,6 +65,7 @@ type page struct {
 	authorities       map[crypto.Address]*wire.Authority
 	holds             map[crypto.Address]*wire.OpenHold
 
+	Choices   []choice // the findings of the page's form, or those that stopped the request
 	Draft     *summary
 	Drafts    []*summary
 	Signer    *crypto.Address // if not nil, Drafts has only those that await this key

@@ -12,14 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/clearsign"
-	"github.com/tallystick/tallystick/wallet/consequence"
 	"github.com/tallystick/tallystick/wallet/payrun"
-)
-
-const (
-	duplicatePeriod = 14 * day // the default of `tally pay`
-	// duplicateTimeout keeps a long history from using all the time of a request.
-	duplicateTimeout = nodeTimeout / 2
 )
 
 // review is what an approver must see before signing or sending a draft.
@@ -29,10 +22,9 @@ type review struct {
 	Captures []describe.Sentence // the first Rows, which Overview does not cover
 	Holds    []*wire.OpenHold    // those that the draft captures or releases, whose parties its sentences do not name
 
-	Duplicates, Suspects repeats
-	Coverage             coverage // of the duplicate check
-	DuplicatesUnchecked  string   // why the duplicate check is incomplete
-	DuplicatesDigest     string   // see digestDuplicates
+	Duplicates, Reused, Suspects repeats
+	DuplicatesUnchecked          string // why the duplicate check is incomplete
+	compared                     comparison
 
 	Rivals    []*summary // the other open drafts with the same nonce
 	Completes []*summary // the open drafts that would have enough signatures after this key change
@@ -59,8 +51,7 @@ func (r *repeats) add(found row) {
 	}
 }
 
-// review examines a draft. An incomplete duplicate check is not an error, because it would stop all payments while the
-// node has less history than the period.
+// review collects what a draft's page shows. An incomplete duplicate check is not an error.
 func (p *page) review(d draft) (v review, err error) {
 	body := &d.File.Body
 	describer := describe.Describer{Names: p}
@@ -95,16 +86,17 @@ func (p *page) review(d draft) (v review, err error) {
 	if v.Completes, err = p.completedBy(d); d.Replaced == samePayment {
 		return v, err
 	}
-	found, unchecked := p.findDuplicates(p.Request.Context(), d)
-	v.DuplicatesDigest = digestDuplicates(found)
-	v.Coverage = coverageOf(unchecked)
-	if unchecked != nil {
-		v.DuplicatesUnchecked = asRejection(unchecked).message
+	v.compared = p.compare(p.Request.Context(), d)
+	if v.compared.unchecked != nil {
+		v.DuplicatesUnchecked = asRejection(v.compared.unchecked).message
 	}
-	for _, r := range found {
-		if rowOf(r.Leg).Repeat = &r; r.Duplicate {
+	for _, r := range v.compared.found {
+		switch rowOf(r.Leg).Repeat = &r; {
+		case r.Duplicate:
 			v.Duplicates.add(*rowOf(r.Leg))
-		} else {
+		case r.Reused:
+			v.Reused.add(*rowOf(r.Leg))
+		default:
 			v.Suspects.add(*rowOf(r.Leg))
 		}
 	}
@@ -144,29 +136,6 @@ func (p *page) lookups(d draft) (l describe.Lookups) {
 		}
 	}
 	return l
-}
-
-// findDuplicates compares the organisation's payments in a draft with the other drafts and with the ledger. Withdrawn
-// drafts count, because they can still be paid. Two open drafts with one nonce do not, because only one can be.
-//
-// The period is measured from the draft's creation, so that a duplicate does not disappear while the draft waits.
-func (s *Service) findDuplicates(ctx context.Context, d draft) ([]payrun.Resemblance, error) {
-	body, period := &d.File.Body, duplicatePeriod+max(time.Since(d.Created), 0)
-	o := payrun.CompareOptions{Period: period, Accounts: s.Accounts, Checks: func(payer crypto.Address) bool {
-		return s.owns(payer) || body.Op.Kind() == ledger.KindTransferFrom
-	}}
-	for _, other := range s.store.list() {
-		switch {
-		case other.ID == d.ID:
-		case other.Outcome == wire.OutcomePaid:
-			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body, Paid: other.Transaction, Time: other.Finished})
-		case other.Outcome == "" && (d.Outcome != "" || !other.holds(body.Sender, body.Nonce)):
-			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body})
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
-	defer cancel()
-	return payrun.Compare(ctx, s.Node, body, o)
 }
 
 // brief describes another draft in one sentence.
@@ -229,12 +198,13 @@ func (p *page) fileWarnings(d draft, isNew bool) (warnings []string) {
 	if err = cmp.Or(unread, err, p.loadError); err != nil {
 		warn("the draft is stored, but could not be checked, so read its page: %s", asRejection(err).message)
 	}
-	if ctx := p.Request.Context(); d.active() {
-		warnings = append(warnings, consequence.Simulate(ctx, p.Node, &d.File.Body).Check(ctx, p.Node)...)
+	if d.active() && unread == nil {
+		_, effects := p.assess(d, view.Progress)
+		warnings = append(warnings, effects.Texts()...)
 	}
-	for _, found := range []repeats{v.Duplicates, v.Suspects} {
+	for _, found := range []repeats{v.Duplicates, v.Reused, v.Suspects} {
 		for _, r := range found.Rows {
-			warn("row %d: %s%s", r.Number, r.Repeat.Reason, draftSuffix(r.Repeat.Draft))
+			warn("%s", rowText(r.Number, *r.Repeat))
 		}
 		if found.More > 0 {
 			warn("more rows like these: %d", found.More)
@@ -263,11 +233,4 @@ func (p *page) fileWarnings(d draft, isNew bool) (warnings []string) {
 			clearsign.ExpiryText(until, time.Now()), d.File.Body.Nonce)
 	}
 	return warnings
-}
-
-func draftSuffix(id *crypto.Hash) string {
-	if id == nil {
-		return ""
-	}
-	return " (draft " + shortID(*id) + ")"
 }

@@ -23,7 +23,7 @@ func TestDraftPageListsHoldOperationsAboveTheSignButton(t *testing.T) {
 		}
 		file := f.draftFile(f.reserve(), "1")
 		file.Body.Op = op
-		f.expect(f.submit(file), http.StatusOK, "not in the address book")
+		f.expect(f.submit(file, duplicates, repeatedRows), http.StatusOK, "not in the address book")
 		above, _, _ := strings.Cut(f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, `id="sign"`).text, `id="sign"`)
 		for _, text := range []string{`id="unlisted"`, stranger.String(), "90.00 USD", "of the hold"} {
 			if !strings.Contains(above, text) {

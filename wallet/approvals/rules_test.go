@@ -3,19 +3,18 @@
 package approvals
 
 import (
+	"bytes"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/txfile"
 )
-
-func (f *fixture) payOutside(file *txfile.File) {
-	must(node.SubmitAndWait(f.Context(), must(signed(file, f.keys[:2]...).Raw(node.Network()))))
-}
 
 // The test backs up a draft's state file while the draft is being sent, withdraws the draft, and restores the file. The
 // service must not resume sending until it is asked to.
@@ -110,4 +109,93 @@ func TestUserCanChooseHowManyDaysADraftStaysValid(t *testing.T) {
 	file := f.draftFile(9, "2")
 	file.Body.ValidUntil = expiryAfter(day)
 	f.expect(f.submit(file), http.StatusOK, "--nonce 9 --valid-for 7d")
+}
+
+func TestOldDraftIsResentByAFullySignedFileButNotByOneMoreSignature(t *testing.T) {
+	for name, add := range map[string]func(f *fixture, file *txfile.File){
+		"page":         func(f *fixture, file *txfile.File) { f.sign(pathOf(file), f.keys[2]) },
+		"file":         func(f *fixture, file *txfile.File) { f.submit(signed(file, f.keys[2])) },
+		"fully signed": func(f *fixture, file *txfile.File) { f.submit(signed(file, f.keys[1:]...)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newManualFixture(t)
+			file := f.draftFile(1, "1")
+			f.submit(signed(file, f.keys[0]))
+			if f.submit(signed(file, f.keys[1])); !f.isRequested() {
+				t.Fatal("the file that completes the draft does not send it")
+			}
+			f.template.clockOffset = day
+			f.restart()
+			add(f, file)
+			if n := len(f.file(pathOf(file)).Signatures); n != 3 || f.isRequested() != (name == "fully signed") {
+				t.Errorf("the draft has %d signatures, and is sent: %t", n, f.isRequested())
+			}
+		})
+	}
+}
+
+func TestOpenDraftStillWarnsOfADuplicatePaymentMadeWeeksAgo(t *testing.T) {
+	f := newManualFixture(t)
+	waiting := f.create("1")
+	f.create("1")
+	for _, d := range f.service.store.list() {
+		must(f.service.store.update(d, func(d *draft) error {
+			if d.Created = time.Now().Add(-20 * day); pathOf(d.File) != waiting {
+				d.Outcome, d.Transaction = wire.OutcomePaid, &crypto.Hash{1}
+				d.Finished = d.Created
+			}
+			return nil
+		}))
+	}
+	f.expect(f.request("GET", waiting, ""), http.StatusOK, `id="duplicates"`)
+}
+
+func TestPagesSayWhetherADraftWasCancelledBeforeItWasPaid(t *testing.T) {
+	for _, c := range []struct{ winner, status, text string }{
+		{"cancellation", "cancelled", "was cancelled"},
+		{"draft", "too late", "payment or change was made"},
+		{"copy", "too late", "the payment may have been made"},
+	} {
+		t.Run(c.winner, func(t *testing.T) {
+			f := newManualFixture(t)
+			draft := f.create("1")
+			f.request("POST", draft+"/withdraw", "")
+			winner, loser := draft, f.request("POST", draft+"/cancel", "").url
+			if c.winner == "cancellation" {
+				winner, loser = loser, winner
+			}
+			file := f.file(winner)
+			if c.winner == "copy" {
+				file.Body.Memo = "copy"
+			}
+			f.payOutside(file)
+			f.request("GET", winner, "")
+			if r := f.expect(f.request("GET", loser, ""), http.StatusOK, c.text); strings.Contains(r.text, "never be paid") != (loser == draft) {
+				t.Error(r.text)
+			}
+			f.expect(f.request("GET", "/", ""), http.StatusOK, inState(c.status))
+			if c.winner == "copy" {
+				return
+			}
+			// Remove the final "replaced" field, to simulate a state file from an earlier release.
+			state, _, _ := bytes.Cut(must(os.ReadFile(f.path(loser, stateSuffix))), []byte(`,"replaced"`))
+			check(t, os.WriteFile(f.path(loser, stateSuffix), append(state, '}'), 0o600))
+			f.restart()
+			f.expect(f.request("GET", "/", ""), http.StatusOK, inState(c.status))
+		})
+	}
+}
+
+func TestServiceStopsRetryingADraftIfItsInvoiceIsPaidElsewhere(t *testing.T) {
+	f := newFixture(t)
+	f.holds.Store(true)
+	draft := f.create("1")
+	f.sign(draft, f.keys[:2]...)
+	eventually(t, "the service retries", func() bool { return f.submissions.Load() > 1 })
+	f.payOutside(f.draftFile(50, "100"))
+	eventually(t, "the request ends", func() bool { return !f.isRequested() })
+	f.holds.Store(false)
+	fresh := formOf(f.expect(f.request("GET", draft, ""), http.StatusOK, `id="duplicates"`).text)
+	f.expect(f.request("POST", draft+"/send", fresh), http.StatusSeeOther, "")
+	f.waitFor(draft, inState("paid"))
 }

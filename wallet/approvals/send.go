@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,12 +31,24 @@ type sendRequest struct {
 }
 
 // request starts a request to send the draft, and makes the draft due.
-func (d *draft) request(now time.Time, shown *shownCheck) {
-	d.shown = shown
+func (d *draft) request(now time.Time) {
+	d.rechecked = false
 	d.Request, d.Rejection = sendRequest{At: now}, ""
 	d.due = time.Time{}
 	d.pause = 0
 	d.failure = nil
+}
+
+// ask requests to send a draft, unless a finding stops that. It never refuses while an earlier request is being carried
+// out, because the user would conclude that the draft is not being sent.
+func (s *Service) ask(d *draft, decided decision) error {
+	err := decided.admit(d, sending)
+	if err == nil {
+		d.request(s.now())
+	} else if s.requested(*d) {
+		return nil
+	}
+	return err
 }
 
 // requested reports whether the service may send the draft now.
@@ -43,7 +56,7 @@ func (s *Service) requested(d draft) bool {
 	return d.active() && !d.Request.At.IsZero() && s.now().Sub(d.Request.At).Abs() < requestLifetime
 }
 
-// requestSend is the Send button. Its form has the declines and duplicates that the page showed.
+// requestSend is the Send button. Its form has the number of declines that the page showed.
 func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 	d, err := s.refresh(r.Context(), d)
 	if err != nil {
@@ -53,7 +66,10 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 	if err != nil {
 		return d, err
 	}
-	unseen := s.unseenWarning(r, d)
+	decided, err := s.decide(r, d, keys)
+	if err != nil {
+		return d, err
+	}
 	return s.store.update(d, func(d *draft) error {
 		switch {
 		case d.Outcome == wire.OutcomePaid: // the button was pressed twice
@@ -65,11 +81,8 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 			return reject(http.StatusConflict, "this draft was not sent, because it needs more signatures")
 		case r.PostForm.Has("declines") && r.PostForm.Get("declines") != strconv.Itoa(len(d.Declines)):
 			return reject(http.StatusConflict, "your request to send the draft was not carried out, because someone has declined it since you opened its page")
-		case unseen == "":
-			d.request(s.now(), shownBy(r))
-		case !s.requested(*d): // otherwise the error would deny a request that is being carried out
-			return reject(http.StatusConflict, "your request to send the draft was not carried out, because %s; "+
-				"go back and review the draft", unseen)
+		default:
+			return s.ask(d, decided)
 		}
 		return nil
 	})
@@ -78,7 +91,7 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 // send advances the open drafts until ctx ends. After a restart, every open draft is due.
 func (s *Service) send(ctx context.Context) {
 	for awake.Sleep(ctx, firstPause) {
-		for _, d := range s.store.list() {
+		for _, d := range slices.Backward(s.store.list()) { // an original before its accepted repeat
 			if d.Outcome != "" || time.Now().Before(d.due) {
 				continue
 			}
@@ -110,13 +123,13 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	if err != nil {
 		return err
 	}
-	unseen := false
-	if d.failure != nil && d.shown != nil { // a failure invites paying the invoice in another way
-		if unseen, err = s.recheck(ctx, d, d.shown); err != nil && !unseen {
+	repeats := false
+	if !d.rechecked || d.failure != nil {
+		if repeats, err = s.repeatsUnaccepted(ctx, d); err != nil {
 			return err
 		}
 	}
-	if !progress.Complete || unseen {
+	if !progress.Complete || repeats {
 		_, err := s.underRequest(d, func(d *draft) { d.Request = sendRequest{} })
 		return err
 	}
@@ -125,7 +138,7 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 		return err
 	}
 	// This update orders the attempt against a withdrawal: either the withdrawal sees Sent, or nothing is sent.
-	if current, err := s.underRequest(d, func(d *draft) { d.Sent = true }); err != nil || !current {
+	if current, err := s.underRequest(d, func(d *draft) { d.Sent, d.rechecked = true, true }); err != nil || !current {
 		return err
 	}
 	_, failure := s.Node.Submit(ctx, raw)
@@ -135,6 +148,22 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 		}
 	}
 	return failure
+}
+
+// repeatsUnaccepted repeats the duplicate check before an attempt. Two concurrent requests for one invoice do not see each
+// other, but their attempts are made in turn. A failed attempt invites paying the invoice in another way.
+func (s *Service) repeatsUnaccepted(ctx context.Context, d draft) (bool, error) {
+	compared := s.compare(ctx, d)
+	for _, f := range compared.findings {
+		switch {
+		case d.acceptanceOf(f) != nil:
+		case f.Name == checkFailed: // it is the last finding; the sender tries again
+			return false, compared.unchecked
+		default:
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // underRequest changes a draft if it still has the request of seen, and reports whether it has.

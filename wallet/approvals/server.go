@@ -3,6 +3,7 @@ package approvals
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -167,11 +168,30 @@ func (s *Service) endpoint(scope apikey.Scopes, h handler) http.HandlerFunc {
 		default:
 			err = h(w, r)
 		}
-		if err != nil && isAPI {
-			api.Problem(w, asRejection(err).status, asRejection(err).message)
-		} else if err != nil {
-			s.newPage(r, "error", "Request not completed").render(w, err)
+		if err != nil {
+			s.report(w, r, err, isAPI)
 		}
+	}
+}
+
+// report writes a handler's error, in JSON or as a page.
+func (s *Service) report(w http.ResponseWriter, r *http.Request, err error, isAPI bool) {
+	switch refused, isRefusal := errors.AsType[*refusal](err); {
+	case isRefusal && isAPI:
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusConflict)
+		detail := "the service did not take the file, because of these findings:\n" + refused.Error()
+		_ = json.NewEncoder(w).Encode(Response{Detail: detail, Unaccepted: refused.names()}) // fails only if the client has left
+	case isRefusal:
+		_, form := formPage(r)
+		p := s.newPage(r, "error", "Request not completed")
+		p.Choices = choicesOf(draft{}, refused.open)
+		p.render(w, reject(http.StatusConflict, "%s, because you have not accepted the findings below. "+
+			"They may have appeared or changed since you opened the page. Go back and review the draft", lostForms[form]))
+	case isAPI:
+		api.Problem(w, asRejection(err).status, asRejection(err).message)
+	default:
+		s.newPage(r, "error", "Request not completed").render(w, err)
 	}
 }
 

@@ -141,7 +141,11 @@ func TestApprovalPagesEscapeUserText(t *testing.T) {
 			t.Errorf("%s contains a user's markup", page)
 		}
 	}
-	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, "<b>effects</b> of transfer")
+	form := f.form("0.02")
+	form.Set("reference", "<b>ref</b>\u3164")
+	if r := f.expect(f.submitForm(f.openForm(), form), http.StatusConflict, `<b>ref</b>\u3164`); strings.Contains(r.raw, "<b>") {
+		t.Error("a finding contains a user's markup")
+	}
 	f.expect(f.request("GET", "/", ""), http.StatusOK, `<b>ref</b>\u3164`)
 }
 

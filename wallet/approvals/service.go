@@ -5,11 +5,12 @@
 // another, so resending a draft after any crash pays it at most once. Only a node decides that a draft is paid or has
 // failed. Until then the draft is open and keeps its nonce, even if it is withdrawn.
 //
-// Three rules protect the people who use it:
+// Four rules protect the people who use it:
 //
-//  1. An approver sees what matters above the Sign button (review.go, stalepage.go).
+//  1. An approver sees what matters above the Sign button (review.go).
 //  2. Money moves only because someone has just asked for it (send.go).
 //  3. A page never invites a second payment (spender.go, lapsed.go, lostblocks.go).
+//  4. A repeated payment or foreseen harm is refused until someone accepts it (findings.go, accept.go).
 package approvals
 
 import (
@@ -42,7 +43,6 @@ type Service struct {
 	WalletRPC   string           // the node URL with which wallets add the network; optional
 	ValidFor    time.Duration    // the default lifetime of built drafts, and that of reserved nonces
 	Log         *slog.Logger
-	Warnings    func(context.Context, *ledger.Body) string // a transaction's side effects, as text for its signers
 
 	store       *store
 	clockOffset time.Duration // lets tests age a request to send
@@ -116,14 +116,14 @@ type source int
 const (
 	// A file asks if it completes the draft. A fully signed file also asks if it adds a signature, or if the draft has been
 	// sent before, which lets a program retry.
-	fromFile      source = iota
-	fromPage             // asks only if it completes the draft
-	fromStalePage        // never asks, because the signer has not seen a warning
+	fromFile source = iota
+	fromPage        // asks only if it completes the draft
 )
 
 // merge adds the signatures of a copy of a draft, and may request to send the draft unless it was declined. It ignores
-// keys that have already signed. shown is nil unless from is fromPage.
-func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from source, shown *shownCheck) (draft, error) {
+// keys that have already signed.
+func (s *Service) merge(r *http.Request, d draft, signed *txfile.File, from source) (draft, error) {
+	ctx := r.Context()
 	d, err := s.refresh(ctx, d)
 	if err != nil {
 		return d, err
@@ -132,10 +132,15 @@ func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from 
 	if err != nil {
 		return d, err
 	}
+	decided, err := s.decide(r, d, keys)
+	if err != nil {
+		return d, err
+	}
 	return s.store.update(d, func(d *draft) error {
 		fullySigned := from == fromFile && keys.Sufficient(signed.Signers())
 		asks, wasComplete := d.Sent && fullySigned, keys.Sufficient(d.File.Signers())
-		switch added := signed.Without(d.File.Signers()).Signers(); {
+		added := signed.Without(d.File.Signers()).Signers()
+		switch {
 		case d.Withdrawn:
 			return reject(http.StatusConflict, "this draft was withdrawn, so it accepts no signatures")
 		case len(added) > 0 && d.Outcome != "":
@@ -143,11 +148,13 @@ func (s *Service) merge(ctx context.Context, d draft, signed *txfile.File, from 
 		case len(added) > 0:
 			d.File = d.File.Without(nil) // a copy, because readers share the stored file
 			d.File.Merge(signed)
-			completes := !wasComplete && keys.Sufficient(d.File.Signers())
-			asks = fullySigned || completes && from != fromStalePage
+			asks = fullySigned || !wasComplete && keys.Sufficient(d.File.Signers())
 		}
-		if asks && d.active() && len(d.Declines) == 0 {
-			d.request(s.now(), shown)
+		switch {
+		case asks && d.active() && len(d.Declines) == 0:
+			return s.ask(d, decided)
+		case len(added) > 0:
+			return decided.admit(d, signing)
 		}
 		return nil
 	})

@@ -5,6 +5,7 @@ package approvals
 import (
 	"bytes"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -102,7 +103,7 @@ func TestDraftWithdrawnJustBeforeSubmissionIsNotSent(t *testing.T) {
 	page := f.create("1")
 	check(t, f.stop())
 	f.holds.Store(true)
-	seen := must(f.service.merge(t.Context(), f.service.store.list()[0], signed(f.file(page), f.keys[:2]...), fromFile, nil))
+	seen := must(f.service.merge(httptest.NewRequest("POST", DraftsPath, nil), f.service.store.list()[0], signed(f.file(page), f.keys[:2]...), fromFile))
 	must(f.service.withdraw(nil, seen))
 	check(t, f.service.advance(t.Context(), seen))
 	if f.heldTransaction.Load() != nil || f.service.store.list()[0].Sent {

@@ -44,6 +44,7 @@ type state struct {
 	Request   sendRequest  `json:"request,omitzero"`
 	Rejection string       `json:"rejection,omitempty"` // why a node has rejected the draft since the latest request
 	Declines  []decline    `json:"declines,omitempty"`  // shared, and never modified
+	Accepted  []acceptance `json:"accepted,omitempty"`  // shared, and never modified
 
 	Outcome     string       `json:"outcome"` // wire.OutcomePaid or wire.OutcomeFailed; empty while the draft is open
 	Message     string       `json:"message"`
@@ -59,10 +60,10 @@ type draft struct {
 	File *txfile.File // shared, and never modified
 
 	// The sender's schedule, and the result of its latest check, are not stored.
-	due     time.Time
-	pause   time.Duration
-	failure error
-	shown   *shownCheck // on the page that made the request; nil for a file, and after a restart
+	due       time.Time
+	pause     time.Duration
+	failure   error
+	rechecked bool // the sender has checked for duplicates since the latest request or restart
 }
 
 // active reports whether the service collects signatures for the draft, or sends it.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"html"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -42,21 +43,23 @@ func TestServiceMatchesAModelUnderRandomUserActions(t *testing.T) {
 type modelDraft struct {
 	file                      *txfile.File // includes the signatures that the service has accepted
 	asked, rejected, declined bool
-	withdrawn                 bool
+	withdrawn, sent           bool
+	resumed                   bool     // a restart has made the service repeat the duplicate check of the request
 	tab                       openPage // the page that an approver has left open, if any
 }
 
 // openPage is a draft page left open in a browser. It holds the page's form fields, and the duplicate payments that
 // existed when it was loaded.
 type openPage struct {
-	form string
-	duplicates
+	form       string
+	duplicates modelDuplicates
 }
 
-// duplicates lists the other transactions that pay the same invoice as a draft, as sorted URL paths.
-type duplicates struct{ paid, open []string }
+// modelDuplicates lists the other transactions that pay the same invoice as a draft, as sorted URL paths. An open
+// draft's entry also says whether it is stalled.
+type modelDuplicates struct{ paid, open []string }
 
-func (d duplicates) exist() bool { return len(d.paid)+len(d.open) > 0 }
+func (d modelDuplicates) exist() bool { return len(d.paid)+len(d.open) > 0 }
 
 // slot is an (account, nonce) pair. At most one transaction can be applied for each pair.
 type slot struct {
@@ -242,7 +245,7 @@ func (g *team) freeNonce() (nonce ledger.Nonce) {
 // enter creates a draft, either by submitting the payment form or by importing a transaction file.
 func (g *team) enter() {
 	leg := g.invoice()
-	file := g.newFile(0, &ledger.Transfer{Legs: []ledger.Leg{leg}})
+	file := g.newFile(ledger.Nonce(math.MaxUint32), &ledger.Transfer{Legs: []ledger.Leg{leg}})
 	if leg.To != g.payee || !affordable(file) || g.random.IntN(3) == 0 {
 		file.Body.Nonce = g.freeNonce()
 		g.importFile(file)
@@ -252,6 +255,9 @@ func (g *team) enter() {
 	g.withKey(func() { page = "/new?form=" + g.openForm() })
 	form := g.form(client.FormatDecimal(leg.Amount, 2))
 	form.Set("reference", leg.Reference)
+	if g.isDuplicate(&modelDraft{file: file}) {
+		form.Set(AcceptParameter, duplicates)
+	}
 	g.note("form "+leg.Reference, nil)
 	if draft := g.press(page, page, form.Encode()); draft != "" {
 		g.drafts = append(g.drafts, modelDraft{file: g.file(draft)})
@@ -264,10 +270,12 @@ func (g *team) importFile(file *txfile.File) {
 	d := &g.drafts[len(g.drafts)-1]
 	g.note("file", d)
 	g.withKey(func() {
-		r := g.expect(g.submit(file), http.StatusOK, "bodyHash")
-		if warned := strings.Contains(r.text, "an identical payment"); warned != g.isDuplicate(d) {
-			g.Fatalf("rule 1: the clerk is warned of a duplicate: %t\n%s", warned, r.text)
+		r := g.submit(file)
+		if g.isDuplicate(d) {
+			g.expect(r, http.StatusConflict, "an identical payment")
+			r = g.submit(file, duplicates)
 		}
+		g.expect(r, http.StatusOK, "bodyHash")
 	})
 }
 
@@ -275,7 +283,11 @@ func (g *team) importFile(file *txfile.File) {
 // that is, lacks a warning about a new duplicate payment. If the model cannot decide that, it reloads the page.
 func (g *team) usePage(d *modelDraft) (stale bool) {
 	now, shown := g.duplicatesOf(d), d.tab.duplicates
-	stale = now.exist() && !shown.exist() || len(now.paid) > 0 && len(shown.paid) == 0
+	paidWithoutDraft := len(now.paid) == 1 && !slices.ContainsFunc(g.drafts, func(o modelDraft) bool {
+		spender := g.spent[slotOf(o.file)]
+		return spender != nil && pathOf(spender) == now.paid[0]
+	})
+	stale = now.exist() && !shown.exist() || paidWithoutDraft && len(shown.paid) == 0
 	certain := stale || !now.exist() || reflect.DeepEqual(now, shown)
 	if d.tab.form == "" || !certain || d.declined || g.random.IntN(4) == 0 {
 		g.checkReview(d)
@@ -294,15 +306,19 @@ func (g *team) approve(d *modelDraft) {
 	}
 	g.note("sign", d)
 	stale, surplus := g.usePage(d), g.complete(d)
-	if page := pathOf(d.file); g.press(page, page+"/sign", withSignature(d.tab.form, d.file, key)) == "" {
+	page, form := pathOf(d.file), withSignature(d.tab.form, d.file, key)
+	if stale {
+		g.reached["stale Sign"]++
+		g.withKey(func() { g.expect(g.request("POST", page+"/sign", form), http.StatusConflict, "an identical payment") })
+		return
+	}
+	if g.press(page, page+"/sign", form) == "" {
 		return
 	}
 	switch d.file = signed(d.file, key); {
 	case d.declined || !g.complete(d):
 	case surplus:
 		g.reached["surplus signature"]++
-	case stale:
-		g.reached["stale Sign"]++
 	default:
 		d.asked, d.rejected = true, false
 	}
@@ -316,7 +332,7 @@ func (g *team) pressSend(d *modelDraft) {
 	if page := pathOf(d.file); g.usePage(d) {
 		g.reached["stale Send"]++
 		g.withKey(func() {
-			g.expect(g.request("POST", page+"/send", d.tab.form), http.StatusConflict, "a duplicate payment")
+			g.expect(g.request("POST", page+"/send", d.tab.form), http.StatusConflict, "an identical payment")
 		})
 	} else if g.press(page, page+"/send", d.tab.form) != "" {
 		d.asked, d.rejected = true, false
@@ -346,7 +362,9 @@ func (g *team) replace(d *modelDraft) {
 		g.importFile(file)
 		return
 	}
-	g.withKey(func() { g.expect(g.submit(file), http.StatusConflict, "withdraw it and submit this file again") })
+	g.withKey(func() {
+		g.expect(g.submit(file, duplicates), http.StatusConflict, "withdraw it and submit this file again")
+	})
 }
 
 // payCopy uses up the draft's nonce by sending a transaction directly to the node. The transaction has the draft's
@@ -412,6 +430,7 @@ func (g *team) restartService() {
 	g.restart()
 	for _, d := range g.open() {
 		d.asked = d.asked && !d.rejected
+		d.resumed = d.asked
 	}
 }
 
@@ -454,15 +473,17 @@ func (g *team) toggleNode() {
 
 func (g *team) isDuplicate(d *modelDraft) bool { return g.duplicatesOf(d).exist() }
 
-func (g *team) duplicatesOf(d *modelDraft) (found duplicates) {
+func (g *team) duplicatesOf(d *modelDraft) (found modelDuplicates) {
 	for _, paid := range g.spent {
 		if sameInvoice(d.file, paid) {
 			found.paid = append(found.paid, pathOf(paid))
 		}
 	}
+	later := false // a later draft does not stop an open one until it is sent
 	for _, o := range g.open() {
-		if slotOf(o.file) != slotOf(d.file) && sameInvoice(d.file, o.file) {
-			found.open = append(found.open, pathOf(o.file))
+		later = later || o == d
+		if slotOf(o.file) != slotOf(d.file) && sameInvoice(d.file, o.file) && (!later || o.sent) {
+			found.open = append(found.open, fmt.Sprint(pathOf(o.file), o.withdrawn || o.declined || o.rejected))
 		}
 	}
 	slices.Sort(found.paid)
@@ -514,7 +535,11 @@ func (g *team) checkSending() {
 		id, before := d.file.Network.BodyHash(&d.file.Body), g.submissions.Load()
 		d.asked = d.asked && g.complete(d) && g.spent[slotOf(d.file)] == nil
 		err := g.service.advance(g.Context(), must(g.service.store.get(id)))
-		switch sent := g.submissions.Load() > before; {
+		sent := g.submissions.Load() > before
+		if d.resumed && g.isDuplicate(d) { // the model does not know whether this duplicate is the accepted one
+			d.asked = d.asked && sent
+		}
+		switch d.sent, d.resumed = d.sent || sent, false; {
 		case sent != d.asked:
 			g.Fatalf("rule 2: draft %s was sent: %t; the model has %+v; the error is %v", id, sent, *d, err)
 		case !sent || g.holds.Load():

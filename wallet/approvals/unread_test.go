@@ -21,7 +21,7 @@ func TestDraftCannotBeSignedIfAnyOfItsAssetsFailsToLoad(t *testing.T) {
 	}
 	other := chain.Assets[0].Asset
 	op.Legs[describe.MaxSentences].Asset, file.Body.Op = other, op
-	f.expect(f.submit(file), http.StatusOK, "")
+	f.expect(f.submit(file, repeatedRows), http.StatusOK, "")
 	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, `id="sign"`)
 	f.failing.Store(new(`"ledger_getAsset","params":["` + other.String()))
 	if r := f.request("GET", pathOf(file), ""); r.status == http.StatusOK || strings.Contains(r.text, `id="sign"`) {

@@ -73,12 +73,12 @@ func (c clerk) cancelTooLate() string {
 	return cancellation
 }
 
-// form opens a payment form and fills it in.
+// form opens a payment form and fills it in. Two of the payments share a reference.
 func (c clerk) form(euros, reference string) url.Values {
 	location, _, err := c.Visit("/new", nil)
 	must(err)
 	return url.Values{"form": location.Query()["form"], "payer": {c.address(homes.Treasury)}, "payee": {c.address("bob")},
-		"asset": {c.assets["EUR"]}, "amount": {euros}, "reference": {reference}}
+		"asset": {c.assets["EUR"]}, "amount": {euros}, "reference": {reference}, "accept": {"reusedReference"}}
 }
 
 func (c clerk) post(path string, form url.Values) (draft string) {

@@ -25,6 +25,7 @@ function addButton({ detail: { info, provider } }) {
   button.textContent = `${wallets.dataset.label} ${info.name}`;
   note.textContent = "";
   button.addEventListener("click", () => {
+    if (form && !form.reportValidity()) return; // the wallet signs nothing until every finding is accepted
     note.textContent = "Continue in your wallet.";
     useWallet(provider).catch((error) => {
       const cause = isUnknownChain(error) ? "Add this network to your wallet, and try again." : `The wallet reported: ${error.message}`;
