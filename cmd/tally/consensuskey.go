@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/consensuskey"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/wallet/consequence"
@@ -48,13 +49,13 @@ func parseConsensusKey(text string) (key ledger.ConsensusKey, err error) {
 	} else if err := key.UnmarshalText([]byte(text)); err != nil {
 		return key, err
 	}
-	return key, card.CheckKey(key)
+	return key, consensuskey.Check(key)
 }
 
 // checkConsensusKeys rejects an operation that introduces an invalid consensus key.
 func checkConsensusKeys(op ledger.Operation) error {
 	for _, key := range consequence.NewConsensusKeys(op) {
-		if err := card.CheckKey(key); err != nil {
+		if err := consensuskey.Check(key); err != nil {
 			return exitError(exitConfig, prefixError("consensusKey", err), "build the transaction from "+consequence.ProofSource(op))
 		}
 	}

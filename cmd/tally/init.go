@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/ledger/consensuskey"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
@@ -165,7 +165,7 @@ func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {
 		return s, exitError(exitUsage, err, "correct --moniker, --address, --rpc-listen, --metrics-listen or --signer-…")
 	}
 	if key := s.Signer.ConsensusKey(); key != nil {
-		return s, exitError(exitUsage, prefixError("--signer-key", card.CheckKey(ledger.ConsensusKey(key))), "copy the key from the signer again")
+		return s, exitError(exitUsage, prefixError("--signer-key", consensuskey.Check(ledger.ConsensusKey(key))), "copy the key from the signer again")
 	}
 	return s, nil
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/ledger/mediantime"
 	"github.com/tallystick/tallystick/node/setup/card"
-	"github.com/tallystick/tallystick/node/setup/mediantime"
 )
 
 // warnOfFoundingPowers warns on standard error if the founders' voting powers are affected by the median-time

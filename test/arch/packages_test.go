@@ -76,12 +76,6 @@ var packages = []pkg{
 			"internal/atomicfile", "internal/awake", "internal/csvfile", "internal/jsonfile", "internal/safetext", "internal/textfile",
 		},
 		"the wallet is an ordinary client of a node"},
-	{"wallet/consequence",
-		[]string{
-			"client", "crypto", "ledger", "node/setup/card", "node/setup/mediantime", "rpc/wire", "wallet",
-			"internal/awake", "internal/safetext",
-		},
-		"it is an ordinary client of a node, and checks consensus keys and voting powers with the founders' rules"},
 	{"wallet/approvals",
 		[]string{
 			"client", "crypto", "explorer", "ledger", "rpc/apikey", "rpc/ratelimit", "rpc/wire", "wallet",

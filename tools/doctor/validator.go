@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/mediantime"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
-	"github.com/tallystick/tallystick/node/setup/mediantime"
 )
 
 // rotatedKeyProblem describes this node's rotated consensus key, or returns "".

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/setup/mediantime"
+	"github.com/tallystick/tallystick/ledger/mediantime"
 	"github.com/tallystick/tallystick/wallet/quorum"
 )
 

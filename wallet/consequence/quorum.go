@@ -7,7 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/ledger/consensuskey"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/quorum"
 )
@@ -44,7 +44,7 @@ func (c *checker) quorum(v validatorChange) {
 func (c *checker) halt(v validatorChange, members quorum.Members, validators *wire.Validators) {
 	risk := quorum.Assess(members, validators, v.sender, v.op)
 	for _, u := range risk.Uncertain {
-		if err := card.CheckKey(u.Key); err != nil && !u.NewKey {
+		if err := consensuskey.Check(u.Key); err != nil && !u.NewKey {
 			c.warn("the consensus key %v", err)
 		}
 	}
@@ -69,13 +69,13 @@ func (c *checker) halt(v validatorChange, members quorum.Members, validators *wi
 
 // isDoubtful reports whether consensusKeys warns of a new key.
 func (v validatorChange) isDoubtful(key ledger.ConsensusKey) bool {
-	return card.CheckKey(key) != nil || !v.proposed && !slices.Contains(v.proven, key)
+	return consensuskey.Check(key) != nil || !v.proposed && !slices.Contains(v.proven, key)
 }
 
 // consensusKeys warns of new keys that are invalid or have no proof of possession.
 func (c *checker) consensusKeys(v validatorChange) {
 	for _, key := range NewConsensusKeys(v.op) {
-		if err := card.CheckKey(key); err != nil {
+		if err := consensuskey.Check(key); err != nil {
 			c.warn("the consensus key %v", err)
 		} else if v.isDoubtful(key) {
 			c.warn("this command has no proof that anyone holds the consensus key %s\n"+

@@ -6,29 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/oasisprotocol/curve25519-voi/curve"
-
 	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 )
-
-// CheckKey returns an error if Ed25519 key generation cannot have produced key. About one mistyped key in 16 still
-// passes, so only a signature shows that a key is correct. The ledger accepts any key: never use CheckKey to
-// reject a block or a genesis document.
-func CheckKey(key ledger.ConsensusKey) error {
-	const invalid = "%s is not a valid Ed25519 public key: %s"
-	encoded := curve.CompressedEdwardsY(key)
-	point, err := curve.NewEdwardsPoint().SetCompressedY(&encoded)
-	switch {
-	case err != nil:
-		return fmt.Errorf(invalid, key, "it is not on the curve")
-	case point.IsSmallOrder():
-		return fmt.Errorf(invalid, key, "it has small order, so anyone can forge its signatures")
-	case !point.IsTorsionFree(): // this includes the remaining non-canonical encodings
-		return fmt.Errorf(invalid, key, "it is not in the prime-order subgroup")
-	}
-	return nil
-}
 
 // KeyProof is a proof of possession of a consensus key. It guards against mistakes, and does not say who holds the key.
 type KeyProof struct {

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/ledger/consensuskey"
 )
 
 // The CLI rejects invalid consensus keys, but Read must accept them, because an existing network's genesis may contain
 // one.
 func TestExistingGenesisWithAnInvalidConsensusKeyCanStillBeRead(t *testing.T) {
 	for name, key := range map[string]ledger.ConsensusKey{"small order": {1}, "off the curve": {2}} {
-		if card.CheckKey(key) == nil {
+		if consensuskey.Check(key) == nil {
 			t.Fatalf("%s: the key is valid", name)
 		}
 		spec := testSpec(t)

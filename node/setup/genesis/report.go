@@ -9,8 +9,8 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/mediantime"
 	"github.com/tallystick/tallystick/node/setup/card"
-	"github.com/tallystick/tallystick/node/setup/mediantime"
 )
 
 // Report summarises a genesis document.
