@@ -16,6 +16,8 @@ func TestPagesRejectAFilterThatTheyWouldIgnoreOrMisread(t *testing.T) {
 		"/payments?reference=50%":                          "%25",
 		"/payments?reference=SALARY&reference=SELF":        "is repeated",
 		"/payments?minDecimal=5":                           "is unknown",
+		"/holds?asset=EUR":                                 "is unknown",
+		"/blocks?limit=1000":                               "is unknown",
 		"/search?q=R&D":                                    "%26",
 		"/transactions?status=refused":                     "is unknown",
 		"/transactions?from=20251020":                      "with hyphens",

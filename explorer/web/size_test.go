@@ -102,7 +102,7 @@ func (c *largestChain) targets(t *testing.T, pattern string) (paths []string) {
 		"/accounts/{account}/statement": {"asset=" + largestSymbol(0)},
 	}[path]
 	if queries == nil {
-		queries = []string{"limit=1000"} // only the API accepts limit; web pages must ignore it
+		queries = []string{""}
 	}
 	for _, value := range c.values[name] {
 		for _, query := range queries {
