@@ -89,12 +89,3 @@ func (a *acceptFlag) checkDraft(ctx context.Context, node *client.Client, body *
 	}
 	return a.check(findings)
 }
-
-func warnOfDraft(ctx context.Context, c *cobra.Command, node *client.Client, body *ledger.Body) {
-	_ = (&acceptFlag{command: c}).checkDraft(ctx, node, body)
-}
-
-func warnOfAllowances(context.Context, *cobra.Command, *client.Client, *ledger.Body) {}
-func warnOfQuorum(context.Context, *cobra.Command, *client.Client, *ledger.Body, []ledger.ConsensusKey) {
-}
-func (*signFlags) warnOfProposal(context.Context, *cobra.Command, *client.Client, ledger.Operation) {}
