@@ -24,7 +24,7 @@ type Draft struct {
 
 // Resemblance is a leg that may repeat another payment.
 type Resemblance struct {
-	Leg       int  // an index in the transaction's legs
+	Leg       int  // an index in describe.Outflows, which includes new holds
 	Duplicate bool // the other payment has the same payee, asset, amount and reference, and is within the period
 	Reused    bool // it has the same payee, asset and reference, but another amount or is older; otherwise the leg is a suspect
 	Reason    string
@@ -62,7 +62,7 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	for _, d := range o.Drafts {
 		knownBodies[d.ID] = true
 	}
-	plans := slices.DeleteFunc(plansOf(body, o.Accounts), func(p *payerPlan) bool { return !o.Checks(p.Payer) })
+	plans := slices.DeleteFunc(plansOf(body, describe.Outflows(body.Op), o.Accounts), func(p *payerPlan) bool { return !o.Checks(p.Payer) })
 	searches := make([][]*search, len(plans))
 	for i, p := range plans {
 		for _, payer := range p.payers {
@@ -117,7 +117,7 @@ func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
 	for _, leg := range legsOf(other) {
 		candidates = append(candidates, &candidate{payment: payment{Leg: leg}})
 	}
-	for _, p := range plansOf(body, nil) {
+	for _, p := range plansOf(body, legsOf(body), nil) {
 		for _, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
 			if m.evidence == sameReference {
 				duplicates++
@@ -137,11 +137,11 @@ type payerPlan struct {
 	payers []crypto.Address // Payer, and then the other accounts that count as that payer
 }
 
-// plansOf splits a transaction by payer, and counts the accounts of group as one. It omits transfers to the payer
+// plansOf splits legs of body by payer, and counts the accounts of group as one. It omits transfers to the payer
 // itself, such as cancellations.
-func plansOf(body *ledger.Body, group []crypto.Address) (plans []*payerPlan) {
+func plansOf(body *ledger.Body, legs []ledger.Leg, group []crypto.Address) (plans []*payerPlan) {
 	byPayer := map[crypto.Address]*payerPlan{}
-	for i, leg := range legsOf(body) {
+	for i, leg := range legs {
 		if leg.From == leg.To {
 			continue
 		}
@@ -166,7 +166,7 @@ func plansOf(body *ledger.Body, group []crypto.Address) (plans []*payerPlan) {
 }
 
 func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, drafts []Draft) (found []Resemblance) {
-	byRow, legs := map[int]Resemblance{}, describe.Legs(p.op)
+	byRow, legs := map[int]Resemblance{}, describe.Outflows(p.op)
 	matches := pair(p.Plan, p.AllRows(), candidates, Stop)
 	matchOtherAmounts(p.Plan, p.AllRows(), candidates, matches)
 	matchBeforePeriod(p.Plan, p.AllRows(), older, matches)
@@ -231,7 +231,7 @@ func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
 		if d.Paid != nil {
 			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
 		}
-		for _, leg := range legsOf(d.Body) {
+		for _, leg := range describe.Outflows(d.Body.Op) {
 			list := parts[leg.From]
 			if len(list) == 0 || list[len(list)-1].origin.draft != o.draft {
 				list = append(list, draftPart{origin: o})
