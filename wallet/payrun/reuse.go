@@ -104,6 +104,7 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	// An unfinished run can have paid only some of a bill's line items. Its edited file must still pay the others.
 	matchOtherAmounts(s.Plan, continued, slices.DeleteFunc(slices.Clone(s.candidates), (*candidate).unfinished), matches)
 	matchOtherAmounts(s.Plan, others, s.candidates, matches)
+	matchGarbled(s.Plan, others, s.candidates, matches)
 	older, err := s.findOlder(ctx, undecided(rows, matches))
 	matchBeforePeriod(s.Plan, rows, older, matches)
 	return err

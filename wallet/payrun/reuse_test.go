@@ -92,3 +92,10 @@ func refuseAmount(amount uint64) func(context.Context, *ledger.Tx) (*wire.Receip
 		return devnetNode.ResumePayment(ctx, tx.Raw)
 	}
 }
+
+func TestReferencePaidInAWrongEncodingStopsTheCorrectedFile(t *testing.T) {
+	o := newOffice(t)
+	transfer(o.signer, supplier, 1, "£ódŸ-1")
+	transfer(o.signer, supplier, 1, "Март")
+	o.wantReused(o.plan("Łódź-1", "Łódź-2", "Июнь"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}, 0)
+}
