@@ -200,7 +200,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if p.flags.resume && !p.run.Resumed && !p.flags.dryRun {
 		return errNothingToResume
 	}
-	if err := p.rejectDoubtfulRows(); err != nil {
+	if err := p.rejectDoubtfulRows(review); err != nil {
 		return err
 	}
 	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted

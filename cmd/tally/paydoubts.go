@@ -9,7 +9,7 @@ import (
 
 // rejectDoubtfulRows stops a reviewed run if it would sign a row that may not be due. It ignores the rows that an interrupted
 // run has signed, and those that are skipped: deleting them prevents no payment, and the run must be able to finish.
-func (p *payCommand) rejectDoubtfulRows() error {
+func (p *payCommand) rejectDoubtfulRows(review *payrun.Review) error {
 	settled := map[int]bool{}
 	for row, result := range p.run.Results {
 		if result.Status == payrun.Paid || result.Status == payrun.Unknown || result.Status == payrun.Skipped {
@@ -31,7 +31,7 @@ func (p *payCommand) rejectDoubtfulRows() error {
 		return nil
 	}
 	if p.run.Resumed {
-		hint = joinClauses("if you edit the file of this interrupted run, leave the other rows unchanged, and add --skip-duplicates", hint)
+		hint = joinClauses("if you edit the file of this interrupted run, leave the other rows unchanged, and "+p.flags.toSkip(review), hint)
 	}
 	return p.reportProblems(doubts, name, hint)
 }

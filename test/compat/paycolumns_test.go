@@ -58,7 +58,6 @@ var allExtraColumns = []extraColumns{
 	{harmless, "targetCurrency", "{asset}", "", nil},
 	{harmless, "Country|BIC", "DE|COBADEFF", "", nil},
 	{harmless, "Notes|Reason", "Second reminder|Goods", "Paid late last time|Goods", nil},
-	{harmless, "State", "PA", "Unknown", nil},
 	{harmless, "Disputed", "", "Resolved", nil},
 	{harmless, "Quantity|Tax", "3|19", "", nil},
 
@@ -106,6 +105,7 @@ var allExtraColumns = []extraColumns{
 	{doubtful, "Alternative payee", "", "Unlisted Factoring Ltd", payeeByName},
 	{doubtful, "Approval Status", "Approved", "Pending", nil},
 	{doubtful, "Status", "Open", "Stopped by compliance", nil},
+	{doubtful, "State", "PA", "Unknown", nil},
 	{doubtful, "Type", "Bill", "Refund", nil},
 	{unknownDate, "Release date", "{past}", "{future}", nil},
 	{oddDate, "Payment date", "31/Dec/2020", "-", nil},
