@@ -113,11 +113,6 @@ func readForUpdate(c *cobra.Command, name string) (*txfile.File, error) {
 	return readDraft(c, name)
 }
 
-// writeDraft writes a draft without asking a node about the file that it replaces.
-func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) error {
-	return draft{name: name, network: network, body: body, explicitNonce: explicitNonce}.write(c.Context(), c)
-}
-
 // nonceFile returns the file of nonce reservations that all of this user's commands share.
 func nonceFile(network *ledger.Network, sender crypto.Address) noncefile.File {
 	return noncefile.In(nodehome.UserPath("nonces"), network, sender)
