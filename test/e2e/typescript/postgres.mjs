@@ -7,7 +7,8 @@ import readline from "node:readline";
 import { test } from "node:test";
 import { checkStore } from "../../../client/typescript/test/store-contract.mjs";
 import { postgresStore, schema } from "../../../docs/examples/typescript/build/postgres-store.js";
-import { balance, inRepository, open, payment } from "./network.mjs";
+import { editResult } from "../gateway.mjs";
+import { balance, inRepository, open, payment, through } from "./network.mjs";
 
 const { Pool } = createRequire(inRepository("docs/examples/typescript/"))("pg");
 
@@ -24,7 +25,7 @@ async function startPostgres(t) {
   assert.fail("PostgreSQL did not start");
 }
 
-test("servers that share a PostgreSQL database pay each key once", async (t) => {
+test("servers that share a PostgreSQL database pay each key once, also after their node prunes", async (t) => {
   const pools = await startPostgres(t);
   await pools[0].query(schema);
   await checkStore(...pools.map(postgresStore));
@@ -35,4 +36,10 @@ test("servers that share a PostgreSQL database pay each key once", async (t) => 
   assert.equal(new Set(receipts.map(({ hash }) => hash)).size, 1);
   assert.equal(await balance(request.to), 1n);
   await assert.rejects(servers[1].pay({ ...request, amount: 2n }), { code: "idempotencyConflict" });
+
+  const pruned = { ledger_status: editResult((status) => (status.earliestHeight = 2)) };
+  const later = await through(t, pruned, { store: postgresStore(pools[1]) });
+  assert.equal((await later.pay(payment({ idempotencyKey: "invoice-18" }))).status, "applied");
+  await pools[0].query("TRUNCATE idempotency_records");
+  await assert.rejects(later.pay(payment({ idempotencyKey: "invoice-19" })), { code: "idempotencyHistory", outcome: "unknown" });
 });
