@@ -25,8 +25,7 @@
 //
 // # Payment files
 //
-// TestPayCommandBehavesLikeOldReleasesExceptForListedBugFixes runs `tally pay` of the releases and of the current code
-// over generated files and sequences of commands, and compares exit codes and the transfers
-// on the ledger. payCorrections lists the accepted differences. TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway
+// TestPayCommandFollowsTheDocumentedRules runs `tally pay` over generated files and sequences of commands, and compares
+// exit codes and the transfers on the ledger with a model. TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway
 // kills the releases' runs, and finishes them with the current code.
 package compat

@@ -50,7 +50,7 @@ func TestPaymentJournalOfAnOldReleasePreventsPayingAFileTwice(t *testing.T) {
 		for i := range unsent {
 			unsent[i].Hash = ""
 		}
-		n.payFile(homes.FinishedFile, 0, unsent, "--dry-run")
+		n.payFile(homes.FinishedFile, exitRejected, unsent, "--dry-run") // without them, the short history stops the run
 	})
 }
 
