@@ -141,9 +141,12 @@ func TestPayDetectsAssetMismatchesEvenIfListingAssetsFails(t *testing.T) {
 
 func TestShortHistoryErrorSuggestsAPeriodThatTheNodeCovers(t *testing.T) {
 	p, until := &payCommand{flags: &payFlags{}}, time.Unix(1e9, 0)
-	for covered, want := range map[time.Duration]string{80 * time.Hour: "3d", 90 * time.Minute: "1h0m0s", 5 * time.Second: "5s", -time.Second: "1s"} {
+	for covered, want := range map[time.Duration]string{
+		80 * time.Hour: "use --duplicate-period 3d", 90 * time.Minute: "use --duplicate-period 1h0m0s", 5 * time.Second: "use --duplicate-period 5s",
+		-time.Second: "wait a minute for more blocks, and use --duplicate-period 1s",
+	} {
 		f := asFailure(p.obstacle(&payrun.Review{Uncovered: true, Until: until, CoveredSince: until.Add(-covered)}))
-		if f.code != exitConfig || f.name != "shortHistory" || !strings.HasSuffix(f.hint, "use --duplicate-period "+want) {
+		if f.code != exitConfig || f.name != "shortHistory" || !strings.HasSuffix(f.hint, "time, "+want) {
 			t.Errorf("%s: %+v", covered, f)
 		}
 	}

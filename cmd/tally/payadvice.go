@@ -139,7 +139,10 @@ func (p *payCommand) shortHistoryFailure(review *payrun.Review) error {
 	lacking, shorter := "part of the duplicate period", "use a shorter --duplicate-period"
 	if since := review.CoveredSince; !since.IsZero() {
 		lacking = "the payments before " + describe.UTC(uint64(since.Unix()))
-		shorter = "use --duplicate-period " + periodWithin(review.Until.Sub(since))
+		covered := review.Until.Sub(since)
+		if shorter = "use --duplicate-period " + periodWithin(covered); covered < time.Second {
+			shorter = "wait a minute for more blocks, and " + shorter
+		}
 	}
 	hint := "use the --journal-dir of this account's earlier runs"
 	if review.Predecessor == "" {
