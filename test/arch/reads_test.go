@@ -24,6 +24,7 @@ var reviewedReads = map[string]string{
 	"node/monitor/statesize.memoryLimit": "the kernel generates these files, which have a few lines",
 	"internal/textfile.Read":             "it is the shared reader",
 
+	"client.hasRecords":                    "it opens a directory",
 	"client.openSocket":                    "it reads from memory",
 	"wallet/payfile.Read":                  "it streams up to MaxFileBytes",
 	"wallet/payrun.readJournal":            "it reads one line of at most maxLineBytes at a time",
