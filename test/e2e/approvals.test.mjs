@@ -324,12 +324,21 @@ test("a director's vote passes a proposal", async () => {
   assert.equal((await rpc("ledger_getProposal", 1)).status, "executed");
 });
 
-test("a vote that does irreversible harm needs the director's acceptance", async () => {
-  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--accept", "strandedAccounts,chainHalt", "--from", otherAdmin.address, "--yes");
+test("a vote's page has the command line's warnings", async () => {
+  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--from", otherAdmin.address, "--yes");
   const [director] = phones;
   await director.open("/proposals");
   await director.press("Vote yes");
-  assert.match(await director.page.locator("#findings").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
-  assert.notEqual(await director.page.getByLabel("I accept that the transaction could").count(), 0);
+  assert.match(await director.page.locator("#effects").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
+  assert.equal(await director.page.getByRole("checkbox").count(), 0);
+  await audit(director, "effects");
+});
+
+test("a director must accept the irreversible harm of a vote", async () => {
+  await team.tally("proposal", "create", "--remove", admin.address, "--accept", "strandedAccounts,chainHalt", "--from", otherAdmin.address, "--yes");
+  const [director] = phones;
+  await director.open("/proposals");
+  await Promise.all([director.page.waitForEvent("load"), director.page.locator("section", { hasText: "Proposal 3" }).getByRole("button", { name: "Vote yes" }).click()]);
+  assert.match(await director.page.locator("#sign").innerText(), new RegExp(`removal of ${admin.address} strands.*I accept that the transaction could leave customers`, "s"));
   await audit(director, "harm");
 });

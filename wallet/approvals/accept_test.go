@@ -139,6 +139,15 @@ func TestRepeatedRowsAreRefused(t *testing.T) {
 	f.expect(f.submit(file, repeatedRows), http.StatusOK, "")
 }
 
+func TestRepeatedHoldIsRefused(t *testing.T) {
+	f := newManualFixture(t)
+	first, second := f.invoice("1", ""), f.invoice("1", "")
+	hold := &ledger.CreateHold{From: f.account, To: f.payee, Asset: usd(), Amount: ledger.NewAmount(9), Reference: "ORDER-1", Expiry: expiryAfter(day)}
+	first.Body.Op, second.Body.Op = hold, hold
+	f.expect(f.submit(first), http.StatusOK, "")
+	f.expectRefusal(second, duplicates)
+}
+
 func TestAcceptanceEndsIfAWithdrawnOriginalIsPaidAfterAll(t *testing.T) {
 	f := newManualFixture(t)
 	first, second := f.invoice("100", "INV-1"), f.invoice("100", "INV-1")

@@ -172,7 +172,7 @@ func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
 	}
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		p.Choices = choicesOf(draft{}, refused.all)
-		err = reject(http.StatusConflict, "the draft was not created, because the payment may already have been made; check the finding below")
+		err = reject(http.StatusConflict, "the draft was not created, because it may repeat another payment; check the findings at the end of the form")
 	}
 	return p.render(w, err)
 }
