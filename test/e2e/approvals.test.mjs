@@ -334,11 +334,13 @@ test("a vote's page has the command line's warnings", async () => {
   await audit(director, "effects");
 });
 
-test("a director must accept the irreversible harm of a vote", async () => {
-  await team.tally("proposal", "create", "--remove", admin.address, "--accept", "strandedAccounts,chainHalt", "--from", otherAdmin.address, "--yes");
-  const [director] = phones;
-  await director.open("/proposals");
-  await Promise.all([director.page.waitForEvent("load"), director.page.locator("section", { hasText: "Proposal 3" }).getByRole("button", { name: "Vote yes" }).click()]);
-  assert.match(await director.page.locator("#sign").innerText(), new RegExp(`removal of ${admin.address} strands.*I accept that the transaction could leave customers`, "s"));
+test("a director must accept the harm that a vote would now do", async () => {
+  await team.tally("asset", "create", "--symbol", "EUR", "--name", "Euro", "--decimals", "2", "--from", otherAdmin.address, "--yes");
+  const director = await team.newUser(team.approverKey, admin, { ...phone, colorScheme: "dark" });
+  await director.open(phones[0].page.url()); // the vote to remove that asset's issuer
+  assert.match(await director.page.locator("#sign").innerText(), /asset EUR.*I accept that the transaction could leave customers and assets/s);
   await audit(director, "harm");
+  await director.page.getByRole("checkbox").check();
+  await director.press(signButton);
+  await reaches(director, "applied");
 });
