@@ -17,8 +17,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// RecentBlocks is the number of latest blocks of which a voting validator has signed at least one. A single block is
-// not enough, because a commit can omit a late vote.
+// RecentBlocks is the number of blocks that a validator must have missed before it can count as not voting. A single
+// block is not enough, because a commit can omit a late vote.
 const RecentBlocks = 5
 
 // Members are the ledger's member records, by admin address.
@@ -98,8 +98,20 @@ func CommitsAlone(members Members, member crypto.Address) bool {
 
 func isVoting(validators *wire.Validators, key ledger.ConsensusKey) bool {
 	return slices.ContainsFunc(validators.Items, func(v wire.Validator) bool {
-		return bytes.Equal(v.ConsensusKey, key[:]) && v.LastSigned != nil && *v.LastSigned+RecentBlocks > validators.Height
+		return bytes.Equal(v.ConsensusKey, key[:]) && v.LastSigned != nil && !isOverdue(v, validators)
 	})
+}
+
+// isOverdue reports whether a validator has missed more blocks since its last vote than late votes explain. A distant
+// validator's vote is recorded only when it proposes the next block. A validator that already missed most blocks before
+// its last vote therefore gets two turns to propose, because turns are spaced unevenly.
+func isOverdue(v wire.Validator, all *wire.Validators) bool {
+	missed := all.Height - *v.LastSigned
+	if missed < RecentBlocks {
+		return false
+	}
+	isDistant := 2*v.Signed+missed < all.Window
+	return !isDistant || missed*v.Power >= 2*all.TotalPower
 }
 
 // worstPoint moves the powers to their targets in the ledger's order: increases first, and then decreases, each by

@@ -169,3 +169,24 @@ func admission(power uint64) ledger.Action {
 	return &ledger.AdmitMemberAction{Admin: ledgertest.Address("new"), Name: "New", Roles: ledger.RoleNames(ledger.RoleValidator),
 		ConsensusKey: ledgertest.ConsensusKey("new"), Power: power, NodeIDs: ledger.NodeIDs{{1}}}
 }
+
+func TestDistantValidatorCountsAsVotingUntilItMissesTwoTurns(t *testing.T) {
+	key := ledgertest.ConsensusKey("m0")
+	for _, c := range []struct {
+		name           string
+		signed, missed uint64
+		voting         bool
+	}{
+		{"distant, between its turns", 10, 9, true},
+		{"distant, with a late turn", 9, 19, true},
+		{"distant, and stopped", 8, 20, false},
+		{"nearby, and late", 96, 4, true},
+		{"nearby, and stopped", 95, 5, false},
+	} {
+		// The validator proposes one block in ten.
+		v := wire.Validator{ConsensusKey: key[:], Power: 1, Signed: c.signed, LastSigned: new(500 - c.missed)}
+		if got := isVoting(&wire.Validators{Height: 500, TotalPower: 10, Window: 100, Items: []wire.Validator{v}}, key); got != c.voting {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.voting)
+		}
+	}
+}
