@@ -51,7 +51,7 @@ export interface DepositOptions {
   /** The cursor of the last batch that was processed. */
   cursor?: string | null;
   /**
-   * The first block to read if there is no cursor. It defaults to the next block only if the accounts have no transactions
+   * The first block to read if there is no cursor. It defaults to the next block only if the accounts have no deposits
    * yet. Otherwise it is required, and the error is `startRequired`.
    */
   fromHeight?: number;
@@ -208,7 +208,7 @@ class Follower {
   async *follow(endpoint: Endpoint): AsyncGenerator<DepositBatch, void> {
     await this.#checkAccess(endpoint);
     if (!this.position) {
-      this.#defaultStart ??= new DefaultStart(this.accounts);
+      this.#defaultStart ??= new DefaultStart(this.accounts, (receipt) => select(receipt, this.accounts).length > 0);
       this.position = { height: await this.#defaultStart.choose(endpoint, this.signal), index: blockEnd };
     }
     const socket = new Socket(endpoint, this.signal);

@@ -7,9 +7,12 @@ import { connect } from "@tallystick/client";
 import { WebSocketServer } from "ws";
 import { address, complete, network, status } from "./fake-node.mjs";
 
-const page = (heights, next = null) => ({
-  result: complete("ledger_getHistory", { items: heights.map((height) => ({ height })), next }),
-});
+const payer = `0x${"3".repeat(40)}`;
+const item = (height, event) => ({ height, receipt: event ? { height, events: [event] } : null });
+const deposit = (height) => item(height, { type: "transfer", from: payer, to: address, asset: payer, amount: "5" });
+const admission = item(3, { type: "accountAdmitted", account: address, member: payer });
+const genesis = item(0);
+const page = (items, next = null) => ({ result: complete("ledger_getHistory", { items, next }) });
 const notKept = { error: { code: -32001, data: { name: "notKept" } } };
 
 // firstCursor follows a node at height 9. It answers ledger_getHistory with the pages; without any, the account does not exist.
@@ -36,12 +39,13 @@ async function firstCursor(t, pages, options = {}) {
   for await (const { cursor } of client.deposits({ accounts: [address], ...options })) return cursor;
 }
 
-test("without a cursor, deposits start at the next block if the account has no earlier transaction", async (t) => {
-  for (const pages of [[], [page([])], [page([10])]]) assert.match(await firstCursor(t, pages), /^test:9:4294967295:/);
+test("without a cursor, deposits start at the next block if the account has no earlier deposit", async (t) => {
+  for (const pages of [[], [page([])], [page([deposit(10), admission, genesis])]])
+    assert.match(await firstCursor(t, pages), /^test:9:4294967295:/);
 });
 
-test("without a cursor, deposits do not start after transactions, or after pruned blocks that may have some", async (t) => {
-  for (const pages of [[page([9])], [page([10], "more"), page([3])], [page([], "more"), notKept]])
+test("without a cursor, deposits do not start after a deposit, or after pruned blocks that may have some", async (t) => {
+  for (const pages of [[page([deposit(9), admission])], [page([admission], "more")], [notKept]])
     await assert.rejects(firstCursor(t, pages), { code: "startRequired", message: /fromHeight: 1 .* or 10 to skip/ });
-  assert.equal(await firstCursor(t, [page([9])], { fromHeight: 10 }), "test:10:-2");
+  assert.equal(await firstCursor(t, [page([deposit(9)])], { fromHeight: 10 }), "test:10:-2");
 });
