@@ -23,6 +23,11 @@ import (
 // Retention is how long an Outbox keeps a file after its outcome was first reported.
 const Retention = 24 * time.Hour
 
+// hashNamePeriod is how long after its expiry a transaction in a file with a hashName can still be repeated. It equals the
+// default duplicate period of `tally pay`. The releases that wrote these files kept them after reporting the outcome, so an
+// old one would stop every monthly payment that has ever timed out.
+const hashNamePeriod = 14 * 24 * time.Hour
+
 var (
 	// hashName matches a file that is named after its transaction, as releases up to 0.8.0 saved it.
 	hashName = regexp.MustCompile(`^0x[0-9a-f]{64}\.json$`)
@@ -84,11 +89,18 @@ func (o Outbox) Abandoned(body *ledger.Body, now time.Time) (found []Entry) {
 		}
 		e := Entry{Path: filepath.Join(string(o), name), Paid: marks[name] == wire.OutcomePaid}
 		e.File, e.Err = readAbandoned(e.Path)
+		if !namedForBody && e.File != nil && expiredBefore(&e.File.Body, now.Add(-hashNamePeriod)) {
+			continue
+		}
 		if e.Err != nil && namedForBody || e.File != nil && repeats(body, &e.File.Body) {
 			found = append(found, e)
 		}
 	}
 	return found
+}
+
+func expiredBefore(body *ledger.Body, t time.Time) bool {
+	return body.ValidUntil != 0 && body.ValidUntil < ledger.UnixTime(t.Unix())
 }
 
 func repeats(body, saved *ledger.Body) bool {

@@ -66,8 +66,27 @@ func TestOnlyAnEqualPaymentFindsAnAbandonedRecord(t *testing.T) {
 		if err := os.Link(w.Path, filepath.Join(string(o), "0x"+strings.Repeat("ab", 32)+".json")); err != nil { // as 0.8.0 named it
 			t.Fatal(err)
 		}
-		if found := o.Abandoned(&signedBy(t).Body, time.Now()); c.equal && len(found) != 2 || !c.equal && found != nil {
+		if found := o.Abandoned(&signedBy(t).Body, time.Unix(int64(saved.Body.ValidUntil), 0)); c.equal && len(found) != 2 || !c.equal && found != nil {
 			t.Errorf("another %s: %+v", name, found)
+		}
+	}
+}
+
+func TestFileOfAnEarlierReleaseDoesNotStopNextMonthsPayment(t *testing.T) {
+	now := time.Unix(1_800_000_000, 0)
+	daysAgo := func(days int) ledger.UnixTime { return ledger.UnixTime(now.AddDate(0, 0, -days).Unix()) }
+	for expiry, want := range map[ledger.UnixTime]int{daysAgo(13): 1, daysAgo(27): 0, 0: 1} {
+		o, f := Outbox(t.TempDir()), signedBy(t)
+		f.Body.ValidUntil = expiry
+		w := writeRecord(t, o, f)
+		w.Close()
+		path := filepath.Join(string(o), "0x"+strings.Repeat("ab", 32)+".json")
+		if err := os.Rename(w.Path, path); err != nil {
+			t.Fatal(err)
+		}
+		found := o.Abandoned(&f.Body, now)
+		if _, err := os.Stat(path); len(found) != want || err != nil {
+			t.Errorf("expiry %d: %+v, %v", expiry, found, err)
 		}
 	}
 }
