@@ -72,10 +72,13 @@ func saveUnresolved(t *txfile.File) string {
 
 // checkNotRepeated fails if an equal command has abandoned a transaction that is paid, or may be.
 func (f *sendFlags) checkNotRepeated(o *operationBuilder, body ledger.Body) error {
+	if isSwitch(body.Op) {
+		return nil
+	}
 	ctx, cancel := f.node.newTimeout(o.c.Context())
 	defer cancel()
 	body.Memo = f.memo // without the random tag
-	var unknown, paid error
+	var unknown, paid *failure
 	for _, entry := range outbox().Abandoned(&body, time.Now()) {
 		outcome := finishAbandoned(ctx, o.node, entry)
 		if outcome == nil {
@@ -90,7 +93,24 @@ func (f *sendFlags) checkNotRepeated(o *operationBuilder, body ledger.Body) erro
 			unknown = repeatOfUnknown(entry, outcome)
 		}
 	}
-	return cmp.Or(unknown, paid)
+	refusal := cmp.Or(unknown, paid)
+	if refusal == nil {
+		return nil
+	}
+	refusal.hint = joinClauses(refusal.hint, f.secondPaymentHint(ctx, o.node))
+	return refusal
+}
+
+// isSwitch reports whether an operation only turns a restriction or a permission on or off. Applying it twice does no harm.
+// Refusing it would, because the earlier transaction may have been undone, and the caller would take it to be in effect.
+func isSwitch(op ledger.Operation) bool {
+	switch op.(type) {
+	case *ledger.PauseAsset, *ledger.ResumeAsset, *ledger.FreezeAccount, *ledger.UnfreezeAccount, *ledger.FreezeHolder,
+		*ledger.UnfreezeHolder, *ledger.FreezeBalance, *ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.RevokeAllowance,
+		*ledger.RevokeAllAllowances, *ledger.CancelRecovery:
+		return true
+	}
+	return false
 }
 
 // finishAbandoned returns the outcome of an abandoned transaction, or nil if it belongs to an unrelated network. It
@@ -126,21 +146,21 @@ func sentOutcome(receipt *wire.Receipt, err error) *wire.Outcome {
 	return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonOpen, Message: asFailure(fromClient(err)).Error()}
 }
 
-func repeatOfPaid(entry txfile.Entry, outcome *wire.Outcome) error {
+func repeatOfPaid(entry txfile.Entry, outcome *wire.Outcome) *failure {
 	report, when := paymentReport{Outcome: wire.OutcomePaid, Hash: hashOf(entry.File)}, ""
 	if r := outcome.Receipt; outcome.Outcome == wire.OutcomePaid {
 		report.Hash, when = &r.Hash, fmt.Sprintf(" in block %d, at %s", r.Height, describe.UTC(r.BlockTime))
 	}
-	return &failure{code: exitDuplicates, name: nameAlreadyPaid, payment: report, hint: secondPaymentHint(),
+	return &failure{code: exitDuplicates, name: nameAlreadyPaid, payment: report,
 		err: fmt.Errorf("the transaction of an equal, interrupted command was applied%s, so this command signed nothing", when)}
 }
 
-func repeatOfUnknown(entry txfile.Entry, outcome *wire.Outcome) error {
+func repeatOfUnknown(entry txfile.Entry, outcome *wire.Outcome) *failure {
 	next := fmt.Sprintf("do not pay again: `tally tx send %s` finishes that transaction", program.ShellWord(entry.Path))
 	if outcome.Reason != wire.ReasonOpen { // resending cannot help
 		next = "look for the transaction in the explorer or on a node with more history, and then delete " + program.ShellWord(entry.Path)
 	}
-	return &failure{code: exitDuplicates, name: nameMayBePaid, hint: joinClauses(next, secondPaymentHint()),
+	return &failure{code: exitDuplicates, name: nameMayBePaid, hint: next,
 		payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: hashOf(entry.File)},
 		err:     fmt.Errorf("the transaction of an equal, interrupted command may be applied (%s), so this command signed nothing", outcome.Message)}
 }
@@ -152,7 +172,15 @@ const (
 	nameMayBePaid   = "mayBePaid"
 )
 
-// secondPaymentHint includes --since, without which a new key cannot pay through a node that has pruned.
-func secondPaymentHint() string {
-	return "only if you intend a second transaction, add --idempotency-key with a new key, and --since " + time.Now().UTC().Format(time.RFC3339)
+// secondPaymentHint returns the flags that make an intended second payment. A new key has nothing to look up, and without
+// complete history its lookup would fail. --since would fail too on a node that retains less than an hour.
+func (f *sendFlags) secondPaymentHint(ctx context.Context, node *client.Client) string {
+	step := "add --idempotency-key with a new key"
+	if status, err := node.Status(ctx); err != nil || status.EarliestHeight != 1 || status.Predecessor != nil {
+		step += ", and --skip-lookup"
+	}
+	if f.record != "" {
+		step = "remove --record, and " + step
+	}
+	return "only if you intend a second transaction, " + step
 }

@@ -52,7 +52,7 @@ func TestMissingHistoryDoesNotLetARepeatedCommandPay(t *testing.T) {
 		refusal, advice string
 	}{
 		"pruned":                   {same, wire.OutcomeUnknown, "mayBePaid", "and then delete"},
-		"pruned after the payment": {same, wire.OutcomePaid, "alreadyPaid", "--idempotency-key"},
+		"pruned after the payment": {same, wire.OutcomePaid, "alreadyPaid", "--skip-lookup"},
 		"pruned after the failure": {status: same, mark: wire.OutcomeFailed},
 		"successor":                {successor, wire.OutcomeUnknown, "mayBePaid", "and then delete"},
 		"unrelated network":        {status: other, mark: wire.OutcomePaid},
