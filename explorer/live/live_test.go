@@ -130,6 +130,8 @@ func TestStreamClientReceivesEveryBlockOnceInOrder(t *testing.T) {
 		again.wantBlocks(36, 36)
 		byParameter := view(t, client, events+"?after=30", "")
 		byParameter.wantBlocks(31, 36)
+		byPolyfill := view(t, client, events+"?after=30&lastEventId=33", "")
+		byPolyfill.wantBlocks(34, 36)
 	})
 }
 

@@ -26,7 +26,10 @@ const (
 )
 
 // parameters are the query parameters of a stream. `after` is empty for a client that has not seen an event yet.
-var parameters = map[string]urlquery.Rule{"after": urlquery.MayBeEmpty, "account": urlquery.Single, "notify": urlquery.Single}
+// EventSource polyfills, which browsers need to send an API key, reconnect with `lastEventId` instead of the header.
+var parameters = map[string]urlquery.Rule{
+	"after": urlquery.MayBeEmpty, "lastEventId": urlquery.MayBeEmpty, "account": urlquery.Single, "notify": urlquery.Single,
+}
 
 // stream is one client's connection.
 type stream struct {
@@ -44,7 +47,7 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.o.Refuse(w, http.StatusUnprocessableEntity, err.Error())
 		return
 	}
-	after, resumes, ok := lastSeen(r, values.Get("after"))
+	after, resumes, ok := lastSeen(r, cmp.Or(values.Get("lastEventId"), values.Get("after")))
 	if !ok {
 		h.o.Refuse(w, http.StatusUnprocessableEntity,
 			"the Last-Event-ID header or the `after` parameter must be a height: send the ID of the last event, or omit it")
