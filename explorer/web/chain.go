@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -118,6 +119,7 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 		return nil, p.err
 	}
 	if reference != "" && isCustomer(r) { // a customer cannot list movements by reference
+		maps.DeleteFunc(p.values, func(_ string, v []string) bool { return v[0] == "" }) // that page rejects even an empty `kind`
 		return &view{location: "/payments?" + p.values.Encode()}, nil
 	}
 	d := &transactionsData{Kind: f.Kind, Result: result, From: p.text("from", 40), To: p.text("to", 40), Account: p.text("account", 42), Reference: reference}

@@ -276,7 +276,10 @@ func (b *bank) testSearch(t *testing.T, bob http.Handler) {
 }
 
 func (b *bank) testWalletLinks(t *testing.T, bob http.Handler) {
-	for _, path := range []string{"/tx/" + b.own.Hash.String(), "/address/" + addressOf("bob"), "/token/EUR", "/transactions?reference=FEE"} {
+	for _, path := range []string{
+		"/tx/" + b.own.Hash.String(), "/address/" + addressOf("bob"), "/token/EUR", "/transactions?reference=FEE",
+		"/transactions?kind=&result=&from=&to=&reference=FEE", // as the staff's form submits it
+	} {
 		target := get(bob, path).Header().Get("Location")
 		if target == "" {
 			t.Fatalf("%s does not redirect", path)
