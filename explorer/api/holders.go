@@ -23,6 +23,9 @@ type RecordDateParams struct {
 
 func (in RecordDateParams) moment(p *parser) query.Moment {
 	p.useZone(in.ZoneParam)
+	if in.Height != "" && in.Day+in.Time != "" {
+		p.fail("height", in.Height, "cannot be combined with day or time")
+	}
 	return MomentParams{Height: in.Height, Time: in.Time, Day: in.Day}.moment(p)
 }
 

@@ -53,7 +53,7 @@ func (in PeriodParams) times(p *parser) (from, to *ledger.UnixTime) {
 	if _, isDate := ParseDay(in.To); isDate && in.To == in.From+in.FirstDay {
 		p.fail("to", in.To, "means the start of that day, where the period also begins; use lastDay="+in.To+" to include the day")
 	}
-	p.requireClosedDay(to)
+	p.requireClosed(to, p.zone.startsDay)
 	return from, to
 }
 
@@ -65,12 +65,10 @@ type MomentParams struct {
 }
 
 func (in MomentParams) moment(p *parser) (m query.Moment) {
-	if in.Height != "" && in.Day+in.Time != "" {
-		p.fail("height", in.Height, "cannot be combined with day or time")
+	if m.Height = optional(p, "height", in.Height, parseNumber[ledger.Height]); m.Height == nil {
+		_, m.Time = p.timeOrDay("time", in.Time, "day", in.Day)
 	}
-	m.Height = optional(p, "height", in.Height, parseNumber[ledger.Height])
-	_, m.Time = p.timeOrDay("time", in.Time, "day", in.Day)
-	p.requireClosedDay(m.Time)
+	p.requireClosed(m.Time, p.zone.startsDay)
 	return m
 }
 

@@ -94,16 +94,16 @@ func (p *parser) timeOrDay(name, value, dayName, day string) (first, last *ledge
 	return &start, new(end - 1)
 }
 
-// requireClosedDay fails if t is the end of a day that is over, but a block can still be added to that day. Books are
-// closed with such requests, often just after midnight, so a provisional result would lose the last payments. t can be
-// the day's last second, the next day's first second, or nil.
-func (p *parser) requireClosedDay(t *ledger.UnixTime) {
+// requireClosed fails if t is a cut-off time that has passed, but a block can still be added before it. Books are
+// closed with such requests, often just after midnight, so a provisional result would lose the last payments. t can
+// also be the second before the cut-off time, or nil.
+func (p *parser) requireClosed(t *ledger.UnixTime, isCutOff func(seconds uint64) bool) {
 	if t == nil {
 		return
 	}
-	for _, midnight := range []ledger.UnixTime{*t, *t + 1} {
-		if p.err == nil && p.zone.startsDay(uint64(midnight)) {
-			p.err = p.q.RequireFinalBefore(p.ctx, midnight)
+	for _, end := range []ledger.UnixTime{*t, *t + 1} {
+		if p.err == nil && isCutOff(uint64(end)) {
+			p.err = p.q.RequireFinalBefore(p.ctx, end)
 		}
 	}
 }

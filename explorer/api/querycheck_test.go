@@ -61,6 +61,9 @@ func TestRequestsWithOneClearMeaningAreAnswered(t *testing.T) {
 		"/payments?reference=SALARY&from=2025-10-20&to=2025-10-21":               `"count":2`,
 		"/payments?reference=SALARY&from=2025-10-20T00:00:00%2B01:00":            `"count":2`,
 		"/payments?reference=SALARY&from=2025-10-21T00:00:00":                    `"count":0`,
+		aliceAccount + "/balances?height=3&time=&day=":                           `"height":3,`,
+		aliceAccount + "/balances?height=3&day=2025-10-20":                       `"height":3,`,
+		"/assets/EUR/holders?height=&day=2025-10-20":                             `"items":[{`,
 		aliceAccount + "/statement?asset=EUR&to=2025-10-31T22:59:59.999Z":        `"to":1761951600`,
 		aliceAccount + "/statement?asset=EUR&from=2025-10-31T22:59:59.999Z":      `"from":1761951600`,
 		aliceAccount + "/statement?asset=EUR&to=2025-11-01T00:00:00.000%2B01:00": `"to":1761951600`,
@@ -81,7 +84,7 @@ func TestRequestsThatWouldBeMisreadAreRejectedWithTheirCause(t *testing.T) {
 		"/payments?from=2025-10-20&to=2025-10-20":                           "use lastDay=2025-10-20",
 		aliceAccount + "/statement.csv?asset=EUR&from=20251001&to=20251101": "with hyphens",
 		aliceAccount + "/statement?asset=EUR&to=0":                          "omit it",
-		aliceAccount + "/balances?height=1&day=2025-10-20":                  "cannot be combined",
+		aliceAccount + "/balances?height=&time=&day=":                       "is empty",
 		aliceAccount + "/balances?time=20251020":                            "with hyphens",
 	} {
 		h.expect(t, target, http.StatusUnprocessableEntity, says)
@@ -150,10 +153,12 @@ func TestADayThatHasEndedIsReportedOnlyOnceItIsFinal(t *testing.T) {
 
 		const berlin = "&timeZone=Europe/Berlin"
 		closing := map[string]string{
-			aliceAccount + "/statement.csv?asset=EUR&period=lastMonth" + berlin: "YEAR-END",
-			aliceAccount + "/statement.xml?asset=EUR&to=2026-01-01" + berlin:    "CLBD",
-			"/payments?lastDay=2025-12-31" + berlin:                             "YEAR-END",
-			"/assets/EUR/holders.csv?day=2025-12-31" + berlin:                   "account",
+			aliceAccount + "/statement.csv?asset=EUR&period=lastMonth" + berlin:      "YEAR-END",
+			aliceAccount + "/statement.xml?asset=EUR&to=2026-01-01" + berlin:         "CLBD",
+			aliceAccount + "/statement.csv?asset=EUR&to=2026-01-01T00:00:00%2B01:00": "YEAR-END",
+			aliceAccount + "/statement.csv?asset=EUR&to=1767222000":                  "YEAR-END",
+			"/payments?lastDay=2025-12-31" + berlin:                                  "YEAR-END",
+			"/assets/EUR/holders.csv?day=2025-12-31" + berlin:                        "account",
 		}
 		for target := range closing {
 			h.expect(t, target, http.StatusServiceUnavailable, "Retry later")

@@ -22,6 +22,7 @@ type StatementParams struct {
 
 func (in StatementParams) filter(p *parser) query.StatementFilter {
 	from, to := in.times(p)
+	p.requireClosed(to, startsQuarterHour)
 	// A statement's end is exclusive, and block times are whole seconds, so an end at 23:59:59.999 includes that second.
 	if to != nil && (in.To == "" || hasFraction(in.To)) {
 		*to++
@@ -31,6 +32,10 @@ func (in StatementParams) filter(p *parser) query.StatementFilter {
 	}
 	return query.StatementFilter{Account: in.address, Asset: p.asset(in.Asset), From: from, To: to}
 }
+
+// startsQuarterHour reports whether a time can be midnight in some zone. A program that sends Unix seconds, or a time
+// with an offset, has no reason to name its zone.
+func startsQuarterHour(seconds uint64) bool { return seconds%(15*60) == 0 }
 
 func (s *server) statement(ctx context.Context, in *struct {
 	StatementParams
