@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -315,6 +316,7 @@ func (p *payCommand) resumesAutomatically() bool {
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {
 	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Recurring: p.flags.recurring, Progress: p.progress.status}
 	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
+	o.AcceptShortHistory = slices.Contains(p.flags.accept.harms, consequence.ShortHistory)
 	o.StopAtStale = p.flags.skip
 	o.AbandonAll = p.flags.restart && p.flags.repeat && !p.flags.skip
 	if p.flags.skip && p.flags.repeat {

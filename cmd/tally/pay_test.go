@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -139,15 +141,15 @@ func TestPayDetectsAssetMismatchesEvenIfListingAssetsFails(t *testing.T) {
 	}
 }
 
-func TestShortHistoryErrorSuggestsAPeriodThatTheNodeCovers(t *testing.T) {
-	p, until := &payCommand{flags: &payFlags{}}, time.Unix(1e9, 0)
-	for covered, want := range map[time.Duration]string{
-		80 * time.Hour: "use --duplicate-period 3d", 90 * time.Minute: "use --duplicate-period 1h0m0s", 5 * time.Second: "use --duplicate-period 5s",
-		-time.Second: "wait a minute for more blocks, and use --duplicate-period 1s",
-	} {
-		f := asFailure(p.obstacle(&payrun.Review{Uncovered: true, Until: until, CoveredSince: until.Add(-covered)}))
-		if f.code != exitConfig || f.name != "shortHistory" || !strings.HasSuffix(f.hint, "time, "+want) {
-			t.Errorf("%s: %+v", covered, f)
-		}
+func TestShortHistoryErrorSuggestsAFlagThatKeepsThePeriod(t *testing.T) {
+	c := &cobra.Command{}
+	p := &payCommand{c: c, flags: &payFlags{sendFlags: &sendFlags{accept: addAcceptFlag(c)}}, progress: &progress{}}
+	f := asFailure(p.obstacle(&payrun.Review{Uncovered: true}))
+	_, flag, _ := strings.Cut(f.hint, "missing time, add ")
+	if f.code != exitConfig || f.name != "shortHistory" || strings.Contains(f.hint, "--duplicate-period") || p.reviewOptions().AcceptShortHistory {
+		t.Errorf("%+v", f)
+	}
+	if err := c.ParseFlags(strings.Fields(flag)); err != nil || !p.reviewOptions().AcceptShortHistory {
+		t.Errorf("%q has no effect: %v", flag, err)
 	}
 }

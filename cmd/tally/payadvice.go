@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/wallet/consequence"
 	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
@@ -123,34 +124,21 @@ func periodSince(paid time.Time) string {
 	return period.String()
 }
 
-// periodWithin rounds a duration down to its largest unit, so that the period still fits after a node has pruned more blocks.
-func periodWithin(covered time.Duration) string {
-	period := secondsFlag(max(covered.Truncate(time.Second), time.Second))
-	for _, unit := range []time.Duration{time.Minute, time.Hour, 24 * time.Hour} {
-		if covered >= unit {
-			period = secondsFlag(covered.Truncate(unit))
-		}
-	}
-	return period.String()
-}
-
-// shortHistoryFailure says how to complete the duplicate check. A shorter period comes last, because it checks less.
+// shortHistoryFailure says how to complete the duplicate check. It never suggests a shorter period, with which a repeated
+// command would pay again.
 func (p *payCommand) shortHistoryFailure(review *payrun.Review) error {
-	lacking, shorter := "part of the duplicate period", "use a shorter --duplicate-period"
+	const name = string(consequence.ShortHistory)
+	lacking := "part of the duplicate period"
 	if since := review.CoveredSince; !since.IsZero() {
 		lacking = "the payments before " + describe.UTC(uint64(since.Unix()))
-		covered := review.Until.Sub(since)
-		if shorter = "use --duplicate-period " + periodWithin(covered); covered < time.Second {
-			shorter = "wait a minute for more blocks, and " + shorter
-		}
 	}
 	hint := "use the --journal-dir of this account's earlier runs"
 	if review.Predecessor == "" {
 		hint += ", or add a node with more history to --rpc"
 	}
-	return &failure{code: exitConfig, name: "shortHistory",
+	return &failure{code: exitConfig, name: name,
 		err:  fmt.Errorf("the rows may have been paid, because the nodes and this machine's journals lack %s"+sentNothing, lacking),
-		hint: hint + "; or, if your books show that no row was paid in the missing time, " + shorter}
+		hint: hint + "; or, if your books show that no row was paid in the missing time, add --accept " + name}
 }
 
 // repeatsFirst extends a hint for a file with repeated rows, because one payment accounts for only one of them.

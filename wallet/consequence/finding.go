@@ -18,6 +18,7 @@ const (
 	RemovedPayee        Harm = "removedPayee"
 	ReplacedFreeze      Harm = "replacedFreeze"
 	RevivedKeys         Harm = "revivedKeys"
+	ShortHistory        Harm = "shortHistory" // found by the duplicate checks, and not by this package
 	StrandedAccounts    Harm = "strandedAccounts"
 	StrandedAssets      Harm = "strandedAssets"
 	SurvivingAllowances Harm = "survivingAllowances"
@@ -30,6 +31,7 @@ var risks = map[Harm]string{
 	RemovedPayee:        "pay an account that cannot spend or refund the funds",
 	ReplacedFreeze:      "release funds that an earlier order froze",
 	RevivedKeys:         "let the keys of a removed member's admin account or issuer act again",
+	ShortHistory:        "repeat a payment that is in missing blocks",
 	StrandedAccounts:    "leave customers and assets without a member",
 	StrandedAssets:      "leave an asset permanently unusable",
 	SurvivingAllowances: "leave allowances usable that were granted earlier",

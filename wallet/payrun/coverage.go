@@ -92,7 +92,7 @@ func (s *search) checkCoverage() error {
 		review.CoveredSince = time.Unix(from, 0)
 	}
 	s.covered = min(onNodes, inJournals, s.opened.Unix())
-	s.uncovered = len(s.Remaining()) > 0 && !s.options.OnDuplicate.repeats()
+	s.uncovered = len(s.Remaining()) > 0 && !s.options.OnDuplicate.repeats() && !s.options.AcceptShortHistory
 	review.Uncovered = s.uncovered
 	return nil
 }

@@ -101,6 +101,19 @@ func TestRunStopsUnlessTheNodesOrTheJournalsCoverThePeriod(t *testing.T) {
 	o.spent(2)
 }
 
+func TestAcceptedShortHistoryStillStopsARerunAndCoversNoOtherFile(t *testing.T) {
+	o, accept := newOffice(t), ReviewOptions{Period: time.Hour, AcceptShortHistory: true}
+	o.prunedAt = uint64(time.Now().Unix())
+	run, _ := o.reviewWith(o.plan(""), accept)
+	must(0, run.Pay(t.Context(), o.options()))
+	must(0, run.Finish())
+	run.Close()
+	if review := o.wantUncovered(o.plan(""), accept, false); review.Matches != 1 {
+		t.Errorf("%+v", review)
+	}
+	o.wantUncovered(o.plan("b"), ReviewOptions{Period: time.Hour}, true)
+}
+
 func TestRunThatRepeatsPaymentsCoversNoMissingHistory(t *testing.T) {
 	o := newOffice(t)
 	o.prunedAt = uint64(time.Now().Unix())

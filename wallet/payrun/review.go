@@ -36,6 +36,8 @@ type ReviewOptions struct {
 	OnDuplicate OnDuplicate
 	// Recurring allows rows that reuse the reference of an earlier payment, unless they are duplicates.
 	Recurring bool
+	// AcceptShortHistory lets the run pay although the nodes and the journals lack part of the period.
+	AcceptShortHistory bool
 	// StopAtStale marks a row as Duplicate instead of skipping it, if its match is older than the period. Abandon then also
 	// applies to the runs that were completed late.
 	StopAtStale bool
@@ -77,8 +79,8 @@ type Review struct {
 	// Earlier is the unfinished run of this plan on an earlier network, or nil. If it is set, Results are that run's,
 	// nothing was checked, and Pay fails.
 	Earlier *EarlierRun
-	// Since is the start of the period that the duplicate check had to cover. The period is measured back from Until.
-	Since, Until time.Time
+	// Since is the start of the period that the duplicate check had to cover.
+	Since time.Time
 	// Pruned reports that the nodes that answered lack part of that period. The check then covered only this machine's
 	// journals and the history from RetainedSince, which is zero if the node does not report it.
 	Pruned        bool
@@ -133,7 +135,7 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if err := checkCurrent(status); err != nil {
 		return nil, err
 	}
-	review := &Review{Since: periodStart(status, r.Started, o.Period), Until: periodEnd(status, r.Started)}
+	review := &Review{Since: periodStart(status, r.Started, o.Period)}
 	if r.earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil {
 		return nil, err
 	}
@@ -165,15 +167,10 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	return review, nil
 }
 
-// periodEnd returns the time from which the duplicate period is measured. It uses the earlier of the two clocks, so that a
-// wrong local clock cannot shorten the period.
-func periodEnd(status *wire.Status, now time.Time) time.Time {
-	return time.Unix(min(now.Unix(), int64(status.BlockTime)), 0)
-}
-
-// periodStart returns the start of the duplicate period.
+// periodStart returns the start of the duplicate period. It uses the earlier of the two clocks, so that a wrong local
+// clock cannot shorten the period.
 func periodStart(status *wire.Status, now time.Time, period time.Duration) time.Time {
-	since := periodEnd(status, now).Unix() - int64(period/time.Second)
+	since := min(now.Unix(), int64(status.BlockTime)) - int64(period/time.Second)
 	return time.Unix(max(excludeOutage(status.Predecessor, since), 0), 0)
 }
 
