@@ -113,9 +113,12 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 	if p.flags.out != "" && !p.c.Flags().Changed("nonce") {
 		hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
 	}
+	if !p.flags.recurring {
+		hint += "; if the rows are new payments that reuse their references, as rent does, add --recurring"
+	}
 	return &failure{code: exitDuplicates, name: "reusedReference",
 		err:  fmt.Errorf("the reference has already been paid to the payee for %d of %s"+sentNothing, len(review.Reused), countOf(len(p.run.Rows), "row")),
-		hint: hint + "; if the rows are new payments that reuse their references, as rent does, add --recurring"}
+		hint: hint}
 }
 
 // periodSince returns a duplicate period that reaches a payment, and little further.

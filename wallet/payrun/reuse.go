@@ -88,7 +88,11 @@ func undecided(rows []int, matches map[int]match) []int {
 
 // matchReused marks those of the given rows that reuse a reference, unless the user expects that.
 func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]match) error {
-	if s.options.Recurring || s.options.OnDuplicate.repeats() {
+	if s.options.OnDuplicate.repeats() {
+		return nil
+	}
+	if s.options.Recurring {
+		matchGarbled(s.Plan, rows, s.candidates, matches) // such a row is an equal payment within the period
 		return nil
 	}
 	rows = slices.DeleteFunc(undecided(rows, matches), func(row int) bool { return !hasReference(s.leg(row)) })

@@ -97,5 +97,7 @@ func TestReferencePaidInAWrongEncodingStopsTheCorrectedFile(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 1, "£ódŸ-1")
 	transfer(o.signer, supplier, 1, "Март")
-	o.wantReused(o.plan("Łódź-1", "Łódź-2", "Июнь"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}, 0)
+	for _, recurring := range []bool{false, true} {
+		o.wantReused(o.plan("Łódź-1", "Łódź-2", "Июнь"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Recurring: recurring}, 0)
+	}
 }
