@@ -108,16 +108,17 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 		}
 	}
 	if appended {
-		hint += "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest)
+		hint += "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest) +
+			", or a period that is as long as you will use the file"
 	}
 	if p.flags.out != "" && !p.c.Flags().Changed("nonce") {
 		hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
 	}
 	if !p.flags.recurring {
-		hint += "; if the rows are new payments that reuse their references, as rent does, add --recurring"
+		hint += "; if the rows are new payments, such as this month's rent, add --recurring"
 	}
 	return &failure{code: exitDuplicates, name: "reusedReference",
-		err:  fmt.Errorf("the reference has already been paid to the payee for %d of %s"+sentNothing, len(review.Reused), countOf(len(p.run.Rows), "row")),
+		err:  fmt.Errorf("an earlier payment may have settled %d of %s"+sentNothing, len(review.Reused), countOf(len(p.run.Rows), "row")),
 		hint: hint}
 }
 

@@ -107,7 +107,7 @@ func (p *payCommand) duplicateRows(review *payrun.Review) string {
 func (p *payCommand) duplicatesText(review *payrun.Review) string {
 	switch rows := countOf(review.Matches, "row"); {
 	case review.Matches == 0 && len(review.Reused) > 0:
-		return countOf(len(review.Reused), "row") + " with a reference that has been paid, and no equal payment"
+		return countOf(len(review.Reused), "row") + " that may have been paid, and no equal payment"
 	case review.Matches == 0 && len(review.Suspects) > 0:
 		return "POSSIBLY " + countOf(len(review.Suspects), "row")
 	case review.Matches == 0 && (review.Pruned || review.Predecessor != "" || review.SpenderOnly):

@@ -24,17 +24,18 @@ const (
 )
 
 // fingerprint is a digest of a payment's payee and asset, and of one form of its reference. Payments of one invoice share a
-// fingerprint, whatever their amounts.
+// fingerprint, whatever their amounts. If there is no reference, the amount takes its place.
 type fingerprint [fingerprintSize]byte
 
-// appendFingerprints appends the fingerprints of the legs that have a reference.
+// appendFingerprints appends the fingerprints of some legs.
 func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 	for _, leg := range legs {
-		if leg.Reference == "" {
-			continue
+		forms := []string{words(leg.Reference), compact(leg.Reference)}
+		if !hasReference(leg) {
+			forms = []string{"=" + leg.Amount.String()} // no form of a reference has punctuation
 		}
 		prefix := slices.Concat(leg.To[:], leg.Asset[:])
-		for _, form := range []string{words(leg.Reference), compact(leg.Reference)} {
+		for _, form := range forms {
 			sum := sha256.Sum256(append(prefix, form...))
 			list = append(list, fingerprint(sum[:]))
 		}

@@ -11,22 +11,33 @@ import (
 )
 
 // olderSearch collects the journals' payments from before the period that have the payee, asset and reference of some rows.
+// For a row without a reference, it collects only equal payments that a run has skipped, because those show that a file keeps
+// its paid rows.
 type olderSearch struct {
 	*search
 	cache   *journalCache
 	wanted  map[fingerprint]int  // the number of rows with each fingerprint whose search continues
-	waiting map[ledger.Leg][]int // those rows, by their legs without the amount
+	waiting map[ledger.Leg][]int // those rows, by searchKey
 	found   referenceIndex
+	skipped map[ledger.Leg]*candidate // the payments without a reference, by searchKey
 }
 
-// findOlder searches all the journals, newest first, for the references of the given rows.
-func (s *search) findOlder(ctx context.Context, rows []int) (referenceIndex, error) {
-	if len(rows) == 0 || len(s.journals) == 0 {
-		return nil, nil
+// searchKey identifies a leg by its reference, or by its amount if it has none.
+func searchKey(leg ledger.Leg) ledger.Leg {
+	if hasReference(leg) {
+		return payment{Leg: leg}.withoutAmount()
 	}
-	o := &olderSearch{s, newJournalCache(s.dir), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}}
+	return payment{Leg: leg}.withReference("")
+}
+
+// findOlder searches all the journals, newest first, for the given rows.
+func (s *search) findOlder(ctx context.Context, rows []int) (*olderSearch, error) {
+	o := &olderSearch{s, newJournalCache(s.dir), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}, map[ledger.Leg]*candidate{}}
+	if len(rows) == 0 || len(s.journals) == 0 {
+		return o, nil
+	}
 	for _, row := range rows {
-		key := s.payment(row).withoutAmount()
+		key := searchKey(s.leg(row))
 		o.waiting[key] = append(o.waiting[key], row)
 		o.want(row, 1)
 	}
@@ -37,7 +48,7 @@ func (s *search) findOlder(ctx context.Context, rows []int) (referenceIndex, err
 		}
 	}
 	o.cache.removeUnused()
-	return o.found, nil
+	return o, nil
 }
 
 // want starts the search for a row if change is 1, and ends it if change is -1.
@@ -78,15 +89,15 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 	return nil
 }
 
-// parse adds a journal's paid and skipped rows. It returns the fingerprints of all its payments, whatever their outcome.
+// parse adds a journal's paid and skipped rows. It returns the fingerprints of all that any search could find in it.
 func (o *olderSearch) parse(file journalFile) (read *contents, all []fingerprint, err error) {
 	o.options.Progress("Checking for payments from before the duplicate period.")
 	read, err = readJournal(file.path, file.network, func(_ *contents, e *entry, a *attempt) error {
 		switch {
 		case e.Status == Unknown:
-			all = appendFingerprints(all, legsOf(&a.tx.Body)...)
+			all = appendFingerprints(all, referenced(&a.tx.Body)...)
 		case e.Status == Paid:
-			o.addPaid(e.Hash, e.Time, legsOf(&a.tx.Body)...)
+			o.addPaid(e.Hash, e.Time, referenced(&a.tx.Body)...)
 		case e.Status == Skipped && e.Leg != nil:
 			all = appendFingerprints(all, *e.Leg)
 			o.addPaid(e.Hash, e.Time, *e.Leg)
@@ -94,15 +105,20 @@ func (o *olderSearch) parse(file journalFile) (read *contents, all []fingerprint
 		return nil
 	})
 	if err == nil && read.Draft != nil {
-		all = appendFingerprints(all, legsOf(read.Draft)...)
+		all = appendFingerprints(all, referenced(read.Draft)...)
 	}
 	return read, all, err
+}
+
+// referenced returns the legs of a transaction that have a reference.
+func referenced(body *ledger.Body) []ledger.Leg {
+	return slices.DeleteFunc(slices.Clone(legsOf(body)), func(leg ledger.Leg) bool { return !hasReference(leg) })
 }
 
 // addAttempt adds a journaled transaction or a draft, unless its outcome proves that it was not paid. One that is still open is
 // a candidate of the duplicate check.
 func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, tx *ledger.Tx) error {
-	legs := slices.DeleteFunc(slices.Clone(legsOf(&tx.Body)), func(leg ledger.Leg) bool { return !o.wants(leg) })
+	legs := slices.DeleteFunc(referenced(&tx.Body), func(leg ledger.Leg) bool { return !o.wants(leg) })
 	if len(legs) == 0 {
 		return nil
 	}
@@ -128,14 +144,18 @@ func (o *olderSearch) addPaid(hash crypto.Hash, blockTime uint64, legs ...ledger
 		if o.counted[txLeg{hash, normal(leg)}] > 0 || !o.wants(leg) {
 			continue
 		}
-		c := &candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime}}
-		o.found.add(c)
+		c, key := &candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime}}, searchKey(leg)
+		if hasReference(leg) {
+			o.found.add(c)
+		} else {
+			o.skipped[key] = c
+		}
 		// The same spelling ends the search for a row, or a rent would have every journal parsed. A shared fingerprint does
 		// not, because 1-12 and 11-2 have one.
-		for _, row := range o.waiting[c.withoutAmount()] {
+		for _, row := range o.waiting[key] {
 			o.want(row, -1)
 		}
-		delete(o.waiting, c.withoutAmount())
+		delete(o.waiting, key)
 	}
 }
 

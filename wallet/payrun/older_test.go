@@ -59,6 +59,25 @@ func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 	o.wantReused(grown, skip, 2)
 }
 
+func TestRowWithoutAReferenceThatWasSkippedBeforeThePeriodStopsTheRun(t *testing.T) {
+	o, skip := newOffice(t), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}
+	file := func(amounts ...uint64) Plan { return withAmounts(o.plan(make([]string, len(amounts))...), amounts...) }
+	o.pay(file(2), Skip, map[Status]int{Paid: 1})
+	o.pay(file(2, 3), Skip, map[Status]int{Skipped: 1, Paid: 1})
+	o.age()
+	for range 2 { // without and with the cache
+		o.wantReused(file(2, 3, 4), skip, 0)
+	}
+	o.wantReused(file(2, 3, 2), ReviewOptions{Period: century, OnDuplicate: Skip})
+
+	// Equal wages need no flag, even to finish an edited run.
+	o.wantReused(file(2, 3), ReviewOptions{Period: time.Hour})
+	o.send = refuseAmount(2)
+	o.pay(file(3, 2), Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.send = nil
+	o.pay(file(3, 2, 4), Skip, map[Status]int{Skipped: 1, Paid: 2})
+}
+
 func TestCorruptOldJournalStopsARunThatNeedsIt(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.plan("INV-1"), Stop, map[Status]int{Paid: 1})

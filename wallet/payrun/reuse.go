@@ -12,7 +12,8 @@ import (
 // amount was corrected or its payment has left the period. Only the user can tell such a row from a rent, so it stops the
 // run, and is never skipped.
 
-// Reuse is a row whose reference has already been paid to its payee, with another amount or before the period.
+// Reuse is a row whose reference has already been paid to its payee, with another amount or before the period. A row without
+// a reference is one if an earlier run has skipped an equal payment that is now before the period.
 type Reuse struct {
 	Row int
 	// EqualAt is the time of the earlier payment if a longer period would make the row its duplicate, and otherwise zero.
@@ -95,7 +96,7 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 		matchGarbled(s.Plan, rows, s.candidates, matches) // such a row is an equal payment within the period
 		return nil
 	}
-	rows = slices.DeleteFunc(undecided(rows, matches), func(row int) bool { return !hasReference(s.leg(row)) })
+	rows = undecided(rows, matches)
 	interrupted := s.rowsOfUnfinishedRuns()
 	var continued, others []int
 	for _, row := range rows {
@@ -109,9 +110,23 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	matchOtherAmounts(s.Plan, continued, slices.DeleteFunc(slices.Clone(s.candidates), (*candidate).unfinished), matches)
 	matchOtherAmounts(s.Plan, others, s.candidates, matches)
 	matchGarbled(s.Plan, others, s.candidates, matches)
-	older, err := s.findOlder(ctx, undecided(rows, matches))
-	matchBeforePeriod(s.Plan, rows, older, matches)
-	return err
+	// A row without a reference is usually a wage, unless the user skips paid rows and no unfinished run explains that.
+	continued = slices.DeleteFunc(continued, s.lacksReference)
+	if s.options.OnDuplicate != Skip {
+		others = slices.DeleteFunc(others, s.lacksReference)
+	}
+	rows = undecided(slices.Concat(continued, others), matches)
+	older, err := s.findOlder(ctx, rows)
+	if err != nil {
+		return err
+	}
+	matchBeforePeriod(s.Plan, rows, older.found, matches)
+	for _, row := range rows {
+		if c := older.skipped[searchKey(s.leg(row))]; c != nil {
+			matches[row] = match{candidate: c, evidence: beforePeriod, reused: true}
+		}
+	}
+	return nil
 }
 
 // rowsOfUnfinishedRuns returns the leg digests of the rows of the payer's other unfinished runs.
@@ -134,3 +149,5 @@ func (m match) reuse(row int) Reuse {
 
 // hasReference reports whether a leg's reference can name an invoice. A placeholder such as a dash or zero cannot.
 func hasReference(leg ledger.Leg) bool { return leg.Reference != "" && compact(leg.Reference) != "" }
+
+func (p Plan) lacksReference(row int) bool { return !hasReference(p.leg(row)) }
