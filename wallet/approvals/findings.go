@@ -16,14 +16,14 @@ const (
 	duplicates      = "duplicates"
 	repeatedRows    = "repeatedRows"
 	reusedReference = "reusedReference"
-	shortHistory    = "shortHistory"
+	shortHistory    = string(consequence.ShortHistory)
 	checkFailed     = "checkFailed"
 	unlistedPayee   = "unlistedPayee"
 )
 
 // FindingNames returns the names that a request can accept.
 func FindingNames() []string {
-	names := []string{duplicates, repeatedRows, reusedReference, shortHistory, checkFailed, unlistedPayee}
+	names := []string{duplicates, repeatedRows, reusedReference, checkFailed, unlistedPayee}
 	for _, harm := range consequence.Harms() {
 		names = append(names, string(harm))
 	}
