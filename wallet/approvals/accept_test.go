@@ -130,6 +130,25 @@ func TestReusedReferenceIsRefusedAtAnyAmountAndAge(t *testing.T) {
 	f.expect(f.submit(f.invoice("100", "Rent"), reusedReference), http.StatusConflict, duplicates)
 }
 
+// A clerk who accepts last week's payment every week must still learn that this week's is already entered.
+func TestRepeatOfAPaidInvoiceAlsoNamesTheOpenDraft(t *testing.T) {
+	for name, cents := range map[string][3]string{duplicates: {"100", "100", "100"}, reusedReference: {"100", "110", "120"}} {
+		t.Run(name, func(t *testing.T) {
+			f := newManualFixture(t)
+			paid := f.invoice(cents[0], "Rent")
+			f.addPaid(paid, 7*day)
+			first, second := f.invoice(cents[1], "Rent"), f.invoice(cents[2], "Rent")
+			accepted := f.service.compare(t.Context(), newDraft(second)).findings[0].Token()
+			f.expect(f.submit(first, name), http.StatusOK, "")
+			for _, other := range []*txfile.File{paid, first} {
+				f.expect(f.submit(second, accepted), http.StatusConflict, shortID(newDraft(other).ID))
+			}
+			f.expect(f.submit(second, name), http.StatusOK, "")
+			f.expect(f.submit(signed(first, f.keys[:2]...)), http.StatusOK, "")
+		})
+	}
+}
+
 func TestRepeatedRowsAreRefused(t *testing.T) {
 	f := newManualFixture(t)
 	file := f.invoice("100", "INV-1")

@@ -78,7 +78,7 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 	for _, f := range []finding{
 		{Name: duplicates, Consent: "I accept that the same payment can be made twice"},
 		{Name: repeatedRows, Consent: "Each of the equal rows is due"},
-		{Name: reusedReference, Consent: "This is a further payment with the same reference, such as rent, and not a correction"},
+		{Name: reusedReference, Consent: "I accept that both payments with this reference can be made in full, as with rent"},
 	} {
 		var lines []string
 		var facts []any
@@ -87,10 +87,12 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 				continue
 			}
 			lines = append(lines, rowText(describe.RowOfLeg(op, r.Leg), r))
-			if r.Draft != nil {
-				facts = append(facts, r.Leg, r.Draft, stalled[*r.Draft])
-			} else {
-				facts = append(facts, r.Leg, r.Hash)
+			for r := &r; r != nil; r = r.Also {
+				if r.Draft != nil {
+					facts = append(facts, r.Leg, r.Draft, stalled[*r.Draft])
+				} else {
+					facts = append(facts, r.Leg, r.Hash)
+				}
 			}
 		}
 		if len(lines) > 0 {
@@ -105,6 +107,9 @@ func rowText(number int, r payrun.Resemblance) string {
 	text := fmt.Sprintf("row %d: %s", number, r.Reason)
 	if r.Draft != nil {
 		text += " (draft " + shortID(*r.Draft) + ")"
+	}
+	if r.Also != nil {
+		text += "\n" + rowText(number, *r.Also)
 	}
 	return text
 }

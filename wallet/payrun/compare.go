@@ -30,6 +30,8 @@ type Resemblance struct {
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
 	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
+	// Also is a second payment that the leg repeats, if one of the two is paid and the other is not yet.
+	Also *Resemblance
 }
 
 // LimitError means that Compare has read all that the nodes can offer, which is less than the period's payments.
@@ -167,13 +169,17 @@ func plansOf(body *ledger.Body, legs []ledger.Leg, group []crypto.Address) (plan
 
 func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, drafts []Draft) (found []Resemblance) {
 	byRow, legs := map[int]Resemblance{}, describe.Outflows(p.op)
-	matches := pair(p.Plan, p.AllRows(), candidates, Stop)
-	matchOtherAmounts(p.Plan, p.AllRows(), candidates, matches)
-	matchBeforePeriod(p.Plan, p.AllRows(), older, matches)
-	for row, m := range matches {
-		r := Resemblance{p.legs[row], m.evidence == sameReference, m.reused, m.describe(p.payment(row)), m.draft, m.hash}
-		if m.payer != legs[r.Leg].From {
-			r.Reason += " (from your other account " + m.payer.String() + ")"
+	// A recurring payment always matches the previous one, which must not hide that it has been entered twice.
+	paid := p.matches(slices.DeleteFunc(slices.Clone(candidates), (*candidate).pending), older)
+	unpaid := p.matches(slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return !c.pending() }), nil)
+	for row, m := range p.matches(candidates, older) {
+		r := p.resemblance(row, m, legs)
+		other, exists := unpaid[row]
+		if m.pending() {
+			other, exists = paid[row]
+		}
+		if exists && (other.evidence == sameReference || other.reused) {
+			r.Also = new(p.resemblance(row, other, legs))
 		}
 		if i := slices.IndexFunc(drafts, func(d Draft) bool { return d.Paid != nil && m.hash != nil && *d.Paid == *m.hash }); i >= 0 {
 			r.Draft = &drafts[i].ID
@@ -190,6 +196,26 @@ func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, 
 		found = append(found, r)
 	}
 	return found
+}
+
+// matches returns the match of each row that has one among the candidates or the older payments.
+func (p *payerPlan) matches(candidates []*candidate, older referenceIndex) map[int]match {
+	matches := pair(p.Plan, p.AllRows(), candidates, Stop)
+	matchOtherAmounts(p.Plan, p.AllRows(), candidates, matches)
+	matchBeforePeriod(p.Plan, p.AllRows(), older, matches)
+	return matches
+}
+
+// resemblance describes a row's match. legs are those of the whole transaction.
+func (p *payerPlan) resemblance(row int, m match, legs []ledger.Leg) Resemblance {
+	r := Resemblance{
+		Leg: p.legs[row], Duplicate: m.evidence == sameReference, Reused: m.reused,
+		Reason: m.describe(p.payment(row)), Draft: m.draft, Hash: m.hash,
+	}
+	if m.payer != legs[r.Leg].From {
+		r.Reason += " (from your other account " + m.payer.String() + ")"
+	}
+	return r
 }
 
 // readRecent adds the node's payments. It returns an error if the latest ones may be missing.
