@@ -60,3 +60,15 @@ func TestEachSignerMustAcceptHarmAsItIsWhenTheSignatureArrives(t *testing.T) {
 		t.Error("the draft is not sent")
 	}
 }
+
+// Otherwise a member could invalidate every open page by admitting a customer, and so delay its removal.
+func TestAcceptanceOfARemovalCoversAnyNumberOfCustomers(t *testing.T) {
+	token := func(harm consequence.Harm, text string) string {
+		return harmFindings(consequence.Findings{{Harm: harm, Text: text}})[0].Token()
+	}
+	for _, harm := range consequence.Harms() {
+		if lasts := token(harm, "1") == token(harm, "2"); lasts != (harm == consequence.StrandedAccounts) {
+			t.Errorf("%s: the acceptance lasts: %v", harm, lasts)
+		}
+	}
+}

@@ -78,7 +78,12 @@ func (p *page) assess(d draft, keys *txfile.Progress) (consequence.Transaction, 
 }
 
 // findings combines the results of all checks.
-func (p *page) findings(d draft, compared comparison, effects consequence.Findings) (found []finding) {
+func (p *page) findings(d draft, compared comparison, effects consequence.Findings) []finding {
+	return slices.Concat(harmFindings(effects), compared.findings, p.unlisted(d))
+}
+
+// harmFindings returns one finding for each harm among the effects.
+func harmFindings(effects consequence.Findings) (found []finding) {
 	for _, harm := range effects.Harms() {
 		var lines []string
 		for _, effect := range effects {
@@ -86,12 +91,16 @@ func (p *page) findings(d draft, compared comparison, effects consequence.Findin
 				lines = append(lines, effect.Text)
 			}
 		}
-		found = append(found, finding{
+		f := finding{
 			Name: string(harm), Text: strings.Join(lines, "\n"), Consent: "I accept that the transaction could " + harm.Risk(),
-			digest: digestOf(lines), from: signing, personal: true,
-		})
+			from: signing, personal: true,
+		}
+		if harm != consequence.StrandedAccounts { // the member that is to be removed can change its counts at any time
+			f.digest = digestOf(lines)
+		}
+		found = append(found, f)
 	}
-	return slices.Concat(found, compared.findings, p.unlisted(d))
+	return found
 }
 
 // unlisted returns a finding if the draft pays anyone who is missing from the address book. It stops only sending, so
