@@ -41,21 +41,29 @@ func TestSavedConsensusLockMatchesTheGoldenFile(t *testing.T) {
 // A node ignores a lock record that it cannot decode, so a start on a release's home would not show this.
 func TestConsensusLockFilesOfOldReleasesCanBeRead(t *testing.T) {
 	files, err := filepath.Glob("../../../test/compat/testdata/*/homes/lock-record.json")
-	if len(files) == 0 {
-		t.Fatalf("no release has a lock record: %v", err)
+	if err != nil {
+		t.Fatal(err)
 	}
+	locks := 0
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		f, err := decodeLockFile(data)
+		if err == nil && f.Request.Height > f.Previous.Height && f.Request.Step != StepPrecommit {
+			continue // the release was stopped at a new height, before it could lock a block
+		}
+		locks++
 		if err != nil || f.Lock == nil || f.Parts == nil || len(f.Votes) == 0 {
 			t.Fatalf("%s: got %+v, %v; want a lock with its block and votes", file, f.LockRecord, err)
 		}
 		if r := f.Request; r.Step != StepPrecommit || r.Round != f.Lock.Round || r.Height != f.Votes[0].Height {
 			t.Errorf("%s: the request %+v is not the precommit of the lock %+v", file, r, f.Lock)
 		}
+	}
+	if locks == 0 {
+		t.Error("no release has a record with a lock")
 	}
 }
 
