@@ -93,6 +93,9 @@ func TestValidatorIsRestoredFromAnOnlineOrOfflineBackup(t *testing.T) {
 		if info, err := os.Stat(home.ValidatorStateFile()); err == nil {
 			t.Errorf("it has a record of votes: %v", info)
 		}
+		if mark, err := os.ReadFile(home.RestoredFile()); b.NodeID == "" || string(mark) != b.NodeID {
+			t.Errorf("the restore is marked with the node %q, want %q: %v", mark, b.NodeID, err)
+		}
 		net.start(lost)
 		net.ready(lost)
 		net.reach(lost, without)

@@ -36,12 +36,13 @@ func (s *Services) Open(d *datadir.Dir, server *api.Server, b *backend.Backend, 
 	if err != nil || len(hooks) == 0 {
 		return err
 	}
-	restored, err := d.Restored()
+	restored, backupOf, err := d.Restored()
 	if err != nil {
 		return err
 	}
 	s.webhooks, err = webhook.New(hooks, webhook.Options{
-		Dir: d.Home.WebhooksDir(), Restored: restored, NetworkID: b.Net.ID, ChainID: b.Net.ChainID, NodeID: b.NodeID,
+		Dir: d.Home.WebhooksDir(), Restored: restored, BackupOf: backupOf,
+		NetworkID: b.Net.ID, ChainID: b.Net.ChainID, NodeID: b.NodeID,
 		Feed: server.RPC.Feed(), Logger: d.Log.With("module", "webhook"), Metrics: metrics,
 	})
 	return err

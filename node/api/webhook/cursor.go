@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,9 +28,11 @@ type cursorRecord struct {
 }
 
 // isForeign reports whether another node wrote a cursor, and the operator has not edited it since. It then shows the
-// progress of that node's receiver.
-func (f cursorFile) isForeign(r cursorRecord) bool {
-	return r.NodeID != "" && r.NodeID != f.node && r.Block.Height == passedHeight(r.Cursor)
+// progress of that node's receiver. A record without a node ID was written by backupOf, the node of the restored backup.
+func (f cursorFile) isForeign(r cursorRecord, backupOf string) bool {
+	writer := cmp.Or(r.NodeID, backupOf)
+	edited := r.Block != passedBlock{} && r.Block.Height != passedHeight(r.Cursor)
+	return writer != "" && writer != f.node && !edited
 }
 
 // errCursorLost means that a webhook had no cursor after a join or a restore.

@@ -66,18 +66,19 @@ func TestCursorFromAnotherNodesBackupCountsAsLost(t *testing.T) {
 	for name, c := range map[string]struct {
 		node     string
 		height   uint64 // of the cursor; the recorded block is 8
-		restored bool
+		backupOf string // empty if nothing was restored
 		stops    bool
 	}{
-		"another node's backup":          {"theirs", 8, true, true},
-		"an edited cursor":               {"theirs", 6, true, false},
-		"the node's own backup":          {"ours", 8, true, false},
-		"a backup of an earlier release": {"", 8, true, false},
-		"a copied file or a new key":     {"theirs", 8, false, false},
+		"another node's backup":                    {"theirs", 8, "theirs", true},
+		"an edited cursor":                         {"theirs", 6, "theirs", false},
+		"the node's own backup":                    {"ours", 8, "ours", false},
+		"the node's own backup, without a node ID": {"", 8, "ours", false},
+		"another node's backup, without a node ID": {"", 8, "theirs", true},
+		"a copied file or a new key":               {"theirs", 8, "", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, r := newRig(t, 10), newReceiver(t, func(int) int { return 200 })
-			g.restored = c.restored
+			g.restored, g.backupOf = c.backupOf != "", c.backupOf
 			file := cursorFile{filepath.Join(g.dir, "erp.json"), "test", c.node}
 			if err := file.write(wire.Cursor{Height: c.height, Index: wire.IndexBlockEnd}, passedBlock{Height: 8}); err != nil {
 				t.Fatal(err)

@@ -48,6 +48,7 @@ var defaultTiming = timing{timeout: 30 * time.Second, minRetry: time.Second, max
 type Options struct {
 	Dir       string // holds the cursor files; created if missing
 	Restored  bool   // this is the first start after a join or a restore
+	BackupOf  string // the ID of the node whose backup was restored, if any
 	NetworkID string
 	ChainID   uint64
 	NodeID    string
@@ -125,7 +126,7 @@ func (w *hookSender) loadCursor() (cursorRecord, error) {
 	if err != nil && !lost {
 		return stored, err
 	}
-	if fromOtherBackup := w.options.Restored && w.file.isForeign(stored); ok && !fromOtherBackup {
+	if fromOtherBackup := w.options.Restored && w.file.isForeign(stored, w.options.BackupOf); ok && !fromOtherBackup {
 		return stored, nil
 	}
 	if w.From == nil && (lost || w.options.Restored) {
