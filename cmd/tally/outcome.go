@@ -38,7 +38,7 @@ func (p paymentReport) summary() string {
 	case p.Hash == nil:
 		return ""
 	case p.Outcome == wire.OutcomePaid:
-		return fmt.Sprintf("transaction %s was paid", p.Hash)
+		return fmt.Sprintf("transaction %s was applied", p.Hash) // it need not be a payment
 	case p.Outcome == wire.OutcomeFailed:
 		return fmt.Sprintf("transaction %s was not paid", p.Hash)
 	}
