@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
@@ -75,28 +76,31 @@ func (f *sendFlags) checkNotRepeated(o *operationBuilder, body ledger.Body) erro
 	if isSwitch(body.Op) {
 		return nil
 	}
-	ctx, cancel := f.node.newTimeout(o.c.Context())
-	defer cancel()
 	body.Memo = f.memo // without the random tag
 	var unknown, paid *failure
 	for _, entry := range outbox().Abandoned(&body, time.Now()) {
-		outcome := finishAbandoned(ctx, o.node, entry)
+		outcome, resent := f.finishAbandoned(o, entry)
 		if outcome == nil {
 			continue
 		}
 		outbox().Mark(entry.Path, outcome.Outcome)
 		switch {
 		case outcome.Outcome == wire.OutcomeFailed:
+			if resent && !asJSON(o.c) {
+				warn(o.c, "this command resent the transaction of an equal, interrupted command, which has failed: %s", outcome.Message)
+			}
 		case outcome.Outcome == wire.OutcomePaid || entry.Paid:
-			paid = repeatOfPaid(entry, outcome)
+			paid = repeatOfPaid(entry, outcome, resent)
 		default:
-			unknown = repeatOfUnknown(entry, outcome)
+			unknown = repeatOfUnknown(entry, outcome, resent)
 		}
 	}
 	refusal := cmp.Or(unknown, paid)
 	if refusal == nil {
 		return nil
 	}
+	ctx, cancel := f.node.newTimeout(o.c.Context())
+	defer cancel()
 	refusal.hint = joinClauses(refusal.hint, f.secondPaymentHint(ctx, o.node))
 	return refusal
 }
@@ -113,26 +117,47 @@ func isSwitch(op ledger.Operation) bool {
 	return false
 }
 
-// finishAbandoned returns the outcome of an abandoned transaction, or nil if it belongs to an unrelated network. It
-// resends a transaction that is still open, because the first command may have died before it reached a node.
-func finishAbandoned(ctx context.Context, node *client.Client, entry txfile.Entry) *wire.Outcome {
+// reasonUnconfirmed replaces wire.ReasonOpen if the user has not confirmed resending the transaction.
+const reasonUnconfirmed = "unconfirmed"
+
+// finishAbandoned returns the outcome of an abandoned transaction, or nil if it belongs to an unrelated network. If the user
+// confirms, it resends a transaction that is still open, because the first command may have died before it reached a node.
+func (f *sendFlags) finishAbandoned(o *operationBuilder, entry txfile.Entry) (outcome *wire.Outcome, resent bool) {
+	ctx, cancel := f.node.newTimeout(o.c.Context())
+	defer cancel()
+	outcome, open := abandonedOutcome(ctx, o.node, entry)
+	if !open {
+		return outcome, false
+	}
+	const question = "An equal, interrupted command has signed this transaction, and its outcome is unknown. Resend it?"
+	if _, err := review(o.c, clearsign.Online(ctx, o.node), o.node.Network(), entry.File.Body, f.yes, question); err != nil {
+		return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: reasonUnconfirmed, Message: err.Error()}, false
+	}
+	ctx, cancel = f.node.newTimeout(o.c.Context()) // the user may have taken longer than the timeout
+	defer cancel()
+	return sentOutcome(submitFile(ctx, o.node, entry.File)), true
+}
+
+// abandonedOutcome reads the outcome of an abandoned transaction, or reports that resending it may still decide the outcome.
+// The outcome is nil in that case, and for a transaction of an unrelated network.
+func abandonedOutcome(ctx context.Context, node *client.Client, entry txfile.Entry) (outcome *wire.Outcome, open bool) {
 	t := entry.File
 	if t == nil {
-		return &wire.Outcome{Outcome: wire.OutcomeUnknown, Message: "its record cannot be read: " + entry.Err.Error()}
+		return &wire.Outcome{Outcome: wire.OutcomeUnknown, Message: "its record cannot be read: " + entry.Err.Error()}, false
 	}
 	if checkNetwork(t, entry.Path, node) != nil {
 		outcome, err := node.OutcomeOn(ctx, t.Network, t.Body)
 		if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNetwork {
-			return nil
+			return nil, false
 		} else if err != nil {
-			return sentOutcome(nil, err)
+			return sentOutcome(nil, err), false
 		}
-		return outcome
+		return outcome, false
 	}
 	if outcome, err := readOutcome(ctx, node, t); err == nil && outcome.Reason != wire.ReasonOpen {
-		return outcome
+		return outcome, false
 	}
-	return sentOutcome(submitFile(ctx, node, t))
+	return nil, true
 }
 
 // sentOutcome converts the result of a submission to an outcome. An unknown outcome has the reason wire.ReasonOpen.
@@ -146,23 +171,31 @@ func sentOutcome(receipt *wire.Receipt, err error) *wire.Outcome {
 	return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonOpen, Message: asFailure(fromClient(err)).Error()}
 }
 
-func repeatOfPaid(entry txfile.Entry, outcome *wire.Outcome) *failure {
+func repeatOfPaid(entry txfile.Entry, outcome *wire.Outcome, resent bool) *failure {
 	report, when := paymentReport{Outcome: wire.OutcomePaid, Hash: hashOf(entry.File)}, ""
 	if r := outcome.Receipt; outcome.Outcome == wire.OutcomePaid {
 		report.Hash, when = &r.Hash, fmt.Sprintf(" in block %d, at %s", r.Height, describe.UTC(r.BlockTime))
 	}
-	return &failure{code: exitDuplicates, name: nameAlreadyPaid, payment: report,
-		err: fmt.Errorf("the transaction of an equal, interrupted command was applied%s, so this command signed nothing", when)}
+	err := fmt.Errorf("the transaction of an equal, interrupted command was applied%s, so this command signed nothing", when)
+	if resent && outcome.Outcome == wire.OutcomePaid {
+		err = fmt.Errorf("this command resent the transaction of an equal, interrupted command, which took effect%s, and signed nothing new", when)
+	}
+	return &failure{code: exitDuplicates, name: nameAlreadyPaid, payment: report, err: err}
 }
 
-func repeatOfUnknown(entry txfile.Entry, outcome *wire.Outcome) *failure {
-	next := fmt.Sprintf("do not pay again: `tally tx send %s` finishes that transaction", program.ShellWord(entry.Path))
-	if outcome.Reason != wire.ReasonOpen { // resending cannot help
+func repeatOfUnknown(entry txfile.Entry, outcome *wire.Outcome, resent bool) *failure {
+	action, next := "signed nothing", fmt.Sprintf("do not pay again: `tally tx send %s` finishes that transaction", program.ShellWord(entry.Path))
+	switch {
+	case resent:
+		action = "tried to resend it, and signed nothing new"
+	case outcome.Reason == reasonUnconfirmed:
+		action, next = "sent nothing", "do not pay by other means: add --yes to resend that transaction"
+	case outcome.Reason != wire.ReasonOpen: // resending cannot help
 		next = "look for the transaction in the explorer or on a node with more history, and then delete " + program.ShellWord(entry.Path)
 	}
 	return &failure{code: exitDuplicates, name: nameMayBePaid, hint: next,
 		payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: hashOf(entry.File)},
-		err:     fmt.Errorf("the transaction of an equal, interrupted command may be applied (%s), so this command signed nothing", outcome.Message)}
+		err:     fmt.Errorf("the transaction of an equal, interrupted command may be applied (%s), so this command %s", outcome.Message, action)}
 }
 
 // The names of the refusals. Their exit code is not exitPending, because a program would then send the earlier
