@@ -82,24 +82,43 @@ func (d draft) checkReplaceable(ctx context.Context, c *cobra.Command) error {
 	}
 	old, invalid := txfile.Parse(textfile.Plain(data))
 	if err != nil || !txfile.IsUnsigned(textfile.Plain(data)) {
-		hint := "choose another file, or remove this one"
 		if invalid == nil {
-			hint = "choose another file; " + d.correctionHint(c, old)
+			return d.signedFailure(ctx, c, old)
 		}
-		return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", d.name), hint)
+		return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", d.name), "choose another file, or remove this one")
 	}
 	if invalid != nil || d.explicitNonce && d.sharesNonces(old) && old.Body.Nonce == d.body.Nonce {
 		return nil
 	}
 	outcome, payable := d.outcomeOf(ctx, old)
 	if payable {
-		return &failure{code: exitConfig, name: "draftPayable", hint: d.correctionHint(c, old) + "; for a separate payment, choose another file",
+		return &failure{code: exitConfig, name: nameDraftPayable, hint: d.correctionHint(c, old, false) + "; for a separate payment, choose another file",
 			err: fmt.Errorf("%s holds a draft with nonce %d, whose copies may still be signed and paid", d.name, old.Body.Nonce)}
 	}
 	if outcome != wire.OutcomeFailed && !asJSON(c) {
 		warn(c, "the outcome of the draft that %s held is %s; the new draft is a separate payment", d.name, outcome)
 	}
 	return nil
+}
+
+const nameDraftPayable = "draftPayable"
+
+// signedFailure refuses to overwrite a transaction that has signatures. It offers the nonce only while that can still be used.
+func (d draft) signedFailure(ctx context.Context, c *cobra.Command, old *txfile.File) error {
+	outcome, payable := d.outcomeOf(ctx, old)
+	name, state, hint := "draftSigned", "", ""
+	switch {
+	case payable:
+		name, state = nameDraftPayable, fmt.Sprintf("has nonce %d and may still be paid", old.Body.Nonce)
+		hint = d.correctionHint(c, old, true) + "; for a separate payment, choose another file and do not reuse the nonce"
+	case outcome == wire.OutcomePaid:
+		state, hint = "has been applied", "it can no longer be corrected; only if you intend a second transaction, build to another file with a new nonce"
+	case outcome == wire.OutcomeFailed:
+		state, hint = "has failed and can no longer be applied", "unless another draft has replaced it, build to another file with a new nonce"
+	default:
+		state, hint = "has expired, and may have been applied", "find its outcome before you build to another file with a new nonce"
+	}
+	return &failure{code: exitConfig, name: name, hint: hint, err: fmt.Errorf("%s holds a signed transaction that %s", d.name, state)}
 }
 
 // sharesNonces reports whether old has the draft's sender and network, so that the two can exclude each other.
@@ -126,15 +145,21 @@ func (d draft) outcomeOf(ctx context.Context, old *txfile.File) (outcome string,
 	return wire.OutcomeUnknown, old.Body.ValidUntil == 0 || old.Body.ValidUntil >= ledger.UnixTime(time.Now().Unix())
 }
 
-// correctionHint says how to build a correction of old so that at most one of the two is paid.
-func (d draft) correctionHint(c *cobra.Command, old *txfile.File) string {
-	if !d.sharesNonces(old) {
+// correctionHint says how to build a correction of old so that at most one of the two is paid. A signed file is never overwritten.
+func (d draft) correctionHint(c *cobra.Command, old *txfile.File, signed bool) string {
+	var step string
+	switch fromBody := c.Flags().Changed("body"); {
+	case !d.sharesNonces(old):
 		return fmt.Sprintf("that transaction has another sender or network, so to correct it, first cancel nonce %d of %s "+
 			"(docs/reference/retries.md#cancelling)", old.Body.Nonce, old.Body.Sender)
+	case signed && fromBody:
+		step = "build to another file with the body's nonce set to"
+	case signed:
+		step = "build to another file with --nonce"
+	case fromBody:
+		step = "set the body's nonce to"
+	default:
+		step = "add --nonce"
 	}
-	step := fmt.Sprintf("add --nonce %d", old.Body.Nonce)
-	if c.Flags().Changed("body") {
-		step = fmt.Sprintf("set the body's nonce to %d", old.Body.Nonce)
-	}
-	return "to correct that transaction, " + step + ", so that only one of the two can be paid"
+	return fmt.Sprintf("to correct that transaction, %s %d, so that only one of the two can be paid", step, old.Body.Nonce)
 }
