@@ -114,12 +114,31 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 	if p.flags.out != "" && !p.c.Flags().Changed("nonce") {
 		hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
 	}
-	if !p.flags.recurring {
+	message := fmt.Sprintf("an earlier payment may have settled %d of %s", len(review.Reused), countOf(len(p.run.Rows), "row"))
+	if review.Matches > 0 && !p.flags.skip {
+		message += fmt.Sprintf(", and a matching payment exists for %d more", review.Matches)
+		hint = p.repeatsFirst(hint + p.flags.reusedAndEqualHint(review))
+	} else if !p.flags.recurring {
 		hint += "; if the rows are new payments, such as this month's rent, add --recurring"
 	}
-	return &failure{code: exitDuplicates, name: "reusedReference",
-		err:  fmt.Errorf("an earlier payment may have settled %d of %s"+sentNothing, len(review.Reused), countOf(len(p.run.Rows), "row")),
-		hint: hint}
+	return &failure{code: exitDuplicates, name: "reusedReference", err: errors.New(message + sentNothing), hint: hint}
+}
+
+// reusedAndEqualHint continues the hint for a file that also has duplicates, at which --recurring alone would stop again.
+func (f *payFlags) reusedAndEqualHint(review *payrun.Review) string {
+	hint := ", then " + f.toSkip(review)
+	if !f.recurring {
+		hint += "; if only the listed rows are new payments, " + f.toSkip(review) + " and --recurring"
+	}
+	const allDue = "; only if every row is due again, such as a new week's wages, "
+	switch {
+	case review.Unfinished.IsZero():
+		hint += allDue + "add --repeat-duplicates for this run; " +
+			"for a regular job, use --recurring with a --duplicate-period that is shorter than its interval, which still stops a rerun"
+	case !f.recent(review.Unfinished): // the matches of a recent run are probably this file's own payments
+		hint += allDue + "use --repeat-duplicates --restart without --resume for this run"
+	}
+	return hint
 }
 
 // periodSince returns a duplicate period that reaches a payment, and little further.
