@@ -190,7 +190,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 		return notBound(senderRole(plan), plan.Sender(), otherKeyHint+"; this command sent nothing, and an interrupted run can still be finished")
 	}
 	if err != nil {
-		return runFailure(err)
+		return p.runFailure(err)
 	}
 	if review.Earlier != nil {
 		if err := p.printResults(review); err != nil {
@@ -295,7 +295,7 @@ func (p *payCommand) findAsset(ctx context.Context, name string) (payfile.Asset,
 // open opens the run, and decides whether to resume an unfinished one.
 func (p *payCommand) open(plan payrun.Plan) (err error) {
 	if p.run, err = payrun.Open(p.node, p.flags.journals, plan); err != nil {
-		return runFailure(&payrun.JournalError{Path: p.flags.journals, Err: err})
+		return p.runFailure(&payrun.JournalError{Path: p.flags.journals, Err: err})
 	}
 	switch {
 	case !p.run.Resumed || p.resumesAutomatically() || p.flags.resume:

@@ -111,9 +111,6 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 		hint += "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest) +
 			", or a period that is as long as you will use the file"
 	}
-	if p.flags.out != "" && !p.c.Flags().Changed("nonce") {
-		hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
-	}
 	message := fmt.Sprintf("an earlier payment may have settled %d of %s", len(review.Reused), countOf(len(p.run.Rows), "row"))
 	if review.Matches > 0 && !p.flags.skip {
 		message += fmt.Sprintf(", and a matching payment exists for %d more", review.Matches)
@@ -121,7 +118,7 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 	} else if !p.flags.recurring {
 		hint += "; if the rows are new payments, such as this month's rent, add --recurring"
 	}
-	return &failure{code: exitDuplicates, name: "reusedReference", err: errors.New(message + sentNothing), hint: hint}
+	return &failure{code: exitDuplicates, name: "reusedReference", err: errors.New(message + sentNothing), hint: p.draftFirst(review, hint)}
 }
 
 // reusedAndEqualHint continues the hint for a file that also has duplicates, at which --recurring alone would stop again.
@@ -191,6 +188,8 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
 	case review.Stale > 0:
 		return p.staleFailure(review)
+	case review.OnlyDrafts && len(review.Drafts) > 0:
+		return p.draftFailure(review)
 	case len(review.Conflicts) > 0 && (f.skip || !f.repeat):
 		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, the reference and the invoice text disagree about whether the row has been paid"+sentNothing,
 			len(review.Conflicts), countOf(len(p.run.Rows), "row")), p.repeatsFirst(f.conflictHint(review)))
@@ -198,9 +197,6 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 		return p.reusedFailure(review)
 	case review.Matches > 0 && !f.skip && !f.repeat:
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
-		if f.out != "" && !p.c.Flags().Changed("nonce") {
-			hint = "to correct an earlier transaction file, pass its --nonce, so that only one can be paid; otherwise " + hint
-		}
 		if unfinished {
 			hint = "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
 				f.toSkip(review) + " to pay only the others"
@@ -209,7 +205,7 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			hint += ", or add --restart if the file is a new set of payments"
 		}
 		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")),
-			p.repeatsFirst(hint))
+			p.draftFirst(review, p.repeatsFirst(hint)))
 	case f.repeat && !f.skip && unfinished: // the user probably edited that run's file
 		return &failure{code: exitDuplicates, name: "unfinishedRun",
 			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,
@@ -266,8 +262,9 @@ func (p *payCommand) conclude(review *payrun.Review, stopped error) error {
 }
 
 // runFailure gives an error from opening or reviewing a run its exit code.
-func runFailure(err error) error {
+func (p *payCommand) runFailure(err error) error {
 	_, fromJournal := errors.AsType[*payrun.JournalError](err)
+	draft, fromDraft := errors.AsType[*payrun.DraftError](err)
 	switch {
 	case errors.Is(err, payrun.ErrLocked):
 		return &failure{code: exitPending, name: "runInProgress", err: payrun.ErrLocked, hint: "wait until it ends"}
@@ -275,6 +272,9 @@ func runFailure(err error) error {
 		return &failure{code: exitDuplicates, name: "nothingToResume", err: fmt.Errorf("%w"+sentNothing, err),
 			hint: "--skip-duplicates with --repeat-duplicates only finishes an interrupted run; if that run has finished, nothing remains to do; " +
 				"if it has not, and you have deleted all its paid rows from the file, omit --skip-duplicates"}
+	case fromDraft && len(draft.Nonces) > 0:
+		return exitError(exitPending, err, "the row is in a draft that can still be paid; "+p.replaceHint(draft.Nonces)+
+			"; otherwise try again when the draft has been paid or has expired")
 	case errors.Is(err, payrun.ErrUndecided):
 		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
 	case errors.Is(err, payrun.ErrOtherNetwork):

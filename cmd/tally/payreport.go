@@ -106,6 +106,8 @@ func (p *payCommand) duplicateRows(review *payrun.Review) string {
 
 func (p *payCommand) duplicatesText(review *payrun.Review) string {
 	switch rows := countOf(review.Matches, "row"); {
+	case review.OnlyDrafts:
+		return countOf(p.run.Count()[payrun.Duplicate], "row") + " matching a draft, found among the payments"
 	case review.Matches == 0 && len(review.Reused) > 0:
 		return countOf(len(review.Reused), "row") + " that may have been paid, and no equal payment"
 	case review.Matches == 0 && len(review.Suspects) > 0:

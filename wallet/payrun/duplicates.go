@@ -256,6 +256,9 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 	case run.old && !run.countsAtAnyAge() && beyondHistory(o, err):
 		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.identical()[normal(p.Leg)] })
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
+		if tx.Raw == nil && tx.Sender == s.Sender() && !beyondHistory(o, err) {
+			pending.nonce = &tx.Nonce
+		}
 		s.add(pending, map[txLeg]int{}, payments)
 		s.review.Unresolved++
 	case o.Outcome == wire.OutcomePaid:

@@ -40,6 +40,7 @@ type origin struct {
 	network    string         // the ID of the earlier network on which the payment was signed; empty for the node's network
 	run        *otherRun      // nil unless a journal records the payment
 	draft      *crypto.Hash   // the ID of a Draft, if it is the source
+	nonce      *ledger.Nonce  // of a journaled draft that the run's sender can still replace; otherwise nil
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
 }

@@ -99,6 +99,10 @@ type Review struct {
 	Conflicts []Conflict
 	// Reused are among the other rows. They stop the run too, and cannot be skipped.
 	Reused []Reuse
+	// Drafts has the nonces of the sender's drafts that can still be paid, and that have some of the rows at any amount.
+	Drafts []ledger.Nonce
+	// OnlyDrafts reports that rows stop the run, and that each of them matches such a draft rather than a payment.
+	OnlyDrafts bool
 	// Suspects are among the rest. They are paid.
 	Suspects []Suspect
 	// Stale is the number of matches that StopAtStale has stopped, and StaleSince is the time of the oldest.
@@ -291,6 +295,7 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	if err := s.run(ctx); err != nil {
 		return err
 	}
+	review.Drafts = s.draftNonces(unsigned)
 	matches, err := s.match(rows)
 	if err != nil {
 		return err
@@ -330,6 +335,8 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 			}
 		case action == Skip && !signed && !m.pending():
 			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: &m.Leg, Reason: reason})
+		case action == Skip && r.Atomic && m.nonce != nil:
+			return fmt.Errorf("line %d: %w", r.Rows[row].Line, &DraftError{review.Drafts})
 		case action == Skip && r.Atomic:
 			return fmt.Errorf("line %d: %w", r.Rows[row].Line, ErrUndecided)
 		case signed: // the journaled transaction must expire before the row can be skipped
@@ -338,6 +345,8 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 			r.Results[row] = Result{Unknown, m.hash, reason}
 		}
 	}
+	stopped := slices.DeleteFunc(unsigned, func(row int) bool { return r.Results[row].Status != Duplicate })
+	review.OnlyDrafts = len(stopped) > 0 && !slices.ContainsFunc(stopped, func(row int) bool { return matches[row].nonce == nil })
 	r.unresolved = slices.DeleteFunc(r.unresolved, func(a *attempt) bool {
 		return slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] })
 	})

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/wallet/payrun"
+	"github.com/tallystick/tallystick/wallet/txfile"
+)
+
+// draftFailure reports rows that match only drafts, and so are probably a correction.
+func (p *payCommand) draftFailure(review *payrun.Review) error {
+	stopped := p.run.Count()[payrun.Duplicate]
+	name, separate := "duplicates", "use --repeat-duplicates without --skip-duplicates"
+	if len(review.Reused) > 0 && len(review.Conflicts) == 0 {
+		name = "reusedReference"
+	}
+	if len(review.Reused) == stopped && !p.flags.recurring {
+		separate = "add --recurring"
+	}
+	if p.flags.out != "" {
+		separate += ", and build to another file"
+	}
+	return &failure{code: exitDuplicates, name: name,
+		err:  fmt.Errorf("a draft that can still be paid has a matching payment for %d of %s"+sentNothing, stopped, countOf(len(p.run.Rows), "row")),
+		hint: p.replaceHint(review.Drafts) + "; only if every row is due in addition to the draft, " + separate}
+}
+
+// draftFirst extends a hint about earlier payments if the rows are also in a draft.
+func (p *payCommand) draftFirst(review *payrun.Review, hint string) string {
+	if len(review.Drafts) == 0 {
+		return hint
+	}
+	return "some rows are in a draft that can still be paid; " + p.replaceHint(review.Drafts) + "; for the earlier payments, " + hint
+}
+
+// replaceHint says how to build the file so that it excludes the drafts with the given nonces, of which there is at least one.
+func (p *payCommand) replaceHint(nonces []ledger.Nonce) string {
+	step := "build with"
+	if p.flags.out == "" {
+		step = "use --atomic and --build with"
+	} else if holdsSignatures(p.flags.out) {
+		step = "build to another file with"
+	}
+	hint := fmt.Sprintf("to replace that draft, %s --nonce %d, so that only one of the two can be paid", step, nonces[0])
+	if len(nonces) > 1 {
+		hint += fmt.Sprintf(", but first cancel the other drafts with these rows, whose nonces are %d (docs/reference/retries.md#cancelling)", nonces[1:])
+	}
+	return hint
+}
+
+// holdsSignatures reports whether name is a transaction file that has signatures.
+func holdsSignatures(name string) bool {
+	if isStream(name) {
+		return false
+	}
+	data, err := textfile.Read(name, txfile.MaxBytes)
+	_, invalid := txfile.Parse(textfile.Plain(data))
+	return err == nil && invalid == nil && !txfile.IsUnsigned(textfile.Plain(data))
+}
