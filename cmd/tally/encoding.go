@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/wallet/payfile"
 )
+
+const nameInvalidEncoding = "invalidEncoding"
 
 // convertHint is the remedy for a table that has no --encoding.
 const convertHint = "convert it once from the encoding in which it was saved, as in `iconv -f WINDOWS-1252 -t UTF-8 old.csv > new.csv`"
@@ -21,7 +24,7 @@ func addEncodingFlag(c *cobra.Command, e *payfile.Encoding) {
 // returns nil if err is nil.
 func inputFailure(err error, encodingHint string) error {
 	if errors.Is(err, textfile.ErrEncoding) || errors.Is(err, csvfile.ErrOtherEncoding) {
-		return &failure{code: exitConfig, name: "invalidEncoding", err: err, hint: encodingHint}
+		return &failure{code: exitConfig, name: nameInvalidEncoding, err: err, hint: encodingHint}
 	}
 	return exitError(exitConfig, err, "")
 }
@@ -31,6 +34,12 @@ func payFileFailure(err error) error {
 	if errors.Is(err, csvfile.ErrOtherEncoding) {
 		return inputFailure(err, "omit --encoding if the whole file is UTF-8, and otherwise export it again in one encoding")
 	}
-	return inputFailure(err, "saving it in a spreadsheet can change references, so prefer --encoding with the encoding "+
-		"in which it was exported, such as windows-1252, windows-1250 or macintosh")
+	if !errors.Is(err, textfile.ErrEncoding) {
+		return inputFailure(err, "")
+	}
+	// The error's own remedy, saving the file again, is unsafe for payments.
+	message := strings.Replace(err.Error(), textfile.ErrEncoding.Error(), "the text is not valid UTF-8", 1)
+	return &failure{code: exitConfig, name: nameInvalidEncoding, err: errors.New(message),
+		hint: "pass --encoding with the encoding in which the file was exported, such as windows-1252, windows-1250 or macintosh; " +
+			"do not convert it in a spreadsheet, which can change references"}
 }

@@ -19,7 +19,8 @@ func TestPayReadsALegacyEncodingOnlyIfItIsNamed(t *testing.T) {
 		file := fileWith(t, "to;amount;reference\n0x70997970C51812dc3A010C7d01b50e0d17dc79C8;12,50;"+reference+"\n")
 		return append([]string{"pay", file, "--asset", "USD", "--rpc", url, "--yes"}, flags...)
 	}
-	if printed := expectInputRefusal(t, "invalidEncoding", pay("Z\xfcrich")...); !strings.Contains(printed, "--encoding") {
+	if printed := expectInputRefusal(t, "invalidEncoding", pay("Z\xfcrich")...); !strings.Contains(printed, "--encoding") ||
+		strings.Contains(printed, "save it again") {
 		t.Error(printed)
 	}
 	expectInputRefusal(t, "invalidEncoding", pay("Zürich", "--encoding", "windows-1252")...)
