@@ -29,7 +29,7 @@ var risks = map[Harm]string{
 	ChainHalt:           "halt the chain",
 	LongExpiry:          "be sent long after you have signed it",
 	RemovedPayee:        "pay an account that cannot spend or refund the funds",
-	ReplacedFreeze:      "release funds that an earlier order froze",
+	ReplacedFreeze:      "replace an amount that is already frozen",
 	RevivedKeys:         "let the keys of a removed member's admin account or issuer act again",
 	ShortHistory:        "repeat a payment that is in missing blocks",
 	StrandedAccounts:    "leave customers and assets without a member",
