@@ -3,6 +3,7 @@ package payrun
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
@@ -12,14 +13,16 @@ import (
 
 // olderSearch collects the journals' payments from before the period that have the payee, asset and reference of some rows.
 // For a row without a reference, it collects only equal payments that a run has skipped, because those show that a file keeps
-// its paid rows.
+// its paid rows, and those that were made since the file was first paid.
 type olderSearch struct {
 	*search
 	cache   *journalCache
 	wanted  map[fingerprint]int  // the number of rows with each fingerprint whose search continues
 	waiting map[ledger.Leg][]int // those rows, by searchKey
 	found   referenceIndex
-	skipped map[ledger.Leg]*candidate // the payments without a reference, by searchKey
+	equal   map[ledger.Leg]*candidate // the payments without a reference, by searchKey
+	// firstPaid is zero unless other rows show that the file has been paid. The cache cannot shorten such a search.
+	firstPaid time.Time
 }
 
 // searchKey identifies a leg by its reference, or by its amount if it has none.
@@ -31,8 +34,8 @@ func searchKey(leg ledger.Leg) ledger.Leg {
 }
 
 // findOlder searches all the journals, newest first, for the given rows.
-func (s *search) findOlder(ctx context.Context, rows []int) (*olderSearch, error) {
-	o := &olderSearch{s, newJournalCache(s.dir), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}, map[ledger.Leg]*candidate{}}
+func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time) (*olderSearch, error) {
+	o := &olderSearch{s, newJournalCache(s.dir), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}, map[ledger.Leg]*candidate{}, firstPaid}
 	if len(rows) == 0 || len(s.journals) == 0 {
 		return o, nil
 	}
@@ -64,7 +67,11 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 	if err != nil || len(o.waiting) == 0 {
 		return err
 	}
-	if all, cached := o.cache.load(key); cached && !o.wantsAny(all) {
+	if o.firstPaid.IsZero() {
+		if all, cached := o.cache.load(key); cached && !o.wantsAny(all) {
+			return nil
+		}
+	} else if !closedAt(file.path).IsZero() && file.ModTime().Before(o.firstPaid) { // a draft can be paid long after it was written
 		return nil
 	}
 	if err := ctx.Err(); err != nil {
@@ -97,7 +104,7 @@ func (o *olderSearch) parse(file journalFile) (read *contents, all []fingerprint
 		case e.Status == Unknown:
 			all = appendFingerprints(all, referenced(&a.tx.Body)...)
 		case e.Status == Paid:
-			o.addPaid(e.Hash, e.Time, referenced(&a.tx.Body)...)
+			o.addPaid(e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
 		case e.Status == Skipped && e.Leg != nil:
 			all = appendFingerprints(all, *e.Leg)
 			o.addPaid(e.Hash, e.Time, *e.Leg)
@@ -115,10 +122,18 @@ func referenced(body *ledger.Body) []ledger.Leg {
 	return slices.DeleteFunc(slices.Clone(legsOf(body)), func(leg ledger.Leg) bool { return !hasReference(leg) })
 }
 
+// sought returns the legs that count if a transaction was paid at the given block time.
+func (o *olderSearch) sought(body *ledger.Body, blockTime uint64) []ledger.Leg {
+	if o.firstPaid.IsZero() || int64(blockTime) < o.firstPaid.Unix() {
+		return referenced(body)
+	}
+	return legsOf(body)
+}
+
 // addAttempt adds a journaled transaction or a draft, unless its outcome proves that it was not paid. One that is still open is
 // a candidate of the duplicate check.
 func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, tx *ledger.Tx) error {
-	legs := slices.DeleteFunc(referenced(&tx.Body), func(leg ledger.Leg) bool { return !o.wants(leg) })
+	legs := slices.DeleteFunc(slices.Clone(o.sought(&tx.Body, never)), func(leg ledger.Leg) bool { return !o.wants(leg) })
 	if len(legs) == 0 {
 		return nil
 	}
@@ -126,11 +141,14 @@ func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, t
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
 	case err != nil || outcome.Outcome == wire.OutcomeUnknown && outcome.Reason != wire.ReasonOpen:
+		ofThisFile := slices.ContainsFunc(referenced(&tx.Body), func(leg ledger.Leg) bool { return o.identical()[normal(leg)] })
 		for _, leg := range legs {
-			o.found.add(&candidate{payment{Leg: leg}, origin{undated: true}})
+			if hasReference(leg) || ofThisFile {
+				o.collect(&candidate{payment{Leg: leg}, origin{undated: true}})
+			}
 		}
 	case outcome.Outcome == wire.OutcomePaid:
-		o.addPaid(outcome.Receipt.Hash, outcome.Receipt.BlockTime, legs...)
+		o.addPaid(outcome.Receipt.Hash, outcome.Receipt.BlockTime, o.sought(&tx.Body, outcome.Receipt.BlockTime)...)
 	}
 	return nil
 }
@@ -144,18 +162,22 @@ func (o *olderSearch) addPaid(hash crypto.Hash, blockTime uint64, legs ...ledger
 		if o.counted[txLeg{hash, normal(leg)}] > 0 || !o.wants(leg) {
 			continue
 		}
-		c, key := &candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime}}, searchKey(leg)
-		if hasReference(leg) {
-			o.found.add(c)
-		} else {
-			o.skipped[key] = c
-		}
+		o.collect(&candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime}})
+		key := searchKey(leg)
 		// The same spelling ends the search for a row, or a rent would have every journal parsed. A shared fingerprint does
 		// not, because 1-12 and 11-2 have one.
 		for _, row := range o.waiting[key] {
 			o.want(row, -1)
 		}
 		delete(o.waiting, key)
+	}
+}
+
+func (o *olderSearch) collect(c *candidate) {
+	if hasReference(c.Leg) {
+		o.found.add(c)
+	} else {
+		o.equal[searchKey(c.Leg)] = c
 	}
 }
 

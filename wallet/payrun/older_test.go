@@ -42,21 +42,21 @@ func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 	grown := o.plan("inv 01", "", "by hand", "11-2", "INV-2", "-")
 	o.wantReused(grown, skip)
 	o.age()
-	if review := o.wantReused(grown, skip, 0, 2); review.Reused[0].EqualAt.Unix() != 1 {
+	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].EqualAt.Unix() != 1 {
 		t.Errorf("%+v", review)
 	}
 	o.wantReused(o.plan("by hand"), skip, 0) // the cache includes skipped rows
-	o.wantReused(grown, ReviewOptions{Period: time.Hour}, 0, 2)
+	o.wantReused(grown, ReviewOptions{Period: time.Hour}, 0, 1, 2, 5)
 	o.wantReused(grown, ReviewOptions{Period: time.Hour, OnDuplicate: Repeat})
 	if review := o.wantReused(grown, ReviewOptions{Period: century, OnDuplicate: Skip}); review.Matches != 4 {
 		t.Errorf("a longer period does not skip the rows: %+v", review)
 	}
 	grown.Rows[0].Amount = ledger.NewAmount(2)
-	if review := o.wantReused(grown, skip, 0, 2); !review.Reused[0].EqualAt.IsZero() {
+	if review := o.wantReused(grown, skip, 0, 1, 2, 5); !review.Reused[0].EqualAt.IsZero() {
 		t.Errorf("a longer period cannot skip a corrected amount: %+v", review)
 	}
 	grown.Rows[0].To[1]++
-	o.wantReused(grown, skip, 2)
+	o.wantReused(grown, skip, 1, 2, 5)
 }
 
 func TestRowWithoutAReferenceThatWasSkippedBeforeThePeriodStopsTheRun(t *testing.T) {
@@ -66,7 +66,7 @@ func TestRowWithoutAReferenceThatWasSkippedBeforeThePeriodStopsTheRun(t *testing
 	o.pay(file(2, 3), Skip, map[Status]int{Skipped: 1, Paid: 1})
 	o.age()
 	for range 2 { // without and with the cache
-		o.wantReused(file(2, 3, 4), skip, 0)
+		o.wantReused(file(2, 3, 4), skip, 0, 1) // no run has skipped the second row
 	}
 	o.wantReused(file(2, 3, 2), ReviewOptions{Period: century, OnDuplicate: Skip})
 
@@ -76,6 +76,42 @@ func TestRowWithoutAReferenceThatWasSkippedBeforeThePeriodStopsTheRun(t *testing
 	o.pay(file(3, 2), Stop, map[Status]int{Paid: 1, Failed: 1})
 	o.send = nil
 	o.pay(file(3, 2, 4), Skip, map[Status]int{Skipped: 1, Paid: 2})
+}
+
+// The error advises deleting the listed rows, so a paid row that it omits would be paid again.
+func TestOldFileListsItsPaidRowsWithoutAReferenceToo(t *testing.T) {
+	o := newOffice(t)
+	file := withAmounts(o.plan("INV-1", "", "-"), 1, 2, 3)
+	o.pay(file, Stop, map[Status]int{Paid: 3})
+	o.age()
+	for range 2 { // without and with the cache
+		o.wantReused(withAmounts(o.plan("INV-1", "", "-", ""), 1, 2, 3, 4), ReviewOptions{Period: time.Hour}, 0, 1, 2)
+	}
+	// Equal wages do not stop a run, and a corrected invoice does not show that its file is old.
+	o.wantReused(withAmounts(o.plan("INV-2", ""), 1, 2), ReviewOptions{Period: time.Hour})
+	o.wantReused(withAmounts(o.plan("INV-1", ""), 5, 2), ReviewOptions{Period: time.Hour}, 0)
+
+	// Nor is a row listed for a payment that is much older than the file. A negative period makes every payment old.
+	later := withAmounts(o.plan("INV-3", ""), 1, 7)
+	o.pay(later, Repeat, map[Status]int{Paid: 2})
+	o.wantReused(withAmounts(o.plan("INV-3", "", ""), 1, 7, 2), ReviewOptions{Period: -time.Hour}, 0, 1)
+}
+
+func TestOldDraftListsItsRowsWithoutAReferenceToo(t *testing.T) {
+	o := newOffice(t)
+	run := must(Open(o, o.dir, withAmounts(o.plan("INV-1", ""), 1, 2)))
+	body := ledger.Body{Sender: run.Payer, Op: run.Transfer(run.AllRows())}
+	must(0, run.RecordDraft(body))
+	run.Close()
+	must(o.ResumePayment(t.Context(), must(o.SignPayment(t.Context(), body, o.signer)).Raw))
+	o.wantReused(run.Plan, ReviewOptions{Period: -time.Hour}, 0, 1)
+
+	o.age()
+	unknown := must(Open(prunedOutcomes{o}, o.dir, run.Plan))
+	defer unknown.Close()
+	if review := must(unknown.Review(t.Context(), ReviewOptions{Period: time.Hour, Progress: func(string) {}})); len(review.Reused) != 2 {
+		t.Errorf("on a pruned node: %+v", review)
+	}
 }
 
 func TestCorruptOldJournalStopsARunThatNeedsIt(t *testing.T) {

@@ -116,8 +116,10 @@ func (m match) describe(row payment) string {
 		suspect += " OF AN UNFINISHED RUN"
 	}
 	switch {
+	case m.evidence == beforePeriod && !hasReference(m.Leg) && m.undated:
+		return "an equal payment " + m.origin.String()
 	case m.evidence == beforePeriod && !hasReference(m.Leg):
-		return "an earlier run skipped an equal payment, which " + m.origin.String() + ", before the duplicate period"
+		return "an equal payment " + m.origin.String() + ", before the duplicate period"
 	case m.evidence == beforePeriod && m.undated:
 		return "reused reference: an equal payment with " + reference + " " + m.origin.String()
 	case m.evidence == beforePeriod:

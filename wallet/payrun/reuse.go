@@ -13,7 +13,8 @@ import (
 // run, and is never skipped.
 
 // Reuse is a row whose reference has already been paid to its payee, with another amount or before the period. A row without
-// a reference is one if an earlier run has skipped an equal payment that is now before the period.
+// a reference is one if it has an equal payment before the period that an earlier run has skipped, or that is no older than
+// the file's other paid rows.
 type Reuse struct {
 	Row int
 	// EqualAt is the time of the earlier payment if a longer period would make the row its duplicate, and otherwise zero.
@@ -112,21 +113,49 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	matchGarbled(s.Plan, others, s.candidates, matches)
 	// A row without a reference is usually a wage, unless the user skips paid rows and no unfinished run explains that.
 	continued = slices.DeleteFunc(continued, s.lacksReference)
+	rows = slices.Concat(continued, others)
 	if s.options.OnDuplicate != Skip {
-		others = slices.DeleteFunc(others, s.lacksReference)
+		rows = slices.DeleteFunc(rows, s.lacksReference)
 	}
-	rows = undecided(slices.Concat(continued, others), matches)
-	older, err := s.findOlder(ctx, rows)
+	if err := s.matchOlder(ctx, rows, time.Time{}, matches); err != nil {
+		return err
+	}
+	// If the run stops at old rows anyway, it must list all of them, because the user deletes only those that are listed.
+	if from := firstPaid(matches); !from.IsZero() {
+		return s.matchOlder(ctx, slices.DeleteFunc(others, func(row int) bool { return !s.lacksReference(row) }), from, matches)
+	}
+	return nil
+}
+
+// matchOlder marks those of the given rows for which findOlder finds a payment.
+func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time, matches map[int]match) error {
+	rows = undecided(rows, matches)
+	older, err := s.findOlder(ctx, rows, firstPaid)
 	if err != nil {
 		return err
 	}
 	matchBeforePeriod(s.Plan, rows, older.found, matches)
 	for _, row := range rows {
-		if c := older.skipped[searchKey(s.leg(row))]; c != nil {
+		if c := older.equal[searchKey(s.leg(row))]; c != nil {
 			matches[row] = match{candidate: c, evidence: beforePeriod, reused: true}
 		}
 	}
 	return nil
+}
+
+// firstPaid returns a time shortly before the oldest equal payment from before the period, or zero if no row has one. The
+// margin covers the other rows of that payment's run.
+func firstPaid(matches map[int]match) (first time.Time) {
+	for _, m := range matches {
+		at := time.Now()
+		if !m.pending() {
+			at = time.Unix(int64(m.time), 0)
+		}
+		if at = at.Add(-time.Hour); m.evidence == beforePeriod && (first.IsZero() || at.Before(first)) {
+			first = at
+		}
+	}
+	return first
 }
 
 // rowsOfUnfinishedRuns returns the leg digests of the rows of the payer's other unfinished runs.
