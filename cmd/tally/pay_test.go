@@ -153,3 +153,15 @@ func TestShortHistoryErrorSuggestsAFlagThatKeepsThePeriod(t *testing.T) {
 		t.Errorf("%q has no effect: %v", flag, err)
 	}
 }
+
+func TestWrongEncodingErrorSuggestsOnlyAFlagThatLiftsIt(t *testing.T) {
+	for _, recurring := range []bool{false, true} {
+		for matches := range 2 {
+			p := &payCommand{flags: &payFlags{recurring: recurring}, run: &payrun.Run{}}
+			hint := asFailure(p.obstacle(&payrun.Review{Matches: matches, Reused: []payrun.Reuse{{Garbled: true}}})).hint
+			if strings.Contains(hint, "add --recurring") || strings.Contains(hint, "and --recurring") || !strings.Contains(hint, "--repeat-duplicates") {
+				t.Errorf("--recurring=%t with %d matches: %s", recurring, matches, hint)
+			}
+		}
+	}
+}

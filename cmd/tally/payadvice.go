@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -115,16 +116,26 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 	if review.Matches > 0 && !p.flags.skip {
 		message += fmt.Sprintf(", and a matching payment exists for %d more", review.Matches)
 		hint = p.repeatsFirst(hint + p.flags.reusedAndEqualHint(review))
+	} else if hasGarbledRows(review) {
+		hint += "; give a new reference to each listed row that is a new payment"
+		if review.Matches == 0 && !p.run.Resumed {
+			hint += ", or, only if every row is new, use --repeat-duplicates without --skip-duplicates for this run"
+		}
 	} else if !p.flags.recurring {
 		hint += "; if the rows are new payments, such as this month's rent, add --recurring"
 	}
 	return &failure{code: exitDuplicates, name: "reusedReference", err: errors.New(message + sentNothing), hint: p.draftFirst(review, hint)}
 }
 
+// hasGarbledRows reports whether the run would stop at a reused reference even with --recurring.
+func hasGarbledRows(review *payrun.Review) bool {
+	return slices.ContainsFunc(review.Reused, func(r payrun.Reuse) bool { return r.Garbled })
+}
+
 // reusedAndEqualHint continues the hint for a file that also has duplicates, at which --recurring alone would stop again.
 func (f *payFlags) reusedAndEqualHint(review *payrun.Review) string {
 	hint := ", then " + f.toSkip(review)
-	if !f.recurring {
+	if !f.recurring && !hasGarbledRows(review) {
 		hint += "; if only the listed rows are new payments, " + f.toSkip(review) + " and --recurring"
 	}
 	const allDue = "; only if every row is due again, such as a new week's wages, "

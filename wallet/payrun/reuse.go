@@ -19,6 +19,8 @@ type Reuse struct {
 	Row int
 	// EqualAt is the time of the earlier payment if a longer period would make the row its duplicate, and otherwise zero.
 	EqualAt time.Time
+	// Garbled reports that the references differ by a wrong encoding, which ReviewOptions.Recurring does not allow.
+	Garbled bool
 }
 
 // referenceIndex finds payments by their payee, asset and reference. It keeps the first two amounts for each key, because
@@ -171,9 +173,9 @@ func (s *search) rowsOfUnfinishedRuns() map[string]bool {
 
 func (m match) reuse(row int) Reuse {
 	if m.evidence == beforePeriod && !m.pending() {
-		return Reuse{row, time.Unix(int64(m.time), 0)}
+		return Reuse{Row: row, EqualAt: time.Unix(int64(m.time), 0)}
 	}
-	return Reuse{Row: row}
+	return Reuse{Row: row, Garbled: m.evidence == sameAmount}
 }
 
 // hasReference reports whether a leg's reference can name an invoice. A placeholder such as a dash or zero cannot.

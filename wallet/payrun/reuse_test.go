@@ -98,6 +98,9 @@ func TestReferencePaidInAWrongEncodingStopsTheCorrectedFile(t *testing.T) {
 	transfer(o.signer, supplier, 1, "£ódŸ-1")
 	transfer(o.signer, supplier, 1, "Март")
 	for _, recurring := range []bool{false, true} {
-		o.wantReused(o.plan("Łódź-1", "Łódź-2", "Июнь"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Recurring: recurring}, 0)
+		review := o.wantReused(o.plan("Łódź-1", "Łódź-2", "Июнь"), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Recurring: recurring}, 0)
+		if !review.Reused[0].Garbled {
+			t.Errorf("%+v", review)
+		}
 	}
 }
