@@ -165,3 +165,11 @@ func TestWrongEncodingErrorSuggestsOnlyAFlagThatLiftsIt(t *testing.T) {
 		}
 	}
 }
+
+func TestDraftErrorDoesNotSendTheUserBetweenTwoNonces(t *testing.T) {
+	p := &payCommand{flags: &payFlags{sendFlags: &sendFlags{out: "-"}}, run: &payrun.Run{}}
+	hint := asFailure(p.obstacle(&payrun.Review{OnlyDrafts: true, Drafts: []ledger.Nonce{9}, Replacing: true})).hint
+	if strings.Contains(hint, "--nonce 9") || !strings.Contains(hint, "keep --nonce") {
+		t.Error(hint)
+	}
+}

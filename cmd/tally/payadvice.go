@@ -284,7 +284,7 @@ func (p *payCommand) runFailure(err error) error {
 			hint: "--skip-duplicates with --repeat-duplicates only finishes an interrupted run; if that run has finished, nothing remains to do; " +
 				"if it has not, and you have deleted all its paid rows from the file, omit --skip-duplicates"}
 	case fromDraft && len(draft.Nonces) > 0:
-		return exitError(exitPending, err, "the row is in a draft that can still be paid; "+p.replaceHint(draft.Nonces)+
+		return exitError(exitPending, err, "the row is in a draft that can still be paid; "+p.replaceHint(draft.Nonces, draft.Replacing)+
 			"; otherwise try again when the draft has been paid or has expired")
 	case errors.Is(err, payrun.ErrUndecided):
 		return exitError(exitPending, err, "try again when that payment has been committed or has expired")

@@ -24,7 +24,7 @@ func (p *payCommand) draftFailure(review *payrun.Review) error {
 	}
 	return &failure{code: exitDuplicates, name: name,
 		err:  fmt.Errorf("a draft that can still be paid has a matching payment for %d of %s"+sentNothing, stopped, countOf(len(p.run.Rows), "row")),
-		hint: p.replaceHint(review.Drafts) + "; only if every row is due in addition to the draft, " + separate}
+		hint: p.replaceHint(review.Drafts, review.Replacing) + "; only if every row is due in addition to the draft, " + separate}
 }
 
 // draftFirst extends a hint about earlier payments if the rows are also in a draft.
@@ -32,11 +32,17 @@ func (p *payCommand) draftFirst(review *payrun.Review, hint string) string {
 	if len(review.Drafts) == 0 {
 		return hint
 	}
-	return "some rows are in a draft that can still be paid; " + p.replaceHint(review.Drafts) + "; for the earlier payments, " + hint
+	return "some rows are in a draft that can still be paid; " + p.replaceHint(review.Drafts, review.Replacing) +
+		"; for the earlier payments, " + hint
 }
 
 // replaceHint says how to build the file so that it excludes the drafts with the given nonces, of which there is at least one.
-func (p *payCommand) replaceHint(nonces []ledger.Nonce) string {
+// A file replaces only one draft, so if it is already replacing another, a new nonce would leave that one payable.
+func (p *payCommand) replaceHint(nonces []ledger.Nonce, replacing bool) string {
+	if replacing {
+		return fmt.Sprintf("keep --nonce, which replaces another draft, and delete the matching rows, "+
+			"or first cancel the drafts with these rows, whose nonces are %d (docs/reference/retries.md#cancelling)", nonces)
+	}
 	step := "build with"
 	if p.flags.out == "" {
 		step = "use --atomic and --build with"

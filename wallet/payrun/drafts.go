@@ -7,7 +7,10 @@ import (
 )
 
 // DraftError is ErrUndecided for a row that matches a draft which the sender can replace.
-type DraftError struct{ Nonces []ledger.Nonce } // as in Review.Drafts
+type DraftError struct {
+	Nonces    []ledger.Nonce // as in Review.Drafts
+	Replacing bool           // as in Review
+}
 
 func (e *DraftError) Error() string { return ErrUndecided.Error() }
 

@@ -215,6 +215,9 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	s.classify(run, &read.header)
 	if draft := read.Draft; draft != nil && !s.replaces(run.network, draft) {
 		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *draft}})
+	} else if draft != nil && !s.review.Replacing {
+		o, err := s.node.OutcomeOn(ctx, run.network, *draft) // only the advice depends on it, so an error does not stop the run
+		s.review.Replacing = err != nil || o.Reason == wire.ReasonOpen
 	}
 	for _, a := range read.unresolved {
 		if err := s.addUnresolved(ctx, run, a.tx, read.payments(a.rows, legsOf(&a.tx.Body)...)); err != nil {

@@ -216,6 +216,21 @@ func TestOldTransactionsCountAsDuplicatesWhileTheyCanStillBeCommitted(t *testing
 	}
 }
 
+func TestReviewReportsThatItsNonceAlreadyReplacesADraft(t *testing.T) {
+	o := newOffice(t)
+	run := must(Open(o, o.dir, o.plan("a", "b")))
+	for row, nonce := range []ledger.Nonce{7, 9} {
+		must(0, run.RecordDraft(ledger.Body{Sender: run.Payer, Nonce: nonce, Op: run.Transfer([]int{row})}))
+	}
+	run.Close()
+	for nonce, drafts := range map[ledger.Nonce]int{7: 1, 8: 2, 9: 1} {
+		run, review := o.reviewWith(run.Plan, ReviewOptions{Period: time.Hour, Replaces: &nonce})
+		if run.Close(); len(review.Drafts) != drafts || review.Replacing != (nonce != 8) {
+			t.Errorf("nonce %d: %+v", nonce, review)
+		}
+	}
+}
+
 // prunedOutcomes is a node that no longer knows the outcomes of drafts.
 type prunedOutcomes struct{ *office }
 

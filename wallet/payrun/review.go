@@ -101,6 +101,8 @@ type Review struct {
 	Reused []Reuse
 	// Drafts has the nonces of the sender's drafts that can still be paid, and that have some of the rows at any amount.
 	Drafts []ledger.Nonce
+	// Replacing reports that ReviewOptions.Replaces is the nonce of another draft that can still be paid.
+	Replacing bool
 	// OnlyDrafts reports that rows stop the run, and that each of them matches such a draft rather than a payment.
 	OnlyDrafts bool
 	// Suspects are among the rest. They are paid.
@@ -336,7 +338,7 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 		case action == Skip && !signed && !m.pending():
 			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: &m.Leg, Reason: reason})
 		case action == Skip && r.Atomic && m.nonce != nil:
-			return fmt.Errorf("line %d: %w", r.Rows[row].Line, &DraftError{review.Drafts})
+			return fmt.Errorf("line %d: %w", r.Rows[row].Line, &DraftError{review.Drafts, review.Replacing})
 		case action == Skip && r.Atomic:
 			return fmt.Errorf("line %d: %w", r.Rows[row].Line, ErrUndecided)
 		case signed: // the journaled transaction must expire before the row can be skipped
