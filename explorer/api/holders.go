@@ -49,6 +49,7 @@ func (s *server) holdersCSV(ctx context.Context, in *struct {
 }) (*huma.StreamResponse, error) {
 	p := s.parser(ctx)
 	at := in.moment(p)
+	p.requireClosed(at.Time, startsQuarterHour) // a CSV file cannot be marked as provisional
 	if p.err != nil {
 		return nil, p.err
 	}

@@ -24,6 +24,7 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 }) (*huma.StreamResponse, error) {
 	p := s.parser(ctx)
 	f := in.filter(p)
+	p.requireClosed(f.To, startsQuarterHour) // a CSV file cannot be marked as provisional
 	if p.err != nil {
 		return nil, p.err
 	}

@@ -157,6 +157,8 @@ func TestADayThatHasEndedIsReportedOnlyOnceItIsFinal(t *testing.T) {
 			aliceAccount + "/statement.xml?asset=EUR&to=2026-01-01" + berlin:         "CLBD",
 			aliceAccount + "/statement.csv?asset=EUR&to=2026-01-01T00:00:00%2B01:00": "YEAR-END",
 			aliceAccount + "/statement.csv?asset=EUR&to=1767222000":                  "YEAR-END",
+			"/payments.csv?to=2025-12-31T23:59:59%2B01:00":                           "YEAR-END",
+			"/assets/EUR/holders.csv?time=1767221999":                                "account",
 			"/payments?lastDay=2025-12-31" + berlin:                                  "YEAR-END",
 			"/assets/EUR/holders.csv?day=2025-12-31" + berlin:                        "account",
 		}
