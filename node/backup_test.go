@@ -27,6 +27,8 @@ func TestValidatorIsRestoredFromAnOnlineOrOfflineBackup(t *testing.T) {
 		t.Errorf("a backup of a node without blocks: %v", err)
 	}
 	net.startAll()
+	cursor := filepath.Join(home.WebhooksDir(), "erp.json")
+	noErrors(t, os.MkdirAll(home.WebhooksDir(), 0o700), os.WriteFile(cursor, []byte(`{"cursor":{"height":1,"index":-2}}`), 0o600))
 	release, err := checkpoint.Lock(t.Context(), home)
 	if err != nil {
 		t.Fatal(err)
@@ -93,8 +95,8 @@ func TestValidatorIsRestoredFromAnOnlineOrOfflineBackup(t *testing.T) {
 		if info, err := os.Stat(home.ValidatorStateFile()); err == nil {
 			t.Errorf("it has a record of votes: %v", info)
 		}
-		if mark, err := os.ReadFile(home.RestoredFile()); b.NodeID == "" || string(mark) != b.NodeID {
-			t.Errorf("the restore is marked with the node %q, want %q: %v", mark, b.NodeID, err)
+		if text, err := os.ReadFile(cursor); b.NodeID == "" || !strings.Contains(string(text), b.NodeID) {
+			t.Errorf("the restored cursor %s does not name the node %q: %v", text, b.NodeID, err)
 		}
 		net.start(lost)
 		net.ready(lost)

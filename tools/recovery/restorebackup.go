@@ -107,7 +107,7 @@ func stageBackup(ctx context.Context, b *backup.Backup, home nodehome.Dir, progr
 	if err := errors.Join(index.Doubt(staged.IndexDir()), removeZeroSignState(home), signer.PauseRestored(home.ValidatorPauseFile())); err != nil {
 		return err
 	}
-	if err := datadir.MarkRestoredFrom(home, b.NodeID); err != nil {
+	if err := datadir.MarkRestoredCursors(staged, b.NodeID); err != nil {
 		return err
 	}
 	return datadir.MarkReady(home)

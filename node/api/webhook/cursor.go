@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 type cursorFile struct {
 	path    string
 	network string // the network ID; a cursor is meaningless on another network
-	node    string // the node ID
 }
 
 // cursorRecord is the file's content, in JSON.
@@ -24,15 +22,19 @@ type cursorRecord struct {
 	NetworkID   string `json:"networkId"`
 	wire.Cursor `json:"cursor"`
 	Block       passedBlock `json:"block,omitzero"`
-	NodeID      string      `json:"nodeId,omitempty"` // of the node that wrote the file, if known
+	Restored    *origin     `json:"restored,omitempty"` // set by datadir.MarkRestoredCursors, until the next write
 }
 
-// isForeign reports whether another node wrote a cursor, and the operator has not edited it since. It then shows the
-// progress of that node's receiver. A record without a node ID was written by backupOf, the node of the restored backup.
-func (f cursorFile) isForeign(r cursorRecord, backupOf string) bool {
-	writer := cmp.Or(r.NodeID, backupOf)
-	edited := r.Block != passedBlock{} && r.Block.Height != passedHeight(r.Cursor)
-	return writer != "" && writer != f.node && !edited
+// origin identifies a cursor as it was in a backup.
+type origin struct {
+	NodeID string      `json:"nodeId"`
+	Cursor wire.Cursor `json:"cursor"`
+}
+
+// isForeign reports whether a cursor comes from the backup of a node other than nodeID, and the operator has not edited
+// it since. It then shows the progress of that node's receiver.
+func (r cursorRecord) isForeign(nodeID string) bool {
+	return r.Restored != nil && r.Restored.NodeID != nodeID && r.Restored.Cursor == r.Cursor
 }
 
 // errCursorLost means that a webhook had no cursor after a join or a restore.
@@ -68,7 +70,7 @@ func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 
 // write replaces the cursor atomically and durably.
 func (f cursorFile) write(c wire.Cursor, block passedBlock) error {
-	return f.replace(cursorRecord{f.network, c, block, f.node})
+	return f.replace(cursorRecord{NetworkID: f.network, Cursor: c, Block: block})
 }
 
 // markLost stores a null cursor, so that a later start does not take the webhook for a new one.

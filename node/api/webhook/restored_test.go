@@ -2,12 +2,16 @@ package webhook
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 )
 
 // The node's data is restored at block 10, and the webhook has no cursor. It must stay stopped across restarts, until the
@@ -63,29 +67,50 @@ func TestWebhookWithACursorOrFromContinuesAfterARestore(t *testing.T) {
 
 // Two members can give their webhooks the same name, and one may have to restore the other's backup.
 func TestCursorFromAnotherNodesBackupCountsAsLost(t *testing.T) {
+	const (
+		backedUp  = `{"networkId":"test","cursor":{"height":8,"index":4294967295}}`
+		rewritten = `{"networkId":"test","cursor":{"height":7,"index":-2}}`
+	)
 	for name, c := range map[string]struct {
-		node     string
-		height   uint64 // of the cursor; the recorded block is 8
-		backupOf string // empty if nothing was restored
-		stops    bool
+		backupsOf []string // the file is restored from each node's backup in turn
+		edit      func(string) string
+		later     bool // the webhook is not enabled at the first start after the restore
+		from      ledger.Height
+		first     uint64 // the first block that is delivered; 0 if the webhook stops
 	}{
-		"another node's backup":                    {"theirs", 8, "theirs", true},
-		"an edited cursor":                         {"theirs", 6, "theirs", false},
-		"the node's own backup":                    {"ours", 8, "ours", false},
-		"the node's own backup, without a node ID": {"", 8, "ours", false},
-		"another node's backup, without a node ID": {"", 8, "theirs", true},
-		"a copied file or a new key":               {"theirs", 8, "", false},
+		"the node's own backup":                 {backupsOf: []string{"ours"}, first: 9},
+		"another node's backup":                 {backupsOf: []string{"theirs"}},
+		"another node's backup, with from":      {backupsOf: []string{"theirs"}, from: 4, first: 4},
+		"a webhook that is enabled later":       {backupsOf: []string{"theirs"}, later: true},
+		"a webhook that is enabled later, from": {backupsOf: []string{"theirs"}, later: true, from: 4, first: 4},
+		"a backup of the unused cursor":         {backupsOf: []string{"theirs", "ours"}},
+		"a rewritten file":                      {backupsOf: []string{"theirs"}, edit: func(string) string { return rewritten }, first: 7},
+		"an edited cursor": {backupsOf: []string{"theirs"}, first: 7, edit: func(text string) string {
+			return strings.Replace(text, `"height":8`, `"height":6`, 1)
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, r := newRig(t, 10), newReceiver(t, func(int) int { return 200 })
-			g.restored, g.backupOf = c.backupOf != "", c.backupOf
-			file := cursorFile{filepath.Join(g.dir, "erp.json"), "test", c.node}
-			if err := file.write(wire.Cursor{Height: c.height, Index: wire.IndexBlockEnd}, passedBlock{Height: 8}); err != nil {
+			g, r, home := newRig(t, 10), newReceiver(t, func(int) int { return 200 }), nodehome.Dir(t.TempDir())
+			g.dir, g.restored = home.WebhooksDir(), !c.later
+			path, hook := filepath.Join(g.dir, "erp.json"), r.hook("erp")
+			err := errors.Join(os.MkdirAll(g.dir, 0o700), os.WriteFile(path, []byte(backedUp), 0o600),
+				os.WriteFile(filepath.Join(g.dir, "damaged.json"), []byte("{"), 0o600))
+			for _, node := range c.backupsOf {
+				err = errors.Join(err, datadir.MarkRestoredCursors(home, node))
+			}
+			if c.edit != nil {
+				text, readErr := os.ReadFile(path)
+				err = errors.Join(err, readErr, os.WriteFile(path, []byte(c.edit(string(text))), 0o600))
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
-			if !c.stops {
-				wantDelivered(t, g, r, r.hook("erp"), c.height+1)
-			} else if err := g.sender(t, r.hook("erp")).Run(t.Context()); err != nil || g.stuck(t) != "pruned erp" {
+			if c.from > 0 {
+				hook.From = &c.from
+			}
+			if c.first > 0 {
+				wantDelivered(t, g, r, hook, c.first)
+			} else if err := g.sender(t, hook).Run(t.Context()); err != nil || g.stuck(t) != "pruned erp" {
 				t.Errorf("stuck: %q; %v", g.stuck(t), err)
 			}
 		})

@@ -48,7 +48,6 @@ var defaultTiming = timing{timeout: 30 * time.Second, minRetry: time.Second, max
 type Options struct {
 	Dir       string // holds the cursor files; created if missing
 	Restored  bool   // this is the first start after a join or a restore
-	BackupOf  string // the ID of the node whose backup was restored, if any
 	NetworkID string
 	ChainID   uint64
 	NodeID    string
@@ -101,7 +100,7 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 	}
 	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless
 	for _, h := range hooks {
-		file := cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID, o.NodeID}
+		file := cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID}
 		w := &hookSender{Hook: h, Sender: s, file: file, log: o.Logger.With("webhook", h.Name)}
 		stored, err := w.loadCursor()
 		if w.lost = errors.Is(err, errCursorLost); err != nil && !w.lost {
@@ -126,7 +125,8 @@ func (w *hookSender) loadCursor() (cursorRecord, error) {
 	if err != nil && !lost {
 		return stored, err
 	}
-	if fromOtherBackup := w.options.Restored && w.file.isForeign(stored, w.options.BackupOf); ok && !fromOtherBackup {
+	lost = lost || stored.isForeign(w.options.NodeID)
+	if ok && !lost {
 		return stored, nil
 	}
 	if w.From == nil && (lost || w.options.Restored) {

@@ -192,8 +192,7 @@ type rig struct {
 	dir     string
 	metrics *prometheus.Registry
 
-	restored bool   // see Options.Restored
-	backupOf string // see Options.BackupOf
+	restored bool // see Options.Restored
 }
 
 func newRig(t testing.TB, top ledger.Height) *rig {
@@ -214,7 +213,7 @@ func (r *rig) sender(t testing.TB, hooks ...Hook) *Sender {
 func (r *rig) make(t testing.TB, hooks ...Hook) (*Sender, error) {
 	r.metrics = prometheus.NewRegistry()
 	return New(hooks, Options{
-		Dir: r.dir, Restored: r.restored, BackupOf: r.backupOf, NetworkID: "test", ChainID: 7, NodeID: "ours", Feed: feed.New(t.Context(), r.source),
+		Dir: r.dir, Restored: r.restored, NetworkID: "test", ChainID: 7, NodeID: "ours", Feed: feed.New(t.Context(), r.source),
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: r.metrics,
 	})
 }

@@ -1,41 +1,68 @@
 package datadir
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"reflect"
 
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// maxRestoredBytes bounds the mark, which is empty or has a node ID.
-const maxRestoredBytes = 1 << 10
-
 // MarkRestored records that a home gains blocks from a snapshot, a backup or an archive. Call it before the blocks
 // are in place. The node's services have not seen those blocks, so a service without a stored position must not
-// assume that it is new. An existing mark is kept.
+// assume that it is new.
 func MarkRestored(home nodehome.Dir) error {
-	if _, err := os.Stat(home.RestoredFile()); !errors.Is(err, fs.ErrNotExist) {
+	return atomicfile.WriteFile(home.RestoredFile(), 0o600, nil)
+}
+
+// maxCursorBytes bounds a webhook's cursor file, which has about 300 bytes.
+const maxCursorBytes = 1 << 20
+
+// MarkRestoredCursors records in each webhook cursor of a staged backup which node it belongs to, and its value. A
+// webhook can then tell another node's cursor from one that the operator has set, however much later it is enabled.
+func MarkRestoredCursors(staged nodehome.Dir, nodeID string) error {
+	entries, err := os.ReadDir(staged.WebhooksDir())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		err = errors.Join(err, markCursor(filepath.Join(staged.WebhooksDir(), e.Name()), nodeID))
+	}
+	return err
+}
+
+// markCursor skips a damaged file, which must not prevent a restore. Its webhook reports it.
+func markCursor(path, nodeID string) error {
+	var record map[string]any
+	text, err := textfile.Read(path, maxCursorBytes)
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 		return err
 	}
-	return MarkRestoredFrom(home, "")
-}
-
-// MarkRestoredFrom is like MarkRestored for a backup, which also contains the positions of its node's services.
-// It records the ID of the node that was backed up.
-func MarkRestoredFrom(home nodehome.Dir, nodeID string) error {
-	return atomicfile.WriteFile(home.RestoredFile(), 0o600, []byte(nodeID))
-}
-
-// Restored reports whether the home was marked after the last ClearRestored. nodeID is empty unless it gained a backup.
-func (d *Dir) Restored() (restored bool, nodeID string, err error) {
-	text, err := textfile.Read(d.Home.RestoredFile(), maxRestoredBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, "", nil
+	if err != nil || json.Unmarshal(text, &record) != nil || record["cursor"] == nil {
+		return nil
 	}
-	return err == nil, string(text), err
+	if earlier, _ := record["restored"].(map[string]any); reflect.DeepEqual(earlier["cursor"], record["cursor"]) {
+		return nil // the node had restored this cursor itself, and had not used it
+	}
+	record["restored"] = map[string]any{"nodeId": nodeID, "cursor": record["cursor"]}
+	if text, err = json.Marshal(record); err != nil {
+		return err
+	}
+	return atomicfile.WriteFile(path, 0o600, append(text, '\n'))
+}
+
+// Restored reports whether MarkRestored was called after the last ClearRestored.
+func (d *Dir) Restored() (bool, error) {
+	_, err := os.Stat(d.Home.RestoredFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // ClearRestored removes the mark, once every service has stored its position.
