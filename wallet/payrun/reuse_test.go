@@ -42,6 +42,21 @@ func TestRecurringRowsReuseTheirReferencesButARerunStillStops(t *testing.T) {
 	o.spent(4)
 }
 
+func TestOldInterruptedRentRunFinishesWithRecurring(t *testing.T) {
+	o := newOffice(t)
+	rent := withAmounts(o.plan("Rent A", "Rent B"), 1, 2)
+	o.pay(rent, Stop, map[Status]int{Paid: 2})
+	o.age()
+	o.recurring, o.send = true, refuseAmount(2)
+	o.pay(rent, Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.age()
+	o.recurring, o.send = false, nil
+	o.wantReused(rent, ReviewOptions{Period: time.Hour}, 1)
+	o.recurring = true
+	o.pay(rent, Stop, map[Status]int{Paid: 2})
+	o.spent(6)
+}
+
 func TestLineItemsOfAnInterruptedRunDoNotReuseEachOthersReference(t *testing.T) {
 	for name, on := range map[string]OnDuplicate{"resumed": Stop, "edited": Skip} {
 		t.Run(name, func(t *testing.T) {
