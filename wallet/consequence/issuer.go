@@ -92,7 +92,8 @@ func (c *checker) freezing(op *ledger.FreezeBalance) {
 		holder, err = c.node.Holder(c.ctx, op.Asset, op.Account)
 		if err == nil && !holder.FrozenAmount.IsZero() {
 			c.harm(ReplacedFreeze, "%s of the account's balance is already frozen, and this replaces that amount with %s.\n"+
-				"The ledger keeps one amount for each holder, so give the total of all the orders that remain in force.",
+				"The ledger keeps one amount for each holder, so give the total of all the orders that remain in force.\n"+
+				"If you are repeating an interrupted command, the frozen amount may already include its order.",
 				c.money(holder.FrozenAmount, op.Asset), c.money(op.Amount, op.Asset))
 		}
 		return err
