@@ -16,7 +16,7 @@ func (p *payCommand) draftFailure(review *payrun.Review) error {
 	if len(review.Reused) > 0 && len(review.Conflicts) == 0 {
 		name = "reusedReference"
 	}
-	if len(review.Reused) == stopped && !p.flags.recurring {
+	if len(review.Reused) == stopped && !p.flags.recurring && !hasGarbledRows(review) {
 		separate = "add --recurring"
 	}
 	if p.flags.out != "" {

@@ -231,6 +231,17 @@ func TestReviewReportsThatItsNonceAlreadyReplacesADraft(t *testing.T) {
 	}
 }
 
+func TestReviewNamesTheDraftWhoseEncodingAFileCorrects(t *testing.T) {
+	o := newOffice(t)
+	run := must(Open(o, o.dir, o.plan("£ódŸ-1")))
+	must(0, run.RecordDraft(ledger.Body{Sender: run.Payer, Nonce: 7, Op: run.Transfer(run.AllRows())}))
+	run.Close()
+	review := o.wantReused(o.plan("Łódź-1"), ReviewOptions{Period: time.Hour}, 0)
+	if !review.OnlyDrafts || len(review.Drafts) != 1 || review.Drafts[0] != 7 {
+		t.Errorf("%+v", review)
+	}
+}
+
 // prunedOutcomes is a node that no longer knows the outcomes of drafts.
 type prunedOutcomes struct{ *office }
 
