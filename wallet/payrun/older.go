@@ -89,7 +89,7 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *read.Draft}})
 	}
 	for _, a := range read.unresolved {
-		if err := o.addAttempt(ctx, file.network, a.tx); err != nil {
+		if err := o.addAttempt(ctx, file.network, read.Started, a.tx); err != nil {
 			return err
 		}
 	}
@@ -99,15 +99,15 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 // parse adds a journal's paid and skipped rows. It returns the fingerprints of all that any search could find in it.
 func (o *olderSearch) parse(file journalFile) (read *contents, all []fingerprint, err error) {
 	o.options.Progress("Checking for payments from before the duplicate period.")
-	read, err = readJournal(file.path, file.network, func(_ *contents, e *entry, a *attempt) error {
+	read, err = readJournal(file.path, file.network, func(c *contents, e *entry, a *attempt) error {
 		switch {
 		case e.Status == Unknown:
 			all = appendFingerprints(all, referenced(&a.tx.Body)...)
 		case e.Status == Paid:
-			o.addPaid(e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
+			o.addPaid(c.Started, e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
 		case e.Status == Skipped && e.Leg != nil:
 			all = appendFingerprints(all, *e.Leg)
-			o.addPaid(e.Hash, e.Time, *e.Leg)
+			o.addPaid(c.Started, e.Hash, e.Time, *e.Leg)
 		}
 		return nil
 	})
@@ -132,7 +132,7 @@ func (o *olderSearch) sought(body *ledger.Body, blockTime uint64) []ledger.Leg {
 
 // addAttempt adds a journaled transaction or a draft, unless its outcome proves that it was not paid. One that is still open is
 // a candidate of the duplicate check.
-func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, tx *ledger.Tx) error {
+func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, started time.Time, tx *ledger.Tx) error {
 	legs := slices.DeleteFunc(slices.Clone(o.sought(&tx.Body, never)), func(leg ledger.Leg) bool { return !o.wants(leg) })
 	if len(legs) == 0 {
 		return nil
@@ -144,17 +144,17 @@ func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, t
 		ofThisFile := slices.ContainsFunc(referenced(&tx.Body), func(leg ledger.Leg) bool { return o.identical()[normal(leg)] })
 		for _, leg := range legs {
 			if hasReference(leg) || ofThisFile {
-				o.collect(&candidate{payment{Leg: leg}, origin{undated: true}})
+				o.collect(&candidate{payment{Leg: leg}, origin{undated: true, started: started}})
 			}
 		}
 	case outcome.Outcome == wire.OutcomePaid:
-		o.addPaid(outcome.Receipt.Hash, outcome.Receipt.BlockTime, o.sought(&tx.Body, outcome.Receipt.BlockTime)...)
+		o.addPaid(started, outcome.Receipt.Hash, outcome.Receipt.BlockTime, o.sought(&tx.Body, outcome.Receipt.BlockTime)...)
 	}
 	return nil
 }
 
 // addPaid ignores the payments that the duplicate check has counted, because those account for other rows.
-func (o *olderSearch) addPaid(hash crypto.Hash, blockTime uint64, legs ...ledger.Leg) {
+func (o *olderSearch) addPaid(started time.Time, hash crypto.Hash, blockTime uint64, legs ...ledger.Leg) {
 	if int64(blockTime) >= o.review.Since.Unix() || o.own[hash] {
 		return
 	}
@@ -162,7 +162,7 @@ func (o *olderSearch) addPaid(hash crypto.Hash, blockTime uint64, legs ...ledger
 		if o.counted[txLeg{hash, normal(leg)}] > 0 || !o.wants(leg) {
 			continue
 		}
-		o.collect(&candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime}})
+		o.collect(&candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime, started: started}})
 		key := searchKey(leg)
 		// The same spelling ends the search for a row, or a rent would have every journal parsed. A shared fingerprint does
 		// not, because 1-12 and 11-2 have one.

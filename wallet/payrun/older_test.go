@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -95,6 +96,48 @@ func TestOldFileListsItsPaidRowsWithoutAReferenceToo(t *testing.T) {
 	later := withAmounts(o.plan("INV-3", ""), 1, 7)
 	o.pay(later, Repeat, map[Status]int{Paid: 2})
 	o.wantReused(withAmounts(o.plan("INV-3", "", ""), 1, 7, 2), ReviewOptions{Period: -time.Hour}, 0, 1)
+}
+
+// spreadPayments dates the payments of each aged journal two hours apart, from the start of its run.
+func (o *office) spreadPayments() {
+	for _, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) {
+		at := must(os.Stat(path)).ModTime().Add(-2 * time.Hour)
+		data := journalTime.ReplaceAllFunc(must(os.ReadFile(path)), func([]byte) []byte {
+			at = at.Add(2 * time.Hour)
+			return fmt.Appendf(nil, `"time":%d`, at.Unix())
+		})
+		must(0, os.WriteFile(path, data, 0o600))
+		must(0, os.Chtimes(path, at, at))
+	}
+}
+
+func TestOldFileListsRowsThatWerePaidHoursBeforeItsRunWasResumed(t *testing.T) {
+	o := newOffice(t)
+	file := withAmounts(o.plan("", "INV-1"), 200, 1)
+	o.send = refuseAmount(1)
+	o.pay(file, Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.send = nil
+	o.pay(file, Stop, map[Status]int{Paid: 2})
+	o.age()
+	o.spreadPayments()
+	o.wantReused(withAmounts(o.plan("", "INV-1", "INV-2"), 200, 1, 5), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}, 0, 1)
+}
+
+func TestOldDraftOfUnknownOutcomeListsTheRowsOfLaterRuns(t *testing.T) {
+	o := newOffice(t)
+	run := must(Open(o, o.dir, o.plan("INV-1")))
+	body := ledger.Body{Sender: run.Payer, Op: run.Transfer(run.AllRows())}
+	must(0, run.RecordDraft(body))
+	run.Close()
+	must(o.ResumePayment(t.Context(), must(o.SignPayment(t.Context(), body, o.signer)).Raw))
+	o.pay(withAmounts(o.plan(""), 2), Stop, map[Status]int{Paid: 1})
+	o.age()
+	o.spreadPayments()
+	run = must(Open(prunedOutcomes{o}, o.dir, withAmounts(o.plan("INV-1", ""), 1, 2)))
+	defer run.Close()
+	if review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Progress: func(string) {}})); len(review.Reused) != 2 {
+		t.Errorf("%+v %+v", review, run.Results)
+	}
 }
 
 func TestOldDraftListsItsRowsWithoutAReferenceToo(t *testing.T) {

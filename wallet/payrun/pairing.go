@@ -3,6 +3,7 @@ package payrun
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
@@ -43,6 +44,7 @@ type origin struct {
 	nonce      *ledger.Nonce  // of a journaled draft that the run's sender can still replace; otherwise nil
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
+	started    time.Time      // of the journal in which an olderSearch found the payment
 }
 
 func (o origin) pending() bool { return o.time == 0 }

@@ -145,15 +145,18 @@ func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time
 	return nil
 }
 
-// firstPaid returns a time shortly before the oldest equal payment from before the period, or zero if no row has one. The
-// margin covers the other rows of that payment's run.
+// firstPaid returns a time shortly before the run of the oldest equal payment from before the period, or zero if no row has
+// one. The margin covers the difference between this machine's clock and the block time.
 func firstPaid(matches map[int]match) (first time.Time) {
 	for _, m := range matches {
-		at := time.Now()
-		if !m.pending() {
-			at = time.Unix(int64(m.time), 0)
+		if m.evidence != beforePeriod {
+			continue
 		}
-		if at = at.Add(-time.Hour); m.evidence == beforePeriod && (first.IsZero() || at.Before(first)) {
+		at := m.started
+		if paid := time.Unix(int64(m.time), 0); !m.pending() && paid.Before(at) { // that run skipped an earlier payment
+			at = paid
+		}
+		if at = at.Add(-time.Hour); first.IsZero() || at.Before(first) {
 			first = at
 		}
 	}
