@@ -69,9 +69,6 @@ func TestPayCommandDoesNotResumeAnOldInterruptedRunByDefault(t *testing.T) {
 		if p.run.Close(); refused != c.refused || refused && f.name != "unfinishedRun" || p.run.Resumed != c.resumed {
 			t.Errorf("%+v: resumed %t, %v", c, p.run.Resumed, f)
 		}
-		if refused && !strings.Contains(f.hint, "such as rent, use --resume --recurring") {
-			t.Errorf("%+v: a rent run would stop again after following %q", c, f.hint)
-		}
 	}
 }
 

@@ -32,8 +32,7 @@ func unfinishedRunFailure(run *payrun.Run) error {
 	return &failure{code: exitDuplicates, name: "unfinishedRun",
 		err: fmt.Errorf("a run of %s began on %s and is unfinished, with at least %d of %s paid",
 			rows, run.Started.Format(time.DateOnly), run.Count()[payrun.Paid], countOf(len(run.Rows), "row")),
-		hint: "add --resume to finish that run, or --restart if the file is a new set of payments; " +
-			"to finish a run of regular payments that reuse their references, such as rent, use --resume --recurring"}
+		hint: "add --resume to finish that run, or --restart if the file is a new set of payments"}
 }
 
 // toSkip says how to change the command so that an edited file pays only the rows that are not paid yet.
