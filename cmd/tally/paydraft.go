@@ -16,6 +16,9 @@ func (p *payCommand) draftFailure(review *payrun.Review) error {
 	if len(review.Reused) > 0 && len(review.Conflicts) == 0 {
 		name = "reusedReference"
 	}
+	if p.run.Resumed || p.run.Count()[payrun.Skipped] > 0 { // that flag would repeat the rows that have been paid
+		separate = "give the matching rows new references"
+	}
 	if len(review.Reused) == stopped && !p.flags.recurring && !hasGarbledRows(review) {
 		separate = "add --recurring"
 	}
