@@ -17,10 +17,16 @@ const maxCatchUpBlocks = 3
 // halt is dated before the halt, and one empty block brings the time up to date.
 // See docs/internals/decisions/0036-stale-block-time.md. Application.mu guards all fields.
 type timeGuard struct {
-	decidedAt time.Time     // when this process last finalized a block; zero before the first
-	excused   time.Duration // lag that is tolerated because empty blocks did not remove it: clock skew, or slow blocks
-	catchUps  int           // this node's catch-up blocks that were decided since block time was last current
-	proposer  []byte        // this node's address if it proposed a catch-up block at the current height
+	decidedAt time.Time // when this process last finalized a block; zero before the first
+	lag       timeLag   // as of this node's last decided block
+	proposed  timeLag   // replaces lag if this node's proposal at the current height is decided
+	proposer  []byte    // this node's address if it has proposed at the current height
+}
+
+// timeLag is what a proposer's own blocks have shown about the lag of block time.
+type timeLag struct {
+	excused  time.Duration // tolerated because empty blocks did not remove it: clock skew, or slow blocks
+	catchUps int           // consecutive catch-up blocks
 }
 
 // age estimates how far blockTime is in the past. The monotonic time since the
@@ -36,27 +42,27 @@ func (g *timeGuard) age(now, blockTime time.Time) time.Duration {
 // needsCatchUp reports whether this node, whose address is proposer, should propose an empty block. A limit
 // of 0 disables the check.
 func (g *timeGuard) needsCatchUp(age, limit time.Duration, proposer []byte) bool {
+	g.proposer = bytes.Clone(proposer)
 	switch {
 	case limit == 0 || age <= limit:
-		g.excused = 0
-	case age-g.excused <= limit:
-		g.excused = min(g.excused, age)
-	case g.catchUps >= maxCatchUpBlocks:
-		g.excused = age
+		g.proposed = timeLag{}
+	case age-g.lag.excused <= limit:
+		g.proposed = timeLag{excused: min(g.lag.excused, age)}
+	case g.lag.catchUps >= maxCatchUpBlocks:
+		g.proposed = timeLag{excused: age}
 	default:
-		g.proposer = bytes.Clone(proposer)
+		g.proposed = timeLag{excused: g.lag.excused, catchUps: g.lag.catchUps + 1}
 		return true
 	}
-	g.catchUps, g.proposer = 0, nil
 	return false
 }
 
-// decided records a finalized block. Only this node's own decided blocks count towards
-// maxCatchUpBlocks: proposals in failed rounds, or at heights that the network has
-// already passed, cannot advance the block time.
+// decided records a finalized block. Only this node's own decided blocks change its view of the lag. A catch-up
+// block that fails cannot advance the block time. A timely proposal that fails must not restart the count, or blocks
+// that always need several rounds would stay empty.
 func (g *timeGuard) decided(now time.Time, proposer []byte) {
 	if g.proposer != nil && bytes.Equal(g.proposer, proposer) {
-		g.catchUps++
+		g.lag = g.proposed
 	}
 	g.decidedAt, g.proposer = now, nil
 }

@@ -64,6 +64,30 @@ func TestProposerBuildsEmptyBlocksWhileBlockTimeIsStale(t *testing.T) {
 	}
 }
 
+// Four validators take turns. Every block is decided in the last round, and only round 0 begins within the limit.
+func TestSlowRoundsDelayTransactionsByAtMostThreeBlocksPerValidator(t *testing.T) {
+	const limit = 12 * time.Second
+	var guards [4]timeGuard
+	ages := []time.Duration{4 * time.Second, 10 * time.Second, 16 * time.Second, 23 * time.Second}
+	for height := range 100 {
+		var empty bool
+		var proposer int
+		for round, age := range ages {
+			proposer = (height + round) % len(guards)
+			empty = guards[proposer].needsCatchUp(age, limit, []byte{byte(proposer)})
+		}
+		if want := height < len(guards)*maxCatchUpBlocks; empty != want {
+			t.Fatalf("block %d: empty is %t, want %t", height, empty, want)
+		}
+		for i := range guards {
+			guards[i].decided(time.Now(), []byte{byte(proposer)})
+		}
+	}
+	if !guards[0].needsCatchUp(time.Hour, limit, []byte{0}) {
+		t.Error("a halt after slow blocks is not detected")
+	}
+}
+
 func TestProcessProposalAcceptsAnOldBlockTime(t *testing.T) {
 	c := newChain(t, Options{MaxBlockTimeAge: time.Second}, nil)
 	if !c.accepts(c.proposal(c.pay("alice", 0, "bob", 1))) {
