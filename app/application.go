@@ -313,10 +313,6 @@ func (a *Application) leave() { a.mu.Unlock() }
 func (a *Application) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if n := a.pending.len(); n > 0 && !a.closed {
-		a.log.Warn("dropping pending transactions, because the mempool does not survive a restart; "+
-			"their senders must resend those that no other node has received", "count", n)
-	}
 	a.closed = true
 	a.drop()
 }

@@ -1,10 +1,7 @@
 package app
 
 import (
-	"bytes"
-	"log/slog"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -91,15 +88,5 @@ func TestTransactionThatNeedsAWholeBlockIsNotStarved(t *testing.T) {
 	}
 	if c.balance("alice 0") == funds {
 		t.Error("the payroll is still pending")
-	}
-}
-
-func TestCloseLogsDroppedTransactions(t *testing.T) {
-	var log bytes.Buffer
-	c := newBanks(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, "alice 0")
-	c.flood("alice", 1, 0, 3)
-	c.reopen().Close() // the reopened application has no pending transactions to log
-	if text := log.String(); strings.Count(text, "dropping pending") != 1 || !strings.Contains(text, "count=3") {
-		t.Error(text)
 	}
 }

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -157,7 +158,8 @@ func TestNodeProposesValidBlocksUnderTheOldBlockTimeRule(t *testing.T) {
 	id, round := f.prevote(), f.round().Round
 	f.vote(cmtproto.PrevoteType, id)
 	f.await("the node precommits", func(rs *cstypes.RoundState) bool { return !rs.Votes.Precommits(round).BitArray().IsEmpty() })
-	f.stop(0) // the node loses its mempool, so it cannot build the same block again
+	f.stop(0)
+	f.must(os.Remove(f.files.Home(0).MempoolFile())) // as after a crash, so the node cannot build the same block again
 	f.connect()
 	f.await("the node replays its WAL", func(rs *cstypes.RoundState) bool { return rs.ValidRound == round })
 	if !f.ownBlock().HashesTo(id.Hash) || f.round().Proposal.POLRound != round {

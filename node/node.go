@@ -63,9 +63,9 @@ const (
 	// A block's time counts as stale once its age exceeds the idle block interval plus blockTimeMargin. The
 	// margin covers a commit, a failed round and small clock skew.
 	blockTimeMargin = 2 * time.Second
-	// indexWait is the longest time that Start waits for the receipt index. It is short, because the validator
-	// does not vote meanwhile, and rebuilding the whole index can take hours.
-	indexWait = 5 * time.Second
+	// startWait is the longest time that Start waits for the receipt index, and then for the saved mempool. It is
+	// short, because the validator does not vote meanwhile, and rebuilding the whole index can take hours.
+	startWait = 5 * time.Second
 	// replayLogBlocks is the number of blocks between progress messages while the ledger is rebuilt.
 	replayLogBlocks = 10_000
 )
@@ -114,6 +114,8 @@ type Node struct {
 	// settled is the latest height whose commit is durable and has removed the block's transactions from the mempool.
 	// The receipt index never passes this height, so a transaction is never both pending and indexed. See settle.
 	settled atomic.Uint64
+	// unrestored lists the saved transactions that restoreMempool has yet to admit.
+	unrestored atomic.Pointer[[]savedTx]
 }
 
 // New opens the node in the directory `home`, and replays any stored blocks that the ledger has not
@@ -316,6 +318,7 @@ func (n *Node) Start(ctx context.Context) error {
 		return err
 	}
 	n.startIndex(ctx)
+	n.restoreMempool(ctx)
 	n.spawn(n.engine.SignalPending, n.engine.Relay, n.sync.Run, n.monitor.WatchSigning, n.monitor.WatchPeers, n.monitor.WatchRecoveries, n.api.WatchReloads)
 	n.spawn(func(ctx context.Context) { n.validator.Run(ctx, n.sync) })
 	n.spawn(func(ctx context.Context) {
@@ -347,7 +350,7 @@ func (n *Node) Start(ctx context.Context) error {
 // startIndex starts the receipt index and waits for it to reach the ledger's height. A crash loses the index's
 // latest blocks, and until it has them again, clients would not find payments that the node has confirmed.
 func (n *Node) startIndex(ctx context.Context) {
-	ctx, cancel := awake.WithTimeout(ctx, indexWait)
+	ctx, cancel := awake.WithTimeout(ctx, startWait)
 	defer cancel()
 	n.spawnFallible(func(ctx context.Context) error {
 		defer cancel() // a failed index ends the wait
@@ -412,6 +415,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	return n.stopOnce(ctx, func() error {
 		n.app.Release()
 		err := n.api.Shutdown(ctx)
+		n.saveMempool() // before the slower steps, which ctx may cut short
 		n.endTasks()
 		return errors.Join(err, n.engine.Stop(), n.close())
 	})

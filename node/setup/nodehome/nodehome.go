@@ -127,6 +127,9 @@ func (h Dir) AddressBookFile() string { return filepath.Join(h.DataDir(), "addrb
 // PeersFile caches each peer's last working address.
 func (h Dir) PeersFile() string { return filepath.Join(h.DataDir(), "peers.json") }
 
+// MempoolFile holds the pending transactions between a clean stop and the next start.
+func (h Dir) MempoolFile() string { return filepath.Join(h.DataDir(), "mempool") }
+
 // LedgerDir is the store of committed state.
 func (h Dir) LedgerDir() string { return filepath.Join(h.DataDir(), "ledger") }
 

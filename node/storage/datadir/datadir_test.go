@@ -90,6 +90,16 @@ func TestRestoreMovesExistingFilesAsideInsteadOfDeletingThem(t *testing.T) {
 	}
 }
 
+func TestRestoreDiscardsTheSavedMempool(t *testing.T) {
+	t.Parallel()
+	home := nodehome.Dir(t.TempDir())
+	_, err := ResetStaging(home)
+	noErrors(t, err, os.WriteFile(home.MempoolFile(), nil, 0o600), MarkReady(home), FinishRestore(home))
+	if _, err := os.Stat(home.MempoolFile()); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the file remains: %v", err)
+	}
+}
+
 func noErrors(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {

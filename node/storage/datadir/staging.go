@@ -91,9 +91,11 @@ func moveRestored(home nodehome.Dir) error {
 	if err != nil {
 		return err
 	}
-	// The restored data has not been verified. The renames below make this removal durable.
-	if err := os.Remove(home.ScrubFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	// These files belong to the data that is replaced. The renames below make their removal durable.
+	for _, path := range []string{home.ScrubFile(), home.MempoolFile()} {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	if err := MarkRestored(home); err != nil {
 		return err
