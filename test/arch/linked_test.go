@@ -143,6 +143,11 @@ func TestNodeBinaryExcludesExplorerWalletAndTools(t *testing.T) {
 	node.expectNone(t, append([]string{"tools", "node/devnet"}, notInANode...)...)
 }
 
+// GO-2026-4479 covers every version of this module, so govulncheck would stop each release.
+func TestProgramsDoNotLinkDTLSv2(t *testing.T) {
+	closureOf(t, "cmd/tally", "cmd/tally-node", "cmd/tally-signer").expectNone(t, "github.com/pion/dtls/v2")
+}
+
 func TestLedgerCryptoRPCAndClientDoNotDependOnTheNodesSettings(t *testing.T) {
 	closureOf(t, "ledger/...", "crypto/...", "rpc/...", "client/...").expectNone(t, "config")
 }
