@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 const (
@@ -30,7 +31,7 @@ func serveExplorerMetrics(ctx context.Context, listener net.Listener, registry *
 	}, func() float64 { return lastBlockAge(ctx, index) }))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
-	server := &http.Server{Handler: mux, ReadTimeout: scrapeTimeout, WriteTimeout: 2 * scrapeTimeout}
+	server := ratelimit.NewServer(mux, ratelimit.ServerOptions{})
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve metrics: %w", err)

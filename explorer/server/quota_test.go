@@ -8,6 +8,7 @@ import (
 
 	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 func TestUnauthorisedResponsesCloseTheConnection(t *testing.T) {
@@ -52,7 +53,7 @@ func TestCustomerKeysCannotUseCapacityReservedForStaff(t *testing.T) {
 				start := time.Now()
 				drain(open(t, network, tc.path, bearer("staff")))
 				synctest.Wait()
-				if waited := time.Since(start); waited >= headerTimeout || first.Err() != nil {
+				if waited := time.Since(start); waited >= ratelimit.HeaderTimeout || first.Err() != nil {
 					t.Errorf("staff waited for %s; the customer's first response: %v", waited, first.Err())
 				}
 			})

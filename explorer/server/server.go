@@ -96,14 +96,9 @@ func (l Limits) withDefaults() Limits {
 
 // Timeouts of the server.
 const (
-	headerTimeout   = 10 * time.Second
-	readTimeout     = 30 * time.Second
 	requestTimeout  = 30 * time.Second // does not apply to streams and exports
 	sendTimeout     = 20 * time.Second // for the client to read a buffered response
-	writeTimeout    = 90 * time.Second // from the start of the request; streams and exports extend it
-	idleTimeout     = 2 * time.Minute
 	shutdownTimeout = 5 * time.Second
-	maxHeaderSize   = 32 << 10
 )
 
 // Server is the explorer's HTTP server.
@@ -172,21 +167,11 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	if s.keys != nil {
 		background.Go(func() { watch(ctx, keysInterval, s.keys.reload) })
 	}
-	server := &http.Server{
-		Handler:           s,
-		ReadHeaderTimeout: headerTimeout,
-		ReadTimeout:       readTimeout,
-		WriteTimeout:      writeTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderSize,
-		ErrorLog:          slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug),
-		BaseContext:       func(net.Listener) context.Context { return ctx },
-		ConnContext:       ratelimit.ConnContext,
-	}
+	server := ratelimit.NewServer(s, ratelimit.ServerOptions{Connections: s.o.Limits.Connections, Context: ctx, Log: s.o.Log})
 	ended := make(chan error, 1)
 	// The outer listener accepts one more connection than its limit, before it evicts another.
 	byAddress := &limitedListener{listener, limit.New(s.o.Limits.Connections+1, s.o.Limits.AddressConnections), s.o.TrustedProxies}
-	go func() { ended <- server.Serve(ratelimit.Listener(byAddress, s.o.Limits.Connections)) }()
+	go func() { ended <- server.Serve(byAddress) }()
 	select {
 	case err := <-ended:
 		cancel()

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/net/netutil"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/awake"
@@ -29,13 +28,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-const (
-	headerTimeout = 10 * time.Second
-	// metricsConnections limits connections to the metrics port. It allows for a scraper and a few operators.
-	metricsConnections = 64
-	// drainTimeout is how long clients have to read their responses when the node stops.
-	drainTimeout = 2500 * time.Millisecond
-)
+// drainTimeout is how long clients have to read their responses when the node stops.
+const drainTimeout = 2500 * time.Millisecond
 
 // Options configure a Server.
 type Options struct {
@@ -65,7 +59,7 @@ type Server struct {
 // endpoint is one listening address. Both fields are nil if it is not configured.
 type endpoint struct {
 	listener net.Listener
-	http     *http.Server
+	http     *ratelimit.Server
 }
 
 // New reads the API keys and the TLS certificate. It opens no port.
@@ -109,23 +103,15 @@ func (s *Server) SetBackend(b rpc.Backend) (err error) {
 // Listen opens the configured ports.
 func (s *Server) Listen() error {
 	c := s.o.Config
-	connections := ratelimit.Connections(c.RPC.MaxConnections)
-	if err := s.calls.listen("rpc.listen", c.RPC.Listen, ratelimit.ListenerWithHeadroom, connections); err != nil {
+	if err := s.calls.listen("rpc.listen", c.RPC.Listen); err != nil {
 		return err
 	}
-	if s.calls.listener != nil && s.certificate.Load() != nil {
-		s.calls.listener = tls.NewListener(s.calls.listener, s.tlsConfig())
-	}
-	return s.metrics.listen("metrics.listen", c.Metrics.Listen, netutil.LimitListener, metricsConnections)
+	return s.metrics.listen("metrics.listen", c.Metrics.Listen)
 }
 
-func (e *endpoint) listen(setting, address string, limit func(net.Listener, int) net.Listener, connections int) error {
-	if address == "" {
-		return nil
-	}
-	l, err := Listen(setting, address)
-	if err == nil {
-		e.listener = limit(l, connections)
+func (e *endpoint) listen(setting, address string) (err error) {
+	if address != "" {
+		e.listener, err = Listen(setting, address)
 	}
 	return err
 }
@@ -142,23 +128,27 @@ func Listen(setting, address string) (net.Listener, error) {
 // Serve handles requests in the background. The handler passed as `operator` serves the metrics port. The
 // `fail` function is called if a server ends before Shutdown.
 func (s *Server) Serve(operator http.Handler, fail func(error)) {
-	serve := func(e *endpoint, name string, handler http.Handler) {
+	serve := func(e *endpoint, name string, handler http.Handler, o ratelimit.ServerOptions) {
 		if e.listener == nil {
 			return
 		}
-		e.http = &http.Server{
-			Handler: handler, ReadHeaderTimeout: headerTimeout, IdleTimeout: s.o.Config.RPC.IdleTimeout,
-			ErrorLog: slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug), ConnContext: ratelimit.ConnContext,
-			ConnState: ratelimit.ConnState,
-		}
+		o.IdleTimeout, o.Log = s.o.Config.RPC.IdleTimeout, s.o.Log
+		e.http = ratelimit.NewServer(handler, o)
 		go func() {
 			if err := e.http.Serve(e.listener); !errors.Is(err, http.ErrServerClosed) {
 				fail(fmt.Errorf("%s server on %s: %w", name, e.address(), err))
 			}
 		}()
 	}
-	serve(&s.calls, "JSON-RPC", s.RPC)
-	serve(&s.metrics, "metrics", operator)
+	calls := ratelimit.ServerOptions{
+		Connections: ratelimit.Connections(s.o.Config.RPC.MaxConnections), Headroom: true,
+		HeaderBytes: http.DefaultMaxHeaderBytes, HandlerDeadlines: true,
+	}
+	if s.certificate.Load() != nil {
+		calls.TLS = s.tlsConfig()
+	}
+	serve(&s.calls, "JSON-RPC", s.RPC, calls)
+	serve(&s.metrics, "metrics", operator, ratelimit.ServerOptions{})
 }
 
 // Shutdown answers the calls that are waiting for a block or receipt, lets running calls finish and closes

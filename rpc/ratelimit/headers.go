@@ -20,8 +20,8 @@ type headerBudget struct {
 	holders list.List // of *connection, oldest request first
 }
 
-// ConnState is the http.Server hook that makes a Listener bound the memory of request headers.
-func ConnState(conn net.Conn, state http.ConnState) {
+// connState is the http.Server hook that makes a listener bound the memory of request headers.
+func connState(conn net.Conn, state http.ConnState) {
 	c, ok := withoutTLS(conn).(*connection)
 	if !ok {
 		return

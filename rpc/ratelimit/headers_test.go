@@ -21,14 +21,14 @@ func (c *endlessConn) Close() error {
 }
 
 func TestConnectionsWithLargestHeadersAreClosedAtMemoryLimit(t *testing.T) {
-	l, buffer := Listener(nil, 100).(*listener), make([]byte, 1<<20)
+	l, buffer := newListener(nil, 100, false), make([]byte, 1<<20)
 	open := func(bytes int, state http.ConnState, pins ...int64) *connection {
 		c := l.add(new(endlessConn))
-		ConnState(c, http.StateNew)
+		connState(c, http.StateNew)
 		io.ReadFull(c, buffer[:bytes])
-		ConnState(c, state)
+		connState(c, state)
 		for _, n := range pins {
-			addPins(ConnContext(t.Context(), c), n)
+			addPins(connContext(t.Context(), c), n)
 		}
 		return c
 	}

@@ -15,23 +15,19 @@ const (
 	gracePeriod = time.Second
 	// fullRetry is how often a full listener checks for a free slot.
 	fullRetry = 10 * time.Millisecond
-	// maxHeadroom is the most connections that ListenerWithHeadroom accepts beyond its limit.
+	// maxHeadroom is the most connections that a server with Headroom accepts beyond its limit.
 	maxHeadroom = 64
 )
 
-// Listener limits the open connections of an HTTP server, which must use ConnContext. A client's key is unknown
-// until its connection is accepted, so a full listener does not wait for idle clients to leave: it evicts the least
-// recently used connection that no request has pinned.
-func Listener(inner net.Listener, limit int) net.Listener {
-	return &listener{Listener: inner, regular: newPool(limit)}
+func newListener(inner net.Listener, limit int, headroom bool) *listener {
+	l := &listener{Listener: inner, regular: newPool(limit)}
+	if headroom {
+		l.headroom = newPool(min(limit/4+1, maxHeadroom))
+	}
+	return l
 }
 
-// ListenerWithHeadroom is like Listener, but accepts a few more connections while all others are pinned, so that their
-// clients get an answer. The server must close such a connection after one request; see InHeadroom.
-func ListenerWithHeadroom(inner net.Listener, limit int) net.Listener {
-	return &listener{Listener: inner, regular: newPool(limit), headroom: newPool(min(limit/4+1, maxHeadroom))}
-}
-
+// listener limits the open connections of a Server.
 type listener struct {
 	net.Listener
 	closed atomic.Bool
@@ -126,8 +122,8 @@ func (c *connection) Close() error {
 
 type connectionKey struct{}
 
-// ConnContext is the http.Server hook that lets Pin find a request's connection.
-func ConnContext(ctx context.Context, c net.Conn) context.Context {
+// connContext is the http.Server hook that lets Pin find a request's connection.
+func connContext(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connectionKey{}, withoutTLS(c))
 }
 
@@ -138,7 +134,7 @@ func withoutTLS(c net.Conn) net.Conn {
 	return c
 }
 
-// InHeadroom reports whether a request's connection exceeds the limit of a ListenerWithHeadroom.
+// InHeadroom reports whether a request's connection exceeds the limit of a server with Headroom.
 func InHeadroom(request context.Context) bool {
 	c, ok := request.Value(connectionKey{}).(*connection)
 	return ok && c.pool == &c.listener.headroom

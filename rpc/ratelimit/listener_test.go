@@ -4,9 +4,9 @@ import "testing"
 
 func TestListenerExceedsItsConnectionLimitOnlyByAFixedHeadroom(t *testing.T) {
 	const limit = 400
-	l := ListenerWithHeadroom(nil, limit).(*listener)
+	l := newListener(nil, limit, true)
 	for i := range limit + maxHeadroom {
-		request := ConnContext(t.Context(), l.add(nil))
+		request := connContext(t.Context(), l.add(nil))
 		if Pin(request); InHeadroom(request) != (i >= limit) {
 			t.Fatalf("connection %d is in the wrong pool", i)
 		}

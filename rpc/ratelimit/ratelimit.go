@@ -1,6 +1,6 @@
-// Package ratelimit identifies clients by address and limits their request
-// rates. The JSON-RPC server and the explorer share it, so that both trust
-// proxies by the same rule.
+// Package ratelimit bounds the load that HTTP clients can cause. It creates every HTTP server, with limits on connections,
+// headers and time. It also identifies clients by address and limits their request rates, so that JSON-RPC and the explorer
+// trust proxies by the same rule.
 package ratelimit
 
 import (

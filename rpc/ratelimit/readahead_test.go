@@ -55,9 +55,9 @@ func connectToServer(t *testing.T, secured bool) (*listener, net.Conn) {
 			defer Unpin(r.Context())
 		}
 	}))
-	l := Listener(s.Listener, 10).(*listener)
+	l := newListener(s.Listener, 10, false)
 	s.Listener = l
-	s.Config.ConnContext, s.Config.ConnState = ConnContext, ConnState
+	s.Config.ConnContext, s.Config.ConnState = connContext, connState
 	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

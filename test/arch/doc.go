@@ -4,6 +4,7 @@
 //   - layers_test.go does the same within node/ and explorer/.
 //   - linked_test.go limits what the core, the public packages, tally-node and tally-signer link.
 //   - purity_test.go keeps clocks, randomness, goroutines and floats out of the ledger.
+//   - servers_test.go checks that one function creates every HTTP server.
 //   - links_test.go checks the links in documents and in the program's messages.
 //   - map_test.go checks the README's map of the top-level directories.
 //   - decisions_test.go checks the numbers and the index of the design decisions.

@@ -37,7 +37,7 @@ var packages = []pkg{
 	{"rpc/visible", []string{"ledger", "crypto", "rpc/internal/operations", "rpc/wire", "rpc/apikey"},
 		"JSON-RPC and the explorer share one rule for what a customer can see, and neither may link the other"},
 	{"rpc/ratelimit", nil,
-		"JSON-RPC and the explorer share one rule for trusted proxies, and neither may link the other"},
+		"all HTTP servers share their limits and one rule for trusted proxies, and none may link another"},
 	{"rpc/jsonrpc", []string{"internal/jsonfile", "crypto", "rpc/wire", "rpc/apikey", "rpc/ratelimit"},
 		"the protocol and its limits apply to every method, and do not depend on the ledger"},
 	{"rpc/feed", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible"},
@@ -105,7 +105,7 @@ var packages = []pkg{
 		"the load generator is an ordinary client of a node"},
 	{"cmd",
 		[]string{
-			"client", "config", "crypto", "explorer", "ledger", "node", "node/blockreaders", "rpc/apikey", "rpc/wire", "tools",
+			"client", "config", "crypto", "explorer", "ledger", "node", "node/blockreaders", "rpc/apikey", "rpc/ratelimit", "rpc/wire", "tools",
 			"tools/bench", "wallet", "wallet/approvals",
 			"internal/atomicfile", "internal/awake", "internal/csvfile", "internal/jsonfile", "internal/safetext",
 			"internal/signerprogram", "internal/textfile",

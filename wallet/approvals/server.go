@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/gofrs/flock"
 
@@ -33,7 +32,6 @@ import (
 const (
 	maxConnections = 256
 	maxFormBytes   = 8 << 10
-	clientTimeout  = time.Minute // to read a request, to write a response, and between requests
 )
 
 // Run locks and reads the directory, calls ready, and then serves the pages and sends drafts until ctx ends. It returns
@@ -62,12 +60,12 @@ func (s *Service) Run(parent context.Context, listener net.Listener, ready func(
 	if err := s.store.load(s.Node.Network()); err != nil {
 		return err
 	}
-	pages := &http.Server{Handler: s.handler(ctx), ReadTimeout: clientTimeout, WriteTimeout: clientTimeout, ConnContext: ratelimit.ConnContext}
+	pages := ratelimit.NewServer(s.handler(ctx), ratelimit.ServerOptions{Connections: maxConnections, Log: s.Log})
 	finished := slices.DeleteFunc(s.store.list(), func(d draft) bool { return d.Outcome == "" })
 	var verifier sync.WaitGroup
 	defer verifier.Wait() // before the lock is released; ctx has ended by then
 	verifier.Go(func() { s.verifyOutcomes(ctx, finished) })
-	go func() { stop(pages.Serve(ratelimit.Listener(listener, maxConnections))) }()
+	go func() { stop(pages.Serve(listener)) }()
 	ready()
 	s.send(ctx)
 	if err := pages.Shutdown(context.Background()); parent.Err() != nil { // the timeouts limit the wait

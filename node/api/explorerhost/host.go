@@ -35,6 +35,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/prune"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 const (
@@ -46,7 +47,7 @@ const (
 )
 
 // requestTimeout limits the wait for a request while the database is unavailable. Tests change it.
-var requestTimeout = 10 * time.Second
+var requestTimeout = ratelimit.HeaderTimeout
 
 // Options are what the explorer needs from its node.
 type Options struct {
@@ -218,11 +219,11 @@ func (h *Host) Height() (height ledger.Height) {
 // awaitDatabase retries opening the database, and answers requests with status 503 meanwhile. It
 // returns nil if ctx ends.
 func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.Store) {
-	unavailable := &http.Server{ReadTimeout: requestTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	unavailable := ratelimit.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "5")
 		w.Header().Set("Cache-Control", "no-store")
 		http.Error(w, "The explorer's database is unavailable. The node is still running; see its log for the cause.", http.StatusServiceUnavailable)
-	})}
+	}), ratelimit.ServerOptions{HeaderTimeout: requestTimeout, Log: h.o.Log})
 	// Closing the server when the database opens would reset its connections. Instead, it only stops accepting, and each
 	// connection ends after one response.
 	unavailable.SetKeepAlivesEnabled(false)
