@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -43,11 +42,11 @@ func (s *Store) SyncTo(ctx context.Context, height ledger.Height) (durable ledge
 //
 // Closing a file releases the process's POSIX locks on it, but SQLite locks only the database and the -shm file.
 func (s *Store) syncSQLite() error {
-	file, err := filepath.EvalSymlinks(s.file) // SQLite keeps the log next to a link's target
+	path, err := s.sideFile("-wal")
 	if err != nil {
 		return err
 	}
-	log, err := os.OpenFile(file+"-wal", os.O_WRONLY, 0)
+	log, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -55,7 +56,11 @@ func (s *Store) Writer(ctx context.Context) (*Writer, error) {
 func (s *Store) lock(ctx context.Context) (*Writer, error) {
 	w := &Writer{s: s, stmts: map[string]*sql.Stmt{}, incoming: map[*Table]bool{}, longLog: longLog, nextLog: longLog}
 	if s.file != "" {
-		w.lock = flock.New(s.file + ".lock")
+		path, err := s.sideFile(".lock")
+		if err != nil {
+			return nil, fmt.Errorf("lock %s: %w", s.file, err)
+		}
+		w.lock = flock.New(path)
 		locked, err := w.lock.TryLock()
 		if err != nil {
 			return nil, fmt.Errorf("lock %s: %w", s.file, err)
@@ -74,6 +79,13 @@ func (s *Store) lock(ctx context.Context) (*Writer, error) {
 		}
 	}
 	return w, nil
+}
+
+// sideFile returns the path of a file that accompanies the SQLite database. If the database is a symbolic link, the
+// file is next to the link's target, where SQLite keeps its log.
+func (s *Store) sideFile(suffix string) (string, error) {
+	target, err := filepath.EvalSymlinks(s.file)
+	return target + suffix, err
 }
 
 // closeTimeout bounds Close on a broken connection.
@@ -354,7 +366,11 @@ func (w *Writer) shorten(ctx context.Context) error {
 	if w.s.file == "" {
 		return nil
 	}
-	info, err := os.Stat(w.s.file + "-wal")
+	log, err := w.s.sideFile("-wal")
+	if err != nil {
+		return nil // the database has been deleted
+	}
+	info, err := os.Stat(log)
 	if err != nil || info.Size() < w.nextLog {
 		return nil // the log is missing or small
 	}
