@@ -1,6 +1,7 @@
 package store
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
@@ -11,8 +12,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// suspicious starts a fake PostgreSQL server that records and rejects every password.
-func suspicious(t *testing.T) (address string, given <-chan string) {
+// suspicious starts a fake PostgreSQL server that records and rejects every password. It requires TLS if secure
+// is not nil.
+func suspicious(t *testing.T, secure *tls.Config) (address string, given <-chan string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -31,6 +33,14 @@ func suspicious(t *testing.T) (address string, given <-chan string) {
 				server := pgproto3.NewBackend(conn, conn)
 				if _, err := server.ReceiveStartupMessage(); err != nil {
 					return
+				}
+				if secure != nil { // that message was the request for TLS
+					_, _ = conn.Write([]byte("S")) // the next read reports a failure
+					encrypted := tls.Server(conn, secure)
+					server = pgproto3.NewBackend(encrypted, encrypted)
+					if _, err := server.ReceiveStartupMessage(); err != nil {
+						return
+					}
 				}
 				server.Send(&pgproto3.AuthenticationCleartextPassword{})
 				if server.Flush() != nil || server.SetAuthType(pgproto3.AuthTypeCleartextPassword) != nil {
@@ -62,7 +72,7 @@ func TestPasswordReachesPostgresButNotErrorMessages(t *testing.T) {
 		"a parameter": {"tally", "&password=" + secret, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			address, given := suspicious(t)
+			address, given := suspicious(t, nil)
 			if c.set != nil {
 				host, port, _ := net.SplitHostPort(address)
 				c.set(t, host, port)
