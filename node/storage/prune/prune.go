@@ -83,6 +83,8 @@ type Options struct {
 // Reader is a service that reads every block at its own pace.
 type Reader struct {
 	Above ledger.Height // it still needs the blocks above this height
+	// Starting is true until the reader has tried to load its progress. Above is then 0, but the reader is not known to lag.
+	Starting bool
 	// If Always is true, the pruner keeps all blocks that the reader has not read, however far behind it is. If
 	// Always is false, those blocks are kept for up to twice the retention period.
 	Always bool
@@ -94,14 +96,20 @@ type Reader struct {
 // Pruner removes old blocks.
 type Pruner struct {
 	Options
-	warned     map[string]time.Time // when each lagging reader was last logged
-	syncFailed time.Time            // when a reader last failed to sync
-	syncErr    error                // of that attempt
-	cleared    int64                // states and results below this height have been removed; 0 if unknown
+	warned     map[lag]time.Time // when each warning was last logged
+	syncFailed time.Time         // when a reader last failed to sync
+	syncErr    error             // of that attempt
+	cleared    int64             // states and results below this height have been removed; 0 if unknown
+}
+
+// A lag identifies a warning about a reader. The warning of a delay must not suppress that of lost blocks.
+type lag struct {
+	reader    string
+	abandoned bool
 }
 
 // New returns a Pruner.
-func New(o Options) *Pruner { return &Pruner{Options: o, warned: map[string]time.Time{}} }
+func New(o Options) *Pruner { return &Pruner{Options: o, warned: map[lag]time.Time{}} }
 
 // Run prunes until ctx ends.
 func (p *Pruner) Run(ctx context.Context) {
@@ -184,7 +192,9 @@ func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
 		if !reader.Always {
 			floor = p.lastExpired(state, 2) // a stalled reader must not fill the disk
 		}
-		p.warn(name, at, at < floor, unsynced)
+		if !reader.Starting {
+			p.warn(name, at, at < floor, unsynced)
+		}
 		limit = min(limit, max(at, floor))
 	}
 	if p.Archive != nil {
@@ -217,10 +227,10 @@ func snapshotUpTo(snapshots []ledger.Height, limit ledger.Height) ledger.Height 
 
 // warn logs a lagging reader, at most once per warnInterval. `unsynced` is the error from syncing its progress, or nil.
 func (p *Pruner) warn(name string, at ledger.Height, abandoned bool, unsynced error) {
-	if time.Since(p.warned[name]) <= warnInterval {
+	if time.Since(p.warned[lag{name, abandoned}]) <= warnInterval {
 		return
 	}
-	p.warned[name] = time.Now()
+	p.warned[lag{name, abandoned}] = time.Now()
 	text := "pruning is delayed by a lagging reader"
 	if abandoned {
 		text = "pruning blocks that a reader still needs, because it lags by more than twice storage.keep"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,6 +78,33 @@ func TestPruningStopsAtTheLatestSnapshotThatKeepsAllNeededBlocks(t *testing.T) {
 		p.Archive = &archived{sealed: 250}
 		if got := p.base(t.Context(), &sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != min(test.want, 200) {
 			t.Errorf("%s, with an archive of 250 blocks: the blocks may begin at %d", name, got)
+		}
+	}
+}
+
+func TestOnlyKnownLagIsLoggedAndNoWarningHidesAnother(t *testing.T) {
+	var log strings.Builder
+	var reader Reader
+	p := New(Options{
+		Keep: config.Keep{Blocks: 200}, Blocks: hourly{base: 1}, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Readers:   func() map[string]Reader { return map[string]Reader{"explorer": reader} },
+		Snapshots: func() []ledger.Height { return []ledger.Height{100, 500, 700, 900} },
+	})
+	for _, step := range []struct {
+		reader  Reader
+		base    ledger.Height
+		warning string
+	}{
+		{Reader{Starting: true, Always: true}, 0, ""},
+		{Reader{Above: 750}, 700, "pruning is delayed"},
+		{Reader{Above: 750}, 700, ""},
+		{Reader{Above: 150}, 500, "still needs"},
+	} {
+		log.Reset()
+		reader = step.reader
+		base := p.base(t.Context(), &sm.State{LastBlockHeight: 1000})
+		if got := log.String(); base != step.base || !strings.Contains(got, step.warning) || step.warning == "" && got != "" {
+			t.Errorf("%+v: the blocks may begin at %d, and the log has %q", reader, base, got)
 		}
 	}
 }
