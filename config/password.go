@@ -35,20 +35,3 @@ func WithoutPassword(dsn string) string {
 	}
 	return scheme + "://" + before + "?" + strings.Join(pairs, "&")
 }
-
-// database defines a database setting, whose password is hidden in errors and in the result of Show. The file keeps
-// the password.
-func database(name, doc string, field *string) setting {
-	define := func(field *string) setting {
-		return text(name, "", doc, "an empty string, a path or a URL", field, optional(goodDatabase))
-	}
-	s := define(field)
-	s.show = func() string { return tomlString(WithoutPassword(*field)) }
-	s.check = func() error {
-		if define(field).check() != nil {
-			return define(new(WithoutPassword(*field))).check()
-		}
-		return nil
-	}
-	return s
-}

@@ -68,10 +68,8 @@ func TestDatabasePasswordIsHidden(t *testing.T) {
 			t.Error("explorer.database is not shown, without its password")
 		}
 	}
-	for _, wrong := range []string{"mysql://root:geheim@db", "postgres2://tally:geheim@db/explorer"} {
-		c.Explorer.Database = wrong
-		if err := c.Validate(); err == nil || strings.Contains(err.Error(), "geheim") {
-			t.Errorf("%q: %v", wrong, err)
-		}
+	c.Explorer.Database = "postgres://tally:geheim@db/explorer\n"
+	if err := c.Validate(); err == nil || strings.Contains(err.Error(), "geheim") {
+		t.Errorf("with a line break: %v", err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/internal/localpath"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -317,6 +318,9 @@ func (f *accessFlags) options() (client.Options, error) {
 	if path == "" {
 		return o, nil
 	}
+	if err := checkPathVariable(authorityVariable, path); err != nil {
+		return o, err
+	}
 	text, err := textfile.Read(path, textfile.MaxBytes)
 	if err != nil {
 		return o, exitError(exitConfig, fmt.Errorf("--rpc-ca: %w", err), "")
@@ -326,6 +330,14 @@ func (f *accessFlags) options() (client.Options, error) {
 		return o, exitError(exitConfig, fmt.Errorf("--rpc-ca: %s contains no PEM certificate", path), "a certificate begins with -----BEGIN CERTIFICATE-----")
 	}
 	return o, nil
+}
+
+// checkPathVariable checks the path that a variable provides for an omitted flag. Package strictflags has checked the flags.
+func checkPathVariable(name, path string) error {
+	if err := localpath.Check("", path); err != nil {
+		return exitError(exitConfig, fmt.Errorf("$%s %w", name, err), "")
+	}
+	return nil
 }
 
 func validAPIKey(key string) bool {

@@ -111,6 +111,9 @@ func (f *siteFlags) options() (o server.Options, err error) {
 		return o, err
 	}
 	f.keysFile = cmp.Or(f.keysFile, os.Getenv("TALLY_EXPLORER_KEYS_FILE")) // the variable that a node reads
+	if err := checkPathVariable("TALLY_EXPLORER_KEYS_FILE", f.keysFile); err != nil {
+		return o, err
+	}
 	o = server.Options{
 		TrustedProxies: func() []netip.Prefix { return proxies },
 		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, WalletRPC: f.walletRPC, Version: build.Version,
@@ -162,14 +165,18 @@ const databaseVariable = "TALLY_EXPLORER_DATABASE"
 // databaseOf returns the database to use. It rejects a password on the command line, where other
 // users of the machine could read it.
 func databaseOf(flag string) (string, error) {
-	switch {
-	case flag == "":
-		return cmp.Or(os.Getenv(databaseVariable), "explorer.db"), nil
-	case config.WithoutPassword(flag) != flag:
+	database, source, code := flag, "--db", exitUsage
+	if flag == "" {
+		database, source, code = cmp.Or(os.Getenv(databaseVariable), "explorer.db"), "$"+databaseVariable, exitConfig
+	}
+	if err := config.CheckDatabase("", database); err != nil {
+		return "", exitError(code, fmt.Errorf("%s %w", source, err), "")
+	}
+	if config.IsPostgresURL(flag) && config.WithoutPassword(flag) != flag {
 		return "", exitError(exitUsage, fmt.Errorf("--db %s: other users of this machine could read the password", config.WithoutPassword(flag)),
 			"put the password in $PGPASSWORD or ~/.pgpass, or the whole URL in $"+databaseVariable)
 	}
-	return flag, nil
+	return database, nil
 }
 
 // explorerService is a standalone explorer.

@@ -30,7 +30,7 @@ var signerPackages = []string{
 	"cmd/internal/helptext", "cmd/internal/homeowner", "cmd/internal/program", "cmd/internal/signing", "cmd/internal/strictflags",
 	"cmd/tally-signer", "config", "crypto", "ledger",
 	"internal/atomicfile", "internal/awake", "internal/dirlock", "internal/jsonfile", "internal/safetext", "internal/signerprogram",
-	"internal/textfile", "internal/tomlfile",
+	"internal/localpath", "internal/textfile", "internal/tomlfile",
 	"node/comet/wal", "node/internal/reactor", "node/setup/card", "node/setup/lastsign", "node/setup/nodehome",
 	"node/validator/pkcs11", "node/validator/remotesigner", "node/validator/signer",
 }

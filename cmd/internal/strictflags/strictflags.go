@@ -2,7 +2,8 @@
 //
 // Most such mistakes come from an empty shell variable: --amount "$A" looks like an omitted flag, and --memo
 // $M --build=tx.json takes the second flag as the memo. Every flag and argument is checked unless Rules
-// exempts it, so a new flag is safe by default.
+// exempts it, so a new flag is safe by default. A flag or argument whose placeholder in the help marks it as a path,
+// such as FILE or DIR, must be a local path.
 package strictflags
 
 import (
@@ -70,7 +71,7 @@ func (r Rules) Apply(root *cobra.Command, arguments []string) error {
 	if i := slices.IndexFunc(c.Flags().Args(), isBlank); i >= 0 && !matches(r.AllowEmpty, command) {
 		return fmt.Errorf("argument %d is empty", i+1)
 	}
-	return nil
+	return checkPaths(c, settings)
 }
 
 // check validates one occurrence of a flag, and checks it for conflicts with the other flags.
