@@ -19,11 +19,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/tools/archiveproof"
 	"github.com/tallystick/tallystick/tools/audit"
 	"github.com/tallystick/tallystick/tools/recovery"
 )
 
-// This test runs the recovery procedure in docs/releases/faulty-blocks.md on a chain that contains a faulty block.
+// This test runs the recovery procedures in docs/releases/faulty-blocks.md on a chain that contains a faulty block.
 func TestNodeCanJoinFromASnapshotTakenAfterAMalformedBlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw     archive.Flaw
@@ -71,8 +72,32 @@ func TestNodeCanJoinFromASnapshotTakenAfterAMalformedBlock(t *testing.T) {
 				_, err = recovery.CheckBackup(t.Context(), dir, false, quietly)
 				noErrors(t, err)
 			})
+
+			f.checkArchiveRestore(joiner, want, receipt)
 		})
 	}
+}
+
+// checkArchiveRestore archives node 0, and checks that the archive verifies and replays. It then rebuilds stopped node i from
+// that archive, and checks that the node follows the chain and passes a backup and an audit.
+func (f *faultyPeer) checkArchiveRestore(i int, want audit.FaultyBlock, receipt crypto.Hash) {
+	ctx, home := f.t.Context(), string(f.files.Home(i))
+	archives := []*archive.Archive{f.archived(0, f.t.TempDir())}
+	p, err := archiveproof.ProveReceipt(ctx, archives, receipt, func(_, _ ledger.Height) {})
+	f.must(err)
+	_, err = proof.VerifyFull(p, sha256.Sum256([]byte(f.nodes[0].data.Genesis.Text())))
+	f.must(err)
+
+	f.forget(i)
+	_, err = recovery.RestoreArchives(ctx, f.configuration(i), home, archives, recovery.Options{Log: f.log}, func(_, _ ledger.Height) {})
+	f.must(err)
+	f.start(i)
+	f.commitValidBlock()
+	f.reach(i, ledger.Height(f.round().Height-1))
+	f.stop(i)
+	_, _, err = recovery.Backup(ctx, home, f.t.TempDir(), quietly)
+	f.must(err)
+	f.wantAudit(i, want)
 }
 
 // addFollower configures node 3 as a non-voting node, and returns its index. The node gets a new consensus key, because

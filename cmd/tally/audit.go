@@ -198,7 +198,7 @@ func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 		for _, p := range b.Proposers {
 			fmt.Fprintf(t, "    proposer: %s\n", p)
 		}
-		fmt.Fprintf(t, "    the block can prevent a sync or a restore from an archive: %s\n", archive.FlawAdvice(int64(b.Height)))
+		fmt.Fprintf(t, "    the block can stop block sync: restore an archive that includes it, or %s\n", archive.FlawAdvice(int64(b.Height)))
 	}
 }
 

@@ -12,8 +12,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/genesis"
-	"github.com/tallystick/tallystick/node/storage/archive"
-	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
 // chain is CometBFT's state after the last audited block.
@@ -45,8 +43,7 @@ func (c *chain) begin(g *genesis.Document, root []byte) error {
 	return nil
 }
 
-// check validates a block before it is executed. The block's hash covers everything except the block's encoding
-// and the round, height and block ID of its last commit. A flaw in one of those is recorded in b.flaw.
+// check validates a block before it is executed. It records an archive.Flaw in b.flaw.
 func (c *chain) check(b *readBlock) error {
 	s, h := &c.state, b.Height
 	switch {
@@ -71,17 +68,9 @@ func (c *chain) check(b *readBlock) error {
 			"the header's validator set for block %d has hash %s, but the members' votes produce %x",
 			h+1, b.NextValidatorsHash, s.NextValidators.Hash())
 	}
-	if b.signed.NonCanonical {
-		b.flaw = archive.NonCanonical
-	}
-	if s.LastBlockHeight > 0 && (c.commit == nil || !same(b.LastCommit.ToProto(), c.commit.ToProto())) {
-		if err := s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, h-1, b.LastCommit); err != nil {
-			// Only the signed encoding proves that the source has not altered the last commit.
-			if !b.HasSignedBytes(b.signed) || chainproof.CorrectCommit(s.ChainID, s.LastValidators, s.LastBlockID, h-1, b.LastCommit) == nil {
-				return differs(h, Votes, "the block contains an invalid commit for block %d: %v", h-1, err)
-			}
-			b.flaw = archive.WrongLastCommit
-		}
+	var err error
+	if b.flaw, err = b.CheckLastCommit(b.signed, s.LastValidators, c.commit); err != nil {
+		return differs(h, Votes, "%v", err)
 	}
 	if err := c.executor.ValidateBlockSkipLastCommit(*s, b.Block.Block); err != nil {
 		return differs(h, Header, "%v", err)

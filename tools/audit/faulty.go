@@ -73,7 +73,7 @@ func (a *auditor) checkCorrected(ctx context.Context, b *readBlock) error {
 	}
 	return a.Source.Blocks(ctx, next, next, func(child *archive.Block) error {
 		signed, err := child.VerifyCommit(a.chain.state.ChainID, a.chain.state.NextValidators)
-		if err != nil || !child.HasSignedBytes(signed) || !same(child.LastCommit.ToProto(), b.Commit.ToProto()) {
+		if err != nil || !child.Confirms(signed, b.Commit) {
 			return differs(b.Height, Votes, "%s, and block %d does not prove that the validators committed it in that form", wrong, next)
 		}
 		return nil

@@ -62,11 +62,10 @@ func (s *Home) Blocks(ctx context.Context, from, to ledger.Height, use func(*arc
 	}()
 	next := s.Chain.LoadBlock(height)
 	for ; height <= int64(to) && ctx.Err() == nil; height++ {
-		b := &archive.Block{Block: next}
 		if next == nil {
 			return fmt.Errorf("the node does not have block %d", height)
 		}
-		b.Stored = archive.HashParts(s.Chain, height, s.Chain.LoadBlockMeta(height).BlockID.PartSetHeader.Total)
+		b := archive.FromStore(s.Chain, next, s.Chain.LoadBlockMeta(height).BlockID)
 		if height < s.Chain.Height() {
 			if next = s.Chain.LoadBlock(height + 1); next != nil && !same(next.LastCommit.ToProto(), s.Chain.LoadBlockCommit(height).ToProto()) {
 				return differs(height, Record, "the stored commit differs from the commit in the next block")

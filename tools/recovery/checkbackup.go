@@ -146,7 +146,7 @@ func verifyChain(
 	if state, err = chain.States.Load(); err != nil {
 		return state, err
 	}
-	if err := backupcheck.Blocks(ctx, chain, state, progress); err != nil {
+	if err := backupcheck.Blocks(ctx, chain, chain.States, state, progress); err != nil {
 		return state, err
 	}
 	newest := min(int64(executed), chain.Height()-2)

@@ -59,6 +59,7 @@ type archiveRestore struct {
 	chain    chaindb.Chain
 	executor *sm.BlockExecutor
 	state    sm.State
+	follower *archive.Follower
 }
 
 // run executes the archived blocks that follow the node's last block.
@@ -92,6 +93,7 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 	if err := snapshots.RestoreLinks(n.Genesis, n.Home.LinksDir()); err != nil {
 		return err
 	}
+	r.follower = archive.FollowState(r.state)
 	for b, err := range archive.Walk(r.archives, ledger.Height(r.state.LastBlockHeight)+1) {
 		if err != nil {
 			return err
@@ -108,7 +110,13 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 		return fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
 			"or start from a snapshot (`tally join`, `tally snapshot import`)", last, last+1)
 	}
-	return r.checkHistory() // several archives may contradict each other
+	if err := r.checkHistory(); err != nil { // several archives may contradict each other
+		return err
+	}
+	if err := r.follower.End(); err != nil {
+		return fmt.Errorf("the node is restored up to block %d, with a corrected commit, and can be started; as for the archive, %w", r.state.LastBlockHeight, err)
+	}
+	return nil
 }
 
 func (n *offline) snapshotOptions() snapshot.Options {
@@ -165,10 +173,14 @@ func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
 	if err != nil {
 		return err
 	}
+	parts, err := signed.PartsToStore()
+	if err != nil {
+		return err
+	}
 	if err := r.batch.Add(); err != nil {
 		return err
 	}
-	r.chain.SaveBlock(b.Block, signed.Parts, b.Commit)
+	r.chain.SaveBlock(b.Block, parts, signed.Commit)
 	state, err := r.executor.ApplyVerifiedBlock(r.state, signed.ID, b.Block)
 	if err != nil {
 		return fmt.Errorf("execute block %d: %w", b.Height, err)
@@ -178,18 +190,14 @@ func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
 	return nil
 }
 
-// verify checks that b is the node's next block, and that it shows no archive.Flaw.
+// verify checks that b is the node's next block.
 func (r *archiveRestore) verify(b *archive.Block) (archive.Signed, error) {
-	s := &r.state
-	signed, err := b.VerifyCommit(s.ChainID, s.Validators)
-	if err == nil {
-		if err = r.executor.ValidateBlock(*s, b.Block); err == nil {
-			return signed, signed.Err()
-		}
-		if b.Height > 1 && s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, b.Height-1, b.LastCommit) != nil &&
-			chainproof.CorrectCommit(s.ChainID, s.LastValidators, s.LastBlockID, b.Height-1, b.LastCommit) != nil {
-			return signed, archive.WrongLastCommit.At(b.Height)
-		}
+	signed, err := r.follower.Take(b)
+	if err != nil {
+		return signed, err
 	}
-	return signed, fmt.Errorf("block %d does not continue the node's chain: %w", b.Height, err)
+	if err := r.executor.ValidateBlockSkipLastCommit(r.state, b.Block); err != nil {
+		return signed, fmt.Errorf("block %d does not continue the node's chain: %w", b.Height, err)
+	}
+	return signed, nil
 }

@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"math/rand/v2"
-	"strings"
 	"testing"
 
 	"github.com/cometbft/cometbft/libs/log"
@@ -13,20 +12,28 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// An archive restore rejects a block with a non-canonical encoding or a wrong commit round. The error names the faulty
-// block.
-func TestRestoreDiagnosesFaultyBlocks(t *testing.T) {
+// A restore can resume at any height. It accepts faulty blocks, but not if their last commit was altered.
+func TestRestoreAcceptsFaultyBlocksButNotAlteredOnes(t *testing.T) {
 	t.Parallel()
 	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 9, nil, map[int64]chaintest.Fault{
+		1: {Padded: true},
 		3: {Padded: true},
 		7: {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},
 	})
-	const wrongCommit = "block 7 contains a commit for block 6 with a wrong round"
-	for height, want := range map[int64]string{3: "block 3 was committed in a non-canonical encoding", 4: "", 6: wrongCommit, 7: wrongCommit, 8: ""} {
-		r := &archiveRestore{state: c.After[height-1], executor: sm.NewBlockExecutor(nil, log.NewNopLogger(), nil, nil, sm.EmptyEvidencePool{}, nil)}
-		_, err := r.verify(&archive.Block{Block: c.LoadBlock(height), Commit: c.LoadBlockCommit(height)})
-		if (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("block %d: %v, want %q", height, err, want)
+	for height := int64(1); height < 9; height++ {
+		for _, altered := range []bool{false, true} {
+			state := c.After[height-1]
+			r := &archiveRestore{
+				state: state, follower: archive.FollowState(state),
+				executor: sm.NewBlockExecutor(nil, log.NewNopLogger(), nil, nil, sm.EmptyEvidencePool{}, nil),
+			}
+			b := &archive.Block{Block: c.LoadBlock(height), Validators: state.Validators, Commit: c.LoadBlockCommit(height)}
+			if altered {
+				b.LastCommit.Round++
+			}
+			if _, err := r.verify(b); (err != nil) != altered {
+				t.Errorf("block %d, altered: %t: %v", height, altered, err)
+			}
 		}
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cometbft/cometbft/crypto/merkle"
-	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/comet/screen"
@@ -38,13 +36,6 @@ func FlawAdvice(height int64) string {
 	return fmt.Sprintf("start new nodes from a snapshot of height %d or later (see docs/releases/faulty-blocks.md)", height+1)
 }
 
-// At returns the error for a flaw at height. An altered copy of a sound chain can have the same symptoms, and
-// only an audit distinguishes the two.
-func (f Flaw) At(height int64) error {
-	return fmt.Errorf("%s, or this copy was altered: run `tally audit`, which distinguishes the two and names the proposer; if it reports a faulty block, %s",
-		f.Describe(height), FlawAdvice(height))
-}
-
 // Signed describes what the validators signed for a block.
 type Signed struct {
 	ID           types.BlockID
@@ -54,19 +45,8 @@ type Signed struct {
 	Corrected    bool           // the supplied commit differs from Commit in its round, height or block ID
 }
 
-// Err returns an error if the block or its supplied commit shows a Flaw.
-func (s Signed) Err() error {
-	switch {
-	case s.NonCanonical:
-		return NonCanonical.At(s.Commit.Height)
-	case s.Corrected:
-		return WrongLastCommit.At(s.Commit.Height + 1)
-	}
-	return nil
-}
-
 // VerifyCommit checks that the validators in set signed the block's hash. It tolerates a Flaw, so the caller must
-// check Signed.Err or handle both flaws. It does not verify the block's LastCommit.
+// also call CheckLastCommit, and check that the next block Confirms a corrected commit.
 func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, error) {
 	if b.Commit == nil {
 		return Signed{}, errors.New("the block has no commit")
@@ -83,6 +63,8 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 	own := b.Commit.BlockID
 	if !b.Stored.IsZero() {
 		own = types.BlockID{Hash: canonical.Hash, PartSetHeader: b.Stored}
+	} else if !b.ClaimedID.IsZero() {
+		own = b.ClaimedID
 	}
 	if !own.Equals(canonical) && bytes.Equal(own.Hash, canonical.Hash) && b.matchesHeader() {
 		ids = []types.BlockID{own, canonical}
@@ -96,17 +78,46 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 	return Signed{}, err
 }
 
-// HashParts returns the part set header of the bytes that are stored for a block with `total` parts.
-func HashParts(s sm.BlockStore, height int64, total uint32) types.PartSetHeader {
-	var parts [][]byte
-	for i := range int(total) {
-		part := s.LoadBlockPart(height, i)
-		if part == nil {
-			break
+// CheckLastCommit completes the verification of a block whose own commit is valid. It returns the block's Flaw, if any, or an
+// error if the source may have altered the block. `voters` are the validators of the parent block, and `verified` is a
+// commit that is known to be valid for that block, or nil.
+//
+// The block's hash covers everything except its encoding, and the round, height and block ID of its last commit. Those three
+// fields must be valid for the votes, unless the validators signed the very bytes that contain them.
+func (b *Block) CheckLastCommit(s Signed, voters *types.ValidatorSet, verified *types.Commit) (Flaw, error) {
+	switch {
+	case b.Height == 1:
+		if s.NonCanonical && !b.matchesHeader() {
+			return "", errors.New("the first block contains a commit")
 		}
-		parts = append(parts, part.Bytes)
+	case !sameCommit(b.LastCommit, verified):
+		if err := voters.VerifyCommit(b.ChainID, b.LastBlockID, b.Height-1, b.LastCommit); err != nil {
+			if !b.HasSignedBytes(s) || chainproof.CorrectCommit(b.ChainID, voters, b.LastBlockID, b.Height-1, b.LastCommit) == nil {
+				return "", fmt.Errorf("the block contains an invalid commit for block %d: %w", b.Height-1, err)
+			}
+			return WrongLastCommit, nil
+		}
 	}
-	return types.PartSetHeader{Total: uint32(len(parts)), Hash: merkle.HashFromByteSlices(parts)}
+	if s.NonCanonical {
+		return NonCanonical, nil
+	}
+	return "", nil
+}
+
+// Confirms reports whether the validators signed b with exactly the given last commit. If that commit needed correction
+// (Signed.Corrected), nothing else proves that the source has not altered it.
+func (b *Block) Confirms(s Signed, parentCommit *types.Commit) bool {
+	return b.HasSignedBytes(s) && sameCommit(b.LastCommit, parentCommit)
+}
+
+// sameCommit compares two commits without relying on cached hashes. The second may be nil.
+func sameCommit(a, b *types.Commit) bool {
+	if b == nil {
+		return false
+	}
+	one, err1 := a.ToProto().Marshal()
+	two, err2 := b.ToProto().Marshal()
+	return err1 == nil && err2 == nil && bytes.Equal(one, two)
 }
 
 // HasSignedBytes reports whether the validators signed every byte of b, including the fields that its hash omits.

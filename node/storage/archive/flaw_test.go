@@ -1,40 +1,103 @@
 package archive
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
+	cometdb "github.com/cometbft/cometbft-db"
+	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-func TestWriterWarnsOfNonCanonicalBlock(t *testing.T) {
-	w := writer(t.TempDir(), &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 11, nil, map[int64]chaintest.Fault{7: {Padded: true}})})
-	var events []string
-	w.Notify = func(event string) { events = append(events, event) }
-	extend(t, w, 10, 10)
-	if len(events) != 2 || !strings.Contains(events[1], "block 7 was committed in a non-canonical encoding, or this copy was altered") {
-		t.Errorf("%q, want the start of the archive and one warning", events)
+type faults = map[int64]chaintest.Fault
+
+func wrongRound(c *types.Commit) { c.Round++ }
+
+// alteredChain changes the round of a commit, in the block that contains it or at the end of a file.
+type alteredChain struct {
+	*chain
+	inBlock, atEnd int64 // the commit's height, or 0
+}
+
+func (c alteredChain) LoadBlock(height int64) *types.Block {
+	block := c.chain.LoadBlock(height)
+	if c.inBlock > 0 && height == c.inBlock+1 {
+		wrongRound(block.LastCommit)
+	}
+	return block
+}
+
+func (c alteredChain) LoadBlockCommit(height int64) *types.Commit {
+	commit := c.chain.LoadBlockCommit(height).Clone()
+	if height == c.atEnd {
+		wrongRound(commit)
+	}
+	return commit
+}
+
+// The files end at blocks 10 and 20.
+func TestVerificationAcceptsFaultyBlocksButNotAlteredOnes(t *testing.T) {
+	padded, misstating := chaintest.Fault{Padded: true}, chaintest.Fault{Round: 1, LastCommit: wrongRound}
+	wrongParts := chaintest.Fault{Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }}
+	for name, c := range map[string]struct {
+		faults         faults
+		inBlock, atEnd int64
+		want           string
+	}{
+		"encoding":                 {faults: faults{1: padded, 7: padded, 10: padded, 11: padded, 20: padded}},
+		"last commit":              {faults: faults{7: misstating, 8: misstating, 11: misstating}},
+		"misstated encoding":       {faults: faults{6: padded, 7: wrongParts}},
+		"altered block":            {inBlock: 6, want: "block 7 is not part"},
+		"altered padded block":     {faults{7: padded}, 6, 0, "invalid commit for block 6"},
+		"altered start of a file":  {faults{11: padded}, 10, 0, "invalid commit for block 10"},
+		"altered end of a file":    {atEnd: 10, want: "block 11 does not prove"},
+		"altered faulty commit":    {faults{11: misstating}, 0, 10, "block 11 does not prove"},
+		"altered end of the chain": {atEnd: 20, want: "only block 21 shows"},
+	} {
+		faulty := &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 21, nil, c.faults)}
+		w := writer(t.TempDir(), faulty)
+		w.Chain = alteredChain{faulty, c.inBlock, c.atEnd}
+		extend(t, w, 20, 20)
+		if err := check(t, w.Dir, faulty); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
 	}
 }
 
-// The verification error names the malformed block, and tells the operator which command or snapshot to use.
-func TestArchiveVerificationNamesTheMalformedBlock(t *testing.T) {
-	for diagnosis, fault := range map[string]chaintest.Fault{
-		"block 7 was committed in a non-canonical encoding":        {Padded: true},
-		"block 7 contains a commit for block 6 with a wrong round": {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},
-	} {
-		faulty := &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 11, nil, map[int64]chaintest.Fault{7: fault})}
-		w := writer(t.TempDir(), faulty)
-		extend(t, w, 10, 10)
-		err := check(t, w.Dir, faulty)
-		for _, want := range []string{diagnosis, "`tally audit`", "snapshot of height 8 or later"} {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v, want %q", err, want)
-			}
-		}
+func TestArchiveThatEndsBeforeAWrongLastCommitVerifiesOnceExtended(t *testing.T) {
+	faulty := &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 12, nil, faults{11: {Round: 1, LastCommit: wrongRound}})}
+	w := writer(t.TempDir(), faulty)
+	extend(t, w, 10, 10)
+	if err := check(t, w.Dir, faulty); err == nil || !strings.Contains(err.Error(), "`tally archive create`") {
+		t.Errorf("before the extension: %v", err)
+	}
+	if _, err := w.ExtendAll(11); err != nil {
+		t.Fatal(err)
+	}
+	if err := check(t, w.Dir, faulty); err != nil {
+		t.Error(err)
+	}
+}
+
+// Padding can give the signed encoding more parts than the canonical one.
+func TestReencodedBlockIsStoredUnderItsSignedID(t *testing.T) {
+	c := newChain(t, 1, 1)
+	block, id := c.LoadBlock(1), c.LoadBlockMeta(1).BlockID
+	id.PartSetHeader = types.PartSetHeader{Total: 3, Hash: bytes.Repeat([]byte{1}, 32)}
+	signed := Signed{ID: id, Commit: c.LoadSeenCommit(1), Parts: chaintest.Fault{}.Apply(t, block), NonCanonical: true}
+	parts, err := signed.PartsToStore()
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := cometstore.NewBlockStore(cometdb.NewMemDB())
+	blocks.SaveBlock(block, parts, signed.Commit)
+	b := FromStore(blocks, blocks.LoadBlock(1), blocks.LoadBlockMeta(1).BlockID)
+	if !b.ClaimedID.Equals(id) || !b.HashesTo(id.Hash) || !b.Stored.IsZero() {
+		t.Errorf("block %s is stored as %s under %s, want %s", b.Hash(), b.Stored, b.ClaimedID, id)
 	}
 }
 

@@ -32,6 +32,9 @@ type Block struct {
 	// Stored identifies the bytes from which the block was decoded. It is zero unless the source keeps the original
 	// encoding, which only a node's block store does.
 	Stored types.PartSetHeader
+	// ClaimedID is the block's unverified ID according to the next header or a block store, or zero. It is needed if Commit
+	// misstates the ID of a NonCanonical block.
+	ClaimedID types.BlockID
 }
 
 // Check compares the file of a range with the manifest.
@@ -100,7 +103,7 @@ func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
 			return errors.Join(fmt.Errorf("block %d is missing or invalid", height), chainproof.UnexpectedEOF(err))
 		}
 		if previous != nil {
-			previous.Commit = block.LastCommit
+			previous.Commit, previous.ClaimedID = block.LastCommit, block.LastBlockID
 			if err := use(previous); err != nil {
 				return err
 			}

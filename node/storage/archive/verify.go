@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -33,11 +34,15 @@ func (a *Archive) Verify(g *genesis.Document, verified func(Range) error) error 
 }
 
 func (a *Archive) verify(next Follower, verified func(Range) error) error {
+	take := func(b *Block) error {
+		_, err := next.Take(b)
+		return err
+	}
 	for _, r := range a.Ranges {
 		if err := a.Check(r); err != nil {
 			return err
 		}
-		if err := a.Blocks(r, next.Take); err != nil {
+		if err := a.Blocks(r, take); err != nil {
 			return fmt.Errorf("%s: %w", a.File(r), err)
 		}
 		if !bytes.Equal(next.last.Hash, r.Block[:]) || next.seconds != int64(r.Time) {
@@ -47,7 +52,7 @@ func (a *Archive) verify(next Follower, verified func(Range) error) error {
 			return err
 		}
 	}
-	return nil
+	return next.End()
 }
 
 // CheckMetadata returns an error if the manifest is missing, or if genesis.json or a successor's state file is
@@ -88,6 +93,10 @@ type Follower struct {
 	validators []byte         // the hash of the next block's validators; nil accepts any
 	last       *types.BlockID // the previous block; nil accepts any
 	seconds    int64          // the previous block's time
+
+	voters    *types.ValidatorSet // of the previous block; nil if unknown
+	commit    *types.Commit       // the previous block's valid commit; nil if unknown
+	misstated *types.Commit       // that commit as the source supplied it, if it needed correction
 }
 
 // Follow returns a Follower that starts at block 1 of the network that g defines.
@@ -100,10 +109,14 @@ func Follow(g *genesis.Document) (*Follower, error) {
 	return &Follower{network: g.Doc.ChainID, validators: g.Founders().Hash(), last: &types.BlockID{}, root: root[:]}, nil
 }
 
-// Take verifies the next block. It rejects a block that shows a Flaw.
-func (f *Follower) Take(b *Block) error {
-	var signed Signed
-	var err error
+// FollowState returns a Follower that starts at the block after a state.
+func FollowState(s sm.State) *Follower {
+	return &Follower{network: s.ChainID, validators: s.Validators.Hash(), last: &s.LastBlockID, voters: s.LastValidators}
+}
+
+// Take verifies the next block, which may have a Flaw. The result has the block's valid commit, even if the source
+// misstates it. After the last block, End reports whether that commit could have been altered.
+func (f *Follower) Take(b *Block) (signed Signed, err error) {
 	switch {
 	case b.ChainID != f.network:
 		err = fmt.Errorf("it belongs to network %q", b.ChainID)
@@ -116,15 +129,34 @@ func (f *Follower) Take(b *Block) error {
 	default:
 		signed, err = b.VerifyCommit(f.network, b.Validators)
 	}
+	if err == nil && f.voters != nil { // the voters for the parent of an archive's first block are unknown
+		_, err = b.CheckLastCommit(signed, f.voters, f.commit)
+	}
 	if err != nil {
-		return fmt.Errorf("block %d is not part of the network's chain: %w", b.Height, err)
+		return Signed{}, fmt.Errorf("block %d is not part of the network's chain: %w", b.Height, err)
 	}
-	if err := signed.Err(); err != nil {
-		return err
+	if f.misstated != nil && !b.Confirms(signed, f.misstated) {
+		return Signed{}, fmt.Errorf(misstatedCommit+", and block %d does not prove that the validators committed it in that form: "+
+			"use another copy of the archive", b.Height-1, b.Height)
 	}
-	f.root = nil
-	f.validators = b.NextValidatorsHash
-	f.last = &signed.ID
-	f.seconds = b.Time.Unix()
-	return nil
+	*f = Follower{
+		network: f.network, validators: b.NextValidatorsHash, last: &signed.ID, seconds: b.Time.Unix(),
+		voters: b.Validators, commit: signed.Commit,
+	}
+	if signed.Corrected {
+		f.misstated = b.Commit
+	}
+	return signed, nil
 }
+
+// End returns an error if the commit of the last block needed correction, because only the next block distinguishes a Flaw
+// from an altered copy.
+func (f *Follower) End() error {
+	if f.misstated == nil {
+		return nil
+	}
+	return fmt.Errorf("every block is signed, but "+misstatedCommit+"; only block %d shows whether that block is faulty or this copy was altered: "+
+		"add it to the archive with `tally archive create`", f.commit.Height, f.commit.Height+1)
+}
+
+const misstatedCommit = "the commit of block %d has a wrong round, height or block ID"

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/libs/protoio"
-	"github.com/cometbft/cometbft/types"
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -42,8 +41,7 @@ type Writer struct {
 	// Step is called after each block is written and after each file is checked, with the duration of that write or
 	// check. Step may block. An error from Step stops the writer; completed ranges are kept.
 	Step func(took time.Duration) error
-	// Notify, if set, receives a sentence for the operator when an archive is started or repaired, or when a
-	// NonCanonical block is archived.
+	// Notify, if set, receives a sentence for the operator when an archive is started or repaired.
 	Notify func(event string)
 	// RangeBlocks overrides the package's RangeBlocks constant in tests.
 	RangeBlocks ledger.Height
@@ -301,9 +299,6 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 		meta := w.Chain.LoadBlockMeta(int64(height))
 		if meta == nil || !bytes.Equal(meta.BlockID.Hash, block.Hash()) {
 			return fmt.Errorf("cannot archive block %d: the node's own copy is damaged", height)
-		}
-		if parts, err := block.MakePartSet(types.BlockPartSizeBytes); err == nil && !parts.HasHeader(meta.BlockID.PartSetHeader) {
-			w.notify(fmt.Sprintf("Warning: the archive cannot restore block %d: %v.", height, NonCanonical.At(block.Height)))
 		}
 		message, err := block.ToProto()
 		if err == nil {

@@ -4,9 +4,12 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	cometdb "github.com/cometbft/cometbft-db"
 	sm "github.com/cometbft/cometbft/state"
+	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
@@ -40,7 +43,9 @@ func TestBackupCheckRejectsCorruptionButAcceptsCommittedMalformedBlocks(t *testi
 		3: {Padded: true},
 		7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height, c.BlockID.Hash = 0, make([]byte, 32) }},
 	})
-	check := func(chain sm.BlockStore) error { return Blocks(t.Context(), chain, c.After[9], func(string) {}) }
+	check := func(chain sm.BlockStore) error {
+		return Blocks(t.Context(), chain, c.Store, c.After[9], func(string) {})
+	}
 	if err := check(c); err != nil {
 		t.Error(err)
 	}
@@ -51,6 +56,30 @@ func TestBackupCheckRejectsCorruptionButAcceptsCommittedMalformedBlocks(t *testi
 	} {
 		if check(altered) == nil {
 			t.Errorf("a change of the %s was not detected", name)
+		}
+	}
+}
+
+// A block that was restored from an archive may lack its signed bytes. Only the votes then cover the round of its last commit.
+func TestBackupCheckAcceptsAReencodedBlockOnlyWithAValidLastCommit(t *testing.T) {
+	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 6, nil, map[int64]chaintest.Fault{1: {Padded: true}, 3: {Padded: true}})
+	for _, altered := range []int64{0, 1, 3, 4} {
+		restored := cometstore.NewBlockStore(cometdb.NewMemDB())
+		for height := int64(1); height <= 6; height++ {
+			block, id := c.LoadBlock(height), c.LoadBlockMeta(height).BlockID
+			if height == altered {
+				block.LastCommit.Round++
+			}
+			canonical := chaintest.Fault{}.Apply(t, block)
+			signed := archive.Signed{ID: id, Commit: c.LoadSeenCommit(height), Parts: canonical, NonCanonical: !canonical.HasHeader(id.PartSetHeader)}
+			parts, err := signed.PartsToStore()
+			if err != nil {
+				t.Fatal(err)
+			}
+			restored.SaveBlock(block, parts, signed.Commit)
+		}
+		if err := Blocks(t.Context(), restored, c.Store, c.After[6], func(string) {}); (err == nil) != (altered == 0) {
+			t.Errorf("with block %d altered: %v", altered, err)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	cosmosdb "github.com/cosmos/cosmos-db"
 
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/backup"
@@ -73,7 +74,7 @@ func ReadAll[I cosmosdb.Iterator](open func(start, end []byte) (I, error), more 
 // Blocks checks that every stored block is complete and is the parent of the next, and that the last block is
 // signed by the validators in CometBFT's state. The caller must verify a recent block with a proof that starts
 // at genesis; the hash links extend that proof to all earlier blocks.
-func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress backup.Progress) error {
+func Blocks(ctx context.Context, chain sm.BlockStore, states sm.Store, state sm.State, progress backup.Progress) error {
 	top, validators := chain.Height(), state.LastValidators
 	if top == state.LastBlockHeight+1 { // stored, but not yet executed
 		validators = state.Validators
@@ -89,7 +90,7 @@ func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress b
 	}
 	id := commit.BlockID
 	for height := top; height >= chain.Base() && ctx.Err() == nil; height-- {
-		block, err := committedBlock(chain, height, id)
+		block, err := committedBlock(chain, states, height, id)
 		if err == nil && height < top {
 			err = checkCommit(chain, height, commit)
 		}
@@ -105,18 +106,36 @@ func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress b
 }
 
 // committedBlock loads the block with the given ID, and checks the block's stored bytes and header.
-func committedBlock(chain sm.BlockStore, height int64, id types.BlockID) (*types.Block, error) {
+func committedBlock(chain sm.BlockStore, states sm.Store, height int64, id types.BlockID) (*types.Block, error) {
 	block, meta := chain.LoadBlock(height), chain.LoadBlockMeta(height) // LoadBlock checks the body against the header
 	if block == nil || meta == nil {
 		return nil, errors.New("it is missing")
 	}
-	if !block.HashesTo(id.Hash) || !archive.HashParts(chain, height, id.PartSetHeader.Total).Equals(id.PartSetHeader) {
+	if !block.HashesTo(id.Hash) || !isCovered(chain, states, block, id) {
 		return nil, errors.New("it is not the block that was committed")
 	}
 	if !meta.BlockID.Equals(id) || !bytes.Equal(meta.Header.Hash(), id.Hash) {
 		return nil, errors.New("its stored header does not match its commit")
 	}
 	return block, nil
+}
+
+// isCovered reports whether hashes or signatures cover all stored bytes of a block whose header matches id.
+func isCovered(chain sm.BlockStore, states sm.Store, block *types.Block, id types.BlockID) bool {
+	b := archive.FromStore(chain, block, id)
+	if !b.Stored.IsZero() {
+		return b.Stored.Equals(id.PartSetHeader)
+	}
+	// The block was restored from an archive, which lacks the signed encoding.
+	var voters *types.ValidatorSet
+	var err error
+	if b.Height > 1 {
+		if voters, err = chaindb.LoadValidatorsFast(states, b.Height-1); err != nil {
+			return b.Height == chain.Base() // the parent has been pruned, so its commit is unused
+		}
+	}
+	_, err = b.CheckLastCommit(archive.Signed{ID: id, NonCanonical: true}, voters, nil)
+	return err == nil
 }
 
 // checkCommit compares a block's stored commit with the copy in the next block.
@@ -133,13 +152,13 @@ func checkCommit(chain sm.BlockStore, height int64, commit *types.Commit) error 
 }
 
 // Block checks that one block is complete and, unless it is the first stored block, that it matches its parent's
-// header and commit. It verifies no signatures.
-func Block(chain sm.BlockStore, height int64) (*types.BlockMeta, error) {
+// header and commit. It verifies signatures only if the block's signed bytes are not stored.
+func Block(chain sm.BlockStore, states sm.Store, height int64) (*types.BlockMeta, error) {
 	meta := chain.LoadBlockMeta(height)
 	if meta == nil {
 		return nil, fmt.Errorf("block %d: it is missing", height)
 	}
-	block, err := committedBlock(chain, height, meta.BlockID)
+	block, err := committedBlock(chain, states, height, meta.BlockID)
 	if err != nil {
 		return nil, fmt.Errorf("block %d: %w", height, err)
 	}

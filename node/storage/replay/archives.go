@@ -154,7 +154,9 @@ func (r *Archives) read() (*archive.Block, error) {
 	if !ok {
 		err = &MissingError{r.dirs, r.Height() + 1}
 	} else if err == nil {
-		if err = r.follower.Take(b.Block); err == nil {
+		var signed archive.Signed
+		if signed, err = r.follower.Take(b.Block); err == nil {
+			b.Commit = signed.Commit // a faulty next block misstates it
 			return b.Block, nil
 		}
 		err = fmt.Errorf("%s: %w", b.Archive.File(b.Range), err)

@@ -101,7 +101,7 @@ func (s *Scrubber) verifyHeight(ctx context.Context, height int64) (database str
 		}
 	}()
 	database = blockDB
-	meta, err := backupcheck.Block(s.blocks, height)
+	meta, err := backupcheck.Block(s.blocks, s.states, height)
 	if err != nil {
 		return database, err
 	}
