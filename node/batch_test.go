@@ -159,24 +159,53 @@ func TestInterruptedBatchMayContainAFaultyBlock(t *testing.T) {
 	}
 }
 
-func TestOfflineToolsAcceptAnInterruptedBatch(t *testing.T) {
+// The ledger is either where a crash leaves it, or so far ahead that CometBFT's state must be damaged.
+func TestOfflineToolsOmitNoBlocksBeyondTheState(t *testing.T) {
 	t.Parallel()
 	net := paidChain(t, 8)
 	home := net.files.Home(0)
-	top := rewind(t, home, 4, 3)
-	if report, err := audit.OfHome(t.Context(), home, auditOptions(t)); err != nil || report.Last != 5 {
-		t.Errorf("the audit: %+v, %v", report, err)
+	for _, ledgerHeight := range []int64{3, 7} {
+		top, damaged := rewind(t, home, 4, ledgerHeight), ledgerHeight > 5
+		if report, err := audit.OfHome(t.Context(), home, auditOptions(t)); damaged {
+			errorContains(t, err, "so data is missing")
+		} else if err != nil || int64(report.Last) != top {
+			t.Errorf("the audit of %d blocks: %+v, %v", top, report, err)
+		}
+		if last := net.archived(0, t.TempDir()).Last(); int64(last) != top-1 {
+			t.Errorf("the archive ends at block %d, want %d", last, top-1)
+		}
+		backup, final := t.TempDir(), t.TempDir()
+		noErrors(t, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}))
+		if a, err := archive.Open(final); err != nil || int64(a.Last()) != top {
+			t.Errorf("the final archive does not end at block %d: %+v, %v", top, a, err)
+		}
+
+		_, _, backupErr := recovery.Backup(t.Context(), string(home), backup, quietly)
+		_, exportErr := successor.Export(t.Context(), successor.Options{Sources: []string{string(home)}, LastBlock: ledger.Height(top)},
+			genesis.Succession{}, filepath.Join(t.TempDir(), "successor"))
+		advice := "catching up: start and stop it once"
+		if damaged {
+			advice = "move data/ledger and any snapshots above block 4 aside, start and stop it once"
+			noErrors(t, os.RemoveAll(home.LedgerDir()))
+		}
+		errorContains(t, backupErr, advice)
+		errorContains(t, exportErr, advice)
+		net.startAll()
+		net.stop()
+		if b, _, err := recovery.Backup(t.Context(), string(home), backup, quietly); err != nil || int64(b.Height) < top {
+			t.Errorf("the backup of %d blocks: %+v, %v", top, b, err)
+		}
 	}
-	if last := net.archived(0, t.TempDir()).Last(); last != 4 {
-		t.Errorf("the archive ends at block %d", last)
-	}
-	backup, final := t.TempDir(), t.TempDir()
-	_, _, err := recovery.Backup(t.Context(), string(home), backup, quietly)
-	noErrors(t, err, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}))
-	_, err = recovery.CheckBackup(t.Context(), backup, false, quietly)
-	noErrors(t, err)
-	if a, err := archive.Open(final); err != nil || int64(a.Last()) != top {
-		t.Errorf("the final archive does not end at block %d: %+v, %v", top, a, err)
+}
+
+func TestArchiveOfANodeThatHasLostBlocksIsNotReportedAsComplete(t *testing.T) {
+	t.Parallel()
+	home, dbs, chain := stopped(t)
+	top, dir := chain.Height(), t.TempDir()
+	noErrors(t, chain.DeleteLatestBlock(), dbs.Close())
+	errorContains(t, archiver.Create(t.Context(), home, dir, archiver.Options{}), fmt.Sprintf("the node has lost blocks %d to %[1]d", top))
+	if last, err := archive.LastHeight(dir); err != nil || int64(last) != top-2 {
+		t.Errorf("the archive ends at block %d, want %d: %v", last, top-2, err)
 	}
 }
 
@@ -186,7 +215,7 @@ func TestBackupExplainsAnInterruptedFirstBatch(t *testing.T) {
 	home, dir := string(net.files.Home(0)), t.TempDir()
 	rewind(t, net.files.Home(0), 4, 0)
 	_, _, err := recovery.Backup(t.Context(), home, dir, quietly)
-	errorContains(t, err, "start the node, which executes its blocks")
+	errorContains(t, err, "start and stop it once")
 	net.startAll()
 	_, _, err = recovery.Backup(t.Context(), home, dir, quietly)
 	noErrors(t, err)
@@ -308,7 +337,10 @@ func TestToolsThatNeedTheLastBlockExplainAnInterruptedBatch(t *testing.T) {
 	const advice = "start and stop it once"
 	final := t.TempDir()
 	errorContains(t, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}), advice)
-	_, err := successor.Export(t.Context(), successor.Options{Sources: []string{string(home)}}, genesis.Succession{}, filepath.Join(t.TempDir(), "successor"))
+	errorContains(t, archiver.Create(t.Context(), home, final, archiver.Options{}), advice)
+	_, err := audit.OfHome(t.Context(), home, auditOptions(t))
+	errorContains(t, err, advice)
+	_, err = successor.Export(t.Context(), successor.Options{Sources: []string{string(home)}}, genesis.Succession{}, filepath.Join(t.TempDir(), "successor"))
 	errorContains(t, err, advice)
 	net.startAll()
 	net.stop()

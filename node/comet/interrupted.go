@@ -22,7 +22,7 @@ func finishInterruptedBatch(o Options) error {
 		return err
 	}
 	state, err := chain.States.Load()
-	if err != nil || !chain.InterruptedBatch(state) {
+	if err != nil {
 		return err
 	}
 	info, err := o.App.Info(context.Background(), proxy.RequestInfo)
@@ -30,8 +30,8 @@ func finishInterruptedBatch(o Options) error {
 		return err
 	}
 	committed := info.LastBlockHeight
-	if committed > state.LastBlockHeight+1 {
-		return nil // no crash leaves the ledger so far ahead, and the handshake reports the damage
+	if !chain.InterruptedBatch(state, committed) {
+		return nil // the handshake reports any damage
 	}
 	o.Log.Log.Info("executing the blocks that were stored before the node was interrupted", "from", state.LastBlockHeight+1, "to", chain.Height())
 

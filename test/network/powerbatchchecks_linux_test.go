@@ -125,28 +125,45 @@ func (c *catchUp) requestCopies() (stop func()) {
 	}
 }
 
-// checkOfflineTools checks that the commands for a stopped node accept the data that a cut has left.
+// checkOfflineTools checks that the commands for a stopped node use every block that a cut has left, or advise a start.
 func (c *catchUp) checkOfflineTools() {
 	c.t.Helper()
 	dir := c.t.TempDir()
 	defer os.RemoveAll(dir)
 	genesis, archived, backup := c.Home(batchSource).GenesisFile(), filepath.Join(dir, "archive"), filepath.Join(dir, "backup")
 	c.checkDoctor()
-	c.tally(0, "archive", "create", "--home", c.home, archived)
-	// --final must omit no block, so it fails if the validators change within the unfinished batch.
-	if c.command("archive", "create", "--home", c.home, "--final", archived).Run() == nil {
-		if last, err := archive.LastHeight(archived); err != nil || uint64(last) != c.stored.blocks {
-			c.t.Fatalf("the final archive ends at block %d (%v), but the node has %+v", last, err, c.stored)
+	if c.succeedsOrAdvisesStart("archive", "create", "--home", c.home, archived) {
+		c.wantArchiveEnd(archived, c.stored.blocks-1)
+		if c.succeedsOrAdvisesStart("archive", "create", "--home", c.home, "--final", archived) {
+			c.wantArchiveEnd(archived, c.stored.blocks)
+		}
+		if c.stored.base == 1 { // otherwise the archive cannot be verified from the genesis
+			c.tally(0, "archive", "verify", "--genesis", genesis, archived)
 		}
 	}
-	if c.stored.base == 1 { // otherwise the archive cannot be verified from the genesis
-		c.tally(0, "archive", "verify", "--genesis", genesis, archived)
+	if c.succeedsOrAdvisesStart("backup", "--home", c.home, backup) {
+		c.tallyWith(nil, 0, fmt.Sprintf("It ends at block %d.", c.stored.blocks), "restore", "--check", backup)
 	}
-	c.tally(0, "backup", "--home", c.home, backup)
-	c.tally(0, "restore", "--check", backup)
-	c.tally(0, "audit", "--home", c.home, "--work", filepath.Join(dir, "audit"))
+	c.succeedsOrAdvisesStart("audit", "--home", c.home, "--work", filepath.Join(dir, "audit"))
 	if c.stored.snapshot > 0 {
 		c.tally(0, "snapshot", "export", "--home", c.home, filepath.Join(dir, "snapshot"))
+	}
+}
+
+// succeedsOrAdvisesStart reports whether a command succeeds. It may fail only by asking the operator to finish an interrupted batch.
+func (c *catchUp) succeedsOrAdvisesStart(arguments ...string) bool {
+	c.t.Helper()
+	out, err := c.command(arguments...).CombinedOutput()
+	if err != nil && !bytes.Contains(out, []byte("catching up: start and stop it once")) {
+		c.t.Fatalf("after a power cut left %+v, tally %v failed: %v\n%s", c.stored, arguments, err, out)
+	}
+	return err == nil
+}
+
+func (c *catchUp) wantArchiveEnd(dir string, want uint64) {
+	c.t.Helper()
+	if last, err := archive.LastHeight(dir); err != nil || uint64(last) != want {
+		c.t.Fatalf("the archive ends at block %d (%v), but the node has %+v", last, err, c.stored)
 	}
 }
 

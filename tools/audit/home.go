@@ -34,14 +34,15 @@ type Home struct {
 }
 
 // checkHeights returns a Difference if the heights of the stores are so far apart that the node
-// cannot start. After a crash or a restore, CometBFT's state may be one block behind the block
-// store, and the ledger further behind.
+// cannot start. After a crash or a restore, CometBFT's state may be one block or an interrupted batch
+// behind the block store, and the ledger further behind.
 func (s *Home) checkHeights() error {
 	first := s.Chain.Base()
 	last := s.Chain.Height()
 	state := s.State.LastBlockHeight
 	executed := int64(s.Ledger.Height())
-	if state <= last && last <= state+1 && executed <= last && first <= executed+1 {
+	stateFits := state <= last && last <= state+1 || chaindb.Chain{BlockStore: s.Chain}.InterruptedBatch(s.State, executed)
+	if stateFits && executed <= last && first <= executed+1 {
 		return nil
 	}
 	remedy := "restore a backup, or join the network again"
@@ -98,7 +99,7 @@ func (s *Home) Compare(o *Outcome) (err error) {
 	if meta := s.Chain.LoadBlockMeta(height); meta == nil || !meta.BlockID.Equals(o.State.LastBlockID) || !bytes.Equal(meta.Header.Hash(), meta.BlockID.Hash) {
 		return differs(height, Record, "the stored header differs from the block's header")
 	}
-	if height <= s.State.LastBlockHeight || o.Height == s.Ledger.Height() {
+	if height <= s.State.LastBlockHeight || height == s.State.LastBlockHeight+1 && o.Height == s.Ledger.Height() {
 		if err := s.compareResults(o); err != nil {
 			return err
 		}

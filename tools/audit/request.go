@@ -73,7 +73,6 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 		return nil, err
 	}
 	err = datadir.Inspect(home, func(chain chaindb.Chain) error {
-		chain = datadir.WithoutInterruptedBatch(chain)
 		source, err := homeSource(home, chain)
 		if err != nil {
 			return err
@@ -93,7 +92,7 @@ func homeSource(home nodehome.Dir, chain chaindb.Chain) (s *Home, err error) {
 		chaindb.DBPath(home.DataDir(), chaindb.BlockDB): chain.BlockDB, chaindb.DBPath(home.DataDir(), chaindb.StateDB): chain.StateDB,
 	}}
 	s.Validators = func(height int64) (*types.ValidatorSet, error) {
-		return chaindb.LoadValidatorsFast(chain.States, height)
+		return datadir.LoadValidators(home, chain, height)
 	}
 	if s.State, err = chain.States.Load(); err != nil {
 		return nil, fmt.Errorf("read CometBFT's state in %s: %w", home.DataDir(), err)

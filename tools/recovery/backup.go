@@ -103,6 +103,9 @@ func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, n
 	if err != nil {
 		return nil, 0, sourceDamaged(ctx, home, err)
 	}
+	if err := datadir.ReadChain(source, func(chain chaindb.Chain) error { return datadir.CheckExecuted(source, chain) }); err != nil {
+		return nil, 0, fmt.Errorf("%s was not backed up: %w", home, err)
+	}
 	next.Base = ledger.Height(base)
 	next.Height = last.Height
 	next.Hash = last.Hash

@@ -13,12 +13,13 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/checkpoint"
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
 // prepareCheckpoint adjusts a checkpoint so that a node can start from it, and returns the checkpoint's last
-// block and first height. CometBFT cannot start if its block store is more than one block ahead of its state,
-// so later blocks are dropped. Opening each database also converts its write-ahead log, which can be large,
+// block and first height. A running node commits blocks between the copies of its state and of its block store,
+// so those blocks are left to the next backup. Opening each database also converts its write-ahead log, which can be large,
 // into a compact table.
 func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 	open := map[string]*chaindb.DB{}
@@ -55,7 +56,7 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	for blocks.Height() > state.LastBlockHeight+1 {
+	for !checkpoint.OfStoppedNode(home) && blocks.Height() > state.LastBlockHeight+1 {
 		if err := blocks.DeleteLatestBlock(); err != nil {
 			return nil, 0, err
 		}

@@ -95,7 +95,7 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 			return nil, nil, err
 		}
 		return s, g, s.inspect(func(chain chaindb.Chain) (err error) {
-			if err := datadir.CheckNoInterruptedBatch(chain); err != nil {
+			if err := datadir.CheckExecuted(home, chain); err != nil {
 				return fmt.Errorf("%s: %w", path, err)
 			}
 			s.First, s.Height = ledger.Height(chain.Base()), ledger.Height(chain.Height())

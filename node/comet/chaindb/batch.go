@@ -34,11 +34,11 @@ func isPerBlock(key []byte) bool {
 	return bytes.HasPrefix(key, []byte(seenCommitPrefix)) || bytes.Equal(key, lastResultsKey()) || bytes.Equal(key, stateKey())
 }
 
-// InterruptedBatch reports whether the stored blocks beyond a state are what a crash during a batch leaves. A greater gap is
-// damage.
-func (c Chain) InterruptedBatch(state sm.State) bool {
+// InterruptedBatch reports whether the stored blocks beyond a state, and a ledger at the height `committed`, are what a crash
+// during a batch leaves. A greater gap is damage, and so is a ledger that is more than one block ahead of the state.
+func (c Chain) InterruptedBatch(state sm.State, committed int64) bool {
 	unexecuted := c.Height() - state.LastBlockHeight
-	return !state.IsEmpty() && unexecuted > 1 && unexecuted <= BatchBlocks
+	return !state.IsEmpty() && unexecuted > 1 && unexecuted <= BatchBlocks && committed <= state.LastBlockHeight+1
 }
 
 // UpTo returns a view of the chain whose Height is the result of a function.

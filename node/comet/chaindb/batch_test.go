@@ -81,8 +81,11 @@ func TestOnlyAGapThatABatchCanLeaveCountsAsInterrupted(t *testing.T) {
 	state := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), 1, map[int64]int64{}).After[1]
 	for gap, want := range map[int64]bool{0: false, 1: false, 2: true, BatchBlocks: true, BatchBlocks + 1: false} {
 		c := Chain{}.UpTo(func() int64 { return 1 + gap })
-		if c.InterruptedBatch(state) != want || c.InterruptedBatch(sm.State{}) {
-			t.Errorf("a gap of %d: got %t, and %t without a state", gap, c.InterruptedBatch(state), c.InterruptedBatch(sm.State{}))
+		if got := c.InterruptedBatch(state, 2); got != want {
+			t.Errorf("a gap of %d: got %t", gap, got)
+		}
+		if c.InterruptedBatch(sm.State{}, 0) || c.InterruptedBatch(state, 3) {
+			t.Errorf("a gap of %d counts as interrupted without a state, or with the ledger two blocks ahead of the state", gap)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, dir 
 	return &archive.Writer{
 		Dir:           dir,
 		RangeBlocks:   RangeBlocks,
-		Chain:         foundedChain{chain, g.Founders()},
+		Chain:         foundedChain{chain, home, g.Founders()},
 		Network:       g.Doc.ChainID,
 		Genesis:       []byte(g.Text()),
 		CopyStateFile: g.CopyStateFile,
@@ -81,11 +81,12 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, dir 
 // validator can then save its blocks without its state database.
 type foundedChain struct {
 	chaindb.Chain
+	home     nodehome.Dir
 	founders *types.ValidatorSet
 }
 
 func (c foundedChain) LoadValidators(height int64) (*types.ValidatorSet, error) {
-	set, err := c.Chain.LoadValidators(height)
+	set, err := datadir.LoadValidators(c.home, c.Chain, height)
 	if chaindb.IsMissing(err) {
 		if meta := c.LoadBlockMeta(height); meta != nil && bytes.Equal(meta.Header.ValidatorsHash, c.founders.Hash()) {
 			return c.founders, nil
@@ -131,15 +132,17 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	offline := func() (err error) {
 		defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
-			if !o.Final {
-				return extend(ctx, home, datadir.WithoutInterruptedBatch(chain), request, 0, o.Reporter)
+			if o.Final { // this salvages what a damaged node has left, so markFinal reports lost blocks
+				chain.BlockStore = finalBlocks{chain.BlockStore}
+				return extend(ctx, home, chain, request, 0, o.Reporter)
 			}
-			chain.BlockStore = finalBlocks{chain.BlockStore}
-			err := extend(ctx, home, chain, request, 0, o.Reporter)
-			if chaindb.IsMissing(err) {
-				return cmp.Or(datadir.CheckNoInterruptedBatch(chain), err)
+			if err := extend(ctx, home, chain, request, 0, o.Reporter); err != nil {
+				return err
 			}
-			return err
+			if err := datadir.CheckNoLostBlocks(home, chain); err != nil {
+				return fmt.Errorf("the archive ends at block %d, and is incomplete because %w", chain.Height()-1, err)
+			}
+			return nil
 		})
 	}
 	if !o.Final {

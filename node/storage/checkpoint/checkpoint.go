@@ -25,9 +25,10 @@ import (
 
 // These are the file names in nodehome.CheckpointDir. legacy.go defines more.
 const (
-	lockName     = "lock" // held by the backup process; if it is free, all other entries are abandoned
-	liveName     = "live" // contains the checkpoints that a running node has created
-	completeName = "made" // the checkpoint of a stopped node, or of a 0.2.0 node
+	lockName     = "lock"    // held by the backup process; if it is free, all other entries are abandoned
+	liveName     = "live"    // contains the checkpoints that a running node has created
+	stoppedName  = "stopped" // the checkpoint of a stopped node
+	completeName = "made"    // the checkpoint of a 0.2.0 node
 )
 
 // Timeouts limit the wait for a running node to accept a request, and to complete it.
@@ -78,7 +79,7 @@ func removeOffline(dir string) (err error) {
 	if err := datadir.RefuseLink(dir); err != nil {
 		return err
 	}
-	for _, name := range []string{completeName, legacyRequest, legacyError, legacyPartial} {
+	for _, name := range []string{stoppedName, completeName, legacyRequest, legacyError, legacyPartial} {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return err
@@ -88,6 +89,7 @@ func removeOffline(dir string) (err error) {
 func Create(ctx context.Context, home nodehome.Dir, limits Timeouts, progress backup.Progress) (nodehome.Dir, error) {
 	dir := home.CheckpointDir()
 	complete, legacy := nodehome.Dir(filepath.Join(dir, completeName)), legacyClient{dir: dir}
+	stopped := nodehome.Dir(filepath.Join(dir, stoppedName))
 	client := control.Client{
 		DataDir:       home.DataDir(),
 		AcceptTimeout: limits.Accept,
@@ -102,8 +104,8 @@ func Create(ctx context.Context, home nodehome.Dir, limits Timeouts, progress ba
 		if !errors.Is(err, control.ErrNotListening) && !errors.Is(err, control.ErrStopped) {
 			return "", err
 		}
-		if err := createOffline(home, complete); !errors.Is(err, store.ErrLocked) {
-			return complete, err
+		if err := createOffline(home, stopped); !errors.Is(err, store.ErrLocked) {
+			return stopped, err
 		}
 		accepted, done, err := legacy.poll()
 		if done || err != nil {
@@ -116,6 +118,12 @@ func Create(ctx context.Context, home nodehome.Dir, limits Timeouts, progress ba
 			return "", ctx.Err()
 		}
 	}
+}
+
+// OfStoppedNode reports whether Create took the checkpoint while the node was stopped. The stores of a running node are copied
+// one after another, so their heights differ.
+func OfStoppedNode(checkpoint nodehome.Dir) bool {
+	return filepath.Base(string(checkpoint)) == stoppedName
 }
 
 // liveCheckpoint validates the checkpoint name that a running node returned. The name is not trusted, because

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"errors"
 	"sync/atomic"
 
 	"github.com/tallystick/tallystick/ledger/store"
@@ -55,23 +54,4 @@ func (b *Batch) End() error {
 		b.Ended()
 	}
 	return nil
-}
-
-// WithoutInterruptedBatch makes the chain of a node that crashed during a batch look as after any other crash: it ends one block
-// beyond CometBFT's state. The validators of later blocks are unknown until the node has executed them.
-func WithoutInterruptedBatch(chain chaindb.Chain) chaindb.Chain {
-	state, err := chain.States.Load()
-	if err != nil || !chain.InterruptedBatch(state) { // a caller that needs the state reports its damage
-		return chain
-	}
-	return chain.UpTo(func() int64 { return state.LastBlockHeight + 1 })
-}
-
-// CheckNoInterruptedBatch returns an error if WithoutInterruptedBatch would omit blocks.
-func CheckNoInterruptedBatch(chain chaindb.Chain) error {
-	if WithoutInterruptedBatch(chain).Height() == chain.Height() {
-		return nil
-	}
-	return errors.New("the node was interrupted while it was catching up, and has not executed its last blocks: " +
-		"start and stop it once, and run the command again")
 }
