@@ -56,6 +56,15 @@ func ParseBasePath(s string) (string, bool) {
 	return strings.TrimSuffix(s, "/"), basePath.MatchString(s)
 }
 
+// ExplorerKeysFile returns the setting that names the explorer's API key file, or "" if there is none. The explorer shows
+// the same data as JSON-RPC, so it requires the same keys unless it has its own or is public.
+func (c Config) ExplorerKeysFile() string {
+	if c.Explorer.KeysFile != "" || c.Explorer.Public {
+		return c.Explorer.KeysFile
+	}
+	return c.RPC.KeysFile
+}
+
 // The In function resolves a configured path against home, the node's directory. An empty path stays empty.
 func In(home, path string) string {
 	if path == "" || filepath.IsAbs(path) {

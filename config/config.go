@@ -13,6 +13,8 @@
 // each with the key, the value and the expected form. Keys are in lower case. The [comet]
 // table is passed through for the node to check against CometBFT's settings.
 //
+// A setting that a release has accepted stays valid, even if it is unsafe. See UnsafeSetting.
+//
 // # Reserved variables
 //
 // The command line uses TALLY_HOME, TALLY_PASSPHRASE, TALLY_RPC, TALLY_API_KEY and
@@ -87,6 +89,7 @@ type RPC struct {
 	TLSCert, TLSKey string
 	AllowedOrigins  []string
 	KeysFile        string
+	Public          bool
 	Rate, Burst     int
 	TrustedProxies  []string
 }
@@ -104,7 +107,9 @@ type Metrics struct {
 type Explorer struct {
 	Listen, Database   string
 	BasePath           string // see ParseBasePath
-	KeysFile           string
+	KeysFile           string // see Config.ExplorerKeysFile
+	Public             bool
+	AllowedOrigins     []string
 	AddressBook        string
 	AddressBookViewers []string // see ParseNetwork
 	OperatorName       string

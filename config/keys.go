@@ -21,7 +21,7 @@ var sections = []section{
 	{"rpc", "The JSON-RPC server (HTTP and WebSocket) and its limits."},
 	{"webhooks", "Signed notifications of ledger events, posted to your servers."},
 	{"metrics", "The monitoring server: /metrics for Prometheus, /healthz and /readyz."},
-	{"explorer", "The explorer's web pages and REST API. Without keys_file, anyone who can reach it can read all blocks."},
+	{"explorer", "The explorer's web pages and REST API."},
 	{"log", "Logging to standard error."},
 	{"state", "The database of committed state."},
 	{"snapshot", "State snapshots, which new nodes download to sync quickly (tally join)."},
@@ -62,7 +62,7 @@ func (c *Config) settings() []setting {
 			"40 lower-case hexadecimal digits", &c.Signer.ID, optional(nodeID.MatchString)),
 
 		text("rpc.listen", "127.0.0.1:8545",
-			"The address to listen on for JSON-RPC. If it is not a loopback address, use TLS and\nAPI keys, or a reverse proxy.",
+			"The address to listen on for JSON-RPC. Unless it is a loopback address, the server stays closed\nwithout rpc.keys_file or rpc.public.",
 			listenForm,
 			&c.RPC.Listen, goodListen),
 		whole("rpc.max_body_bytes", 5<<20, "The maximum size of a request body or WebSocket message.", "bytes",
@@ -93,6 +93,8 @@ func (c *Config) settings() []setting {
 			"Programs and wallet extensions do not need to be listed.", originForm, &c.RPC.AllowedOrigins, maxOrigins, originKey)),
 		live(file("rpc.keys_file", "The API key file (tally apikey new). If set, every call requires one of its keys.\n"+
 			"The path is absolute or relative to the home directory.", &c.RPC.KeysFile)),
+		commented(boolean("rpc.public", "Whether JSON-RPC may listen on an address other than loopback without rpc.keys_file.\n"+
+			"Everyone who can reach the address can then read the whole ledger.", &c.RPC.Public)),
 		live(whole("rpc.rate", 0, "The rate limit in calls per second per IP address (per /64 for IPv6). 0 means no limit.\n"+
 			"An API key with its own rate uses that rate instead. Keys with the admin scope are exempt.", "",
 			&c.RPC.Rate, 0, maxRate)),
@@ -106,21 +108,25 @@ func (c *Config) settings() []setting {
 		listener("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.", &c.Metrics.Listen),
 		boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
 			"slow the node, so enable it only if untrusted clients cannot reach metrics.listen.", &c.Metrics.Pprof),
-		listener("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.", &c.Explorer.Listen),
+		listener("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.\n"+
+			"Unless it is a loopback address, the server stays closed without API keys or explorer.public.", &c.Explorer.Listen),
 		database("explorer.database", "The explorer's database: an SQLite file (absolute or relative to the home directory) or a\n"+
 			"postgres:// URL. The password can be in PGPASSWORD or ~/.pgpass instead of the URL.\n"+
 			"If empty, the explorer uses data/explorer.db.", &c.Explorer.Database),
 		text("explorer.base_path", "", "The path under which a reverse proxy publishes the explorer, such as \"/ledger\".",
 			"an empty string or "+BasePathForm, &c.Explorer.BasePath, basePath.MatchString),
-		file("explorer.keys_file", "The API key file, which can be the same as rpc.keys_file. If set, the pages and the API require\n"+
-			"one of its keys. The path is absolute or relative to the home directory. The explorer reloads\n"+
-			"the file when it changes, but changing this setting requires a restart.", &c.Explorer.KeysFile),
+		live(file("explorer.keys_file", "The API key file. The pages and the API require one of its keys. If empty, rpc.keys_file applies,\n"+
+			"unless explorer.public is true. The path is absolute or relative to the home directory.", &c.Explorer.KeysFile)),
+		commented(boolean("explorer.public", "Whether the explorer is open to everyone who can reach it, if explorer.keys_file is empty.\n"+
+			"It then ignores rpc.keys_file, and may listen on an address other than loopback.", &c.Explorer.Public)),
+		commented(list("explorer.allowed_origins", "The web origins whose scripts may read the REST API (CORS), such as \"https://app.example\", or \"*\"\n"+
+			"for all.", originForm, &c.Explorer.AllowedOrigins, maxOrigins, originKey)),
 		file("explorer.address_book", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
 			"to explorer.address_book_viewers, and a customer's statements show the customer's own name.\n"+
 			"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.",
 			&c.Explorer.AddressBook),
 		list("explorer.address_book_viewers", "The networks of the clients that may see the names in explorer.address_book.\n"+
-			"With explorer.keys_file, they also need an unbound key, and an empty list allows every network.\n"+
+			"If the explorer requires keys, they also need an unbound key, and an empty list allows every network.\n"+
 			"List any reverse proxy in rpc.trusted_proxies, not here.", proxyForm,
 			&c.Explorer.AddressBookViewers, maxProxies, proxyKey),
 		text("explorer.operator_name", "", "The name of the bank or other operator, which appears at the top of printed statements.",

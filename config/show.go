@@ -46,21 +46,21 @@ func Show(path string) ([]Setting, error) {
 			Key: s.name, Value: value(), Source: sources[s.name], Variable: s.environment(),
 		})
 	}
-	return append(shown, showTree("comet", c.Comet)...), nil
+	walkTree("comet", c.Comet, func(key string, value any) {
+		shown = append(shown, Setting{Key: key, Value: inlineTOML(value), Source: FromFile})
+	})
+	return shown, nil
 }
 
-// showTree lists the leaves of a table.
-func showTree(path string, tree map[string]any) []Setting {
-	var shown []Setting
+// walkTree visits the leaves of the table at path, sorted by name.
+func walkTree(path string, tree map[string]any, visit func(key string, value any)) {
 	for _, name := range slices.Sorted(maps.Keys(tree)) {
-		key := joined(path, name)
 		if table, ok := tree[name].(map[string]any); ok {
-			shown = append(shown, showTree(key, table)...)
-			continue
+			walkTree(joined(path, name), table, visit)
+		} else {
+			visit(joined(path, name), tree[name])
 		}
-		shown = append(shown, Setting{Key: key, Value: inlineTOML(tree[name]), Source: FromFile})
 	}
-	return shown
 }
 
 // inlineTOML writes a validated value on one line.

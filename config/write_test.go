@@ -51,6 +51,8 @@ func full() Config {
 	c.RPC.TLSKey = "/etc/tls/key.pem"
 	c.RPC.KeysFile = "apikeys.toml"
 	c.RPC.AllowedOrigins = []string{"https://app.example", "http://localhost:3000"}
+	c.RPC.Public, c.Explorer.Public = true, true
+	c.Explorer.AllowedOrigins = []string{"https://dashboard.example"}
 	c.RPC.Rate = 100
 	c.RPC.Burst = 300
 	c.RPC.TrustedProxies = []string{"10.0.0.0/8"}

@@ -256,6 +256,14 @@ groups:
           description: "The old settings remain in effect, so a revoked API key still works. Find the error with `journalctl -u tally`, correct it, and run `systemctl reload tally`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickreloadrefused
 
+      - alert: TallystickUnsafeSetting
+        expr: tallystick_node_unsafe_settings > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} started with {{ $value }} unsafe settings"
+          description: "The node has closed any service that they affect, and still takes part in consensus. The log and `tally config check` name each setting and its remedy. Correct them, and restart the node."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickunsafesetting
+
       - alert: TallystickWebhookLate
         expr: |
           tallystick_webhook_lag_blocks > 100

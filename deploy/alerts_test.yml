@@ -21,6 +21,7 @@ tests:
       - {series: 'tallystick_node_tls_certificate_expiry_seconds{instance="certificate"}', values: 1200000x1500}
       - {series: 'tallystick_node_clock_offset_seconds{instance="clock"}', values: -6x1500}
       - {series: 'tallystick_node_reload_failed{instance="reload"}', values: 1x1500}
+      - {series: 'tallystick_node_unsafe_settings{instance="unsafe"}', values: 1x1500}
       - {series: 'tallystick_webhook_lag_blocks{instance="webhook", webhook="erp"}', values: 101x1500}
       - {series: 'tally_explorer_differences{instance="explorer"}', values: 1x1500}
       - {series: 'tallystick_validator_missed_blocks{instance="signer", own="true"}', values: 0+6x1500}
@@ -55,6 +56,7 @@ tests:
           - {labels: '{alertname="TallystickCertificateExpires", instance="certificate"}', value: 1}
           - {labels: '{alertname="TallystickClockOff", instance="clock"}', value: 1}
           - {labels: '{alertname="TallystickReloadRefused", instance="reload"}', value: 1}
+          - {labels: '{alertname="TallystickUnsafeSetting", instance="unsafe"}', value: 1}
           - {labels: '{alertname="TallystickWebhookLate", instance="webhook"}', value: 1}
           - {labels: '{alertname="TallystickExplorerWrong", instance="explorer"}', value: 1}
           - {labels: '{alertname="TallystickValidatorNotSigning", instance="signer"}', value: 1}
@@ -87,6 +89,7 @@ tests:
       - {series: tallystick_node_tls_certificate_expiry_seconds, values: 0x1500}
       - {series: tallystick_node_clock_offset_seconds, values: 0.1x1500}
       - {series: tallystick_node_reload_failed, values: 0x1500}
+      - {series: tallystick_node_unsafe_settings, values: 0x1500}
       - {series: 'tallystick_webhook_lag_blocks{webhook="erp"}', values: 6x1500}
       - {series: tally_explorer_differences, values: 0x1500}
       # Every sample lacks some votes, as with distant validators.

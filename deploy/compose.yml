@@ -20,7 +20,8 @@ x-member: &member
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  environment: {TALLY_RPC_LISTEN: "0.0.0.0:8545"}
+  # JSON-RPC needs no API keys, because its ports are published only on the host's loopback address.
+  environment: {TALLY_RPC_LISTEN: "0.0.0.0:8545", TALLY_RPC_PUBLIC: "true"}
 
 services:
   bank-a: {<<: *member, volumes: ["./bank-a:/data", "/tmp"], ports: ["127.0.0.1:8545:8545"]}

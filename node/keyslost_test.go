@@ -72,7 +72,11 @@ func TestUnsettingKeysFileDoesNotDisableAuth(t *testing.T) {
 	net.commit(0, 0)
 	errorContains(t, n.api.Reload(lost), "never turns API keys off")
 	noErrors(t, n.api.Reload(keyed))
-	expect("staff", 200, 503)
+	net.until("the explorer has its keys again", func() bool {
+		response, err := http.Get("http://" + n.readers().ExplorerAddress() + "/api/v1/openapi.json")
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusUnauthorized
+	})
+	expect("staff", 200, 200)
 
 	dir := filepath.Join(t.TempDir(), "backup")
 	b, _, err := recovery.Backup(t.Context(), home, dir, quietly)
@@ -95,5 +99,5 @@ func TestUnsettingKeysFileDoesNotDisableAuth(t *testing.T) {
 	// If a reload enables API keys, they are still required after a restart without the setting.
 	noErrors(t, n.api.Reload(keyed))
 	restart(false)
-	expect("", 401, 200)
+	expect("", 401, 503)
 }

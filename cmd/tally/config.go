@@ -53,8 +53,10 @@ func newConfigShow() *cobra.Command {
 
 func newConfigCheck() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "check",
-		Short:   "Check a node's configuration without starting the node",
+		Use:   "check",
+		Short: "Check a node's configuration without starting the node",
+		Long: "Check the settings of the node in --home, and the files that they name. The check also fails for each unsafe setting, " +
+			"with which the node would start but close the affected service. Run it with the node's TALLY_ variables.",
 		Example: "  tally config check --home /srv/tally",
 	}
 	home := nodecmd.HomeFlag(c)
@@ -65,10 +67,18 @@ func newConfigCheck() *cobra.Command {
 			return configFailure(*home, err)
 		}
 		dir, log := nodehome.Dir(*home), node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
-		if err := errors.Join(doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir)); err != nil {
+		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir)}
+		for _, unsafe := range settings.UnsafeSettings(*home) {
+			problems = append(problems, unsafe)
+		}
+		if err := errors.Join(problems...); err != nil {
 			return exitError(exitConfig, err, "correct the file or the setting, and check again")
 		}
-		return show(c, map[string]any{"file": file, "ok": true}, file+" is valid\n")
+		text := file + " is valid\n"
+		if settings.Explorer.Listen != "" && settings.ExplorerKeysFile() != settings.Explorer.KeysFile {
+			text += "The explorer requires the keys in rpc.keys_file. To change that, set explorer.keys_file or explorer.public.\n"
+		}
+		return show(c, map[string]any{"file": file, "ok": true}, text)
 	})
 }
 

@@ -39,7 +39,7 @@ func (s *Server) withNames(r *http.Request) *http.Request {
 		return r
 	}
 	book, own := s.book.current.Load(), apikey.BindingOf(r.Context())
-	// The API allows any origin. Without keys, any site that a viewer visits could request an export.
+	// An allowed origin may read the ledger, but without keys, it must not get the names through a viewer's browser.
 	fromOtherSite := s.keys == nil && r.Header.Get("Origin") != ""
 	if own == nil && (fromOtherSite || !s.maySeeNames(r)) {
 		return r

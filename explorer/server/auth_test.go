@@ -192,14 +192,14 @@ func TestResponsesAreNotCacheableIfAPIKeysAreRequired(t *testing.T) {
 }
 
 func TestCORSAllowsTokensButNotCookies(t *testing.T) {
-	p := newGate(t, Options{}, testKey("staff"))
+	p := newGate(t, Options{AllowedOrigins: []string{"*"}}, testKey("staff"))
 	preflight := ask(p, http.MethodOptions, statusPath, "Origin", "https://a.example")
 	if preflight.Code != http.StatusNoContent || !strings.Contains(preflight.Header().Get("Access-Control-Allow-Headers"), "Authorization") {
 		t.Errorf("preflight: status %d, %v", preflight.Code, preflight.Header())
 	}
 	answer := p.expect(http.StatusUnauthorized, statusPath, "Origin", "https://a.example")
 	for _, h := range []http.Header{preflight.Header(), answer.Header()} {
-		if h.Get("Access-Control-Allow-Origin") != "*" || h.Get("Access-Control-Allow-Credentials") != "" {
+		if h.Get("Access-Control-Allow-Origin") != "https://a.example" || h.Get("Access-Control-Allow-Credentials") != "" {
 			t.Errorf("the headers allow credentials: %v", h)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"net/netip"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,6 +50,8 @@ type Options struct {
 	KeysFile string
 	// KeysRequired makes the server treat an empty KeysFile like a missing file.
 	KeysRequired bool
+	// AllowedOrigins lists the web origins whose scripts may read the API. "*" allows all.
+	AllowedOrigins []string
 	// AddressBook is the path of an optional address book. Pages and exports show its names only to clients in the
 	// networks AddressBookViewers or, if that list is empty, to unbound keys. A bound key sees only its own names, in
 	// statements and exports. If the file is missing or invalid, the server logs the error and shows no names.
@@ -280,21 +283,24 @@ func (s *Server) addressOf(r *http.Request) string {
 // eventsPath is the path of the live updates.
 const eventsPath = api.Prefix + "/events"
 
-// crossOrigin sets CORS headers that allow any origin. They never allow credentials, so another site can use a key
-// that it has, but not the user's session. crossOrigin reports whether the request was a preflight, which needs
-// no further handling.
+// crossOrigin sets CORS headers for an allowed origin. Without them, a browser hides the response from the page, so that
+// another site cannot use a visitor's network access to read the ledger. The headers never allow credentials: a site can
+// use a key that it has, but not the user's session. crossOrigin reports whether the request was a preflight, which
+// needs no further handling.
 func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
-	head := w.Header()
-	head.Set("Access-Control-Allow-Origin", "*")
-	head.Set("Access-Control-Expose-Headers", "ETag, Retry-After, "+api.HeightHeader)
-	if r.Method != http.MethodOptions {
-		return false
+	head, origin, preflight := w.Header(), r.Header.Get("Origin"), r.Method == http.MethodOptions
+	head.Add("Vary", "Origin")
+	if origin != "" && (slices.Contains(s.o.AllowedOrigins, origin) || slices.Contains(s.o.AllowedOrigins, "*")) {
+		head.Set("Access-Control-Allow-Origin", origin)
+		head.Set("Access-Control-Expose-Headers", "ETag, Retry-After, "+api.HeightHeader)
 	}
-	head.Set("Access-Control-Allow-Methods", "GET, HEAD")
-	head.Set("Access-Control-Allow-Headers", "Authorization, Last-Event-ID, If-None-Match")
-	head.Set("Access-Control-Max-Age", "86400")
-	w.WriteHeader(http.StatusNoContent)
-	return true
+	if preflight {
+		head.Set("Access-Control-Allow-Methods", "GET, HEAD")
+		head.Set("Access-Control-Allow-Headers", "Authorization, Last-Event-ID, If-None-Match")
+		head.Set("Access-Control-Max-Age", "86400")
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return preflight
 }
 
 // overLimit applies the rate limit, with the rules of JSON-RPC: a key's own rate replaces the limit of the client's

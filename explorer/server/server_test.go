@@ -38,13 +38,22 @@ func ask(d http.Handler, method, path string, header ...string) *httptest.Respon
 
 func TestAllResponsesHaveSecurityHeadersAndOnlyTheAPIAllowsCORS(t *testing.T) {
 	clocktest.Run(t, func(t *testing.T) {
-		d := New(Options{Queries: reader(t)})
+		const listed = "https://a.example"
+		d := New(Options{Queries: reader(t), AllowedOrigins: []string{listed}})
+		for origin, s := range map[string]*Server{listed: New(Options{Queries: d.o.Queries}), listed + ".other.example": d, "null": d} {
+			for _, method := range []string{http.MethodGet, http.MethodOptions} {
+				h := ask(s, method, "/api/v1/blocks", "Origin", origin).Header()
+				if h.Get("Access-Control-Allow-Origin") != "" || h.Get("Vary") != "Origin" {
+					t.Errorf("%s from the unlisted origin %s: %v", method, origin, h)
+				}
+			}
+		}
 		for _, path := range []string{"/", "/blocks/5", "/nothing", "/api/v1/blocks", "/api/v1/nothing", "/static/x"} {
-			h := ask(d, http.MethodGet, path).Header()
+			h := ask(d, http.MethodGet, path, "Origin", listed).Header()
 			if h.Get("Content-Security-Policy") != web.Policy || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Referrer-Policy") == "" {
 				t.Errorf("%s: %v", path, h)
 			}
-			if cors := h.Get("Access-Control-Allow-Origin"); (cors == "*") != strings.HasPrefix(path, "/api/v1") {
+			if cors := h.Get("Access-Control-Allow-Origin"); (cors == listed) != strings.HasPrefix(path, "/api/v1") {
 				t.Errorf("%s: CORS %q", path, cors)
 			}
 		}

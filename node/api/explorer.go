@@ -7,26 +7,35 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// WarnOfOpenExplorer warns if JSON-RPC requires keys while the explorer serves the same data without them.
-// It also reports an explorer that has lost its key file setting.
-func WarnOfOpenExplorer(rpc config.RPC, explorer config.Explorer, home nodehome.Dir, log *slog.Logger) {
-	if explorer.Listen == "" || (KeySetting{home, "explorer", explorer.KeysFile}).ReportLost(log) {
+// ExplorerKeys returns the path of the explorer's API key file, and whether the explorer requires keys. If it does but
+// the path is empty, a setting was lost, and the explorer must reject every client.
+func ExplorerKeys(c config.Config, home nodehome.Dir) (path string, required bool) {
+	if (KeySetting{home, "explorer", c.Explorer.KeysFile}).lost() {
+		return "", true // JSON-RPC's keys could admit more clients than the explorer's own did
+	}
+	path = config.In(string(home), c.ExplorerKeysFile())
+	return path, path != "" || !c.Explorer.Public && KeySetting{home, "rpc", c.RPC.KeysFile}.lost()
+}
+
+// ReportLostExplorerKeys logs an error if the explorer rejects every client because a setting was lost.
+func ReportLostExplorerKeys(c config.Config, home nodehome.Dir, log *slog.Logger) {
+	if c.Explorer.Listen == "" || (KeySetting{home, "explorer", c.Explorer.KeysFile}).ReportLost(log) {
 		return
 	}
-	if rpc.KeysFile != "" && explorer.KeysFile == "" {
-		log.Warn("JSON-RPC requires API keys, but the explorer shows the whole ledger to anyone who can reach it: "+
-			"set explorer.keys_file and restart the node", "explorer.listen", explorer.Listen)
+	if path, required := ExplorerKeys(c, home); required && path == "" {
+		log.Error("the explorer requires the keys of rpc.keys_file, so it rejects every client too: " +
+			"restore that setting, or set explorer.keys_file or explorer.public")
 	}
 }
 
-// warnOfReloadedExplorer logs what a reload leaves unprotected, because the explorer keeps its settings until the
-// node restarts.
-func warnOfReloadedExplorer(running config.Explorer, reloaded config.Config, home nodehome.Dir, log *slog.Logger) {
-	if running.Listen != "" && running.KeysFile != reloaded.Explorer.KeysFile {
-		log.Error("the new explorer.keys_file is not in effect: restart the node", "inEffect", running.KeysFile)
-		if (KeySetting{home, "explorer", running.KeysFile}).lost() {
-			return // the explorer is closed, and the operator has restored the setting
-		}
+// Reloaded delivers the latest reloaded configuration to one receiver, which is the explorer.
+func (s *Server) Reloaded() <-chan config.Config { return s.reloaded }
+
+// announceReload replaces any configuration that Reloaded has not delivered yet. The caller must hold s.mu.
+func (s *Server) announceReload(c config.Config) {
+	select {
+	case <-s.reloaded:
+	default:
 	}
-	WarnOfOpenExplorer(reloaded.RPC, running, home, log)
+	s.reloaded <- c
 }

@@ -45,7 +45,8 @@ func (k KeySetting) ReportLost(log *slog.Logger) bool {
 }
 
 func (k KeySetting) advice() string {
-	return fmt.Sprintf("restore the setting or, to open the ledger to everyone, restart the node once with %s= (empty) in its environment", k.variable())
+	return fmt.Sprintf("restore the setting or, to open the ledger to everyone, set %s.public = true and restart the node "+
+		"once with %s= (empty) in its environment", k.Section, k.variable())
 }
 
 // Remember is apikey.Remember for the server. The caller must hold the data directory's lock.

@@ -77,7 +77,8 @@ func (s *Server) Reload(c config.Config) error {
 	s.RPC.SetAccess(access)
 	s.o.SetPeers(c.P2P.Peers)
 	warnOfPlaintextKeys(c.RPC, s.o.Log)
-	warnOfReloadedExplorer(s.o.Config.Explorer, c, s.o.Home, s.o.Log)
+	s.announceReload(c)
+	s.reportReloadedUnsafeSettings(c)
 	s.logChanges(c, access, hadTLS != hasTLS)
 	s.current, s.access = c, access
 	return nil

@@ -50,6 +50,7 @@ type Server struct {
 	calls, metrics endpoint
 	certificate    atomic.Pointer[tls.Certificate] // nil for plain HTTP
 	reloadFailed   prometheus.Gauge
+	reloaded       chan config.Config // see Reloaded
 
 	mu      sync.Mutex     // serialises reloads, and guards the fields below
 	current config.Config  // the last configuration that was loaded
@@ -69,7 +70,8 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	access.LocalPages = o.LocalPages
-	s := &Server{o: o, current: o.Config, access: access}
+	s := &Server{o: o, current: o.Config, access: access, reloaded: make(chan config.Config, 1)}
+	s.reportUnsafeSettings()
 	s.certificate.Store(certificate)
 	warnOfPlaintextKeys(o.Config.RPC, o.Log)
 	if limit := ratelimit.Connections(o.Config.RPC.MaxConnections); limit < o.Config.RPC.MaxConnections {
@@ -100,9 +102,12 @@ func (s *Server) SetBackend(b rpc.Backend) (err error) {
 	return err
 }
 
-// Listen opens the configured ports.
+// Listen opens the configured ports, except one that an unsafe setting closes.
 func (s *Server) Listen() error {
 	c := s.o.Config
+	if c.Closed(string(s.o.Home), config.ServiceRPC) {
+		c.RPC.Listen = ""
+	}
 	if err := s.calls.listen("rpc.listen", c.RPC.Listen); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ type Services struct {
 func (s *Services) Open(d *datadir.Dir, server *api.Server, b *backend.Backend, chain *replay.Source, metrics *prometheus.Registry) error {
 	*s = Services{options: explorerhost.Options{
 		Config: d.Config, Home: d.Home, Source: explorerhost.NewSource(b, chain, d.Genesis), TrustedProxies: server.TrustedProxies,
-		Version: b.Version, Registry: metrics, Log: d.Log,
+		Reloaded: server.Reloaded(), Version: b.Version, Registry: metrics, Log: d.Log,
 	}}
 	if err := explorerhost.CheckFiles(d.Config, d.Home, d.Log); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (s *Services) Needs() map[string]prune.Reader {
 	return readers
 }
 
-// ExplorerAddress returns the host:port of the explorer after Start, or "" if it is disabled.
+// ExplorerAddress returns the host:port of the explorer after Start, or "" if it is disabled or closed.
 func (s *Services) ExplorerAddress() string {
 	if s.explorer == nil {
 		return ""

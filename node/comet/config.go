@@ -61,6 +61,9 @@ func Config(c config.Config, home nodehome.Dir, log *slog.Logger) (*cometconfig.
 	if err := comet.ValidateBasic(); err != nil {
 		return nil, fmt.Errorf("comet: %w", err)
 	}
+	if c.Closed(string(home), config.ServiceCometRPC) {
+		comet.RPC.ListenAddress = ""
+	}
 	if rpc := comet.RPC; rpc.ListenAddress != "" && rpc.IsTLSEnabled() { // CometBFT reads these without a size limit
 		if err := errors.Join(textfile.CheckSize(rpc.CertFile()), textfile.CheckSize(rpc.KeyFile())); err != nil {
 			return nil, fmt.Errorf("comet.rpc: %w", err)

@@ -8,11 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/setup/nodehome"
+	cometconfig "github.com/cometbft/cometbft/config"
+	"github.com/go-viper/mapstructure/v2"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // A configured mempool size is valid only if it is at least the estimated memory use of the largest transaction.
@@ -87,6 +89,50 @@ func TestCometSettingOverridesAreApplied(t *testing.T) {
 	}
 	if comet.P2P.RecvRate != peerBytesPerSecond {
 		t.Error("a setting that the table does not name was changed")
+	}
+}
+
+func TestCometRPCStaysClosedToOtherMachinesUnlessItIsPublic(t *testing.T) {
+	for public, want := range map[bool]string{false: "", true: "tcp://0.0.0.0:26657"} {
+		c := config.Default()
+		c.RPC.Public, c.Comet = public, map[string]any{"rpc": map[string]any{"laddr": "tcp://0.0.0.0:26657"}}
+		if comet, err := Config(c, nodehome.Dir(t.TempDir()), slog.Default()); err != nil || comet.RPC.ListenAddress != want {
+			t.Errorf("rpc.public = %v: want the address %q, got %+v, %v", public, want, comet, err)
+		}
+	}
+}
+
+func TestEveryDurationWithoutUnitIsReportedAndStillMeansNanoseconds(t *testing.T) {
+	home, defaults := t.TempDir(), cometconfig.DefaultConfig()
+	known, err := cometKeys()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sections map[string]any
+	if err := mapstructure.Decode(defaults, &sections); err != nil {
+		t.Fatal(err)
+	}
+	durations := 0
+	for _, key := range known {
+		if checkRaw(key, known) != nil {
+			continue
+		}
+		section, name, _ := strings.Cut(key, ".")
+		table, _ := sections[section].(map[string]any)
+		_, isDuration := table[name].(time.Duration)
+		c := config.Default()
+		c.Comet = map[string]any{section: map[string]any{name: int64(3e9)}}
+		if reported := len(c.UnsafeSettings(home)) == 1; reported != isDuration {
+			t.Errorf("%s: reported %v, but is a duration: %v", key, reported, isDuration)
+		}
+		if isDuration {
+			durations++
+		}
+	}
+	c := config.Default()
+	c.Comet = map[string]any{"consensus": map[string]any{"timeout_propose": int64(3e9)}}
+	if comet, err := Config(c, nodehome.Dir(home), slog.Default()); err != nil || comet.Consensus.TimeoutPropose != 3*time.Second || durations == 0 {
+		t.Errorf("%d durations; got %+v, %v", durations, comet, err)
 	}
 }
 

@@ -95,6 +95,7 @@ func alertConditions(t *testing.T) map[string]condition {
 		"CertificateExpires": {"configuration", "until 2001", metric("tallystick_node_tls_certificate_expiry_seconds 1e+09")},
 		"ClockOff":           {"clocks", "this machine", func(e *evidence) { e.clockOffsets = map[string]time.Duration{"a": time.Minute} }},
 		"ReloadRefused":      {"configuration", "last reload", metric("tallystick_node_reload_failed 1")},
+		"UnsafeSetting":      {"configuration", "unsafe settings", metric("tallystick_node_unsafe_settings 1")},
 		"WebhookLate":        {"webhooks", "erp is 1002 blocks", metric(`tallystick_webhook_lag_blocks{webhook="erp"} 1002`)},
 		"WebhookStopped":     {"webhooks", "erp is stuck", metric(`tallystick_webhook_stuck{reason="pruned",webhook="erp"} 1`)},
 		"ExplorerBehind":     {"explorer", "only 0 of", metric("tallystick_node_explorer_height 0")},

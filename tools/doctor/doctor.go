@@ -113,6 +113,7 @@ var checks = []struct {
 	find func(*evidence) []Finding
 }{
 	{"configuration", configuration},
+	{"configuration", unsafeSettings},
 	{"configuration", refusedReload},
 	{"configuration", servedCertificate},
 	{"genesis", genesisDocument},

@@ -62,12 +62,12 @@ func TestDoctorFindsProblemsOfAStoppedNode(t *testing.T) {
 		"the explorer's key file is missing": {"configuration", []string{"explorer.keys_file"}, func(t *testing.T, home nodehome.Dir) {
 			setting(t, home, func(c *config.Config) { c.Explorer.Listen, c.Explorer.KeysFile = "127.0.0.1:0", "apikeys.toml" })
 		}},
-		"only JSON-RPC requires keys": {"configuration", []string{"whole ledger", "explorer.keys_file"}, func(t *testing.T, home nodehome.Dir) {
-			write(t, filepath.Join(string(home), "apikeys.toml"), "")
-			setting(t, home, func(c *config.Config) { c.Explorer.Listen, c.RPC.KeysFile = "127.0.0.1:0", "apikeys.toml" })
+		"JSON-RPC would be open to other machines": {"configuration", []string{"rpc.listen", "rpc.public"}, func(t *testing.T, home nodehome.Dir) {
+			setting(t, home, func(c *config.Config) { c.RPC.Listen = "0.0.0.0:0" })
 		}},
 		"the key file setting was lost": {"configuration", []string{"rpc.keys_file", "rejects every client"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.KeysRequiredFile("rpc"), "")
+			setting(t, home, func(c *config.Config) { c.Explorer.Listen = "" })
 		}},
 		"a customer can create assets": {"configuration", []string{"createAsset", "[alice]"}, func(t *testing.T, home nodehome.Dir) {
 			key := apikey.Key{Name: "alice", Scopes: apikey.Submit, Binding: apikey.Bind([20]byte{1})}

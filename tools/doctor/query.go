@@ -75,7 +75,7 @@ func (e *evidence) query(ctx context.Context, o Options) {
 	if len(e.serverErrors) == 0 && err == nil {
 		err = e.queryBacklogs(ctx, o.Client, url)
 	}
-	if err != nil {
+	if err != nil && !e.settings.Closed(string(e.home), config.ServiceRPC) { // otherwise see unsafeSettings
 		e.serverErrors = append(e.serverErrors, serverError{"JSON-RPC", err})
 	}
 }

@@ -3,8 +3,6 @@ package explorerhost
 import (
 	"fmt"
 	"log/slog"
-	"net"
-	"net/netip"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/api"
@@ -12,15 +10,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// CheckFiles returns an error if the explorer is enabled and its key file is missing or invalid. It logs warnings
-// about settings that expose the ledger or the keys.
+// CheckFiles returns an error if the explorer is enabled and its key file is missing or invalid. It logs a lost
+// key file setting, and warns if keys would be sent unencrypted.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
-	api.WarnOfOpenExplorer(c.RPC, c.Explorer, home, log)
-	if c.Explorer.Listen == "" || c.Explorer.KeysFile == "" {
+	api.ReportLostExplorerKeys(c, home, log)
+	if c.Explorer.Listen == "" || c.ExplorerKeysFile() == "" {
 		return nil
 	}
 	WarnOfPlaintextKeys(c.Explorer.Listen, len(c.RPC.TrustedProxies) > 0, "rpc.trusted_proxies", log)
-	path := config.In(string(home), c.Explorer.KeysFile)
+	path := config.In(string(home), c.ExplorerKeysFile())
 	if path == config.In(string(home), c.RPC.KeysFile) {
 		return nil // package api checks the file
 	}
@@ -33,9 +31,7 @@ func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
 // WarnOfPlaintextKeys warns if keys would cross the network to an explorer that has no proxy to provide TLS.
 // proxySetting names the setting or flag that lists the proxies.
 func WarnOfPlaintextKeys(listen string, hasProxy bool, proxySetting string, log *slog.Logger) {
-	host, _, _ := net.SplitHostPort(listen)
-	address, _ := netip.ParseAddr(host)
-	if !hasProxy && !address.IsLoopback() && host != "localhost" {
+	if !hasProxy && !config.IsLoopback(listen) {
 		log.Warn("the explorer's API keys and session cookies are sent unencrypted: publish the explorer through a TLS proxy, "+
 			"and list the proxy in "+proxySetting, "listen", listen)
 	}

@@ -31,7 +31,7 @@ func TestCheckFilesValidatesExplorerKeySettings(t *testing.T) {
 		"no keys":               {listen: public},
 		"disabled":              {keys: "missing.toml", rpcKeys: "keys.toml"},
 		"shared file":           {listen: local, keys: "keys.toml", rpcKeys: "keys.toml"},
-		"keys only for RPC":     {listen: local, rpcKeys: "keys.toml", warning: "shows the whole ledger"},
+		"keys only for RPC":     {listen: public, rpcKeys: "keys.toml", warning: "unencrypted"},
 		"missing file":          {listen: local, keys: "missing.toml", problem: "explorer.keys_file: "},
 		"invalid file":          {listen: local, keys: "invalid.toml", rpcKeys: "keys.toml", problem: "key 1"},
 		"public without proxy":  {listen: public, keys: "keys.toml", warning: "unencrypted"},

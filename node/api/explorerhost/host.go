@@ -27,7 +27,6 @@ import (
 	"github.com/tallystick/tallystick/explorer"
 	explorerindex "github.com/tallystick/tallystick/explorer/index"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/explorer/server"
 	explorerstore "github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
@@ -55,6 +54,7 @@ type Options struct {
 	Home           nodehome.Dir
 	Source         explorer.Source
 	TrustedProxies func() []netip.Prefix
+	Reloaded       <-chan config.Config // delivers reloaded settings, of which only the key files apply
 	Version        string
 	Registry       *prometheus.Registry
 	Log            *slog.Logger
@@ -63,24 +63,33 @@ type Options struct {
 // Host is an embedded explorer.
 type Host struct {
 	o        Options
-	database string // a path or a URL
-	listener *net.TCPListener
+	database string                              // a path or a URL
+	listener *net.TCPListener                    // nil if an unsafe setting has closed the server
 	db       atomic.Pointer[explorerstore.Store] // nil until the database is open
 	stranded atomic.Bool                         // the index needs blocks that the node lacks
 
+	keysFile     string // at the start
 	keysRequired bool
 }
 
-// Listen opens the explorer's port. The caller must call Run.
+// Listen opens the explorer's port, unless an unsafe setting closes it. The caller must call Run.
 func Listen(o Options) (*Host, error) {
+	o.Log = o.Log.With("module", "explorer")
+	h := &Host{o: o, database: databaseOf(o.Config.Explorer, o.Home)}
+	if h.closed(config.ServiceExplorer) || h.closed(config.ServiceExplorerServer) {
+		return h, nil
+	}
 	listener, err := api.Listen("explorer.listen", o.Config.Explorer.Listen)
 	if err != nil {
 		return nil, err
 	}
-	o.Log = o.Log.With("module", "explorer")
-	keysRequired := api.KeySetting{Home: o.Home, Section: "explorer", File: o.Config.Explorer.KeysFile}.Remember(o.Log)
-	return &Host{o: o, keysRequired: keysRequired, database: databaseOf(o.Config.Explorer, o.Home), listener: listener.(*net.TCPListener)}, nil
+	h.listener = listener.(*net.TCPListener)
+	h.rememberKeys(o.Config)
+	h.keysFile, h.keysRequired = api.ExplorerKeys(o.Config, o.Home)
+	return h, nil
 }
+
+func (h *Host) closed(s config.Service) bool { return h.o.Config.Closed(string(h.o.Home), s) }
 
 // databaseOf returns the path or URL of the explorer's database.
 func databaseOf(c config.Explorer, home nodehome.Dir) string {
@@ -90,12 +99,22 @@ func databaseOf(c config.Explorer, home nodehome.Dir) string {
 	return cmp.Or(config.In(string(home), c.Database), home.ExplorerFile())
 }
 
-// Address returns the host:port of the explorer.
-func (h *Host) Address() string { return h.listener.Addr().String() }
+// Address returns the host:port of the explorer, or "" if its server is closed.
+func (h *Host) Address() string {
+	if h.listener == nil {
+		return ""
+	}
+	return h.listener.Addr().String()
+}
 
-// Run indexes blocks and serves requests until ctx ends.
+// Run indexes blocks and serves requests until ctx ends. If the whole explorer is closed, Run returns at once, and the
+// pruner treats the database as unavailable.
 func (h *Host) Run(ctx context.Context) {
-	defer h.listener.Close()
+	if h.listener != nil {
+		defer h.listener.Close()
+	} else if h.closed(config.ServiceExplorer) {
+		return
+	}
 	defer h.logPanic()
 	db, err := openDatabase(ctx, h.database, h.o.Log)
 	if err != nil {
@@ -113,11 +132,12 @@ func (h *Host) Run(ctx context.Context) {
 		blocks = archived
 	}
 	indexer := explorerindex.New(db, blocks, h.indexOptions())
-	pages := server.New(h.serverOptions(query.New(db, indexer)))
 	var indexing sync.WaitGroup
 	indexing.Go(func() { h.index(ctx, indexer.Run) })
-	if err := pages.Serve(ctx, h.listener); err != nil {
-		h.o.Log.Error("the explorer's server has stopped; the node continues", "err", err)
+	if h.listener != nil {
+		if err := h.serve(ctx, query.New(db, indexer)); err != nil {
+			h.o.Log.Error("the explorer's server has stopped; the node continues", "err", err)
+		}
 	}
 	indexing.Wait()
 }
@@ -138,23 +158,6 @@ func spareBytes(database string) func() uint64 {
 		}
 		return math.MaxUint64
 	}
-}
-
-// serverOptions converts the node's settings, which have been validated.
-func (h *Host) serverOptions(queries *query.Reader) server.Options {
-	c := h.o.Config.Explorer
-	o := server.Options{
-		Queries: queries, Proofs: h.o.Source, TrustedProxies: h.o.TrustedProxies, Version: h.o.Version, Log: h.o.Log,
-		KeysFile: config.In(string(h.o.Home), c.KeysFile), AddressBook: config.In(string(h.o.Home), c.AddressBook),
-		OperatorName: c.OperatorName, KeysRequired: h.keysRequired, Mempool: h.o.Source,
-		NetworkID: h.o.Source.Network().ID, WalletRPC: c.WalletRPC,
-	}
-	o.BasePath, _ = config.ParseBasePath(c.BasePath)
-	for _, text := range c.AddressBookViewers {
-		network, _ := config.ParseNetwork(text)
-		o.AddressBookViewers = append(o.AddressBookViewers, network)
-	}
-	return o
 }
 
 // index restarts the indexer after each failure, unless the indexer needs blocks that have been pruned.
@@ -219,6 +222,24 @@ func (h *Host) Height() (height ledger.Height) {
 // awaitDatabase retries opening the database, and answers requests with status 503 meanwhile. It
 // returns nil if ctx ends.
 func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.Store) {
+	if h.listener != nil {
+		stop := h.serveUnavailable(ctx)
+		defer stop()
+	}
+	for wait := firstRetry; err != nil; wait = min(2*wait, maxRetry) {
+		h.o.Log.Error("cannot open the explorer's database; the node continues and will retry", "err", err, "in", wait)
+		if !awake.Sleep(ctx, wait) {
+			return nil
+		}
+		if db, err = openDatabase(ctx, h.database, h.o.Log); errors.Is(err, context.Canceled) {
+			return nil
+		}
+	}
+	return db
+}
+
+// serveUnavailable answers requests with status 503 until stop is called.
+func (h *Host) serveUnavailable(ctx context.Context) (stop func()) {
 	unavailable := ratelimit.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "5")
 		w.Header().Set("Cache-Control", "no-store")
@@ -231,21 +252,11 @@ func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.
 	listener := sharedListener{h.listener}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = unavailable.Serve(listener) })
-	defer func() {
+	return func() {
 		_ = listener.Close()
 		serving.Wait()
 		_ = h.listener.SetDeadline(time.Time{})
-	}()
-	for wait := firstRetry; err != nil; wait = min(2*wait, maxRetry) {
-		h.o.Log.Error("cannot open the explorer's database; the node continues and will retry", "err", err, "in", wait)
-		if !awake.Sleep(ctx, wait) {
-			return nil
-		}
-		if db, err = openDatabase(ctx, h.database, h.o.Log); errors.Is(err, context.Canceled) {
-			return nil
-		}
 	}
-	return db
 }
 
 // sharedListener lets successive HTTP servers use one port. Its Close method only interrupts Accept, and

@@ -1,0 +1,49 @@
+package config
+
+import (
+	"maps"
+	"strings"
+	"testing"
+)
+
+func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
+	clearEnvironment(t)
+	type closed = map[string]Service
+	const rpc, explorer = "rpc.listen = '0.0.0.0:1'\n", "explorer.listen = 'node.example:2'\n"
+	for text, want := range map[string]closed{
+		"# defaults": nil,
+		"rpc.listen = '[::1]:1'\nexplorer.listen = 'localhost:2'": nil,
+
+		rpc + explorer:                              {"rpc.listen": ServiceRPC, "explorer.listen": ServiceExplorerServer},
+		rpc + explorer + "rpc.public = true":        {"explorer.listen": ServiceExplorerServer},
+		rpc + explorer + "explorer.public = true":   {"rpc.listen": ServiceRPC},
+		rpc + explorer + "explorer.keys_file = 'k'": {"rpc.listen": ServiceRPC},
+		rpc + explorer + "rpc.keys_file = 'k'":      nil,
+
+		"comet.rpc.laddr = 'tcp://127.0.0.1:3, unix:///run/comet'":                  nil,
+		"comet.rpc.laddr = 'tcp://127.0.0.1:3, tcp://:4'\nrpc.keys_file = 'k'":      {"comet.rpc.laddr": ServiceCometRPC},
+		"comet.rpc.laddr = 'tcp://0.0.0.0:3'\nrpc.public = true":                    nil,
+		"comet.rpc = {laddr = 'tcp://127.0.0.1:3', grpc_laddr = 'tcp://0.0.0.0:4'}": {"comet.rpc.grpc_laddr": ServiceCometRPC},
+
+		"comet.p2p = {dial_timeout = 100, handshake_timeout = 0.5, send_rate = 9}": {"comet.p2p.dial_timeout": "", "comet.p2p.handshake_timeout": ""},
+		"comet.p2p = {dial_timeout = '100ms', flush_throttle_timeout = 0}":         nil,
+	} {
+		c, err := Load(fileOf(t, text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := closed{}
+		for _, u := range c.UnsafeSettings(t.TempDir()) {
+			got[u.Key] = u.Closes
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("%s\ngot %v, want %v", text, got, want)
+		}
+	}
+}
+
+func TestWriteOmitsUnsetSettingsThatEarlierReleasesReject(t *testing.T) {
+	if text := string(render(Default())); strings.Contains(text, "\npublic") || strings.Count(text, "\nallowed_origins") != 1 {
+		t.Errorf("the default file sets a new setting:\n%s", text)
+	}
+}

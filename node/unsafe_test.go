@@ -1,0 +1,101 @@
+//go:build long
+
+package node
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+func TestValidatorWithOpenServersVotesAndClosesOnlyThem(t *testing.T) {
+	net, log := newTestnet(t, 1), &logText{}
+	net.log = slog.New(slog.NewTextHandler(log, nil))
+	net.o.Configure = func(i int, c *config.Config) {
+		devnettest.Quick(i, c)
+		c.RPC.Listen, c.Explorer.Listen = "0.0.0.0:0", "0.0.0.0:0"
+	}
+	n := net.start(0)
+	net.ready(0)
+	height := net.commit(0, 0)
+	if rpc, explorer := n.RPCAddress(), n.readers().ExplorerAddress(); rpc != "" || explorer != "" {
+		t.Fatalf("JSON-RPC listens on %q, and the explorer on %q", rpc, explorer)
+	}
+	net.until("the explorer does not hold back pruning", func() bool { return n.readers().Needs()["the explorer"].Above >= height })
+	for path, want := range map[string]string{"/healthz": "", "/readyz": "", "/metrics": "tallystick_node_unsafe_settings 2"} {
+		response, err := http.Get("http://" + n.MetricsAddress() + path)
+		noErrors(t, err)
+		body, err := io.ReadAll(response.Body)
+		noErrors(t, err, response.Body.Close())
+		if response.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
+			t.Errorf("%s: status %d, or no %q in:\n%s", path, response.StatusCode, want, body)
+		}
+	}
+
+	put(t, string(net.files.Home(0)), "keys.toml", []byte(apikey.Key{Name: "staff", Scopes: apikey.Read}.Entry()), 0o600)
+	keyed := net.configuration(0)
+	keyed.RPC.KeysFile = "keys.toml"
+	noErrors(t, n.api.Reload(keyed))
+	for _, want := range []string{"rpc.public = true", "explorer.public = true", "JSON-RPC stays closed until you restart"} {
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("the log lacks %q:\n%s", want, log)
+		}
+	}
+	net.stop()
+	net.o.Configure = func(_ int, c *config.Config) { *c = keyed }
+	if n = net.start(0); n.RPCAddress() == "" || n.readers().ExplorerAddress() == "" {
+		t.Error("a server is still closed")
+	}
+}
+
+func TestExplorerRequiresTheKeysOfJSONRPCUnlessItIsPublic(t *testing.T) {
+	net := newTestnet(t, 1)
+	for _, name := range []string{"first", "second"} {
+		put(t, string(net.files.Home(0)), name+".toml", []byte(apikey.Key{Name: name, Scopes: apikey.Read, Hash: apikey.HashOf(name)}.Entry()), 0o600)
+	}
+	c := net.configuration(0)
+	c.Explorer.Listen, c.Explorer.AllowedOrigins = "127.0.0.1:0", []string{"https://app.example"}
+	net.o.Configure = func(_ int, settings *config.Config) { *settings = c }
+	n := net.start(0)
+	expect := func(secret string, want int) {
+		t.Helper()
+		net.until(fmt.Sprintf("the key %q gets status %d", secret, want), func() bool {
+			r, err := http.NewRequest(http.MethodGet, "http://"+n.readers().ExplorerAddress()+"/api/v1/openapi.json", nil)
+			noErrors(t, err)
+			r.Close, r.Header = true, http.Header{"Authorization": {"Bearer " + secret}, "Origin": c.Explorer.AllowedOrigins}
+			response, err := http.DefaultClient.Do(r)
+			return err == nil && response.Body.Close() == nil && response.StatusCode == want && response.Header.Get("Access-Control-Allow-Origin") != ""
+		})
+	}
+	restart := func() {
+		net.stop()
+		n = net.start(0)
+	}
+	expect("", 200)
+
+	for _, name := range []string{"first", "second"} {
+		c.RPC.KeysFile = name + ".toml"
+		noErrors(t, n.api.Reload(c))
+		expect("", 401)
+		expect(name, 200)
+	}
+	expect("first", 401)
+	restart()
+	expect("", 401)
+	expect("second", 200)
+
+	c.RPC.KeysFile = "" // a lost setting opens neither server
+	restart()
+	expect("", 503)
+
+	c.RPC.KeysFile, c.Explorer.Public = "first.toml", true // the inherited keys have left no marker
+	restart()
+	expect("", 200)
+}
