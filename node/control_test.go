@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
+	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/tools/recovery"
 )
 
@@ -42,6 +44,20 @@ func TestNodeHandlesOverlappingControlRequests(t *testing.T) {
 			})
 		}
 		clients.Wait()
+	})
+
+	t.Run("an archive in another container's directory", func(t *testing.T) {
+		// The client sees a different directory at the path `parent`, or one that the node lacks.
+		parent, elsewhere := t.TempDir(), disk.Identify(t.TempDir())
+		client := control.Client{DataDir: home.DataDir(), Timeout: time.Hour, Reporter: silent}
+		for _, elsewhere.Path = range []string{parent, filepath.Join(parent, "mounted")} {
+			_, err := client.Call(t.Context(), control.Request{Command: control.Archive, Dir: filepath.Join(elsewhere.Path, "archive"), Seen: elsewhere})
+			errorContains(t, err, "does not see the same directory")
+		}
+		if entries, err := os.ReadDir(parent); err != nil || len(entries) > 0 {
+			t.Errorf("the node has written %v: %v", entries, err)
+		}
+		net.archived(0, filepath.Join(parent, "mounted", "archive"))
 	})
 
 	t.Run("two archives", func(t *testing.T) {

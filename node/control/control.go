@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 // The commands.
@@ -25,6 +27,8 @@ type Request struct {
 	Command    string `json:"command"`
 	Dir        string `json:"dir,omitempty"`        // Archive: an absolute path
 	ExtendOnly bool   `json:"extendOnly,omitempty"` // Archive: the archive must exist
+	// Seen is Dir or its nearest parent, as the client sees it. Releases up to 0.8.0 omit it.
+	Seen disk.Identity `json:"seen,omitzero"`
 }
 
 type reply struct {

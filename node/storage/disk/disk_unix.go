@@ -51,3 +51,8 @@ func ChownLike(path, model string) error {
 	like := info.Sys().(*syscall.Stat_t)
 	return os.Lchown(path, int(like.Uid), int(like.Gid))
 }
+
+func fileID(info os.FileInfo) (device, inode uint64) {
+	stat := info.Sys().(*syscall.Stat_t)
+	return uint64(stat.Dev), stat.Ino
+}
