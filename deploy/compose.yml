@@ -6,8 +6,7 @@
 #     tally init --home $m --name $m --address $m:26656
 #     tally member card --home $m --network-id trial-1 > $m.json
 #   done
-#   CHAIN_ID=$(( $(od -An -N4 -tu4 /dev/urandom) % 1000000000 + 1000000000 ))
-#   tally genesis create --network-id trial-1 --chain-id "$CHAIN_ID" --protocol latest --settlement "EUR:2:Euro:bank-a" bank-?.json
+#   tally genesis create --network-id trial-1 --settlement "EUR:2:Euro:bank-a" bank-?.json
 #   for m in bank-a bank-b bank-c bank-d; do tally genesis install --home $m genesis.json; done
 #   docker compose up -d
 #   tally status --rpc http://127.0.0.1:8545     # bank-a; the others use 8546, 8547 and 8548

@@ -49,8 +49,9 @@ func NewNetwork(id string, chainID uint64, settlement crypto.Address, decimals u
 // another network has the same chain ID.
 func (n *Network) VerifyingContract() (a crypto.Address) { return crypto.Address(n.Hash[12:]) }
 
-// DeriveChainID returns a network's default chain ID: the first eight bytes of the network hash, reduced to the
-// range 1 to MaxChainID. A reserved result is incremented until it is not reserved.
+// DeriveChainID returns a valid chain ID for a test network: the first eight bytes of the network hash, reduced to the
+// range 1 to MaxChainID. A reserved result is incremented until it is not reserved. Networks with the same name get the
+// same ID, so do not use it for a real network. Read an existing network's ID from its genesis document or from a node.
 func DeriveChainID(networkID string) uint64 {
 	h := crypto.Keccak256([]byte(networkID))
 	id := binary.BigEndian.Uint64(h[:8])%MaxChainID + 1

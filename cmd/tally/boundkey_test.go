@@ -27,7 +27,7 @@ func TestCommandsWorkWithAccountRestrictedAPIKeys(t *testing.T) { runBoundScript
 // runBoundScripts runs scripts against a devnet that requires API keys. $A to $J are the devnet's accounts. $AS_A to
 // $AS_J are RPC URLs whose API key is restricted to that account. $AS_STAFF has an unrestricted key, and $AS_READER a
 // read-only key. Each script uses separate accounts.
-func runBoundScripts(t *testing.T, scripts string, devnetFlags ...string) {
+func runBoundScripts(t *testing.T, scripts string) {
 	dir, keysFile := filepath.Join(t.TempDir(), "devnet"), filepath.Join(t.TempDir(), "apikeys.toml")
 	variables, secrets := map[string]string{}, map[string]string{"STAFF": apikey.NewSecret()}
 	staff := apikey.Key{Name: "staff", Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf(secrets["STAFF"])}
@@ -46,7 +46,7 @@ func runBoundScripts(t *testing.T, scripts string, devnetFlags ...string) {
 	if err := os.WriteFile(keysFile, []byte(entries), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	url := startDevnet(t, dir, append(devnetFlags, "--api-keys", keysFile)...)
+	url := startDevnet(t, dir, "--api-keys", keysFile)
 	for name, secret := range secrets {
 		variables["AS_"+name] = url + "/key/" + secret
 	}

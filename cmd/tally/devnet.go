@@ -20,7 +20,7 @@ func newDevnet() *cobra.Command {
 		Use:   "devnet",
 		Short: "Run a local network for development",
 		Long: "Run a network of validators and an explorer in this process, listening on loopback. " +
-			"The network is stored in --dir and resumes at the next start. It keeps its protocol version, even with --protocol latest. " +
+			"The network is stored in --dir and resumes at the next start. It keeps its protocol version and chain ID. " +
 			"Each validator's config.toml is regenerated at every start.\n\n" +
 			"The funded accounts are the first ten of this well-known mnemonic. Import them with `tally key import --count 10`.\n\n" +
 			"    " + layout.Mnemonic + "\n\n" +
@@ -29,8 +29,7 @@ func newDevnet() *cobra.Command {
 			"and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
 			"Web pages served from this machine may call the API. Use --allow-origin to allow other pages.\n\n" +
 			"With --json, standard output is one line with all accounts and their keys, printed when the network is ready.",
-		Example: "  tally devnet --protocol latest\n  tally devnet --protocol latest --demo\n" +
-			"  tally devnet --protocol latest --validators 1 --dir ./chain --base-port 18545 --json",
+		Example: "  tally devnet\n  tally devnet --demo\n  tally devnet --validators 1 --dir ./chain --base-port 18545 --json",
 	}
 	o := devnet.Options{}
 	c.Flags().IntVar(&o.Validators, "validators", 0,
@@ -81,12 +80,8 @@ func newDevnet() *cobra.Command {
 		}
 		o.JSON, o.Version = asJSON(c), build.Version
 		o.Out, o.Log = c.OutOrStdout(), node.NewLogger(c.ErrOrStderr(), settings.Log)
-		if _, err := os.Stat(filepath.Join(o.Dir, layout.RecordFile)); err != nil || o.Reset {
-			o.Ready = func(devnet.Description) { // after the welcome screen, which would scroll the warning away
-				warnOfDefaultProtocol(c, "restart with --reset --protocol latest, which deletes this devnet's data")
-			}
-		} else if protocol.latest {
-			o.Protocol = 0 // "latest" may have meant another version when the devnet was created
+		if protocol.latest {
+			o.Protocol = 0 // an existing devnet keeps its version
 			o.Ready = func(d devnet.Description) { warnOfOlderDevnet(c, d.Protocol) }
 		}
 		return devnet.Run(c.Context(), o)

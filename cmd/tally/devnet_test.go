@@ -97,7 +97,7 @@ func listenToBlocks(t *testing.T, url string) (check func()) {
 // accounts.
 func TestCommandsWorkAgainstARunningNode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "devnet")
-	url := startDevnet(t, dir)
+	url := startDevnet(t, dir, "--protocol", "1") // protocol.txtar needs a network that lacks the later operations
 	gateway := startGateway(t, url)
 	explorerHears := listenToBlocks(t, url)
 	defer explorerHears()
@@ -205,29 +205,17 @@ func startAndStopDevnet(t *testing.T, dir, flags string) (int, string) {
 	return code, string(text)
 }
 
-func TestWarningAboutTheDefaultProtocolAppearsOnlyForANewDevnet(t *testing.T) {
-	dir := t.TempDir()
-	for i, step := range []struct {
-		flags string
-		warns bool
-	}{{"", true}, {"", false}, {"--reset --json", true}, {"--reset --protocol 1", false}, {"--reset --protocol latest", false}} {
-		code, text := startAndStopDevnet(t, dir, step.flags)
-		if code != exitOK || strings.Contains(text, "WARNING: --protocol was omitted") != step.warns {
-			t.Errorf("step %d, %+v: exit code %d:\n%s", i, step, code, text)
-		}
-	}
-}
-
-func TestProtocolLatestResumesADevnetWithAnEarlierProtocol(t *testing.T) {
+func TestNewDevnetHasTheLatestProtocolAndAnExistingOneKeepsItsOwn(t *testing.T) {
 	dir := t.TempDir()
 	for i, step := range []struct {
 		flags, want string
 		code        int
 	}{
 		{"--protocol 3", "", exitOK},
+		{"", "resumed with protocol 3;", exitOK},
 		{"--protocol latest", "resumed with protocol 3;", exitOK},
 		{"--protocol 4", "created with protocol 3, not 4", exitFailed},
-		{"--protocol latest --reset", "", exitOK},
+		{"--reset", "", exitOK},
 		{"--protocol latest", "", exitOK},
 	} {
 		code, text := startAndStopDevnet(t, dir, step.flags)

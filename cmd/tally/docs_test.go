@@ -59,19 +59,6 @@ func TestEveryCommandMentionedInTheSourceCodeExists(t *testing.T) {
 	}
 }
 
-// Help text must suggest --protocol latest, because a devnet started without --protocol prints a security warning.
-func TestHelpSuggestsDevnetsWithTheLatestProtocol(t *testing.T) {
-	root := newRoot()
-	check := func(c *cobra.Command) {
-		help := c.Long + c.Example
-		if strings.Count(help, "tally devnet") != strings.Count(help, "tally devnet --protocol latest") {
-			t.Errorf("the help of `%s` suggests a devnet without --protocol latest", c.CommandPath())
-		}
-	}
-	check(root)
-	eachCommand(root, check)
-}
-
 func TestHelpSaysWhereTheManualIsInstalled(t *testing.T) {
 	for file, pattern := range map[string]string{
 		"deploy/packages/nfpm.yaml": `src: docs, dst: (\S+)/docs,`,

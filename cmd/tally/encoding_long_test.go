@@ -13,7 +13,7 @@ func TestPayReadsALegacyEncodingOnlyIfItIsNamed(t *testing.T) {
 	t.Setenv("HOME", home)
 	t.Setenv("TALLY_HOME", home)
 	t.Setenv(passphraseVariable, "x")
-	url := startDevnet(t, filepath.Join(t.TempDir(), "devnet"), "--protocol", "latest")
+	url := startDevnet(t, filepath.Join(t.TempDir(), "devnet"))
 	tallyHere(t, "key", "import", "--light", fileWith(t, junkWords))
 	pay := func(reference string, flags ...string) []string {
 		file := fileWith(t, "to;amount;reference\n0x70997970C51812dc3A010C7d01b50e0d17dc79C8;12,50;"+reference+"\n")

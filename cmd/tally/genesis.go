@@ -43,19 +43,16 @@ func newGenesisCreate() *cobra.Command {
 		Long: "Create the genesis document of a network whose founding members are described by the cards. " +
 			"The same flags and cards, in any order, always produce identical bytes, " +
 			"so every founder can create the document independently. An existing file is never replaced.\n\n" +
-			"--protocol latest starts the network with all the features of this release, such as allowances. " +
-			"Every founder then needs a release that supports that protocol version. " +
-			"Founders with different releases get identical bytes only if they give the version as a number.\n\n" +
+			"By default, the network starts with the latest protocol version, and its chain ID is derived from the network ID and the cards. " +
+			"Founders with different releases should pass the same --chain-id, and the same --protocol as a number that every release supports.\n\n" +
 			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. " +
 			"Its ISSUER is a member's name or admin address.\n\n" +
 			"--settlement-flags gives that issuer powers, which can never be added or removed later. " +
 			"Without clawback, nobody can recover the funds of a lost or stolen key. With it, the issuer can take any balance. " +
 			"See docs/network/founding.md#choosing-the-issuers-powers.\n\n" +
 			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
-		Example: "  tally genesis create --network-id eu-clearing --chain-id \"$CHAIN_ID\" --protocol latest " +
-			"--settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
-			"  tally genesis create --network-id eu-clearing --chain-id \"$CHAIN_ID\" --protocol latest " +
-			"--time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
+		Example: "  tally genesis create --network-id eu-clearing --settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
+			"  tally genesis create --network-id eu-clearing --time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
 	f := createFlags{}
@@ -94,9 +91,13 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 		return err
 	}
 	warnOfLargeGenesis(c, founding)
-	warnOfDerivedChainID(c, f.networkID, f.chainID, "delete this document and create it again")
-	warnOfDefaultProtocol(c, "delete this document and create it again with --protocol latest")
 	return nil
+}
+
+// chainIDFlag adds --chain-id to a command that creates a genesis document. If the flag is omitted, id stays 0.
+func chainIDFlag(c *cobra.Command, id *uint64) {
+	c.Flags().Uint64Var(id, "chain-id", 0, "the new network's permanent chain `ID` for Ethereum wallets, which no other network may use; "+
+		"defaults to a 31-bit number that is derived from the network ID and the cards")
 }
 
 // write writes the document to --output, and describes it unless the output is a stream.

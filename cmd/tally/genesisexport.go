@@ -34,7 +34,7 @@ func newGenesisExport() *cobra.Command {
 			"verifies its state by re-execution, and changes nothing in those directories. " +
 			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
 			"The same last block, flags and cards always produce an identical genesis. The output directory must not exist.",
-		Example: "  tally genesis export --network-id eu-clearing-2 --chain-id \"$CHAIN_ID\" --time 2026-03-08T08:00:00Z " +
+		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z " +
 			"--last-block 811 --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
@@ -72,8 +72,6 @@ func newGenesisExport() *cobra.Command {
 		if err != nil {
 			return exitError(exitFailed, err, "")
 		}
-		// The warning follows the report, which would scroll it away.
-		defer warnOfDerivedChainID(c, terms.NetworkID, terms.ChainID, "delete the output directory and export again")
 		return show(c, report, successorText(report)+fmt.Sprintf("\nWrote %s. Keep %s in the same directory as %s.\n"+
 			"Each member should compare the hash with the others over a separate channel,\nand then run:\n\n  tally genesis install --home NEW_HOME %s\n",
 			*output, genesis.StateFileName, successor.GenesisName, program.ShellWord(filepath.Join(*output, successor.GenesisName))))

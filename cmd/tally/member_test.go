@@ -171,15 +171,15 @@ func withoutMethod(t *testing.T, url, method string) string {
 }
 
 func TestCommandsGrantAndSpendAllowances(t *testing.T) {
-	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
+	runBoundScripts(t, "testdata/allowance")
 }
 
 func TestCommandsShowTheConsequencesOfATransactionBeforeSigning(t *testing.T) {
-	runBoundScripts(t, "testdata/consequence", "--protocol", "latest")
+	runBoundScripts(t, "testdata/consequence")
 }
 
 func TestCommandsExplainRejectionsCausedByTheStateGrowthLimit(t *testing.T) {
-	runBoundScripts(t, "testdata/growth", "--protocol", "latest")
+	runBoundScripts(t, "testdata/growth")
 }
 
 // This script needs its own network, because it changes one member's keys and removes the other member.

@@ -24,7 +24,7 @@ func requireProtocol(ctx context.Context, node *client.Client, op ledger.Operati
 		return &client.Error{Code: wire.CodeUnavailable, Name: "catchingUp", Message: "the node is catching up with the network"}
 	}
 	hint := fmt.Sprintf("to upgrade, install a release that supports version %d on every node, and then vote on "+
-		"`tally proposal create --schedule-upgrade %[1]d@HEIGHT:NAME`; for a new test network, run `tally devnet --protocol latest`", needed)
+		"`tally proposal create --schedule-upgrade %[1]d@HEIGHT:NAME`; a new devnet starts with the latest version", needed)
 	if u := params.Upgrade; u != nil && u.Version >= needed {
 		hint = fmt.Sprintf("try again after the upgrade to version %d, which is scheduled for block %d", u.Version, u.Height)
 	}

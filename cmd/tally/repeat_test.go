@@ -50,7 +50,7 @@ func startStalledGateway(t *testing.T, node string) string {
 }
 
 func TestRepeatedCommandsAndRebuiltDraftsPayOnce(t *testing.T) {
-	url := startDevnet(t, filepath.Join(t.TempDir(), "devnet"), "--protocol", "latest")
+	url := startDevnet(t, filepath.Join(t.TempDir(), "devnet"))
 	gateway := startStalledGateway(t, url)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/repeat",

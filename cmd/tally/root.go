@@ -99,7 +99,7 @@ func newRoot() *cobra.Command {
 		Use:   "tally",
 		Short: "Run and use a Tallystick blockchain node",
 		Long: "Tallystick is a permissioned blockchain for assets. Every member of a consortium keeps a full, signed copy of the same ledger.\n\n" +
-			"To try it, run `tally devnet --protocol latest`, which starts a complete network on this machine.\n\n" +
+			"To try it, run `tally devnet`, which starts a complete network on this machine.\n\n" +
 			program.ManualHelp,
 		SilenceErrors: true,
 		SilenceUsage:  true,

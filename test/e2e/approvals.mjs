@@ -47,7 +47,7 @@ export class Team {
   }
 
   async #startLedger(basePort) {
-    this.devnet = await startDevnet(basePort, "--validators", "2", "--protocol", "latest");
+    this.devnet = await startDevnet(basePort, "--validators", "2");
     const rows = [treasury, ...approvers, supplier, admin].map((a) => `${a.address},${a.name}\n`);
     writeFileSync(path.join(this.dir, "book.csv"), `address,name\n${rows.join("")}`);
     writeFileSync(path.join(this.dir, "words.txt"), mnemonic);

@@ -1,4 +1,4 @@
-// Payments on a network with a 52-bit chain ID, such as `tally genesis create` derives. A new devnet's ID has 31 bits.
+// Payments on a network with a 52-bit chain ID, such as earlier releases derived. A default ID has 31 bits.
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +13,7 @@ const port = Number(process.env.TALLY_E2E_PORT ?? 18545) + 500;
 
 // Create a devnet, and restart it from block 0 with another ID in its genesis document.
 const dir = mkdtempSync(path.join(tmpdir(), "tally-chain-id-"));
-await (await startDevnet(port, "--validators", "1", "--protocol", "latest", "--dir", dir)).stop();
+await (await startDevnet(port, "--validators", "1", "--dir", dir)).stop();
 const inHome = (name) => path.join(dir, "node0", name);
 for (const name of ["data", "chain-started"]) rmSync(inHome(name), { recursive: true });
 writeFileSync(inHome("genesis.json"), readFileSync(inHome("genesis.json"), "utf8").replace(/("chainId": *)\d+/, `$1${chainId}`));

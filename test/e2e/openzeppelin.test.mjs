@@ -11,7 +11,7 @@ import { abi, deploy } from "./evm.mjs";
 const seed = process.env.CAMPAIGN_SEED ?? "1";
 const steps = 50 * Number(process.env.CAMPAIGN_PERCENT ?? 2);
 
-const devnet = await startDevnet(Number(process.env.TALLY_E2E_PORT ?? 18545) + 9000, "--validators", "1", "--protocol", "latest");
+const devnet = await startDevnet(Number(process.env.TALLY_E2E_PORT ?? 18545) + 9000, "--validators", "1");
 after(devnet.stop);
 const { chainId, rpc: [node], accounts, assets: [coin, { asset }] } = devnet.info;
 

@@ -57,7 +57,7 @@ async function openPendingOfPayer(site) {
 }
 
 before(async () => {
-  await (await startDevnet(base, "--validators", "2", "--protocol", "latest", "--dir", path.join(dir, "net"))).stop();
+  await (await startDevnet(base, "--validators", "2", "--dir", path.join(dir, "net"))).stop();
   validators = [{ TALLY_EXPLORER_LISTEN: new URL(embedded).host }, {}]
     .map((settings, i) => start(["start", "--home", path.join(dir, "net", `node${i}`)], settings));
   const executablePath = process.env.TALLY_CHROMIUM ?? "/usr/bin/chromium";

@@ -17,7 +17,7 @@ const keysFile = path.join(dir, "keys.toml");
 
 // createHome runs a devnet with one validator and stops it, which leaves the home directory of an ordinary node.
 async function createHome() {
-  const flags = ["--json", "--validators", "1", "--protocol", "latest", "--dir", path.join(dir, "net"), "--base-port", String(port)];
+  const flags = ["--json", "--validators", "1", "--dir", path.join(dir, "net"), "--base-port", String(port)];
   const devnet = spawn(binary, ["devnet", ...flags], { stdio: ["ignore", "pipe", "inherit"] });
   const exited = once(devnet, "exit");
   const [line] = await Promise.race([once(readline.createInterface({ input: devnet.stdout }), "line"), exited]);

@@ -64,9 +64,8 @@ func checkFounding(t *testing.T, blocks []string, banks int) {
 			t.Errorf("%q is shown %d times, want %d", want.text, got, want.times)
 		}
 	}
-	drawn := regexp.MustCompile(`(?m)^CHAIN_ID=(1\d{9})$`).FindStringSubmatch(out)
-	if drawn == nil || !strings.Contains(out, "eu-clearing-1 (chain "+drawn[1]+")") || strings.Contains(out, "WARNING") {
-		t.Errorf("the network should have a drawn 31-bit chain ID, and cause no warning: %q", drawn)
+	if !regexp.MustCompile(`eu-clearing-1 \(chain [12]\d{9}\)`).MatchString(out) || strings.Contains(out, "WARNING") {
+		t.Error("the network should have a 31-bit chain ID, and cause no warning")
 	}
 	hashes := map[string]bool{}
 	for _, match := range regexp.MustCompile(`(?m)^ *hash +([0-9a-f]{64})$`).FindAllStringSubmatch(out, -1) {

@@ -85,17 +85,14 @@ func TestSuccessorGuideCommandsWork(t *testing.T) {
 	for _, want := range []string{
 		`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "2 customer accounts",
 		"unfreeze BOND without", "(open): resolution", "pending recovery", "can never be recovered",
-		fmt.Sprintf("eu-clearing-2 (chain %d)", successorChainID),
+		"eu-clearing-2 (chain ",
 	} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("the report lacks %q:\n%s", want, printed)
 		}
 	}
-	warnings := a.run(`tally genesis export --network-id eu-clearing-2 --from srv/tally --output from-pruned cards/*.json ` + consent + ` 2>&1 >report.txt
+	a.run(`tally genesis export --network-id eu-clearing-2 --from srv/tally --output from-pruned cards/*.json ` + consent + `
 		tally snapshot export --home srv/tally old.snapshot; tally genesis verify from-pruned/genesis.json --from mnt/archive --snapshot old.snapshot`)
-	if tooLarge := "exceeds 31 bits"; !strings.Contains(warnings, tooLarge) || strings.Contains(printed, tooLarge) {
-		t.Errorf("only an export without --chain-id should warn of the ID's size.\nWithout the flag:\n%s\nWith it:\n%s", warnings, printed)
-	}
 	if alone, both := a.report("from-pruned"), a.report("successor"); alone.Sources[0].First <= 1 || alone.Predecessor.Height >= both.Predecessor.Height {
 		t.Errorf("Bank A should be pruned, and behind height %d: %+v", both.Predecessor.Height, alone.Sources[0])
 	}
@@ -159,9 +156,6 @@ func must[T any](value T, err error) func(*testing.T) T {
 	}
 }
 
-// successorChainID is the chain ID on which the banks agree.
-const successorChainID = 1_234_567_891
-
 // succession holds the banks that found the successor network, and the commands of docs/recover/successor.md that they run.
 type succession struct {
 	t         *testing.T
@@ -217,7 +211,6 @@ func (b *bank) command(script string) *exec.Cmd {
 	cmd := exec.CommandContext(b.t.Context(), "sh", "-euc", b.functions+script)
 	cmd.Dir, cmd.Env = b.dir, append(environment(), "HOME="+b.dir, "PATH="+filepath.Dir(network.Build(b.t))+":"+os.Getenv("PATH"),
 		"NAME="+b.name, "ADDRESS="+b.p2p, "TIME="+b.start.UTC().Format(time.RFC3339), fmt.Sprint("LAST=", b.last), "TALLY_PASSPHRASE=trial",
-		fmt.Sprint("CHAIN_ID=", successorChainID),
 		"TALLY_RPC_LISTEN="+b.rpc, "TALLY_METRICS_LISTEN="+b.metrics, "TALLY_EXPLORER_LISTEN="+b.explorer, "TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1s")
 	return cmd
 }

@@ -55,10 +55,11 @@ func BenchmarkSuccessor(b *testing.B) {
 				return cmd.ProcessState
 			}
 		}
-		measure("export", tally("genesis", "export", "--network-id", "second", "--from", string(old.Home(0)), "card.json"))
+		measure("export", tally("genesis", "export", "--network-id", "second", "--chain-id", "7077",
+			"--from", string(old.Home(0)), "card.json"))
 		measure("install", tally("genesis", "install", "--home", string(n.Home(0)), "successor/genesis.json"))
 		measure("start", func() *os.ProcessState {
-			if n.Ledger, err = ledger.NewNetwork("second", ledger.DeriveChainID("second"), old.Ledger.Settlement, old.Ledger.SettlementDecimals); err != nil {
+			if n.Ledger, err = ledger.NewNetwork("second", 7077, old.Ledger.Settlement, old.Ledger.SettlementDecimals); err != nil {
 				b.Fatal(err)
 			}
 			n.StartAll()

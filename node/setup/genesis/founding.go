@@ -21,7 +21,7 @@ import (
 // member can reproduce it.
 type Founding struct {
 	NetworkID string
-	ChainID   uint64       // derived from NetworkID if 0
+	ChainID   uint64       // derived from NetworkID and Cards if 0
 	Protocol  uint64       // of the first block; ledger.FirstProtocol if 0
 	Time      time.Time    // genesis time; defaults to the time of the latest card
 	Cards     []*card.Card // in any order
@@ -58,7 +58,7 @@ func (f Founding) spec() (Spec, error) {
 		return Spec{}, err
 	}
 	spec := Spec{Time: f.Time, Cards: cards, Ledger: ledger.Genesis{
-		NetworkID: f.NetworkID, ChainID: cmp.Or(f.ChainID, ledger.DeriveChainID(f.NetworkID)),
+		NetworkID: f.NetworkID, ChainID: cmp.Or(f.ChainID, deriveChainID(f.NetworkID, cards, nil)),
 		Settlement: f.Settlement, Params: f.Params,
 		Assets: f.Assets, Balances: f.Balances,
 	}}

@@ -78,7 +78,7 @@ func TestGenesisDocumentDoesNotDependOnCardOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	if g.Doc.GenesisTime.Unix() != 1767323000+'d' || len(g.Cards) != 4 || len(g.Doc.Validators) != 4 || len(g.Ledger.Accounts) != 4 ||
-		g.Ledger.Params.AccountPolicy != "admitted" || g.Ledger.ChainID != ledger.DeriveChainID("eu-clearing") {
+		g.Ledger.Params.AccountPolicy != "admitted" || g.Ledger.ChainID != testChainID {
 		t.Errorf("the document says %+v", g.Ledger)
 	}
 	for i, m := range g.Ledger.Members {

@@ -15,7 +15,7 @@ import (
 // Succession is what the members of a successor network agree on. Like Founding, it determines the document's bytes.
 type Succession struct {
 	NetworkID string
-	ChainID   uint64       // derived from NetworkID if 0
+	ChainID   uint64       // derived from NetworkID and Cards if 0
 	Time      time.Time    // genesis time; defaults to the time of the latest card
 	Cards     []*card.Card // in any order; a card with the name of an existing member continues that member
 }
@@ -28,14 +28,14 @@ type LastBlock struct {
 	Root   crypto.Hash // of the state after the block
 }
 
-// IDs returns the successor's network ID and chain ID.
-func (s Succession) IDs() ledger.NetworkIDs {
-	return ledger.NetworkIDs{NetworkID: s.NetworkID, ChainID: cmp.Or(s.ChainID, ledger.DeriveChainID(s.NetworkID))}
+// ids returns the successor's network ID and chain ID.
+func (s Succession) ids(old *Document) ledger.NetworkIDs {
+	return ledger.NetworkIDs{NetworkID: s.NetworkID, ChainID: cmp.Or(s.ChainID, deriveChainID(s.NetworkID, s.Cards, old.lineage()))}
 }
 
 // Check performs the checks that do not need the predecessor's state.
 func (s Succession) Check(old *Document) error {
-	ids := s.IDs()
+	ids := s.ids(old)
 	if len(s.Cards) == 0 {
 		return errors.New("no cards were given: each member of the successor must create one with `tally member card`")
 	}
@@ -62,7 +62,7 @@ func (s Succession) Document(old *Document, last LastBlock, state ledger.Reader,
 		return nil, err
 	}
 	spec, err := Founding{
-		NetworkID: s.NetworkID, ChainID: s.ChainID, Protocol: protocol, Time: s.Time, Cards: s.Cards,
+		NetworkID: s.NetworkID, ChainID: s.ids(old).ChainID, Protocol: protocol, Time: s.Time, Cards: s.Cards,
 		Params: ledger.NewGenesisParams(params), Settlement: settlement.Symbol,
 	}.spec()
 	if err != nil {

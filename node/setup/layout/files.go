@@ -238,7 +238,7 @@ func (f *Files) create(l Network) error {
 	}
 	record := recordContent{Format: format, NetworkID: fmt.Sprintf("devnet-%08x", rand.Uint32()), Validators: l.Validators}
 	founding := initialState(record.NetworkID)
-	founding.ChainID, founding.Protocol = randomChainID(), l.Protocol
+	founding.Protocol = cmp.Or(l.Protocol, ledger.Protocol)
 	for i := range l.Validators {
 		c, err := f.CreateMember(i, l.Address(i, PeerPorts), record.NetworkID)
 		if err != nil {
@@ -256,16 +256,6 @@ func (f *Files) create(l Network) error {
 		}
 	}
 	return nodehome.WriteJSON(filepath.Join(f.Dir, RecordFile), 0o644, record)
-}
-
-// randomChainID returns a chain ID of exactly 31 bits. Some indexers cannot store a larger one, and most public
-// networks have a smaller one.
-func randomChainID() uint64 {
-	for {
-		if id := 1<<30 + rand.Uint64N(1<<30); ledger.CheckChainID(id) == nil {
-			return id
-		}
-	}
 }
 
 // CreateMember creates validator i's home directory and admin key, and returns its card.

@@ -18,7 +18,7 @@ import (
 type Network struct {
 	// Validators is the number of validators, from 1 to MaxValidators. It defaults to 4.
 	Validators int
-	// Protocol is the protocol version of the first block. A new network defaults to ledger.FirstProtocol.
+	// Protocol is the protocol version of the first block. A new network defaults to the latest.
 	Protocol uint64
 	// Dir stores the network between runs. It is required.
 	Dir string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/layout"
@@ -176,7 +177,7 @@ func TestExistingDevnetCannotBeReopenedWithADifferentProtocolVersion(t *testing.
 	if err := open(0, true); err != nil {
 		t.Fatal(err)
 	}
-	if err := open(3, false); err == nil || !strings.Contains(err.Error(), "created with protocol 1, not 3") {
+	if err := open(3, false); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("created with protocol %d, not 3", ledger.Protocol)) {
 		t.Errorf("after a reset to the default: %v", err)
 	}
 }

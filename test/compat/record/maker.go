@@ -124,6 +124,9 @@ func (m *maker) found() {
 		m.keys[bank] = key
 	}
 	m.write("start.json", `{"params": {"keyRotationCooldown": 60}}`)
+	if strings.Contains(m.tally("genesis", "create", "--help"), "--protocol") { // 0.1.0 and 0.2.0 lack the flag
+		create = append(create, "--protocol", "1") // the recording includes the upgrade to the release's newest version
+	}
 	m.tally(create...)
 	m.tally("genesis", "install", "--home", "bank-a", "genesis.json")
 	m.configureNode()

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after } from "node:test";
 import { startDevnet } from "../devnet.mjs";
 
-const devnet = await startDevnet(Number(process.env.TALLY_E2E_PORT ?? 18545), "--protocol", "latest");
+const devnet = await startDevnet(Number(process.env.TALLY_E2E_PORT ?? 18545));
 after(async () => assert.equal(await devnet.stop(), 0, "Ctrl-C ends the devnet with code 0"));
 
 export const { info } = devnet;

@@ -28,7 +28,7 @@ export const keys = {
   payer: newKey("payer", "--scope", "read,submit", "--account", "0xa0Ee7A142d267C1f36714E4a8F75612F20a79720"), // wallets[9]
 };
 
-export const devnet = await startDevnet(basePort, "--validators", "2", "--protocol", "latest", "--api-keys", keysFile);
+export const devnet = await startDevnet(basePort, "--validators", "2", "--api-keys", keysFile);
 after(async () => {
   await devnet.stop();
   rmSync(scratch, { recursive: true });

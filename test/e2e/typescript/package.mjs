@@ -138,7 +138,7 @@ test("the opening examples of docs/payments/wallets.md and docs/PAYMENTS.md run 
     return (await promisify(execFile)("node", ["pay.mjs"], { cwd: directory, signal: t.signal })).stdout;
   };
   const startedDuringOutage = runExample("PAYMENTS.md", "first");
-  const { stop } = await startDevnet(port, "--validators", "1", "--protocol", "latest");
+  const { stop } = await startDevnet(port, "--validators", "1");
   t.after(stop);
   const reader = await open({ nodes: [`http://127.0.0.1:${port}`], apiKey: undefined });
   const usd = (await reader.asset("USD")).asset;

@@ -62,7 +62,7 @@ echo '== found the network'
 mkdir -p srv mnt/backup
 tally init --home srv/tally --name 'Bank A' --address 127.0.0.1:26656 --rpc-listen 127.0.0.1:8545 --metrics-listen 127.0.0.1:9464
 tally member card --home srv/tally >card.json
-tally genesis create --network-id eu-clearing --protocol latest --policy open --settlement 'EUR:2:Euro:Bank A' card.json
+tally genesis create --network-id eu-clearing --policy open --settlement 'EUR:2:Euro:Bank A' card.json
 tally genesis install --home srv/tally genesis.json
 start
 await tally health --home srv/tally --ready

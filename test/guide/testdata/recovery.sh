@@ -58,7 +58,7 @@ REPLICA_NODE=$(awk '/^  node ID/ { print $3 }' replica.out)
 ADMIN=$(tally key list --keys srv/tally/keys | cut -d ' ' -f 1)
 start_signer
 tally member card --home srv/tally >card.json
-tally genesis create --network-id eu-clearing --protocol latest --policy open --settlement 'EUR:2:Euro:Bank A' card.json
+tally genesis create --network-id eu-clearing --policy open --settlement 'EUR:2:Euro:Bank A' card.json
 tally genesis install --home srv/tally genesis.json
 tally genesis install --home srv/replica --join genesis.json
 start_validator
