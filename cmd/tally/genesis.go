@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/cmd/internal/helptext"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
@@ -243,7 +242,8 @@ func newGenesisVerify() *cobra.Command {
 		Short:   "Verify and summarise a genesis document",
 		Long: "Verify the genesis document FILE, or the one in --home, as a node does at startup: every field, " +
 			"and the three signatures on each member's card. Each CARD must appear in the document unchanged.\n\n" +
-			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. " +
+			"The output shows the members, the assets with their largest balances, the accounts with other keys than their own, " +
+			"the parameters that differ from the defaults, and the file's SHA-256 hash, as printed by `sha256sum`. " +
 			"All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
 			"With --from, the document of a successor network is also compared with the old chain, " +
 			"by repeating `tally genesis export`. The exit code is 9 if they differ.",
@@ -327,91 +327,4 @@ func readStartFile(path string, f *genesis.Founding) error {
 		return fmt.Errorf("--file %s: %w", path, err)
 	}
 	return f.ParseStartFile("--file "+path, data)
-}
-
-func genesisText(r *genesis.Report) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nprotocol    %d\nstarts      %s\n",
-		r.Hash, r.NetworkID, r.ChainID, r.Protocol, describe.UTC(r.Time))
-	if r.Predecessor != nil {
-		writePredecessor(&b, r.Predecessor)
-	}
-	signed := "each with a card that has three valid signatures"
-	if !r.Signed {
-		signed = "without cards"
-	}
-	if len(r.Members) > 0 {
-		fmt.Fprintf(&b, "\nMembers: %d, %s\n", len(r.Members), signed)
-	}
-	for _, m := range r.Members {
-		fmt.Fprintf(&b, "  %s\n    admin     %s\n    roles     %s\n", m.Name, m.Admin, strings.Join(m.Roles, ", "))
-		if m.Power > 0 {
-			fmt.Fprintf(&b, "    power     %d, %s%% of the total\n", m.Power, m.PowerPercent)
-		}
-		fmt.Fprintf(&b, "    key       %s\n", m.ConsensusKey)
-		for _, id := range m.NodeIDs {
-			fmt.Fprintf(&b, "    node      %s", id)
-			if m.Address != "" {
-				fmt.Fprintf(&b, "@%s", m.Address)
-			}
-			b.WriteByte('\n')
-		}
-	}
-	are := english.PluralWord(r.StoppedBy, "is", "are")
-	fmt.Fprintf(&b, "\nThe network halts if %d of its %d validators %s offline (counting from the highest power).\n", r.StoppedBy, r.Validators, are)
-	writeThresholds(&b, r.Thresholds)
-	policy := "Only accounts that a member has admitted can send or receive."
-	if r.AccountPolicy == "open" {
-		policy = "Any address can receive funds, which creates its account."
-	}
-	fmt.Fprintf(&b, "\nInitial state: %s, %s. %s\n", english.Plural(r.Accounts, "account", ""), english.Plural(r.Balances, "balance", ""), policy)
-	for _, a := range r.Assets {
-		settlement := ""
-		if a.Settlement {
-			settlement = "; the settlement asset"
-		}
-		fmt.Fprintf(&b, "  %s, %q, %d decimals, issued by %s%s\n", a.Symbol, a.Name, a.Decimals, cmp.Or(a.IssuerName, a.Issuer.String()), settlement)
-		writeIssuerPowers(&b, a.Flags)
-	}
-	if left := time.Until(time.Unix(int64(r.Time), 0)); left > 0 {
-		fmt.Fprintf(&b, "\nThe network starts in %s. Nodes that are started earlier wait until then.\n", left.Round(time.Second))
-	}
-	for _, w := range r.Warnings {
-		fmt.Fprintf(&b, "\nWarning: %s.\n", w)
-	}
-	return b.String()
-}
-
-// writeIssuerPowers says what an asset's flags allow, and which remedies the asset permanently lacks.
-func writeIssuerPowers(b *strings.Builder, flags ledger.AssetFlags) {
-	for _, power := range []struct {
-		flag          ledger.AssetFlags
-		with, without string
-	}{
-		{ledger.FlagClawback, "clawback: the issuer can take any holder's balance", "no clawback: the issuer can never recover funds after a key is lost or stolen"},
-		{ledger.FlagFreezable, "freezable: the issuer can freeze any holder or amount", "not freezable: the issuer can pause the asset, but never freeze one holder"},
-		{ledger.FlagRestricted, "restricted: the issuer must approve each holder", "not restricted: holders need no approval from the issuer"},
-	} {
-		text := power.without
-		if flags&power.flag != 0 {
-			text = power.with
-		}
-		fmt.Fprintf(b, "    %s\n", text)
-	}
-}
-
-// writeThresholds lists the kinds of action, grouped by the number of votes that they need.
-func writeThresholds(b *strings.Builder, thresholds []genesis.ThresholdReport) {
-	if len(thresholds) > 0 {
-		b.WriteString("Votes that a proposal needs:\n")
-	}
-	actions := map[int][]string{}
-	for _, t := range thresholds {
-		actions[t.Needs] = append(actions[t.Needs], t.Action)
-	}
-	for _, t := range thresholds {
-		if names := actions[t.Needs]; names[0] == t.Action {
-			fmt.Fprintln(b, helptext.Wrap(fmt.Sprintf("  %d of %d  ", t.Needs, t.Of), strings.Join(names, ", ")))
-		}
-	}
 }

@@ -115,6 +115,9 @@ func TestSuccessorNetworkStartsFromAnOldReleasesData(t *testing.T) {
 			len(report.DroppedProposals) == 0 || !report.Sources[1].Compared {
 			t.Errorf("unexpected report: %+v, %+v", report, report.Report)
 		}
+		if !slices.ContainsFunc(report.Assets, func(a genesis.AssetReport) bool { return len(a.Largest) > 1 && !a.Supply.IsZero() }) {
+			t.Errorf("the report shows no opening balances: %+v", report.Assets)
+		}
 		if !maps.Equal(before, digests(t, n.dir)) {
 			t.Error("the export changed its sources")
 		}

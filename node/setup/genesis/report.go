@@ -32,7 +32,11 @@ type Report struct {
 	Assets        []AssetReport     `json:"assets"`
 	Accounts      int               `json:"accounts"` // including admin accounts
 	Balances      int               `json:"balances"`
-	Warnings      []string          `json:"warnings"`
+	// AccountKeys lists a new network's accounts that have other keys than their own. It is empty for a successor.
+	AccountKeys []ledger.GenesisAccount `json:"accountKeys"`
+	// Parameters lists the numeric parameters and voting thresholds that differ from the defaults.
+	Parameters []ParameterReport `json:"parameters"`
+	Warnings   []string          `json:"warnings"`
 	// Predecessor is set if the network is a successor.
 	Predecessor *ledger.Predecessor `json:"predecessor,omitempty"`
 	cards       []*card.Card
@@ -60,6 +64,7 @@ type MemberReport struct {
 	Address      string              `json:"address"` // the peer address on its card; empty without a card
 	Power        uint64              `json:"power"`
 	PowerPercent string              `json:"powerPercent"` // share of the total, such as "33.3"
+	Customers    int                 `json:"customers"`    // the accounts that it sponsors, except its admin account
 }
 
 // ThresholdReport is the number of founders' votes that a kind of action requires.
@@ -67,17 +72,6 @@ type ThresholdReport struct {
 	Action string `json:"action"`
 	Needs  int    `json:"needs"`
 	Of     int    `json:"of"`
-}
-
-// AssetReport is an asset that exists from the start.
-type AssetReport struct {
-	Symbol     string            `json:"symbol"`
-	Name       string            `json:"name"`
-	Decimals   uint8             `json:"decimals"`
-	Issuer     crypto.Address    `json:"issuer"`
-	IssuerName string            `json:"issuerName"` // empty unless the issuer is a member's admin account
-	Settlement bool              `json:"settlement"`
-	Flags      ledger.AssetFlags `json:"flags"`
 }
 
 // minFaultTolerant is the smallest number of validators that tolerates one faulty validator.
@@ -98,7 +92,7 @@ func (g *Document) report() (*Report, error) {
 		Hash: hex.EncodeToString(g.Hash[:]), NetworkID: l.NetworkID, ChainID: l.ChainID, Time: uint64(g.Doc.GenesisTime.Unix()),
 		Protocol: l.InitialProtocol(), AccountPolicy: l.Params.AccountPolicy, Signed: len(g.Cards) > 0,
 		Members: []MemberReport{}, Assets: []AssetReport{}, Thresholds: []ThresholdReport{}, Warnings: []string{},
-		Accounts: len(l.Accounts), Balances: len(l.Balances), Predecessor: l.Predecessor, cards: g.Cards,
+		AccountKeys: []ledger.GenesisAccount{}, Parameters: changedParameters(g.Params), Predecessor: l.Predecessor, cards: g.Cards,
 	}
 	powers, total := make([]uint64, len(g.founders)), uint64(0)
 	for i, v := range g.founders {
@@ -115,13 +109,8 @@ func (g *Document) report() (*Report, error) {
 		}
 		r.Members = append(r.Members, report)
 	}
-	for _, a := range l.Assets {
-		r.Assets = append(r.Assets, AssetReport{a.Symbol, a.Name, a.Decimals, a.Issuer, r.MemberName(a.Issuer), a.Symbol == l.Settlement, a.Flags})
-	}
-	if l.Predecessor != nil {
-		if err := r.addCarriedOver(g); err != nil {
-			return nil, err
-		}
+	if err := r.addInitialState(g); err != nil {
+		return nil, err
 	}
 	if len(l.Members) > 0 {
 		for i, t := range g.Params.Thresholds {
@@ -141,25 +130,6 @@ func (g *Document) report() (*Report, error) {
 				"so `sha256sum` prints a different value")
 	}
 	return r, nil
-}
-
-// addCarriedOver adds the accounts, balances and assets that a successor takes from its predecessor.
-func (r *Report) addCarriedOver(g *Document) error {
-	events, err := g.OpeningEvents()
-	if err != nil {
-		return err
-	}
-	for i := range events.Len() {
-		switch e := events.At(i); e.Type {
-		case ledger.EventAccountCreated:
-			r.Accounts++
-		case ledger.EventIssue:
-			r.Balances++
-		case ledger.EventAssetCreated:
-			r.Assets = append(r.Assets, AssetReport{e.Symbol, e.Name, e.Decimals, e.Account, r.MemberName(e.Account), e.Asset == g.Network.Settlement, e.Flags})
-		}
-	}
-	return nil
 }
 
 // MemberName returns the name of the member with the given admin account, or "".
