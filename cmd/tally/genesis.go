@@ -247,7 +247,7 @@ func newGenesisVerify() *cobra.Command {
 			"All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
 			"With --from, the document of a successor network is also compared with the old chain, " +
 			"by repeating `tally genesis export`. The exit code is 9 if they differ.",
-		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --from /mnt/archive\n" +
+		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --last-block 811 --from /mnt/archive\n" +
 			"  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
 	}
 	home := nodecmd.HomeFlag(c)

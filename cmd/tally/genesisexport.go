@@ -62,6 +62,9 @@ func newGenesisExport() *cobra.Command {
 			return exitError(exitUsage, fmt.Errorf("--time %s is more than 30 days ahead", *at),
 				"check the date: the successor commits nothing before that time")
 		}
+		if sources.LastBlock == 0 {
+			return errNoLastBlock()
+		}
 		if sources.AbandonMembers, err = tryMapItems(*abandoned, crypto.ParseAddress); err != nil {
 			return exitError(exitUsage, fmt.Errorf("--abandon-member: %w", err), "")
 		}
@@ -84,9 +87,15 @@ func sourceFlags(c *cobra.Command, fromUsage string) *successor.Options {
 	c.Flags().StringArrayVar(&o.Sources, "from", nil, fromUsage)
 	c.Flags().StringArrayVar(&o.Snapshots, "snapshot", nil, "a snapshot `FILE` of the old network, if the --from archives do not start at block 1")
 	c.Flags().Uint64Var((*uint64)(&o.LastBlock), "last-block", 0, "the old chain's last `HEIGHT`, "+
-		"as the members saw it; the --from copies must end there; required if they may be incomplete")
+		"as the members saw it; the --from copies must end there; required with --from")
 	c.Flags().BoolVar(&o.AbandonBlocks, "abandon-blocks", false, "accept the loss of committed blocks that no --from copy has, and of their payments")
 	return &o
+}
+
+// errNoLastBlock reports a missing --last-block. It does not suggest the height of a copy, which may have stopped early.
+func errNoLastBlock() error {
+	return exitError(exitUsage, errors.New("--last-block is missing, and a copy of the chain cannot prove that no later block exists"),
+		"pass the highest height that any member's node, explorer or receipts show: see step 1 of docs/recover/successor.md")
 }
 
 // forExport prepares the process for an export, and adds a progress report to the options.
@@ -100,6 +109,9 @@ func forExport(c *cobra.Command, o successor.Options) successor.Options {
 
 // verifySuccessor compares a successor's genesis document with copies of its predecessor's chain.
 func verifySuccessor(c *cobra.Command, path string, sources successor.Options) error {
+	if sources.LastBlock == 0 {
+		return errNoLastBlock()
+	}
 	g, err := genesis.Read(path)
 	if err != nil {
 		return exitError(exitConfig, err, "")

@@ -103,7 +103,7 @@ func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string) {
 	}
 	output := filepath.Join(t.TempDir(), "out")
 	_, err := successor.Export(t.Context(),
-		successor.Options{Sources: []string{string(old)}, AbandonBlocks: true, Progress: func(_, _ ledger.Height) {}},
+		successor.Options{Sources: []string{string(old)}, LastBlock: storedHeight(t, old), AbandonBlocks: true, Progress: func(_, _ ledger.Height) {}},
 		terms, output)
 	check(t, err)
 	for _, i := range m.All() {

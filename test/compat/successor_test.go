@@ -24,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -70,8 +71,19 @@ func (n *opened) sources(names ...string) (o successor.Options) {
 	for _, name := range names {
 		o.Sources = append(o.Sources, filepath.Join(n.dir, name))
 	}
+	o.LastBlock = ledger.Height(n.was.Height)
 	o.Progress = func(_, _ ledger.Height) {}
 	return o
+}
+
+// storedHeight returns the height of a stopped node's last block.
+func storedHeight(t *testing.T, home nodehome.Dir) (last ledger.Height) {
+	t.Helper()
+	check(t, datadir.Inspect(home, func(chain chaindb.Chain) error {
+		last = ledger.Height(chain.Height())
+		return nil
+	}))
+	return last
 }
 
 // abandoning returns options for exporting a genesis from the named data sources. It sets AbandonMembers to all members
@@ -109,7 +121,13 @@ func TestSuccessorNetworkStartsFromAnOldReleasesData(t *testing.T) {
 		home, c := n.newNode("Bank A", n.adminKey())
 		terms, before := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, digests(t, n.dir)
 		output, again := filepath.Join(t.TempDir(), "out"), filepath.Join(t.TempDir(), "out")
-		report, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, homes.Killed), terms, output)
+		last := storedHeight(t, nodehome.Dir(filepath.Join(n.dir, homes.Killed)))
+		sources := func(names ...string) successor.Options {
+			o := n.abandoning(names...)
+			o.LastBlock = last
+			return o
+		}
+		report, err := successor.Export(t.Context(), sources(homes.Stopped, homes.Killed), terms, output)
 		check(t, err)
 		if report.Predecessor.Height <= n.was.Height || report.Protocol != r.Protocol || report.Holds == 0 ||
 			len(report.DroppedProposals) == 0 || !report.Sources[1].Compared {
@@ -124,14 +142,14 @@ func TestSuccessorNetworkStartsFromAnOldReleasesData(t *testing.T) {
 		for range 2 {
 			n.tally("archive", "create", "--final", "--home", homes.Killed, "final")
 		}
-		fromArchive, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, "final"), terms, again)
+		fromArchive, err := successor.Export(t.Context(), sources(homes.Stopped, "final"), terms, again)
 		if check(t, err); fromArchive.Hash != report.Hash {
 			t.Error("an archive of the same chain gives a different genesis")
 		}
 
 		g, err := genesis.Read(filepath.Join(output, successor.GenesisName))
 		check(t, err)
-		_, err = successor.Verify(t.Context(), n.sources("final"), g)
+		_, err = successor.Verify(t.Context(), sources("final"), g)
 		check(t, err)
 		_, err = genesis.Install(home, filepath.Join(output, successor.GenesisName), false)
 		check(t, err)
@@ -276,7 +294,9 @@ func TestGenesisExportRejectsInvalidOptionsAndSources(t *testing.T) {
 	forged, err := genesis.Parse(bytes.Replace(text, []byte(behind.Ledger.Predecessor.StateRoot.String()), []byte(crypto.Hash{1}.String()), 1))
 	check(t, err)
 	for g, source := range map[*genesis.Document]string{behind: homes.Stopped, forged: homes.Archive} {
-		if _, err := successor.Verify(t.Context(), n.sources(source), g); !errors.Is(err, successor.ErrDiffers) {
+		o := n.sources(source)
+		o.LastBlock-- // the height from which both documents continue
+		if _, err := successor.Verify(t.Context(), o, g); !errors.Is(err, successor.ErrDiffers) {
 			t.Errorf("compared with %s: %v", source, err)
 		}
 	}
@@ -307,13 +327,14 @@ func TestGenesisExportNeedsConfirmationIfBlocksMayBeMissing(t *testing.T) {
 		check(t, err)
 	}
 	endsAt := func(h ledger.Height) func(*successor.Options) { return func(o *successor.Options) { o.LastBlock = h } }
-	needsConsent(homes.Archive, "without --final", 0, endsAt(last-1))
+	needsConsent(homes.Archive, "--last-block is", last, endsAt(last-1))
+	needsConsent(homes.Stopped, "--last-block is", 0, endsAt(last))
 	needsConsent(homes.Stopped, "--last-block is", last+1, endsAt(last))
 
 	n.tally("restore", "--home", "restored", "--ignore-archive", homes.Backup)
 	n.tally("archive", "create", "--final", "--home", "restored", "of-restored")
-	needsConsent("restored", "was restored", 0, endsAt(last))
-	needsConsent("of-restored", "from a restored node", 0, endsAt(last))
+	needsConsent("restored", "--last-block is", 0, endsAt(last))
+	needsConsent("of-restored", "--last-block is", 0, endsAt(last))
 
 	signed := fmt.Appendf(nil, `{"height": "%d", "round": 0, "step": 1}`, last+2)
 	check(t, os.WriteFile(nodehome.Dir(n.home).ValidatorStateFile(), signed, 0o600))

@@ -91,8 +91,10 @@ func TestSuccessorGuideCommandsWork(t *testing.T) {
 			t.Errorf("the report lacks %q:\n%s", want, printed)
 		}
 	}
-	a.run(`tally genesis export --network-id eu-clearing-2 --from srv/tally --output from-pruned cards/*.json ` + consent + `
-		tally snapshot export --home srv/tally old.snapshot; tally genesis verify from-pruned/genesis.json --from mnt/archive --snapshot old.snapshot`)
+	early := fmt.Sprint(" --last-block ", must(archive.LastHeight(filepath.Join(a.dir, "mnt/archive")))(t))
+	a.run("tally genesis export --network-id eu-clearing-2 --from srv/tally --output from-pruned cards/*.json " + consent + early)
+	a.run("tally snapshot export --home srv/tally old.snapshot")
+	a.run("tally genesis verify from-pruned/genesis.json --from mnt/archive --snapshot old.snapshot" + early)
 	if alone, both := a.report("from-pruned"), a.report("successor"); alone.Sources[0].First <= 1 || alone.Predecessor.Height >= both.Predecessor.Height {
 		t.Errorf("Bank A should be pruned, and behind height %d: %+v", both.Predecessor.Height, alone.Sources[0])
 	}

@@ -164,9 +164,9 @@ func (r *rehearsal) generateChain() {
 // setUpSigner follows docs/operate/remote-signers.md.
 func (r *rehearsal) setUpSigner() {
 	home, sealed := r.signerHome(bankB), r.file("sealed-key.json")
-	var invited struct{ Invitation string }
+	var invited struct{ Invitation, Checksum string }
 	r.must(json.Unmarshal([]byte(r.runOnHost(bankB, "signer", "invite", "--json", "--home", home)), &invited))
-	write(r.t, sealed, r.run(bankB, "signer", "send", "--to", invited.Invitation))
+	write(r.t, sealed, r.run(bankB, "signer", "send", "--to", invited.Invitation, "--checksum", invited.Checksum))
 	identity := r.readSigner([]byte(r.runOnHost(bankB, "signer", "receive", "--json", "--home", home, sealed)))
 	r.configure(bankB, func(c *config.Config) {
 		c.Signer = config.Signer{Listen: signerAddress, Key: identity.ConsensusKey, ID: identity.SignerID}

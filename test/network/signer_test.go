@@ -82,12 +82,12 @@ func (n *Network) keyApart(i int, home string, made signerIdentity, program []st
 // moveKeyToSigner gives the stopped validator i a remote signer, which is not started.
 func (n *Network) moveKeyToSigner(i int) *apart {
 	n.t.Helper()
-	var invited struct{ Invitation string }
+	var invited struct{ Invitation, Checksum string }
 	if err := json.Unmarshal([]byte(n.tally(0, "signer", "invite", "--json", "--home", n.signerHome(i))), &invited); err != nil {
 		n.t.Fatal(err)
 	}
 	sealed := filepath.Join(n.t.TempDir(), "key.json")
-	write(n.t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(i)), "--to", invited.Invitation))
+	write(n.t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(i)), "--to", invited.Invitation, "--checksum", invited.Checksum))
 	identity := n.readSigner([]byte(n.tally(0, "signer", "receive", "--json", "--home", n.signerHome(i), sealed)))
 	return n.keyApart(i, n.signerHome(i), identity, []string{Build(n.t), "signer"}, nil)
 }
@@ -242,18 +242,19 @@ func TestValidatorVotesOnlyWhileItsRemoteSignerIsConnected(t *testing.T) {
 		return errors.New("its WAL has no vote")
 	})
 	out := n.tally(0, "signer", "invite", "--json", "--home", n.signerHome(who))
-	var made struct{ Invitation string }
+	var made struct{ Invitation, Checksum string }
 	if err := json.Unmarshal([]byte(out), &made); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if out := n.tally(1, "signer", "send", "--home", string(n.Home(who)), "--to", made.Invitation); !strings.Contains(out, "another process") {
+	send := []string{"signer", "send", "--home", string(n.Home(who)), "--to", made.Invitation, "--checksum", made.Checksum}
+	if out := n.tally(1, send...); !strings.Contains(out, "another process") {
 		t.Errorf("the key of a node that runs: %s", out)
 	}
 	n.Kill(who)
 	// Truncate the last-sign state, as a power cut could. `tally signer send` must rebuild it from the WAL.
 	write(t, n.Home(who).ValidatorStateFile(), "{")
 	sealed := filepath.Join(t.TempDir(), "key.json")
-	write(t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(who)), "--to", made.Invitation))
+	write(t, sealed, n.tally(0, send...))
 	n.Start(who)
 	if code, log := n.WaitExit(who); code != 3 || !strings.Contains(log, "was moved to another machine") {
 		t.Errorf("the node without its key ends with exit code %d: %s", code, log)

@@ -16,8 +16,10 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -31,6 +33,10 @@ func BenchmarkSuccessor(b *testing.B) {
 	old.StartAll()
 	nonce := old.openAccounts(0, 0, count)
 	old.Stop(0)
+	var last int64
+	if err := datadir.Inspect(old.Home(0), func(chain chaindb.Chain) error { last = chain.Height(); return nil }); err != nil {
+		b.Fatal(err)
+	}
 	for b.Loop() {
 		n, dir := New(b, 1, Options{Config: defaults}), b.TempDir()
 		c, err := nodehome.SignCard(n.Home(0), card.Card{
@@ -55,7 +61,7 @@ func BenchmarkSuccessor(b *testing.B) {
 				return cmd.ProcessState
 			}
 		}
-		measure("export", tally("genesis", "export", "--network-id", "second", "--chain-id", "7077",
+		measure("export", tally("genesis", "export", "--network-id", "second", "--chain-id", "7077", "--last-block", fmt.Sprint(last),
 			"--from", string(old.Home(0)), "card.json"))
 		measure("install", tally("genesis", "install", "--home", string(n.Home(0)), "successor/genesis.json"))
 		measure("start", func() *os.ProcessState {

@@ -40,7 +40,7 @@ type Options struct {
 	Snapshots []string                      // snapshot files or directories, for sources that lack the first blocks
 	Progress  func(now, last ledger.Height) // called after each re-executed block
 
-	LastBlock      ledger.Height    // the height at which the members know the chain to end; optional if the sources are final
+	LastBlock      ledger.Height    // the height at which the members know the chain to end; required
 	AbandonBlocks  bool             // consent to omit committed blocks that no source has
 	AbandonMembers []crypto.Address // for Export: consent to remove these members, whose admin keys were being recovered
 }

@@ -183,26 +183,13 @@ func (p *predecessor) compare(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkEnd checks that the sources end at the height that the operator has stated. If that is 0, every source that
-// has the highest block must be final, because an ordinary archive has a block only if there is a later one.
+// checkEnd checks that the sources end at the height that the operator has stated. The sources alone cannot show
+// where the chain ended, because a node that stopped early looks complete.
 func (p *predecessor) checkEnd(stated ledger.Height) error {
-	last := p.highest().Height
-	if stated != 0 && stated != last {
+	if last := p.highest().Height; stated != last {
 		return fmt.Errorf("--last-block is %d, but the sources end at block %d: "+
 			"check the height, and use a stopped node that has that block, or its `tally archive create --final`",
 			stated, last)
-	}
-	for _, s := range p.sources {
-		if stated != 0 || s.Height < last || s.Final {
-			continue
-		}
-		why := "its node was restored, was catching up or has lost its consensus WAL"
-		if s.Archive {
-			why = "it was archived without --final, from a restored node or by release 0.3.0, which did not record --final"
-		}
-		return fmt.Errorf("%s may lack the last committed blocks and their payments, because %s: use a node that ran until the chain halted, "+
-			"or run this release's `tally archive create --final` on that node; "+
-			"or pass --last-block with the highest height that any member's node, explorer or receipts show", s.Path, why)
 	}
 	return nil
 }

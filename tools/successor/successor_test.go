@@ -176,13 +176,12 @@ func TestSuccessorExportRequiresEnoughDiskSpace(t *testing.T) {
 	must(t, checkSpace("dir", disk.Space{Free: 5 << 20, Reserve: 1 << 20}, 1<<20))
 }
 
-// A block is normally archived only after the next block is committed. So an archive that ends at block 7 shows that
-// block 8 exists, and the export must not treat block 7 as the end of the chain.
-func TestExportIsRejectedIfAnArchiveShowsThatALaterBlockExists(t *testing.T) {
-	for height, accepted := range map[ledger.Height]bool{6: true, 7: false} {
-		p := predecessor{sources: []*Source{{Height: 7, Final: true}, {Height: height, Archive: true}}}
-		if err := p.checkEnd(0); (err == nil) != accepted {
-			t.Errorf("with an archive up to block %d: %v", height, err)
+// A node that stopped early looks as final as one that ran until the chain halted.
+func TestSourcesMustEndAtTheStatedLastBlock(t *testing.T) {
+	p := predecessor{sources: []*Source{{Height: 7, Final: true}, {Height: 6, Archive: true}}}
+	for stated, accepted := range map[ledger.Height]bool{0: false, 6: false, 7: true, 8: false} {
+		if err := p.checkEnd(stated); (err == nil) != accepted {
+			t.Errorf("with the last block %d: %v", stated, err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,6 +24,9 @@ func (m *maker) recordSuccessor() {
 		"--from", "predecessor", "--output", "successor", "successor-card.json"}
 	if strings.Contains(m.tally("genesis", "export", "--help"), "--abandon-member") { // 0.3.0 lacks the flag
 		export = append(export, "--abandon-member", m.address("Bank D"))
+	}
+	if strings.Contains(m.tally("genesis", "export", "--help"), "--last-block") {
+		export = append(export, "--last-block", strconv.FormatUint(m.recording.Height, 10))
 	}
 	m.tally(export...)
 	// The export's report is not saved, because it contains the absolute path of its source.
