@@ -64,12 +64,18 @@ func newToken(t *testing.T) *token {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := exec.Command("softhsm2-util", "--init-token", "--free", "--label", "tally", "--pin", "1234", "--so-pin", "5678")
+	k.add("1234")
+	return k
+}
+
+// add initialises a further token with the label "tally".
+func (k *token) add(pin string) {
+	k.t.Helper()
+	c := exec.Command("softhsm2-util", "--init-token", "--free", "--label", "tally", "--pin", pin, "--so-pin", "5678")
 	c.Env = k.environment
 	if out, err := c.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		k.t.Fatalf("%v: %s", err, out)
 	}
-	return k
 }
 
 // run runs tally-signer and waits for it to exit.
@@ -139,6 +145,41 @@ func TestMisconfiguredHSMIsReportedWithItsCause(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused("a module that is gone", 1, "HSM "+library, start...) // exit code 1, because an HSM outage may be temporary
+}
+
+// SoftHSM lists its tokens in a random order. The other tokens have another PIN, so a login to one of them fails.
+func TestKeyIsFoundButNotCreatedAmongTokensWithOneLabel(t *testing.T) {
+	k := newToken(t)
+	home := filepath.Join(k.dir, "home")
+	k.init(home)
+	expect := func(want int, says string, arguments ...string) {
+		t.Helper()
+		if code, _, problems := k.run(arguments...); code != want || !strings.Contains(problems, says) {
+			t.Errorf("%v: exit code %d: %s; want %d and %q", arguments[:2], code, problems, want, says)
+		}
+	}
+	key := func(verb string, more ...string) []string { return append([]string{"key", verb}, k.module(more...)...) }
+	expect(0, "", key("new")...)
+	tokens := filepath.Join(k.dir, "tokens", "*")
+	own, _ := filepath.Glob(tokens)
+	for range 7 {
+		k.add("4321")
+	}
+	expect(0, "", "prove", "--home", home)
+	expect(0, "", key("show")...)
+	expect(3, "several tokens", key("show", "--key-label", "next")...)
+	expect(3, "several tokens", key("new", "--key-label", "next")...)
+	initNext := append([]string{"init", "--home", filepath.Join(k.dir, "next")}, k.module("--key-label", "next")...)
+	expect(3, "several tokens", initNext...)
+	expect(3, "several tokens", append(initNext, "--signed-up-to", "7")...)
+
+	all, _ := filepath.Glob(tokens)
+	for _, dir := range all {
+		if dir != own[0] && os.RemoveAll(dir) != nil {
+			t.Fatal("cannot delete the unused token ", dir)
+		}
+	}
+	expect(0, "", initNext...)
 }
 
 func TestProveCommandProvesPossessionOfAnHSMKey(t *testing.T) {

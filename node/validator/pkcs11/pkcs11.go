@@ -49,6 +49,7 @@ type key struct {
 	private   pkcs11.ObjectHandle
 	public    []byte
 	name      string
+	guessed   bool // several tokens have the label, and none of them stood out as the key's
 }
 
 // consensusKey is an Ed25519 key.
@@ -95,7 +96,7 @@ func openConsensusKey(m remotesigner.Module, create bool) (crypto.Signer, error)
 // open logs in to an HSM and finds a key, or generates it if create is set.
 func open(m remotesigner.Module, a algorithm, create bool) (*key, error) {
 	k, err := withTimeout(callTimeout, func() (*key, error) {
-		k, err := connect(m, a)
+		k, err := connect(m, a, create)
 		switch {
 		case err != nil:
 		case create:
@@ -104,6 +105,9 @@ func open(m remotesigner.Module, a algorithm, create bool) (*key, error) {
 			err = k.find(m.Label)
 		}
 		if err != nil && k != nil {
+			if k.guessed {
+				err = fmt.Errorf("%w; %w", err, errSeveralTokens)
+			}
 			_ = k.context.Finalize() // report the earlier error instead
 			k.context.Destroy()
 		}
@@ -139,7 +143,7 @@ type noKeyError string
 func (e noKeyError) Error() string { return "the token has no " + string(e) + " key with that label" }
 
 // connect logs in to a token.
-func connect(m remotesigner.Module, a algorithm) (*key, error) {
+func connect(m remotesigner.Module, a algorithm, create bool) (*key, error) {
 	pin, err := textfile.Read(m.PINFile, textfile.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the PIN: %w", err)
@@ -159,7 +163,7 @@ func connect(m remotesigner.Module, a algorithm) (*key, error) {
 		k.context.Destroy()
 		return nil, err
 	}
-	slot, err := k.slot(m.Token)
+	slot, err := k.slot(m, create)
 	if err != nil {
 		return k, err
 	}
@@ -167,31 +171,6 @@ func connect(m remotesigner.Module, a algorithm) (*key, error) {
 		return k, err
 	}
 	return k, loginError(k.context.Login(k.session, pkcs11.CKU_USER, string(bytes.TrimSpace(line))), m.PINFile)
-}
-
-// slot returns the slot that contains the token with the given label.
-func (k *key) slot(label string) (uint, error) {
-	slots, err := k.context.GetSlotList(true)
-	if err != nil {
-		return 0, err
-	}
-	found := []string{}
-	for _, slot := range slots {
-		token, err := k.context.GetTokenInfo(slot)
-		if err != nil {
-			return 0, err
-		}
-		if token.Label == label {
-			return slot, nil
-		}
-		if token.Label != "" {
-			found = append(found, token.Label)
-		}
-	}
-	if len(found) == 0 {
-		return 0, fmt.Errorf("%w: no token is present", remotesigner.ErrHSMUnavailable)
-	}
-	return 0, fmt.Errorf("the HSM has no token with that label; its tokens are %q", found)
 }
 
 // find finds a key by its label.
