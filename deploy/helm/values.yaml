@@ -16,8 +16,13 @@ nodeKey: ""
 name: ""
 
 # For a founder of a network that has never committed a block: consent to start the chain without
-# silent peers, until this time. Use RFC 3339, at most 24 hours ahead. A past time has no effect.
+# silent peers, until this time. A founder without p2p.peers always needs it for its first start.
+# Use RFC 3339, at most 24 hours ahead. A past time has no effect.
 newChainUntil: ""
+
+# Whether draining a host may evict the pod. Set it for a replica. For a validator, an eviction out
+# of turn can halt the chain: see docs/operate/kubernetes.md#draining-a-host.
+evictable: false
 
 # The binary that runs the node: tally, or tally-node, which has no explorer or webhooks.
 binary: tally

@@ -98,6 +98,16 @@ spec: # for clients in the cluster, while the node is ready
     {{- with $ports.explorer }}
     - {name: explorer, port: {{ . }}}
     {{- end }}
+{{- if not .Values.evictable }}
+---
+# A validator must stop only in its turn, which Kubernetes does not know. This blocks evictions, but not deletions or upgrades.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: {{ quote $name }}, namespace: tallystick, labels: {{ $labels }}}
+spec:
+  maxUnavailable: 0
+  selector: {matchLabels: {{ $labels }}}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -155,9 +165,8 @@ spec:
             {{- range $key, $port := $ports }}
             - {name: {{ $key }}, containerPort: {{ $port }}}
             {{- end }}
-          {{- /* The node has an hour to start, or a day if it may first download a snapshot. */}}
-          {{- $attempts := ternary 360 8640 (empty $command) }}
-          startupProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, failureThreshold: {{ $attempts }}}
+          {{- /* A download or a rebuild can take any time, and a node that fails to start exits. So the limit is a year. */}}
+          startupProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, failureThreshold: 3153600}
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5}
           readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5}
           {{- end }}
