@@ -4,6 +4,7 @@ package node
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,12 +74,29 @@ func TestGenesisValidatorsStartAChainOnceAllAreOnlineOrOperatorsAgree(t *testing
 	}
 }
 
-func TestSoleValidatorWithoutDataStartsAChain(t *testing.T) {
+func TestSoleValidatorWithoutDataStartsAChainOnlyWithConsent(t *testing.T) {
 	t.Parallel()
-	n := newTestnet(t, 1)
-	n.emptyVolume(t, 0)
-	n.start(0)
-	n.reach(0, 2)
+	for advice, follow := range map[string]func(*testing.T, *testnet){
+		"--new-chain-until":       func(_ *testing.T, n *testnet) { n.newChainUntil = time.Now().Add(time.Hour) },
+		"resume-votes --height 1": func(t *testing.T, n *testnet) { n.resume(t, 0) },
+	} {
+		t.Run(advice, func(t *testing.T) {
+			t.Parallel()
+			n := newTestnet(t, 1)
+			n.peersWait = time.Millisecond
+			n.emptyVolume(t, 0)
+			for range 2 { // a restart must not lift the voting pause
+				if reason := n.start(0).validator.Paused(); !strings.Contains(reason, advice) {
+					t.Fatalf("the founder reports %q", reason)
+				}
+				n.explains(0, "paused at height 1", advice)
+				n.stop(0)
+			}
+			follow(t, n)
+			n.start(0)
+			n.reach(0, 2)
+		})
+	}
 }
 
 func TestOperatorCanStartANewChainEvenIfAPeerFalselyClaimsToHaveBlocks(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // A validator with a third of the voting power normally knows that it has the latest block, because no block is
@@ -119,11 +120,14 @@ func (v *Validator) controlSync() {
 	first := v.engine.Consensus.GetState()
 	v.startedAlone = v.shareIn(first.Validators).commitsAlone()
 	resumed := v.startedAlone && v.signer.Resumed()
-	if v.noticePeers(first) || v.signer.AwaitsFirstBlock() && v.hasConsent() {
+	if v.shareIn(first.Validators).own > 0 && v.guard.Floor().Height == 0 {
+		v.signer.PauseFirstBlock(v.startedAlone)
+	}
+	if v.noticePeers() || v.signer.AwaitsFirstBlock() {
 		v.engine.RequireSync()
 	}
-	if v.signer.AwaitsFirstBlock() && !v.o.NewChainUntil.IsZero() && !v.hasConsent() {
-		v.log.Info("--new-chain-until has expired, so this founder waits for its peers", "deadline", v.o.NewChainUntil)
+	if v.signer.AwaitsFirstBlock() && !v.hasConsent() {
+		v.logFirstBlockPause()
 	}
 	wait := cmp.Or(v.o.PeersWait, defaultPeersWait)
 	consent := consentWait{wait: wait}
@@ -131,7 +135,7 @@ func (v *Validator) controlSync() {
 		if v.startedAlone && state.LastBlockHeight > first.LastBlockHeight && !v.signer.Stale() {
 			v.signer.SeeChain() // the fetched blocks have votes that the validator has forgotten
 		}
-		hasPeers := v.noticePeers(state)
+		hasPeers := v.noticePeers()
 		s := v.standingAt(state.LastBlockHeight, state.Validators)
 		s.resumed = resumed
 		switch {
@@ -144,21 +148,27 @@ func (v *Validator) controlSync() {
 			v.log.Info("starting a new chain, as --new-chain-until allows", "silentPeers", s.silent, "unprovenHeight", s.highest)
 			v.signer.AllowFirstBlock()
 			return true
+		case s.unconfirmed && !hasPeers && s.highest == 0:
+			return false // a reload can still add a peer to ask
 		}
 		return s.endsSync(caughtUp, idle >= wait)
 	})
 }
 
-// noticePeers reports whether a peer has been listed. When the first one is, at the start or by a reload during block sync,
-// a founder on an empty volume begins to wait for its peers. Emptying p2p.peers does not end that pause.
-func (v *Validator) noticePeers(state sm.State) bool {
-	if len(v.o.Peers()) == 0 {
-		return false
+// noticePeers reports whether a peer has been listed, at the start or by a reload during block sync.
+func (v *Validator) noticePeers() bool {
+	v.asksPeers.Store(len(v.o.Peers()) > 0)
+	return v.asksPeers.Load()
+}
+
+// logFirstBlockPause explains why a founder on an empty volume waits, if it has no peer to wait for or its consent has expired.
+func (v *Validator) logFirstBlockPause() {
+	if !v.o.NewChainUntil.IsZero() {
+		v.log.Info("--new-chain-until has expired, so this founder does not start a new chain", "deadline", v.o.NewChainUntil)
 	}
-	if !v.asksPeers.Swap(true) && v.shareIn(state.Validators).own > 0 && v.guard.Floor().Height == 0 {
-		v.signer.PauseFirstBlock(v.startedAlone)
+	if !v.asksPeers.Load() {
+		v.log.Warn("voting is paused at height 1: " + signer.FirstBlockReason + "; " + signer.FirstBlockRemedy)
 	}
-	return true
 }
 
 func (v *Validator) hasConsent() bool { return time.Now().Before(v.o.NewChainUntil) }

@@ -231,6 +231,8 @@ func (v *Validator) explainPause() string {
 	case s.unconfirmed && v.asksPeers.Load():
 		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
 			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help` or `tally start --new-chain-until`"
+	case s.unconfirmed:
+		return "voting is paused at height 1: " + reason + "; " + signer.FirstBlockRemedy
 	case s.awaitsPeers():
 		reason += "; first connect the silent peers, or make sure that they have no later blocks"
 	case s.commitsAlone() && !v.asksPeers.Load():

@@ -32,7 +32,7 @@ func noListedPeer(e *evidence) []Finding {
 		return nil
 	}
 	return []Finding{{Severity: Warning, Problem: "the network has other nodes, but p2p.peers lists none of them",
-		Cost:   "after a loss of data, this founder could start a second history",
+		Cost:   "this founder could not fetch lost blocks, and would start a second history from an old copy of its data",
 		Remedy: "run `tally config add-peers` with the other members' cards, or edit p2p.peers, and update your saved copies of config.toml"}}
 }
 

@@ -59,7 +59,7 @@ func Start(binary string, o node.Options) *cobra.Command {
 	}
 	home := HomeFlag(c)
 	c.Flags().Var(consentFlag{&o.NewChainUntil}, "new-chain-until", "until this `TIME` (RFC 3339, at most 24 hours ahead), "+
-		"let a founder on an empty volume sign block 1 although peers are silent; this forks a network that already has blocks")
+		"let a founder on an empty volume sign block 1 although it has no peers or they are silent; this forks a network that already has blocks")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return Run(c, *home, o, func() (config.Config, error) { return LoadConfig(*home) })
 	}

@@ -7,6 +7,10 @@ package signer
 const (
 	// FirstBlockReason is the reason of that pause.
 	FirstBlockReason = "it has no last-sign state and could start a second history"
+	// FirstBlockRemedy is the advice for a founder that has that pause and no peers.
+	FirstBlockRemedy = "if the network has blocks, restore a backup or, if other nodes have the blocks, add them to p2p.peers; " +
+		"only if it has never committed a block, start this node with --new-chain-until (under Helm, set newChainUntil), " +
+		"or stop it and run `tally resume-votes --height 1`"
 	// soleFirstBlockReason is the same reason in a pause file of release 0.5.0.
 	soleFirstBlockReason = FirstBlockReason + " alone"
 )

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { connect as connectTcp, createServer } from "node:net";
 import path from "node:path";
@@ -144,6 +144,9 @@ async function newPruningHome(webhook, secret) {
   await (await startDevnet(port, "--validators", "1", "--protocol", "latest", "--dir", directory)).stop();
   const inHome = (name) => path.join(directory, "node0", name);
   for (const name of ["data", "chain-started"]) rmSync(inHome(name), { recursive: true });
+  // A last-sign state shows that the key has not signed on the new chain.
+  mkdirSync(inHome("data"));
+  writeFileSync(inHome("data/priv_validator_state.json"), '{"height": "0", "round": 0, "step": 0}');
   writeFileSync(inHome("genesis.json"), readFileSync(inHome("genesis.json"), "utf8").replace(/("max_age_\w+": *)"\d+"/g, '$1"2"'));
   writeFileSync(inHome("hook.secret"), `${secret}\n`, { mode: 0o600 });
   writeFileSync(inHome("webhooks.toml"), `[[webhook]]\nname = "test"\nurl = "${webhook}"\nsecret_file = "hook.secret"\nkind = "newBlocks"\n`);
