@@ -5,50 +5,162 @@ package node
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/validator"
 )
 
-// A payer whose payment was in a lost block must not get its receipt.
-func TestIndexOfLostBlocksIsRebuilt(t *testing.T) {
+// The only validator is given an old copy of its data, in which one store is current. It must not replace the blocks that
+// this store shows, even after the store is gone, until its operator abandons them or a peer supplies them.
+func TestValidatorSignsNothingAtHeightsThatAStoreShowsToBeLost(t *testing.T) {
 	t.Parallel()
-	for name, replaced := range map[string]bool{"the chain is shorter": false, "the chain has other blocks": true} {
+	const fetched = "a snapshot"
+	for source, store := range map[string]string{
+		"the receipt index": "index", "the ledger": "ledger", fetched: "snapshots", "the explorer's database": "explorer",
+	} {
+		t.Run(store, func(t *testing.T) {
+			t.Parallel()
+			net := newTestnet(t, 1)
+			net.o.Configure = func(i int, c *config.Config) {
+				devnettest.Quick(i, c)
+				c.Snapshot.Interval, c.P2P.Peers = 0, nil
+				if i == 0 && store == "explorer" {
+					c.Explorer.Listen, c.Explorer.Database = "127.0.0.1:0", "data/explorer/index.db"
+				}
+			}
+			home, old, lost := net.files.Home(0), t.TempDir(), filepath.Join(t.TempDir(), "data")
+			in := func(data string) string { return filepath.Join(data, store) }
+			net.startAll()
+			network := net.nodes[0].Network()
+			net.commit(0, 0)
+			net.stop()
+			noErrors(t, os.CopyFS(old, os.DirFS(home.DataDir())))
+			_, last, err := datadir.BlockRange(home)
+			noErrors(t, err)
+			next := ledger.Height(last + 1)
+
+			net.startAll()
+			paid := net.commit(0, 1)
+			net.reach(0, paid+2)
+			_, err = net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
+			noErrors(t, err)
+			net.until("the explorer has the payment", func() bool {
+				r, enabled := net.nodes[0].readers().Needs()["the explorer"]
+				return !enabled || r.Above >= paid
+			})
+			net.stop()
+			noErrors(t, os.Rename(home.DataDir(), lost), os.CopyFS(home.DataDir(), os.DirFS(old)))
+			noErrors(t, os.RemoveAll(in(home.DataDir())), os.CopyFS(in(home.DataDir()), os.DirFS(in(lost))))
+
+			open := func() (*Node, error) {
+				return New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+			}
+			if store == "ledger" {
+				_, err := open()
+				errorContains(t, err, "corrupt or inconsistent")
+				noErrors(t, os.RemoveAll(home.LedgerDir()))
+			}
+			for range 2 {
+				n, err := open()
+				noErrors(t, err)
+				net.nodes[0] = n
+				_ = n.Start(t.Context()) // the node may stop before or after Start returns
+				net.until("the node stops, or commits a block", func() bool { return n.failureOr(nil) != nil || n.engine.Chain.Height() > last })
+				errorContains(t, n.failureOr(nil), "committed blocks are missing: "+source)
+				errorContains(t, n.failureOr(nil), "--abandon-blocks")
+				if n.engine.Chain.Height() != last || len(n.snapshots.All()) > 0 {
+					t.Fatalf("the node went from block %d to %d, and has %d snapshots", last, n.engine.Chain.Height(), len(n.snapshots.All()))
+				}
+				net.stop()
+			}
+			if kept, _ := filepath.Glob(filepath.Join(home.IndexDir(), "lost-*")); store == "index" && len(kept) != 1 {
+				t.Errorf("the copies of the index are %v", kept)
+			}
+			errorContains(t, validator.Resume(net.configuration(0), home, next), "--abandon-blocks")
+
+			if source == fetched {
+				replica := net.stranger()
+				data := net.files.Home(replica).DataDir()
+				noErrors(t, os.RemoveAll(data), os.Rename(lost, data))
+				net.o.Configure, net.peersWait = devnettest.Quick, devnettest.Patience
+				net.start(replica)
+				net.start(0)
+				net.explains(0, "voting is paused") // the blocks have votes that it has forgotten
+				net.resume(t, 0)
+				net.start(0)
+				net.commit(0, 2)
+				return
+			}
+			errorContains(t, validator.AbandonBlocks(net.configuration(0), home, next+1), fmt.Sprint("the first lost block is ", next))
+			noErrors(t, validator.AbandonBlocks(net.configuration(0), home, next))
+			errorContains(t, validator.AbandonBlocks(net.configuration(0), home, next), "none to abandon")
+			net.startAll()
+			net.hasOnlyFirstReceipt(t, network)
+			net.commit(0, 1)
+		})
+	}
+}
+
+// hasOnlyFirstReceipt checks that the payer of the second payment, which was in a lost block, does not get its receipt.
+func (n *testnet) hasOnlyFirstReceipt(t *testing.T, network *ledger.Network) {
+	t.Helper()
+	n.reach(0, n.nodes[0].data.Ledger.Height())
+	for nonce, want := range []bool{true, false} {
+		receipt, err := n.nodes[0].data.Index.Receipt(n.transfer(network, ledger.Nonce(nonce)).Hash)
+		if found := receipt != nil; err != nil || found != want {
+			t.Fatalf("payment %d has a receipt: %t, want %t; error: %v", nonce, found, want, err)
+		}
+	}
+}
+
+// A chain that has already continued without some blocks must not be halted by their remains, whether or not it has
+// reached their heights again.
+func TestStoresOfAnAbandonedHistoryAreSetAsideWithoutAPause(t *testing.T) {
+	t.Parallel()
+	for name, passed := range map[string]bool{"the chain is shorter": false, "the chain has other blocks": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			net := paidChain(t, 1)
 			home, before, lost := net.files.Home(0), nodehome.Dir(t.TempDir()), nodehome.Dir(t.TempDir())
 			noErrors(t, os.CopyFS(before.DataDir(), os.DirFS(home.DataDir())))
+			net.o.Configure = devnettest.Quick
 			net.startAll()
 			network := net.nodes[0].Network()
-			net.commit(0, 1)
+			net.reach(0, net.commit(0, 1)+4)
+			_, err := net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
+			noErrors(t, err)
 			net.stop()
-			lostHeight := heightOfOpenedIndex(t, net)
+			lostHeight, lostAt := heightOfOpenedIndex(t, net), time.Now()
 			if lostHeight == 0 {
 				t.Fatal("an intact index is rebuilt")
 			}
 
 			noErrors(t, os.Rename(home.DataDir(), lost.DataDir()), os.Rename(before.DataDir(), home.DataDir()))
-			if replaced {
-				net.o.Configure = devnettest.Quick // frequent empty blocks
-				net.startAll()
+			net.until("the clock has passed the lost blocks", func() bool { return time.Now().Unix() > lostAt.Unix() })
+			n := net.start(0)
+			net.until("the chain continues", func() bool { return int64(n.data.Ledger.Time()) > lostAt.Unix() })
+			if passed {
 				net.reach(0, lostHeight)
-				net.stop()
 			}
-			noErrors(t, os.RemoveAll(home.IndexDir()), os.Rename(lost.IndexDir(), home.IndexDir()))
+			net.stop()
+			for _, dir := range []func(nodehome.Dir) string{nodehome.Dir.IndexDir, nodehome.Dir.SnapshotsDir} {
+				noErrors(t, os.RemoveAll(dir(home)), os.Rename(dir(lost), dir(home)))
+			}
 
-			net.startAll()
-			net.reach(0, net.nodes[0].data.Ledger.Height())
-			for nonce, want := range []bool{true, false} {
-				receipt, err := net.nodes[0].data.Index.Receipt(net.transfer(network, ledger.Nonce(nonce)).Hash)
-				if found := receipt != nil; err != nil || found != want {
-					t.Fatalf("payment %d has a receipt: %t, want %t; error: %v", nonce, found, want, err)
-				}
+			net.calm()
+			if trusted := net.start(0).snapshots.All(); len(trusted) > 0 {
+				t.Errorf("the node keeps the snapshot of the lost block %d", trusted[0].Height)
 			}
+			net.hasOnlyFirstReceipt(t, network)
 			net.commit(0, 1)
 		})
 	}

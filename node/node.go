@@ -181,9 +181,6 @@ func (n *Node) open(c config.Config) error {
 	if err := n.openConsensus(cometConfig, key, started); err != nil {
 		return err
 	}
-	if err := n.data.OpenIndex(n.engine.Chain, n.Network()); err != nil {
-		return err
-	}
 	g.ReleaseOpening()
 	n.openMonitors()
 	if err := n.openAPI(); err != nil {
@@ -234,7 +231,7 @@ func (n *Node) committed(height ledger.Height) {
 	n.snapshots.Committed(n.data.Ledger.Time())
 }
 
-// openConsensus loads the consensus key and opens CometBFT, which replays the missing blocks.
+// openConsensus loads the consensus key and opens CometBFT, which replays the missing blocks, and the receipt index.
 func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started time.Time) (err error) {
 	if n.validator, err = validator.Open(validator.Options{
 		Data: n.data, NodeKey: key, Peers: n.peers.EverListed, PeersWait: n.options.peersWait,
@@ -260,6 +257,9 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 			err = n.data.Damaged(fmt.Errorf("%v", r))
 		}
 	}()
+	if err := n.openIndex(); err != nil { // first, because the validator must know of any lost blocks
+		return err
+	}
 	if err := n.validator.Attach(n.engine, n.memberName, n.registry); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/api/backend"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/monitor/clock"
 	"github.com/tallystick/tallystick/node/monitor/diskspace"
@@ -29,6 +30,8 @@ import (
 
 // BlockReaders are the services that read every block at their own pace: the explorer and webhooks.
 type BlockReaders interface {
+	// NoteLostBlocks passes the last block that a service has stored to datadir.Dir.NoteBlock. It precedes Open.
+	NoteLostBlocks(*datadir.Dir, chaindb.Chain) error
 	// Open reads the services' files, so that New reports any error in them.
 	Open(*datadir.Dir, *api.Server, *backend.Backend, *replay.Source, *prometheus.Registry) error
 	// Start opens the services' ports and spawns their tasks. A task that returns an error stops the node.
@@ -49,6 +52,14 @@ func (o Options) CheckServices(c config.Config) (err error) {
 		err = errors.Join(err, fmt.Errorf("webhooks.file is set, but %w", ErrNoService))
 	}
 	return err
+}
+
+// openIndex opens the receipt index, and records the blocks that it or a service has, but the chain lacks.
+func (n *Node) openIndex() error {
+	if err := n.data.OpenIndex(n.engine.Chain, n.Network()); err != nil || n.options.BlockReaders == nil {
+		return err
+	}
+	return n.options.BlockReaders.NoteLostBlocks(n.data, n.engine.Chain)
 }
 
 func (n *Node) openServices() error {

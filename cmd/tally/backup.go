@@ -133,7 +133,8 @@ func restoreBackup(c *cobra.Command, dir, home string, o recovery.RestoreOptions
 }
 
 // pauseNotice ends the output of each command that restores a node.
-const pauseNotice = "\nA validator votes again once four blocks are committed without it.\nIf the chain needs its vote, see `tally resume-votes --help`.\n"
+const pauseNotice = "\nA validator's voting is paused. If the chain needs its vote, as with up to three equal validators,\n" +
+	"waiting does not help: see `tally resume-votes --help`. Otherwise it votes again after four blocks.\n"
 
 func isDir(path string) bool {
 	info, err := os.Stat(path)

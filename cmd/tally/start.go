@@ -55,12 +55,15 @@ func newResumeVotes() *cobra.Command {
 			"  1. no validator, replica, backup or archive has a block at that height;\n" +
 			"  2. no other machine runs with this validator's key.\n\n" +
 			"With --height 1, it also lets a founder that has no last-sign state start a new network without waiting for its peers.\n\n" +
+			"With --abandon-blocks, it instead gives up blocks that the node's receipt index, ledger, snapshots or explorer have shown to be lost. " +
+			"Their receipts become void, so first look for a copy on every node, and in every backup and archive.\n\n" +
 			"The node's log and `tally status` show the height. The command fails if the archive in storage.archive has that block or cannot be read, " +
 			"or if the validator precommitted that block before it lost its data. It checks no other node or archive.\n\n" + forkWarning,
 		Example: "  tally resume-votes --home /srv/tally --height 812",
 	}
 	home := nodecmd.HomeFlag(c)
 	height := c.Flags().Uint64("height", 0, "`HEIGHT` of the next block, at which the chain is halted")
+	abandon := c.Flags().Bool("abandon-blocks", false, "continue without the committed blocks that the node has lost, from --height on")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		if *height == 0 {
 			return exitError(exitUsage, errors.New("--height: missing"), "the node's log shows the height")
@@ -69,10 +72,15 @@ func newResumeVotes() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := validator.Resume(settings, nodehome.Dir(*home), ledger.Height(*height)); err != nil {
+		override, done := validator.Resume, "This validator votes on height %d once its node is started.\n"
+		if *abandon {
+			override, done = validator.AbandonBlocks, "The blocks from height %d on are abandoned. Start the node.\n"+
+				"If it then reports that voting is paused, run this command again without --abandon-blocks.\n"
+		}
+		if err := override(settings, nodehome.Dir(*home), ledger.Height(*height)); err != nil {
 			return err
 		}
 		fmt.Fprintln(c.ErrOrStderr(), helptext.Wrap("", forkWarning))
-		return show(c, map[string]uint64{"height": *height}, fmt.Sprintf("This validator votes on height %d once its node is started.\n", *height))
+		return show(c, map[string]uint64{"height": *height}, fmt.Sprintf(done, *height))
 	})
 }

@@ -59,12 +59,7 @@ func Open(ctx context.Context, where string) (*Store, error) {
 // OpenWith is like Open, with options for a migration.
 func OpenWith(ctx context.Context, where string, o MigrationOptions) (*Store, error) {
 	s := &Store{advanced: make(chan struct{})}
-	var err error
-	if strings.HasPrefix(where, "postgres://") || strings.HasPrefix(where, "postgresql://") {
-		err = s.openPostgres(ctx, where)
-	} else {
-		err = s.openSQLite(where)
-	}
+	err := s.connect(ctx, where)
 	if err == nil {
 		err = s.migrate(ctx, o)
 	}
@@ -78,6 +73,14 @@ func OpenWith(ctx context.Context, where string, o MigrationOptions) (*Store, er
 		s.warnAboutSetup(ctx, o.Logger)
 	}
 	return s, nil
+}
+
+// connect creates the connection pools.
+func (s *Store) connect(ctx context.Context, where string) error {
+	if strings.HasPrefix(where, "postgres://") || strings.HasPrefix(where, "postgresql://") {
+		return s.openPostgres(ctx, where)
+	}
+	return s.openSQLite(where)
 }
 
 // openSQLite opens a file in WAL mode, so that readers and the writer do not block each other. A

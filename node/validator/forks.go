@@ -1,12 +1,16 @@
 package validator
 
 import (
+	"fmt"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator/fork"
 )
 
@@ -66,14 +70,26 @@ func (v *Validator) signingFloor() (fork.Floor, error) {
 		// `tally resume-votes`, which fails if the archive is unreadable.
 		v.log.Warn("cannot check the archive for blocks that this node has lost", "err", err)
 	}
-	if floor.Height > 0 || height > 0 {
-		return floor, nil
+	recorded, err := recordedFloor(v.o.Data.Home, v.o.Data.Genesis, height)
+	if floor = floor.With(recorded); err != nil || floor.Height > 0 || height > 0 {
+		return floor, err
 	}
 	marker, err := fork.NewMarker(v.o.Data.Home.StartedFile(), v.o.Data.Genesis.Doc)
 	if err != nil || !marker.Started() {
 		return fork.Floor{}, err
 	}
 	return fork.LostData(marker), nil
+}
+
+// recordedFloor returns the floor of the blocks that the node's other stores have shown to be lost.
+func recordedFloor(home nodehome.Dir, g *genesis.Document, height int64) (fork.Floor, error) {
+	lost, err := datadir.ReadLostBlocks(home, g.Network.Hash)
+	problem := lost.Problem(ledger.Height(height))
+	if problem == "" {
+		return fork.Floor{}, err
+	}
+	return fork.Floor{Height: int64(lost.Height), Reason: fmt.Errorf("%w: %s, so continuing would fork the chain and void receipts; %s",
+		fork.ErrBlocksMissing, problem, datadir.LostBlocksRemedy)}, nil
 }
 
 func archiveFloor(c config.Config, home nodehome.Dir, g *genesis.Document, height int64) (fork.Floor, error) {

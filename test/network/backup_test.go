@@ -81,7 +81,7 @@ func TestValidatorRestoredFromABackupTakenUnderLoadVotesAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n.tallyWith(nil, 0, "votes again once", "restore", "--home", string(home), dir)
+	n.tallyWith(nil, 0, "waiting does not help", "restore", "--home", string(home), dir)
 	n.tallyWith(nil, 3, "already has a chain", "restore", "--home", string(home), dir)
 	n.Start(lost)
 	n.saysInLog(lost, "voting is paused until")

@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator/fork"
 )
 
@@ -113,8 +114,26 @@ func (e *evidence) lostData() bool {
 	return err == nil && marker.Started()
 }
 
-// missingData finds a data directory that has been lost.
+// lostBlocks describes the committed blocks that the node has recorded as lost and still lacks, or returns "".
+func (e *evidence) lostBlocks() string {
+	height, known := e.height()
+	g, err := genesis.Read(e.home.GenesisFile())
+	if !known || err != nil {
+		return "" // other checks report the cause
+	}
+	lost, err := datadir.ReadLostBlocks(e.home, g.Network.Hash)
+	if err != nil {
+		return err.Error()
+	}
+	return lost.Problem(height)
+}
+
+// missingData finds lost blocks, or a data directory that has been lost.
 func missingData(e *evidence) []Finding {
+	if problem := e.lostBlocks(); problem != "" {
+		return []Finding{{Severity: Failure, Problem: "this node has lost committed blocks: " + problem,
+			Cost: "a validator does not vote until it has them again, because it would fork the chain", Remedy: datadir.LostBlocksRemedy}}
+	}
 	if !e.empty || !e.lostData() { // damagedStores reports a directory that lacks only the blocks
 		return nil
 	}

@@ -77,7 +77,7 @@ func halted(e *evidence) []Finding {
 		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
 	case slices.ContainsFunc(differentGenesis(e), func(f Finding) bool { return f.Severity == Failure }): // a mere claim hides nothing
 		return nil
-	case cause.lostVotes != "": // reported by pausedVoting
+	case cause.lostVotes != "", e.lostBlocks() != "": // reported by pausedVoting or missingData
 		return nil
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + cause.chain, Cost: stale,
@@ -102,6 +102,9 @@ func halted(e *evidence) []Finding {
 func (e *evidence) resumeAdvice() string {
 	if e.archiveAhead() || e.archive.err != nil {
 		return "resolve the archive finding first"
+	}
+	if e.lostBlocks() != "" {
+		return "resolve the finding about lost blocks first"
 	}
 	if e.status != nil && e.status.CatchingUp {
 		return "first make sure that this node has every block; see \"Resuming voting\" in docs/recover/not-voting.md"
@@ -145,19 +148,40 @@ func pausedVoting(e *evidence) []Finding {
 	}
 	problem := "this validator has paused voting: "
 	if cause.firstBlock && (e.status == nil || e.status.Height == 0) {
+		if len(e.settings.P2P.Peers) == 0 {
+			return []Finding{{Severity: Failure, Problem: problem + reason, Cost: notVoting, Remedy: signer.FirstBlockRemedy}}
+		}
 		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
 			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see docs/recover/not-voting.md#empty-volumes"}}
 	}
 	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
 		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up
 	}
+	next := ", then wait: voting resumes after four more blocks; if the chain is halted, "
+	if e.chainNeedsVote() {
+		next = "; the chain needs this validator's vote, so waiting does not end the pause: "
+	}
 	return []Finding{{
 		Severity: Warning,
 		Problem:  problem + reason,
 		Cost:     notVoting,
-		Remedy: "make sure that no other machine runs with this validator's key, then wait: " +
-			"voting resumes after four more blocks; if the chain is halted, " + e.resumeAdvice(),
+		Remedy:   "make sure that no other machine runs with this validator's key" + next + e.resumeAdvice(),
 	}}
+}
+
+// chainNeedsVote reports whether this validator is known to have a third of the voting power. For a stopped node, that is
+// known only if every validator has as much.
+func (e *evidence) chainNeedsVote() bool {
+	if e.validators != nil && e.status != nil {
+		return slices.ContainsFunc(e.validators.Items, func(v wire.Validator) bool {
+			return slices.Equal(v.ConsensusAddress, e.status.ValidatorAddress) && 3*v.Power >= e.validators.TotalPower
+		})
+	}
+	var total uint64
+	for _, power := range e.stored.powers {
+		total += power
+	}
+	return total > 0 && !slices.ContainsFunc(e.stored.powers, func(power uint64) bool { return power > 0 && 3*power < total })
 }
 
 // unregisteredKey finds a node whose consensus key is not the one that its member registered.

@@ -15,6 +15,8 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -153,4 +155,36 @@ func TestDoctorDoesNotAdviseRemovingAnOfflinePeerAfterARestore(t *testing.T) {
 	until(t, home, "the silent peer matters", func(r *Report) bool {
 		return strings.Contains(r.Text(), "the peer may have blocks") && !strings.Contains(r.Text(), "remove the peer")
 	})
+}
+
+func TestDoctorNamesTheWayOutOfEachPauseOfASoleValidator(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 1)
+	home := n.Home(0)
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	check(os.Remove(home.ValidatorStateFile()))
+	n.start(0)
+	until(t, home, "the founder needs consent", func(r *Report) bool {
+		return r.finds("votes", "second history", "--new-chain-until", "resume-votes --height 1")
+	})
+	n.stop(0)
+	check(validator.Resume(config.Default(), home, 1))
+	n.start(0)
+	until(t, home, "a block", func(r *Report) bool { return r.Height > 0 })
+	network := n.nodes[0].Network().Hash
+	n.stop(0)
+
+	check(signer.PauseRestored(home.ValidatorPauseFile()))
+	if r := examine(t, home); !r.finds("votes", "waiting does not end the pause", "resume-votes") {
+		t.Errorf("after a restore:\n%s", r.Text())
+	}
+	check(datadir.LostBlocks{Network: network, Height: 1000, Source: "the receipt index"}.Write(home))
+	if r := examine(t, home); !r.finds("history", "the receipt index showed that block 1000", "--abandon-blocks") {
+		t.Errorf("after a loss:\n%s", r.Text())
+	}
 }

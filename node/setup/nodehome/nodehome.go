@@ -42,6 +42,7 @@ import (
 //	data/genesis.sha256             the hash of the genesis document that the chain began with
 //	data/priv_validator_lock.json   the validator's lock at the latest slow height (package node/validator/signer)
 //	data/priv_validator_hold.json   present while voting is paused (package node/validator/signer)
+//	data/priv_validator_lost_blocks.json  present once the node has lost committed blocks (package node/storage/datadir)
 //	data/conflicts/                 evidence of conflicting histories (package node/validator/fork)
 //	data/cs.wal/                    CometBFT's log of consensus messages
 //	data/{blockstore,state,evidence}.db   CometBFT's databases

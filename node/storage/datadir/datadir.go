@@ -116,6 +116,8 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 	engine, err := comet.New(o)
 	if err == nil {
 		err = d.Ledger.ResumeSyncs()
+	} else {
+		err = errors.Join(err, d.noteLedger(o.App.Network()))
 	}
 	if _, damaged := errors.AsType[*comet.DamagedError](err); damaged {
 		return nil, d.damagedChain(err)
@@ -132,13 +134,15 @@ func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
 	if o.App.Network() == nil {
 		return nil, errors.New("internal error: the application was not initialised when the chain was opened")
 	}
+	if err := d.setAsideLostHistory(engine.Chain); err != nil {
+		return nil, disk.Advise(err, d.Home.DataDir())
+	}
 	d.Batch.chain, d.Batch.ledger = engine.Chain, d.Ledger
 	return engine, nil
 }
 
 // damagedChain is like Damaged, but advises rebuilding only the ledger if it is behind the oldest retained block, as after
-// damage to its newest log. A ledger that is ahead of the blocks must not get that advice: blocks have been lost, and
-// a rebuilt ledger would hide the loss.
+// damage to its newest log. A ledger that is ahead of the blocks must not get that advice, because blocks have been lost.
 func (d *Dir) damagedChain(cause error) error {
 	height := int64(d.Ledger.Height())
 	base, _, err := blockRange(d.Databases)
@@ -155,11 +159,12 @@ func (d *Dir) OpenIndex(chain chaindb.Chain, network *ledger.Network) (err error
 	o := index.Options{
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
-		Lost: func(b index.BlockInfo) bool {
+		Lost: func(b index.BlockInfo) (bool, error) {
 			if stored := chain.LoadBlockMeta(int64(b.Height)); stored != nil {
-				return !bytes.Equal(stored.BlockID.Hash, b.Hash[:])
+				return !bytes.Equal(stored.BlockID.Hash, b.Hash[:]), nil
 			}
-			return int64(b.Height) > chain.Height() // an earlier block may have been pruned
+			// An earlier block may have been pruned.
+			return int64(b.Height) > chain.Height(), d.NoteBlock(chain, "the receipt index", b.Height, b.Time)
 		},
 		StateAt: func(h ledger.Height) ledger.Reader {
 			if view, err := d.Ledger.At(h); err == nil {

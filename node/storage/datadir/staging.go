@@ -19,9 +19,14 @@ import (
 // on partly moved data.
 const readyName = "ready"
 
-// ReplacedDir receives existing data that a restore would otherwise overwrite. The node never reads or deletes
-// this directory.
+// ReplacedDir receives existing data that a restore would otherwise overwrite, and the snapshots of lost blocks. The node
+// never reads or deletes this directory.
 func ReplacedDir(home nodehome.Dir) string { return filepath.Join(home.DataDir(), "replaced") }
+
+// newAsideDir returns an unused path in ReplacedDir.
+func newAsideDir(home nodehome.Dir) string {
+	return filepath.Join(ReplacedDir(home), time.Now().UTC().Format("20060102T150405.000000000Z"))
+}
 
 // stagingHome is the home in which data is staged.
 func stagingHome(home nodehome.Dir) nodehome.Dir {
@@ -107,7 +112,7 @@ func moveRestored(home nodehome.Dir) error {
 		return 0
 	}
 	slices.SortStableFunc(entries, func(a, b fs.DirEntry) int { return last(a) - last(b) })
-	aside := filepath.Join(ReplacedDir(home), time.Now().UTC().Format("20060102T150405.000000000Z"))
+	aside := newAsideDir(home)
 	for _, e := range entries {
 		place := filepath.Join(home.DataDir(), e.Name())
 		if err := vacate(place, aside); err != nil {

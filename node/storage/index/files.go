@@ -11,6 +11,7 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 
 	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // damagedDir is where a database is moved before it is removed, so that a partly removed
@@ -43,17 +44,28 @@ func markChecked(dir string) error {
 	return os.Remove(uncheckedFile(dir))
 }
 
-// discardDatabase moves the closed database to damagedDir.
-func discardDatabase(dir string) error {
+// unusedLostDir returns a new path for a database that ends with a lost block. It may have the last copy of those
+// receipts, so the node never deletes it.
+func unusedLostDir(dir string, height ledger.Height) string {
+	for n := 1; ; n++ {
+		path := filepath.Join(dir, fmt.Sprintf("lost-%d-%d", height, n))
+		if _, err := os.Lstat(path); err != nil {
+			return path
+		}
+	}
+}
+
+// moveDatabase moves the closed database to damagedDir or unusedLostDir.
+func moveDatabase(dir, to string) error {
 	database := filepath.Join(dir, databaseName+dbm.DBFileSuffix)
 	if info, err := os.Lstat(database); err == nil && !info.IsDir() {
 		return fmt.Errorf("%s must be rebuilt, but it is a link: empty the directory that it points to, and start again", database)
 	}
-	if _, err := os.Lstat(damagedDir(dir)); err == nil {
+	if _, err := os.Lstat(to); err == nil {
 		return fmt.Errorf("%s must be rebuilt, but %s holds files that the node did not create: "+
-			"move them elsewhere, and start again", database, damagedDir(dir))
+			"move them elsewhere, and start again", database, to)
 	}
-	if err := os.Rename(database, damagedDir(dir)); err != nil {
+	if err := os.Rename(database, to); err != nil {
 		return fmt.Errorf("move the old database aside: %w", err)
 	}
 	return nil

@@ -28,7 +28,7 @@ func TestDiscardingTheIndexKeepsUnrelatedFiles(t *testing.T) {
 		if err := errors.Join(db.Close(), Doubt(dir), markChecked(dir)); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if err := discardDatabase(dir); (err != nil) != strings.HasPrefix(file, "damaged") {
+		if err := moveDatabase(dir, damagedDir(dir)); (err != nil) != strings.HasPrefix(file, "damaged") {
 			t.Errorf("%s: discard the database: %v", name, err)
 		}
 		if err := removeDiscarded(dir); err != nil {

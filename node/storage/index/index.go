@@ -55,8 +55,8 @@ type Options struct {
 	// nil, the index starts at the genesis.
 	Start func() (*Start, error)
 	// Lost is optional, and reports whether the node's chain ends before this block, or has another block at its
-	// height. An index whose last block is lost counts as damaged.
-	Lost func(BlockInfo) bool
+	// height. An index whose last block is lost is kept in a subdirectory, and rebuilt. An error prevents that.
+	Lost func(BlockInfo) (bool, error)
 	// StateAt is optional, and speeds up indexing. It returns the ledger's state after a block, or nil if that
 	// state is not available.
 	StateAt func(ledger.Height) ledger.Reader

@@ -1,6 +1,7 @@
 package index
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -73,6 +74,13 @@ type damageError struct{ what string }
 
 func (e *damageError) Error() string { return e.what }
 
+// lostError means that the index has receipts of blocks that the chain lacks.
+type lostError struct{ last BlockInfo }
+
+func (e *lostError) Error() string {
+	return fmt.Sprintf("it ends at block %d, which is not in the stored chain, so this node has lost committed blocks", e.last.Height)
+}
+
 // open opens the database and loads its cursor. On failure, it closes the database.
 func (x *Index) open(dir string, o Options) error {
 	db, mayLackKeys, err := openDatabase(dir, o.BufferBytes)
@@ -82,12 +90,13 @@ func (x *Index) open(dir string, o Options) error {
 	x.db, x.current = db, newCurrentState(db)
 	x.counts, x.unspent = keyCounts{}, 0
 	x.base.Store(0)
+	x.height.Store(0)
 	x.backfilled.Store(false)
 	if err = x.begin(o, mayLackKeys); err == nil && o.Successor != nil {
 		err = x.loadOpening()
 	}
-	if err == nil && o.Lost != nil {
-		err = x.checkLastBlock(o.Lost)
+	if damaged, _ := rebuildCause(err); (err == nil || damaged) && o.Lost != nil { // a damaged index can show a loss too
+		err = cmp.Or(x.checkLastBlock(o.Lost), err)
 	}
 	if err == nil {
 		err = x.openSupplement(mayLackKeys)
@@ -119,6 +128,7 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 	if err != nil {
 		return err
 	}
+	x.height.Store(m.Height)
 	if raw == nil || mayLackKeys {
 		found, err := x.count(m.Counts)
 		if err == nil {
@@ -149,23 +159,25 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 	}
 	x.unspent = m.Unspent
 	x.base.Store(m.Base)
-	x.height.Store(m.Height)
 	if m.Format == formatRekeyed {
 		return x.rekey(&m, rekeyBatchSize)
 	}
 	return nil
 }
 
-// checkLastBlock reports damage if the index has outlived the blocks from which it was built.
-func (x *Index) checkLastBlock(lost func(BlockInfo) bool) error {
+// checkLastBlock returns a lostError if the index has outlived the blocks from which it was built.
+func (x *Index) checkLastBlock(isLost func(BlockInfo) (bool, error)) error {
 	last, err := x.block(x.Height())
 	if err != nil {
 		return unreadable("the last block", err)
 	}
-	if last != nil && lost(*last) {
-		return &damageError{fmt.Sprintf("it ends at block %d, which is not in the stored chain, so this node has lost committed blocks", last.Height)}
+	if last == nil {
+		return nil
 	}
-	return nil
+	if lost, err := isLost(*last); err != nil || !lost {
+		return err
+	}
+	return &lostError{*last}
 }
 
 // cursor decodes the cursor and checks its format and network. It returns the zero record if raw is
@@ -253,8 +265,9 @@ func compare(found *keyCounts, counted []uint64) string {
 // rebuildCause finds the two kinds of error that a rebuild repairs.
 func rebuildCause(err error) (damaged bool, older *olderError) {
 	_, damaged = errors.AsType[*damageError](err)
+	_, lost := errors.AsType[*lostError](err)
 	older, _ = errors.AsType[*olderError](err)
-	return damaged || pebbledb.IsCorrupt(err), older
+	return damaged || lost || pebbledb.IsCorrupt(err), older
 }
 
 // rebuild empties the index if the error `cause` reports damage or an outdated format. It returns any other error
@@ -271,13 +284,17 @@ func (x *Index) rebuild(dir string, o Options, cause error) error {
 		}
 		o.Start = func() (*Start, error) { return start, nil }
 	}
-	if damaged {
+	to := damagedDir(dir)
+	if lost, is := errors.AsType[*lostError](cause); is {
+		to = unusedLostDir(dir, lost.last.Height)
+		x.log.Warn("the receipt index does not match the blocks; keeping a copy, and rebuilding it", "copy", to, "found", cause.Error())
+	} else if damaged {
 		x.log.Warn("the receipt index is damaged; rebuilding it from the blocks", "directory", dir, "found", cause.Error())
 	} else {
 		x.log.Info("the receipt index was written by an earlier version; rebuilding it from the blocks; each block can be queried once it is reindexed",
 			"directory", dir, "format", older.format, "newFormat", formatVersion)
 	}
-	if err := discardDatabase(dir); err != nil {
+	if err := moveDatabase(dir, to); err != nil {
 		return err
 	}
 	return x.open(dir, o)

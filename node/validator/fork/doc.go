@@ -5,8 +5,8 @@
 // # Starting a second history
 //
 // A marker outside the data directory records that the node has had blocks (started.go).
-// If the marker or the node's archive shows that blocks are missing, the validator signs
-// nothing at those heights (Floor). It can still fetch the blocks from peers.
+// If the marker, the node's archive or its record of lost blocks (package datadir) shows that blocks
+// are missing, the validator signs nothing at those heights (Floor). It can still fetch the blocks from peers.
 //
 // # Comparing histories
 //

@@ -1,6 +1,7 @@
 package fork
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -28,6 +29,11 @@ func LostData(m Marker) Floor {
 	return Floor{1, fmt.Errorf("%w: this node has run before (see %s), but its data directory has no blocks, and it will not start a new history; "+
 		"mount the data volume, or recover the blocks from peers, with `tally restore` or with `tally archive restore`; to start over instead, %s",
 		ErrBlocksMissing, m.file, lossRunbook)}
+}
+
+// With returns a floor that also covers another. It keeps f's reason, if f has one.
+func (f Floor) With(other Floor) Floor {
+	return Floor{max(f.Height, other.Height), cmp.Or(f.Reason, other.Reason)}
 }
 
 // Check returns the reason why nothing may be signed at a height, or nil.
