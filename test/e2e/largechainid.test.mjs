@@ -1,6 +1,6 @@
 // Payments on a network with a 52-bit chain ID, such as earlier releases derived. A default ID has 31 bits.
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
@@ -16,6 +16,9 @@ const dir = mkdtempSync(path.join(tmpdir(), "tally-chain-id-"));
 await (await startDevnet(port, "--validators", "1", "--dir", dir)).stop();
 const inHome = (name) => path.join(dir, "node0", name);
 for (const name of ["data", "chain-started"]) rmSync(inHome(name), { recursive: true });
+// A last-sign state shows that the key has not signed on the new chain.
+mkdirSync(inHome("data"));
+writeFileSync(inHome("data/priv_validator_state.json"), '{"height": "0", "round": 0, "step": 0}');
 writeFileSync(inHome("genesis.json"), readFileSync(inHome("genesis.json"), "utf8").replace(/("chainId": *)\d+/, `$1${chainId}`));
 const { info, stop } = await startDevnet(port, "--dir", dir, "--log-level", "error"); // hides the warning about the deleted data
 after(async () => {
