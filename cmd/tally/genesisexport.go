@@ -31,7 +31,7 @@ func newGenesisExport() *cobra.Command {
 		Long: "Create the genesis of a new network that continues the state of a permanently halted one. " +
 			"This is an agreement between the members outside consensus: read docs/recover/successor.md first.\n\n" +
 			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, " +
-			"verifies its state by re-execution, and changes nothing in those directories. " +
+			"verifies its state by re-execution, and changes nothing in those directories. A validator's consensus key must first be moved out of its home. " +
 			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
 			"The same last block, flags and cards always produce an identical genesis. The output directory must not exist.",
 		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z " +

@@ -101,6 +101,7 @@ func testSuccessorMedian(t *testing.T, old nodehome.Dir, binary string) {
 		check(t, err)
 		terms.Cards = append(terms.Cards, c)
 	}
+	retireKey(t, string(old))
 	output := filepath.Join(t.TempDir(), "out")
 	_, err := successor.Export(t.Context(),
 		successor.Options{Sources: []string{string(old)}, LastBlock: storedHeight(t, old), AbandonBlocks: true, Progress: func(_, _ ledger.Height) {}},

@@ -86,6 +86,12 @@ func storedHeight(t *testing.T, home nodehome.Dir) (last ledger.Height) {
 	return last
 }
 
+// retireKey takes a stopped node's consensus key offline, as an export requires.
+func retireKey(t *testing.T, home string) {
+	t.Helper()
+	check(t, os.Remove(nodehome.Dir(home).ValidatorKeyFile()))
+}
+
 // abandoning returns options for exporting a genesis from the named data sources. It sets AbandonMembers to all members
 // that have a pending admin key recovery.
 func (n *opened) abandoning(names ...string) successor.Options {
@@ -119,6 +125,8 @@ func TestSuccessorNetworkStartsFromAnOldReleasesData(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		home, c := n.newNode("Bank A", n.adminKey())
+		retireKey(t, n.home)
+		retireKey(t, filepath.Join(n.dir, homes.Killed))
 		terms, before := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, digests(t, n.dir)
 		output, again := filepath.Join(t.TempDir(), "out"), filepath.Join(t.TempDir(), "out")
 		last := storedHeight(t, nodehome.Dir(filepath.Join(n.dir, homes.Killed)))
@@ -232,13 +240,18 @@ func TestGenesisExportRejectsInvalidOptionsAndSources(t *testing.T) {
 		_, err := successor.Export(t.Context(), r.Options, r.Succession, r.output)
 		return err
 	}
+	if err := export(func(*request) {}); !strings.Contains(fmt.Sprint(err), "move "+nodehome.Dir(n.home).ValidatorKeyFile()+" offline") {
+		t.Errorf("with the validator's key in the home: %v", err)
+	}
+	oldKey := n.signCard(nodehome.Dir(n.home), "Bank A", admin)
+	retireKey(t, n.home)
 	for want, mistake := range map[string]func(*request){
 		"belongs to an earlier network":  func(r *request) { r.NetworkID = old.Network.ID },
 		"belongs to the earlier network": func(r *request) { r.ChainID = old.Network.ChainID },
 		"belongs to Ethereum":            func(r *request) { r.ChainID = 1 },
 		"no cards":                       func(r *request) { r.Cards = nil },
 		"not signed by a key of":         func(r *request) { r.Cards = []*card.Card{impostor} },
-		"has been used before":           func(r *request) { r.Cards = []*card.Card{n.signCard(nodehome.Dir(n.home), "Bank A", admin)} },
+		"has been used before":           func(r *request) { r.Cards = []*card.Card{oldKey} },
 		"before the last block":          func(r *request) { r.Time = time.Unix(1_000_000_000, 0) },
 		"missing or empty":               func(r *request) { r.Sources = []string{""} },
 		"neither the home":               func(r *request) { r.Sources = append(r.Sources, parent) },
@@ -309,6 +322,7 @@ func TestGenesisExportNeedsConfirmationIfBlocksMayBeMissing(t *testing.T) {
 	n := unpack(t, sinceSecond[0], homes.Stopped)
 	_, c := n.newNode("Bank A", n.adminKey())
 	terms, last := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, ledger.Height(n.was.Height)
+	retireKey(t, n.home)
 	needsConsent := func(source, want string, stated ledger.Height, consent func(*successor.Options)) {
 		t.Helper()
 		o, output := n.sources(source), filepath.Join(t.TempDir(), "out")

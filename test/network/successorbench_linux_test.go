@@ -4,6 +4,7 @@ package network
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -34,7 +35,8 @@ func BenchmarkSuccessor(b *testing.B) {
 	nonce := old.openAccounts(0, 0, count)
 	old.Stop(0)
 	var last int64
-	if err := datadir.Inspect(old.Home(0), func(chain chaindb.Chain) error { last = chain.Height(); return nil }); err != nil {
+	err := datadir.Inspect(old.Home(0), func(chain chaindb.Chain) error { last = chain.Height(); return nil })
+	if err := errors.Join(err, os.Remove(old.Home(0).ValidatorKeyFile())); err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {

@@ -55,7 +55,7 @@ func Export(ctx context.Context, o Options, terms genesis.Succession, output str
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(terms.Check(old.genesis), old.checkOutput(output), old.checkEnd(o.LastBlock)); err != nil {
+	if err := errors.Join(terms.Check(old.genesis), old.checkOutput(output), old.checkEnd(o.LastBlock), old.checkKeysRetired()); err != nil {
 		return nil, err
 	}
 	err = inWorkDir(output+".partial", func(work string) error {

@@ -47,6 +47,7 @@ type Source struct {
 	SignedAt ledger.Height `json:"signedAt"`
 
 	archive *archive.Archive
+	canVote bool // the home still has the key of a validator
 }
 
 // predecessor is the surviving data of the old network.
@@ -99,6 +100,7 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 				return fmt.Errorf("%s: %w", path, err)
 			}
 			s.First, s.Height = ledger.Height(chain.Base()), ledger.Height(chain.Height())
+			s.canVote = hasValidatorKey(home, chain)
 			s.Final, err = datadir.Witnessed(home, chain.Height())
 			return err
 		})
@@ -121,6 +123,16 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 		return s, g, err
 	}
 	return s, g, a.CheckMetadata() // without its manifest, the archive may have lost its last blocks
+}
+
+// hasValidatorKey reports whether a home has a consensus key that may be able to vote on the chain's next block.
+func hasValidatorKey(home nodehome.Dir, chain chaindb.Chain) bool {
+	key, err := nodehome.ReadValidatorKey(home)
+	if err != nil {
+		return false
+	}
+	validators, err := chain.LoadValidators(chain.Height() + 1)
+	return err != nil || validators.HasAddress(key.PrivKey.PubKey().Address())
 }
 
 // inspect passes the chain of a home to `use`.
@@ -190,6 +202,17 @@ func (p *predecessor) checkEnd(stated ledger.Height) error {
 		return fmt.Errorf("--last-block is %d, but the sources end at block %d: "+
 			"check the height, and use a stopped node that has that block, or its `tally archive create --final`",
 			stated, last)
+	}
+	return nil
+}
+
+// checkKeysRetired rejects a source that could still help the old network to resume.
+func (p *predecessor) checkKeysRetired() error {
+	for _, s := range p.sources {
+		if s.canVote {
+			return fmt.Errorf("%s still has its validator's key, so the old network could resume, and the same money could be spent on both networks: "+
+				"move %s offline, as in step 1 of docs/recover/successor.md", s.Path, nodehome.Dir(s.Path).ValidatorKeyFile())
+		}
 	}
 	return nil
 }

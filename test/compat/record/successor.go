@@ -14,6 +14,7 @@ import (
 // docs/recover/successor.md. It runs the successor for one payment, and saves its responses and its home.
 func (m *maker) recordSuccessor() {
 	must(os.CopyFS(filepath.Join(m.dir, "predecessor"), os.DirFS(m.output(homes.Stopped))))
+	must(os.Remove(filepath.Join(m.dir, "predecessor", "keys", "priv_validator_key.json")))
 	admin, err := filepath.Glob(filepath.Join(m.home(), "keys", "UTC--*"))
 	must(err)
 	id := m.networkID() + "-2"
