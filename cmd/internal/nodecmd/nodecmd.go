@@ -124,7 +124,7 @@ func LoadConfig(home string) (config.Config, error) {
 	settings, err := config.Load(nodehome.Dir(home).ConfigFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return settings, program.Error(program.ExitConfig, fmt.Errorf("there is no node in %s: %w", home, err),
-			fmt.Sprintf("create one with `tally init --home %s`, or start a whole network with `tally devnet --protocol latest`",
+			fmt.Sprintf("create one with `tally init --home %s`, or start a whole network with `tally devnet`",
 				program.ShellWord(home)))
 	}
 	return settings, HomeFailure(err, home, "")

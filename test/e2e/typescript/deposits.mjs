@@ -141,7 +141,7 @@ const port = basePort + 10;
 // newPruningHome sets up a new chain whose only node retains very few blocks, and posts each block to a webhook.
 async function newPruningHome(webhook, secret) {
   const directory = newDirectory();
-  await (await startDevnet(port, "--validators", "1", "--protocol", "latest", "--dir", directory)).stop();
+  await (await startDevnet(port, "--validators", "1", "--dir", directory)).stop();
   const inHome = (name) => path.join(directory, "node0", name);
   for (const name of ["data", "chain-started"]) rmSync(inHome(name), { recursive: true });
   // A last-sign state shows that the key has not signed on the new chain.
