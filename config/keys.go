@@ -155,9 +155,9 @@ func (c *Config) settings() []setting {
 		text("storage.keep", "all", "The blocks to retain, with their receipts and histories: \"all\", or a minimum period\n"+
 			"(\"90d\") or number (\"100000 blocks\"). Pruning requires snapshots; see snapshot.interval.", keepForm,
 			&c.Storage.Keep, goodKeep),
-		text("storage.archive", "", "The directory in which the node continuously archives blocks (absolute or relative to the\n"+
+		pathSetting("storage.archive", "The directory in which the node continuously archives blocks (absolute or relative to the\n"+
 			"home directory). A block is pruned only after it is archived. If empty, archiving is disabled.",
-			"an empty string or a path of printable characters", &c.Storage.Archive, optional(plainPath)),
+			"an empty string or a path of printable characters", &c.Storage.Archive),
 		whole("mempool.max_txs", 50_000, "The maximum number of pending transactions.", "", &c.Mempool.MaxTxs, 1, maxCount),
 		whole("mempool.max_bytes", 256<<20, "The memory limit for pending transactions. Each counts as 4 times its size plus 1280 bytes,\n"+
 			"roughly its maximum size when decoded. A simple payment counts as about 2000 bytes.", "bytes",
@@ -211,7 +211,7 @@ var (
 
 // file defines the path of an optional file.
 func file(name, doc string, field *string) setting {
-	return text(name, "", doc, "the path of a file, or an empty string", field, plainPath)
+	return pathSetting(name, doc, "the path of a file, or an empty string", field)
 }
 
 // listener defines the address of an optional server.
@@ -276,12 +276,6 @@ func splitAddress(s string) (host string, port int, ok bool) {
 	}
 	name := len(host) <= 253 && hostName.MatchString(host) && !onlyDigitsAndDots.MatchString(host)
 	return host, int(number), name
-}
-
-// goodDatabase accepts a path, or the URL of a PostgreSQL database.
-func goodDatabase(s string) bool {
-	scheme, _, url := strings.Cut(s, "://")
-	return s != "" && plainPath(s) && (!url || scheme == "postgres" || scheme == "postgresql")
 }
 
 // plainPath accepts a path that is safe to write to TOML and logs: UTF-8 without control characters.

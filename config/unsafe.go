@@ -21,7 +21,10 @@ const (
 	// ServiceExplorerServer is the explorer's pages and API. Indexing continues without them, so pruning does too.
 	ServiceExplorerServer Service = "the explorer's web server"
 	// ServiceExplorer is the whole explorer, including its index.
-	ServiceExplorer Service = "the explorer"
+	ServiceExplorer    Service = "the explorer"
+	ServiceAddressBook Service = "the explorer's address book"
+	// ServiceArchive includes pruning, because a block is pruned only after it is archived.
+	ServiceArchive Service = "archiving and pruning"
 )
 
 // An UnsafeSetting is a setting that could leak or lose data, or that probably does not mean what its author intended.
@@ -53,6 +56,7 @@ func (c Config) UnsafeSettings(home string) []UnsafeSetting {
 		c.openServers(),
 		c.openCometServers(),
 		c.cometDurationsWithoutUnit(),
+		c.unsafePaths(home),
 	)
 }
 

@@ -27,6 +27,14 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 
 		"comet.p2p = {dial_timeout = 100, handshake_timeout = 0.5, send_rate = 9}": {"comet.p2p.dial_timeout": "", "comet.p2p.handshake_timeout": ""},
 		"comet.p2p = {dial_timeout = '100ms', flush_throttle_timeout = 0}":         nil,
+
+		"storage.archive = 's3://bucket/x'":   {"storage.archive": ServiceArchive},
+		"storage.archive = '~/archive'":       {"storage.archive": ServiceArchive},
+		"storage.archive = './s3://bucket/x'": nil,
+		"explorer.database = 'host=db'":       nil, // the explorer is disabled
+
+		"explorer = {listen = 'localhost:2', database = 'host=db'}":                         {"explorer.database": ServiceExplorer},
+		"explorer = {listen = 'localhost:2', keys_file = 'k', address_book = '~/book.csv'}": {"explorer.address_book": ServiceAddressBook},
 	} {
 		c, err := Load(fileOf(t, text))
 		if err != nil {

@@ -54,7 +54,7 @@ func (c Config) conflicts() (problems []error) {
 		}
 	}
 	if (c.RPC.TLSCert == "") != (c.RPC.TLSKey == "") {
-		report("rpc.tls_cert = %q, rpc.tls_key = %q: set both to enable TLS, or neither", c.RPC.TLSCert, c.RPC.TLSKey)
+		report("rpc.tls_cert = %q, rpc.tls_key = %q: set both to enable TLS, or neither", WithoutPassword(c.RPC.TLSCert), WithoutPassword(c.RPC.TLSKey))
 	}
 	if (c.Signer.Listen == "") != (c.Signer.Key == "") || c.Signer.Listen == "" && c.Signer.ID != "" {
 		report("signer.listen = %q, signer.key = %q: set both to use a remote signer, or leave all of [signer] empty", c.Signer.Listen, c.Signer.Key)
@@ -64,7 +64,7 @@ func (c Config) conflicts() (problems []error) {
 	}
 	if c.Explorer.AddressBook != "" && len(c.Explorer.AddressBookViewers) == 0 && c.Explorer.KeysFile == "" {
 		report("explorer.address_book = %q: set explorer.address_book_viewers to the networks that may see the names, or set explorer.keys_file",
-			c.Explorer.AddressBook)
+			WithoutPassword(c.Explorer.AddressBook))
 	}
 	if keep, _ := ParseKeep(c.Storage.Keep); keep != (Keep{}) && c.Snapshot.Interval == 0 {
 		report("storage.keep = %q: pruning requires snapshots, so snapshot.interval must not be 0s", c.Storage.Keep)

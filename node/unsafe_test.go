@@ -7,10 +7,13 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -53,6 +56,65 @@ func TestValidatorWithOpenServersVotesAndClosesOnlyThem(t *testing.T) {
 	if n = net.start(0); n.RPCAddress() == "" || n.readers().ExplorerAddress() == "" {
 		t.Error("a server is still closed")
 	}
+}
+
+func TestValidatorWithPathsThatAreNotLocalVotesAndKeepsItsData(t *testing.T) {
+	const bucket, keywords = "s3://bank:geheim@bucket/x", "host=db password=geheim"
+	net, log := newTestnet(t, 1), &logText{}
+	home := string(net.files.Home(0))
+	restart := func(prefix string) *Node {
+		net.stop()
+		net.o.Configure = func(i int, c *config.Config) {
+			devnettest.Quick(i, c)
+			c.Storage.Archive, c.Explorer.Database, c.Explorer.Listen = prefix+bucket, prefix+keywords, "127.0.0.1:0"
+		}
+		n := net.start(0)
+		net.ready(0)
+		return n
+	}
+	archiving := func(n *Node, want bool) {
+		t.Helper()
+		net.until(fmt.Sprintf("archiving is %t", want), func() bool {
+			families, _ := n.registry.Gather()
+			for _, f := range families {
+				if f.GetName() == "tallystick_archive_failing" {
+					return (f.Metric[0].GetGauge().GetValue() == 0) == want
+				}
+			}
+			return false
+		})
+	}
+	restart("./") // stores the data under the same names as 0.8.0
+	net.commit(0, 0)
+	net.until("the archive exists", func() bool {
+		_, err := os.Stat(filepath.Join(home, bucket, "genesis.json"))
+		return err == nil
+	})
+
+	net.stop()
+	net.log = slog.New(slog.NewTextHandler(log, nil))
+	n := restart("")
+	height := net.commit(0, 1)
+	archiving(n, false)
+	net.until("the closed explorer holds back pruning", func() bool {
+		r, listed := n.readers().Needs()["the explorer"]
+		return listed && r.Above == 0 && !r.Starting
+	})
+	if text := log.String(); strings.Contains(text, "geheim") || !strings.Contains(text, "put ./ before") || n.readers().ExplorerAddress() != "" {
+		t.Errorf("the explorer listens on %q, and the log is:\n%s", n.readers().ExplorerAddress(), text)
+	}
+	remote := net.configuration(0)
+	remote.RPC.KeysFile = bucket + "/keys.toml"
+	if err := n.api.Reload(remote); err == nil || strings.Contains(err.Error(), "geheim") {
+		t.Errorf("reload with a URL as the key file: %v", err)
+	}
+	if _, err := api.New(api.Options{Config: remote, Home: net.files.Home(0)}); err == nil || strings.Contains(err.Error(), "geheim") {
+		t.Errorf("start with a URL as the key file: %v", err)
+	}
+
+	n = restart("./")
+	archiving(n, true)
+	net.until("the explorer continues", func() bool { return n.readers().Needs()["the explorer"].Above >= height })
 }
 
 func TestExplorerRequiresTheKeysOfJSONRPCUnlessItIsPublic(t *testing.T) {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -53,7 +54,7 @@ func (s *Server) WatchReloads(ctx context.Context) {
 func (s *Server) Reload(c config.Config) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := c.Validate(); err != nil {
+	if err := errors.Join(c.Validate(), c.CheckPaths(string(s.o.Home))); err != nil {
 		return err
 	}
 	access, certificate, err := readFiles(c, s.o.Home, s.o.Log)

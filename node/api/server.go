@@ -65,6 +65,9 @@ type endpoint struct {
 
 // New reads the API keys and the TLS certificate. It opens no port.
 func New(o Options) (*Server, error) {
+	if err := o.Config.CheckPaths(string(o.Home)); err != nil {
+		return nil, err
+	}
 	access, certificate, err := readFiles(o.Config, o.Home, o.Log)
 	if err != nil {
 		return nil, err

@@ -88,7 +88,8 @@ var packages = []pkg{
 		[]string{
 			"app", "config", "crypto", "crypto/smt", "explorer", "ledger", "ledger/store", "node/blockreaders",
 			"rpc", "rpc/apikey", "rpc/feed", "rpc/jsonrpc", "rpc/native", "rpc/ratelimit", "rpc/wire",
-			"internal/atomicfile", "internal/awake", "internal/dirlock", "internal/jsonfile", "internal/textfile", "internal/tomlfile",
+			"internal/atomicfile", "internal/awake", "internal/dirlock", "internal/jsonfile", "internal/localpath",
+			"internal/textfile", "internal/tomlfile",
 		},
 		"a node runs without the clients, the wallet and the tools; layers_test.go orders its parts"},
 	{"node/validator/pkcs11", []string{"node", "internal/textfile", "crypto", "internal/signerprogram"},

@@ -169,7 +169,9 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	} else if err != nil {
 		return nil, err
 	}
-	e.readArchive()
+	if !e.settings.Closed(string(e.home), config.ServiceArchive) { // otherwise see unsafeSettings
+		e.readArchive()
+	}
 	if e.running && e.configErr == nil {
 		e.query(ctx, o)
 	}
@@ -257,6 +259,9 @@ func (r *Report) Text() string {
 // CheckFiles checks the CometBFT settings, API keys, certificate, webhooks and signer settings of the node in
 // home. It returns every problem that would prevent the node from starting, and logs warnings.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
+	if err := c.CheckPaths(string(home)); err != nil {
+		return err
+	}
 	_, settings := comet.Config(c, home, slog.New(slog.DiscardHandler))
 	_, webhooks := webhook.LoadConfigured(c.Webhooks, string(home), log)
 	return errors.Join(settings, api.CheckFiles(c, home, log), explorerhost.CheckFiles(c, home, log), webhooks, validator.CheckConfig(c, home))

@@ -164,6 +164,9 @@ func sourceDamaged(ctx context.Context, home nodehome.Dir, err error) error {
 // NotInBackup lists the node's files that a backup omits: secrets, and files at configurable paths.
 func NotInBackup(c config.Config, home string) []string {
 	files := []string{nodehome.Dir(home).KeysDir()}
+	if c.Closed(home, config.ServiceArchive) {
+		c.Storage.Archive = "" // it may be a URL with a password
+	}
 	for _, file := range []string{c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile, c.Explorer.KeysFile, c.Webhooks.File, c.Storage.Archive} {
 		if file != "" && !slices.Contains(files, config.In(home, file)) {
 			files = append(files, config.In(home, file))

@@ -16,7 +16,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,6 +66,7 @@ type Host struct {
 	listener *net.TCPListener                    // nil if an unsafe setting has closed the server
 	db       atomic.Pointer[explorerstore.Store] // nil until the database is open
 	stranded atomic.Bool                         // the index needs blocks that the node lacks
+	failed   atomic.Bool                         // the database is closed by a setting, or an attempt to open it has failed
 
 	keysFile     string // at the start
 	keysRequired bool
@@ -93,10 +93,14 @@ func (h *Host) closed(s config.Service) bool { return h.o.Config.Closed(string(h
 
 // databaseOf returns the path or URL of the explorer's database.
 func databaseOf(c config.Explorer, home nodehome.Dir) string {
-	if strings.Contains(c.Database, "://") {
+	if config.IsPostgresURL(c.Database) {
 		return c.Database
 	}
-	return cmp.Or(config.In(string(home), c.Database), home.ExplorerFile())
+	file := cmp.Or(config.In(string(home), c.Database), home.ExplorerFile())
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		return target // its disk is the one whose space matters
+	}
+	return file
 }
 
 // Address returns the host:port of the explorer, or "" if its server is closed.
@@ -113,11 +117,13 @@ func (h *Host) Run(ctx context.Context) {
 	if h.listener != nil {
 		defer h.listener.Close()
 	} else if h.closed(config.ServiceExplorer) {
+		h.failed.Store(true)
 		return
 	}
 	defer h.logPanic()
 	db, err := openDatabase(ctx, h.database, h.o.Log)
 	if err != nil {
+		h.failed.Store(true)
 		if db = h.awaitDatabase(ctx, err); db == nil {
 			return
 		}
@@ -149,7 +155,7 @@ func openDatabase(ctx context.Context, database string, log *slog.Logger) (*expl
 
 // spareBytes returns a function that reports the disk space that an SQLite database may use, or nil for PostgreSQL.
 func spareBytes(database string) func() uint64 {
-	if strings.Contains(database, "://") {
+	if config.IsPostgresURL(database) {
 		return nil
 	}
 	return func() uint64 {
@@ -180,7 +186,7 @@ func (h *Host) index(ctx context.Context, run func(context.Context) error) {
 // indexOptions returns options with which a SQLite index does not fill the node's disk.
 func (h *Host) indexOptions() explorerindex.Options {
 	o := explorerindex.Options{Logger: h.o.Log, Registry: h.o.Registry, Retry: firstRetry}
-	if strings.Contains(h.database, "://") {
+	if config.IsPostgresURL(h.database) {
 		return o
 	}
 	dir := filepath.Dir(h.database)
@@ -207,6 +213,8 @@ func (h *Host) Needs() (r prune.Reader, ok bool) {
 	if db := h.db.Load(); db != nil {
 		r.Above, _ = db.Height()
 		r.SyncTo = db.SyncTo
+	} else {
+		r.Starting = !h.failed.Load()
 	}
 	return r, !h.stranded.Load()
 }
@@ -279,6 +287,9 @@ func (l sharedListener) Accept() (net.Conn, error) {
 func RollBack(ctx context.Context, c config.Explorer, home nodehome.Dir, height ledger.Height, log *slog.Logger) error {
 	if c.Listen == "" {
 		return nil
+	}
+	if err := config.CheckDatabase(string(home), c.Database); err != nil {
+		return fmt.Errorf("roll back the explorer's index: explorer.database %w", err)
 	}
 	db, err := openDatabase(ctx, databaseOf(c, home), log)
 	if err == nil {

@@ -68,6 +68,9 @@ func (h *Host) serverOptions(queries *query.Reader) server.Options {
 		NetworkID: h.o.Source.Network().ID, WalletRPC: c.WalletRPC,
 	}
 	o.BasePath, _ = config.ParseBasePath(c.BasePath)
+	if h.closed(config.ServiceAddressBook) {
+		o.AddressBook = ""
+	}
 	for _, text := range c.AddressBookViewers {
 		network, _ := config.ParseNetwork(text)
 		o.AddressBookViewers = append(o.AddressBookViewers, network)

@@ -4,6 +4,7 @@ package explorerhost
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -48,6 +49,19 @@ func TestConnectionAcceptedWhileTheDatabaseIsUnavailableIsAnsweredAfterItOpens(t
 		t.Fatal(err)
 	}
 	expectUnavailable(t, early)
+}
+
+func TestExplorerLagsOnlyOnceItsDatabaseHasFailedToOpen(t *testing.T) {
+	h := &Host{o: Options{Log: slog.New(slog.DiscardHandler)}, database: filepath.Join(os.DevNull, "explorer.db")}
+	if r, _ := h.Needs(); !r.Starting {
+		t.Error("the pruner would report a lag before the explorer has read its height")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // Run makes one attempt
+	h.Run(ctx)
+	if r, _ := h.Needs(); r.Starting {
+		t.Error("the pruner would not report the unavailable database")
+	}
 }
 
 func dialExplorer(t *testing.T, h *Host) net.Conn {

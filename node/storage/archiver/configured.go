@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/localpath"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -26,6 +27,9 @@ func NewKeeper(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, sett
 	dir := config.In(string(home), setting)
 	mayStart := mayStartArchive(home, dir, chain.Height())
 	w, err := newWriter(ctx, home, chain, dir, restFactor)
+	if notLocal := localpath.Check(string(home), setting); notLocal != nil {
+		err = fmt.Errorf("storage.archive %w", notLocal)
+	}
 	if err != nil {
 		log.Error("nothing is archived or pruned until storage.archive is corrected and the node is restarted", "err", err)
 		r.MustRegister(archive.FailedMetrics())
@@ -46,9 +50,9 @@ func mayStartArchive(home nodehome.Dir, dir string, height int64) bool {
 }
 
 // Check returns an error if the node could start but would be unable to extend its archive. A missing archive
-// is not an error if the node has never written to that directory.
+// is not an error if the node has never written to that directory. Config.UnsafeSettings reports a path that is not local.
 func Check(c config.Storage, home nodehome.Dir) error {
-	if c.Archive == "" {
+	if c.Archive == "" || localpath.Check(string(home), c.Archive) != nil {
 		return nil
 	}
 	dir := config.In(string(home), c.Archive)
