@@ -19,7 +19,7 @@ const (
 	exitFailed    = program.ExitFailed
 	exitUsage     = program.ExitUsage
 	exitConfig    = program.ExitConfig
-	exitUnhealthy = 4 // health: the node is unhealthy or does not respond
+	exitUnhealthy = 4 // health: the node is unhealthy or does not respond; peers: a peer is missing
 
 	// Codes of the commands that connect to a node.
 	exitUnreachable = 5 // every node is unreachable or temporarily unavailable

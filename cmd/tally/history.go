@@ -189,11 +189,26 @@ func elapsedText(ms uint64) string {
 }
 
 func newPeers() *cobra.Command {
-	return readCommand(&cobra.Command{
+	c := &cobra.Command{
 		Use:     "peers",
 		Short:   "List a node's peers and the validators' releases",
+		Long:    "List a node's peers and the validators' releases. The exit code is 4 if a configured peer is not connected.",
 		Example: "  tally peers\n  tally peers --rpc http://node1:8545 --json",
-	}, readPeers, peersText)
+	}
+	f := addNodeFlags(c)
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
+			list, err := readPeers(node, ctx)
+			if err != nil {
+				return err
+			}
+			if err := show(c, list, peersText(list)); err != nil || len(list.Missing) == 0 {
+				return err
+			}
+			return exitError(exitUnhealthy, fmt.Errorf("the node is not connected to %d of its configured peers", len(list.Missing)),
+				"check those peers, or remove a retired one with `tally config remove-peers`")
+		})
+	})
 }
 
 // peerList is the output of `tally peers`.
