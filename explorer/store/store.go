@@ -92,8 +92,8 @@ func (s *Store) openSQLite(path string) error {
 		return err
 	}
 	s.file = file
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return fmt.Errorf("create directory: %w", err)
+	if err := createPrivately(file); err != nil {
+		return err
 	}
 	dsn := func(pragmas ...string) string {
 		q := url.Values{"_pragma": append([]string{"busy_timeout(10000)", "journal_mode(WAL)", "synchronous(NORMAL)"}, pragmas...)}
@@ -115,6 +115,22 @@ func (s *Store) openSQLite(path string) error {
 	files := strings.ReplaceAll(filepath.Dir(file), "'", "''")
 	s.steps, err = sql.Open("sqlite", dsn("temp_store(FILE)", "temp_store_directory('"+files+"')"))
 	return err
+}
+
+// createPrivately creates a missing SQLite file that only its owner can read, because it will contain the whole ledger.
+// SQLite gives its log the same permissions.
+func createPrivately(file string) error {
+	if _, err := os.Stat(file); err == nil {
+		return nil // closing an existing file would release this process's locks on it
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return fmt.Errorf("create directory: %w", err)
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // Close closes the database.

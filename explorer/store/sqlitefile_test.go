@@ -30,3 +30,19 @@ func TestSymbolicLinkSharesTheWriteLockOfItsTarget(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyItsOwnerCanReadANewSQLiteFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "explorer.db")
+	for _, want := range []os.FileMode{0o600, 0o640} { // an operator's later choice is kept
+		s, err := Open(t.Context(), path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want {
+			t.Errorf("%v, want mode %v: %v", info, want, err)
+		}
+		if err := errors.Join(s.Close(), os.Chmod(path, 0o640)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
