@@ -173,6 +173,10 @@ func (f *backupFixture) laterBlocks(t *testing.T) {
 	if restored, err := restore(f.options); err != nil || restored.Height <= f.backup.Height {
 		t.Errorf("restored %v from a backup of block %d: %v", restored, f.backup.Height, err)
 	}
+	mount = "s3://bank:geheim@bucket/x"
+	if _, err := restore(f.options); !errors.Is(err, recovery.ErrArchiveUnusable) || strings.Contains(err.Error(), "geheim") {
+		t.Errorf("with a URL as the archive: %v", err)
+	}
 }
 
 // prunedChain is a chain that appears to start at block 3.

@@ -99,7 +99,7 @@ var packages = []pkg{
 	{"tools",
 		[]string{
 			"app", "client", "config", "crypto", "ledger", "ledger/store", "node", "rpc/wire", "wallet",
-			"internal/atomicfile", "internal/awake", "internal/textfile",
+			"internal/atomicfile", "internal/awake", "internal/localpath", "internal/textfile",
 		},
 		"the tools work from outside a node, on its files or through its API, and only the commands import them"},
 	{"tools/bench", []string{"client", "crypto", "ledger", "rpc/wire", "internal/awake"},

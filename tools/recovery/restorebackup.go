@@ -12,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/localpath"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
@@ -202,6 +203,10 @@ func configuredArchives(ctx context.Context, b *backup.Backup, h *emptyHome) (di
 		return nil, err
 	}
 	for _, setting := range []string{h.config.Storage.Archive, backedUp.Storage.Archive} {
+		if localpath.CheckUnlessExists(string(h.home), setting) != nil { // the value may contain a password
+			return nil, errors.New("storage.archive is not a local path, so any archive was stored under that name in the old home: " +
+				"copy that directory into this home")
+		}
 		if dir := config.In(string(h.home), setting); dir != "" && !slices.Contains(dirs, dir) {
 			dirs = append(dirs, dir)
 		}
