@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -210,9 +211,16 @@ func ports(e *evidence) (out []Finding) {
 	if e.running || e.configErr != nil {
 		return nil
 	}
+	c, home := e.settings, string(e.home)
+	if c.Closed(home, config.ServiceRPC) {
+		c.RPC.Listen = ""
+	}
+	if c.Closed(home, config.ServiceExplorer) || c.Closed(home, config.ServiceExplorerServer) {
+		c.Explorer.Listen = ""
+	}
 	for _, server := range []struct{ setting, address string }{
-		{"p2p.listen", e.settings.P2P.Listen}, {"rpc.listen", e.settings.RPC.Listen},
-		{"metrics.listen", e.settings.Metrics.Listen}, {"explorer.listen", e.settings.Explorer.Listen},
+		{"p2p.listen", c.P2P.Listen}, {"rpc.listen", c.RPC.Listen},
+		{"metrics.listen", c.Metrics.Listen}, {"explorer.listen", c.Explorer.Listen},
 	} {
 		if server.address == "" {
 			continue

@@ -63,7 +63,7 @@ func TestDoctorFindsProblemsOfAStoppedNode(t *testing.T) {
 			setting(t, home, func(c *config.Config) { c.Explorer.Listen, c.Explorer.KeysFile = "127.0.0.1:0", "apikeys.toml" })
 		}},
 		"JSON-RPC would be open to other machines": {"configuration", []string{"rpc.listen", "rpc.public"}, func(t *testing.T, home nodehome.Dir) {
-			setting(t, home, func(c *config.Config) { c.RPC.Listen = "0.0.0.0:0" })
+			setting(t, home, func(c *config.Config) { c.RPC.Listen = "192.0.2.1:0" })
 		}},
 		"the key file setting was lost": {"configuration", []string{"rpc.keys_file", "rejects every client"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.KeysRequiredFile("rpc"), "")
