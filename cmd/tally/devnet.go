@@ -71,7 +71,7 @@ func newDevnet() *cobra.Command {
 		}
 		o.Configure = func(_ int, c *config.Config) {
 			if c.RPC.KeysFile = keysFile; c.Explorer.Listen != "" {
-				c.Explorer.KeysFile = keysFile
+				c.Explorer.KeysFile, c.Explorer.AllowedOrigins = keysFile, *origins
 			}
 			c.RPC.AllowedOrigins, c.Metrics.Pprof = *origins, *pprof
 			for _, height := range *skip {
