@@ -15,13 +15,15 @@ import (
 
 // Client is a JSON-RPC client for one validator that returns raw results. It is safe for concurrent use.
 type Client struct {
+	APIKey string // optional; set it before the first call
+
 	url  string
 	http *http.Client
 }
 
 // newClient returns a client for an address. If dial is nil, it uses the default dialer.
 func newClient(address string, dial func(ctx context.Context, network, address string) (net.Conn, error)) *Client {
-	return &Client{"http://" + address, &http.Client{
+	return &Client{url: "http://" + address, http: &http.Client{
 		Timeout:   time.Minute, // callers that need longer retry
 		Transport: &http.Transport{MaxIdleConnsPerHost: 64, DialContext: dial},
 	}}
@@ -131,6 +133,9 @@ func (c *Client) post(ctx context.Context, body, answer any) error {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	if c.APIKey != "" {
+		req.Header.Set("Authorization", "Bearer "+c.APIKey)
+	}
 	res, err := c.http.Do(req)
 	if err != nil {
 		return err
