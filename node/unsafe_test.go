@@ -23,7 +23,7 @@ func TestValidatorWithOpenServersVotesAndClosesOnlyThem(t *testing.T) {
 	net.log = slog.New(slog.NewTextHandler(log, nil))
 	net.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
-		c.RPC.Listen, c.Explorer.Listen = "0.0.0.0:0", "0.0.0.0:0"
+		c.RPC.Listen, c.Explorer.Listen = "192.0.2.1:0", "192.0.2.1:0" // reserved addresses, so a node that opens them fails to start
 	}
 	n := net.start(0)
 	net.ready(0)
@@ -42,17 +42,16 @@ func TestValidatorWithOpenServersVotesAndClosesOnlyThem(t *testing.T) {
 		}
 	}
 
-	put(t, string(net.files.Home(0)), "keys.toml", []byte(apikey.Key{Name: "staff", Scopes: apikey.Read}.Entry()), 0o600)
-	keyed := net.configuration(0)
-	keyed.RPC.KeysFile = "keys.toml"
-	noErrors(t, n.api.Reload(keyed))
-	for _, want := range []string{"rpc.public = true", "explorer.public = true", "JSON-RPC stays closed until you restart"} {
+	corrected := net.configuration(0)
+	corrected.RPC.Listen, corrected.Explorer.Listen = "127.0.0.1:0", "127.0.0.1:0"
+	noErrors(t, n.api.Reload(corrected))
+	for _, want := range []string{"listen on 127.0.0.1", "rpc.public = true", "explorer.public = true", "JSON-RPC stays closed until you restart"} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log lacks %q:\n%s", want, log)
 		}
 	}
 	net.stop()
-	net.o.Configure = func(_ int, c *config.Config) { *c = keyed }
+	net.o.Configure = func(_ int, c *config.Config) { *c = corrected }
 	if n = net.start(0); n.RPCAddress() == "" || n.readers().ExplorerAddress() == "" {
 		t.Error("a server is still closed")
 	}
