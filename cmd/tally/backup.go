@@ -29,13 +29,20 @@ func newBackup() *cobra.Command {
 			"An interrupted backup resumes when you rerun it.\n\n" +
 			"The command refuses to replace a backup if the node is corrupt, is behind the backup, " +
 			"has diverged from it, or is missing blocks that its pruning settings should have kept.\n\n" +
+			"The parent of DIR must exist. If the node has been backed up to DIR before and DIR now has no backup, " +
+			"the command fails, because the volume is probably not mounted.\n\n" +
 			"Backups contain no keys. Keep a separate copy of the keys, and update that copy after every key rotation.",
 		Example: "  tally backup --home /srv/tally /mnt/backup/tally",
 	}
+	startNew := c.Flags().Bool("new", false, "start a new backup if DIR has none, even if DIR looks like an unmounted volume")
 	return localCommand(c, func(n localNode, arguments []string) error {
 		dir := arguments[0]
 		if err := rejectFile(dir); err != nil {
 			return err
+		}
+		destination, err := recovery.CheckDestination(n.dir(), dir, *startNew)
+		if err != nil {
+			return exitError(exitFailed, err, "")
 		}
 		began := time.Now()
 		b, copied, err := recovery.Backup(c.Context(), n.home, dir, newProgress(c).status)
@@ -48,6 +55,9 @@ func newBackup() *cobra.Command {
 				hint = "the existing backup was kept"
 			}
 			return exitError(exitFailed, err, hint)
+		}
+		if err := destination.Record(); err != nil {
+			warn(c, "the backup's directory could not be recorded, so an unmounted volume may go undetected: %s", err)
 		}
 		if b.Previous == nil {
 			warn(c, "%s had no backup, so a new one was started; if you expected an existing backup, check that its volume is mounted", dir)

@@ -29,7 +29,7 @@ func wantRaised(t *testing.T, home string, want int) {
 
 func TestOldDatabasesAreNotMigratedByABackupOrAFailedStart(t *testing.T) {
 	n := unpack(t, sinceThird[0], homes.Stopped)
-	n.tally("backup", "--home", n.home, filepath.Join(t.TempDir(), "backup"))
+	n.tally("backup", "--new", "--home", n.home, filepath.Join(t.TempDir(), "backup"))
 	wantRaised(t, n.home, 0)
 
 	index := nodehome.Dir(n.home).IndexDir() // the last database that the node validates at startup

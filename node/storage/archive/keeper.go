@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 // Keeper extends a running node's configured archive, and tells the pruner which blocks are safely archived. It
 // is safe for concurrent use, and implements prometheus.Collector.
 type Keeper struct {
-	known Known
+	known disk.KnownDirs
 	log   *slog.Logger
 
 	sealed                       atomic.Uint64
@@ -47,7 +48,7 @@ type Keeper struct {
 
 // NewKeeper returns a Keeper that owns w. The Keeper never starts a new archive in a directory that is listed in
 // `known`.
-func NewKeeper(w *Writer, known Known, log *slog.Logger) *Keeper {
+func NewKeeper(w *Writer, known disk.KnownDirs, log *slog.Logger) *Keeper {
 	w.MayStart = w.MayStart && !known.MayContain(w.Dir)
 	w.Notify = func(event string) { log.Warn(event) }
 	return &Keeper{writer: w, known: known, log: log}

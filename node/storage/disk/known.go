@@ -1,0 +1,79 @@
+package disk
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tallystick/tallystick/internal/atomicfile"
+	"github.com/tallystick/tallystick/internal/jsonfile"
+	"github.com/tallystick/tallystick/internal/textfile"
+)
+
+// KnownDirs is the path of a file that lists the directories in which a node has written archives, or backups.
+// If such a directory is empty later, its volume is probably not mounted.
+type KnownDirs string
+
+type knownContent struct {
+	Directories []string `json:"directories"`          // absolute paths
+	Incomplete  bool     `json:"incomplete,omitempty"` // the node used directories before it had the list
+}
+
+func (k KnownDirs) read() (c knownContent, err error) {
+	text, err := textfile.Read(string(k), textfile.MaxBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return c, nil
+	}
+	if err == nil {
+		err = jsonfile.Unmarshal(text, &c)
+	}
+	return c, err
+}
+
+// MayContain reports whether dir is listed, or the list is unreadable.
+func (k KnownDirs) MayContain(dir string) bool {
+	c, err := k.read()
+	return err != nil || slices.Contains(c.Directories, absolute(dir))
+}
+
+// MayContainBelow reports whether dir or a directory below it is listed, or the list is incomplete or unreadable.
+func (k KnownDirs) MayContainBelow(dir string) bool {
+	const separator = string(filepath.Separator)
+	c, err := k.read()
+	prefix := absolute(dir) + separator
+	return err != nil || c.Incomplete ||
+		slices.ContainsFunc(c.Directories, func(listed string) bool { return strings.HasPrefix(listed+separator, prefix) })
+}
+
+// Add adds dir to the list.
+func (k KnownDirs) Add(dir string) error { return k.add(dir, false) }
+
+// AddToIncomplete is like Add, but also records that the node may have used directories that are not listed.
+func (k KnownDirs) AddToIncomplete(dir string) error { return k.add(dir, true) }
+
+func (k KnownDirs) add(dir string, incomplete bool) error {
+	c, err := k.read()
+	if err != nil {
+		return fmt.Errorf("read %s: %w; remove the file, and it is regenerated", k, err)
+	}
+	if dir = absolute(dir); slices.Contains(c.Directories, dir) {
+		return nil
+	}
+	c.Directories, c.Incomplete = append(c.Directories, dir), c.Incomplete || incomplete
+	text, err := json.MarshalIndent(c, "", "  ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.WritePublic(string(k), append(text, '\n'))
+}
+
+func absolute(dir string) string {
+	if path, err := filepath.Abs(dir); err == nil {
+		return path
+	}
+	return dir
+}
