@@ -21,6 +21,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/backupcheck"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 )
 
 // Home is a read-only Source for the data of a stopped node.
@@ -45,7 +46,7 @@ func (s *Home) checkHeights() error {
 	if stateFits && executed <= last && first <= executed+1 {
 		return nil
 	}
-	remedy := "restore a backup, or join the network again"
+	remedy := "restore a backup, or join the network again " + datadir.OnlyCopyAdvice
 	if executed+1 < first {
 		remedy = "move data/ledger aside and start the node, which rebuilds it from a snapshot"
 	}
