@@ -57,9 +57,13 @@ func (m *maker) exportSnapshot() {
 // signer, and stops both processes.
 func (m *maker) useRemoteSigner() {
 	home := m.output(homes.Signer)
-	var ids struct{ Invitation, SignerID, ConsensusKey string }
+	var ids struct{ Invitation, Checksum, SignerID, ConsensusKey string }
 	must(json.Unmarshal([]byte(m.tally("signer", "invite", "--home", home, "--json")), &ids))
-	m.write("moved.json", m.tally("signer", "send", "--home", m.home(), "--to", ids.Invitation))
+	send := []string{"signer", "send", "--home", m.home(), "--to", ids.Invitation}
+	if ids.Checksum != "" { // early releases have none
+		send = append(send, "--checksum", ids.Checksum)
+	}
+	m.write("moved.json", m.tally(send...))
 	must(json.Unmarshal([]byte(m.tally("signer", "receive", "--home", home, "--json", "moved.json")), &ids))
 	m.configure(map[string]string{
 		"signer.listen": strconv.Quote(local(signerPort)), "signer.key": strconv.Quote(ids.ConsensusKey), "signer.id": strconv.Quote(ids.SignerID),
