@@ -15,8 +15,10 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator"
+	"github.com/tallystick/tallystick/tools/recovery"
 )
 
 // The only validator is given an old copy of its data, in which one store is current. It must not replace the blocks that
@@ -25,7 +27,7 @@ func TestValidatorSignsNothingAtHeightsThatAStoreShowsToBeLost(t *testing.T) {
 	t.Parallel()
 	const fetched = "a snapshot"
 	for source, store := range map[string]string{
-		"the receipt index": "index", "the ledger": "ledger", fetched: "snapshots", "the explorer's database": "explorer",
+		"the receipt index": "index", "the ledger": "ledger", fetched: "snapshots", "the explorer's database": "explorer", "the backup in": "backup",
 	} {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()
@@ -58,8 +60,14 @@ func TestValidatorSignsNothingAtHeightsThatAStoreShowsToBeLost(t *testing.T) {
 				return !enabled || r.Above >= paid
 			})
 			net.stop()
+			if dir := filepath.Join(t.TempDir(), store); store == "backup" {
+				_, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
+				noErrors(t, err, backup.KnownIn(string(home)).Add(dir))
+			}
 			noErrors(t, os.Rename(home.DataDir(), lost), os.CopyFS(home.DataDir(), os.DirFS(old)))
-			noErrors(t, os.RemoveAll(in(home.DataDir())), os.CopyFS(in(home.DataDir()), os.DirFS(in(lost))))
+			if store != "backup" {
+				noErrors(t, os.RemoveAll(in(home.DataDir())), os.CopyFS(in(home.DataDir()), os.DirFS(in(lost))))
+			}
 
 			open := func() (*Node, error) {
 				return New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})

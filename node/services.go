@@ -54,14 +54,6 @@ func (o Options) CheckServices(c config.Config) (err error) {
 	return err
 }
 
-// openIndex opens the receipt index, and records the blocks that it or a service has, but the chain lacks.
-func (n *Node) openIndex() error {
-	if err := n.data.OpenIndex(n.engine.Chain, n.Network()); err != nil || n.options.BlockReaders == nil {
-		return err
-	}
-	return n.options.BlockReaders.NoteLostBlocks(n.data, n.engine.Chain)
-}
-
 func (n *Node) openServices() error {
 	if err := n.openSnapshots(); err != nil {
 		return err

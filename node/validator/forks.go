@@ -70,15 +70,17 @@ func (v *Validator) signingFloor() (fork.Floor, error) {
 		// `tally resume-votes`, which fails if the archive is unreadable.
 		v.log.Warn("cannot check the archive for blocks that this node has lost", "err", err)
 	}
+	if height == 0 {
+		marker, err := fork.NewMarker(v.o.Data.Home.StartedFile(), v.o.Data.Genesis.Doc)
+		if err != nil {
+			return fork.Floor{}, err
+		}
+		if marker.Started() {
+			floor = floor.With(fork.LostData(marker))
+		}
+	}
 	recorded, err := recordedFloor(v.o.Data.Home, v.o.Data.Genesis, height)
-	if floor = floor.With(recorded); err != nil || floor.Height > 0 || height > 0 {
-		return floor, err
-	}
-	marker, err := fork.NewMarker(v.o.Data.Home.StartedFile(), v.o.Data.Genesis.Doc)
-	if err != nil || !marker.Started() {
-		return fork.Floor{}, err
-	}
-	return fork.LostData(marker), nil
+	return floor.With(recorded), err
 }
 
 // recordedFloor returns the floor of the blocks that the node's other stores have shown to be lost.

@@ -89,9 +89,11 @@ func (s *totalLoss) blocksOf(i int) blockSet {
 	return blocks
 }
 
+// backUp makes a backup, and moves it to a place that the node does not know.
 func (s *totalLoss) backUp(i int) chainCopy {
-	dir := s.t.TempDir()
-	s.tally(0, "backup", "--home", string(s.Home(i)), dir)
+	made, dir := filepath.Join(s.t.TempDir(), "backup"), filepath.Join(s.t.TempDir(), "offsite")
+	s.tally(0, "backup", "--home", string(s.Home(i)), made)
+	s.check(os.Rename(made, dir))
 	return chainCopy{[]string{"restore", dir}, readGeneration(dir).Height}
 }
 

@@ -185,7 +185,10 @@ func (s *installation) resume(want int64) {
 	next := restored.top() + 1
 	s.Start(soleValidator)
 	s.Until(fmt.Sprint("voting is paused at height ", next), func() error {
-		s.mustRun(soleValidator, "voting is paused")
+		if !s.Running(soleValidator) { // only a damaged backup with later blocks may stop it
+			s.mustTry("resume-votes", "--home", s.home(), "--height", fmt.Sprint(next), "--abandon-blocks")
+			s.Start(soleValidator)
+		}
 		var hold struct{ Waiting int64 }
 		data, err := os.ReadFile(s.Home(soleValidator).ValidatorPauseFile())
 		if err == nil && (json.Unmarshal(data, &hold) != nil || hold.Waiting != next) {

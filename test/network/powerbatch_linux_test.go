@@ -159,7 +159,7 @@ type catchUp struct {
 func newCatchUp(n *Network, node int, random *rand.Rand, counts *cutCounts) *catchUp {
 	c := &catchUp{Network: n, node: node, home: string(n.Home(node)), random: random, counts: counts}
 	old, _ := filepath.Glob(filepath.Join(n.Home(node).DataDir(), "*"))
-	for _, path := range append(old, n.Home(node).StartedFile(), filepath.Join(c.home, "archives.json")) {
+	for _, path := range append(old, n.Home(node).StartedFile(), filepath.Join(c.home, "archives.json"), filepath.Join(c.home, "backups.json")) {
 		if !strings.HasPrefix(filepath.Base(path), "priv_validator_") {
 			c.must(os.RemoveAll(path))
 		}

@@ -130,7 +130,7 @@ func (e *evidence) lostBlocks() string {
 
 // missingData finds lost blocks, or a data directory that has been lost.
 func missingData(e *evidence) []Finding {
-	if problem := e.lostBlocks(); problem != "" {
+	if problem := e.lostBlocks(); problem != "" && !e.empty {
 		return []Finding{{Severity: Failure, Problem: "this node has lost committed blocks: " + problem,
 			Cost: "a validator does not vote until it has them again, because it would fork the chain", Remedy: datadir.LostBlocksRemedy}}
 	}

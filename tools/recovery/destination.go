@@ -29,7 +29,7 @@ func CheckDestination(home nodehome.Dir, dir string, startNew bool) (*Destinatio
 	}
 	_, err = backup.Open(dir)
 	hasBackup := !errors.Is(err, backup.ErrNone) // Backup reports an unreadable one
-	d := &Destination{dir: dir, known: disk.KnownDirs(filepath.Join(string(home), "backups.json"))}
+	d := &Destination{dir: dir, known: backup.KnownIn(string(home))}
 	d.unlisted = isMissing(string(d.known)) && (hasBackup || !isMissing(string(checkpoint.LastBackup(home))))
 
 	const advice = "mount its volume; to start a new backup there instead, run the command once with --new"

@@ -17,9 +17,9 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// The ledger, the receipt index, the snapshots and the explorer receive only durable blocks, so no crash leaves them ahead
-// of the block store. If one is ahead, the node has lost committed blocks. This file records that before the store is
-// rebuilt or moved aside, and package validator signs nothing at the recorded heights.
+// The ledger, the receipt index, the snapshots, the backups and the explorer receive only durable blocks, so no crash leaves them
+// ahead of the block store. If one is ahead, the node has lost committed blocks. This file records that before the store
+// is rebuilt or moved aside, and package validator signs nothing at the recorded heights.
 
 // LostBlocksRemedy is the advice for a node that has lost committed blocks.
 const LostBlocksRemedy = "fetch the blocks from a node in p2p.peers, or restore them from a backup or an archive; " +

@@ -34,6 +34,12 @@ func (k KnownDirs) read() (c knownContent, err error) {
 	return c, err
 }
 
+// List returns the listed directories, or none if the list is unreadable.
+func (k KnownDirs) List() []string {
+	c, _ := k.read()
+	return c.Directories
+}
+
 // MayContain reports whether dir is listed, or the list is unreadable.
 func (k KnownDirs) MayContain(dir string) bool {
 	c, err := k.read()
