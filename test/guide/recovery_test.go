@@ -16,7 +16,7 @@ func TestRecoveryGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	names := []string{
 		"find_latest", "copy_moved_data", "save_moved_data", "restore", "check_status", "resume", "reindex", "look_up", "reset_signer",
-		"diagnose", "resume_paused", "consent", "start_over",
+		"diagnose", "resume_paused", "abandon", "consent", "start_over",
 	}
 	blocks := append(commands(t, "../../docs/RECOVERY.md"), commands(t, "../../docs/recover/not-voting.md")...)
 	if len(blocks) != len(names) {

@@ -142,7 +142,25 @@ pay 5 # the funds were lost too
 web -d '' "$DRAFT/send"
 await draft_is paid
 [ "$(tally account show $SUPPLIER | awk '$1 == "EUR" { print $2 }')" = 2 ]
-stop $APPROVALS $VALIDATOR $SIGNER
+stop $APPROVALS $VALIDATOR
+
+echo '== an old copy of the data signs nothing until the blocks of a newer backup are abandoned'
+cp -R srv/tally/data old-copy
+start_validator
+await reached 1
+grow 2
+tally backup --home srv/tally mnt/backup/newer
+stop $VALIDATOR
+rm -r srv/tally/data && mv old-copy srv/tally/data
+fails 3 'the backup in .*newer showed that block' tally start --home srv/tally
+LAST=$(sed -n 's/.*blocks ended at \([0-9]*\).*/\1/p' failure.out | tail -1)
+fails 1 'abandon-blocks' resume_paused
+abandon
+stop $SIGNER
+reset_signer 2>>signer.log & SIGNER=$!
+start_validator
+await reached $((LAST + 1))
+stop $VALIDATOR $SIGNER
 start_over
 
 echo '== with consent, a founder on an empty volume stops waiting for its peer'
