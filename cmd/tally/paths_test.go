@@ -70,7 +70,7 @@ func TestPathsThatAreNotLocalAreRejectedBeforeAnythingIsCreated(t *testing.T) {
 		{"", "backup bank@nas:backups", "is a URL or a remote path"},
 		{"", "archive create nas:/archive", "is a URL or a remote path"},
 		{"", "archive restore a b https://bank:geheim@host/c", "argument 3 (DIR)"},
-		{"", "explorer --archive a,~/b", "--archive starts with ~"},
+		{"", "explorer --rpc http://127.0.0.1:0 --archive a,~/b", "--archive starts with ~"},
 		{"", "key new --light --keys=~/keys", "--keys starts with ~"},
 		{"", "key new --light --keys $HOME/keys", "--keys starts with $"},
 		{"", `init --home "node"`, `--home starts with "`},
