@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	neturl "net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -54,21 +55,24 @@ func SplitKey(address string) (without, key string) {
 	return u.String(), key
 }
 
-// withoutSecrets redacts a URL, which may be malformed, for errors and logs. It
-// removes any API key from the path, and any user name and password.
+// urlParts splits a URL, which may be malformed, into its scheme, its authority and the rest.
+var urlParts = regexp.MustCompile(`(?s)^(\w+://)?([^/?#]*)(.*)$`)
+
+// withoutSecrets redacts a URL, which may be malformed, for errors and logs. It keeps only the scheme, the host and
+// the port, because a gateway can take a token in any other part.
 func withoutSecrets(address string) string {
-	if at := strings.Index(address, keyPath); at >= 0 && len(address) > at+len(keyPath) {
-		address = address[:at+len(keyPath)] + "…"
+	parts := urlParts.FindStringSubmatch(address)
+	scheme, host, rest := parts[1], parts[2], parts[3]
+	if strings.Contains(rest, "@") { // the apparent host may be the start of a password that contains a slash
+		return scheme + "…"
 	}
-	start := 0
-	if at := strings.Index(address, "://"); at >= 0 {
-		start = at + len("://")
-	}
-	host, _, _ := strings.Cut(address[start:], "/")
 	if at := strings.LastIndexByte(host, '@'); at >= 0 {
-		return address[:start] + "…" + address[start+at:]
+		host = "…" + host[at:]
 	}
-	return address
+	if len(rest) > 1 {
+		rest = "/…"
+	}
+	return scheme + host + rest
 }
 
 // TLS returns the client's TLS configuration.

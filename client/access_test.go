@@ -14,6 +14,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/tallystick/tallystick/internal/testca"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -129,16 +130,53 @@ func TestErrorsNeverContainTheAPIKey(t *testing.T) {
 
 func TestCredentialsAreRedactedFromURLs(t *testing.T) {
 	for address, want := range map[string]string{
-		"http://a.example:8545/":          "http://a.example:8545/",
-		"ws://a.example/rpc?x=1":          "ws://a.example/rpc?x=1",
-		"https://me:pw@a.example/rpc":     "https://…@a.example/rpc",
-		"a.example:1/key/tally_x":         "a.example:1/key/…",
-		"https://a.example/b/key/tally_x": "https://a.example/b/key/…",
-		"https://a.example/key/":          "https://a.example/key/",
-		"":                                "",
+		"http://a.example:8545/":       "http://a.example:8545/",
+		"ws://a.example/rpc?x=1":       "ws://a.example/…",
+		"https://a.example?token=x":    "https://a.example/…",
+		"https://a.example/v1/token":   "https://a.example/…",
+		"https://a.example#token":      "https://a.example/…",
+		"https://me:pw@a.example":      "https://…@a.example",
+		"https://me:p@w@a.example/rpc": "https://…@a.example/…",
+		"https://me:p/w@a.example":     "https://…",
+		"https://a.example/?t=x@y":     "https://…",
+		"a.example:1/key/tally_x":      "a.example:1/…",
+		"a.example/?t=x&u=http://b":    "a.example/…",
+		"":                             "",
 	} {
 		if got := withoutSecrets(address); got != want {
 			t.Errorf("%s: %s", address, got)
+		}
+	}
+}
+
+func TestGatewayCredentialsAreSentButNeverShown(t *testing.T) {
+	requests := make(chan *http.Request, 1)
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests <- r
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer gateway.Close()
+	base := strings.Replace(gateway.URL, "://", "://me:sesame@", 1)
+	c, err := DialWith(t.Context(), Options{Network: new(ledger.Network)}, base+"/one/sesame?token=sesame", base+"/two/sesame")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if urls := c.URLs(); urls[0] == urls[1] || strings.Contains(urls[0]+urls[1], "sesame") {
+		t.Errorf("the nodes are shown as %q", urls)
+	}
+	_, socketErr := c.nodes[0].openSocket(t.Context())
+	if socketErr == nil || len(requests) == 0 {
+		t.Fatalf("the handshake did not reach the gateway: %v", socketErr)
+	}
+	handshake := <-requests
+	callErr := c.nodes[0].call(t.Context(), new(any), "ledger_status")
+	for r, err := range map[*http.Request]error{handshake: socketErr, <-requests: callErr} {
+		if _, password, _ := r.BasicAuth(); password != "sesame" || r.RequestURI != "/one/sesame?token=sesame" {
+			t.Errorf("the gateway got %s with the password %q", r.RequestURI, password)
+		}
+		if err == nil || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("the error is %v", err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -46,6 +47,9 @@ func DialWith(ctx context.Context, o Options, urls ...string) (*Client, error) {
 		n, err := newNode(u, o)
 		if err != nil {
 			return nil, err
+		}
+		if slices.ContainsFunc(c.nodes, func(other *node) bool { return other.url == n.url && other.dialled != n.dialled }) {
+			n.url += fmt.Sprintf("#%d", len(c.nodes)+1)
 		}
 		c.nodes = append(c.nodes, n)
 	}
@@ -117,8 +121,8 @@ func (c *Client) setNetwork(ctx context.Context, s *wire.Status) error {
 // to.
 func (c *Client) Network() *ledger.Network { return c.network }
 
-// URLs returns the node URLs that were passed to Dial, without their API keys
-// or credentials.
+// URLs returns the node URLs that were passed to Dial, for display. "…" replaces a user name, password, path or query,
+// which may contain a secret. A URL that would then look like an earlier one ends with its position, such as "#2".
 func (c *Client) URLs() []string {
 	urls := make([]string, len(c.nodes))
 	for i, n := range c.nodes {

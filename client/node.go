@@ -20,8 +20,8 @@ import (
 // node is the connection to one URL. It connects on first use, and reconnects
 // after the connection is lost.
 type node struct {
-	url         string // for display: without API key or password
-	dialled     string // the URL to dial, including any password
+	url         string // for display; see withoutSecrets
+	dialled     string // the URL to dial, including any password or token
 	key         string // API key; "" if none
 	authorities *x509.CertPool
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -26,19 +27,29 @@ type socket struct {
 // idleTimeout is the read timeout of an idle connection. Nodes ping every 30 s.
 const idleTimeout = 75 * time.Second
 
+// socketRequest returns the URL and the header of a WebSocket handshake. A WebSocket URL cannot contain a password, so
+// the header carries it, unless there is an API key.
+func (n *node) socketRequest() (address string, header http.Header) {
+	u, _ := url.Parse(n.dialled) // newNode has checked it
+	request := http.Request{Header: Header(n.key)}
+	if u.User != nil && n.key == "" {
+		password, _ := u.User.Password()
+		request.SetBasicAuth(u.User.Username(), password)
+	}
+	u.Scheme, u.User = strings.Replace(u.Scheme, "http", "ws", 1), nil
+	return u.String(), request.Header
+}
+
 // openSocket opens a dedicated WebSocket to the node. This also works for http
 // URLs, because nodes serve both protocols on one address.
 func (n *node) openSocket(ctx context.Context) (*socket, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	address := n.url
-	if rest, ok := strings.CutPrefix(address, "http"); ok {
-		address = "ws" + rest
-	}
+	address, header := n.socketRequest()
 	dialer := websocket.Dialer{
 		Proxy: http.ProxyFromEnvironment, HandshakeTimeout: requestTimeout, TLSClientConfig: Options{Authorities: n.authorities}.TLS(),
 	}
-	conn, response, err := dialer.DialContext(ctx, address, Header(n.key))
+	conn, response, err := dialer.DialContext(ctx, address, header)
 	if errors.Is(err, websocket.ErrBadHandshake) {
 		body, _ := io.ReadAll(response.Body) // already buffered by the dialer, possibly truncated
 		if refused := refusedKey(n.url, n.key != "", rpc.HTTPError{StatusCode: response.StatusCode, Status: response.Status, Body: body}); refused != nil {

@@ -31,7 +31,8 @@ export class Nodes {
   /** Without a network, it adopts the network of the first node that answers. */
   static async connect(urls: readonly string[], apiKey?: string, network?: Network): Promise<Nodes> {
     if (!Array.isArray(urls) || urls.length === 0) throw invalidArgument("nodes must be an array of at least one URL");
-    const endpoints = urls.map((url) => new Endpoint(url, apiKey));
+    const endpoints: Endpoint[] = [];
+    for (const url of urls) endpoints.push(new Endpoint(url, apiKey, endpoints));
     if (network) return new Nodes(endpoints, Object.freeze({ networkId: network.networkId, chainId: network.chainId }));
     return firstResult(
       () => endpoints,

@@ -27,7 +27,7 @@ export class Socket {
     readonly endpoint: Endpoint,
     private readonly signal: AbortSignal | undefined,
   ) {
-    this.#socket = openWebSocket(endpoint.url, endpoint.apiKey);
+    this.#socket = openWebSocket(endpoint.target, endpoint.apiKey);
     this.#socket.onopen = () => this.#wake();
     this.#socket.onmessage = ({ data }) => this.#receive(String(data));
     this.#socket.onerror = (event) => this.close((event as ErrorEvent).error ?? "the WebSocket failed");

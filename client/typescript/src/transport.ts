@@ -32,24 +32,33 @@ function isRefusal(status: number, error: unknown): boolean {
 }
 
 export class Endpoint {
-  /** The node's URL, without its API key. */
+  /** Identifies the node in errors. It omits the URL's path and query, which may contain a gateway's token. */
   readonly url: string;
+  readonly #target: string;
   readonly #apiKey: string | undefined;
   readonly #pacer = new Pacer();
   readonly #shared = new SharedTasks();
 
-  /** A key in the path, as in `https://HOST/key/KEY`, takes precedence over apiKey. */
-  constructor(address: string, apiKey?: string) {
+  /** A key in the path, as in `https://HOST/key/KEY`, takes precedence over apiKey. `earlier` are the client's other nodes so far. */
+  constructor(address: string, apiKey?: string, earlier: readonly Endpoint[] = []) {
     const url = URL.canParse(address) ? new URL(address) : undefined;
     if (!url || !["http:", "https:"].includes(url.protocol) || url.username || url.password) {
       throw invalidArgument("a node must be an HTTP or HTTPS URL without a user name, such as http://127.0.0.1:8545");
     }
     const [, path, key] = /^(.*\/)key\/([^/]+)\/?$/.exec(url.pathname) ?? [];
     if (path) url.pathname = path;
-    this.url = url.href;
+    this.#target = url.href;
+    const shown = url.href === `${url.origin}/` ? url.href : `${url.origin}/…`;
+    const ambiguous = earlier.some((other) => other.url === shown && other.#target !== url.href);
+    this.url = ambiguous ? `${shown}#${earlier.length + 1}` : shown;
     this.#apiKey = key ?? apiKey;
     if (this.#apiKey !== undefined && !/^[!-~]+$/.test(this.#apiKey))
       throw invalidArgument("the API key is empty or has invalid characters");
+  }
+
+  /** The URL to connect to, without its API key. */
+  get target(): string {
+    return this.#target;
   }
 
   get apiKey(): string | undefined {
@@ -124,7 +133,7 @@ export class Endpoint {
     const headers = { "content-type": "application/json", ...(this.#apiKey && { authorization: `Bearer ${this.#apiKey}` }) };
     try {
       return await withTimeout(requestTimeoutMs, parent, async (signal) => {
-        const response = await fetch(this.url, { method: "POST", headers, body, signal });
+        const response = await fetch(this.#target, { method: "POST", headers, body, signal });
         return { status: response.status, text: await readText(response) };
       });
     } catch (cause) {

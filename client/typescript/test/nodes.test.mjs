@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { connect } from "@tallystick/client";
+import { Endpoint } from "../dist/transport.js";
 import { address, serve, status } from "./fake-node.mjs";
 
 function node(available, state = {}) {
@@ -42,3 +43,13 @@ for (const state of [lagging(5), { halted: "upgrade" }]) {
     assert.equal(await read(client), 2n);
   });
 }
+
+test("a gateway's token is sent, but errors omit it and still tell the nodes apart", async (t) => {
+  const nodes = ["http://gateway.invalid/one/sesame", "http://gateway.invalid/two?token=sesame"];
+  const { mock } = t.mock.method(globalThis, "fetch", async (url) => new Response("", { status: url === nodes[0] ? 503 : 404 }));
+  const error = await connect({ nodes }).catch((error) => error);
+  assert.deepEqual(new Set(mock.calls.map((call) => call.arguments[0])), new Set(nodes));
+  assert.match(error.node, /^http:\/\/gateway.invalid\/…(#2)?$/);
+  assert.doesNotMatch(error.message, /sesame/);
+  assert.deepEqual(new Endpoint(nodes[1], undefined, [new Endpoint(nodes[0])]).url, "http://gateway.invalid/…#2");
+});

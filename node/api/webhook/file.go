@@ -109,10 +109,9 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 	if !validName.MatchString(t.Name) {
 		return h, errors.New("name: want 1 to 32 characters from a-z, 0-9 and -")
 	}
-	if u, err := url.Parse(t.URL); err != nil {
-		return h, errors.New("url: invalid URL: want http:// or https:// with a host") // not quoted, because it may contain a secret
-	} else if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.Fragment != "" {
-		return h, fmt.Errorf("url = %q: want http:// or https:// with a host, and without credentials or a fragment", u.Redacted())
+	// The error does not quote the URL, because any part of it may contain a secret.
+	if u, err := url.Parse(t.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.Fragment != "" {
+		return h, errors.New("url: want http:// or https:// with a host, and without credentials or a fragment")
 	}
 	if t.SecretFile == "" {
 		return h, errors.New("secret_file is required; set it to the path of a file that contains the signing secret")

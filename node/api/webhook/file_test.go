@@ -60,7 +60,7 @@ func TestLoadAcceptsValidWebhookFilesAndRejectsInvalidOnes(t *testing.T) {
 		{`name = "erp"`, ``, "name"},
 		{`name = "erp"`, `name = "all-blocks"`, "has the same name"},
 		{`name = "erp"`, "name = \"erp\"\nretries = 3", "line 4, column 1: unknown field: want [[webhook]] with name"},
-		{`https://erp.example/tally?x=1`, `ftp://erp.example`, "url"},
+		{`https://erp.example/tally?x=1`, `ftp://erp.example/token?x=token`, "url: want http"},
 		{`https://erp.example/tally?x=1`, `https://user:pass@erp.example`, "url"},
 		{`https://erp.example/tally?x=1`, `erp.example`, "url"},
 		{`https://erp.example/tally?x=1`, `https://`, "url"},
