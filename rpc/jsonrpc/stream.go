@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"runtime/debug"
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 // A result that lists the genesis can be larger than the memory for unsent results, so it is encoded while it is
@@ -56,6 +59,7 @@ type streamSender struct {
 	ctx    context.Context
 	grant  *grant
 
+	conn        net.Conn // under out; nil if it is unknown
 	out         io.Writer
 	setDeadline func(time.Time) error // of writes to out
 	timeout     time.Duration         // of each write
@@ -65,6 +69,7 @@ type streamSender struct {
 
 // send encodes a stream and writes it.
 func (s *streamSender) send(stream Stream) (err error) {
+	defer ratelimit.LimitSendQueue(s.conn, pieceBytes)()
 	defer func() {
 		s.releaseSlot()
 		if crash := recover(); crash != nil {
@@ -126,7 +131,7 @@ func (s *Server) respondWithStream(ctx context.Context, w http.ResponseWriter, m
 	control := http.NewResponseController(w)
 	sender := streamSender{
 		// A client that has only closed its side of the connection is still reading. Any other one fails the next write.
-		server: s, ctx: context.WithoutCancel(ctx), grant: &m.grant, out: w, timeout: s.options.Timeouts.Write,
+		server: s, ctx: context.WithoutCancel(ctx), grant: &m.grant, conn: ratelimit.ConnOf(ctx), out: w, timeout: s.options.Timeouts.Write,
 		setDeadline: func(t time.Time) error {
 			_ = control.SetWriteDeadline(t) // see readBody
 			return nil
@@ -144,7 +149,9 @@ func (c *webSocket) sendStream(stream Stream, timeout time.Duration) error {
 		if err != nil {
 			return err
 		}
-		sender := streamSender{server: c.server, ctx: c.ctx, grant: &c.grant, out: w, setDeadline: c.socket.SetWriteDeadline, timeout: timeout}
+		sender := streamSender{
+			server: c.server, ctx: c.ctx, grant: &c.grant, conn: c.buffer.Conn, out: w, setDeadline: c.socket.SetWriteDeadline, timeout: timeout,
+		}
 		if err = sender.send(stream); err == nil {
 			return w.Close()
 		}
