@@ -202,6 +202,7 @@ test("a wallet is offered the network and an asset, and without a wallet there a
     chainId: `0x${devnet.info.chainId.toString(16)}`,
     chainName: devnet.info.networkId,
     rpcUrls: [devnet.info.rpc[0]],
+    blockExplorerUrls: [site],
     nativeCurrency: { name: "TALLY", symbol: "TALLY", decimals: 18 },
   }]);
 

@@ -4,10 +4,12 @@ import { isUnknownChain, selectChain } from "./chain.js";
 
 const USER_REJECTED = 4001;
 const wallets = new Map(); // by UUID
+// Only the browser knows the explorer's public URL, because the server may be behind a proxy.
+const explorer = new URL("..", import.meta.url).href.replace(/\/$/, "");
 
 // offer returns a sentence for the user. It never says "added", because a wallet can answer before its user consents.
 async function offer(provider, { chainId, network, address, symbol, decimals }) {
-  await selectChain(provider, chainId, network); // otherwise the wallet would look for the asset on another network
+  await selectChain(provider, chainId, network, explorer); // otherwise the wallet would look for the asset on another network
   if (!address) return "Your wallet is on this network.";
   await provider.request({ method: "wallet_watchAsset", params: { type: "ERC20", options: { address, symbol, decimals: Number(decimals) } } });
   return `Your wallet received the request. Look for ${symbol} among its tokens.`;

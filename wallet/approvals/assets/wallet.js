@@ -11,7 +11,7 @@ async function useWallet(provider) {
   if (!form) return location.assign(`/?signer=${encodeURIComponent(account)}`);
   // Wallets sign typed data only for their selected chain.
   const chainId = `0x${JSON.parse(form.dataset.typed).domain.chainId.toString(16)}`;
-  await selectChain(provider, chainId, form.dataset.network);
+  await selectChain(provider, chainId, form.dataset.network, form.dataset.explorer);
   form.elements.signature.value = await provider.request({ method: "eth_signTypedData_v4", params: [account, form.dataset.typed] });
   form.submit();
 }
