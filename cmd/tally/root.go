@@ -199,6 +199,9 @@ func plainFlagError(err error) error {
 	if form, known := flagForms[invalid.GetFlag().Value.Type()]; known && notNumber {
 		cause = fmt.Errorf("must be %s", form)
 	}
+	if strings.Contains(invalid.GetValue(), "://") { // a URL can contain a secret
+		return fmt.Errorf("--%s: %w", invalid.GetFlag().Name, cause)
+	}
 	return fmt.Errorf("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), cause)
 }
 
