@@ -21,6 +21,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -61,6 +62,7 @@ func newApprovalsServe() *cobra.Command {
 			return err
 		}
 		defer listener.Close()
+		program.IgnoreSIGHUP()
 		ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 		defer stop()
 		return f.with(ctx, func(timed context.Context, node *client.Client) error {

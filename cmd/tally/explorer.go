@@ -21,6 +21,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/index"
@@ -191,6 +192,7 @@ type explorerService struct {
 
 // run indexes and serves until it receives a signal or a permanent error occurs.
 func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
+	program.IgnoreSIGHUP()
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if len(s.archives) == 0 { // replaying an archive needs memory for the whole ledger state

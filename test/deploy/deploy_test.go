@@ -48,6 +48,7 @@ func TestSystemdUnitRestartsTheNodeAfterAPanicButNotAConfigError(t *testing.T) {
 	panicCode := strconv.Itoa(crash.ProcessState.ExitCode())
 
 	find(t, unit, `^Restart=(on-failure|always)$`)
+	find(t, unit, `^RestartForceExitStatus=.*(SIGHUP)`) // a reload can arrive before the process has a signal handler
 	prevented := strings.Fields(strings.Join(find(t, unit, `^RestartPreventExitStatus=(.*)$`), " "))
 	if slices.Contains(prevented, panicCode) {
 		t.Errorf("%s prevents a restart after exit code %s, which is that of a panic", unit, panicCode)

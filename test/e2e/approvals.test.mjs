@@ -150,10 +150,12 @@ test("an approver finds what awaits their key, and the wallet, the page and the 
   const { digest } = JSON.parse(await team.tally("tx", "show", "--json", await download.path()));
   assert.equal(digest, `0x${TypedDataUtils.eip712Hash(typed, "V4").toString("hex")}`);
 
+  team.service.kill("SIGHUP"); // a reload must not end the service
   await second.press(signButton);
   await reaches(second, "paid"); // the page reloads itself
   const added = JSON.parse(await second.page.evaluate(() => Object.values(localStorage)[0]));
   assert.deepEqual([added.rpcUrls, added.nativeCurrency], [[team.devnet.info.rpc[0]], { name: "TALLY", symbol: "TALLY", decimals: 18 }]);
+  assert.deepEqual(added.blockExplorerUrls, [team.devnet.info.explorer]);
 });
 
 test("on a phone, the total and the unlisted payee among 500 rows come before the Sign button", async () => {

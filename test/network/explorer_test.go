@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	_ "modernc.org/sqlite"
@@ -190,6 +191,9 @@ func explorerWithKey(t *testing.T, n *Network, url, authority, secret string) {
 	})
 	e.Start([]string{url})
 	before := e.Until("there are blocks", func(s ExplorerStatus) bool { return s.Height > 0 && s.Error == "" })
+	if err := e.process.cmd.Process.Signal(syscall.SIGHUP); err != nil { // a reload must not end the explorer
+		t.Fatal(err)
+	}
 	n.Kill(0)
 	e.Until("the node is missed", func(s ExplorerStatus) bool { return s.Error != "" })
 	n.Start(0)

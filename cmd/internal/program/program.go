@@ -88,6 +88,11 @@ func Context() context.Context {
 	return ctx
 }
 
+// IgnoreSIGHUP keeps a reload from ending a service that has nothing to reload. systemd would not restart the service.
+func IgnoreSIGHUP() {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // child processes would inherit signal.Ignore
+}
+
 // Run executes the process's command line, prints any error, and exits. An error that is not a Failure is a usage
 // error.
 func Run(root *cobra.Command, rules strictflags.Rules) {

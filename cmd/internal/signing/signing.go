@@ -154,6 +154,7 @@ func (p binary) start() *cobra.Command {
 	signed := c.Flags().Int64("signed-up-to", 0, "refuse to sign at or below this `HEIGHT`; "+
 		"if the last-sign state is lost, pass the greatest height that the key may have signed")
 	return withHome(c, func(home string, _ []string) error {
+		program.IgnoreSIGHUP()
 		if len(*nodes) == 0 {
 			return program.Error(program.ExitUsage, errors.New("--node: missing"),
 				"pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
