@@ -252,7 +252,7 @@ groups:
         expr: tallystick_node_reload_failed == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} failed to reload its settings"
+          summary: "{{ $labels.instance }} failed to reload its settings or API keys"
           description: "The old settings remain in effect, so a revoked API key still works. Find the error with `journalctl -u tally`, correct it, and run `systemctl reload tally`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickreloadrefused
 

@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/testca"
 	"github.com/tallystick/tallystick/node/api"
@@ -257,7 +259,6 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	wants("before", http.StatusUnauthorized, "first")
 
 	put(t, home, "keys.toml", []byte(entry), 0o600)
-	wants("not yet read", http.StatusUnauthorized, "first")
 	s.change(nothing, taken)
 	wants("added", http.StatusOK, "first")
 	if !strings.Contains(s.log.String(), "bank-a") {
@@ -277,14 +278,17 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	wants("keys within keys", http.StatusOK, "first")
 
 	// An invalid certificate prevents the whole reload.
-	put(t, home, "keys.toml", nil, 0o600)
+	put(t, home, "keys.toml", []byte(entry), 0o600)
 	_, stray := s.authority.Issue("stray", time.Now().Add(time.Hour))
 	was, err := os.ReadFile(filepath.Join(home, "key.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	put(t, home, "key.pem", stray, 0o600)
-	s.change(nothing, refused)
+	s.change(func(c *config.Config) { c.Log.Level = "debug" }, refused)
+	if s.level.Level() == slog.LevelDebug {
+		t.Error("a rejected reload changed the log level")
+	}
 	wants("wrong certificate", http.StatusOK, "first")
 
 	// An invalid setting prevents the whole reload.
@@ -292,7 +296,6 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	s.change(func(c *config.Config) { c.RPC.Burst = 5 }, refused)
 	wants("wrong setting", http.StatusOK, "first")
 
-	put(t, home, "keys.toml", []byte(entry), 0o600)
 	s.change(func(c *config.Config) {
 		c.RPC.Rate = 1
 		c.RPC.Burst = 1
@@ -337,6 +340,57 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	wants("revoked", http.StatusUnauthorized, "second")
 	if strings.Contains(s.log.String(), secret) {
 		t.Error("the log has the secret")
+	}
+}
+
+func TestJSONRPCFollowsTheKeyFileWithoutASignal(t *testing.T) {
+	t.Parallel()
+	s := newSecured(t)
+	home := string(s.home)
+	entry := func(name string) string {
+		return apikey.Key{Name: name, Scopes: apikey.Read, Hash: apikey.HashOf(name)}.Entry()
+	}
+	accepts := func(secret string) bool {
+		status, _, _ := s.ask(secret)
+		return status == http.StatusOK
+	}
+	await := func(what string, condition func() bool) {
+		t.Helper()
+		for deadline := time.Now().Add(devnettest.Patience); !condition(); time.Sleep(50 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("timed out waiting for %s:\n%s", what, s.log)
+			}
+		}
+	}
+	// The node follows the file that the last reload named.
+	put(t, home, "other.toml", nil, 0o600)
+	s.change(func(c *config.Config) { c.RPC.KeysFile = "other.toml" }, taken)
+	put(t, home, "other.toml", []byte(entry("staff")+entry("leaked")), 0o600)
+	await("the new key", func() bool { return accepts("leaked") })
+	dialer := websocket.Dialer{TLSClientConfig: &tls.Config{RootCAs: s.authority.Pool()}}
+	socket, _, err := dialer.Dial("wss://"+s.RPCAddress()+"/key/leaked", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	noErrors(t, socket.WriteMessage(websocket.TextMessage, []byte(`{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newHeads"]}`)))
+
+	put(t, home, "other.toml", []byte(entry("staff")+"[[key]]\n"), 0o600)
+	await("the alert", s.reloadFailed)
+	if !accepts("staff") || !accepts("leaked") {
+		t.Error("an invalid file changed the keys")
+	}
+
+	put(t, home, "other.toml", []byte(entry("staff")), 0o600)
+	await("the end of the alert", func() bool { return !s.reloadFailed() })
+	if !accepts("staff") || accepts("leaked") {
+		t.Error("the corrected file is not in effect")
+	}
+	for err = socket.SetReadDeadline(time.Now().Add(devnettest.Patience)); err == nil; {
+		_, _, err = socket.ReadMessage()
+	}
+	if !websocket.IsCloseError(err, websocket.ClosePolicyViolation) {
+		t.Errorf("the revoked key's WebSocket ended with %v", err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -51,12 +52,12 @@ func newAPIKeyNew() *cobra.Command {
 		Use:   "new",
 		Short: "Generate an API key for a client of the node",
 		Long: "Generate a random API key and show it once, together with its entry for the file named by rpc.keys_file. " +
-			"The entry contains only the key's hash. With --file, the entry is appended to that file. The node reloads the file on SIGHUP.\n\n" +
+			"The entry contains only the key's hash. With --file, the entry is appended to that file. Servers load the file within seconds of a change.\n\n" +
 			"A key for a customer needs --account. Without it, the key is unbound and can read every account. " +
-			"If it has the submit scope, it also needs --operations customer, or it may be able to create assets.",
+			"A bound key has limits by default, and can submit only a customer's operations. An unbound key has no such defaults.",
 		Example: "  tally apikey new --name bank-a-backoffice --scope read,submit\n" +
 			"  tally apikey new --name auditor --scope read --rate 20 --file /srv/tally/apikeys.toml\n" +
-			"  tally apikey new --name acme --scope read,submit --account 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --operations customer --expires 90d",
+			"  tally apikey new --name acme --scope read,submit --account 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --expires 90d",
 	}
 	var f apiKeyFlags
 	c.Flags().StringVar(&f.name, "name", "", "the key's `NAME` in the keys file and the log")
@@ -71,11 +72,14 @@ func newAPIKeyNew() *cobra.Command {
 		"from all addresses together; if omitted, calls count towards the limit of the client's IP address")
 	c.Flags().IntVar(&f.burst, "burst", 0, "the `NUMBER` of calls allowed in a burst; defaults to --rate")
 	c.Flags().StringSliceVar(&f.operations, "operations", nil, "comma-separated `OPERATIONS` that the key can submit, "+
-		"such as transfer; customer stands for payments, holds, allowances and setKeys; defaults to all")
-	c.Flags().IntVar(&f.limits.LegRate, "leg-rate", 0, "the `NUMBER` of legs and holds per second that the key can submit")
-	c.Flags().IntVar(&f.limits.MaxConnections, "max-connections", 0, "the `NUMBER` of WebSockets and HTTP requests that the key can have open at once")
-	c.Flags().IntVar(&f.limits.MaxSubscriptions, "max-subscriptions", 0, "the `NUMBER` of subscriptions that the key can have at once")
-	c.Flags().IntVar(&f.limits.MaxWaiting, "max-waiting", 0, "the `NUMBER` of the key's calls that can wait for receipts at once")
+		"such as transfer; customer stands for payments, holds, allowances and setKeys, and all for every operation; a bound key defaults to customer")
+	limit := func(value *int, name, usage string, bound int) {
+		c.Flags().IntVar(value, name, 0, fmt.Sprintf("the `NUMBER` of %s; a bound key defaults to %d", usage, bound))
+	}
+	limit(&f.limits.LegRate, "leg-rate", "legs and holds per second that the key can submit", apikey.CustomerLimits.LegRate)
+	limit(&f.limits.MaxConnections, "max-connections", "WebSockets and HTTP requests that the key can have open at once", apikey.CustomerLimits.MaxConnections)
+	limit(&f.limits.MaxSubscriptions, "max-subscriptions", "subscriptions that the key can have at once", apikey.CustomerLimits.MaxSubscriptions)
+	limit(&f.limits.MaxWaiting, "max-waiting", "the key's calls that can wait for receipts at once", apikey.CustomerLimits.MaxWaiting)
 	path := c.Flags().String("file", "", "the keys `FILE` to append the entry to; created if missing")
 	required(c, "name")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
@@ -90,7 +94,7 @@ func newAPIKeyNew() *cobra.Command {
 		text := fmt.Sprintf("key    %s\n\nThe key can access %s.\nIt is shown only once. Send it to its user over a secure channel.\n",
 			secret, out.accessText())
 		if *path == "" {
-			return show(c, out, text+"Add this entry to the file named by rpc.keys_file, and send the node SIGHUP:\n\n"+out.Entry)
+			return show(c, out, text+"Add this entry to the file named by rpc.keys_file:\n\n"+out.Entry)
 		}
 		if _, err := os.Stat(*path); errors.Is(err, fs.ErrNotExist) {
 			text += "This is a new keys file. It has no effect until rpc.keys_file or explorer.keys_file names it.\n"
@@ -98,7 +102,7 @@ func newAPIKeyNew() *cobra.Command {
 		if err := apikey.Add(c.Context(), *path, key); err != nil {
 			return exitError(exitConfig, err, "nothing was added, and the new key was discarded")
 		}
-		return show(c, out, text+fmt.Sprintf("The entry was added to %s: send the node SIGHUP to load it.\n", *path))
+		return show(c, out, text+fmt.Sprintf("The entry was added to %s. Servers that use this file accept the key within a few seconds.\n", *path))
 	})
 }
 
@@ -129,16 +133,19 @@ func (f *apiKeyFlags) generate(c *cobra.Command) (key apikey.Key, secret string,
 		if i := slices.Index(f.operations, "customer"); i >= 0 {
 			f.operations = slices.Replace(f.operations, i, i+1, apikey.CustomerOperations...)
 		}
+		if i := slices.Index(f.operations, "all"); i >= 0 {
+			f.operations = slices.Replace(f.operations, i, i+1, ledger.KindNames()...)
+		}
 		if key.Operations, err = apikey.ParseOperations(f.operations); err != nil {
 			return key, "", fmt.Errorf("--operations: %w", err)
 		}
 	}
 	for _, name := range []string{"leg-rate", "max-connections", "max-subscriptions", "max-waiting"} {
 		if n, _ := c.Flags().GetInt(name); n < 1 && c.Flags().Changed(name) {
-			return key, "", fmt.Errorf("--%s %d: want at least 1, or omit the flag for no limit", name, n)
+			return key, "", fmt.Errorf("--%s %d: want at least 1, or omit the flag", name, n)
 		}
 	}
-	return key, secret, key.Validate()
+	return key.WithDefaults(), secret, key.Validate()
 }
 
 // parseKeyAccounts parses the values of --account. Each value is an address or a comma-separated list.
@@ -182,7 +189,7 @@ func newAPIKeyRevoke() *cobra.Command {
 		Short: "Remove an API key from a keys file",
 		Long: "Remove a key's entry from a keys file. The other entries, the comment lines, and the file's owner and permissions are kept.\n\n" +
 			revocationAdvice,
-		Example: "  tally apikey revoke acme --file /srv/tally/apikeys.toml && systemctl reload tally",
+		Example: "  tally apikey revoke acme --file /srv/tally/apikeys.toml",
 	}
 	path := c.Flags().String("file", "", "the keys `FILE` that contains the key")
 	required(c, "file")
@@ -192,7 +199,7 @@ func newAPIKeyRevoke() *cobra.Command {
 		}
 		key, err := apikey.Revoke(c.Context(), *path, arguments[0])
 		if errors.Is(err, apikey.ErrNoSuchKey) {
-			return exitError(exitFailed, err, "`tally apikey list` shows the names; if you have already revoked the key, send the node SIGHUP")
+			return exitError(exitFailed, err, "`tally apikey list` shows the names")
 		}
 		if err != nil {
 			return exitError(exitConfig, err, "the key was not revoked")
@@ -203,8 +210,8 @@ func newAPIKeyRevoke() *cobra.Command {
 	})
 }
 
-const revocationAdvice = "JSON-RPC still accepts the key until you send the node SIGHUP (kill -HUP PID, or systemctl reload tally). " +
-	"An explorer that uses the file rejects the key within a few seconds."
+const revocationAdvice = "Servers that use the file reject the key within a few seconds, and close its connections. " +
+	"If other servers have a copy of the file, revoke the key there too."
 
 func newAPIKeyList() *cobra.Command {
 	c := &cobra.Command{
@@ -223,6 +230,7 @@ func newAPIKeyList() *cobra.Command {
 		}
 		list, table := []apiKey{}, strings.Builder{}
 		for _, k := range keys {
+			k = k.WithDefaults()
 			summary := summarizeAPIKey(k)
 			list = append(list, summary)
 			limit := "limited by IP address"

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -41,6 +42,8 @@ func runBoundScripts(t *testing.T, scripts string) {
 		}
 		variables[name], secrets[name] = key.Address().String(), apikey.NewSecret()
 		entry := apikey.Key{Name: name, Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf(secrets[name]), Binding: apikey.Bind(key.Address())}
+		entry.Operations, _ = apikey.ParseOperations(ledger.KindNames()) // some accounts are issuers or registrars
+		entry.LegRate = 1_000_000
 		entries += entry.Entry()
 	}
 	if err := os.WriteFile(keysFile, []byte(entries), 0o600); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
@@ -77,6 +78,10 @@ func newConfigCheck() *cobra.Command {
 		text := file + " is valid\n"
 		if settings.Explorer.Listen != "" && settings.ExplorerKeysFile() != settings.Explorer.KeysFile {
 			text += "The explorer requires the keys in rpc.keys_file. To change that, set explorer.keys_file or explorer.public.\n"
+		}
+		if count, names := api.KeysWithDefaults(settings.RPC, dir); count > 0 {
+			text += fmt.Sprintf("Bound API keys with default operations or limits (%d): %s. "+
+				"For issuers, registrars and payrolls, see docs/reference/bound-keys.md#defaults\n", count, strings.Join(names, ", "))
 		}
 		return show(c, map[string]any{"file": file, "ok": true}, text)
 	})

@@ -38,7 +38,7 @@ type caller struct {
 
 // enableSignIn loads the key file and starts accepting sessions.
 func (s *Server) enableSignIn(site, keysFile string) {
-	s.keys = &keyFile{site: site, path: keysFile, load: apikey.Load, log: s.o.Log}
+	s.keys = &keyFile{site: site, path: keysFile, watcher: apikey.NewWatcher(keysFile), log: s.o.Log}
 	s.keys.reload()
 	s.sessions = &sessions{keys: s.keys, path: s.o.BasePath, byID: map[apikey.Hash]*session{}, byKey: map[*grant][]*session{}}
 	s.signIn = web.NewSignIn(s.sessions, s.o.BasePath, s.o.NetworkID)

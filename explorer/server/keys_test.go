@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"io"
-	"log/slog"
 	"net/http"
 	"os"
 	"strings"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
 	"github.com/tallystick/tallystick/internal/clocktest"
-	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // open sends a GET request, and returns when the response's headers arrive.
@@ -86,59 +84,6 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestKeyFileIsReloadedEvenIfSizeAndMtimeAreUnchanged(t *testing.T) {
-	for name, tc := range map[string]struct {
-		age, newAge time.Duration // the age of the file's mtime before and after the rewrite
-		delay       time.Duration
-	}{
-		"new modification time":        {time.Hour, time.Minute, 0},
-		"two writes in one clock tick": {0, 0, 0},
-		"restored modification time":   {time.Hour, time.Hour, hashInterval},
-	} {
-		clocktest.Run(t, func(t *testing.T) {
-			p := newGate(t, Options{}, testKey("old"))
-			setAge := func(age time.Duration) {
-				if err := os.Chtimes(p.o.KeysFile, time.Time{}, time.Now().Add(-age)); err != nil {
-					t.Fatal(err)
-				}
-			}
-			setAge(tc.age)
-			p.keys.reload()
-			writeKeys(t, p.o.KeysFile, testKey("new")) // the file size stays the same
-			setAge(tc.newAge)
-			if tc.delay > 0 && p.keys.changed() {
-				t.Errorf("%s: the file was read although its metadata is unchanged", name)
-			}
-			time.Sleep(tc.delay)
-			p.keys.reload()
-			p.keys.reload()
-			p.expect(http.StatusUnauthorized, "/", bearer("old")...)
-			p.expect(http.StatusOK, "/", bearer("new")...)
-			if loads := strings.Count(p.log.String(), "loaded the API keys"); loads != 2 {
-				t.Errorf("%s: the file was loaded %d times, want twice", name, loads)
-			}
-		})
-	}
-}
-
-func TestPartlyWrittenKeyFileDoesNotEndSessions(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
-		p := newGate(t, Options{}, testKey("staff"))
-		cookie := p.signInAs("staff")
-		p.keys.load = func(path string, log *slog.Logger) ([]apikey.Key, error) {
-			defer writeKeys(t, path, testKey("new"), testKey("staff"))
-			return apikey.Load(path, log)
-		}
-		for _, start := range []string{"", "[[key]]\nname = "} {
-			if err := os.WriteFile(p.o.KeysFile, []byte(start), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			p.keys.reload()
-			p.expect(http.StatusOK, "/", cookie...)
-		}
-	})
 }
 
 func TestExplorerReturns503WhileTheKeyFileIsUnusable(t *testing.T) {

@@ -43,33 +43,26 @@ func readFiles(c config.Config, home nodehome.Dir, log *slog.Logger) (jsonrpc.Ac
 }
 
 // CheckFiles reports the problems with the API keys and the TLS certificate that would make New fail. It logs
-// a lost rpc.keys_file, and customers' keys that lack restrictions.
+// a lost rpc.keys_file.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
-	access, _, err := readFiles(c, home, log)
+	_, _, err := readFiles(c, home, log)
 	KeySetting{home, "rpc", c.RPC.KeysFile}.ReportLost(log)
-	warnOfUnrestrictedKeys(access.Keys, log)
 	return err
 }
 
-// warnOfUnrestrictedKeys warns about bound keys with which one customer can harm the others.
-func warnOfUnrestrictedKeys(keys []apikey.Key, log *slog.Logger) {
-	warn := func(message string, applies func(apikey.Key) bool) {
-		var names []string
-		for _, k := range keys {
-			if k.Binding != nil && applies(k) && !k.Expired(time.Now()) {
-				names = append(names, k.Name)
-			}
-		}
-		if len(names) > 0 {
-			log.Warn(message+" to their entries in rpc.keys_file (see docs/operate/api-access.md)", "count", len(names), "keys", truncate(names))
+// KeysWithDefaults returns the number of bound keys in rpc.keys_file that a default restricts, and the first of their names.
+// It ignores an invalid file, which CheckFiles reports.
+func KeysWithDefaults(c config.RPC, home nodehome.Dir) (count int, names []string) {
+	if c.KeysFile == "" {
+		return 0, nil
+	}
+	keys, _ := apikey.LoadEntries(config.In(string(home), c.KeysFile), slog.New(slog.DiscardHandler))
+	for _, k := range keys {
+		if !k.Equal(k.WithDefaults()) && !k.Expired(time.Now()) {
+			names = append(names, k.Name)
 		}
 	}
-	warn("customers' API keys can submit every operation, including createAsset: add operations",
-		func(k apikey.Key) bool { return k.Scopes.Has(apikey.Submit) && k.Operations == 0 })
-	warn("customers' API keys can submit thousands of legs or holds with each call: add leg_rate",
-		func(k apikey.Key) bool { return k.Scopes.Has(apikey.Submit) && k.LegRate == 0 })
-	warn("customers' API keys can lock out other customers: add max_connections, max_subscriptions and max_waiting",
-		func(k apikey.Key) bool { return k.MaxConnections == 0 || k.MaxSubscriptions == 0 || k.MaxWaiting == 0 })
+	return len(names), truncate(names)
 }
 
 // warnOfPlaintextKeys warns if API keys would cross the network without TLS.

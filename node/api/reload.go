@@ -8,15 +8,16 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// Reload tells a node when and how to reload its configuration. The zero value never reloads.
+// Reload tells a node when and how to reload its configuration. The zero value reloads only the API keys.
 type Reload struct {
-	When  <-chan os.Signal // usually SIGHUP
+	When  <-chan os.Signal // usually SIGHUP; nil if Read is
 	Read  func() (config.Config, error)
 	Level *slog.LevelVar // the log level; nil if it cannot change
 }
@@ -28,23 +29,32 @@ func (s *Server) TrustedProxies() []netip.Prefix {
 	return s.access.TrustedProxies
 }
 
-// WatchReloads reloads the configuration on each signal, until ctx ends.
+// WatchReloads reloads the configuration on each signal, and the API keys whenever their file changes, until ctx ends.
 func (s *Server) WatchReloads(ctx context.Context) {
-	for s.o.Reload.Read != nil {
+	poll := time.NewTicker(apikey.PollInterval)
+	defer poll.Stop()
+	keys, rejected := s.newKeyWatch(), false
+	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-poll.C:
+			s.pollKeys(&keys)
 		case <-s.o.Reload.When:
 			c, err := s.o.Reload.Read()
 			if err == nil {
 				err = s.Reload(c)
 			}
-			if err == nil {
-				s.reloadFailed.Set(0)
-			} else {
-				s.reloadFailed.Set(1)
+			if rejected = err != nil; rejected {
 				s.o.Log.Error("the new configuration was rejected, and nothing has changed: correct it and send SIGHUP again", "err", err)
+			} else {
+				keys = s.newKeyWatch() // the reload has replaced the keys, and perhaps their path
 			}
+		}
+		if rejected || keys.invalid {
+			s.reloadFailed.Set(1)
+		} else {
+			s.reloadFailed.Set(0)
 		}
 	}
 }

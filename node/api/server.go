@@ -1,5 +1,5 @@
 // Package api runs a node's HTTP listeners: JSON-RPC for clients, and metrics and health checks for
-// operators. It reads the API keys and the TLS certificate, and reloads them on request.
+// operators. It reads the API keys and the TLS certificate, and reloads them.
 //
 // The subpackages serve clients from the node's data: backend answers JSON-RPC queries, explorerhost
 // embeds the explorer, and webhook delivers events.
@@ -82,7 +82,7 @@ func New(o Options) (*Server, error) {
 			"raise it to 65536 (LimitNOFILE in systemd, or ulimit -n)", "connections", limit)
 	}
 	s.reloadFailed = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "tallystick_node_reload_failed", Help: "1 if the last configuration reload was rejected.",
+		Name: "tallystick_node_reload_failed", Help: "1 if the last configuration reload was rejected, or rpc.keys_file is invalid.",
 	})
 	o.Registry.MustRegister(s.reloadFailed, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "tallystick_node_tls_certificate_expiry_seconds", Help: "Expiry of the TLS certificate, in Unix seconds; 0 without TLS.",

@@ -39,7 +39,8 @@
 // # Operations and limits
 //
 // The optional fields operations, leg_rate, max_connections, max_subscriptions and max_waiting restrict a key
-// further; see Operations and Limits. Earlier releases reject a file with these fields too.
+// further; see Operations and Limits. If a bound key omits one, Load supplies a default. Earlier releases reject a
+// file with these fields too.
 package apikey
 
 import (

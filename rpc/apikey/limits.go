@@ -1,6 +1,7 @@
 package apikey
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +13,7 @@ import (
 )
 
 // Operations is the set of operations that a key can submit, with one bit per ledger.Kind. The zero value
-// belongs to a key without a list, which can submit every operation.
+// belongs to a key without a list, which can submit every operation; but see Key.WithDefaults.
 type Operations uint64
 
 // CustomerOperations let a key pay, hold funds, grant and use allowances, and change its accounts' signing keys.
@@ -53,6 +54,28 @@ type Limits struct {
 	MaxConnections   int `json:"maxConnections,omitempty"` // WebSockets, and HTTP connections with a request in progress
 	MaxSubscriptions int `json:"maxSubscriptions,omitempty"`
 	MaxWaiting       int `json:"maxWaiting,omitempty"` // calls that wait for a receipt
+}
+
+// CustomerLimits are the defaults of a bound key.
+var CustomerLimits = Limits{LegRate: 20, MaxConnections: 32, MaxSubscriptions: 16, MaxWaiting: 16}
+
+// customerOperations is the set of CustomerOperations.
+var customerOperations, _ = ParseOperations(CustomerOperations)
+
+// WithDefaults returns the key as a server enforces it. A bound key gets CustomerOperations and CustomerLimits for the
+// fields that its entry omits, so that a customer cannot create assets or lock out other customers.
+func (k Key) WithDefaults() Key {
+	if k.Binding == nil {
+		return k
+	}
+	if k.Scopes.Has(Submit) {
+		k.Operations = cmp.Or(k.Operations, customerOperations)
+		k.LegRate = cmp.Or(k.LegRate, CustomerLimits.LegRate)
+	}
+	k.MaxConnections = cmp.Or(k.MaxConnections, CustomerLimits.MaxConnections)
+	k.MaxSubscriptions = cmp.Or(k.MaxSubscriptions, CustomerLimits.MaxSubscriptions)
+	k.MaxWaiting = cmp.Or(k.MaxWaiting, CustomerLimits.MaxWaiting)
+	return k
 }
 
 // Restrictions returns the lines of the key's entry that contain its operations and its Limits.

@@ -41,6 +41,36 @@ func TestInvalidKeyOperationsAndLimitsAreRejected(t *testing.T) {
 	}
 }
 
+func TestLoadRestrictsBoundKeysByDefault(t *testing.T) {
+	customer, err := ParseOperations(CustomerOperations)
+	if err != nil || customer.Allows(ledger.KindCreateAsset) {
+		t.Fatalf("a customer can submit %v, %v", customer.Names(), err)
+	}
+	bound, issue := Bind([20]byte{1}), Operations(1<<ledger.KindIssue)
+	for name, tc := range map[string]struct {
+		entry      Key
+		operations Operations
+		limits     Limits
+	}{
+		"staff":    {Key{Scopes: Submit}, 0, Limits{}},
+		"customer": {Key{Scopes: Submit, Binding: bound}, customer, Limits{20, 32, 16, 16}},
+		"reader":   {Key{Scopes: Read, Binding: bound}, 0, Limits{0, 32, 16, 16}},
+		"payroll":  {Key{Scopes: Submit, Binding: bound, Limits: Limits{LegRate: 5000}}, customer, Limits{5000, 32, 16, 16}},
+		"gateway":  {Key{Scopes: Read, Binding: bound, Limits: Limits{MaxConnections: 1_000_000}}, 0, Limits{0, 0, 16, 16}},
+		"issuer":   {Key{Scopes: Submit, Binding: bound, Operations: issue, Limits: Limits{1, 2, 3, 400}}, issue, Limits{1, 2, 3, 400}},
+	} {
+		path := filepath.Join(t.TempDir(), "keys.toml")
+		tc.entry.Name = name
+		if err := os.WriteFile(path, []byte(tc.entry.Entry()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		keys, err := Load(path, slog.New(slog.DiscardHandler))
+		if err != nil || keys[0].Operations != tc.operations || keys[0].Limits != tc.limits {
+			t.Errorf("%s: %+v, %v", name, keys, err)
+		}
+	}
+}
+
 func TestAPIKeysStayRequiredIfTheMarkerFileIsInaccessible(t *testing.T) {
 	dir := t.TempDir()
 	var text strings.Builder

@@ -7,9 +7,21 @@ import (
 	"github.com/tallystick/tallystick/internal/textfile"
 )
 
-// Load reads a key file for a server. It rejects a world-writable file, and logs a warning if the file is
-// world-readable. Errors name the path; the caller adds the name of its setting.
+// Load reads a key file for a server, and applies Key.WithDefaults. It rejects a world-writable file, and logs a warning
+// if the file is world-readable. Errors name the path; the caller adds the name of its setting.
 func Load(path string, log *slog.Logger) ([]Key, error) {
+	keys, err := LoadEntries(path, log)
+	for i, k := range keys {
+		keys[i] = k.WithDefaults()
+		if k.Binding != nil && k.MaxConnections == maxRate { // lift the default entirely, with the shares that any limit implies
+			keys[i].MaxConnections = 0
+		}
+	}
+	return keys, err
+}
+
+// LoadEntries is like Load, but returns the keys as they are written, without defaults.
+func LoadEntries(path string, log *slog.Logger) ([]Key, error) {
 	text, info, err := textfile.ReadRegular(path, MaxFileBytes)
 	if err != nil {
 		return nil, err

@@ -106,6 +106,10 @@ func keysFile() string {
 		{Hash: apikey.HashOf(rivalKey), Binding: apikey.Bind(address(rival))},
 	} {
 		k.Name, k.Scopes = fmt.Sprint("key", i), apikey.Read|apikey.Submit
+		if k.Binding != nil { // a restriction could hide a leak, by rejecting the request first
+			k.Operations, _ = apikey.ParseOperations(ledger.KindNames())
+			k.Limits = apikey.Limits{LegRate: 1e6, MaxConnections: 1e6, MaxSubscriptions: 1e6, MaxWaiting: 1e6}
+		}
 		file.WriteString(k.Entry())
 	}
 	return file.String()

@@ -44,7 +44,7 @@ func (n *node) keysFile() string { return filepath.Join(n.home, "apikeys.toml") 
 
 func (n *node) writeKeys() error {
 	const entry = "[[key]]\nname = %q\nsha256 = %q\nscopes = [\"read\"]\n"
-	text := fmt.Appendf(nil, entry+entry+"accounts = [%q, %q]\n",
+	text := fmt.Appendf(nil, entry+entry+"accounts = [%q, %q]\nmax_connections = 1000000\nmax_subscriptions = 1000000\n",
 		unbound, apikey.HashOf(unbound), bound, apikey.HashOf(bound), customerKey(0).Address(), customerKey(1).Address())
 	return os.WriteFile(n.keysFile(), text, 0o600)
 }

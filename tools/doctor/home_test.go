@@ -14,7 +14,6 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
-	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 func write(t *testing.T, path, text string) {
@@ -68,12 +67,6 @@ func TestDoctorFindsProblemsOfAStoppedNode(t *testing.T) {
 		"the key file setting was lost": {"configuration", []string{"rpc.keys_file", "rejects every client"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.KeysRequiredFile("rpc"), "")
 			setting(t, home, func(c *config.Config) { c.Explorer.Listen = "" })
-		}},
-		"a customer can create assets": {"configuration", []string{"createAsset", "[alice]"}, func(t *testing.T, home nodehome.Dir) {
-			key := apikey.Key{Name: "alice", Scopes: apikey.Submit, Binding: apikey.Bind([20]byte{1})}
-			key.Limits = apikey.Limits{LegRate: 1, MaxConnections: 1, MaxSubscriptions: 1, MaxWaiting: 1}
-			write(t, filepath.Join(string(home), "apikeys.toml"), key.Entry())
-			setting(t, home, func(c *config.Config) { c.Explorer.Listen, c.RPC.KeysFile = "", "apikeys.toml" })
 		}},
 		"no genesis document": {"genesis", []string{"genesis.json"}, func(t *testing.T, home nodehome.Dir) {
 			if err := os.Remove(home.GenesisFile()); err != nil {
