@@ -30,6 +30,9 @@ func originKey(s string) (string, bool) {
 	return s, s == u.Scheme+"://"+u.Host && u.Hostname() != "" && (u.Port() == "" || u.Port() != defaultPort)
 }
 
+// CheckOrigins validates a list such as Explorer.AllowedOrigins.
+func CheckOrigins(origins []string) error { return checkList(origins, originForm, originKey) }
+
 // proxyKey accepts an address, or a network without host bits. It rejects "10.1.2.3/8" as ambiguous.
 func proxyKey(s string) (string, bool) {
 	p, ok := ParseNetwork(s)

@@ -56,7 +56,7 @@ func newConfigCheck() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Check a node's configuration without starting the node",
-		Long: "Check the settings of the node in --home, and the files that they name. The check also fails for each unsafe setting, " +
+		Long: "Check the settings of the node in --home, the files that they name, and its keys and genesis document if they exist. The check also fails for each unsafe setting, " +
 			"with which the node would start but close the affected service. Run it with the node's TALLY_ variables.",
 		Example: "  tally config check --home /srv/tally",
 	}
@@ -68,7 +68,7 @@ func newConfigCheck() *cobra.Command {
 			return configFailure(*home, err)
 		}
 		dir, log := nodehome.Dir(*home), node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
-		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir)}
+		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkKeysAndGenesis(dir)}
 		for _, unsafe := range settings.UnsafeSettings(*home) {
 			problems = append(problems, unsafe)
 		}
@@ -85,6 +85,17 @@ func newConfigCheck() *cobra.Command {
 		}
 		return show(c, map[string]any{"file": file, "ok": true}, text)
 	})
+}
+
+// checkKeysAndGenesis finds the files that this release cannot parse, while the node's old process is still running. A
+// file can be missing, because settings are also checked before a network exists, and without access to the keys.
+func checkKeysAndGenesis(home nodehome.Dir) error {
+	_, nodeKey := nodehome.ReadNodeKey(home)
+	_, validatorKey := nodehome.ReadValidatorKey(home)
+	_, document := genesis.Read(home.GenesisFile())
+	return errors.Join(slices.DeleteFunc([]error{nodeKey, validatorKey, document}, func(err error) bool {
+		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, nodehome.ErrMoved)
+	})...)
 }
 
 // configFailure adds a hint to an error from loading the configuration.

@@ -53,8 +53,8 @@ func newExplorer() *cobra.Command {
 	c.Flags().StringVar(&s.listen, "listen", "127.0.0.1:8080", "serve the pages and the API on `ADDRESS` (host:port); empty to only index blocks")
 	c.Flags().StringVar(&s.metricsListen, "metrics-listen", "", "serve Prometheus metrics on `ADDRESS` (host:port), without authentication")
 	site := addSiteFlags(c)
-	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "stop requiring API keys, and show the whole ledger to everyone; "+
-		"needed once if this database was served with --keys-file")
+	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "show the whole ledger to everyone; without --keys-file, "+
+		"needed if --listen is not a loopback address or the nodes need an API key, and once if this database was served with keys")
 	from := c.Flags().Uint64("from", 0, "reindex from this `HEIGHT`; 0 reindexes everything; if omitted, indexing resumes")
 	c.Flags().StringSliceVar(&s.archives, "archive", nil, "comma-separated archive `DIRS` for blocks that the nodes have pruned")
 	durationVar(c, &s.index.Reconcile, "reconcile", time.Minute, "how often to compare the index with proofs of the node's state; 0 disables the check")
@@ -87,12 +87,13 @@ func newExplorer() *cobra.Command {
 // siteFlags are the flags that control how the explorer is published.
 type siteFlags struct {
 	basePath, keysFile, addressBook, operatorName, walletRPC string
-	proxies, viewers                                         []string
+	proxies, viewers, origins                                []string
 }
 
 func addSiteFlags(c *cobra.Command) *siteFlags {
 	f := &siteFlags{}
 	c.Flags().StringSliceVar(&f.proxies, "trusted-proxies", nil, "`NETWORKS` (CIDR) of the proxies whose X-Forwarded-For header is trusted")
+	c.Flags().StringSliceVar(&f.origins, "allowed-origins", nil, "the web `ORIGINS` whose scripts may read the API (CORS), such as https://app.example, or * for all")
 	c.Flags().StringVar(&f.basePath, "base-path", "", "the `PATH` under which a reverse proxy publishes the explorer, such as /ledger")
 	c.Flags().StringVar(&f.keysFile, "keys-file", "",
 		"require one of the API keys in this `FILE` (tally apikey new) for the pages and the API; "+
@@ -116,11 +117,14 @@ func (f *siteFlags) options() (o server.Options, err error) {
 		return o, err
 	}
 	o = server.Options{
-		TrustedProxies: func() []netip.Prefix { return proxies },
-		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, WalletRPC: f.walletRPC, Version: build.Version,
+		TrustedProxies: func() []netip.Prefix { return proxies }, AllowedOrigins: f.origins,
+		KeysFile: f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, WalletRPC: f.walletRPC, Version: build.Version,
 	}
 	if f.walletRPC != "" && !config.IsWalletRPC(f.walletRPC) { // the URL can contain a key, so the error omits it
 		return o, exitError(exitUsage, errors.New("--wallet-rpc is not valid"), "use "+config.WalletRPCForm)
+	}
+	if err := config.CheckOrigins(f.origins); err != nil {
+		return o, exitError(exitUsage, fmt.Errorf("--allowed-origins: %w", err), "")
 	}
 	var ok bool
 	if o.BasePath, ok = config.ParseBasePath(f.basePath); !ok {
@@ -269,17 +273,12 @@ func listenOnFlag(flag, address string) (net.Listener, error) {
 	return listener, nil
 }
 
-// checkKeys validates --keys-file, and warns if the explorer would expose the ledger or its users' keys. source
+// checkKeys validates --keys-file, and warns if the explorer would expose its users' keys. source
 // and urls say how the explorer reaches its nodes.
 func (s explorerService) checkKeys(source client.Options, urls []string) error {
 	log := s.index.Logger
 	if s.server.KeysFile == "" {
-		inURL := slices.ContainsFunc(urls, func(url string) bool { return strings.Contains(url, "/key/") })
-		if (source.APIKey != "" || inURL) && s.listen != "" {
-			log.Warn("the explorer reads its nodes with an API key, but shows the whole ledger to anyone who can reach it, "+
-				"unless it has required keys before: pass --keys-file", "listen", s.listen)
-		}
-		return nil
+		return s.checkKeyless(source, urls)
 	}
 	if s.noKeys { // left in a service definition, the flag would open the explorer when the key file setting is lost
 		return exitError(exitUsage, errors.New("--no-keys conflicts with --keys-file and $TALLY_EXPLORER_KEYS_FILE"), "remove one of them")
@@ -289,6 +288,20 @@ func (s explorerService) checkKeys(source client.Options, urls []string) error {
 	}
 	if s.listen != "" {
 		explorerhost.WarnOfPlaintextKeys(s.listen, len(s.server.TrustedProxies()) > 0, "--trusted-proxies", log)
+	}
+	return nil
+}
+
+// checkKeyless refuses to serve the ledger without keys to more clients than the operator may expect.
+func (s explorerService) checkKeyless(source client.Options, urls []string) error {
+	const hint = "pass --keys-file, or --no-keys if everyone who can reach the explorer may read the ledger"
+	keyInURL := slices.ContainsFunc(urls, func(url string) bool { return strings.Contains(url, "/key/") })
+	switch {
+	case s.listen == "" || s.noKeys:
+	case source.APIKey != "" || keyInURL:
+		return exitError(exitUsage, errors.New("the explorer reads its nodes with an API key, but would show the whole ledger without one"), hint)
+	case !config.IsLoopback(s.listen):
+		return exitError(exitUsage, fmt.Errorf("--listen %s would show the whole ledger to other machines without an API key", s.listen), hint)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ var flagRules = strictflags.Rules{
 		"* --memo", "* --reference", "* --also-sign", "* --accept",
 		"asset create --flags", "asset metadata --uri", "asset metadata --hash",
 		"audit --snapshot", "bench --registrar", "devnet --allow-origin",
-		"explorer --listen", "explorer --trusted-proxies", "explorer --archive",
+		"explorer --listen", "explorer --trusted-proxies", "explorer --archive", "explorer --allowed-origins",
 		"init --*-listen", "init --signer-*", "member card --network-id", "signer start --network",
 
 		// For these flags, an empty value selects a harmless default.

@@ -29,6 +29,7 @@ type initFlags struct {
 	name, moniker, address string
 	memberFrom             string
 	rpcListen, metrics     string
+	rpcPublic              bool
 	signer                 config.Signer
 	keys                   keyFlags
 	light                  *bool
@@ -54,6 +55,8 @@ func newInit() *cobra.Command {
 	c.Flags().StringVar(&f.moniker, "moniker", "", "the `NAME` that the node shows to its peers; defaults to --name, then the host name")
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; the node listens on that port")
 	c.Flags().StringVar(&f.rpcListen, "rpc-listen", config.Default().RPC.Listen, "the `HOST:PORT` on which to serve JSON-RPC")
+	c.Flags().BoolVar(&f.rpcPublic, "rpc-public", false, "let everyone who can reach --rpc-listen read the ledger; "+
+		"otherwise an address other than loopback needs rpc.keys_file")
 	c.Flags().StringVar(&f.metrics, "metrics-listen", config.Default().Metrics.Listen, "the `HOST:PORT` on which to serve metrics and health checks")
 	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "",
 		"a `FILE` whose first line is the admin key's passphrase; if omitted, use $"+passphraseVariable+" or prompt")
@@ -68,7 +71,7 @@ func (f *initFlags) create(c *cobra.Command, home nodehome.Dir) error {
 	if f.memberFrom != "" {
 		return f.createFrom(c, home, nodehome.Dir(f.memberFrom))
 	}
-	settings, err := f.settings(c)
+	settings, err := f.settings(c, home)
 	if err != nil {
 		return err
 	}
@@ -112,7 +115,7 @@ func (f *initFlags) createFrom(c *cobra.Command, home, old nodehome.Dir) error {
 			"give a home that was created with --name; or omit the flag, and pass --name and --admin to `tally member card`")
 	}
 	f.name, f.keys.dir = organisation.Name, old.KeysDir()
-	settings, err1 := f.settings(c)
+	settings, err1 := f.settings(c, home)
 	keys, skipped, err2 := f.keys.list()
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
@@ -146,13 +149,13 @@ func initFailure(err error) error {
 	return cmp.Or(exitErrorIf(err, fs.ErrExist, exitConfig, "choose another --home, or remove the existing directory if its keys are no longer needed"), err)
 }
 
-func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {
+func (f *initFlags) settings(c *cobra.Command, home nodehome.Dir) (config.Config, error) {
 	s := config.Default()
 	s.Moniker = defaultMoniker(f.name)
 	if c.Flags().Changed("moniker") {
 		s.Moniker = f.moniker
 	}
-	s.RPC.Listen = f.rpcListen
+	s.RPC.Listen, s.RPC.Public = f.rpcListen, f.rpcPublic
 	s.Metrics.Listen = f.metrics
 	s.Signer = f.signer
 	if f.address != "" {
@@ -163,6 +166,9 @@ func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {
 	}
 	if err := s.Validate(); err != nil {
 		return s, exitError(exitUsage, err, "correct --moniker, --address, --rpc-listen, --metrics-listen or --signer-…")
+	}
+	for _, unsafe := range s.UnsafeSettings(string(home)) { // no error, because API keys are created after the home
+		warn(c, "%v", unsafe)
 	}
 	if key := s.Signer.ConsensusKey(); key != nil {
 		return s, exitError(exitUsage, prefixError("--signer-key", consensuskey.Check(ledger.ConsensusKey(key))), "copy the key from the signer again")

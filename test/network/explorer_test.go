@@ -189,7 +189,7 @@ func explorerWithKey(t *testing.T, n *Network, url, authority, secret string) {
 		}
 		return nil
 	})
-	e.Start([]string{url})
+	e.Start([]string{url}, "--no-keys")
 	before := e.Until("there are blocks", func(s ExplorerStatus) bool { return s.Height > 0 && s.Error == "" })
 	if err := e.process.cmd.Process.Signal(syscall.SIGHUP); err != nil { // a reload must not end the explorer
 		t.Fatal(err)
