@@ -12,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/localpath"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/internal/tomlfile"
 	"github.com/tallystick/tallystick/ledger"
@@ -115,6 +116,9 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 	}
 	if t.SecretFile == "" {
 		return h, errors.New("secret_file is required; set it to the path of a file that contains the signing secret")
+	}
+	if err := localpath.CheckUnlessExists(dir, t.SecretFile); err != nil {
+		return h, fmt.Errorf("secret_file %w", err)
 	}
 	path := config.In(dir, t.SecretFile)
 	stored, err := textfile.Read(path, maxSecretBytes)

@@ -66,6 +66,7 @@ func TestLoadAcceptsValidWebhookFilesAndRejectsInvalidOnes(t *testing.T) {
 		{`https://erp.example/tally?x=1`, `https://`, "url"},
 		{`secret_file = "erp.secret"`, ``, "secret_file"},
 		{`secret_file = "erp.secret"`, `secret_file = "none.secret"`, "none.secret"},
+		{`secret_file = "erp.secret"`, `secret_file = "https://vault/erp"`, "secret_file is a URL"},
 		{`secret_file = "erp.secret"`, `secret_file = "short.secret"`, "at least 16"},
 		{`secret_file = "erp.secret"`, `secret_file = "long.secret"`, "larger"},
 		{`0xf39Fd6`, `0xF39fd6`, "account"},
