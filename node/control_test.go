@@ -51,7 +51,7 @@ func TestNodeHandlesOverlappingControlRequests(t *testing.T) {
 		parent, elsewhere := t.TempDir(), disk.Identify(t.TempDir())
 		client := control.Client{DataDir: home.DataDir(), Timeout: time.Hour, Reporter: silent}
 		for _, elsewhere.Path = range []string{parent, filepath.Join(parent, "mounted")} {
-			_, err := client.Call(t.Context(), control.Request{Command: control.Archive, Dir: filepath.Join(elsewhere.Path, "archive"), Seen: elsewhere})
+			_, err := client.Call(t.Context(), control.Request{Command: control.Archive, Dir: filepath.Join(elsewhere.Path, "archive"), Seen: control.SeenDir(elsewhere)})
 			errorContains(t, err, "does not see the same directory")
 		}
 		if entries, err := os.ReadDir(parent); err != nil || len(entries) > 0 {

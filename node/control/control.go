@@ -11,8 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-
-	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 // The commands.
@@ -28,7 +26,14 @@ type Request struct {
 	Dir        string `json:"dir,omitempty"`        // Archive: an absolute path
 	ExtendOnly bool   `json:"extendOnly,omitempty"` // Archive: the archive must exist
 	// Seen is Dir or its nearest parent, as the client sees it. Releases up to 0.8.0 omit it.
-	Seen disk.Identity `json:"seen,omitzero"`
+	Seen SeenDir `json:"seen,omitzero"`
+}
+
+// SeenDir is a directory's path, and its identity on this host.
+type SeenDir struct {
+	Path   string `json:"path"`
+	Device uint64 `json:"device"`
+	Inode  uint64 `json:"inode"`
 }
 
 type reply struct {

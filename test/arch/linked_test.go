@@ -145,7 +145,10 @@ func TestNodeBinaryExcludesExplorerWalletAndTools(t *testing.T) {
 
 // GO-2026-4479 covers every version of this module, so govulncheck would stop each release.
 func TestProgramsDoNotLinkDTLSv2(t *testing.T) {
-	closureOf(t, "cmd/tally", "cmd/tally-node", "cmd/tally-signer").expectNone(t, "github.com/pion/dtls/v2")
+	const module = "github.com/pion/dtls/v2"
+	if slices.ContainsFunc(closureOf(t, "cmd/tally", "cmd/tally-node", "cmd/tally-signer").foreign, func(p string) bool { return within(p, module) }) {
+		t.Errorf("%s must not be linked", module)
+	}
 }
 
 func TestLedgerCryptoRPCAndClientDoNotDependOnTheNodesSettings(t *testing.T) {

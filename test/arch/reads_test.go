@@ -32,6 +32,7 @@ var reviewedReads = map[string]string{
 	"cmd/tally.readPassphraseFile":         "it stops after one line of at most maxPassphraseBytes",
 	"internal/atomicfile.SyncDir":          "it opens a directory",
 	"explorer/store.parsePostgresURL":      "it checks the sizes first",
+	"node.readMempool":                     "it streams up to mempool.max_bytes",
 	"node/comet/amend.decodeBlock":         "it reads the parts, in memory, of a block that this node has precommitted",
 	"node/comet/screen.checkParts":         "it reads from memory",
 	"node/comet/wal.openFile":              "its readers hold at most windowBytes of the file",

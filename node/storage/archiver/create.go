@@ -128,7 +128,7 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 		return fmt.Errorf("this node has archived to %s before, but %w", dir, archive.Missing(dir))
 	}
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
-	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed, Seen: disk.Identify(dir)}
+	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed, Seen: control.SeenDir(disk.Identify(dir))}
 	offline := func() (err error) {
 		defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
@@ -186,7 +186,7 @@ func (s finalBlocks) LoadBlockCommit(height int64) *types.Commit {
 func Handler(home nodehome.Dir, chain chaindb.Chain, log *slog.Logger) control.Handler {
 	var busy sync.Mutex
 	return func(ctx context.Context, request control.Request, report control.Reporter) (string, error) {
-		if seen := request.Seen; seen.Path != "" && disk.Identify(seen.Path) != seen {
+		if seen := disk.Identity(request.Seen); seen.Path != "" && disk.Identify(seen.Path) != seen {
 			return "", fmt.Errorf("the running node writes the archive itself, but does not see the same directory as this command at %s: "+
 				"mount the archive's directory at that path in the node's container, allow it in the node's systemd unit, or stop the node first", seen.Path)
 		}

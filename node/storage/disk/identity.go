@@ -7,9 +7,8 @@ import (
 
 // Identity identifies a directory on one host. Processes in different containers can see different directories at one path.
 type Identity struct {
-	Path   string `json:"path"`
-	Device uint64 `json:"device"`
-	Inode  uint64 `json:"inode"`
+	Path          string
+	Device, Inode uint64
 }
 
 // Identify returns the identity of the directory at an absolute path. If that directory is missing or inaccessible, it returns
