@@ -2,6 +2,7 @@ package explorerhost
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -19,6 +20,9 @@ const lastBlockTimeout = 5 * time.Second
 // LastBlock returns the height and the time of the last block in the explorer's database. It returns zeros if the
 // explorer is disabled or has no database yet.
 func LastBlock(c config.Explorer, home nodehome.Dir, network *ledger.Network) (ledger.Height, ledger.UnixTime, error) {
+	if err := config.CheckDatabase(string(home), c.Database); err != nil && c.Listen != "" {
+		return 0, 0, fmt.Errorf("explorer.database %w", err) // a connection error could show the password
+	}
 	database := databaseOf(c, home)
 	_, err := os.Stat(database)
 	if exists := err == nil || strings.Contains(database, "://"); c.Listen == "" || !exists {
