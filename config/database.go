@@ -42,6 +42,9 @@ func checkConnectionString(database string) error {
 	return nil
 }
 
+// passwordKeyword matches a password that follows a URL as a keyword. Other spaces are valid, as in options=-c name=value.
+var passwordKeyword = regexp.MustCompile(`(?i)[\s;]\w*password\s*=`)
+
 // isAmbiguousURL splits a URL as PostgreSQL's clients do: the credentials end at the first @ that precedes every slash.
 // Another @ is unambiguous only in the value of a parameter that follows the path.
 func isAmbiguousURL(url string) bool {
@@ -53,7 +56,7 @@ func isAmbiguousURL(url string) bool {
 		rest = rest[i+1:]
 	}
 	location, query, _ := strings.Cut(rest, "?")
-	if strings.Contains(location, "@") || strings.Contains(query, "@") && !strings.Contains(location, "/") {
+	if passwordKeyword.MatchString(rest) || strings.Contains(location, "@") || strings.Contains(query, "@") && !strings.Contains(location, "/") {
 		return true
 	}
 	for parameter := range strings.SplitSeq(query, "&") {
