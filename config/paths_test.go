@@ -43,3 +43,16 @@ func TestExistingPathsStayInUse(t *testing.T) {
 		t.Error(err, unsafe)
 	}
 }
+
+func TestArchiveOnAnotherHostIsUnsafeButValid(t *testing.T) {
+	for path, want := range map[string]int{
+		"nas:archive": 1, "s3:bucket/tally": 1, "192.0.2.1:archive": 1,
+		"./nas:archive": 0, `C:\archive`: 0, "archive-2026-01-02T14:00:00Z": 0, "old/nas:archive": 0,
+	} {
+		c, home := Default(), t.TempDir()
+		c.Storage.Archive = path
+		if unsafe, err := c.UnsafeSettings(home), c.CheckPaths(home); len(unsafe) != want || err != nil {
+			t.Errorf("%s: %v, %v", path, unsafe, err)
+		}
+	}
+}

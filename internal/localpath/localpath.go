@@ -24,13 +24,19 @@ func (e *Error) Error() string { return e.Problem + ": " + e.Remedy }
 // remote matches scheme://…, host:/path and user@host:path.
 var remote = regexp.MustCompile(`://|^[^/]+:/|^[^/]*@[^/]*:`)
 
+// hostPrefix matches host:path, and notHost its exceptions: a drive letter, and a time of day such as backup-2026-01-02T14:00.
+var (
+	hostPrefix = regexp.MustCompile(`^([A-Za-z][\w.-]*|\d+(\.\d+){3}):`)
+	notHost    = regexp.MustCompile(`^[A-Za-z]:|^[^:]*\d\d:[0-5]\d`)
+)
+
 // Check returns an *Error if path is not meant as a local path. A relative path is relative to base, which is empty
 // for the working directory.
 func Check(base, path string) error {
 	switch {
 	case path == "" || IsExplicit(path):
 		return nil
-	case remote.MatchString(path):
+	case remote.MatchString(path), hostPrefix.MatchString(path) && !notHost.MatchString(path):
 		return &Error{"is a URL or a remote path, but must be a local path",
 			"mount the storage, or use a local path and copy the files; " + LiteralAdvice}
 	case strings.ContainsAny(path[:1], `~$"'`) && !exists(base, path):
