@@ -31,6 +31,8 @@ import (
 const (
 	// pollInterval is how often an idle pruner checks for work.
 	pollInterval = time.Second
+	// startGrace is how long all blocks are kept for a starting reader. After that, it counts as a lagging one.
+	startGrace = 10 * time.Minute
 	// step is the number of heights that are removed at once.
 	step = 100
 	// restFactor is the ratio of idle time to working time.
@@ -95,6 +97,8 @@ type Reader struct {
 
 // Pruner removes old blocks.
 type Pruner struct {
+	began time.Time // of the first check for work
+
 	Options
 	warned     map[lag]time.Time // when each warning was last logged
 	syncFailed time.Time         // when a reader last failed to sync
@@ -176,8 +180,14 @@ func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 
 // base returns the height of the newest snapshot below which no block is needed, or 0.
 func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
+	if p.began.IsZero() {
+		p.began = time.Now()
+	}
 	limit, snapshots := p.lastExpired(state, 1), p.Snapshots()
 	for name, reader := range p.Readers() {
+		if reader.Starting && time.Since(p.began) < startGrace {
+			return 0
+		}
 		at, floor := reader.Above, ledger.Height(0)
 		var unsynced error
 		if reader.SyncTo != nil { // at most one sync for each snapshot
@@ -192,9 +202,7 @@ func (p *Pruner) base(ctx context.Context, state *sm.State) ledger.Height {
 		if !reader.Always {
 			floor = p.lastExpired(state, 2) // a stalled reader must not fill the disk
 		}
-		if !reader.Starting {
-			p.warn(name, at, at < floor, unsynced)
-		}
+		p.warn(name, at, at < floor, unsynced)
 		limit = min(limit, max(at, floor))
 	}
 	if p.Archive != nil {

@@ -96,6 +96,7 @@ func TestOnlyKnownLagIsLoggedAndNoWarningHidesAnother(t *testing.T) {
 		warning string
 	}{
 		{Reader{Starting: true, Always: true}, 0, ""},
+		{Reader{Starting: true}, 0, ""},
 		{Reader{Above: 750}, 700, "pruning is delayed"},
 		{Reader{Above: 750}, 700, ""},
 		{Reader{Above: 150}, 500, "still needs"},
@@ -106,6 +107,13 @@ func TestOnlyKnownLagIsLoggedAndNoWarningHidesAnother(t *testing.T) {
 		if got := log.String(); base != step.base || !strings.Contains(got, step.warning) || step.warning == "" && got != "" {
 			t.Errorf("%+v: the blocks may begin at %d, and the log has %q", reader, base, got)
 		}
+	}
+
+	log.Reset()
+	clear(p.warned)
+	reader, p.began = Reader{Starting: true}, p.began.Add(-startGrace)
+	if base := p.base(t.Context(), &sm.State{LastBlockHeight: 1000}); base != 500 || !strings.Contains(log.String(), "still needs") {
+		t.Errorf("with a reader that never starts, the blocks may begin at %d, and the log has %q", base, log.String())
 	}
 }
 
