@@ -33,10 +33,12 @@ func CheckDestination(home nodehome.Dir, dir string, startNew bool) (*Destinatio
 	d.unlisted = isMissing(string(d.known)) && (hasBackup || !isMissing(string(checkpoint.LastBackup(home))))
 
 	const advice = "mount its volume; to start a new backup there instead, run the command once with --new"
-	switch parent := filepath.Dir(dir); {
+	switch parent, unreadable := filepath.Dir(dir), d.known.Check(); {
 	case isMissing(parent):
 		return nil, fmt.Errorf("the parent directory %s does not exist: mount its volume, or create the directory", parent)
 	case hasBackup || startNew:
+	case unreadable != nil:
+		return nil, fmt.Errorf("%w; repair or remove the file, or check that the volume is mounted and pass --new", unreadable)
 	case d.known.MayContain(dir):
 		return nil, fmt.Errorf("this node has been backed up to %s before, but there is no backup now: %s", dir, advice)
 	case d.mayBeMountPoint(dir), isMissing(dir) && d.mayBeMountPoint(parent):

@@ -40,6 +40,14 @@ func (k KnownDirs) List() []string {
 	return c.Directories
 }
 
+// Check returns an error if the list exists, but cannot be read.
+func (k KnownDirs) Check() error {
+	if _, err := k.read(); err != nil {
+		return fmt.Errorf("read %s: %w", k, err)
+	}
+	return nil
+}
+
 // MayContain reports whether dir is listed, or the list is unreadable.
 func (k KnownDirs) MayContain(dir string) bool {
 	c, err := k.read()
