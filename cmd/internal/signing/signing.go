@@ -251,14 +251,18 @@ func (p binary) send() *cobra.Command {
 			"--to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c --checksum a305eaef > key.json",
 	}
 	to := c.Flags().String("to", "", "the `INVITATION` printed by "+p.name+" invite on the new machine")
-	checksum := c.Flags().String("checksum", "", "the `CHECKSUM` printed with the invitation; if omitted, a mistyped invitation destroys the key")
+	checksum := c.Flags().String("checksum", "", "the `CHECKSUM` printed with the invitation (required)")
 	return withHome(c, func(home string, _ []string) error {
 		if *to == "" {
 			return program.Error(program.ExitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
 		}
-		if *checksum != "" && !strings.EqualFold(*checksum, remotesigner.InvitationChecksum(*to)) {
-			return program.Error(program.ExitUsage, errors.New("--to does not match --checksum, so nothing was sent"),
-				"run `"+p.name+" invite` on the new machine again, and copy both values")
+		// A key that is encrypted for a mistyped invitation is lost.
+		copyAgain := "run `" + p.name + " invite` on the new machine again, and copy both values"
+		if *checksum == "" {
+			return program.Error(program.ExitUsage, errors.New("--checksum: missing, so nothing was sent"), copyAgain)
+		}
+		if !strings.EqualFold(*checksum, remotesigner.InvitationChecksum(*to)) {
+			return program.Error(program.ExitUsage, errors.New("--to does not match --checksum, so nothing was sent"), copyAgain)
 		}
 		sealed, err := remotesigner.Send(nodehome.Dir(home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
 		if err != nil {
