@@ -86,6 +86,9 @@ func TestGoldenNetworkIdentifiersAreUnchanged(t *testing.T) {
 	g.add("alice", "%s", alice)
 	g.add("asset of alice 7", "%s", net.AssetAddress(alice, 7))
 	g.add("asset of alice 2^53-1", "%s", net.AssetAddress(alice, ledger.Nonce(ledger.MaxJSONInteger)))
+	for _, id := range []string{"a", "tallystick-1", "settlement.example-2026_x7", strings.Repeat("z", 50)} {
+		g.add("chainId of "+id, "%d", ledger.DeriveChainID(id))
+	}
 	g.check(t)
 }
 
