@@ -11,9 +11,9 @@ import (
 	"github.com/tallystick/tallystick/internal/localpath"
 )
 
-// pathPlaceholders are the words with which the help marks a flag or an argument that can be a path. A KEY is an
-// address or a file.
-var pathPlaceholders = []string{"FILE", "DIR", "DIRS", "CARD", "KEY", "KEYS", "OTHER"}
+// pathPlaceholders are the words with which the help marks a flag or an argument that is a path. A KEY is not
+// among them: it can be a pasted link to an address, and its file is only read.
+var pathPlaceholders = []string{"FILE", "DIR", "DIRS", "CARD", "OTHER"}
 
 // homeFlag names the home directory of a node or a signer.
 const homeFlag = "home"
