@@ -182,7 +182,7 @@ test("a standalone explorer offers the network to staff, but never replaces a cu
   await signIn(page, staffKey);
   const [, added] = await pressWalletButton(page, "Add network", "Your wallet is on this network");
   assert.deepEqual(added.params[0].rpcUrls, [nodeURL]);
-  assert.equal(added.params[0].blockExplorerUrls, undefined); // a wallet would reject this site's plain HTTP
+  assert.deepEqual(added.params[0].blockExplorerUrls, [`http://${address}`]);
   await page.context().close();
 });
 
