@@ -2,7 +2,7 @@
 # See docs/operate/docker.md for how to run it.
 
 # scripts/release uses the same Go version. `scripts/check-kit toolchain` reports a newer patch release.
-FROM golang:1.26.12-bookworm AS build
+FROM golang:1.27.5-bookworm AS build
 ENV GOTOOLCHAIN=local
 WORKDIR /src
 

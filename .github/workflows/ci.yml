@@ -20,7 +20,7 @@ jobs:
     # The scripts install Debian packages. The fault tests mount file systems, create network namespaces and
     # kill processes, so they need privileges and an init process.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 1g
     steps:
       - uses: actions/checkout@v5

@@ -8,7 +8,6 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -179,13 +178,11 @@ func adopt(c *cobra.Command) *cobra.Command {
 	return withAction(c, c.RunE)
 }
 
-// flagForms describes the valid values of each flag type, to replace strconv's errors.
+// flagForms describes the valid values of each flag type, because pflag's errors omit the range.
 var flagForms = map[string]string{
-	"bool": "true or false",
 	"int":  "a whole number",
 	"uint": "a whole number from 0", "uint8": "a whole number from 0 to 255", "uint16": "a whole number from 0 to 65535",
 	"uint32": "a whole number from 0 to 4294967295", "uint64": "a whole number from 0",
-	"float64": "a number",
 }
 
 // plainFlagError rewrites an invalid-value error to name the flag, the value and the expected form.
@@ -195,8 +192,7 @@ func plainFlagError(err error) error {
 		return err
 	}
 	cause := invalid.Unwrap()
-	_, notNumber := errors.AsType[*strconv.NumError](cause)
-	if form, known := flagForms[invalid.GetFlag().Value.Type()]; known && notNumber {
+	if form, known := flagForms[invalid.GetFlag().Value.Type()]; known {
 		cause = fmt.Errorf("must be %s", form)
 	}
 	if strings.Contains(invalid.GetValue(), "://") { // a URL can contain a secret

@@ -3,10 +3,10 @@ package keystore
 import (
 	"errors"
 	"fmt"
+	"uuid"
 
 	gethkeystore "github.com/ethereum/go-ethereum/accounts/keystore"
 	gethcrypto "github.com/ethereum/go-ethereum/crypto"
-	"github.com/google/uuid"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -32,16 +32,15 @@ var (
 func Encrypt(key *crypto.PrivateKey, passphrase string, light bool) ([]byte, error) {
 	secret := key.Bytes()
 	defer clear(secret)
-	id, idErr := uuid.NewRandom()
-	private, keyErr := gethcrypto.ToECDSA(secret)
-	if err := errors.Join(idErr, keyErr); err != nil {
+	private, err := gethcrypto.ToECDSA(secret)
+	if err != nil {
 		return nil, fmt.Errorf("encrypt key of %s: %w", key.Address(), err)
 	}
 	n, p := gethkeystore.StandardScryptN, gethkeystore.StandardScryptP
 	if light {
 		n, p = gethkeystore.LightScryptN, gethkeystore.LightScryptP
 	}
-	entry := &gethkeystore.Key{Id: id, Address: [crypto.AddressSize]byte(key.Address()), PrivateKey: private}
+	entry := &gethkeystore.Key{Id: [16]byte(uuid.New()), Address: [crypto.AddressSize]byte(key.Address()), PrivateKey: private}
 	data, err := gethkeystore.EncryptKey(entry, passphrase, n, p)
 	if err != nil {
 		return nil, fmt.Errorf("encrypt key of %s: %w", key.Address(), err)

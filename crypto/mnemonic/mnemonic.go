@@ -17,8 +17,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/btcsuite/btcd/btcutil/hdkeychain"
-	"github.com/btcsuite/btcd/chaincfg"
+	"github.com/btcsuite/btcd/btcutil/v2/hdkeychain"
+	"github.com/btcsuite/btcd/chaincfg/v2"
 	bip39 "github.com/cosmos/go-bip39"
 	"golang.org/x/text/unicode/norm"
 

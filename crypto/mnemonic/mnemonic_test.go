@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/btcsuite/btcd/btcutil/hdkeychain"
+	"github.com/btcsuite/btcd/btcutil/v2/hdkeychain"
 	bip39 "github.com/cosmos/go-bip39"
 
 	"github.com/tallystick/tallystick/crypto"

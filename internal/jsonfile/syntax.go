@@ -29,7 +29,7 @@ func CheckSyntax(data []byte) error {
 	if !ok || int(syntax.Offset) > end {
 		return &Error{Line: lineAt(data, end), Err: errors.New("unexpected end of JSON input")}
 	}
-	// The offset follows the first byte of the invalid character or, since Go 1.27, its last byte.
+	// The offset follows the last byte of the invalid character.
 	_, size := utf8.DecodeLastRune(data[:syntax.Offset])
 	at := int(syntax.Offset) - size
 	column := 1 + utf8.RuneCount(data[bytes.LastIndexByte(data[:at], '\n')+1:at])

@@ -58,8 +58,22 @@ func groupedFlags(c *cobra.Command) string {
 	var sections []string
 	for _, g := range slices.Concat([]Group{Own}, Groups) {
 		if flags := g.Flags(c); flags.HasFlags() {
-			sections = append(sections, strings.TrimSpace(string(g)+" Flags:\n"+flags.FlagUsagesWrapped(Columns)))
+			sections = append(sections, strings.TrimSpace(string(g)+" Flags:\n"+flagUsages(flags)))
 		}
 	}
 	return strings.Join(sections, "\n\n")
+}
+
+// flagUsages lists flags and their descriptions. It omits the "[=true|false]" that pflag adds to every switch.
+func flagUsages(flags *pflag.FlagSet) string {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	shown.SortFlags = false
+	flags.VisitAll(func(f *pflag.Flag) {
+		plain := *f
+		if f.Value.Type() == "bool" {
+			plain.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
+		}
+		shown.AddFlag(&plain)
+	})
+	return shown.FlagUsagesWrapped(Columns)
 }

@@ -18,13 +18,16 @@ import (
 // Columns is the width to which text is wrapped.
 const Columns = 80
 
-func init() { cobra.AddTemplateFunc("groupedFlags", groupedFlags) }
+func init() {
+	cobra.AddTemplateFunc("groupedFlags", groupedFlags)
+	cobra.AddTemplateFunc("flagUsages", flagUsages)
+}
 
 // Install makes root and its subcommands wrap their help and group their flags.
 func Install(root *cobra.Command) {
 	root.SetUsageTemplate(strings.NewReplacer(
 		"Flags:\n{{.LocalFlags.FlagUsages ", "{{groupedFlags . ",
-		".InheritedFlags.FlagUsages ", fmt.Sprintf(".InheritedFlags.FlagUsagesWrapped %d ", Columns),
+		".InheritedFlags.FlagUsages ", "flagUsages .InheritedFlags ",
 	).Replace(root.UsageTemplate()))
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) {
 		for line := range strings.SplitSeq(cmp.Or(c.Long, c.Short), "\n") {

@@ -64,6 +64,8 @@ func (r Rules) Apply(root *cobra.Command, arguments []string) error {
 		if err := r.check(command, s, settings); err != nil {
 			return err
 		}
+	}
+	for _, s := range settings {
 		if integerType.MatchString(s.flag.Value.Type()) {
 			s.flag.Value = decimal{s.flag.Value}
 		}
@@ -128,14 +130,18 @@ func matches(patterns []string, id string) bool {
 }
 
 var (
-	integerType  = regexp.MustCompile(`^u?int\d*$`)
+	integerType  = regexp.MustCompile(`^u?int\d*(Slice)?$`)
 	leadingZeros = regexp.MustCompile(`^([+-]?)0[0_]*(\d[\d_]*)$`)
 )
 
-// decimal is an integer flag that reads 010 as ten, not as octal. An explicit base, as in 0x10,
+// decimal is a flag with one or more integers that reads 010 as ten, not as octal. An explicit base, as in 0x10,
 // still applies.
 type decimal struct{ pflag.Value }
 
 func (d decimal) Set(text string) error {
-	return d.Value.Set(leadingZeros.ReplaceAllString(text, "$1$2"))
+	items := strings.Split(text, ",")
+	for i, item := range items {
+		items[i] = leadingZeros.ReplaceAllString(item, "$1$2")
+	}
+	return d.Value.Set(strings.Join(items, ","))
 }
