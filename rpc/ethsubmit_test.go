@@ -12,7 +12,6 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/eth"
@@ -155,7 +154,7 @@ func TestEthSendRejectsDuplicateOrReplacementTransaction(t *testing.T) {
 // eth_getTransactionReceipt waits briefly for a pending transaction, even in a batch. A client library that gets null
 // polls again only after the next block, which can take long on an idle network.
 func TestEthReceiptWaitsForPendingTransaction(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, jsonrpc.Options{})
 		h.node.hold = true
 		for nonce, batch := range []bool{false, true} {

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/backofficetest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
@@ -144,7 +144,7 @@ func (f following) Head() ledger.Height { return f.chain.Top() }
 func (following) Problem() string       { return "" }
 
 func TestADayThatHasEndedIsReportedOnlyOnceItIsFinal(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		books, db := backofficetest.New(t), explorertest.SQLite(t).Open(t)
 		books.Add("2025-12-31T22:59:50Z", ledger.Applied, books.Pay("alice", "bob", 1, "BEFORE"))
 		indextest.Update(t, db, books.Chain)

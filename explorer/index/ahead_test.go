@@ -3,12 +3,12 @@ package index
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/internal/awake"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -53,7 +53,7 @@ func (a ahead) Block(ctx context.Context, h ledger.Height) (*explorer.Block, err
 func TestIndexerCommitsPromptlyEvenIfItNeverCatchesUp(t *testing.T) {
 	const height = 15
 	chain := newFinished(t, 10, aheadBlocks*busyWork, busyWork)
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db, start := explorertest.SQLite(t).Open(t), time.Now()
 		run(t, db, ahead{chain, start}, height, Options{AtOnce: 8})
 		if lag := time.Since(start) - height*pace; lag > 2*time.Second {

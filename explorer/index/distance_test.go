@@ -5,11 +5,11 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/internal/awake"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -48,7 +48,7 @@ func (c *farChain) Block(ctx context.Context, height ledger.Height) (*explorer.B
 
 func TestPrefetcherStaysAFewRoundTripsBehindAFastChain(t *testing.T) {
 	for _, limited := range []bool{false, true} {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			chain := &farChain{start: time.Now(), limited: limited}
 			ctx, cancel := context.WithCancel(t.Context())
 			f := New(nil, chain, Options{AtOnce: 8}).newPrefetcher(ctx, 1)

@@ -3,12 +3,12 @@ package index
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/internal/awake"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -51,7 +51,7 @@ func TestIndexerDelaysDatabaseCommitsOnlyUnderHeavyLoad(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			chain := newFinished(t, 10, 2*c.each, c.each)
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				first, err := chain.Block(t.Context(), 1)
 				if err != nil {
 					t.Fatal(err)
@@ -78,7 +78,7 @@ func (s slowSource) Block(ctx context.Context, h ledger.Height) (*explorer.Block
 func TestBacklogOfBatchTransfersIsIndexedInOneCommit(t *testing.T) {
 	const backlog = 8
 	chain := newGrowing(t, backlog, busyWork/4)
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db := explorertest.SQLite(t).Open(t)
 		run(t, db, slowSource{chain}, 1, Options{})
 		if height, _ := db.Height(); height != backlog {
@@ -91,7 +91,7 @@ func TestIndexerSplitsABacklogIntoSmallerCommitsIfDiskSpaceIsLow(t *testing.T) {
 	const backlog, each = 8, busyWork
 	for spareBlocks, commits := range map[uint64]int{3: 3, 100: 1} {
 		chain := newFinished(t, 10, backlog*each, each)
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			db := explorertest.SQLite(t).Open(t)
 			run(t, db, until{chain, 0}, 0, Options{})
 			begun := 0
@@ -109,7 +109,7 @@ func TestIndexerSplitsABacklogIntoSmallerCommitsIfDiskSpaceIsLow(t *testing.T) {
 func TestBacklogOfSingleTransfersIsIndexedInOneCommit(t *testing.T) {
 	const backlog = 22
 	chain := newFinished(t, 10, backlog*1000, 1000)
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db := explorertest.SQLite(t).Open(t)
 		run(t, db, until{chain, 0}, 0, Options{})
 		run(t, db, slowSource{chain}, 1, Options{})

@@ -7,13 +7,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/internal/awake"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -42,7 +42,7 @@ func countRows(t *testing.T, db *store.Store, rows string) (n int) {
 // ranks, because random writes are slow. Triggers make any such write fail.
 func TestIndexingTransfersBetweenExistingHoldersWritesNoSubjectsHoldingsOrRanksRows(t *testing.T) {
 	useDefaultRankLimits(t)
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
 		run(t, db, until{chain, 0}, 0, Options{})
 		w, err := db.Writer(t.Context())
@@ -66,7 +66,7 @@ func TestIndexingTransfersBetweenExistingHoldersWritesNoSubjectsHoldingsOrRanksR
 func TestIndexerUpdatesTheHolderRankingWhenIdle(t *testing.T) {
 	useDefaultRankLimits(t)
 	rankLimits.Part = 8
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain, db := newFinished(t, 50, 60, 20), explorertest.SQLite(t).Open(t)
 		run(t, db, chain, ledger.Height(chain.blocks), Options{})
 		want := dump(t, db)

@@ -8,11 +8,11 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -61,7 +61,7 @@ func newDistant(src explorer.Source, answers int) *distant {
 
 // A lagging indexer fetches up to AtOnce blocks concurrently, and indexes them in order.
 func TestPrefetchIsConcurrentBoundedAndOrdered(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain := explorertest.New(t, 27)
 		chain.Grow(120)
 		want := single(t, chain)
@@ -79,7 +79,7 @@ func TestPrefetchIsConcurrentBoundedAndOrdered(t *testing.T) {
 
 // If the node rejects concurrent requests, the indexer sends fewer at a time. It fails only if every request is rejected.
 func TestPrefetchBacksOffFromAnOverloadedSource(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain := explorertest.New(t, 30)
 		chain.Grow(200)
 		want := single(t, chain)
@@ -131,7 +131,7 @@ func TestPrefetchWindowAdaptsToBlockSizeAndFailures(t *testing.T) {
 
 // Fetching large blocks one at a time limits the indexer's memory use.
 func TestLargeBlocksAreFetchedOneAtATime(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain := explorertest.New(t, 28)
 		chain.Grow(60)
 		d := newDistant(heavy{chain.Source()}, 100)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // At a concurrency limit, Acquire waits and TryAcquire fails. The limiter keeps no state once all slots are released.
 func TestPerAddressAndTotalLimitsAreEnforced(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(3, 2)
 		var releases []func()
 		for _, c := range []struct {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -97,7 +96,7 @@ func (s *boundStream) want(t *testing.T, want string) {
 }
 
 func TestCustomerStreamCarriesOnlyTheCustomersPayments(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
@@ -122,7 +121,7 @@ func TestCustomerStreamCarriesOnlyTheCustomersPayments(t *testing.T) {
 }
 
 func TestAccountParameterFiltersTheStream(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
@@ -169,7 +168,7 @@ func (s *stalling) Payments(ctx context.Context, f query.PaymentFilter, page que
 }
 
 func TestSlowStaffEventStreamsDoNotDelayCustomerEventStreams(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := &stalling{paying: &paying{growing: newLedger(21)}}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
@@ -185,7 +184,7 @@ func TestSlowStaffEventStreamsDoNotDelayCustomerEventStreams(t *testing.T) {
 }
 
 func TestNotifyModeReportsAccountChangesWithoutQueryingPayments(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := &paying{growing: newLedger(21)}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()

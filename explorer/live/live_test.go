@@ -15,7 +15,6 @@ import (
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // served runs the event stream server (Hub) on an in-memory network until the test ends. Call it in a synctest bubble, so
@@ -115,7 +114,7 @@ func (v *viewer) wantBlocks(from, to int) {
 
 // A reconnecting client receives the blocks that it missed, even if no client was connected in the meantime.
 func TestStreamClientReceivesEveryBlockOnceInOrder(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
 		client := network.Client("192.0.2.1")
@@ -136,7 +135,7 @@ func TestStreamClientReceivesEveryBlockOnceInOrder(t *testing.T) {
 }
 
 func TestStreamClientThatIsTooFarBehindGetsAResetEvent(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := newLedger(1500)
 		_, network := served(t, world, Options{})
 		synctest.Wait() // let the server catch up with the ledger
@@ -151,7 +150,7 @@ func TestStreamClientThatIsTooFarBehindGetsAResetEvent(t *testing.T) {
 }
 
 func TestEventStreamSendsAChangedIndexStatusJustBeforeTheNextBlock(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
 		v := view(t, network.Client("192.0.2.1"), events, "20")
@@ -168,7 +167,7 @@ func TestEventStreamSendsAChangedIndexStatusJustBeforeTheNextBlock(t *testing.T)
 }
 
 func TestIdleStreamSendsKeepAlives(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{})
 		v := view(t, network.Client("192.0.2.1"), events, "20")
@@ -187,7 +186,7 @@ func TestIdleStreamSendsKeepAlives(t *testing.T) {
 }
 
 func TestStalledStreamClientIsDroppedWithoutDelayingOthers(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := newLedger(20)
 		h, network := served(t, world, Options{})
 		view(t, network.Client("192.0.2.1"), events, "20") // this stream is never read
@@ -207,7 +206,7 @@ func TestStalledStreamClientIsDroppedWithoutDelayingOthers(t *testing.T) {
 }
 
 func TestEventStreamsAreLimitedPerAddressAndInTotal(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, network := served(t, newLedger(5), Options{MaxStreams: 3, MaxPerAddress: 2})
 		a := network.Client("192.0.2.1")
 		b := network.Client("192.0.2.2")
@@ -238,7 +237,7 @@ func TestEventStreamsAreLimitedPerAddressAndInTotal(t *testing.T) {
 }
 
 func TestHundredStreamClientsReceiveTheSameBlocks(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		world := newLedger(20)
 		_, network := served(t, world, Options{MaxStreams: 1000, MaxPerAddress: 1000})
 		client := network.Client("192.0.2.1")
@@ -254,7 +253,7 @@ func TestHundredStreamClientsReceiveTheSameBlocks(t *testing.T) {
 }
 
 func TestHEADRequestOpensNoStream(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		hub, network := served(t, newLedger(5), Options{})
 		response, err := network.Client("192.0.2.1").Head(events)
 		if err != nil {

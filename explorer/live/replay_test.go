@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -35,7 +35,7 @@ func (c *counted) Status(ctx context.Context) (*query.Status, error) {
 
 // Many stream clients that reconnect at once must not monopolise the database.
 func TestConcurrentDatabaseReadsForReconnectingClientsAreLimited(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(60)}
 		_, network := served(t, c, Options{})
 		var viewers []*viewer
@@ -52,7 +52,7 @@ func TestConcurrentDatabaseReadsForReconnectingClientsAreLimited(t *testing.T) {
 }
 
 func TestEventBroadcastingContinuesAfterAPanic(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &counted{growing: newLedger(20)}
 		c.crashes.Store(1)
 		_, network := served(t, c, Options{})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -28,7 +27,7 @@ func (n *silentNode) FindTransaction(ctx context.Context, _ crypto.Hash) (*ledge
 }
 
 func TestCallsToAnUnresponsiveNodeAreLimitedAndTimeOut(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, node := New(nil, nil), new(silentNode)
 		start := time.Now()
 		var callers sync.WaitGroup

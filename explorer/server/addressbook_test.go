@@ -12,11 +12,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/backofficetest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
@@ -39,7 +39,7 @@ func withBook(t *testing.T) Options {
 }
 
 func TestAddressBookNamesAreShownOnlyToAllowedClients(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := withBook(t)
 		writeBook(t, o.AddressBook, alice+",Zebra <b>,"+iban+"\n")
 		viewer, plain := New(o), New(Options{Queries: o.Queries, Limits: o.Limits})
@@ -115,7 +115,7 @@ func TestExportsIncludeAddressBookNamesOnlyForAllowedClients(t *testing.T) {
 }
 
 func TestPagesAreServedWithoutNamesIfTheAddressBookIsInvalid(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		o := withBook(t)
 		o.Log = slog.New(slog.NewTextHandler(&log, nil))

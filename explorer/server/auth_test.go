@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/api"
@@ -19,7 +20,6 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/web"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -153,7 +153,7 @@ func TestOnlyPublicPathsAreServedWithoutAValidAPIKey(t *testing.T) {
 }
 
 func TestBearerTokensAreValidatedAndOverrideSessionCookies(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		submitter, expired := testKey("submitter"), testKey("expired")
 		submitter.Scopes, expired.Expires = apikey.Submit|apikey.Admin, time.Now()
 		p := newProtected(t, Options{}, testKey("staff"), testKey("alice", "alice"), submitter, expired)
@@ -172,7 +172,7 @@ func TestBearerTokensAreValidatedAndOverrideSessionCookies(t *testing.T) {
 }
 
 func TestResponsesAreNotCacheableIfAPIKeysAreRequired(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newProtected(t, Options{Queries: reader(t)}, testKey("staff"))
 		check := func(path string, header http.Header) {
 			if got := header.Values("Cache-Control"); !slices.Equal(got, []string{"private, no-store"}) {
@@ -230,7 +230,7 @@ func TestAPIKeyInAURLIsNeverEchoedOrLogged(t *testing.T) {
 }
 
 func TestPerKeyRateLimitOverridesThePerIPLimit(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		own, admin := testKey("own"), testKey("admin")
 		own.Rate = 1
 		own.Burst = 4
@@ -251,7 +251,7 @@ func TestPerKeyRateLimitOverridesThePerIPLimit(t *testing.T) {
 }
 
 func TestAccountPageHidesAddressBookNamesFromCustomers(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := withBook(t)
 		writeBook(t, o.AddressBook, alice+",Zebra,\n")
 		p := newProtected(t, o, testKey("staff"), testKey("alice", "alice"))

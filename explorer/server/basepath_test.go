@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/net/html"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // variable matches the parts that differ between two URLs of the same kind of page.
@@ -59,7 +59,7 @@ func linksOf(t *testing.T, w *httptest.ResponseRecorder) (links []string) {
 }
 
 func TestEveryLinkStartsWithTheConfiguredBasePath(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := indextest.HostileIn(t, explorertest.SQLite(t))
 		s := New(Options{Queries: h.Reader, BasePath: "/ledger", Limits: Limits{Rate: -1}})
 		responses := crawl(t, s, "/ledger/", "/ledger/nothing", "/ledger/favicon.ico", "/ledger/search?q=invoice", "/ledger/search?q=55",
@@ -86,7 +86,7 @@ func TestEveryLinkStartsWithTheConfiguredBasePath(t *testing.T) {
 }
 
 func TestRequestsAreServedWithOrWithoutTheBasePathPrefix(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Queries: reader(t), BasePath: "/ledger"})
 		for want, paths := range map[string][]string{
 			"<h1>Block 5</h1>": {"/ledger/blocks/5", "/blocks/5", "//blocks/5", "/ledger//blocks/5/"},

@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -49,7 +49,7 @@ func liveHeap() uint64 {
 }
 
 func TestLargeGenesisIsNotBufferedForAFullProofOrItsPage(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain := explorertest.New(t, 72)
 		tx := chain.Sign("alice", &ledger.SetKeys{}, "")
 		chain.Block(tx)
@@ -87,7 +87,7 @@ func TestLargeGenesisIsNotBufferedForAFullProofOrItsPage(t *testing.T) {
 
 // The proof of a repetitive batch is large, but compresses into a few codes.
 func TestLargeProofWithASmallGenesisIsStillPrinted(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain := explorertest.New(t, 73)
 		tx := chain.Sign("alice", &ledger.SetKeys{}, "")
 		chain.Block(tx)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // open sends a GET request, and returns when the response's headers arrive.
@@ -57,7 +56,7 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 		"sign-out":        {end: func(p protected, cookie []string) { p.post("/sign-out", nil, cookie...) }, keepsToken: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				customer := testKey("alice", "alice")
 				customer.Expires = time.Now().Add(lifetime)
 				p := newProtected(t, Options{Limits: Limits{AddressExports: 3}}, staff, customer)
@@ -87,7 +86,7 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 }
 
 func TestExplorerReturns503WhileTheKeyFileIsUnusable(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		for name, damage := range map[string]func(path string) error{
 			"missing":        os.Remove,

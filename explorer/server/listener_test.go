@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // dialled opens a connection from an address, and reports whether the server responds on it. The connection
@@ -34,7 +33,7 @@ func dialled(t *testing.T, network *pipenet.Listener, from string) (c net.Conn, 
 }
 
 func TestExplorerLimitsConnectionsPerAddress(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		network, _ := opened(t, New(Options{Queries: reader(t), Limits: Limits{Connections: 4, AddressConnections: 2}}))
 		first, ok := dialled(t, network, "192.0.2.2")
 		if !ok {

@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -33,7 +32,7 @@ func TestCustomerKeysCannotUseCapacityReservedForStaff(t *testing.T) {
 		"the server's exports":     {path: "/accounts/" + alice + "/statement", server: Limits{Exports: 4, AddressExports: 4}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				customer := testKey("alice", "alice")
 				customer.Limits = tc.key
 				p := newProtected(t, Options{Limits: tc.server}, testKey("staff"), customer)
@@ -62,7 +61,7 @@ func TestCustomerKeysCannotUseCapacityReservedForStaff(t *testing.T) {
 }
 
 func TestConcurrentExportsAreLimitedPerAPIKey(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		customer, path := testKey("alice", "alice"), "/accounts/"+alice+"/statement"
 		customer.MaxConnections = 32
 		p := newProtected(t, Options{}, customer)

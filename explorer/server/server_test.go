@@ -8,12 +8,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/explorer/web"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // reader returns a reader for the index of a short chain.
@@ -37,7 +37,7 @@ func ask(d http.Handler, method, path string, header ...string) *httptest.Respon
 }
 
 func TestAllResponsesHaveSecurityHeadersAndOnlyTheAPIAllowsCORS(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const listed = "https://a.example"
 		d := New(Options{Queries: reader(t), AllowedOrigins: []string{listed}})
 		for origin, s := range map[string]*Server{listed: New(Options{Queries: d.o.Queries}), listed + ".other.example": d, "null": d} {
@@ -71,7 +71,7 @@ func TestAllResponsesHaveSecurityHeadersAndOnlyTheAPIAllowsCORS(t *testing.T) {
 
 // A conditional request gets 304 Not Modified until the content changes.
 func TestMatchingETagReturns304UntilContentChanges(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain, db := explorertest.New(t, 72), explorertest.SQLite(t).Open(t)
 		chain.Grow(20)
 		indextest.Update(t, db, chain)
@@ -96,7 +96,7 @@ func TestMatchingETagReturns304UntilContentChanges(t *testing.T) {
 }
 
 func TestPagesAreGzippedOnlyIfTheClientAcceptsGzip(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t)})
 		plain := ask(d, http.MethodGet, "/blocks").Body.String()
 		w := ask(d, http.MethodGet, "/blocks", "Accept-Encoding", "br;q=1, gzip")
@@ -118,7 +118,7 @@ func TestPagesAreGzippedOnlyIfTheClientAcceptsGzip(t *testing.T) {
 }
 
 func TestRateLimitIsPerAddressAndSetsRetryAfter(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{
 			Queries:        reader(t),
 			Limits:         Limits{Rate: 1, Burst: 5},
@@ -145,7 +145,7 @@ func TestRateLimitIsPerAddressAndSetsRetryAfter(t *testing.T) {
 }
 
 func TestStoppingTheServerEndsOpenStreams(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		network, stop := opened(t, New(Options{Queries: reader(t)}))
 		response, err := network.Client("192.0.2.1").Get("http://explorer.test/api/v1/events")
 		if err != nil {

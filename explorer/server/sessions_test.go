@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -69,7 +68,7 @@ func TestSessionCookieHasSecurityAttributesAndIsNotLogged(t *testing.T) {
 }
 
 func TestSiblingSubdomainsCannotSetTheSessionCookie(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, https := newGate(t, Options{}, testKey("alice", "alice")), []string{"X-Forwarded-Proto", "https"}
 		cookie := p.signInAs("alice", https...)
 		p.expect(http.StatusOK, "/", append(https, cookie...)...)
@@ -80,7 +79,7 @@ func TestSiblingSubdomainsCannotSetTheSessionCookie(t *testing.T) {
 }
 
 func TestExplorersOnDifferentPortsDoNotOverwriteEachOthersCookies(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		jar, _ := cookiejar.New(nil)
 		explorers := map[*url.URL]protected{}
 		for _, host := range []string{"example.com:8080", "example.com:8081"} {
@@ -99,7 +98,7 @@ func TestExplorersOnDifferentPortsDoNotOverwriteEachOthersCookies(t *testing.T) 
 }
 
 func TestSignInReplacesThePreviousSession(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
 		for _, previous := range [][]string{{"Cookie", sessionCookie + "=chosen"}, p.signInAs("alice")} {
 			p.expect(http.StatusOK, "/blocks", p.signInAs("staff", previous...)...)
@@ -119,7 +118,7 @@ func TestSignInErrorExplainsAHostAndOriginMismatch(t *testing.T) {
 }
 
 func TestSignInAndSignOutRejectCrossOriginRequests(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		cookie := p.signInAs("staff", "Origin", "http://example.com")
 		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "http://a.example"}} {
@@ -138,7 +137,7 @@ func TestSignInAndSignOutRejectCrossOriginRequests(t *testing.T) {
 }
 
 func TestSessionsExpireAfterIdleTimeoutOrMaximumLifetime(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))
 		active := p.signInAs("staff")
 		idle := p.signInAs("staff")
@@ -164,7 +163,7 @@ func TestSessionsExpireAfterIdleTimeoutOrMaximumLifetime(t *testing.T) {
 }
 
 func TestSessionLimitEvictsOnlySessionsOfTheSameAPIKey(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
 		staff, oldest := p.signInAs("staff"), p.signInAs("alice")
 		for range 3 * sessionsPerKey {

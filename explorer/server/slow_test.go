@@ -17,7 +17,6 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -48,7 +47,7 @@ func opened(t *testing.T, d *Server) (network *pipenet.Listener, stop func()) {
 
 // One IP address cannot use up the limit on concurrent requests, and a response that the client does not read times out.
 func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), Limits: Limits{Rate: -1, Concurrent: 4, AddressConcurrent: 2}})
 		network, _ := opened(t, d)
 		deaf := func(from string) {
@@ -99,7 +98,7 @@ func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 
 // A client IP address that has reached its limit of concurrent exports gets 429. Other addresses are not affected.
 func TestConcurrentExportsAreLimitedPerClientIP(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Queries: reader(t), TrustedProxies: proxies})
 		var leaves []func()
 		for {
@@ -143,7 +142,7 @@ func (faulty) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, er
 }
 
 func TestHandlerPanicIsLoggedAndDoesNotBlockLaterRequests(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		chain := explorertest.New(t, 73)
 		tx := chain.Sign("alice", &ledger.SetKeys{}, "")

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -69,7 +69,7 @@ func TestHomePageIsRenderedFromOneDatabaseSnapshot(t *testing.T) {
 }
 
 func TestOverviewPageIsCachedUntilItsTTLExpires(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		chain, db := explorertest.New(t, 71), explorertest.SQLite(t).Open(t)
 		pages := newPages(query.New(db, nil))
 		for _, step := range []struct {

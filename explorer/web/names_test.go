@@ -5,11 +5,11 @@ package web
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // slowMembers blocks queries for members until the test releases them.
@@ -26,7 +26,7 @@ func (s *slowMembers) Members(context.Context) ([]query.Member, error) {
 
 // While one page waits for the members' names, other pages use the cached names.
 func TestSlowMemberNameRefreshDoesNotBlockOtherPages(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &slowMembers{asked: make(chan struct{}), answer: make(chan struct{})}
 		n, done := &names{q: s}, make(chan struct{})
 		ask := func() {

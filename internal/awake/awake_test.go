@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // The context expires exactly at its timeout, and ends earlier if it or its parent is cancelled.
 func TestContextEndsAtItsDeadlineOrWhenCancelled(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()

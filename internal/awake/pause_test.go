@@ -3,13 +3,12 @@ package awake
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestPausedTimeDoesNotCountTowardsTheTimeout(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		root := Pausable(t.Context())
 		ctx, cancel := WithTimeout(root, 10*time.Second)
 		defer cancel()

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/comet/amend"
 )
 
@@ -59,7 +59,7 @@ func TestCometLogLevelsAreMappedToSlogLevels(t *testing.T) {
 
 // limited runs a test with a simulated clock and a rate-limited logger.
 func limited(t *testing.T, test func(t *testing.T, l Logger, out *strings.Builder)) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		test(t, Logger{Log: slog.New(slog.NewTextHandler(&out, nil)), limit: newLogLimiter()}, &out)
 	})

@@ -8,11 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // nameless is an address whose lookup fails without a DNS query, because a label can have at most 63 characters.
@@ -86,7 +85,7 @@ func TestSlowDNSDelaysOnlyNewOrMovedPeers(t *testing.T) {
 	const old, current = "127.0.0.2:26656", "127.0.0.3:26656"
 	for _, delay := range []time.Duration{0, 1500 * time.Millisecond, 11 * time.Second, lookupTimeout - 1, time.Hour} {
 		for _, c := range []struct{ stored, answers string }{{"", current}, {old, current}, {old, old}, {current, current}} {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				known := noAddresses(t)
 				if c.stored != "" {
 					known.last[highID] = netip.MustParseAddrPort(c.stored)

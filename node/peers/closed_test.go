@@ -3,12 +3,12 @@ package peers
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/conn"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
@@ -36,7 +36,7 @@ func TestPeerThatReconnectsTooOftenIsRefusedTemporarilyToLimitMemory(t *testing.
 		"a large message":  {closedPeer{received: 16 << 20}, 3},
 		"unread responses": {closedPeer{queuedBlocks: 5}, 3},
 	} {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := NewFilter(FilterOptions{
 				Peers: NewList("", []string{"a@host:1", "b@host:2"}), Nodes: ungoverned, CatchingUp: caughtUp,
 				Diverged: func(string) bool { return false }, Log: slog.New(slog.DiscardHandler),

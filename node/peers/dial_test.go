@@ -11,11 +11,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 const (
@@ -79,7 +78,7 @@ func dialling(t *testing.T, peer string, f func(t *testing.T, s *fakeSwitch)) {
 // dialAndTell is like dialling, with the given log handler.
 func dialAndTell(t *testing.T, peer string, log slog.Handler, f func(t *testing.T, s *fakeSwitch)) {
 	t.Helper()
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newFakeSwitch()
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
@@ -202,7 +201,7 @@ func (d failingDialer) Peers() p2p.IPeerSet                       { return nil }
 // A joining node chooses among the snapshots that peers offer in the first second. So DialAtOnce, unlike Dial, must not
 // wait for peers with a lower node ID to dial first.
 func TestDialAtOnceDialsAllPeersWithoutDelay(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newFakeSwitch()
 		s.up[lowID], s.up[highID] = true, true
 		peers := []string{lowID + "@127.0.0.1:26656", highID + "@127.0.0.1:26657"}
@@ -215,7 +214,7 @@ func TestDialAtOnceDialsAllPeersWithoutDelay(t *testing.T) {
 }
 
 func TestOnlyTheCurrentEntriesAreDialled(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, list := newFakeSwitch(), NewList(selfID, nil)
 		go Dial(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), list, slog.New(slog.DiscardHandler))
 		for _, ports := range [][]uint16{{1}, {2}, nil, {2}} {
@@ -237,7 +236,7 @@ func TestOnlyTheCurrentEntriesAreDialled(t *testing.T) {
 }
 
 func TestListHasTheOutcomeOfTheLatestDial(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, list := newFakeSwitch(), NewList(selfID, []string{highID + "@127.0.0.1:1"})
 		go Dial(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), list, slog.New(slog.DiscardHandler))
 		for _, c := range []struct{ up, rejects bool }{{false, false}, {true, true}, {true, false}} {

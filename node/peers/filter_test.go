@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	abcicli "github.com/cometbft/cometbft/abci/client"
 	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/proxy"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
 )
@@ -163,7 +163,7 @@ func TestPeerFilterLogsARejectedPeerOnce(t *testing.T) {
 }
 
 func TestRejectedPeersCannotFloodTheLogByChangingTheirNodeIDs(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		filter := newFilter(&askedApp{}, []string{lowID + "@127.0.0.1:1"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
 		for range 2 {

@@ -5,9 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // watched is a key file and its Watcher. It needs a fake clock.
@@ -55,7 +54,7 @@ func TestKeyFileIsReloadedEvenIfSizeAndMtimeAreUnchanged(t *testing.T) {
 		"restored modification time":   {time.Hour, time.Hour, hashInterval},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWatched(t, tc.age)
 				w.write(entryOf("new"), tc.newAge) // the file size stays the same
 				if tc.delay > 0 {
@@ -70,7 +69,7 @@ func TestKeyFileIsReloadedEvenIfSizeAndMtimeAreUnchanged(t *testing.T) {
 }
 
 func TestWatcherWaitsOnceForAProgramThatIsWritingTheFile(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWatched(t, time.Hour)
 		w.write("", 0)
 		w.expect("")
@@ -80,7 +79,7 @@ func TestWatcherWaitsOnceForAProgramThatIsWritingTheFile(t *testing.T) {
 }
 
 func TestWatcherRereadsAFileThatChangedWhileItWasLoaded(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWatched(t, time.Hour)
 		w.load = func(path string, log *slog.Logger) ([]Key, error) {
 			defer w.write(entryOf("new"), time.Minute)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -38,7 +37,7 @@ func (s *stuck) Member(ledger.Height, crypto.Address) (crypto.Address, error) {
 }
 
 func TestSlowReadsOfOldBlocksDoNotDelayReadingTheNewestBlock(t *testing.T) {
-	clocktest.Run(t, newestBlock)
+	synctest.Test(t, newestBlock)
 }
 
 func newestBlock(t *testing.T) {
@@ -63,7 +62,7 @@ func newestBlock(t *testing.T) {
 
 // Subscriptions that filter by consortium member must scan old blocks. Only a few may do so at the same time.
 func TestOnlyAFewSubscriptionsFilteredByMemberScanOldBlocksAtOnce(t *testing.T) {
-	clocktest.Run(t, fewLook)
+	synctest.Test(t, fewLook)
 }
 
 func fewLook(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -33,7 +32,7 @@ func (r *racing) WaitHeight(ctx context.Context, height ledger.Height) error {
 
 // A block may arrive just as a reader starts to wait. The reader must not sleep until the next block, which is slow
 // on an idle chain.
-func TestReaderSeesABlockThatArrivesJustAsItStartsToWait(t *testing.T) { clocktest.Run(t, blockComes) }
+func TestReaderSeesABlockThatArrivesJustAsItStartsToWait(t *testing.T) { synctest.Test(t, blockComes) }
 
 func blockComes(t *testing.T) {
 	r := &racing{chain: newChain(5)}

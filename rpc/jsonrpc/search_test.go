@@ -9,13 +9,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 func TestOneCustomerCannotFillTheSearchQueue(t *testing.T) {
 	for other, limits := range map[string]apikey.Limits{"bob": {MaxConnections: 32}, "staff": {}} {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, err := NewServer(Options{MaxConcurrent: 2, Access: Access{KeysRequired: true, Keys: []apikey.Key{
 				{Scopes: apikey.Read, Hash: apikey.HashOf("alice"), Binding: oneAccount, Limits: limits},
 				{Scopes: apikey.Read, Hash: apikey.HashOf("bob"), Binding: oneAccount},

@@ -7,12 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestBusyWorkersDoNotDelayAJob(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const jobs = 100
 		w := newWorkers()
 		release := make(chan struct{})
@@ -33,7 +31,7 @@ func TestBusyWorkersDoNotDelayAJob(t *testing.T) {
 }
 
 func TestWorkerIsReusedUntilItsIdleTimeout(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorkers()
 		first := goroutineOfNextJob(w)
 		for range 3 {

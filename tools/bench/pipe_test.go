@@ -8,8 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
+	"testing/synctest"
 )
 
 // These tests connect to nodes through pipes instead of sockets, so that they can use fake time. Fake time advances
@@ -22,7 +21,7 @@ func init() {
 func inTime(t *testing.T, f func(*testing.T)) {
 	t.Helper()
 	t.Parallel()
-	clocktest.Run(t, f)
+	synctest.Test(t, f)
 }
 
 // pipeNet is a network within the process.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cometdb "github.com/cometbft/cometbft-db"
@@ -24,7 +25,6 @@ import (
 	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
@@ -161,7 +161,7 @@ func TestOnlyAFirstSyncThatIsFarBehindUsesBatches(t *testing.T) {
 		"far behind, also afterwards": {1e9, []int{syncedTo}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				if got := new(batchingNode).sync(t, source, c.claimed); !slices.Equal(got, c.want) {
 					t.Errorf("the batches have %v blocks, want %v", got, c.want)
 				}
@@ -173,7 +173,7 @@ func TestOnlyAFirstSyncThatIsFarBehindUsesBatches(t *testing.T) {
 // An outdated release never returns from the first block of an upgrade, but still serves the earlier blocks.
 func TestBatchEndsAtOnceBeforeAnUpgrade(t *testing.T) {
 	source := chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 1)), followedTo+1, map[int64]int64{})
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := &batchingNode{upgradesAfter: 40}
 		if got := n.sync(t, source, 1e9); !slices.Equal(got, []int{40}) || n.waited != 0 {
 			t.Errorf("the batches have %v blocks, and the last one ended %s after its last block", got, n.waited)

@@ -6,12 +6,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
 	sm "github.com/cometbft/cometbft/state"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // distantPeer answers each request after its delay, once the block exists.
@@ -188,7 +187,7 @@ func TestAnnouncementsDoNotProlongTheFirstSync(t *testing.T) {
 }
 
 func TestFollowingNeverRequestsTheFirstBlockOrRaisesTheMessageLimit(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, peer := newIdleReactor()
 		if err := r.Start(); err != nil {
 			t.Fatal(err)

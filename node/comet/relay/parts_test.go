@@ -2,13 +2,12 @@ package relay
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // proposed returns the state of a node that has another validator's block at height 7.
@@ -72,7 +71,7 @@ func TestBlockRelayDelayDependsOnArrivalTimeAndSize(t *testing.T) {
 		"a later round":           {0, 0, func(_ *fixture, rs *state) { rs.Round = headStartRounds }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f, rs := newFixture(t), proposed(1)
 				if c.change != nil {
 					c.change(f, rs)

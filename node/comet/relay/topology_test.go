@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/consensus"
@@ -15,8 +16,6 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // These tests simulate the gossip of one block between relay reactors, within a single consensus round. The proposer
@@ -120,7 +119,7 @@ func (nodes topology) gossipFor(d time.Duration) {
 }
 
 func TestFullyConnectedValidatorsReceiveALateBlockOnce(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var nodes topology
 		for i := range 15 {
 			nodes.add(true, nodes...)
@@ -149,7 +148,7 @@ func meshWithHolders(random *rand.Rand, holders int) (nodes topology) {
 
 func TestValidatorThatTheProposerOmitsReceivesTheBlockFromTwoPeers(t *testing.T) {
 	for seed := range uint64(20) {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			nodes := meshWithHolders(rand.New(rand.NewPCG(seed, 0)), 14)
 			nodes.gossipFor(3 * lateAfter)
 			if n := nodes[14].copies.Load(); n != 2 {
@@ -162,7 +161,7 @@ func TestValidatorThatTheProposerOmitsReceivesTheBlockFromTwoPeers(t *testing.T)
 // One node that acknowledges a block and withholds it delays nothing. Any number add at most half of timeout_propose.
 func TestFalseAcknowledgementsDelayABlockOnlyBriefly(t *testing.T) {
 	for seed := range uint64(60) {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			faulty, limit := 1, lateAfter
 			if seed%2 == 1 {
@@ -200,7 +199,7 @@ func TestRelayIsPostponedOnlyIfOtherNodesCanSendTheBlockInTime(t *testing.T) {
 		"not meshed":           {parts: block, unmeshed: true},
 		"a committed block":    {parts: block, committed: true},
 	} {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var nodes topology
 			for _, meshed := range []bool{true, !c.unmeshed, !c.unmeshed, true} {
 				nodes.add(meshed, nodes...)
@@ -227,7 +226,7 @@ func TestRelayIsPostponedOnlyIfOtherNodesCanSendTheBlockInTime(t *testing.T) {
 
 func TestBlockIsRelayedToAllNodesInRandomTopologies(t *testing.T) {
 	for seed := range uint64(60) {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var nodes topology
 			public, sentries := 3+random.IntN(13), seed%3 == 0

@@ -10,11 +10,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func admitAll(*cmtcons.WALMessage) bool { return true }
@@ -102,7 +101,7 @@ func TestWALReplayReturnsOnlyTheRecordsOfTheCurrentHeight(t *testing.T) {
 }
 
 func TestReplayIgnoresFileChangesAfterOpening(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		head := writeFiles(t, 0, "07a|b")
 		stream, err := Replay(head, 7, admitAll)
 		must(t, err)

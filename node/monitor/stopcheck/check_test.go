@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
@@ -13,7 +14,6 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/monitor/syncstatus"
 )
 
@@ -104,7 +104,7 @@ func TestOnlyEnoughNewVotesOfTheOthersGiveAYes(t *testing.T) {
 		"blocks are from the future": {fakeChain{votes: all, lag: -50 * time.Second}, Unknown, noNewBlock},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c.chain.start(t)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()

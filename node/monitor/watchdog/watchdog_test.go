@@ -5,12 +5,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestWatchdogReportsHowLongAnOperationHasBeenBlocked(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) { // sleeping only advances a fake clock
+	synctest.Test(t, func(t *testing.T) { // sleeping only advances a fake clock
 		var w Watchdog
 		var alarms atomic.Int32
 		results := make(chan bool)
@@ -37,7 +35,7 @@ func TestWatchdogReportsHowLongAnOperationHasBeenBlocked(t *testing.T) {
 }
 
 func TestSamplerReturnsPreviousValueWhileBlocked(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		values := make(chan int, 1)
 		s := NewSampler(-1, time.Second, func() int { return <-values })
 		values <- 1

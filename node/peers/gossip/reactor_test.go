@@ -19,7 +19,6 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -144,7 +143,7 @@ func (p *listPool) len() int {
 // that something never happens without really waiting.
 func network(t *testing.T, f func(t *testing.T)) {
 	t.Parallel()
-	clocktest.Run(t, f)
+	synctest.Test(t, f)
 }
 
 // until advances the clock until the condition is true, or fails the test.

@@ -5,13 +5,13 @@ package headers
 import (
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cometconfig "github.com/cometbft/cometbft/config"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/mock"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
@@ -49,7 +49,7 @@ func TestFaultyPeerCannotStallTheBackfill(t *testing.T) {
 		for _, delay := range []time.Duration{quick, 900 * time.Millisecond, 9 * time.Second, never} {
 			for _, headers := range []int{0, 1, maxHeaders} {
 				j := join(t, c, top, known)
-				clocktest.Run(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					r, sw := New(j), p2p.NewSwitch(cometconfig.DefaultP2PConfig(), nil)
 					sw.AddReactor("HEADERS", r)
 					p2p.AddPeerToSwitchPeerSet(sw, &timedPeer{mock.NewPeer(nil), New(c), r, delay, delay, headers})

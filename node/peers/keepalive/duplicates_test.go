@@ -2,12 +2,12 @@ package keepalive
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cometconfig "github.com/cometbft/cometbft/config"
 	"github.com/cometbft/cometbft/p2p"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -30,7 +30,7 @@ func TestPeerCanReconnectAfterTwoSimultaneousConnections(t *testing.T) {
 		"the failed one replaces it":    {secondIsAdded: true},
 		"only the failed one is listed": {firstEnds: true, secondIsAdded: true},
 	} {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			sw, r := p2p.NewSwitch(cometconfig.DefaultP2PConfig(), idleTransport{}), New(func() ledger.Height { return 7 })
 			sw.AddReactor("KEEPALIVE", r)
 			if err := r.Start(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -12,7 +13,6 @@ import (
 	"github.com/cometbft/cometbft/p2p/mock"
 	"github.com/cosmos/gogoproto/proto"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -91,7 +91,7 @@ func (s *fakeSwitch) end(p p2p.Peer) (time.Time, bool) {
 
 // watching runs a reactor over some peers, in fake time.
 func watching(t *testing.T, peers []p2p.Peer, f func(t *testing.T, sw *fakeSwitch)) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		sw := &fakeSwitch{peers: peers, ended: map[p2p.Peer]time.Time{}}
 		r := New(func() ledger.Height { return 7 })
 		r.SetSwitch(sw)

@@ -8,9 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestManifestParserAcceptsReorderedFieldsAndRejectsInvalidJSON(t *testing.T) {
@@ -51,7 +50,7 @@ func TestManifestHasNoSizeLimit(t *testing.T) {
 }
 
 func TestArchiveReadTimesOutOnlyWithoutProgress(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for pause, fails := range map[time.Duration]bool{silenceTimeout / 3: false, 3 * silenceTimeout: true} {
 			e, err := whileResponding("volume", func(progress func()) (Extent, error) {
 				for range 20 {

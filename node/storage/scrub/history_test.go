@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cometdb "github.com/cometbft/cometbft-db"
@@ -17,7 +18,6 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 )
@@ -62,7 +62,7 @@ func newHistory(t *testing.T) *history {
 }
 
 func (h *history) run(t *testing.T, d time.Duration) State {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), d)
 		defer cancel()
 		New(h.data, h.blocks, observedDB{h.dbs[stateDB], h}, prometheus.NewRegistry()).Run(ctx)

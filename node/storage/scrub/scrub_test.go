@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cometdb "github.com/cometbft/cometbft-db"
 	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -59,7 +59,7 @@ func runFor(t *testing.T, data *datadir.Dir, d time.Duration, after string, dama
 }
 
 func TestScrubResumesAfterARestart(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		data := withDamaged(t, "snapshots/2", "snapshots/3", "snapshots/partial")
 		runFor(t, data, confirmAfter*3/2, "snapshots/2", "snapshots/2")
 		must(t, os.Rename(filepath.Join(data.Home.SnapshotsDir(), "2"), filepath.Join(data.Home.SnapshotsDir(), "1")))
@@ -69,7 +69,7 @@ func TestScrubResumesAfterARestart(t *testing.T) {
 }
 
 func TestFileThatIsBeingDeletedIsNotReportedAsDamaged(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		data := withDamaged(t, "snapshots/1")
 		time.AfterFunc(confirmAfter/2, func() { _ = os.RemoveAll(data.Home.SnapshotsDir()) })
 		runFor(t, data, time.Minute, "")
@@ -77,7 +77,7 @@ func TestFileThatIsBeingDeletedIsNotReportedAsDamaged(t *testing.T) {
 }
 
 func TestScrubRecoversFromAnInvalidProgressFile(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, text := range []string{"", "null", `{"after": 1`, `{"after": "z", "damaged": {"unknown": "x"}}`} {
 			data := withDamaged(t, "snapshots/1")
 			must(t, os.WriteFile(data.Home.ScrubFile(), []byte(text), 0o600))
@@ -87,7 +87,7 @@ func TestScrubRecoversFromAnInvalidProgressFile(t *testing.T) {
 }
 
 func TestScrubReadsAreRateLimited(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, began := new(Scrubber), time.Now()
 		for range 1024 {
 			must(t, s.pace(t.Context(), bytesPerSecond/1024))

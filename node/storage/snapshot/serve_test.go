@@ -7,13 +7,13 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestChunkRequestsCannotFillTheLog(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		// Chunk 0 should exist, so its missing file is logged once. The other indexes are out of range and are not logged.
 		for chunk, want := range map[uint32]int{0: 1, 1: 0, math.MaxUint32: 0} {
 			var log strings.Builder

@@ -16,7 +16,6 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
@@ -163,7 +162,7 @@ func advance(d time.Duration) {
 func forBothReleases(t *testing.T, name string, test func(t *testing.T, legacy bool)) {
 	for _, legacy := range []bool{false, true} {
 		t.Run(fmt.Sprintf("%s/legacy=%t", name, legacy), func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) { test(t, legacy) })
+			synctest.Test(t, func(t *testing.T) { test(t, legacy) })
 		})
 	}
 }
@@ -319,7 +318,7 @@ func TestQueuedMessagesAreDeliveredIfTheForkCheckGetsNoReply(t *testing.T) {
 }
 
 func TestPollingDetectsAForkAndBansThePeerTemporarily(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		common := new(chain).extended(t, "common", 3)
 		ours := common.extended(t, "", 3)
 		g := newGuard(t, ours)

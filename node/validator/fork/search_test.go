@@ -3,10 +3,9 @@ package fork
 import (
 	"math/bits"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // The two forks have different validators after their first differing block, so only that block gives verifiable evidence.
@@ -17,7 +16,7 @@ func TestSearchFindsTheFirstForkedBlockDespiteReconnections(t *testing.T) {
 	later, _ := types.RandValidatorSet(1, 10)
 	for first := int64(1); first <= height; first++ {
 		other := ours.extended(t, "", first-1).extended(t, "other", height)
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			g := newGuard(t, ours)
 			g.options.Validators = func(at int64) (*types.ValidatorSet, error) {
 				if at > first {
@@ -44,7 +43,7 @@ func TestSearchFindsTheFirstForkedBlockDespiteReconnections(t *testing.T) {
 func TestPeerCountsAsOnTheSameChainOnlyIfItsLatestBlockWasChecked(t *testing.T) {
 	ours := new(chain).extended(t, "ours", 3)
 	for height, matched := range map[int64]bool{0: true, 2: true, 3: true, 4: false} {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			g := newGuard(t, ours)
 			g.options.Peers = func() []string { return []string{string(peerID)} }
 			connect(t, g, ours.extended(t, "ours", height), false).respond()

@@ -3,14 +3,14 @@ package pkcs11
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
 // A call times out if the HSM's library never returns.
 func TestHangingHSMCallTimesOut(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		returns := make(chan struct{})
 		defer close(returns)
 		if _, err := withTimeout(callTimeout, func() (int, error) { <-returns; return 1, nil }); !errors.Is(err, remotesigner.ErrHSMUnavailable) {

@@ -6,15 +6,14 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 func TestRejectedSignersCannotFloodTheLogByChangingTheirIDs(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
 		go func() { _, _ = handshake(far, ed25519.GenPrivKey()) }()

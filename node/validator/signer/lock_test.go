@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
@@ -14,8 +15,6 @@ import (
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // others is a set of three validators with equal power. A quorum needs more than two thirds of the power, so all three.
@@ -262,7 +261,7 @@ func TestResumingVotingKeepsTheSavedConsensusLock(t *testing.T) {
 }
 
 func TestConsensusLockIsSavedInSlowRoundsButNotFastOnes(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newValidator(t)
 		v.must(prevote, 19, 0, 1)
 		own := v.must(precommit, 19, 0, 1)

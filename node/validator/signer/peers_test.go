@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -16,7 +17,6 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
-	"github.com/tallystick/tallystick/internal/clocktest"
 	"github.com/tallystick/tallystick/internal/fuzztest"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
@@ -152,7 +152,7 @@ func TestValidatorWaitsForPeerAnswersUntilTheTimeout(t *testing.T) {
 		"first peer": {false, func(r *Peers) { go func() { time.Sleep(time.Hour); r.AddPeer(newLink()) }() }, time.Hour + responseTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clocktest.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := NewPeers(nil, func(*types.Vote) {}, nil)
 				test.peers(r)
 				began := time.Now()

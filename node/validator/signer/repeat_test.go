@@ -2,9 +2,8 @@ package signer
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 // failRetries makes the node retry its vote, and requires each retry to fail.
@@ -35,7 +34,7 @@ func forEachClock(t *testing.T, test func(*testing.T, *strictSigner)) {
 	for name, step := range map[string]time.Duration{"forward": time.Hour, "back": -time.Hour} {
 		t.Run("the clock steps "+name, func(t *testing.T) {
 			forEachConnection(t, func(t *testing.T, k *strictSigner) {
-				clocktest.Run(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					k.v.t, k.v.began = t, time.Now().Add(-step)
 					test(t, k)
 				})

@@ -8,13 +8,12 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 var errNoLeader = &privval.RemoteSignerError{Description: "no leader"}
@@ -235,7 +234,7 @@ func TestPauseOrShutdownEndsRetries(t *testing.T) {
 
 func TestRoundZeroRequestIsRecordedOnlyIfItFailsOrTheWALMayNotExplainIt(t *testing.T) {
 	forEachConnection(t, func(t *testing.T, k *strictSigner) {
-		clocktest.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			precommit := func(height int64, want bool) error {
 				k.during = func() {
 					if k.v.lock.saved != want {

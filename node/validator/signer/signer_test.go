@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
@@ -17,8 +18,6 @@ import (
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
 )
 
 const chainID = "test"
@@ -479,7 +478,7 @@ func TestFutureDatedVoteDoesNotStopTheNode(t *testing.T) {
 // Another machine with the same key has just voted, and the vote arrives 100 ms after this node is first asked to sign.
 // The node must wait long enough to see it, and refuse to sign a conflicting vote.
 func TestNodeRefusesToSignIfAnotherMachineHasJustVotedWithItsKey(t *testing.T) {
-	clocktest.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newValidator(t)
 		v.must(precommit, 6, 0, 1)
 		v.start()

@@ -18,8 +18,7 @@ import (
 	"os"
 	"runtime/pprof"
 	"testing"
-
-	"github.com/tallystick/tallystick/internal/clocktest"
+	"testing/synctest"
 )
 
 type options struct {
@@ -52,7 +51,7 @@ func main() {
 
 	// Virtual time is available only to a test. The test never returns, because stopped nodes leave goroutines behind.
 	log := newJournal(o.find)
-	simulate := func(t *testing.T) { clocktest.Run(t, func(*testing.T) { run(o, log) }) }
+	simulate := func(t *testing.T) { synctest.Test(t, func(*testing.T) { run(o, log) }) }
 	go testing.Main(func(_, _ string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "Simulation", F: simulate}}, nil, nil)
 	check(log.printResult(os.Stdout, *trace))
 	pprof.StopCPUProfile()
