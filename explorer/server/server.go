@@ -170,7 +170,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	if s.keys != nil {
 		background.Go(func() { watch(ctx, keysInterval, s.keys.reload) })
 	}
-	server := ratelimit.NewServer(s, ratelimit.ServerOptions{Connections: s.o.Limits.Connections, Context: ctx, Log: s.o.Log})
+	server := ratelimit.NewServer(s.refuseRebinding(listener.Addr()), ratelimit.ServerOptions{Connections: s.o.Limits.Connections, Context: ctx, Log: s.o.Log})
 	ended := make(chan error, 1)
 	// The outer listener accepts one more connection than its limit, before it evicts another.
 	byAddress := &limitedListener{listener, limit.New(s.o.Limits.Connections+1, s.o.Limits.AddressConnections), s.o.TrustedProxies}
@@ -290,7 +290,7 @@ const eventsPath = api.Prefix + "/events"
 func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
 	head, origin, preflight := w.Header(), r.Header.Get("Origin"), r.Method == http.MethodOptions
 	head.Add("Vary", "Origin")
-	if origin != "" && (slices.Contains(s.o.AllowedOrigins, origin) || slices.Contains(s.o.AllowedOrigins, "*")) {
+	if origin != "" && s.allowsOrigin(origin) {
 		head.Set("Access-Control-Allow-Origin", origin)
 		head.Set("Access-Control-Expose-Headers", "ETag, Retry-After, "+api.HeightHeader)
 	}
@@ -301,6 +301,10 @@ func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
 		w.WriteHeader(http.StatusNoContent)
 	}
 	return preflight
+}
+
+func (s *Server) allowsOrigin(origin string) bool {
+	return slices.Contains(s.o.AllowedOrigins, origin) || slices.Contains(s.o.AllowedOrigins, "*")
 }
 
 // overLimit applies the rate limit, with the rules of JSON-RPC: a key's own rate replaces the limit of the client's
