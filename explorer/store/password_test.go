@@ -104,7 +104,8 @@ func passwordFile(t *testing.T, host, port string) {
 func TestMalformedURLErrorOmitsThePassword(t *testing.T) {
 	for _, where := range []string{
 		"postgres://tally:geheim@db:port/x", "postgres://tally:ge%zzheim@db/x",
-		"postgresql://tally:geheim@db/x?connect_timeout=soon",
+		"postgresql://tally:geheim@db/x?connect_timeout=soon", "postgres://tally@db/x?password=ge&heim", "postgres://tally:geheim/x",
+		"postgres://tally:geheim@db/x?sslmode=maybe",
 	} {
 		if _, err := Open(t.Context(), where); err == nil || strings.Contains(err.Error(), "heim") {
 			t.Errorf("%s: %v", where, err)

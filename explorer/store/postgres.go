@@ -71,7 +71,7 @@ func (s *Store) openPostgres(ctx context.Context, where string) error {
 	s.d, s.name = &postgres, "at the given URL"
 	config, err := parsePostgresURL(where)
 	if err != nil {
-		return err // pgx redacts the password
+		return err
 	}
 	if config.ConnectTimeout == 0 {
 		config.ConnectTimeout = connectTimeout

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -22,5 +23,14 @@ func parsePostgresURL(where string) (*pgx.ConnConfig, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return pgx.ParseConfig(where)
+	config, err := pgx.ParseConfig(where)
+	if err == nil {
+		return config, nil
+	}
+	// pgx's errors repeat the URL, and cannot always find the password in an invalid one.
+	if cause := errors.Unwrap(err); cause != nil && strings.Contains(err.Error(), "`: failed to configure TLS") {
+		return nil, fmt.Errorf("configure TLS for PostgreSQL: %w", cause)
+	}
+	return nil, errors.New("the PostgreSQL URL or a PG environment variable is invalid: check the port and the parameters, " +
+		"and percent-encode the password")
 }
