@@ -34,12 +34,8 @@ import (
 func put(t *testing.T, dir, name string, text []byte, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, text, mode); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chmod(path, mode); err != nil { // WriteFile's mode is subject to the umask
-		t.Fatal(err)
-	}
+	// WriteFile's mode is subject to the umask. The rename keeps a running node from reading a half-written file.
+	noErrors(t, os.WriteFile(path+".new", text, mode), os.Chmod(path+".new", mode), os.Rename(path+".new", path))
 	return path
 }
 

@@ -26,11 +26,12 @@ type Watcher struct {
 	path string
 	load func(string, *slog.Logger) ([]Key, error) // Load, except in tests
 
-	loaded  fingerprint // zero if the next poll must read the file
-	info    fs.FileInfo // the file's metadata at the time `hashed`
-	hashed  time.Time
-	mayWait bool   // the previous poll did not wait for a writer
-	problem string // the last error, which is reported only once
+	loaded   fingerprint // zero if the next poll must read the file
+	info     fs.FileInfo // the file's metadata at the time `hashed`
+	hashed   time.Time
+	mayWait  bool   // the previous poll did not wait for a writer
+	wasEmpty bool   // the previous read found no keys in a file that was being written, and was ignored
+	problem  string // the last error, which is reported only once
 }
 
 // NewWatcher returns a Watcher whose first poll loads the file at path.
@@ -46,6 +47,11 @@ func (w *Watcher) Poll() (keys []Key, changed bool, err error) {
 	if !stable { // a half-written file would disconnect the keys that it lacks
 		keys, _, err = w.read()
 	}
+	if info, statErr := os.Stat(w.path); err == nil && len(keys) == 0 && statErr == nil && justWritten(info) && !w.wasEmpty {
+		w.loaded, w.wasEmpty = fingerprint{}, true // a writer truncates the file first
+		return nil, false, nil
+	}
+	w.wasEmpty = false
 	previous := w.problem
 	if w.problem = ""; err != nil {
 		if w.problem = err.Error(); w.problem == previous {
@@ -62,7 +68,7 @@ func (w *Watcher) changed() bool {
 		return true
 	}
 	// Give a program that is rewriting the file time to finish, but only once, so that frequent edits cannot delay a revocation.
-	if age := time.Since(info.ModTime()); w.mayWait && 0 <= age && age < PollInterval {
+	if w.mayWait && justWritten(info) {
 		w.mayWait = false
 		return false
 	}
@@ -75,6 +81,11 @@ func (w *Watcher) changed() bool {
 	}
 	w.info, w.hashed = info, time.Now()
 	return !loaded || fingerprintOf(w.path) != w.loaded
+}
+
+func justWritten(info fs.FileInfo) bool {
+	age := time.Since(info.ModTime())
+	return 0 <= age && age < PollInterval
 }
 
 func sameMetadata(a, b fs.FileInfo) bool {

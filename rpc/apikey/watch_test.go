@@ -91,3 +91,17 @@ func TestWatcherRereadsAFileThatChangedWhileItWasLoaded(t *testing.T) {
 		}
 	})
 }
+
+func TestWatcherIgnoresAFileThatAWriterHasJustTruncated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWatched(t, time.Hour)
+		w.write(entryOf("old"), 0)
+		w.expect("") // uses up the wait for a writer
+		w.write("", 0)
+		w.expect("")
+		time.Sleep(PollInterval)
+		if keys, changed, err := w.Poll(); len(keys) > 0 || !changed || err != nil {
+			t.Errorf("a file that stays empty revokes no key: %+v, %t, %v", keys, changed, err)
+		}
+	})
+}
