@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/backup"
@@ -27,33 +28,40 @@ func CheckDestination(home nodehome.Dir, dir string, startNew bool) (*Destinatio
 	if err != nil {
 		return nil, err
 	}
-	_, err = backup.Open(dir)
-	hasBackup := !errors.Is(err, backup.ErrNone) // Backup reports an unreadable one
 	d := &Destination{dir: dir, known: backup.KnownIn(string(home))}
-	d.unlisted = isMissing(string(d.known)) && (hasBackup || !isMissing(string(checkpoint.LastBackup(home))))
+	d.unlisted = isMissing(string(d.known)) && (hasBackup(dir) || !isMissing(string(checkpoint.LastBackup(home))))
 
 	const advice = "mount its volume; to start a new backup there instead, run the command once with --new"
 	switch parent, unreadable := filepath.Dir(dir), d.known.Check(); {
 	case isMissing(parent):
 		return nil, fmt.Errorf("the parent directory %s does not exist: mount its volume, or create the directory", parent)
-	case hasBackup || startNew:
+	case hasBackup(dir) || startNew:
 	case unreadable != nil:
 		return nil, fmt.Errorf("%w; repair or remove the file, or check that the volume is mounted and pass --new", unreadable)
-	case d.known.MayContain(dir):
-		return nil, fmt.Errorf("this node has been backed up to %s before, but there is no backup now: %s", dir, advice)
-	case d.mayBeMountPoint(dir), isMissing(dir) && d.mayBeMountPoint(parent):
+	case d.known.MayContain(dir), d.mayBeMountPoint(dir), isMissing(dir) && d.mayBeMountPoint(parent):
+		_ = d.Record() // so that the job still fails once the list counts as complete; the refusal matters more than an error here
 		return nil, fmt.Errorf("this node has been backed up before, but %s has no backup, and looks like an unmounted volume: %s", dir, advice)
 	}
 	return d, nil
 }
 
-// mayBeMountPoint reports whether dir is empty, although it may have contained one of the node's backups.
+// mayBeMountPoint reports whether dir should contain some of the node's backups, but is empty or has lost all of them.
 func (d *Destination) mayBeMountPoint(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	return err == nil && len(entries) == 0 && (d.unlisted || d.known.MayContainBelow(dir))
+	if entries, err := os.ReadDir(dir); err == nil && len(entries) == 0 {
+		return d.unlisted || d.known.MayContainBelow(dir)
+	}
+	// A mount point can have other files, such as the job's log.
+	inside := slices.DeleteFunc(d.known.List(), func(listed string) bool { return filepath.Dir(listed) != dir })
+	return len(inside) > 0 && !slices.ContainsFunc(inside, hasBackup)
 }
 
-// Record adds the directory to the node's list. Call it after a successful backup.
+// hasBackup is also true for an unreadable backup, which Backup reports.
+func hasBackup(dir string) bool {
+	_, err := backup.Open(dir)
+	return !errors.Is(err, backup.ErrNone)
+}
+
+// Record adds the directory to the node's list. Call it once the backup is written.
 func (d *Destination) Record() error {
 	if d.unlisted {
 		return d.known.AddToIncomplete(d.dir)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/jsonfile"
@@ -19,9 +20,13 @@ import (
 type KnownDirs string
 
 type knownContent struct {
-	Directories []string `json:"directories"`          // absolute paths
-	Incomplete  bool     `json:"incomplete,omitempty"` // the node used directories before it had the list
+	Directories []string `json:"directories"` // absolute paths
+	// IncompleteUntil is set if the node used directories before it had the list. By that time, its jobs have named all of them.
+	IncompleteUntil time.Time `json:"incompleteUntil,omitzero"`
 }
+
+// discoveryPeriod is long enough for a monthly job to run.
+const discoveryPeriod = 35 * 24 * time.Hour
 
 func (k KnownDirs) read() (c knownContent, err error) {
 	text, err := textfile.Read(string(k), textfile.MaxBytes)
@@ -59,7 +64,7 @@ func (k KnownDirs) MayContainBelow(dir string) bool {
 	const separator = string(filepath.Separator)
 	c, err := k.read()
 	prefix := absolute(dir) + separator
-	return err != nil || c.Incomplete ||
+	return err != nil || time.Now().Before(c.IncompleteUntil) ||
 		slices.ContainsFunc(c.Directories, func(listed string) bool { return strings.HasPrefix(listed+separator, prefix) })
 }
 
@@ -77,7 +82,10 @@ func (k KnownDirs) add(dir string, incomplete bool) error {
 	if dir = absolute(dir); slices.Contains(c.Directories, dir) {
 		return nil
 	}
-	c.Directories, c.Incomplete = append(c.Directories, dir), c.Incomplete || incomplete
+	c.Directories = append(c.Directories, dir)
+	if incomplete {
+		c.IncompleteUntil = time.Now().UTC().Add(discoveryPeriod).Truncate(time.Second)
+	}
 	text, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
 		return err
