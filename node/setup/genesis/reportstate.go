@@ -97,7 +97,8 @@ func (a *AssetReport) add(b BalanceReport) {
 func changedParameters(p ledger.Params) []ParameterReport {
 	changed, defaults := []ParameterReport{}, ledger.DefaultParams()
 	for i, standard := range defaults.List() {
-		if value := p.List()[i].Value; value != standard.Value {
+		// The report describes the account policy in words.
+		if value := p.List()[i].Value; value != standard.Value && standard.Name != "accountPolicy" {
 			changed = append(changed, ParameterReport{standard.Name, strconv.FormatUint(value, 10), strconv.FormatUint(standard.Value, 10)})
 		}
 	}
