@@ -198,6 +198,8 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 			case reason == "":
 			case status.Stalled():
 				warn("the chain is halted", reason)
+			case len(v.o.Peers()) == 0 && v.signer.AwaitsFirstBlock():
+				warn("this validator is not voting", reason)
 			case v.staleStanding().awaitsPeers(), status.Overdue() && status.CatchingUp() && v.signer.Stale():
 				warn("this validator is waiting for its peers", reason)
 			}

@@ -79,6 +79,8 @@ func halted(e *evidence) []Finding {
 		return nil
 	case cause.lostVotes != "", e.lostBlocks() != "": // reported by pausedVoting or missingData
 		return nil
+	case s.Height == 0 && len(e.settings.P2P.Peers) == 0 && causesIn(e.pauseReason()).firstBlock: // reported by pausedVoting
+		return nil
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + cause.chain, Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}

@@ -172,6 +172,9 @@ func TestDoctorNamesTheWayOutOfEachPauseOfASoleValidator(t *testing.T) {
 	until(t, home, "the founder needs consent", func(r *Report) bool {
 		return r.finds("votes", "second history", "--new-chain-until", "resume-votes --height 1")
 	})
+	if r := examine(t, home); strings.Contains(r.Text(), "behind the network") {
+		t.Errorf("the report advises waiting:\n%s", r.Text())
+	}
 	n.stop(0)
 	check(validator.Resume(config.Default(), home, 1))
 	n.start(0)
