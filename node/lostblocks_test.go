@@ -15,7 +15,9 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/backup"
+	"github.com/tallystick/tallystick/node/storage/checkpoint"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/tools/recovery"
@@ -202,4 +204,69 @@ func TestUnreadableLastIndexedBlockIsReportedWithoutAPanic(t *testing.T) {
 
 	_, err = New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 	errorContains(t, err, "read the stored blocks for the receipt index")
+}
+
+// The node has not started since the loss, so only the store itself shows it.
+func TestCopiesOfANodeThatHasLostBlocksAreNotReportedAsComplete(t *testing.T) {
+	t.Parallel()
+	for source, store := range map[string]func(nodehome.Dir) string{
+		"the receipt index": nodehome.Dir.IndexDir, "a snapshot": nodehome.Dir.SnapshotsDir,
+	} {
+		t.Run(source, func(t *testing.T) {
+			t.Parallel()
+			net := paidChain(t, 1)
+			home, old, dir := net.files.Home(0), nodehome.Dir(t.TempDir()), t.TempDir()
+			noErrors(t, os.CopyFS(old.DataDir(), os.DirFS(home.DataDir())))
+			_, last, err := datadir.BlockRange(home)
+			noErrors(t, err)
+			net.o.Configure = devnettest.Quick
+			net.startAll()
+			net.reach(0, net.commit(0, 1)+2)
+			_, err = net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
+			noErrors(t, err)
+			net.stop()
+			noErrors(t, os.RemoveAll(store(old)), os.Rename(store(home), store(old)))
+			noErrors(t, os.RemoveAll(home.DataDir()), os.Rename(old.DataDir(), home.DataDir()))
+
+			for range 2 { // the second time, only the node's record shows the loss
+				problem := "is incomplete because " + source + " showed that block"
+				errorContains(t, archiver.Create(t.Context(), home, t.TempDir(), archiver.Options{}), problem)
+				b, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
+				errorContains(t, err, problem)
+				if _, err := os.Stat(string(checkpoint.LastBackup(home))); b == nil || int64(b.Height) != last || b.Previous == nil && err == nil {
+					t.Fatalf("the backup of %d blocks is %+v; its recorded time: %v", last, b, err)
+				}
+				heightOfOpenedIndex(t, net)
+			}
+			noErrors(t, validator.AbandonBlocks(net.configuration(0), home, ledger.Height(last+1)))
+			_, _, err = recovery.Backup(t.Context(), string(home), dir, quietly)
+			noErrors(t, err)
+		})
+	}
+}
+
+// A snapshot's proof is made from the two blocks after it, so it shows a loss although the chain has the snapshot's own block.
+func TestSnapshotProofShowsTheLossOfTheTwoBlocksAfterIt(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 6)
+	home := net.files.Home(0)
+	net.startAll()
+	_, err := net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
+	noErrors(t, err)
+	all := net.nodes[0].snapshots.All()
+	height, network := int64(all[len(all)-1].Height), net.nodes[0].Network()
+	net.stop()
+	rewind(t, home, height, height)
+	dbs := &chaindb.Databases{Dir: home.DataDir()}
+	chain, err := dbs.Chain()
+	noErrors(t, err)
+	for chain.Height() > height+1 {
+		noErrors(t, chain.DeleteLatestBlock())
+	}
+	noErrors(t, dbs.Close(), os.RemoveAll(home.IndexDir()))
+
+	heightOfOpenedIndex(t, net)
+	if lost, err := datadir.ReadLostBlocks(home, network.Hash); err != nil || int64(lost.Height) != height+2 || lost.Source != "a snapshot" {
+		t.Errorf("with a snapshot of block %d, the record is %+v: %v", height, lost, err)
+	}
 }

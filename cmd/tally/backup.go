@@ -46,6 +46,11 @@ func newBackup() *cobra.Command {
 		}
 		began := time.Now()
 		b, copied, err := recovery.Backup(c.Context(), n.home, dir, newProgress(c).status)
+		if b != nil {
+			if err := destination.Record(); err != nil {
+				warn(c, "the backup's directory could not be recorded, so an unmounted volume may go undetected: %s", err)
+			}
+		}
 		if c.Context().Err() != nil {
 			return resumable(c, err)
 		}
@@ -55,9 +60,6 @@ func newBackup() *cobra.Command {
 				hint = "the existing backup was kept"
 			}
 			return exitError(exitFailed, err, hint)
-		}
-		if err := destination.Record(); err != nil {
-			warn(c, "the backup's directory could not be recorded, so an unmounted volume may go undetected: %s", err)
 		}
 		if b.Previous == nil {
 			warn(c, "%s had no backup, so a new one was started; if you expected an existing backup, check that its volume is mounted", dir)

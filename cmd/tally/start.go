@@ -74,8 +74,8 @@ func newResumeVotes() *cobra.Command {
 		}
 		override, done := validator.Resume, "This validator votes on height %d once its node is started.\n"
 		if *abandon {
-			override, done = validator.AbandonBlocks, "The blocks from height %d on are abandoned. Start the node.\n"+
-				"If it then reports that voting is paused, run this command again without --abandon-blocks.\n"
+			override, done = validator.AbandonBlocks, "The blocks from height %d on are abandoned.\n"+
+				"Continue with step 5 of \"Continuing without lost blocks\" in docs/RECOVERY.md, after its earlier steps.\n"
 		}
 		if err := override(settings, nodehome.Dir(*home), ledger.Height(*height)); err != nil {
 			return err

@@ -25,7 +25,8 @@ import (
 
 // Backup copies the data of the node in home into dir, and returns the number of bytes that it had to copy. The
 // node may be running. Backup omits the keys and the last-sign state. It refuses to replace an existing backup with
-// data that is corrupt or does not continue that backup's history.
+// data that is corrupt or does not continue that backup's history. If the node has lost its latest blocks, Backup saves the
+// others, and returns the backup together with an error.
 func Backup(ctx context.Context, home, dir string, progress backup.Progress) (b *backup.Backup, copied int64, err error) {
 	home, err1 := filepath.Abs(home)
 	dir, err2 := filepath.Abs(dir)
@@ -65,7 +66,7 @@ func Backup(ctx context.Context, home, dir string, progress backup.Progress) (b 
 		_ = checkpoint.LastBackup(from).RecordIfUnknown(w.Current.Time)
 	}
 	if b, copied, err = writeGeneration(ctx, from, w, next, progress); err != nil {
-		return nil, copied, err
+		return b, copied, err
 	}
 	if err := checkpoint.LastBackup(from).Record(b.Time); err != nil {
 		return nil, copied, fmt.Errorf("the backup is complete, but its time could not be recorded for monitoring: %w", err)
@@ -126,7 +127,22 @@ func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, n
 		}
 		return nil
 	}
-	return w.Write(ctx, string(source), *next, verify, progress)
+	b, copied, err := w.Write(ctx, string(source), *next, verify, progress)
+	if err != nil {
+		return nil, copied, err
+	}
+	if err := checkComplete(home, source, next); err != nil {
+		return b, copied, fmt.Errorf("the backup ends at block %d, and is incomplete because %w", next.Height, err)
+	}
+	return b, copied, nil
+}
+
+// checkComplete returns an error if the node has evidence of committed blocks that source, its checkpoint, lacks.
+func checkComplete(home, source nodehome.Dir, m *backup.Manifest) error {
+	if !checkpoint.OfStoppedNode(source) { // the node recorded any loss when it started
+		return datadir.CheckRecordedLoss(home, m.NetworkHash, m.Height)
+	}
+	return datadir.ReadChain(source, func(chain chaindb.Chain) error { return datadir.CheckNoLostBlocks(home, source, chain) })
 }
 
 // checkReplaces checks that source, a checkpoint of home, may replace the existing backup.

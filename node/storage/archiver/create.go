@@ -129,20 +129,18 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	}
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
 	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed, Seen: control.SeenDir(disk.Identify(dir))}
+	checkComplete := func() error { return checkRecordedLoss(home, dir) } // a running node recorded any loss when it started
 	offline := func() (err error) {
 		defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
+			var lost error
 			if o.Final { // this salvages what a damaged node has left, so markFinal reports lost blocks
 				chain.BlockStore = finalBlocks{chain.BlockStore}
-				return extend(ctx, home, chain, request, 0, o.Reporter)
+			} else {
+				lost = datadir.CheckNoLostBlocks(home, home, chain)
 			}
-			if err := extend(ctx, home, chain, request, 0, o.Reporter); err != nil {
-				return err
-			}
-			if err := datadir.CheckNoLostBlocks(home, chain); err != nil {
-				return fmt.Errorf("the archive ends at block %d, and is incomplete because %w", chain.Height()-1, err)
-			}
-			return nil
+			checkComplete = func() error { return lost }
+			return extend(ctx, home, chain, request, 0, o.Reporter)
 		})
 	}
 	if !o.Final {
@@ -159,7 +157,23 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	if err := known.Add(dir); err != nil {
 		o.Notify(fmt.Sprintf("Warning: the archive's directory could not be recorded, so an unmounted volume will not be detected: %s.", err))
 	}
+	if err := checkComplete(); err != nil {
+		return fmt.Errorf("the archive has the stored blocks, but is incomplete because %w", err)
+	}
 	return nil
+}
+
+// checkRecordedLoss returns an error if the node has recorded the loss of blocks that would follow the archive in dir.
+func checkRecordedLoss(home nodehome.Dir, dir string) error {
+	g, err := datadir.ReadGenesis(home)
+	if err != nil {
+		return err
+	}
+	last, err := archive.LastHeight(dir)
+	if err != nil {
+		return err
+	}
+	return datadir.CheckRecordedLoss(home, g.Network.Hash, last+1) // a block is archived once the next block has its commit
 }
 
 // finalBlocks is a block store whose last block has a commit. It avoids looking up the records of the next block, because the

@@ -114,3 +114,20 @@ func TestDamagedReplayStateDoesNotRequireRejoining(t *testing.T) {
 		t.Error(remedy)
 	}
 }
+
+func TestOneAbandonmentCoversEverySourceOfALoss(t *testing.T) {
+	highest, latest := LostBlocks{Height: 12, Time: 100, Source: "a snapshot"}, LostBlocks{Height: 11, Time: 105, Source: "a backup"}
+	for _, order := range [][2]LostBlocks{{highest, latest}, {latest, highest}} {
+		record := LostBlocks{}.including(order[0]).including(order[1])
+		if want := (LostBlocks{Height: 12, Time: 105, Source: "a snapshot"}); record != want {
+			t.Errorf("the record is %+v, want %+v", record, want)
+		}
+		record.Abandoned = true
+		if problem := record.including(order[0]).including(order[1]).Problem(9); problem != "" {
+			t.Errorf("after the abandonment: %s", problem)
+		}
+		if record.including(LostBlocks{Height: 10, Time: 106}).Problem(9) == "" {
+			t.Error("the abandonment also covers a later loss")
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
@@ -23,7 +24,8 @@ import (
 
 // LostBlocksRemedy is the advice for a node that has lost committed blocks.
 const LostBlocksRemedy = "fetch the blocks from a node in p2p.peers, or restore them from a backup or an archive; " +
-	"only if no copy exists, give them up with `tally resume-votes --abandon-blocks`; see docs/recover/not-voting.md#lost-blocks"
+	`only if no copy exists, follow "Continuing without lost blocks" in docs/RECOVERY.md, ` +
+	"which gives them up with `tally resume-votes --height HEIGHT --abandon-blocks`"
 
 // LostBlocks is the record of the highest committed block that a node has been found to lack. It has no effect once the
 // node has reached that height.
@@ -67,29 +69,50 @@ func (l LostBlocks) Problem(height ledger.Height) string {
 	return fmt.Sprintf("%s showed that block %d was committed, but this node's blocks ended at %d", l.Source, l.Height, height)
 }
 
-// NoteBlock records a loss if a store has the block at a height and a time, but the chain ends earlier. Block times never
-// decrease, so a block that is older than the chain's last belongs to a history that the chain has already left.
+// including returns the record with another loss. Until it is abandoned, it keeps the greatest height and the latest time, even
+// from different sources, so that one abandonment covers all of them.
+func (l LostBlocks) including(found LostBlocks) LostBlocks {
+	switch {
+	case l.Abandoned && found.Time <= l.Time:
+		return l
+	case l.Abandoned || found.Height > l.Height:
+		found.Time = max(found.Time, l.Time)
+		return found
+	}
+	l.Time = max(l.Time, found.Time)
+	return l
+}
+
+// missingFrom reports whether the chain ends before the block. Block times never decrease, so a block that is older than the
+// chain's last belongs to a history that the chain has already left.
+func (l LostBlocks) missingFrom(chain chaindb.Chain) bool {
+	if int64(l.Height) <= chain.Height() {
+		return false
+	}
+	last := chain.LoadBlockMeta(chain.Height())
+	return last == nil || last.Header.Time.Unix() <= int64(l.Time)
+}
+
+// NoteBlock records a loss if a store has the block at a height and a time, but the chain ends earlier.
 func (d *Dir) NoteBlock(chain chaindb.Chain, source string, height ledger.Height, at ledger.UnixTime) error {
-	if int64(height) <= chain.Height() {
+	found := LostBlocks{Network: d.Genesis.Network.Hash, Height: height, Time: at, Source: source}
+	if !found.missingFrom(chain) {
 		return nil
 	}
-	if last := chain.LoadBlockMeta(chain.Height()); last != nil && last.Header.Time.Unix() > int64(at) {
-		return nil
-	}
-	return d.recordLoss(LostBlocks{Network: d.Genesis.Network.Hash, Height: height, Time: at, Source: source})
+	return d.recordLoss(found)
 }
 
 // recordLoss stores a loss, unless the record already covers it.
 func (d *Dir) recordLoss(found LostBlocks) error {
 	known, err := ReadLostBlocks(d.Home, found.Network)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case known.Abandoned && found.Time <= known.Time, !known.Abandoned && found.Height <= known.Height:
+	}
+	next := known.including(found)
+	if next == known {
 		return nil
 	}
-	found.Time = max(found.Time, known.Time)
-	if err := found.Write(d.Home); err != nil {
+	if err := next.Write(d.Home); err != nil {
 		return err
 	}
 	d.Log.Warn("this node has lost committed blocks; a validator signs nothing until it has them again", "upTo", found.Height, "shownBy", found.Source)
@@ -119,27 +142,36 @@ func (d *Dir) setAsideLostHistory(chain chaindb.Chain) (err error) {
 		if s.NetworkHash != d.Genesis.Network.Hash || !contradicts(chain, s) {
 			continue
 		}
-		if int64(s.Height) > chain.Height() {
-			// A snapshot's proof needs the two blocks after it.
-			if err := d.NoteBlock(chain, "a snapshot", s.Height+2, s.Time); err != nil {
+		if found := shownBy(s, d.Genesis); found.missingFrom(chain) {
+			if err := d.recordLoss(found); err != nil {
 				return err
 			}
 		}
 		if err := vacate(s.Dir, filepath.Join(aside, filepath.Base(d.Home.SnapshotsDir()))); err != nil {
 			return err
 		}
-		d.Log.Warn("moved a snapshot aside, because its block is not in the stored chain", "height", s.Height, "to", aside)
+		d.Log.Warn("moved a snapshot aside, because the stored chain lacks its blocks", "height", s.Height, "to", aside)
 	}
 	return d.setAsideLinks(chain.Height()+2, aside) // a joined node has the links of its snapshot's proof
 }
 
-// contradicts reports whether a snapshot is of a block that the chain has not reached, or has replaced with another.
+// shownBy returns the last block that a snapshot shows to be committed. Its proof is made from the two blocks after it.
+func shownBy(s *snapshot.Snapshot, g *genesis.Document) LostBlocks {
+	shown := LostBlocks{Network: s.NetworkHash, Height: s.Height + 2, Time: s.Time, Source: "a snapshot"}
+	if proven, err := s.Prove(g); err == nil { // the chain may have the snapshot's own block, and the next
+		signed := proven.ChainProof.Signed
+		shown.Time = ledger.UnixTime(signed[len(signed)-1].Time.Unix())
+	}
+	return shown
+}
+
+// contradicts reports whether a snapshot needs a block that the chain has not reached, or has replaced with another.
 func contradicts(chain chaindb.Chain, s *snapshot.Snapshot) bool {
 	height := int64(s.Height)
 	if height <= chain.Base() { // the node's history starts with this snapshot, or after it
 		return false
 	}
-	if height > chain.Height() {
+	if height+2 > chain.Height() {
 		return true
 	}
 	own, next := chain.LoadBlockMeta(height), chain.LoadBlockMeta(height+1)

@@ -4,12 +4,17 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/index"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
 // A crash during a batch, or damage to the newest log of a database, leaves a stopped node's databases at different heights. An
@@ -36,11 +41,43 @@ func CheckExecuted(home nodehome.Dir, chain chaindb.Chain) error {
 		"check the disk, then %s", state.LastBlockHeight, committed, top, remedy)
 }
 
-// CheckNoLostBlocks returns an error if a stopped node has executed blocks beyond its last stored block.
-func CheckNoLostBlocks(home nodehome.Dir, chain chaindb.Chain) error {
+// CheckNoLostBlocks returns an error if a stopped node has evidence of blocks beyond its last stored block. The node's databases,
+// including the chain, are in `stores`, which is its home or a checkpoint of it.
+func CheckNoLostBlocks(home, stores nodehome.Dir, chain chaindb.Chain) error {
 	state, _ := chain.States.Load() // an unreadable state shows no loss, and its blocks must remain usable
-	if executed := max(state.LastBlockHeight, ledgerHeight(home)); executed > chain.Height() {
+	if executed := max(state.LastBlockHeight, ledgerHeight(stores)); executed > chain.Height() {
 		return fmt.Errorf("the node has lost blocks %d to %d; check the disk, then %s", chain.Height()+1, executed, rejoinAdvice(home))
+	}
+	g, err := ReadGenesis(home)
+	if err != nil {
+		return err
+	}
+	var shown []LostBlocks
+	if last := index.LastBlock(stores.IndexDir(), g.Network); last != nil {
+		shown = append(shown, LostBlocks{Height: last.Height, Time: last.Time, Source: "the receipt index"})
+	}
+	snapshots, _ := snapshot.List(home.SnapshotsDir()) // unreadable snapshots show no loss either
+	for _, s := range snapshots {
+		if s.NetworkHash == g.Network.Hash && contradicts(chain, s) {
+			shown = append(shown, shownBy(s, g))
+		}
+	}
+	shown = slices.DeleteFunc(shown, func(l LostBlocks) bool { return !l.missingFrom(chain) })
+	return CheckRecordedLoss(home, g.Network.Hash, ledger.Height(chain.Height()), shown...)
+}
+
+// CheckRecordedLoss returns an error if a node whose blocks end at a height lacks a block that it has recorded as lost, or one of
+// the `unrecorded` blocks. The node may be running.
+func CheckRecordedLoss(home nodehome.Dir, network crypto.Hash, height ledger.Height, unrecorded ...LostBlocks) error {
+	lost, err := ReadLostBlocks(home, network)
+	if err != nil {
+		return err
+	}
+	for _, found := range unrecorded {
+		lost = lost.including(found)
+	}
+	if problem := lost.Problem(height); problem != "" {
+		return fmt.Errorf("%s; %s", problem, LostBlocksRemedy)
 	}
 	return nil
 }

@@ -58,6 +58,23 @@ func CheckCompatible(dir string, network *ledger.Network) error {
 	})
 }
 
+// LastBlock returns the last block of the closed index in dir, or nil if the index is missing or unreadable. It changes nothing.
+func LastBlock(dir string, network *ledger.Network) (last *BlockInfo) {
+	_ = pebbledb.Inspect(databaseName, dir, func(db *pebbledb.DB) error {
+		raw, err := db.Get(keyMeta)
+		if err != nil {
+			return err
+		}
+		x := &Index{net: network, db: db}
+		m, err := x.cursor(raw)
+		if err == nil {
+			last, err = x.block(ledger.Height(m.Height))
+		}
+		return err
+	})
+	return last
+}
+
 var errOtherNetwork = errors.New("it belongs to another network: use a separate directory for each network")
 
 // unreadable reports a failed read as damage, unless the cause is a lack of permission, file descriptors or memory.
