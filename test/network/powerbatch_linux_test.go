@@ -239,6 +239,7 @@ func (c *catchUp) cutReplayAfterBackup(archived string) {
 	c.Replace(c.node, Build(c.t), "archive", "restore", archived)
 	c.cutAt(blocksLog, 150)
 	c.runUntilCut("restore")
+	c.tally(0, "rollback", "--home", c.home) // like a start, it first executes the interrupted batch, but it fetches no blocks
 	c.tally(0, "backup", "--home", c.home, backup)
 	c.remove(c.Home(c.node).DataDir())
 	backedUp := c.stored.blocks

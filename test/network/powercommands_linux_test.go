@@ -52,7 +52,7 @@ func TestPowerCutAfterACommandKeepsTheFilesItWrote(t *testing.T) {
 		"apikey new --name clerk --file DIR/keys.toml",
 		"snapshot export --home HOME DIR/ledger.snapshot",
 		"archive create --home HOME DIR/e/archive",
-		"backup --home HOME DIR/f/backup",
+		"backup --home HOME DIR/backup",
 	} {
 		before := len(readTree(t, dir))
 		n.tally(0, strings.Fields(strings.NewReplacer("DIR", dir, "HOME", home).Replace(command))...)
