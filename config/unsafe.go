@@ -42,7 +42,7 @@ func (u UnsafeSetting) Effect() string {
 	if u.Closes == "" {
 		return "the node uses the value anyway"
 	}
-	return "the node runs without " + string(u.Closes)
+	return "the node starts without " + string(u.Closes)
 }
 
 // Error returns the problem, its effect and the remedy.
@@ -91,7 +91,8 @@ func (c Config) openServers() (found []UnsafeSetting) {
 // openCometServers is like openServers for CometBFT's own servers, which cannot require API keys.
 func (c Config) openCometServers() (found []UnsafeSetting) {
 	table, _ := c.Comet["rpc"].(map[string]any)
-	if listen, _ := table["laddr"].(string); listen == "" || c.RPC.Public { // without laddr, CometBFT starts neither server
+	public := c.RPC.Public && c.RPC.KeysFile == ""
+	if listen, _ := table["laddr"].(string); listen == "" || public { // without laddr, CometBFT starts neither server
 		return nil
 	}
 	for _, key := range []string{"laddr", "grpc_laddr"} {
@@ -102,7 +103,8 @@ func (c Config) openCometServers() (found []UnsafeSetting) {
 		found = append(found, UnsafeSetting{
 			Key: "comet.rpc." + key, Closes: ServiceCometRPC,
 			Problem: fmt.Sprintf("= %q would serve other machines without an API key", list),
-			Remedy:  "listen on 127.0.0.1, or set rpc.public = true if everyone who can reach the address may read the ledger",
+			Remedy: "listen on 127.0.0.1 or, if the node has no rpc.keys_file and everyone who can reach the address may read the ledger, " +
+				"set rpc.public = true",
 		})
 	}
 	return found

@@ -20,10 +20,10 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 		rpc + explorer + "explorer.keys_file = 'k'": {"rpc.listen": ServiceRPC},
 		rpc + explorer + "rpc.keys_file = 'k'":      nil,
 
-		"comet.rpc.laddr = 'tcp://127.0.0.1:3, unix:///run/comet'":                  nil,
-		"comet.rpc.laddr = 'tcp://127.0.0.1:3, tcp://:4'\nrpc.keys_file = 'k'":      {"comet.rpc.laddr": ServiceCometRPC},
-		"comet.rpc.laddr = 'tcp://0.0.0.0:3'\nrpc.public = true":                    nil,
-		"comet.rpc = {laddr = 'tcp://127.0.0.1:3', grpc_laddr = 'tcp://0.0.0.0:4'}": {"comet.rpc.grpc_laddr": ServiceCometRPC},
+		"comet.rpc.laddr = 'tcp://127.0.0.1:3, unix:///run/comet'":                                nil,
+		"comet.rpc.laddr = 'tcp://127.0.0.1:3, tcp://:4'\nrpc = {keys_file = 'k', public = true}": {"comet.rpc.laddr": ServiceCometRPC},
+		"comet.rpc.laddr = 'tcp://0.0.0.0:3'\nrpc.public = true":                                  nil,
+		"comet.rpc = {laddr = 'tcp://127.0.0.1:3', grpc_laddr = 'tcp://0.0.0.0:4'}":               {"comet.rpc.grpc_laddr": ServiceCometRPC},
 
 		"comet.p2p = {dial_timeout = 100, handshake_timeout = 0.5, send_rate = 9}": {"comet.p2p.dial_timeout": "", "comet.p2p.handshake_timeout": ""},
 		"comet.p2p = {dial_timeout = '100ms', flush_throttle_timeout = 0}":         nil,

@@ -62,7 +62,7 @@ func (c Config) conflicts() (problems []error) {
 	if c.RPC.Burst != 0 && c.RPC.Rate == 0 {
 		report("rpc.burst = %d: set rpc.rate too, or set rpc.burst to 0", c.RPC.Burst)
 	}
-	if c.Explorer.AddressBook != "" && len(c.Explorer.AddressBookViewers) == 0 && c.Explorer.KeysFile == "" {
+	if c.Explorer.AddressBook != "" && len(c.Explorer.AddressBookViewers) == 0 && c.ExplorerKeysFile() == "" {
 		report("explorer.address_book = %q: set explorer.address_book_viewers to the networks that may see the names, or set explorer.keys_file",
 			WithoutPassword(c.Explorer.AddressBook))
 	}

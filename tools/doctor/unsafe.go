@@ -15,6 +15,8 @@ func unsafeSettings(e *evidence) (out []Finding) {
 		}
 		if u.Closes == config.ServiceRPC && e.running && e.status == nil {
 			f.Cost += ", and the checks that need it were skipped"
+		} else if u.Closes != "" && e.running {
+			f.Cost += "; if the running node has an earlier release or setting, the service is still open"
 		}
 		out = append(out, f)
 	}
