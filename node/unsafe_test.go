@@ -148,6 +148,9 @@ func TestExplorerRequiresTheKeysOfJSONRPCUnlessItIsPublic(t *testing.T) {
 		expect(name, 200)
 	}
 	expect("first", 401)
+	mistyped := c
+	mistyped.Explorer.KeysFile = "missing.toml"
+	errorContains(t, n.api.Reload(mistyped), "explorer.keys_file")
 	restart()
 	expect("", 401)
 	expect("second", 200)

@@ -76,14 +76,15 @@ func newConfigCheck() *cobra.Command {
 			return exitError(exitConfig, err, "correct the file or the setting, and check again")
 		}
 		text := file + " is valid\n"
-		if settings.Explorer.Listen != "" && settings.ExplorerKeysFile() != settings.Explorer.KeysFile {
+		if path, _ := api.ExplorerKeys(settings, dir); settings.Explorer.Listen != "" && settings.Explorer.KeysFile == "" && path != "" {
 			text += "The explorer requires the keys in rpc.keys_file. To change that, set explorer.keys_file or explorer.public.\n"
 		}
-		if count, names := api.KeysWithDefaults(settings.RPC, dir); count > 0 {
+		count, names := api.KeysWithDefaults(settings.RPC, dir)
+		if count > 0 {
 			text += fmt.Sprintf("Bound API keys with default operations or limits (%d): %s. "+
 				"For issuers, registrars and payrolls, see docs/reference/bound-keys.md#defaults\n", count, strings.Join(names, ", "))
 		}
-		return show(c, map[string]any{"file": file, "ok": true}, text)
+		return show(c, map[string]any{"file": file, "ok": true, "boundKeysWithDefaults": count}, text)
 	})
 }
 

@@ -27,7 +27,7 @@ func newDevnet() *cobra.Command {
 			"Each validator is a member, named Devnet 1, Devnet 2 and so on. " +
 			"Their admin keys are derived from the same mnemonic, starting at index 100, " +
 			"and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
-			"Web pages served from this machine may call the API. Use --allow-origin to allow other pages.\n\n" +
+			"Web pages served from this machine may call JSON-RPC. Use --allow-origin for other pages, and for the explorer's API.\n\n" +
 			"With --json, standard output is one line with all accounts and their keys, printed when the network is ready.",
 		Example: "  tally devnet\n  tally devnet --demo\n  tally devnet --validators 1 --dir ./chain --base-port 18545 --json",
 	}
@@ -44,7 +44,7 @@ func newDevnet() *cobra.Command {
 	c.Flags().BoolVar(&o.Reset, "reset", false, "delete the network in --dir and start a new one")
 	origins := c.Flags().StringSlice("allow-origin", nil, "additional web `ORIGINS` that may call the API, such as https://app.example; * allows all")
 	skip := c.Flags().UintSlice("skip-upgrades", nil, "skip the upgrades at these `HEIGHTS`, whose protocol versions this release does not support")
-	apiKeys := c.Flags().String("api-keys", "", "require an API key from this keys `FILE` for JSON-RPC and the explorer; SIGHUP reloads the file")
+	apiKeys := c.Flags().String("api-keys", "", "require an API key from this keys `FILE` for JSON-RPC and the explorer")
 	pprof := c.Flags().Bool("pprof", false, "serve Go's profiler at /debug/pprof/ on the metrics ports")
 	level := c.Flags().String("log-level", "warn", "the minimum `LEVEL` to log to standard error: debug, info, warn or error")
 	return withAction(c, func(c *cobra.Command, _ []string) error {

@@ -45,8 +45,12 @@ func (k KeySetting) ReportLost(log *slog.Logger) bool {
 }
 
 func (k KeySetting) advice() string {
-	return fmt.Sprintf("restore the setting or, to open the ledger to everyone, set %s.public = true and restart the node "+
+	advice := fmt.Sprintf("restore the setting or, to open the ledger to everyone, set %s.public = true and restart the node "+
 		"once with %s= (empty) in its environment", k.Section, k.variable())
+	if k.Section == "explorer" {
+		advice += "; after such a restart without explorer.public, the explorer uses rpc.keys_file"
+	}
+	return advice
 }
 
 // Remember is apikey.Remember for the server. The caller must hold the data directory's lock.

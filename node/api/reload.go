@@ -71,6 +71,11 @@ func (s *Server) Reload(c config.Config) error {
 	if err != nil {
 		return err
 	}
+	if file := c.Explorer.KeysFile; c.Explorer.Listen != "" && file != "" && file != s.current.Explorer.KeysFile {
+		if _, err := apikey.Load(config.In(string(s.o.Home), file), s.o.Log); err != nil {
+			return fmt.Errorf("explorer.keys_file: %w", err)
+		}
+	}
 	keys := KeySetting{s.o.Home, "rpc", c.RPC.KeysFile}
 	if s.access.KeysRequired && !access.KeysRequired {
 		return fmt.Errorf("rpc.keys_file is not set, and a reload never turns API keys off: %s", keys.advice())

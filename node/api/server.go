@@ -77,6 +77,10 @@ func New(o Options) (*Server, error) {
 	s.reportUnsafeSettings()
 	s.certificate.Store(certificate)
 	warnOfPlaintextKeys(o.Config.RPC, o.Log)
+	if count, names := KeysWithDefaults(o.Config.RPC, o.Home); count > 0 {
+		o.Log.Info("some bound API keys have a customer's default operations or limits; see docs/reference/bound-keys.md#defaults",
+			"count", count, "keys", names)
+	}
 	if limit := ratelimit.Connections(o.Config.RPC.MaxConnections); limit < o.Config.RPC.MaxConnections {
 		o.Log.Warn("the open file limit is low, so JSON-RPC accepts fewer connections than rpc.max_connections; "+
 			"raise it to 65536 (LimitNOFILE in systemd, or ulimit -n)", "connections", limit)

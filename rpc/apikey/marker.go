@@ -24,7 +24,7 @@ func Remember(m Marker, keysFile string, consent bool, log *slog.Logger) (requir
 	marked := m.Exists()
 	required = keysFile != "" || marked && !consent
 	if marked && !required {
-		log.Warn("API keys have been turned off: anyone who can reach the server can read the whole ledger")
+		log.Warn("API keys have been turned off: unless the server has another key file, anyone who can reach it can read the whole ledger")
 	}
 	if marked != required {
 		if err := m.Set(required); err != nil {
