@@ -3,23 +3,28 @@
 //   node exported-types.mjs PACKAGE_DIRECTORY
 import { readFileSync } from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { API, ModuleKind, SymbolFlags } from "typescript/sync";
 
 /** Returns the sorted facts about a package's exports, and about the types that they refer to. */
 export function exportedTypes(directory) {
   const { exports } = JSON.parse(readFileSync(path.join(directory, "package.json"), "utf8"));
   const entries = new Map(Object.entries(exports).map(([name, { types }]) => [name, path.resolve(directory, types)]));
-  const program = ts.createProgram([...entries.values()], { module: ts.ModuleKind.NodeNext, noLib: true, types: [] });
-  const lister = new Lister(program.getTypeChecker());
+  using api = new API();
+  const program = api.createProgram([...entries.values()], { module: ModuleKind.NodeNext, noLib: true, types: [] });
+  const lister = new Lister(program.getProject().checker);
   for (const [name, file] of entries) lister.module(lister.checker.getSymbolAtLocation(program.getSourceFile(file)), name);
   return [...lister.facts].sort();
 }
 
-const printer = ts.createPrinter({ removeComments: true });
-const text = (node) => printer.printNode(ts.EmitHint.Unspecified, node, node.getSourceFile()).replace(/\s+/g, " ");
+const text = (node) =>
+  node
+    .getText()
+    .replace(/\/\*\*.*?\*\//gs, "")
+    .replace(/\s+/g, " ");
+const declarationsOf = (symbol) => symbol.declarations.map((handle) => handle.resolve());
 const isGenerated = (node) => node.getSourceFile().fileName.endsWith("/openrpc.d.ts");
-const isRequired = (node) => !node.questionToken && !node.dotDotDotToken;
+const isRequired = (node) => !node.questionToken && !node.postfixToken && !node.dotDotDotToken;
 const hasModifier = (node, flag) => ts.getCombinedModifierFlags(node) & flag;
 const nameOf = (member) => (member.name ? text(member.name) : ts.SyntaxKind[member.kind]);
 
@@ -42,24 +47,24 @@ class Lister {
   module(module, at) {
     for (const exported of this.checker.getExportsOfModule(module)) {
       const symbol = this.#resolve(exported);
-      const isValue = symbol.flags & ts.SymbolFlags.Value && !exported.declarations.some(ts.isTypeOnlyExportDeclaration);
+      const isValue = symbol.flags & SymbolFlags.Value && !declarationsOf(exported).some(ts.isTypeOnlyExportDeclaration);
       this.facts.add(`${at} exports ${exported.name}`);
       if (isValue) this.facts.add(`${at} exports ${exported.name} as a value`);
-      if (symbol.flags & ts.SymbolFlags.Module) this.module(symbol, exported.name);
+      if (symbol.flags & SymbolFlags.Module) this.module(symbol, exported.name);
       else this.#symbol(symbol, false);
     }
   }
 
   #resolve(symbol) {
-    return symbol.flags & ts.SymbolFlags.Alias ? this.checker.getAliasedSymbol(symbol) : symbol;
+    return symbol.flags & SymbolFlags.Alias ? this.checker.getAliasedSymbol(symbol) : symbol;
   }
 
-  #symbol({ name, declarations = [] }, isInput) {
-    for (const node of declarations.filter((node) => !ts.isTypeParameterDeclaration(node))) {
+  #symbol(symbol, isInput) {
+    for (const node of declarationsOf(symbol).filter((node) => !ts.isTypeParameterDeclaration(node))) {
       const key = [node.getSourceFile().fileName, node.pos, isInput].join();
       if (this.#seen.has(key)) continue;
       this.#seen.add(key);
-      this.#node(node, isGenerated(node) ? `rpc.${name}` : name, isInput);
+      this.#node(node, isGenerated(node) ? `rpc.${symbol.name}` : symbol.name, isInput);
     }
   }
 
@@ -104,10 +109,10 @@ class Lister {
       const name = child.typeName ?? child.exprName ?? child.expression ?? child.qualifier;
       const symbol = name && this.checker.getSymbolAtLocation(name);
       if (symbol) this.#symbol(this.#resolve(symbol), isInput);
-      ts.forEachChild(child, follow);
+      child.forEachChild(follow);
     };
     follow(node);
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(exportedTypes(process.argv[2]).join("\n"));
+if (import.meta.main) console.log(exportedTypes(process.argv[2]).join("\n"));

@@ -1,6 +1,5 @@
 // Generates src/openrpc.ts from the node's OpenRPC document. Run it with `npm run generate`.
 import { readFileSync, writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 
 export const source = new URL("../../../rpc/openrpc.json", import.meta.url);
 export const target = new URL("../src/openrpc.ts", import.meta.url);
@@ -109,4 +108,4 @@ export function generate(document) {
   ].join("\n");
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) writeFileSync(target, generate(JSON.parse(readFileSync(source, "utf8"))));
+if (import.meta.main) writeFileSync(target, generate(JSON.parse(readFileSync(source, "utf8"))));

@@ -27,6 +27,3 @@ export function concat(parts: Uint8Array[]): Uint8Array {
 }
 
 export const keccak = (...parts: Uint8Array[]): Uint8Array => keccak_256(concat(parts));
-
-/** Reports whether text can be encoded as UTF-8, which an unpaired surrogate prevents. */
-export const isWellFormed = (text: string) => !/\p{Cs}/u.test(text);

@@ -210,7 +210,7 @@ export class Client {
   // awaitProof keeps asking the node that has the receipt, because another node may not have the transaction yet.
   #awaitProof(hash: string, signal: AbortSignal): Promise<NonNullable<Result<"ledger_getFullReceiptProof">>> {
     return this.#nodes.ask(async (endpoint) => {
-      for (const backoff = new Backoff(); ; ) {
+      for (const backoff = new Backoff(); ;) {
         const result = await endpoint.call("ledger_getFullReceiptProof", [hash], signal).catch(asNodeError);
         if (result === null) {
           // An error leads to the next node, which may have more history.

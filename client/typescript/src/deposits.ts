@@ -140,7 +140,7 @@ async function* reconnect(
   follower: Follower,
   { signal, onRetry }: Pick<DepositOptions, "signal" | "onRetry">,
 ): AsyncGenerator<DepositBatch, void> {
-  for (let backoff = new Backoff(); !signal?.aborted; ) {
+  for (let backoff = new Backoff(); !signal?.aborted;) {
     const errors: NodeError[] = [];
     const before = follower.cursor;
     let reported = 0;

@@ -212,7 +212,7 @@ export class HoldReferences {
     const known = this.#known.get(capture.hold);
     const { height, index } = typeof known === "object" ? known : capture;
     // This is the cursor of a page that ends with that transaction.
-    for (let cursor: string | null = `${height}.${index + 1}`; cursor !== null; ) {
+    for (let cursor: string | null = `${height}.${index + 1}`; cursor !== null;) {
       const params: Params<"ledger_getHistory"> = [capture.hold, { cursor }];
       const page = await this.#callIfOffered(endpoint, "ledger_getHistory", params, capture);
       if (!page) return "notOffered";

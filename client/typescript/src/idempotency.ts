@@ -1,5 +1,5 @@
 // Idempotency keys and their records. The Go client and the command line use the same formats, so they can share a store.
-import { fromHex, isWellFormed, keccak, toHex, utf8 } from "./bytes.js";
+import { fromHex, keccak, toHex, utf8 } from "./bytes.js";
 import { messageOf, PaymentError, TallystickError } from "./errors.js";
 import { isObject, parseJson, stringifyJson } from "./json.js";
 import { toMessage } from "./message.js";
@@ -38,7 +38,7 @@ const maxKeyBytes = 255;
 const maxMemoBytes = 256;
 
 export function checkKey(key: string): void {
-  if (typeof key !== "string" || key === "" || utf8(key).length > maxKeyBytes || !isWellFormed(key) || /\p{Cc}/u.test(key)) {
+  if (typeof key !== "string" || key === "" || utf8(key).length > maxKeyBytes || !key.isWellFormed() || /\p{Cc}/u.test(key)) {
     throw new PaymentError(
       "failed",
       "idempotencyKey",

@@ -1,7 +1,6 @@
 // Validates a transaction, and converts it to the message of its typed data. The signed digest and the native
 // encoding are both derived from that message.
 import { parseAddress } from "./address.js";
-import { isWellFormed } from "./bytes.js";
 import { invalidArgument } from "./errors.js";
 import { isObject } from "./json.js";
 import type { UnsignedTransaction } from "./openrpc.js";
@@ -83,7 +82,7 @@ function convertScalar(type: string, value: unknown, path: string): Value {
       expect(typeof value === "boolean", "true or false");
       return value as boolean;
     case "string":
-      expect(typeof value === "string" && isWellFormed(value), "a string of valid Unicode");
+      expect(typeof value === "string" && value.isWellFormed(), "a string of valid Unicode");
       return value as string;
     case "bytes20":
       expect(typeof value === "string" && /^[0-9a-f]{40}$/.test(value), "a node ID: 40 lower-case hexadecimal digits");

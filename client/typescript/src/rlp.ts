@@ -23,7 +23,7 @@ export function splitRlpList(list: Uint8Array): Uint8Array[] {
   const { start, end } = bounds(list, 0);
   if ((list[0] ?? 0) < listOffset || end !== list.length) throw new SyntaxError("not an RLP list");
   const items = [];
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const next = bounds(list, at).end;
     items.push(list.subarray(at, next));
     at = next;

@@ -145,7 +145,7 @@ export class Endpoint {
 async function readText(response: Response): Promise<string> {
   const reader = response.body?.getReader();
   const chunks = [];
-  for (let size = 0; ; ) {
+  for (let size = 0; ;) {
     const chunk = (await reader?.read())?.value;
     if (!chunk) return new TextDecoder().decode(concat(chunks));
     size += chunk.length;

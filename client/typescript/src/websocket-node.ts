@@ -1,4 +1,5 @@
-// A WebSocket client (RFC 6455) for text messages. Node.js 20 has none, and the package ws fails in an ES module bundle.
+// A WebSocket client (RFC 6455) for text messages. The WebSocket of Node.js accepts messages above 64 MiB, omits the reason
+// for a failure, and stays connected after close() if the node is silent. The package ws fails in an ES module bundle.
 import { createHash, randomBytes } from "node:crypto";
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
@@ -70,7 +71,7 @@ class NodeWebSocket {
     this.readyState = this.OPEN;
     this.onopen();
     const read = readerOf(socket);
-    for (let parts: Buffer[] = [], size = 0; ; ) {
+    for (let parts: Buffer[] = [], size = 0; ;) {
       const { isFinal, opcode, payload } = await readFrame(read, maxResponseBytes - size);
       if (opcode === opcodes.close) return;
       if (opcode === opcodes.ping) this.#write(opcodes.pong, payload);
@@ -111,7 +112,7 @@ function readerOf(socket: Duplex): (length: number) => Promise<Buffer> {
   let unread = Buffer.alloc(0);
   return async (length) => {
     const parts = [unread];
-    for (let size = unread.length; size < length; ) {
+    for (let size = unread.length; size < length;) {
       const { done, value } = await chunks.next();
       if (done) throw new Error("the connection was closed");
       parts.push(value);

@@ -1,6 +1,6 @@
 // The encoding of the events in a transaction's outcome.
 import { parseAddress } from "../address.js";
-import { fromHex, isWellFormed, uintBytes, utf8 } from "../bytes.js";
+import { fromHex, uintBytes, utf8 } from "../bytes.js";
 import type { Rlp } from "../rlp.js";
 import { fields, hex, type Json, want, whole } from "./expect.js";
 
@@ -80,7 +80,7 @@ export function encodeEvent(event: Json): Rlp {
 
 function encodeField(name: string, value: Json): Uint8Array {
   if (numbers.has(name)) return uintBytes(whole(value));
-  want(typeof value === "string" && isWellFormed(value), `${name} to be a string`);
+  want(typeof value === "string" && value.isWellFormed(), `${name} to be a string`);
   if (name === "hash") return hex(value, 32);
   if (amounts.has(name)) {
     want(/^(0|[1-9]\d{0,38})$/.test(value), `${name} to be an amount in canonical form`);

@@ -1,6 +1,6 @@
 // Reads the file of a full receipt proof. Its genesis document can be far larger than the rest, so each has its own limit.
 import { sha256 } from "@noble/hashes/sha2.js";
-import { isWellFormed, toHex, utf8 } from "../bytes.js";
+import { toHex, utf8 } from "../bytes.js";
 import { stringifyJson } from "../json.js";
 import { fields, type Json, want } from "./expect.js";
 
@@ -48,7 +48,7 @@ function hashOf(document: string, quoted: string): string {
     if ((document.codePointAt(end - 1) ?? 0) > 0xffff) end++; // keep a surrogate pair together
     const part = document.slice(start, end);
     const escaped = canonicalProof(part).slice(1, -1);
-    want(isWellFormed(part) && quoted.slice(matched, matched + escaped.length) === escaped, "canonical JSON");
+    want(part.isWellFormed() && quoted.slice(matched, matched + escaped.length) === escaped, "canonical JSON");
     matched += escaped.length;
     hash.update(utf8(part));
   }
