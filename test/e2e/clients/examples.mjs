@@ -23,7 +23,7 @@ const newPayment = () => ({ TO: `0x${randomBytes(20).toString("hex")}`, IDEMPOTE
 
 async function run(name, settings, ...args) {
   const env = { ...process.env, KEY_A: info.accounts[1].privateKey, KEY_B: info.accounts[2].privateKey, STORE_DIR: store, ...settings };
-  return (await promisify(execFile)("node", [inRepository(`docs/examples/typescript/build/${name}.js`), ...args], { env })).stdout;
+  return (await promisify(execFile)("node", [inRepository(`docs/examples/typescript/src/${name}.ts`), ...args], { env })).stdout;
 }
 
 for (const [name, coins, cents] of [["viem-exchange", 2, 0], ["direct-debit", 0, 1234]]) {

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import readline from "node:readline";
 import { test } from "node:test";
 import { checkStore } from "../../../client/typescript/test/store-contract.mjs";
-import { postgresStore, schema } from "../../../docs/examples/typescript/build/postgres-store.js";
+import { postgresStore, schema } from "../../../docs/examples/typescript/src/postgres-store.ts";
 import { editResult } from "../gateway.mjs";
 import { balance, inRepository, open, payment, through } from "./network.mjs";
 

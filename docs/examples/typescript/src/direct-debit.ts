@@ -1,8 +1,8 @@
 // A direct debit. The customer grants a monthly allowance once, and the merchant collects each invoice with its own key.
 import { parseAmount } from "@tallystick/client";
 import { Wallet } from "ethers";
-import { report } from "./report.js";
-import { client, idempotencyKey, keyA, keyB, to } from "./settings.js";
+import { report } from "./report.ts";
+import { client, idempotencyKey, keyA, keyB, to } from "./settings.ts";
 
 const [customer, merchant] = [new Wallet(keyA), new Wallet(keyB)];
 const { asset, decimals } = await client.asset("USD");

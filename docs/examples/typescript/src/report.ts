@@ -1,5 +1,5 @@
 import { PaymentError, type Receipt } from "@tallystick/client";
-import { idempotencyKey } from "./settings.js";
+import { idempotencyKey } from "./settings.ts";
 
 // report prints a payment's outcome, and exits with the command line's codes unless it was paid.
 export async function report(payment: Promise<Receipt>): Promise<void> {

@@ -1,4 +1,4 @@
-// Verifies a full receipt proof offline: node build/verify-receipt.js PROOF_FILE GENESIS_HASH
+// Verifies a full receipt proof offline: node src/verify-receipt.ts PROOF_FILE GENESIS_HASH
 import { readFileSync } from "node:fs";
 import { verifyReceiptProof } from "@tallystick/client";
 

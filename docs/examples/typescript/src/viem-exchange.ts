@@ -1,8 +1,8 @@
 // Delivery versus payment with viem accounts: two parties sign one transaction, and both legs are applied or neither is.
 import { parseAmount } from "@tallystick/client";
 import { privateKeyToAccount } from "viem/accounts";
-import { report } from "./report.js";
-import { client, idempotencyKey, keyA, keyB, to } from "./settings.js";
+import { report } from "./report.ts";
+import { client, idempotencyKey, keyA, keyB, to } from "./settings.ts";
 
 const [seller, buyer] = [privateKeyToAccount(keyA), privateKeyToAccount(keyB)];
 const [usd, goods] = [await client.asset("USD"), await client.asset("TALLY")];
