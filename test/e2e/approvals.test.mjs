@@ -9,6 +9,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TypedDataUtils } from "@metamask/eth-sig-util";
+import { hexlify } from "ethers";
 import { admin, approvers, otherAdmin, phone, supplier, Team, treasury } from "./approvals.mjs";
 import { call, until } from "./devnet.mjs";
 
@@ -142,13 +143,13 @@ test("an approver finds what awaits their key, and the wallet, the page and the 
   const typed = first.signed.at(-1);
   const shown = (id) => second.page.locator(id).innerText();
   const [domainHash, messageHash] = [TypedDataUtils.eip712DomainHash(typed, "V4"), TypedDataUtils.hashStruct(typed.primaryType, typed.message, typed.types, "V4")];
-  assert.deepEqual([await shown("#domainhash"), await shown("#messagehash")], [domainHash, messageHash].map((hash) => `0x${hash.toString("hex")}`));
+  assert.deepEqual([await shown("#domainhash"), await shown("#messagehash")], [domainHash, messageHash].map(hexlify));
   const { legs, ...top } = typed.message;
   const fields = (await shown("#fields")).replaceAll('"', "").split("\n").map((line) => line.trim());
   for (const [name, value] of [...Object.entries(top), ...Object.entries(legs[0])]) assert.ok(fields.includes(`${name}: ${value}`.trim()), name);
   const [download] = await Promise.all([second.page.waitForEvent("download"), second.page.getByRole("link", { name: "download the file" }).click()]);
   const { digest } = JSON.parse(await team.tally("tx", "show", "--json", await download.path()));
-  assert.equal(digest, `0x${TypedDataUtils.eip712Hash(typed, "V4").toString("hex")}`);
+  assert.equal(digest, hexlify(TypedDataUtils.eip712Hash(typed, "V4")));
 
   team.service.kill("SIGHUP"); // a reload must not end the service
   await second.press(signButton);

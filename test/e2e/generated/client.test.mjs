@@ -3,12 +3,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { Wallet } from "ethers";
 import { info, node } from "../clients/network.mjs";
 import { call } from "../devnet.mjs";
 
-process.chdir(fileURLToPath(new URL(".", import.meta.url)));
+process.chdir(import.meta.dirname);
 const run = (tool, ...args) => execFileSync(`node_modules/.bin/${tool}`, args, { stdio: "inherit" });
 
 test("a generated TypeScript client compiles and pays", async () => {

@@ -25,6 +25,7 @@ function replacements({ chainId, accounts, token }) {
     "KeyringController:signTransaction": async (tx, from) => tx.sign(Buffer.from(keyOf(from).slice(2), "hex")),
     "PreferencesController:getState": () => ({ isMultiAccountBalancesEnabled: true }),
     "RemoteFeatureFlagController:getState": () => ({ remoteFeatureFlags: {} }),
+    "TokenDetectionController:addDetectedTokensViaPolling": async () => {},
     "TokensController:getState": () => ({ allTokens: { [chainId]: tokens }, allDetectedTokens: {}, allIgnoredTokens: {} }),
   };
 }

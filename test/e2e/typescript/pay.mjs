@@ -48,7 +48,7 @@ for (const [name, keysOf] of [["different keys and stores", ["a", "b"]], ["no ke
   test(`equal payments with ${name} are separate, although they pick the same nonce and expiry`, async (t) => {
     const now = Date.now();
     t.mock.method(Date, "now", () => now);
-    const { promise: both, resolve } = withResolvers();
+    const { promise: both, resolve } = Promise.withResolvers();
     let arrived = 0;
     const hold = (forward) => (++arrived === 2 && resolve(), both.then(forward));
     const request = payment({ memo: "m".repeat(218) });
@@ -57,12 +57,6 @@ for (const [name, keysOf] of [["different keys and stores", ["a", "b"]], ["no ke
     assert.notEqual(receipts[0].hash, receipts[1].hash);
     assert.equal(await balance(request.to), 2n);
   });
-}
-
-function withResolvers() {
-  let resolve;
-  const promise = new Promise((r) => (resolve = r));
-  return { promise, resolve };
 }
 
 test("one client makes many payments at once, and skips a node that is down", async (t) => {
