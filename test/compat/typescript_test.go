@@ -22,7 +22,7 @@ import (
 // idempotency keys that the release's Go and TypeScript clients stored.
 func TestTypeScriptClientAcceptsOldCursorsAndIdempotencyKeys(t *testing.T) {
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
-		t.Skip("it needs Node.js 20 and npm")
+		t.Skip("it needs Node.js 26 and npm")
 	}
 	if out, err := exec.Command("../../scripts/build-typescript").CombinedOutput(); err != nil {
 		t.Fatalf("build the TypeScript package: %v\n%s", err, out)

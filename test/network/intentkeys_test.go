@@ -45,7 +45,7 @@ func buildTypeScript(t *testing.T) bool {
 		return false
 	}
 	if out, err := buildTypeScriptOnce(); err != nil {
-		t.Fatalf("build the TypeScript package, which needs Node.js 20 and npm: %v\n%s", err, out)
+		t.Fatalf("build the TypeScript package, which needs Node.js 26 and npm: %v\n%s", err, out)
 	}
 	return true
 }

@@ -7,7 +7,7 @@
 // network with that binary, using only commands and JSON-RPC, performs every kind of
 // operation, and saves the responses and the stored data. Finally, it does the same for a
 // successor of that network. The network runs for about three minutes, because a proposal
-// and some payments have to expire. The TypeScript package needs Node.js 20 and npm.
+// and some payments have to expire. The TypeScript package needs Node.js 26 and npm.
 package main
 
 import (
