@@ -57,14 +57,14 @@ func TestHoldOperationJSONIsParsedStrictly(t *testing.T) {
 		`"captureHold":{"hold":` + id + `}}`:                              `"amount" is missing`,
 		`"captureHold":{"hold":` + id + `,"amount":5}}`:                   "amount",
 		`"captureHold":{"hold":` + id + `,"by":` + id + `,"amount":"5"}}`: `unknown field "by"`,
-		`"releaseHold":{}}`:                                               `"hold" is missing`,
-		`"settle":{"captures":null}}`:                                     `settle.captures: the value is null`,
-		`"settle":{"captures":[{"hold":` + id + `,"amount":"5"}]}}`:       `settle.captures[0]: field "by" is missing`,
-		`"settle":{"captures":[null]}}`:                                   "is null",
-		`"settle":{"legs":[{` + terms + `,"expiry":9}]}}`:                 `unknown field "expiry"`,
-		`"settle":{"holds":[{` + terms + `}]}}`:                           `settle.holds[0]: field "expiry" is missing`,
-		`"settle":{"legs":[],"legs":[]}}`:                                 `"legs" is given twice`,
-		`"settle":{"releases":[]}}`:                                       `unknown field "releases"`,
+		`"releaseHold":{}}`:                                         `"hold" is missing`,
+		`"settle":{"captures":null}}`:                               `settle.captures: the value is null`,
+		`"settle":{"captures":[{"hold":` + id + `,"amount":"5"}]}}`: `settle.captures[0]: field "by" is missing`,
+		`"settle":{"captures":[null]}}`:                             "is null",
+		`"settle":{"legs":[{` + terms + `,"expiry":9}]}}`:           `unknown field "expiry"`,
+		`"settle":{"holds":[{` + terms + `}]}}`:                     `settle.holds[0]: field "expiry" is missing`,
+		`"settle":{"legs":[],"legs":[]}}`:                           `"legs" is given twice`,
+		`"settle":{"releases":[]}}`:                                 `unknown field "releases"`,
 	} {
 		var b Body
 		if err := json.Unmarshal([]byte(head+text), &b); err == nil || !strings.Contains(err.Error(), want) {

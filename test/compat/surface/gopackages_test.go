@@ -2,6 +2,7 @@ package surface
 
 import (
 	"archive/zip"
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/build"
@@ -87,6 +88,12 @@ func TestPublicGoPackagesStayCompatibleWithTheLatestRelease(t *testing.T) {
 	Check(t, GoPackages, changedPackages(t, before, load(t, unique(before.needs(t)))))
 }
 
+// moved maps the import paths of released source to their current paths.
+var moved = map[string]string{
+	"github.com/btcsuite/btcd/btcutil/hdkeychain": "github.com/btcsuite/btcd/btcutil/v2/hdkeychain",
+	"github.com/btcsuite/btcd/chaincfg":           "github.com/btcsuite/btcd/chaincfg/v2",
+}
+
 func changedPackages(t *testing.T, before *sourceImporter, today map[string]*types.Package) []string {
 	before.others = today
 	var changes []string
@@ -161,7 +168,7 @@ type sourceImporter struct {
 func (r *sourceImporter) Import(importPath string) (*types.Package, error) {
 	name, ours := strings.CutPrefix(importPath, module)
 	if !ours {
-		if p := r.others[importPath]; p != nil {
+		if p := r.others[cmp.Or(moved[importPath], importPath)]; p != nil {
 			return p, nil
 		}
 		// Return an empty stub package. Only function bodies use this import, and they are not type-checked.
@@ -234,7 +241,7 @@ func (r *sourceImporter) needs(t *testing.T) []string {
 					t.Fatal(err)
 				}
 				if !strings.HasPrefix(imported, module) && imported != "unsafe" {
-					paths = append(paths, imported)
+					paths = append(paths, cmp.Or(moved[imported], imported))
 				}
 			}
 		}
