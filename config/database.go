@@ -56,7 +56,8 @@ func isAmbiguousURL(url string) bool {
 		rest = rest[i+1:]
 	}
 	location, query, _ := strings.Cut(rest, "?")
-	if passwordKeyword.MatchString(rest) || strings.Contains(location, "@") || strings.Contains(query, "@") && !strings.Contains(location, "/") {
+	if passwordKeyword.MatchString(rest) || strings.Contains(location, "@") || strings.Contains(location, "password=") ||
+		strings.Contains(query, "@") && !strings.Contains(location, "/") {
 		return true
 	}
 	for parameter := range strings.SplitSeq(query, "&") {

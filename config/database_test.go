@@ -15,7 +15,7 @@ func TestConnectionStringsAreNeitherFilesNorRepeated(t *testing.T) {
 		"POSTGRES://tally:geheim@db/x", "postgres:/tally:geheim@db/x", "tally:geheim@db/x", "mysql://root:geheim@db",
 		"postgres://tally:a@geheim@db/x", "postgres://tally:1/geheim@db/x", "postgres://tally:a@geheim/b@db/x",
 		"postgres://tally:a@geheim?b=c@db/x", "postgres://tally:a@geheim/b?c@db/x?d=e",
-		"postgres://db?password=a@geheim", "postgres://db/x?password=a&geheim",
+		"postgres://db?password=a@geheim", "postgres://db/x&password=geheim", "postgres://db/x?password=a&geheim",
 		"postgres://u:p@db/x password=geheim", "postgres://db/x?sslmode=require password = geheim",
 	} {
 		if err := CheckDatabase(home, value); err == nil || strings.Contains(err.Error(), "geheim") {
