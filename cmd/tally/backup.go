@@ -40,15 +40,14 @@ func newBackup() *cobra.Command {
 		if err := rejectFile(dir); err != nil {
 			return err
 		}
-		destination, err := recovery.CheckDestination(n.dir(), dir, *startNew)
-		if err != nil {
+		if err := recovery.CheckDestination(n.dir(), dir, *startNew); err != nil {
 			return exitError(exitFailed, err, "")
 		}
 		began := time.Now()
 		b, copied, err := recovery.Backup(c.Context(), n.home, dir, newProgress(c).status)
 		if b != nil {
-			if err := destination.Record(); err != nil {
-				warn(c, "the backup's directory could not be recorded, so an unmounted volume may go undetected: %s", err)
+			if err := backup.KnownIn(n.home).Add(dir); err != nil {
+				warn(c, "the backup's directory could not be recorded, so an unmounted volume or lost blocks may go undetected: %s", err)
 			}
 		}
 		if c.Context().Err() != nil {

@@ -14,59 +14,73 @@ import (
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
-// Destination is a directory that is about to receive a node's backup.
-type Destination struct {
-	dir      string
-	known    disk.KnownDirs
-	unlisted bool // the node has been backed up, but has no list of the directories
-}
-
 // CheckDestination returns an error if a backup in dir could land on the mount point of an unmounted volume, where the next
-// mount would hide it. With `startNew`, dir may lack a backup that it had before. Its parent must always exist.
-func CheckDestination(home nodehome.Dir, dir string, startNew bool) (*Destination, error) {
+// mount would hide it. With `startNew`, dir may lack a backup that it had before. Its parent must always exist. Once the backup
+// is written, the caller adds dir to backup.KnownIn.
+func CheckDestination(home nodehome.Dir, dir string, startNew bool) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	d := &Destination{dir: dir, known: backup.KnownIn(string(home))}
-	d.unlisted = isMissing(string(d.known)) && (hasBackup(dir) || !isMissing(string(checkpoint.LastBackup(home))))
-
-	const advice = "mount its volume; to start a new backup there instead, run the command once with --new"
-	switch parent, unreadable := filepath.Dir(dir), d.known.Check(); {
+	known := backup.KnownIn(string(home))
+	unlisted := isMissing(string(known)) && (hasBackup(dir) || !isMissing(string(checkpoint.LastBackup(home))))
+	if unlisted {
+		_ = known.MarkIncomplete() // the caller's addition then fails too, which is reported
+	}
+	refusal := fmt.Errorf("this node has been backed up before, but %s has no backup, and looks like an unmounted volume: "+
+		"mount its volume; to start a new backup there instead, run the command once with --new", dir)
+	switch parent, unreadable := filepath.Dir(dir), known.Check(); {
 	case isMissing(parent):
-		return nil, fmt.Errorf("the parent directory %s does not exist: mount its volume, or create the directory", parent)
+		return fmt.Errorf("the parent directory %s does not exist: mount its volume, or create the directory", parent)
 	case hasBackup(dir) || startNew:
+		return nil
 	case unreadable != nil:
-		return nil, fmt.Errorf("%w; repair or remove the file, or check that the volume is mounted and pass --new", unreadable)
-	case d.known.MayContain(dir), d.mayBeMountPoint(dir), isMissing(dir) && d.mayBeMountPoint(parent):
-		_ = d.Record() // so that the job still fails once the list counts as complete; the refusal matters more than an error here
-		return nil, fmt.Errorf("this node has been backed up before, but %s has no backup, and looks like an unmounted volume: %s", dir, advice)
+		return fmt.Errorf("%w; repair or remove the file, or check that the volume is mounted and pass --new", unreadable)
+	case known.MayContain(dir), nearestBackupsAreGone(known, dir):
+		return refusal
 	}
-	return d, nil
+	if point := possibleMountPoint(dir); point != "" && (unlisted || known.MayOmit(point)) {
+		_ = known.AddMountPoint(point) // so that the job still fails once the list counts as complete
+		return refusal
+	}
+	return nil
 }
 
-// mayBeMountPoint reports whether dir should contain some of the node's backups, but is empty or has lost all of them.
-func (d *Destination) mayBeMountPoint(dir string) bool {
-	if entries, err := os.ReadDir(dir); err == nil && len(entries) == 0 {
-		return d.unlisted || d.known.MayContainBelow(dir)
+// nearestBackupsAreGone finds the nearest directory above dir, or dir itself, that has had backups, and reports whether it has lost
+// all of them. It detects the unmounted volume of a job that uses a new directory each time.
+func nearestBackupsAreGone(known disk.KnownDirs, dir string) bool {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if below := known.Below(dir); len(below) > 0 {
+			return !slices.ContainsFunc(below, hasBackup)
+		}
 	}
-	// A mount point can have other files, such as the job's log.
-	inside := slices.DeleteFunc(d.known.List(), func(listed string) bool { return filepath.Dir(listed) != dir })
-	return len(inside) > 0 && !slices.ContainsFunc(inside, hasBackup)
+	return false
+}
+
+// possibleMountPoint returns dir or, if dir is missing, its parent, provided that it is empty. It returns "" if a sibling on the same
+// device has a backup in the same place, as with a job that first creates a directory for each day.
+func possibleMountPoint(dir string) string {
+	point, inside := dir, "."
+	if isMissing(dir) {
+		point, inside = filepath.Dir(dir), filepath.Base(dir)
+	}
+	if entries, err := os.ReadDir(point); err != nil || len(entries) > 0 {
+		return ""
+	}
+	siblings, _ := os.ReadDir(filepath.Dir(point))
+	for _, e := range siblings {
+		other := filepath.Join(filepath.Dir(point), e.Name(), inside)
+		if _, err := backup.Open(other); err == nil && disk.Identify(other).Device == disk.Identify(point).Device {
+			return ""
+		}
+	}
+	return point
 }
 
 // hasBackup is also true for an unreadable backup, which Backup reports.
 func hasBackup(dir string) bool {
 	_, err := backup.Open(dir)
 	return !errors.Is(err, backup.ErrNone)
-}
-
-// Record adds the directory to the node's list. Call it once the backup is written.
-func (d *Destination) Record() error {
-	if d.unlisted {
-		return d.known.AddToIncomplete(d.dir)
-	}
-	return d.known.Add(d.dir)
 }
 
 func isMissing(path string) bool {

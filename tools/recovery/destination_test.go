@@ -15,10 +15,10 @@ func TestDamagedListOfBackupsIsNamed(t *testing.T) {
 	if err := os.WriteFile(list, []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := CheckDestination(nodehome.Dir(home), dir, false); err == nil || !strings.Contains(err.Error(), "read "+list) {
+	if err := CheckDestination(nodehome.Dir(home), dir, false); err == nil || !strings.Contains(err.Error(), "read "+list) {
 		t.Errorf("without --new: %v", err)
 	}
-	if _, err := CheckDestination(nodehome.Dir(home), dir, true); err != nil {
+	if err := CheckDestination(nodehome.Dir(home), dir, true); err != nil {
 		t.Errorf("with --new: %v", err)
 	}
 }

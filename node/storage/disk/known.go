@@ -20,9 +20,11 @@ import (
 type KnownDirs string
 
 type knownContent struct {
-	Directories []string `json:"directories"` // absolute paths
+	Directories []string `json:"directories,omitempty"` // absolute paths
 	// IncompleteUntil is set if the node used directories before it had the list. By that time, its jobs have named all of them.
 	IncompleteUntil time.Time `json:"incompleteUntil,omitzero"`
+	// MountPoints are the empty directories that were refused before that time, because they may have been among them.
+	MountPoints []string `json:"mountPoints,omitempty"`
 }
 
 // discoveryPeriod is long enough for a monthly job to run.
@@ -59,38 +61,58 @@ func (k KnownDirs) MayContain(dir string) bool {
 	return err != nil || slices.Contains(c.Directories, absolute(dir))
 }
 
-// MayContainBelow reports whether dir or a directory below it is listed, or the list is incomplete or unreadable.
-func (k KnownDirs) MayContainBelow(dir string) bool {
-	const separator = string(filepath.Separator)
-	c, err := k.read()
-	prefix := absolute(dir) + separator
-	return err != nil || time.Now().Before(c.IncompleteUntil) ||
-		slices.ContainsFunc(c.Directories, func(listed string) bool { return strings.HasPrefix(listed+separator, prefix) })
+// Below returns the listed directories that are in dir, at any depth.
+func (k KnownDirs) Below(dir string) []string {
+	return slices.DeleteFunc(k.List(), func(listed string) bool {
+		return !strings.HasPrefix(listed, absolute(dir)+string(filepath.Separator))
+	})
+}
+
+// MayOmit reports whether the node may have used dir, or a directory in it, before it had the list.
+func (k KnownDirs) MayOmit(dir string) bool {
+	c, _ := k.read()
+	return time.Now().Before(c.IncompleteUntil) || slices.Contains(c.MountPoints, absolute(dir))
 }
 
 // Add adds dir to the list.
-func (k KnownDirs) Add(dir string) error { return k.add(dir, false) }
+func (k KnownDirs) Add(dir string) error {
+	return k.update(func(c *knownContent) bool { return addOnce(&c.Directories, dir) })
+}
 
-// AddToIncomplete is like Add, but also records that the node may have used directories that are not listed.
-func (k KnownDirs) AddToIncomplete(dir string) error { return k.add(dir, true) }
+// AddMountPoint makes MayOmit true for dir permanently.
+func (k KnownDirs) AddMountPoint(dir string) error {
+	return k.update(func(c *knownContent) bool { return addOnce(&c.MountPoints, dir) })
+}
 
-func (k KnownDirs) add(dir string, incomplete bool) error {
+// MarkIncomplete records that the node has used directories that are not listed.
+func (k KnownDirs) MarkIncomplete() error {
+	return k.update(func(c *knownContent) bool {
+		c.IncompleteUntil = time.Now().UTC().Add(discoveryPeriod).Truncate(time.Second)
+		return true
+	})
+}
+
+func (k KnownDirs) update(edit func(*knownContent) (changed bool)) error {
 	c, err := k.read()
 	if err != nil {
 		return fmt.Errorf("read %s: %w; remove the file, and it is regenerated", k, err)
 	}
-	if dir = absolute(dir); slices.Contains(c.Directories, dir) {
+	if !edit(&c) {
 		return nil
-	}
-	c.Directories = append(c.Directories, dir)
-	if incomplete {
-		c.IncompleteUntil = time.Now().UTC().Add(discoveryPeriod).Truncate(time.Second)
 	}
 	text, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
 		return err
 	}
 	return atomicfile.WritePublic(string(k), append(text, '\n'))
+}
+
+func addOnce(list *[]string, dir string) (added bool) {
+	if dir = absolute(dir); slices.Contains(*list, dir) {
+		return false
+	}
+	*list = append(*list, dir)
+	return true
 }
 
 func absolute(dir string) string {
