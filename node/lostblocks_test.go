@@ -15,8 +15,8 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
-	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator"
@@ -30,6 +30,7 @@ func TestValidatorSignsNothingAtHeightsThatAStoreShowsToBeLost(t *testing.T) {
 	const fetched = "a snapshot"
 	for source, store := range map[string]string{
 		"the receipt index": "index", "the ledger": "ledger", fetched: "snapshots", "the explorer's database": "explorer", "the backup in": "backup",
+		"the archive in": "archive",
 	} {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()
@@ -62,12 +63,16 @@ func TestValidatorSignsNothingAtHeightsThatAStoreShowsToBeLost(t *testing.T) {
 				return !enabled || r.Above >= paid
 			})
 			net.stop()
-			if dir := filepath.Join(t.TempDir(), store); store == "backup" {
-				_, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
-				noErrors(t, err, backup.KnownIn(string(home)).Add(dir))
+			volume := t.TempDir()
+			switch store {
+			case "backup":
+				_, _, err = recovery.Backup(t.Context(), string(home), volume, quietly)
+			case "archive":
+				err = archiver.Create(t.Context(), home, volume, archiver.Options{})
 			}
+			noErrors(t, err, os.RemoveAll(volume)) // it need not be mounted
 			noErrors(t, os.Rename(home.DataDir(), lost), os.CopyFS(home.DataDir(), os.DirFS(old)))
-			if store != "backup" {
+			if store != "backup" && store != "archive" {
 				noErrors(t, os.RemoveAll(in(home.DataDir())), os.CopyFS(in(home.DataDir()), os.DirFS(in(lost))))
 			}
 
@@ -210,7 +215,7 @@ func TestUnreadableLastIndexedBlockIsReportedWithoutAPanic(t *testing.T) {
 func TestCopiesOfANodeThatHasLostBlocksAreNotReportedAsComplete(t *testing.T) {
 	t.Parallel()
 	for source, store := range map[string]func(nodehome.Dir) string{
-		"the receipt index": nodehome.Dir.IndexDir, "a snapshot": nodehome.Dir.SnapshotsDir,
+		"the receipt index": nodehome.Dir.IndexDir, "a snapshot": nodehome.Dir.SnapshotsDir, "the backup in": nil,
 	} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
@@ -225,16 +230,26 @@ func TestCopiesOfANodeThatHasLostBlocksAreNotReportedAsComplete(t *testing.T) {
 			_, err = net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
 			noErrors(t, err)
 			net.stop()
-			noErrors(t, os.RemoveAll(store(old)), os.Rename(store(home), store(old)))
+			if store == nil {
+				_, _, err := recovery.Backup(t.Context(), string(home), t.TempDir(), quietly)
+				noErrors(t, err)
+			} else {
+				noErrors(t, os.RemoveAll(store(old)), os.Rename(store(home), store(old)))
+			}
 			noErrors(t, os.RemoveAll(home.DataDir()), os.Rename(old.DataDir(), home.DataDir()))
 
 			for range 2 { // the second time, only the node's record shows the loss
-				problem := "is incomplete because " + source + " showed that block"
+				problem := "is incomplete because " + source
 				errorContains(t, archiver.Create(t.Context(), home, t.TempDir(), archiver.Options{}), problem)
 				b, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
 				errorContains(t, err, problem)
 				if _, err := os.Stat(string(checkpoint.LastBackup(home))); b == nil || int64(b.Height) != last || b.Previous == nil && err == nil {
 					t.Fatalf("the backup of %d blocks is %+v; its recorded time: %v", last, b, err)
+				}
+				final := t.TempDir()
+				noErrors(t, archiver.Create(t.Context(), home, final, archiver.Options{Final: true}))
+				if _, err := os.Stat(archive.FinalFile(final, ledger.Height(last))); err == nil {
+					t.Error("the archive is marked as final")
 				}
 				heightOfOpenedIndex(t, net)
 			}
@@ -269,4 +284,22 @@ func TestSnapshotProofShowsTheLossOfTheTwoBlocksAfterIt(t *testing.T) {
 	if lost, err := datadir.ReadLostBlocks(home, network.Hash); err != nil || int64(lost.Height) != height+2 || lost.Source != "a snapshot" {
 		t.Errorf("with a snapshot of block %d, the record is %+v: %v", height, lost, err)
 	}
+}
+
+func TestStartingOverIsNotBlockedByAnEarlierBackup(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 3)
+	home := net.files.Home(0)
+	_, _, err := recovery.Backup(t.Context(), string(home), t.TempDir(), quietly)
+	noErrors(t, err, os.RemoveAll(home.DataDir()))
+	errorContains(t, validator.AbandonBlocks(net.configuration(0), home, 1), "start and stop it once")
+	heightOfOpenedIndex(t, net)
+	errorContains(t, validator.AbandonBlocks(net.configuration(0), home, 1), "to start over instead")
+
+	noErrors(t, os.RemoveAll(home.DataDir()), os.Remove(home.StartedFile()))
+	net.start(0)
+	net.explains(0, "second history")
+	net.resume(t, 0)
+	net.start(0)
+	net.commit(0, 0)
 }

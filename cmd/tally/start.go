@@ -55,7 +55,7 @@ func newResumeVotes() *cobra.Command {
 			"  1. no validator, replica, backup or archive has a block at that height;\n" +
 			"  2. no other machine runs with this validator's key.\n\n" +
 			"With --height 1, it also lets a founder that has no last-sign state start a new network without waiting for its peers.\n\n" +
-			"With --abandon-blocks, it instead gives up blocks that the node's receipt index, ledger, snapshots, explorer or backups have shown to be lost. " +
+			"With --abandon-blocks, it instead gives up blocks that the node's receipt index, ledger, snapshots, explorer, backups or archives have shown to be lost. " +
 			"Their receipts become void, so first look for a copy on every node, and in every backup and archive.\n\n" +
 			"The node's log and `tally status` show the height. The command fails if the archive in storage.archive has that block or cannot be read, " +
 			"or if the validator precommitted that block before it lost its data. It checks no other node or archive.\n\n" + forkWarning,

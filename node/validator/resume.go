@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
@@ -11,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
@@ -31,6 +33,9 @@ func Resume(c config.Config, home nodehome.Dir, height ledger.Height) error {
 // height must be that of the first lost block. It checks the archive as Resume does, and does not end any other pause.
 func AbandonBlocks(c config.Config, home nodehome.Dir, height ledger.Height) error {
 	return override(c, home, height, func(g *genesis.Document, latest int64) error {
+		if marker, err := fork.NewMarker(home.StartedFile(), g.Doc); err == nil && latest == 0 && marker.Started() {
+			return fork.LostData(marker).Reason
+		}
 		lost, err := datadir.ReadLostBlocks(home, g.Network.Hash)
 		switch {
 		case err != nil:
@@ -50,6 +55,9 @@ func override(c config.Config, home nodehome.Dir, height ledger.Height, change f
 	unlock, err := store.Lock(home.LedgerDir())
 	if errors.Is(err, store.ErrLocked) {
 		return fmt.Errorf("%w: stop the node first", store.ErrLocked)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the node in %s has no ledger yet: start and stop it once, and run the command again", home)
 	}
 	if err != nil {
 		return err

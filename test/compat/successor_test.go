@@ -345,6 +345,14 @@ func TestGenesisExportNeedsConfirmationIfBlocksMayBeMissing(t *testing.T) {
 	needsConsent(homes.Stopped, "--last-block is", 0, endsAt(last))
 	needsConsent(homes.Stopped, "--last-block is", last+1, endsAt(last))
 
+	old, err := genesis.Read(nodehome.Dir(n.home).GenesisFile())
+	check(t, err)
+	lost := datadir.LostBlocks{Network: old.Network.Hash, Height: last + 3, Source: "the receipt index"}
+	check(t, lost.Write(nodehome.Dir(n.home)))
+	needsConsent(homes.Stopped, "--abandon-blocks", last, func(o *successor.Options) { o.AbandonBlocks = true })
+	lost.Abandoned = true
+	check(t, lost.Write(nodehome.Dir(n.home)))
+
 	n.tally("restore", "--home", "restored", "--ignore-archive", homes.Backup)
 	n.tally("archive", "create", "--final", "--home", "restored", "of-restored")
 	needsConsent("restored", "--last-block is", 0, endsAt(last))

@@ -159,7 +159,10 @@ type catchUp struct {
 func newCatchUp(n *Network, node int, random *rand.Rand, counts *cutCounts) *catchUp {
 	c := &catchUp{Network: n, node: node, home: string(n.Home(node)), random: random, counts: counts}
 	old, _ := filepath.Glob(filepath.Join(n.Home(node).DataDir(), "*"))
-	for _, path := range append(old, n.Home(node).StartedFile(), filepath.Join(c.home, "archives.json"), filepath.Join(c.home, "backups.json")) {
+	for _, name := range []string{"chain-started", "archives.json", "backups.json", "last-copy.json"} {
+		old = append(old, filepath.Join(c.home, name))
+	}
+	for _, path := range old {
 		if !strings.HasPrefix(filepath.Base(path), "priv_validator_") {
 			c.must(os.RemoveAll(path))
 		}

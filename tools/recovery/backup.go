@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -131,18 +133,24 @@ func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, n
 	if err != nil {
 		return nil, copied, err
 	}
-	if err := checkComplete(home, source, next); err != nil {
-		return b, copied, fmt.Errorf("the backup ends at block %d, and is incomplete because %w", next.Height, err)
-	}
-	return b, copied, nil
+	return b, copied, datadir.ReadChain(source, func(chain chaindb.Chain) error {
+		at := ledger.UnixTime(chain.LoadBlockMeta(int64(b.Height)).Header.Time.Unix())
+		// The home may be read-only except for its data directory. Destination.Record then fails too, which is reported.
+		_ = datadir.RecordCopy(home, datadir.LostBlocks{Network: b.NetworkHash, Height: b.Height, Time: at, Source: "the backup in " + b.Dir})
+		if err := checkComplete(home, source, chain, b.NetworkHash); err != nil {
+			return fmt.Errorf("the backup ends at block %d, and is incomplete because %w", b.Height, err)
+		}
+		return nil
+	})
 }
 
-// checkComplete returns an error if the node has evidence of committed blocks that source, its checkpoint, lacks.
-func checkComplete(home, source nodehome.Dir, m *backup.Manifest) error {
-	if !checkpoint.OfStoppedNode(source) { // the node recorded any loss when it started
-		return datadir.CheckRecordedLoss(home, m.NetworkHash, m.Height)
+// checkComplete returns an error if the node has evidence of committed blocks that the chain in source, its checkpoint, lacks.
+func checkComplete(home, source nodehome.Dir, chain chaindb.Chain, network crypto.Hash) error {
+	if checkpoint.OfStoppedNode(source) {
+		return datadir.CheckNoLostBlocks(home, source, chain)
 	}
-	return datadir.ReadChain(source, func(chain chaindb.Chain) error { return datadir.CheckNoLostBlocks(home, source, chain) })
+	lost, err := datadir.ReadLostBlocks(home, network) // a running node recorded any loss when it started
+	return cmp.Or(err, lost.Check(ledger.Height(chain.Height())))
 }
 
 // checkReplaces checks that source, a checkpoint of home, may replace the existing backup.

@@ -163,7 +163,7 @@ func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succe
 		}
 		committed := lastCommitted(p.sources, later)
 		if committed > p.highest().Height && !o.AbandonBlocks {
-			return fmt.Errorf("the sources end at block %d, but their votes show that block %d was committed: "+
+			return fmt.Errorf("the sources end at block %d, but their votes or other stores show that block %d was committed: "+
 				"add a copy that has it, or run the survivors' old nodes together "+
 				"until they have it and repeat all of step 1 of docs/recover/successor.md; if it is lost everywhere, "+
 				"--abandon-blocks voids the payments after block %[1]d", last.LastBlockHeight, committed)

@@ -114,10 +114,10 @@ func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 	return blocks, nil
 }
 
-// lastCommitted returns the highest block that the sources have, or that their votes show to be committed.
+// lastCommitted returns the highest block that the sources have, or that their votes or other stores show to be committed.
 func lastCommitted(sources []*Source, later []*LaterBlock) (height ledger.Height) {
 	for _, s := range sources {
-		height = max(height, s.Height, max(s.SignedAt, 1)-1)
+		height = max(height, s.Height, s.LostUpTo, max(s.SignedAt, 1)-1)
 	}
 	for _, b := range later {
 		if height = max(height, b.Height-1); b.Decided {

@@ -45,6 +45,8 @@ type Source struct {
 	// SignedAt is the height of the validator's last signature, if it is a precommit for the block after the exported
 	// one, or any later signature. Otherwise it is 0.
 	SignedAt ledger.Height `json:"signedAt"`
+	// LostUpTo is the last committed block that the home's other stores show, if the home has lost it. Otherwise it is 0.
+	LostUpTo ledger.Height `json:"lostUpTo,omitempty"`
 
 	archive *archive.Archive
 	canVote bool // the home still has the key of a validator
@@ -101,6 +103,11 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 			}
 			s.First, s.Height = ledger.Height(chain.Base()), ledger.Height(chain.Height())
 			s.canVote = hasValidatorKey(home, chain)
+			lost, err := datadir.FindLostBlocks(home, home, chain)
+			if err != nil || lost.Problem(s.Height) != "" {
+				s.LostUpTo = lost.Height
+				return err
+			}
 			s.Final, err = datadir.Witnessed(home, chain.Height())
 			return err
 		})

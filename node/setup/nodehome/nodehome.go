@@ -33,6 +33,7 @@ import (
 //	member.json                     the organisation that owns the node; optional
 //	chain-started                   the network whose blocks the node has stored (package node/validator/fork)
 //	archives.json                   the directories to which it has archived (package node/storage/archive)
+//	last-copy.json                  the latest block in a backup or an archive (package node/storage/datadir)
 //	backups.json                    the directories to which it has been backed up (package tools/recovery)
 //	keys-required-{rpc,explorer}    present if that server has required API keys (package node/api)
 //	keys/node_key.json              the key that authenticates the node to its peers

@@ -129,17 +129,15 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	}
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
 	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed, Seen: control.SeenDir(disk.Identify(dir))}
-	checkComplete := func() error { return checkRecordedLoss(home, dir) } // a running node recorded any loss when it started
+	var lost error // the stopped node's evidence of later blocks
 	offline := func() (err error) {
 		defer chaindb.OnDatabaseFailure(func(cause error) { err = cause })
 		return datadir.InspectBlocks(home, func(chain chaindb.Chain) error {
-			var lost error
 			if o.Final { // this salvages what a damaged node has left, so markFinal reports lost blocks
 				chain.BlockStore = finalBlocks{chain.BlockStore}
 			} else {
 				lost = datadir.CheckNoLostBlocks(home, home, chain)
 			}
-			checkComplete = func() error { return lost }
 			return extend(ctx, home, chain, request, 0, o.Reporter)
 		})
 	}
@@ -154,26 +152,35 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	if err != nil {
 		return err
 	}
-	if err := known.Add(dir); err != nil {
-		o.Notify(fmt.Sprintf("Warning: the archive's directory could not be recorded, so an unmounted volume will not be detected: %s.", err))
+	last, err := lastBlock(home, dir)
+	if err != nil {
+		return err
 	}
-	if err := checkComplete(); err != nil {
-		return fmt.Errorf("the archive has the stored blocks, but is incomplete because %w", err)
+	if err := cmp.Or(known.Add(dir), datadir.RecordCopy(home, last)); err != nil {
+		o.Notify(fmt.Sprintf("Warning: the archive could not be recorded, so an unmounted volume or lost blocks may go undetected: %s.", err))
+	}
+	if lost == nil && !o.Final { // a running node recorded any loss when it started
+		recorded, err := datadir.ReadLostBlocks(home, last.Network)
+		lost = cmp.Or(err, recorded.Check(last.Height+1)) // a block is archived once the next block has its commit
+	}
+	if lost != nil {
+		return fmt.Errorf("the archive ends at block %d, and is incomplete because %w", last.Height, lost)
 	}
 	return nil
 }
 
-// checkRecordedLoss returns an error if the node has recorded the loss of blocks that would follow the archive in dir.
-func checkRecordedLoss(home nodehome.Dir, dir string) error {
+// lastBlock describes the last block of the node's archive in dir.
+func lastBlock(home nodehome.Dir, dir string) (datadir.LostBlocks, error) {
 	g, err := datadir.ReadGenesis(home)
 	if err != nil {
-		return err
+		return datadir.LostBlocks{}, err
 	}
-	last, err := archive.LastHeight(dir)
-	if err != nil {
-		return err
+	a, err := archive.OpenManifest(dir)
+	if err != nil || len(a.Ranges) == 0 {
+		return datadir.LostBlocks{}, err
 	}
-	return datadir.CheckRecordedLoss(home, g.Network.Hash, last+1) // a block is archived once the next block has its commit
+	last := a.Ranges[len(a.Ranges)-1]
+	return datadir.LostBlocks{Network: g.Network.Hash, Height: last.Last, Time: last.Time, Source: "the archive in " + dir}, nil
 }
 
 // finalBlocks is a block store whose last block has a commit. It avoids looking up the records of the next block, because the
@@ -237,7 +244,7 @@ func extend(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, request
 	for began := time.Now(); ; {
 		_, err = w.ExtendAll(ledger.Height(last))
 		if err == nil {
-			err = markFinal(home, request.Dir, last, final, report)
+			err = markFinal(home, chain, request.Dir, last, final, report)
 		}
 		if !errors.Is(err, archive.ErrBusy) || time.Since(began) >= lockWait || !awake.Sleep(ctx, control.PollInterval) {
 			return disk.Advise(err, request.Dir)
@@ -247,10 +254,14 @@ func extend(ctx context.Context, home nodehome.Dir, chain chaindb.Chain, request
 }
 
 // markFinal records whether the chain ended at the last archived block, as far as the node knows.
-func markFinal(home nodehome.Dir, dir string, last int64, final bool, report control.Reporter) error {
+func markFinal(home nodehome.Dir, chain chaindb.Chain, dir string, last int64, final bool, report control.Reporter) error {
 	file := archive.FinalFile(dir, ledger.Height(last))
 	if !final {
 		return errors.Join(os.RemoveAll(file), atomicfile.SyncDir(dir))
+	}
+	if lost := datadir.CheckNoLostBlocks(home, home, chain); lost != nil {
+		report.Notify(fmt.Sprintf("Warning: the archive does not show that the chain ended at block %d, because %s.", last, lost))
+		return os.RemoveAll(file)
 	}
 	if witnessed, err := datadir.Witnessed(home, last); err != nil || !witnessed {
 		report.Notify(fmt.Sprintf("Warning: this node may have been restored or catching up, "+

@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// The ledger, the receipt index, the snapshots, the backups and the explorer receive only durable blocks, so no crash leaves them
+// The ledger, the receipt index, the snapshots, backups, archives and the explorer receive only durable blocks, so no crash leaves them
 // ahead of the block store. If one is ahead, the node has lost committed blocks. This file records that before the store
 // is rebuilt or moved aside, and package validator signs nothing at the recorded heights.
 
@@ -67,6 +67,14 @@ func (l LostBlocks) Problem(height ledger.Height) string {
 		return ""
 	}
 	return fmt.Sprintf("%s showed that block %d was committed, but this node's blocks ended at %d", l.Source, l.Height, height)
+}
+
+// Check returns the Problem and its remedy as an error, or nil.
+func (l LostBlocks) Check(height ledger.Height) error {
+	if problem := l.Problem(height); problem != "" {
+		return fmt.Errorf("%s; %s", problem, LostBlocksRemedy)
+	}
+	return nil
 }
 
 // including returns the record with another loss. Until it is abandoned, it keeps the greatest height and the latest time, even

@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
@@ -48,38 +46,37 @@ func CheckNoLostBlocks(home, stores nodehome.Dir, chain chaindb.Chain) error {
 	if executed := max(state.LastBlockHeight, ledgerHeight(stores)); executed > chain.Height() {
 		return fmt.Errorf("the node has lost blocks %d to %d; check the disk, then %s", chain.Height()+1, executed, rejoinAdvice(home))
 	}
-	g, err := ReadGenesis(home)
+	lost, err := FindLostBlocks(home, stores, chain)
 	if err != nil {
 		return err
 	}
-	var shown []LostBlocks
-	if last := index.LastBlock(stores.IndexDir(), g.Network); last != nil {
-		shown = append(shown, LostBlocks{Height: last.Height, Time: last.Time, Source: "the receipt index"})
+	return lost.Check(ledger.Height(chain.Height()))
+}
+
+// FindLostBlocks returns a stopped node's record of lost blocks, including any that its receipt index, snapshots or copies show.
+// It writes nothing.
+func FindLostBlocks(home, stores nodehome.Dir, chain chaindb.Chain) (LostBlocks, error) {
+	g, err := ReadGenesis(home)
+	if err != nil {
+		return LostBlocks{}, err
 	}
-	snapshots, _ := snapshot.List(home.SnapshotsDir()) // unreadable snapshots show no loss either
+	shown := []LostBlocks{lastCopy(home)}
+	if last := index.LastBlock(stores.IndexDir(), g.Network); last != nil {
+		shown = append(shown, LostBlocks{Network: g.Network.Hash, Height: last.Height, Time: last.Time, Source: "the receipt index"})
+	}
+	snapshots, _ := snapshot.List(home.SnapshotsDir()) // unreadable snapshots show no loss
 	for _, s := range snapshots {
-		if s.NetworkHash == g.Network.Hash && contradicts(chain, s) {
+		if contradicts(chain, s) {
 			shown = append(shown, shownBy(s, g))
 		}
 	}
-	shown = slices.DeleteFunc(shown, func(l LostBlocks) bool { return !l.missingFrom(chain) })
-	return CheckRecordedLoss(home, g.Network.Hash, ledger.Height(chain.Height()), shown...)
-}
-
-// CheckRecordedLoss returns an error if a node whose blocks end at a height lacks a block that it has recorded as lost, or one of
-// the `unrecorded` blocks. The node may be running.
-func CheckRecordedLoss(home nodehome.Dir, network crypto.Hash, height ledger.Height, unrecorded ...LostBlocks) error {
-	lost, err := ReadLostBlocks(home, network)
-	if err != nil {
-		return err
+	lost, err := ReadLostBlocks(home, g.Network.Hash)
+	for _, found := range shown {
+		if found.Network == g.Network.Hash && found.missingFrom(chain) {
+			lost = lost.including(found)
+		}
 	}
-	for _, found := range unrecorded {
-		lost = lost.including(found)
-	}
-	if problem := lost.Problem(height); problem != "" {
-		return fmt.Errorf("%s; %s", problem, LostBlocksRemedy)
-	}
-	return nil
+	return lost, err
 }
 
 // ledgerHeight returns 0 if the ledger is empty, missing or unreadable. The node rebuilds or reports such a ledger when it starts.

@@ -19,7 +19,7 @@ func (m *maker) output(name string) string { return filepath.Join(m.dir, "output
 func (m *maker) saveHome(name string) {
 	_ = os.Remove(control.SocketFile(nodehome.Dir(m.home()).DataDir())) // left by a killed node; os.CopyFS rejects it
 	must(os.CopyFS(m.output(name), os.DirFS(m.home())))
-	for _, list := range []string{"archives.json", "backups.json"} { // they have only absolute paths on this machine
+	for _, list := range []string{"archives.json", "backups.json", "last-copy.json"} { // they have absolute paths on this machine
 		must(os.RemoveAll(filepath.Join(m.output(name), list)))
 	}
 }
