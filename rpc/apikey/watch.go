@@ -26,12 +26,12 @@ type Watcher struct {
 	path string
 	load func(string, *slog.Logger) ([]Key, error) // Load, except in tests
 
-	loaded   fingerprint // zero if the next poll must read the file
-	info     fs.FileInfo // the file's metadata at the time `hashed`
-	hashed   time.Time
-	mayWait  bool   // the previous poll did not wait for a writer
-	wasEmpty bool   // the previous read found no keys in a file that was being written, and was ignored
-	problem  string // the last error, which is reported only once
+	loaded  fingerprint // zero if the next poll must read the file
+	info    fs.FileInfo // the file's metadata at the time `hashed`
+	hashed  time.Time
+	mayWait bool   // the previous poll did not wait for a writer
+	hadKeys bool   // the latest valid file was not empty
+	problem string // the last error, which is reported only once
 }
 
 // NewWatcher returns a Watcher whose first poll loads the file at path.
@@ -47,11 +47,14 @@ func (w *Watcher) Poll() (keys []Key, changed bool, err error) {
 	if !stable { // a half-written file would disconnect the keys that it lacks
 		keys, _, err = w.read()
 	}
-	if info, statErr := os.Stat(w.path); err == nil && len(keys) == 0 && statErr == nil && justWritten(info) && !w.wasEmpty {
-		w.loaded, w.wasEmpty = fingerprint{}, true // a writer truncates the file first
-		return nil, false, nil
+	if err == nil {
+		emptied := w.hadKeys && len(keys) == 0
+		w.hadKeys = len(keys) > 0
+		if info, err := os.Stat(w.path); emptied && err == nil && justWritten(info) { // a writer truncates the file first
+			w.loaded = fingerprint{}
+			return nil, false, nil
+		}
 	}
-	w.wasEmpty = false
 	previous := w.problem
 	if w.problem = ""; err != nil {
 		if w.problem = err.Error(); w.problem == previous {

@@ -103,5 +103,9 @@ func TestWatcherIgnoresAFileThatAWriterHasJustTruncated(t *testing.T) {
 		if keys, changed, err := w.Poll(); len(keys) > 0 || !changed || err != nil {
 			t.Errorf("a file that stays empty revokes no key: %+v, %t, %v", keys, changed, err)
 		}
+		w.write("", 0)
+		if _, changed, err := NewWatcher(w.path).Poll(); !changed || err != nil {
+			t.Errorf("the first poll does not load an empty file: %t, %v", changed, err)
+		}
 	})
 }
