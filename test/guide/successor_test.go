@@ -175,7 +175,8 @@ type bank struct {
 }
 
 func newSuccession(t *testing.T, old *network.Network) *succession {
-	names := []string{"stop_old", "new_node", "export_state", "verify", "start", "destroy", "adopt", "start_history", "old_receipt"}
+	// The block for Helm is not run, because it needs a cluster.
+	names := []string{"stop_old", "under_helm", "new_node", "export_state", "verify", "start", "destroy", "adopt", "start_history", "old_receipt"}
 	blocks := commands(t, "../../docs/recover/successor.md")
 	if len(blocks) != len(names) {
 		t.Fatalf("the page has %d code blocks, and the test runs %d", len(blocks), len(names))

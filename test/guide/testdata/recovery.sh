@@ -116,6 +116,8 @@ fails 3 'will not start a new history' tally start --home srv/tally
 tally restore --home srv/tally mnt/backup/tally --json >restored.out
 LAST=$(grep -o '"height": *"\?[0-9]*' restored.out | head -1 | tr -dc 0-9)
 fails 3 'tally archive restore' env TALLY_STORAGE_ARCHIVE="$PWD/mnt/archive" tally start --home srv/tally
+fails 3 'the archive in .*archive showed that block' tally start --home srv/tally
+abandon
 pause_after_restore
 fails 1 'tally archive restore' env TALLY_STORAGE_ARCHIVE="$PWD/mnt/archive" tally resume-votes --home srv/tally --height $((LAST + 1))
 fails 1 'cannot tell whether' env TALLY_STORAGE_ARCHIVE="$PWD/mnt/unmounted" tally resume-votes --home srv/tally --height $((LAST + 1))
