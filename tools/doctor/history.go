@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -114,7 +115,7 @@ func (e *evidence) lostData() bool {
 	return err == nil && marker.Started()
 }
 
-// lostBlocks describes the committed blocks that the node has recorded as lost and still lacks, or returns "".
+// lostBlocks describes the committed blocks that the node has lost and still lacks, or returns "".
 func (e *evidence) lostBlocks() string {
 	height, known := e.height()
 	g, err := genesis.Read(e.home.GenesisFile())
@@ -125,7 +126,7 @@ func (e *evidence) lostBlocks() string {
 	if err != nil {
 		return err.Error()
 	}
-	return lost.Problem(height)
+	return cmp.Or(e.stored.lost.Problem(height), lost.Problem(height))
 }
 
 // missingData finds lost blocks, or a data directory that has been lost.

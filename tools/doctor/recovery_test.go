@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
@@ -185,6 +186,10 @@ func TestDoctorNamesTheWayOutOfEachPauseOfASoleValidator(t *testing.T) {
 	check(signer.PauseRestored(home.ValidatorPauseFile()))
 	if r := examine(t, home); !r.finds("votes", "waiting does not end the pause", "resume-votes") {
 		t.Errorf("after a restore:\n%s", r.Text())
+	}
+	check(datadir.RecordCopy(home, datadir.LostBlocks{Network: network, Height: 500, Time: ledger.UnixTime(time.Now().Unix() + 60), Source: "a backup"}))
+	if r := examine(t, home); !r.finds("history", "a backup showed that block 500") {
+		t.Errorf("before the first start on old data:\n%s", r.Text())
 	}
 	check(datadir.LostBlocks{Network: network, Height: 1000, Source: "the receipt index"}.Write(home))
 	if r := examine(t, home); !r.finds("history", "the receipt index showed that block 1000", "--abandon-blocks") {

@@ -19,8 +19,9 @@ type storedChain struct {
 	base        ledger.Height // of the first block
 	height      ledger.Height // of the last block
 	heightKnown bool
-	protocol    uint64          // the active version; 0 if unknown
-	nodes       []ledger.NodeID // of the active members
+	lost        datadir.LostBlocks // includes what the node records at its next start
+	protocol    uint64             // the active version; 0 if unknown
+	nodes       []ledger.NodeID    // of the active members
 	recoveries  []monitor.Recovery
 	powers      []uint64             // of the validators; nil if unknown
 	rotated     *liveness.RotatedKey // nil unless the node's key is known to have been replaced
@@ -32,6 +33,13 @@ func readStoredChain(home nodehome.Dir) (s storedChain) {
 	var err error
 	s.base, s.height, err = storedBlocks(home)
 	s.heightKnown = err == nil
+	if s.height > 0 {
+		_ = datadir.ReadChain(home, func(chain chaindb.Chain) (err error) {
+			defer pebbledb.Recover(&err, "read the last block")
+			s.lost, err = datadir.FindLostBlocks(home, home, chain)
+			return err
+		})
+	}
 	_ = store.Inspect(home.LedgerDir(), func(state ledger.Reader) (err error) {
 		if s.protocol, err = ledger.ReadProtocol(state); err != nil {
 			return err
