@@ -299,6 +299,9 @@ func TestStartingOverIsNotBlockedByAnEarlierBackup(t *testing.T) {
 	noErrors(t, os.RemoveAll(home.DataDir()), os.Remove(home.StartedFile()))
 	net.start(0)
 	net.explains(0, "second history")
+	if _, err := os.Stat(filepath.Join(string(home), "last-copy.json")); err == nil {
+		t.Error("the earlier backup would show a loss in the new chain")
+	}
 	net.resume(t, 0)
 	net.start(0)
 	net.commit(0, 0)

@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -30,8 +32,11 @@ func lastCopy(home nodehome.Dir) (last LostBlocks) {
 
 // NoteLastCopy records a loss if the node has been backed up or archived beyond the end of its chain.
 func (d *Dir) NoteLastCopy(chain chaindb.Chain) error {
-	if _, err := os.Stat(d.Home.StartedFile()); err != nil && chain.Height() == 0 {
-		return nil // the operator is starting over
+	if chain.Height() == 0 { // package fork reports the loss of all blocks
+		if _, err := os.Stat(d.Home.StartedFile()); errors.Is(err, fs.ErrNotExist) { // the operator is starting over
+			_ = os.Remove(lastCopyFile(d.Home)) // a record that remains can be abandoned
+		}
+		return nil
 	}
 	if last := lastCopy(d.Home); last.Network == d.Genesis.Network.Hash && last.missingFrom(chain) {
 		return d.recordLoss(last)
