@@ -57,24 +57,28 @@ func nearestBackupsAreGone(known disk.KnownDirs, dir string) bool {
 	return false
 }
 
-// possibleMountPoint returns dir or, if dir is missing, its parent, provided that it is empty. It returns "" if a sibling on the same
-// device has a backup in the same place, as with a job that first creates a directory for each day.
+// possibleMountPoint returns dir or, if dir is missing, its parent, provided that it is empty. It returns "" for a job that first
+// creates a directory for each day, and has a backup of another day.
 func possibleMountPoint(dir string) string {
-	point, inside := dir, "."
+	point, parent := dir, filepath.Dir(dir)
 	if isMissing(dir) {
-		point, inside = filepath.Dir(dir), filepath.Base(dir)
+		point = parent
 	}
-	if entries, err := os.ReadDir(point); err != nil || len(entries) > 0 {
+	entries, err := os.ReadDir(point)
+	if err != nil || len(entries) > 0 || hasBackupInSibling(dir, ".") || hasBackupInSibling(parent, filepath.Base(dir)) {
 		return ""
 	}
-	siblings, _ := os.ReadDir(filepath.Dir(point))
-	for _, e := range siblings {
-		other := filepath.Join(filepath.Dir(point), e.Name(), inside)
-		if _, err := backup.Open(other); err == nil && disk.Identify(other).Device == disk.Identify(point).Device {
-			return ""
-		}
-	}
 	return point
+}
+
+// hasBackupInSibling reports whether a directory next to dir, on the same device, has a backup at a relative path.
+func hasBackupInSibling(dir, relative string) bool {
+	siblings, _ := os.ReadDir(filepath.Dir(dir))
+	return slices.ContainsFunc(siblings, func(e fs.DirEntry) bool {
+		other := filepath.Join(filepath.Dir(dir), e.Name(), relative)
+		_, err := backup.Open(other)
+		return err == nil && disk.Identify(other).Device == disk.Identify(dir).Device
+	})
 }
 
 // hasBackup is also true for an unreadable backup, which Backup reports.
