@@ -150,8 +150,12 @@ exits 1 damaged move_aside
 
 echo '== with only the backup, the validator refuses to fork'
 tally restore --home srv/tally mnt/backup/tally
+exits 3 "the archive in .*rescue showed that block $LAST was committed" tally start --home srv/tally
+mkdir records # without these two files, the last-sign state shows the loss
+mv srv/tally/last-copy.json srv/tally/data/priv_validator_lost_blocks.json records
 run_until "block $((BACKED_UP + 1)) was committed"
 exits 1 "block $((BACKED_UP + 1)) was committed" tally resume-votes --home srv/tally --height $((BACKED_UP + 1))
+mv records/last-copy.json srv/tally && mv records/* srv/tally/data
 mv srv/tally/damaged first-attempt
 move_aside
 
