@@ -89,10 +89,10 @@ func (s *totalLoss) blocksOf(i int) blockSet {
 	return blocks
 }
 
-// backUp makes a backup, and moves it to a place that the node does not know.
+// backUp makes a backup, and moves it off site.
 func (s *totalLoss) backUp(i int) chainCopy {
 	made, dir := filepath.Join(s.t.TempDir(), "backup"), filepath.Join(s.t.TempDir(), "offsite")
-	s.tally(0, "backup", "--home", string(s.Home(i)), made)
+	s.tally(0, "backup", "--new", "--home", string(s.Home(i)), made)
 	s.check(os.Rename(made, dir))
 	return chainCopy{[]string{"restore", dir}, readGeneration(dir).Height}
 }
@@ -129,6 +129,9 @@ func (s *totalLoss) operate(midRound bool) {
 	}
 	complete, archive := s.backUp(furthest), s.t.TempDir()
 	s.tally(0, "archive", "create", "--home", string(s.Home(furthest)), archive)
+	for _, i := range s.All() { // as on a new machine, so that only the last-sign states show lost blocks
+		s.check(os.RemoveAll(filepath.Join(string(s.Home(i)), "last-copy.json")))
+	}
 	archived := blockSet{}
 	s.check(archived.addArchive(archive))
 	s.copies = map[string]chainCopy{"zero": complete, "one": {[]string{"archive", "restore", archive}, archived.top()}, "many": old}

@@ -101,7 +101,7 @@ func (s *installation) prepareRecovery() {
 	}
 	s.check(os.RemoveAll(s.Home(soleValidator).KeysDir()))
 	copyDir(s.Network, filepath.Join(s.safe, "keys"), s.Home(soleValidator).KeysDir())
-	s.try("backup", "--home", s.home(), filepath.Join(s.volumes, "validator-copy"))
+	s.try("backup", "--new", "--home", s.home(), filepath.Join(s.volumes, "validator-copy"))
 	s.moveDataAside()
 }
 
@@ -123,7 +123,7 @@ func (s *installation) moveDataAside() {
 // arguments and last height.
 func (s *installation) latestBackup() (source []string, height int64) {
 	replica := filepath.Join(s.volumes, "replica-copy")
-	s.try("backup", "--home", string(s.Home(readReplica)), replica)
+	s.try("backup", "--new", "--home", string(s.Home(readReplica)), replica)
 	for _, candidate := range [][]string{{s.backup}, {s.backup, "--previous"}, {replica}, {filepath.Join(s.volumes, "validator-copy")}} {
 		if _, sound := s.try(append([]string{"restore", "--check"}, candidate...)...); !sound {
 			continue
@@ -164,7 +164,7 @@ func (s *installation) useNewArchive() {
 	c, err := config.Load(s.Home(soleValidator).ConfigFile())
 	c.Storage.Archive = s.archive
 	s.check(errors.Join(err, config.Write(s.Home(soleValidator).ConfigFile(), c)))
-	s.mustTry("archive", "create", "--home", s.home(), s.archive)
+	s.try("archive", "create", "--home", s.home(), s.archive) // it fails after writing the archive, if later blocks are known
 }
 
 // resume starts the restored validator, which must have all blocks up to height `want`, and must pause voting. It then
@@ -185,7 +185,10 @@ func (s *installation) resume(want int64) {
 	next := restored.top() + 1
 	s.Start(soleValidator)
 	s.Until(fmt.Sprint("voting is paused at height ", next), func() error {
-		if !s.Running(soleValidator) { // only a damaged backup with later blocks may stop it
+		if status, _ := s.RPC(soleValidator).Status(s.t.Context()); strings.Contains(status.Reason, "committed blocks are missing") {
+			s.Kill(soleValidator) // without peers, it exits
+		}
+		if !s.Running(soleValidator) { // a lost or damaged copy had later blocks
 			s.mustTry("resume-votes", "--home", s.home(), "--height", fmt.Sprint(next), "--abandon-blocks")
 			s.Start(soleValidator)
 		}
@@ -216,7 +219,7 @@ func (s *installation) reconnect() {
 	s.Kill(readReplica)
 	s.audit("resuming operation")
 	fresh := filepath.Join(s.volumes, "new-backup")
-	s.mustTry("backup", "--home", s.home(), fresh)
+	s.mustTry("backup", "--new", "--home", s.home(), fresh)
 	s.mustTry("restore", "--check", fresh)
 }
 
