@@ -289,7 +289,7 @@ func TestOldOwnVoteThatArrivesDuringARequestDoesNotDiscardTheSignature(t *testin
 	v.check(k.request(HRS{20, 0, StepPrevote}, 1))
 }
 
-// The test follows docs/releases/tmkms.md, from the record that release 0.6.0 leaves.
+// The test follows "tmkms refuses a second block" in docs/releases/upgrading.md, from the record that release 0.6.0 leaves.
 func TestRecordedVoteForASecondBlockIsCastOnceTheSignerForgetsTheFirst(t *testing.T) {
 	refused := HRS{20, 0, StepPrecommit}
 	for _, next := range []HRS{refused, {20, 1, StepPrevote}} {
