@@ -150,7 +150,7 @@ func TestLedgerThatIsAheadOfAnInterruptedBatchCountsAsDamage(t *testing.T) {
 func TestInterruptedBatchMayContainAFaultyBlock(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitTransferBeforeTwoTurns()
-	faulty := int64(f.commitFaultyBlock(func(c *types.Commit) { c.Round++ }).Height)
+	faulty := int64(f.commitFaultyBlock(false, func(c *types.Commit) { c.Round++ }).Height)
 	f.commitValidBlock()
 	f.stop(0)
 	top := rewind(t, f.files.Home(0), faulty-1, faulty-1)

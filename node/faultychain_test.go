@@ -28,18 +28,20 @@ import (
 func TestNodeCanJoinFromASnapshotTakenAfterAMalformedBlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		flaw     archive.Flaw
+		padded   bool
 		misstate func(*types.Commit)
 	}{
-		"unknown field":             {archive.NonCanonical, nil},
-		"wrong round":               {archive.WrongLastCommit, func(c *types.Commit) { c.Round++ }},
-		"wrong height and block ID": {archive.WrongLastCommit, func(c *types.Commit) { c.Height, c.BlockID.Hash = 1, make([]byte, 32) }},
+		"unknown field":             {archive.NonCanonical, true, nil},
+		"wrong round":               {archive.WrongLastCommit, false, func(c *types.Commit) { c.Round++ }},
+		"both flaws":                {archive.WrongLastCommit, true, func(c *types.Commit) { c.Round++ }},
+		"wrong height and block ID": {archive.WrongLastCommit, false, func(c *types.Commit) { c.Height, c.BlockID.Hash = 1, make([]byte, 32) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStoppedFaultyPeer(t)
 			joiner := f.addFollower()
 			f.connect()
 			receipt := f.commitTransferBeforeTwoTurns()
-			want := f.commitFaultyBlock(c.misstate)
+			want := f.commitFaultyBlock(c.padded, c.misstate)
 			want.Flaw = c.flaw
 
 			f.stop(0)
@@ -73,6 +75,9 @@ func TestNodeCanJoinFromASnapshotTakenAfterAMalformedBlock(t *testing.T) {
 				noErrors(t, err)
 			})
 
+			if c.padded { // an archive lacks the signed bytes
+				want.Flaw = archive.NonCanonical
+			}
 			f.checkArchiveRestore(joiner, want, receipt)
 		})
 	}
@@ -134,23 +139,25 @@ func (f *faultyPeer) commitTransferBeforeTwoTurns() crypto.Hash {
 	return tx.Hash
 }
 
-// commitFaultyBlock commits a block whose LastCommit is altered by misstate. If misstate is nil, the block has an unknown
-// protobuf field instead. The simulated validators outvote the real node, which rejects the block.
-func (f *faultyPeer) commitFaultyBlock(misstate func(*types.Commit)) (want audit.FaultyBlock) {
+// commitFaultyBlock commits a block whose LastCommit is altered by misstate, unless that is nil. A padded block has an unknown
+// protobuf field. The simulated validators outvote the real node, which rejects the block.
+func (f *faultyPeer) commitFaultyBlock(padded bool, misstate func(*types.Commit)) (want audit.FaultyBlock) {
 	proposer := func() audit.Proposer {
 		key := f.proposer(0).PubKey()
 		member := slices.IndexFunc(f.files.Identities, func(i nodehome.Identity) bool { return bytes.Equal(i.ConsensusKey, key.Bytes()) })
 		return audit.Proposer{ConsensusAddress: fmt.Sprintf("0x%x", key.Address().Bytes()), Member: f.admin(member).Address()}
 	}
 	block := f.validBlock()
-	faulty := f.encode(block, unknownField(1)...)
 	if misstate != nil { // CometBFT does not validate a block again if it has validated one with the same hash
 		want.Proposers = append(want.Proposers, proposer())
 		f.propose(f.encode(block))
 		f.prevote()
 		f.failRound()
 		misstate(block.LastCommit)
-		faulty = f.encode(block)
+	}
+	faulty := f.encode(block)
+	if padded {
+		faulty = f.encode(block, unknownField(1)...)
 	}
 	want.Height = ledger.Height(block.Height)
 	want.Round = f.round().Round

@@ -43,6 +43,9 @@ func (s Archives) Blocks(ctx context.Context, from, to ledger.Height, use func(*
 			err := p.blocks(ctx, next, last, func(b *archive.Block) error {
 				if i == 0 { // the other archives are compared with this one
 					hashes[ledger.Height(b.Height)] = crypto.Hash(b.Hash())
+					if b.ClaimedID.IsZero() { // the next block may be in another archive
+						b.ClaimedID = archive.ClaimedID(s, ledger.Height(b.Height))
+					}
 					return use(b)
 				}
 				if hashes[ledger.Height(b.Height)] != crypto.Hash(b.Hash()) {

@@ -60,20 +60,23 @@ func (a *auditor) reportFlaw(b *readBlock) error {
 	return nil
 }
 
-// checkCorrected checks that a commit that needed correction was not altered by the source: the next block must
-// contain that commit, in the encoding that the validators signed.
+// checkCorrected uses the next block to check that a commit that needed correction was not altered by the source. If archives end
+// with such a commit, it is accepted: its votes are valid, and the next block may no longer exist.
 func (a *auditor) checkCorrected(ctx context.Context, b *readBlock) error {
 	if !b.signed.Corrected {
 		return nil
 	}
 	const wrong = "the commit has valid signatures but a wrong round, height or block ID"
 	next := ledger.Height(b.Height) + 1
+	if archives, is := a.Source.(Archives); is && len(archives.containing(next)) == 0 {
+		return nil
+	}
 	if next > a.To {
 		return differs(b.Height, Votes, "%s: include block %d in the audit to determine whether that block is faulty or this copy was altered", wrong, next)
 	}
 	return a.Source.Blocks(ctx, next, next, func(child *archive.Block) error {
 		signed, err := child.VerifyCommit(a.chain.state.ChainID, a.chain.state.NextValidators)
-		if err != nil || !child.Confirms(signed, b.Commit) {
+		if err != nil || child.Refutes(signed, b.Commit) {
 			return differs(b.Height, Votes, "%s, and block %d does not prove that the validators committed it in that form", wrong, next)
 		}
 		return nil

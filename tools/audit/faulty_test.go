@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"testing"
 
 	sm "github.com/cometbft/cometbft/state"
@@ -67,6 +68,7 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 		flaw   archive.Flaw
 	}
 	const encoding, lastCommit = archive.NonCanonical, archive.WrongLastCommit
+	const either = "either" // lastCommit in the signed bytes, and encoding without them
 	for name, c := range map[string]struct {
 		faults faults
 		want   []want
@@ -81,6 +83,7 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 		"height":               {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }}}, []want{{7, lastCommit}}},
 		"hash":                 {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }}}, []want{{7, lastCommit}}},
 		"parts":                {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }}}, []want{{7, lastCommit}}},
+		"both flaws":           {faults{7: {Round: 1, Padded: true, LastCommit: wrongRound}, 11: {Round: 1, Padded: true, LastCommit: wrongRound}}, []want{{7, either}, {11, either}}},
 		"consecutive": {
 			faults{6: {Padded: true}, 7: {Round: 1, LastCommit: wrongRound}, 8: {Round: 1, LastCommit: wrongRound}},
 			[]want{{6, encoding}, {7, lastCommit}, {8, lastCommit}},
@@ -115,18 +118,24 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 			archived := m.options(m.archive())
 			home := archived
 			home.Source, home.To = m.home(), 14
-			check := func(o Options) {
+			check := func(o Options, forEither archive.Flaw) {
 				t.Helper()
+				blocks := slices.Clone(blocks)
+				for i := range blocks {
+					if blocks[i].Flaw == either {
+						blocks[i].Flaw = forEither
+					}
+				}
 				report, err := Run(t.Context(), o)
 				found(t, report, err, "", 0)
 				if report.Last != o.To || !reflect.DeepEqual(report.FaultyBlocks, blocks) {
 					t.Errorf("up to block %d: %+v, want %+v", report.Last, report.FaultyBlocks, blocks)
 				}
 			}
-			check(home)
+			check(home, lastCommit)
 			interruptAt(t, archived, 6)
 			interruptAt(t, archived, 8)
-			check(archived)
+			check(archived, encoding)
 		})
 	}
 }
@@ -143,11 +152,10 @@ func TestProposerIsNotBlamedForPossibleArchiveTampering(t *testing.T) {
 	}{
 		"altered commit":         {nil, map[int64]func(*archive.Block){6: commit}, 13, 6},
 		"altered last commit":    {nil, map[int64]func(*archive.Block){7: lastCommit}, 13, 7},
-		"both altered":           {nil, map[int64]func(*archive.Block){6: commit, 7: lastCommit}, 13, 6},
+		"both altered":           {nil, map[int64]func(*archive.Block){6: commit, 7: lastCommit}, 13, 7},
 		"altered block 1":        {nil, map[int64]func(*archive.Block){1: lastCommit}, 13, 1},
 		"altered faulty commit":  {faults{7: {Round: 1, LastCommit: wrongRound}}, map[int64]func(*archive.Block){6: commit}, 13, 6},
 		"altered padded block":   {faults{7: {Padded: true}}, map[int64]func(*archive.Block){7: func(b *archive.Block) { b.Txs = nil }}, 13, 7},
-		"both flaws in a block":  {faults{7: {Round: 1, Padded: true, LastCommit: wrongRound}}, nil, 13, 6},
 		"ends before the faulty": {faults{7: {Round: 1, LastCommit: wrongRound}}, nil, 6, 6},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -161,6 +169,21 @@ func TestProposerIsNotBlamedForPossibleArchiveTampering(t *testing.T) {
 				t.Errorf("blamed %+v", report.FaultyBlocks)
 			}
 		})
+	}
+}
+
+// Only the next block could show that the last commit of an archive was altered, and it may no longer exist.
+func TestAuditAcceptsAMisstatedCommitOnlyAtTheEndOfTheArchives(t *testing.T) {
+	t.Parallel()
+	m := faultyChain(t, nil)
+	a := m.archive()
+	for _, ranges := range []int{2, 1} {
+		a.Ranges = a.Ranges[:ranges]
+		auditor := &auditor{Options: Options{Source: Archives{a}, To: 10}}
+		b := &readBlock{Block: &archive.Block{Block: m.LoadBlock(10)}, signed: archive.Signed{Corrected: true}}
+		if err := auditor.checkCorrected(t.Context(), b); (err == nil) != (ranges == 1) {
+			t.Errorf("with %d files: %v", ranges, err)
+		}
 	}
 }
 

@@ -110,13 +110,7 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 		return fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
 			"or start from a snapshot (`tally join`, `tally snapshot import`)", last, last+1)
 	}
-	if err := r.checkHistory(); err != nil { // several archives may contradict each other
-		return err
-	}
-	if err := r.follower.End(); err != nil {
-		return fmt.Errorf("the node is restored up to block %d, with a corrected commit, and can be started; as for the archive, %w", r.state.LastBlockHeight, err)
-	}
-	return nil
+	return r.checkHistory() // several archives may contradict each other
 }
 
 func (n *offline) snapshotOptions() snapshot.Options {
@@ -173,15 +167,15 @@ func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
 	if err != nil {
 		return err
 	}
-	parts, err := signed.PartsToStore()
+	block, parts, err := b.ToStore(signed, r.state.LastValidators)
 	if err != nil {
 		return err
 	}
 	if err := r.batch.Add(); err != nil {
 		return err
 	}
-	r.chain.SaveBlock(b.Block, parts, signed.Commit)
-	state, err := r.executor.ApplyVerifiedBlock(r.state, signed.ID, b.Block)
+	r.chain.SaveBlock(block, parts, signed.Commit)
+	state, err := r.executor.ApplyVerifiedBlock(r.state, signed.ID, block)
 	if err != nil {
 		return fmt.Errorf("execute block %d: %w", b.Height, err)
 	}

@@ -33,7 +33,7 @@ func FuzzBlocks(tf *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		next := Follower{network: chaintest.ID, validators: c.Founders.Hash(), last: &types.BlockID{}}
-		_ = readBlocks(bytes.NewReader(text), a.Ranges[0], func(b *Block) error {
+		_ = readBlocks(bytes.NewReader(text), a.Ranges[0], types.BlockID{}, func(b *Block) error {
 			_, err := next.Take(b)
 			if err == nil && !bytes.Equal(b.Hash(), c.LoadBlock(b.Height).Hash()) {
 				t.Errorf("block %d is believed", b.Height)

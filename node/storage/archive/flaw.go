@@ -46,7 +46,7 @@ type Signed struct {
 }
 
 // VerifyCommit checks that the validators in set signed the block's hash. It tolerates a Flaw, so the caller must
-// also call CheckLastCommit, and check that the next block Confirms a corrected commit.
+// also call CheckLastCommit, and check whether the next block Refutes a commit that needed correction.
 func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, error) {
 	if b.Commit == nil {
 		return Signed{}, errors.New("the block has no commit")
@@ -60,9 +60,9 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 		return Signed{ID: canonical, Commit: b.Commit, Parts: parts}, nil
 	}
 	ids := []types.BlockID{canonical}
-	own := b.Commit.BlockID
+	own := types.BlockID{Hash: canonical.Hash, PartSetHeader: b.Commit.BlockID.PartSetHeader}
 	if !b.Stored.IsZero() {
-		own = types.BlockID{Hash: canonical.Hash, PartSetHeader: b.Stored}
+		own.PartSetHeader = b.Stored
 	} else if !b.ClaimedID.IsZero() {
 		own = b.ClaimedID
 	}
@@ -82,8 +82,9 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 // error if the source may have altered the block. `voters` are the validators of the parent block, and `verified` is a
 // commit that is known to be valid for that block, or nil.
 //
-// The block's hash covers everything except its encoding, and the round, height and block ID of its last commit. Those three
-// fields must be valid for the votes, unless the validators signed the very bytes that contain them.
+// The block's hash covers everything except its encoding, and the round, height and block ID of its last commit. The votes
+// determine those three fields. If they are wrong, and correcting them gives the signed bytes, the source has altered them.
+// If neither form gives the signed bytes, the block is NonCanonical, and nothing shows what its proposer put in those fields.
 func (b *Block) CheckLastCommit(s Signed, voters *types.ValidatorSet, verified *types.Commit) (Flaw, error) {
 	switch {
 	case b.Height == 1:
@@ -92,10 +93,13 @@ func (b *Block) CheckLastCommit(s Signed, voters *types.ValidatorSet, verified *
 		}
 	case !sameCommit(b.LastCommit, verified):
 		if err := voters.VerifyCommit(b.ChainID, b.LastBlockID, b.Height-1, b.LastCommit); err != nil {
-			if !b.HasSignedBytes(s) || chainproof.CorrectCommit(b.ChainID, voters, b.LastBlockID, b.Height-1, b.LastCommit) == nil {
+			valid := b.validLastCommit(voters)
+			if valid == nil || isEncodedAs(withLastCommit(b.Block, valid), s.ID) {
 				return "", fmt.Errorf("the block contains an invalid commit for block %d: %w", b.Height-1, err)
 			}
-			return WrongLastCommit, nil
+			if b.HasSignedBytes(s) {
+				return WrongLastCommit, nil
+			}
 		}
 	}
 	if s.NonCanonical {
@@ -104,10 +108,26 @@ func (b *Block) CheckLastCommit(s Signed, voters *types.ValidatorSet, verified *
 	return "", nil
 }
 
-// Confirms reports whether the validators signed b with exactly the given last commit. If that commit needed correction
-// (Signed.Corrected), nothing else proves that the source has not altered it.
-func (b *Block) Confirms(s Signed, parentCommit *types.Commit) bool {
-	return b.HasSignedBytes(s) && sameCommit(b.LastCommit, parentCommit)
+// validLastCommit returns the block's last commit with the round, height and block ID that its voters signed, or nil if the
+// votes are invalid.
+func (b *Block) validLastCommit(voters *types.ValidatorSet) *types.Commit {
+	return chainproof.CorrectCommit(b.ChainID, voters, b.LastBlockID, b.Height-1, b.LastCommit)
+}
+
+func withLastCommit(b *types.Block, c *types.Commit) *types.Block {
+	return &types.Block{Header: b.Header, Data: b.Data, Evidence: b.Evidence, LastCommit: c}
+}
+
+// isEncodedAs reports whether id refers to the canonical encoding of b.
+func isEncodedAs(b *types.Block, id types.BlockID) bool {
+	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
+	return err == nil && parts.HasHeader(id.PartSetHeader)
+}
+
+// Refutes reports whether the validators signed b with a different last commit than the given one. If that commit
+// needed correction (Signed.Corrected), the source has then altered it.
+func (b *Block) Refutes(s Signed, parentCommit *types.Commit) bool {
+	return b.HasSignedBytes(s) && !sameCommit(b.LastCommit, parentCommit)
 }
 
 // sameCommit compares two commits without relying on cached hashes. The second may be nil.

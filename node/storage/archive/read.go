@@ -77,9 +77,14 @@ const repairAdvice = "copy it again from another copy of the archive, or run `ta
 
 // Blocks reads the blocks of a range in ascending order. The caller must Check the range first.
 func (a *Archive) Blocks(r Range, use func(*Block) error) error {
+	return a.blocks(r, ClaimedID([]*Archive{a}, r.Last), use)
+}
+
+// The `blocks` method is like Blocks, with the given ClaimedID for the range's last block.
+func (a *Archive) blocks(r Range, lastID types.BlockID, use func(*Block) error) error {
 	var failed error
 	err := a.read(r, func(from io.Reader) error {
-		return readBlocks(bufio.NewReader(from), r, func(b *Block) error {
+		return readBlocks(bufio.NewReader(from), r, lastID, func(b *Block) error {
 			failed = use(b)
 			return failed
 		})
@@ -90,7 +95,33 @@ func (a *Archive) Blocks(r Range, use func(*Block) error) error {
 	return err
 }
 
-func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
+// ClaimedID returns the ID of the block at height according to the next block's header, or zero if no archive can supply
+// that header. It verifies nothing, because the ID is useful only if it matches the votes.
+func ClaimedID(archives []*Archive, height ledger.Height) (id types.BlockID) {
+	for _, a := range archives {
+		if next, found := a.Containing(height + 1); found && id.IsZero() {
+			id = a.claimedIDIn(next, height)
+		}
+	}
+	return id
+}
+
+// claimedIDIn is like ClaimedID, for one file. Damage to that file is reported when its own blocks are read.
+func (a *Archive) claimedIDIn(next Range, height ledger.Height) (id types.BlockID) {
+	_ = a.blocks(next, types.BlockID{}, func(b *Block) error {
+		if ledger.Height(b.Height) <= height {
+			return nil
+		}
+		id = b.LastBlockID
+		return errStopped
+	})
+	return id
+}
+
+// errStopped ends the reading of a file early.
+var errStopped = errors.New("iteration stopped")
+
+func readBlocks(from io.Reader, r Range, lastID types.BlockID, use func(*Block) error) error {
 	messages := protoio.NewDelimitedReader(from, maxMessageBytes)
 	set, err := readValidators(messages)
 	if err != nil {
@@ -121,6 +152,7 @@ func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
 	if _, err := from.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		return errors.Join(fmt.Errorf("unexpected data after block %d", r.Last), err)
 	}
+	previous.ClaimedID = lastID
 	return use(previous)
 }
 
@@ -159,19 +191,18 @@ type Archived struct {
 // manifest. The sequence ends with an error if every copy of a block is damaged, and without one at the first height
 // that no archive has. Walk does not verify links or signatures; see Follower.
 func Walk(archives []*Archive, from ledger.Height) iter.Seq2[Archived, error] {
-	stopped := errors.New("iteration stopped")
 	return func(yield func(Archived, error) bool) {
 		for next := from; ; {
 			a, r, err := Find(archives, next)
 			if a != nil {
-				err = a.Blocks(r, func(b *Block) error {
+				err = a.blocks(r, ClaimedID(archives, r.Last), func(b *Block) error {
 					if ledger.Height(b.Height) >= next && !yield(Archived{b, a, r}, nil) {
-						return stopped
+						return errStopped
 					}
 					return nil
 				})
 			}
-			if err != nil && err != stopped {
+			if err != nil && err != errStopped {
 				yield(Archived{}, err)
 			}
 			if err != nil || a == nil {

@@ -69,7 +69,7 @@ func (w *Writer) readBack(a *Archive, r Range) error {
 	if c := w.confirmed; err == nil && c.Range == r && time.Since(c.at) < confirmedFor && unchanged(c.file, file) {
 		return nil
 	}
-	s, err := a.scan(r)
+	s, err := a.scan(r, ClaimedID([]*Archive{a}, r.Last))
 	if err != nil {
 		return err
 	}

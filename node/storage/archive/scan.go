@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/cometbft/cometbft/types"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger"
@@ -24,12 +26,12 @@ type scanned struct {
 
 // scan reads the block file for heights r.First to r.Last, and ignores r's other fields. It checks that the
 // blocks form a hash chain and that the last block is signed, so the hash in the result's Block field covers
-// the whole content.
-func (a *Archive) scan(r Range) (scanned, error) {
+// the whole content. `lastID` is the last block's ClaimedID.
+func (a *Archive) scan(r Range, lastID types.BlockID) (scanned, error) {
 	s := scanned{Range: Range{First: r.First, Last: r.Last}}
 	hash, length := sha256.New(), byteCounter(0)
 	err := a.read(r, func(from io.Reader) error {
-		return readBlocks(bufio.NewReader(io.TeeReader(from, io.MultiWriter(hash, &length))), r, s.add)
+		return readBlocks(bufio.NewReader(io.TeeReader(from, io.MultiWriter(hash, &length))), r, lastID, s.add)
 	})
 	s.Bytes, s.SHA256 = int64(length), crypto.Hash(hash.Sum(nil))
 	return s, err
@@ -82,8 +84,9 @@ func (a *Archive) addUnlisted() error {
 		return fmt.Errorf("%s is not in the manifest, and blocks before it are missing: copy the archive again, including %s, "+
 			"or move that file away to use only the earlier blocks", a.File(*stranded), manifestName)
 	}
+	unlisted := []*Archive{{Dir: a.Dir, Ranges: later}}
 	for _, r := range later {
-		s, err := a.scan(r)
+		s, err := a.scan(r, ClaimedID(unlisted, r.Last))
 		if err != nil {
 			return fmt.Errorf("%w; the manifest does not list this file, so you can also move it away", err)
 		}

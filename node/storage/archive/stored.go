@@ -1,7 +1,9 @@
 package archive
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/cometbft/cometbft/crypto/merkle"
 	"github.com/cometbft/cometbft/crypto/tmhash"
@@ -9,37 +11,55 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// An archive lacks the signed bytes of a NonCanonical block. A node that is restored from it stores the canonical encoding
+// An archive lacks the signed bytes of a NonCanonical block. A node that is restored from it stores a substitute encoding
 // under the signed block ID, to which the next block refers.
 
-// PartsToStore returns the parts under which a block store must save the block.
-func (s Signed) PartsToStore() (*types.PartSet, error) {
+// ToStore returns the block and the parts that a block store must save for b, which has passed CheckLastCommit with the same
+// arguments. A substitute has nothing from the source that the block's hash and the votes do not determine.
+func (b *Block) ToStore(s Signed, voters *types.ValidatorSet) (*types.Block, *types.PartSet, error) {
 	if !s.NonCanonical {
-		return s.Parts, nil
+		return b.Block, s.Parts, nil
 	}
-	signed := s.ID.PartSetHeader
-	if signed.Total < s.Parts.Total() {
-		return nil, fmt.Errorf("%s that has fewer parts than its copy in the archive: %s",
-			NonCanonical.Describe(s.Commit.Height), FlawAdvice(s.Commit.Height))
+	commits := []*types.Commit{b.LastCommit}
+	if b.Height > 1 { // the proposer may have fitted the block into its parts by omitting the commit's round, height and block ID
+		commits = []*types.Commit{b.validLastCommit(voters), {Signatures: b.LastCommit.Signatures}}
 	}
-	// CometBFT takes the block's ID from the part set, and has no constructor for parts that do not match their header. Saving
-	// the ID separately would leave a wrong one after a crash. The parts' proofs match no root, so readers decode the whole block.
-	parts := types.NewPartSetFromData(make([]byte, signed.Total), 1)
-	copy(parts.Hash(), signed.Hash)
-	for i, content := range padParts(s.Parts, signed.Total) {
-		part := parts.GetPart(i)
-		part.Bytes, part.Proof = content, merkle.Proof{Index: int64(i), LeafHash: make([]byte, tmhash.Size)}
+	for _, commit := range commits {
+		block := withLastCommit(b.Block, commit)
+		if content := substitute(block, s.ID.PartSetHeader.Total); content != nil {
+			return block, partsUnder(s.ID.PartSetHeader, content), nil
+		}
 	}
-	return parts, nil
+	return nil, nil, fmt.Errorf("%s, and does not fit into the signed number of parts: %s", NonCanonical.Describe(b.Height), FlawAdvice(b.Height))
 }
 
-// padParts returns the content of each part, followed by empty parts up to the given total.
-func padParts(parts *types.PartSet, total uint32) [][]byte {
-	content := make([][]byte, max(total, parts.Total()))
-	for i := range int(parts.Total()) {
-		content[i] = parts.GetPart(i).Bytes
+// substitute encodes a block as exactly `total` parts, of which the last ones may be empty, or returns nil if it needs more.
+// The encoding is the canonical one if that fits.
+func substitute(block *types.Block, total uint32) [][]byte {
+	message, err := block.ToProto()
+	if err != nil {
+		return nil
 	}
-	return content
+	encoded, err := encodeWithin(message, int64(total)*int64(types.BlockPartSizeBytes))
+	if err != nil {
+		return nil
+	}
+	content := slices.Collect(slices.Chunk(encoded, int(types.BlockPartSizeBytes)))
+	return append(content, make([][]byte, int(total)-len(content))...)
+}
+
+// partsUnder returns a part set with the given header and content, although they do not match.
+//
+// CometBFT takes a block's ID from its part set, and has no constructor for such a set. Saving the ID separately would
+// leave a wrong one after a crash. The parts' proofs match no root, so readers decode the whole block.
+func partsUnder(header types.PartSetHeader, content [][]byte) *types.PartSet {
+	parts := types.NewPartSetFromData(make([]byte, header.Total), 1)
+	copy(parts.Hash(), header.Hash)
+	for i := range content {
+		part := parts.GetPart(i)
+		part.Bytes, part.Proof = content[i], merkle.Proof{Index: int64(i), LeafHash: make([]byte, tmhash.Size)}
+	}
+	return parts
 }
 
 // FromStore returns a block that was loaded from s under the given ID, with its Stored and ClaimedID fields set.
@@ -52,17 +72,10 @@ func FromStore(s sm.BlockStore, block *types.Block, id types.BlockID) *Block {
 		}
 		content = append(content, part.Bytes)
 	}
-	b := &Block{Block: block, ClaimedID: id, Stored: hashParts(content)}
-	if b.Stored.Equals(id.PartSetHeader) {
-		return b
-	}
-	canonical, err := block.MakePartSet(types.BlockPartSizeBytes)
-	if err == nil && b.Stored.Equals(hashParts(padParts(canonical, id.PartSetHeader.Total))) {
-		b.Stored = types.PartSetHeader{} // as written by PartsToStore
+	b := &Block{Block: block, ClaimedID: id}
+	stored := types.PartSetHeader{Total: uint32(len(content)), Hash: merkle.HashFromByteSlices(content)}
+	if stored.Equals(id.PartSetHeader) || !slices.EqualFunc(content, substitute(block, id.PartSetHeader.Total), bytes.Equal) {
+		b.Stored = stored
 	}
 	return b
-}
-
-func hashParts(content [][]byte) types.PartSetHeader {
-	return types.PartSetHeader{Total: uint32(len(content)), Hash: merkle.HashFromByteSlices(content)}
 }

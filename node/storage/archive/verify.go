@@ -52,7 +52,7 @@ func (a *Archive) verify(next Follower, verified func(Range) error) error {
 			return err
 		}
 	}
-	return next.End()
+	return nil
 }
 
 // CheckMetadata returns an error if the manifest is missing, or if genesis.json or a successor's state file is
@@ -115,7 +115,7 @@ func FollowState(s sm.State) *Follower {
 }
 
 // Take verifies the next block, which may have a Flaw. The result has the block's valid commit, even if the source
-// misstates it. After the last block, End reports whether that commit could have been altered.
+// misstates it, so callers must use that commit instead of the source's.
 func (f *Follower) Take(b *Block) (signed Signed, err error) {
 	switch {
 	case b.ChainID != f.network:
@@ -128,6 +128,9 @@ func (f *Follower) Take(b *Block) (signed Signed, err error) {
 		err = errors.New("its validators do not match the previous block or the genesis document")
 	default:
 		signed, err = b.VerifyCommit(f.network, b.Validators)
+		if err != nil && b.ClaimedID.IsZero() {
+			err = fmt.Errorf("%w; if the next block is faulty, the archive needs that block too: add it with `tally archive create`", err)
+		}
 	}
 	if err == nil && f.voters != nil { // the voters for the parent of an archive's first block are unknown
 		_, err = b.CheckLastCommit(signed, f.voters, f.commit)
@@ -135,8 +138,8 @@ func (f *Follower) Take(b *Block) (signed Signed, err error) {
 	if err != nil {
 		return Signed{}, fmt.Errorf("block %d is not part of the network's chain: %w", b.Height, err)
 	}
-	if f.misstated != nil && !b.Confirms(signed, f.misstated) {
-		return Signed{}, fmt.Errorf(misstatedCommit+", and block %d does not prove that the validators committed it in that form: "+
+	if f.misstated != nil && b.Refutes(signed, f.misstated) {
+		return Signed{}, fmt.Errorf("the commit of block %d has a wrong round, height or block ID, and differs from the commit in block %d: "+
 			"use another copy of the archive", b.Height-1, b.Height)
 	}
 	*f = Follower{
@@ -148,15 +151,3 @@ func (f *Follower) Take(b *Block) (signed Signed, err error) {
 	}
 	return signed, nil
 }
-
-// End returns an error if the commit of the last block needed correction, because only the next block distinguishes a Flaw
-// from an altered copy.
-func (f *Follower) End() error {
-	if f.misstated == nil {
-		return nil
-	}
-	return fmt.Errorf("every block is signed, but "+misstatedCommit+"; only block %d shows whether that block is faulty or this copy was altered: "+
-		"add it to the archive with `tally archive create`", f.commit.Height, f.commit.Height+1)
-}
-
-const misstatedCommit = "the commit of block %d has a wrong round, height or block ID"

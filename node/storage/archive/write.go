@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/libs/protoio"
+	"github.com/cometbft/cometbft/types"
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -287,9 +288,12 @@ func (s *byteCounter) Write(p []byte) (int, error) {
 // The `blocks` method writes a range's blocks, validator sets and last commit as protobuf messages.
 func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 	defer pebbledb.Recover(&err, "cannot archive blocks %d to %d: the node's own copy cannot be read", r.First, r.Last)
-	if err := w.validators(messages, r.First); err != nil {
+	next, err := w.validators(messages, r.First)
+	if err != nil {
 		return err
 	}
+	var id types.BlockID // of the latest block, like voters
+	var voters *types.ValidatorSet
 	for height := r.First; height <= r.Last; height++ {
 		began := time.Now()
 		block := w.Chain.LoadBlock(int64(height))
@@ -300,12 +304,13 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 		if meta == nil || !bytes.Equal(meta.BlockID.Hash, block.Hash()) {
 			return fmt.Errorf("cannot archive block %d: the node's own copy is damaged", height)
 		}
+		id, voters = meta.BlockID, next
 		message, err := block.ToProto()
 		if err == nil {
 			_, err = messages.WriteMsg(message)
 		}
 		if err == nil && !bytes.Equal(block.ValidatorsHash, block.NextValidatorsHash) {
-			err = w.validators(messages, height+1)
+			next, err = w.validators(messages, height+1)
 		}
 		if err == nil {
 			err = w.Step(time.Since(began))
@@ -320,18 +325,21 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 	if commit == nil {
 		return fmt.Errorf("cannot archive block %d: the node does not have the next block, which contains the votes for this block", r.Last)
 	}
+	// If the next block misstates the commit, it is corrected, so that the file can be verified without that block.
+	commit = cmp.Or(chainproof.CommitFor(w.Network, voters, id, int64(r.Last), commit), commit)
 	_, err = messages.WriteMsg(commit.ToProto())
 	return err
 }
 
-func (w *Writer) validators(messages protoio.Writer, height ledger.Height) error {
+// validators writes and returns the validators of a block.
+func (w *Writer) validators(messages protoio.Writer, height ledger.Height) (*types.ValidatorSet, error) {
 	set, err := chainproof.Validators(w.Chain, int64(height))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	message, err := set.ToProto()
 	if err == nil {
 		_, err = messages.WriteMsg(message)
 	}
-	return err
+	return set, err
 }

@@ -60,26 +60,33 @@ func TestBackupCheckRejectsCorruptionButAcceptsCommittedMalformedBlocks(t *testi
 	}
 }
 
-// A block that was restored from an archive may lack its signed bytes. Only the votes then cover the round of its last commit.
-func TestBackupCheckAcceptsAReencodedBlockOnlyWithAValidLastCommit(t *testing.T) {
-	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 6, nil, map[int64]chaintest.Fault{1: {Padded: true}, 3: {Padded: true}})
-	for _, altered := range []int64{0, 1, 3, 4} {
+// A block that was restored from an archive may lack its signed bytes.
+func TestBackupCheckAcceptsSubstituteEncodingsButNotDamagedOnes(t *testing.T) {
+	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 8, nil, map[int64]chaintest.Fault{
+		1: {Padded: true},
+		3: {Padded: true},
+		6: {Short: true},
+		7: {Short: true, LastCommit: func(c *types.Commit) { c.Height, c.BlockID = 0, types.BlockID{} }},
+	})
+	for _, damaged := range []int64{0, 1, 3, 4} {
 		restored := cometstore.NewBlockStore(cometdb.NewMemDB())
-		for height := int64(1); height <= 6; height++ {
-			block, id := c.LoadBlock(height), c.LoadBlockMeta(height).BlockID
-			if height == altered {
-				block.LastCommit.Round++
-			}
-			canonical := chaintest.Fault{}.Apply(t, block)
-			signed := archive.Signed{ID: id, Commit: c.LoadSeenCommit(height), Parts: canonical, NonCanonical: !canonical.HasHeader(id.PartSetHeader)}
-			parts, err := signed.PartsToStore()
+		for height := int64(1); height <= 8; height++ {
+			b := &archive.Block{Block: c.LoadBlock(height), Commit: c.LoadSeenCommit(height)}
+			signed, err := b.VerifyCommit(chaintest.ID, c.After[height-1].Validators)
 			if err != nil {
 				t.Fatal(err)
 			}
+			block, parts, err := b.ToStore(signed, c.After[height-1].LastValidators)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if height == damaged {
+				parts.GetPart(0).Bytes = chaintest.Fault{LastCommit: func(c *types.Commit) { c.Round++ }}.Apply(t, c.LoadBlock(height)).GetPart(0).Bytes
+			}
 			restored.SaveBlock(block, parts, signed.Commit)
 		}
-		if err := Blocks(t.Context(), restored, c.Store, c.After[6], func(string) {}); (err == nil) != (altered == 0) {
-			t.Errorf("with block %d altered: %v", altered, err)
+		if err := Blocks(t.Context(), restored, c.Store, c.After[8], func(string) {}); (err == nil) != (damaged == 0) {
+			t.Errorf("with block %d damaged: %v", damaged, err)
 		}
 	}
 }

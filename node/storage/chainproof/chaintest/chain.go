@@ -15,6 +15,7 @@ import (
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/libs/log"
 	"github.com/cometbft/cometbft/mempool"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/proxy"
 	sm "github.com/cometbft/cometbft/state"
 	cometstore "github.com/cometbft/cometbft/store"
@@ -103,6 +104,7 @@ func NewPlanned(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64) 
 type Fault struct {
 	Round      int32               // in which the block is committed
 	Padded     bool                // the block's encoding has an unknown field
+	Short      bool                // the encoding omits the empty list of evidence; NewFaulty makes the omission save a part
 	LastCommit func(*types.Commit) // if set, changes a copy of the last commit
 	// OtherProposer makes NewFaulty name a validator in the header that is not the proposer of round 0.
 	OtherProposer bool
@@ -123,10 +125,29 @@ func (f Fault) Apply(t testing.TB, block *types.Block) *types.PartSet {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if f.Short {
+		at := len(data) - (&cmtproto.Block{LastCommit: message.LastCommit}).Size() + (&cmtproto.Block{}).Size()
+		data = slices.Delete(data, at-emptyEvidenceBytes, at)
+	}
 	if f.Padded {
 		data = append(data, 0xa0, 0x06, 1) // field 100
 	}
 	return types.NewPartSetFromData(data, types.BlockPartSizeBytes)
+}
+
+// emptyEvidenceBytes is the size of an empty list of evidence, which precedes the last commit in a block's encoding.
+const emptyEvidenceBytes = 2
+
+// fill lengthens the block's last transaction until a Short encoding has exactly one part, and the canonical one has two.
+func (f Fault) fill(t testing.TB, block *types.Block) {
+	t.Helper()
+	for excess := 1; excess != 0; {
+		block.Data = types.Data{Txs: block.Txs} // without the cached hash
+		block.DataHash = block.Data.Hash()
+		excess = int(f.Apply(t, &types.Block{Header: block.Header, Data: block.Data, LastCommit: block.LastCommit}).ByteSize()) - int(types.BlockPartSizeBytes)
+		last := &block.Txs[len(block.Txs)-1]
+		*last = append(*last, make([]byte, max(0, -excess))...)[:len(*last)-excess]
+	}
 }
 
 // NewFaulty is like NewPlanned, but the validators also commit the given faults, by height.
@@ -187,6 +208,9 @@ func build(t testing.TB, r *rand.Rand, first, height int64, plan map[int64]int64
 		block, err := state.MakeBlock(h, []types.Tx{fmt.Appendf(nil, "tx %d", h)}, commit, nil, state.Validators.Validators[proposer].Address)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if faults[h].Short {
+			faults[h].fill(t, block)
 		}
 		if err := executor.ValidateBlock(state, block); err != nil {
 			t.Fatal(err)
