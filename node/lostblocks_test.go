@@ -286,6 +286,35 @@ func TestSnapshotProofShowsTheLossOfTheTwoBlocksAfterIt(t *testing.T) {
 	}
 }
 
+func TestDamagedRecordOfTheLastCopyIsNeitherIgnoredNorReplaced(t *testing.T) {
+	t.Parallel()
+	net := paidChain(t, 1)
+	home, backupDir, archiveDir := net.files.Home(0), t.TempDir(), t.TempDir()
+	record := filepath.Join(string(home), "last-copy.json")
+	copies := func() [2]error {
+		_, _, err := recovery.Backup(t.Context(), string(home), backupDir, quietly)
+		return [2]error{err, archiver.Create(t.Context(), home, archiveDir, archiver.Options{})}
+	}
+	net.startAll()
+	noErrors(t, os.WriteFile(record, []byte(`{"network":`), 0o600))
+	for range 2 { // with a running and a stopped node
+		for _, err := range copies() {
+			errorContains(t, err, record)
+			errorContains(t, err, "move the file aside")
+		}
+		net.stop()
+	}
+	_, err := New(net.configuration(0), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
+	errorContains(t, err, record)
+	errorContains(t, err, "move the file aside")
+
+	noErrors(t, os.Rename(record, record+".damaged"))
+	net.startAll()
+	net.commit(0, 1)
+	again := copies()
+	noErrors(t, again[:]...)
+}
+
 func TestStartingOverIsNotBlockedByAnEarlierBackup(t *testing.T) {
 	t.Parallel()
 	net := paidChain(t, 3)

@@ -45,17 +45,10 @@ func newBackup() *cobra.Command {
 		}
 		began := time.Now()
 		b, copied, err := recovery.Backup(c.Context(), n.home, dir, newProgress(c).status)
-		if b != nil {
-			if err := backup.KnownIn(n.home).Add(dir); err != nil {
-				warn(c, "the backup's directory could not be recorded, so an unmounted volume may go undetected: %s", err)
-			}
-		}
 		if c.Context().Err() != nil {
 			return resumable(c, err)
 		}
-		if errors.Is(err, recovery.ErrNotRecorded) {
-			warn(c, "%s", err)
-		} else if err != nil {
+		if err != nil {
 			hint := ""
 			if existing, err := backup.Open(dir); err == nil && existing.Time.Before(began) {
 				hint = "the existing backup was kept"

@@ -131,6 +131,10 @@ func (e *evidence) lostBlocks() string {
 
 // missingData finds lost blocks, or a data directory that has been lost.
 func missingData(e *evidence) []Finding {
+	if _, err := datadir.ReadLastCopy(e.home); err != nil && !e.empty {
+		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: "the node cannot start, and its backups and archives fail",
+			Remedy: "compare the node's height with `tally restore --check` and `tally archive list` before you move the file"}}
+	}
 	if problem := e.lostBlocks(); problem != "" && !e.empty {
 		return []Finding{{Severity: Failure, Problem: "this node has lost committed blocks: " + problem,
 			Cost: "a validator does not vote until it has them again, because it would fork the chain", Remedy: datadir.LostBlocksRemedy}}

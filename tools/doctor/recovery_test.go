@@ -187,7 +187,13 @@ func TestDoctorNamesTheWayOutOfEachPauseOfASoleValidator(t *testing.T) {
 	if r := examine(t, home); !r.finds("votes", "waiting does not end the pause", "resume-votes") {
 		t.Errorf("after a restore:\n%s", r.Text())
 	}
-	check(datadir.RecordCopy(home, datadir.LostBlocks{Network: network, Height: 500, Time: ledger.UnixTime(time.Now().Unix() + 60), Source: "a backup"}))
+	lastCopy := filepath.Join(string(home), "last-copy.json")
+	check(os.WriteFile(lastCopy, nil, 0o600))
+	if r := examine(t, home); !r.finds("history", "last-copy.json", "move the file aside") {
+		t.Errorf("with a damaged record of the last copy:\n%s", r.Text())
+	}
+	check(os.Remove(lastCopy))
+	check(datadir.RecordCopy(home, datadir.CopiedBlock{Network: network, Height: 500, Time: ledger.UnixTime(time.Now().Unix() + 60), Source: "a backup"}))
 	if r := examine(t, home); !r.finds("history", "a backup showed that block 500") {
 		t.Errorf("before the first start on old data:\n%s", r.Text())
 	}

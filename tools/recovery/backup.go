@@ -25,13 +25,10 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// ErrNotRecorded accompanies a complete backup of a node whose home is read-only, except for its data directory.
-var ErrNotRecorded = errors.New("the backup could not be recorded in the home directory, so the node cannot detect an older copy of its data")
-
 // Backup copies the data of the node in home into dir, and returns the number of bytes that it had to copy. The
 // node may be running. Backup omits the keys and the last-sign state. It refuses to replace an existing backup with
 // data that is corrupt or does not continue that backup's history. If the node has lost its latest blocks, Backup saves the
-// others, and returns the backup together with an error.
+// others, and returns the backup together with an error. It does the same if it cannot record the backup in the home directory.
 func Backup(ctx context.Context, home, dir string, progress backup.Progress) (b *backup.Backup, copied int64, err error) {
 	home, err1 := filepath.Abs(home)
 	dir, err2 := filepath.Abs(dir)
@@ -70,13 +67,13 @@ func Backup(ctx context.Context, home, dir string, progress backup.Progress) (b 
 		// later ones fail. An error here must not prevent the backup, and recurs below.
 		_ = checkpoint.LastBackup(from).RecordIfUnknown(w.Current.Time)
 	}
-	if b, copied, err = writeGeneration(ctx, from, w, next, progress); err != nil && !errors.Is(err, ErrNotRecorded) {
+	if b, copied, err = writeGeneration(ctx, from, w, next, progress); err != nil {
 		return b, copied, err
 	}
 	if err := checkpoint.LastBackup(from).Record(b.Time); err != nil {
 		return nil, copied, fmt.Errorf("the backup is complete, but its time could not be recorded for monitoring: %w", err)
 	}
-	return b, copied, err
+	return b, copied, nil
 }
 
 // newManifest identifies the node in home.
@@ -136,13 +133,15 @@ func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, n
 	if err != nil {
 		return nil, copied, err
 	}
+	listErr := backup.KnownIn(string(home)).Add(b.Dir) // also if the backup is incomplete
 	return b, copied, datadir.ReadChain(source, func(chain chaindb.Chain) error {
 		if err := checkComplete(home, source, chain, b.NetworkHash); err != nil {
 			return fmt.Errorf("the backup ends at block %d, and is incomplete because %w", b.Height, err)
 		}
 		at := ledger.UnixTime(chain.LoadBlockMeta(int64(b.Height)).Header.Time.Unix())
-		if err := datadir.RecordCopy(home, datadir.LostBlocks{Network: b.NetworkHash, Height: b.Height, Time: at, Source: "the backup in " + b.Dir}); err != nil {
-			return fmt.Errorf("%w: %w", ErrNotRecorded, err)
+		last := datadir.CopiedBlock{Network: b.NetworkHash, Height: b.Height, Time: at, Source: "the backup in " + b.Dir}
+		if err := cmp.Or(datadir.RecordCopy(home, last), listErr); err != nil {
+			return fmt.Errorf("the backup was saved up to block %d, but could not be recorded: %w", b.Height, err)
 		}
 		return nil
 	})

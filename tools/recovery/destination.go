@@ -15,17 +15,20 @@ import (
 )
 
 // CheckDestination returns an error if a backup in dir could land on the mount point of an unmounted volume, where the next
-// mount would hide it. With `startNew`, dir may lack a backup that it had before. Its parent must always exist. Once the backup
-// is written, the caller adds dir to backup.KnownIn.
+// mount would hide it. With `startNew`, dir may lack a backup that it had before. Its parent, and the targets of
+// its symbolic links, must always exist. Backup adds dir to backup.KnownIn.
 func CheckDestination(home nodehome.Dir, dir string, startNew bool) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
 	}
-	known := backup.KnownIn(string(home))
+	if err := disk.CheckLinks(dir); err != nil {
+		return err
+	}
+	known, target := backup.KnownIn(string(home)), disk.FollowLinks(dir)
 	unlisted := isMissing(string(known)) && (hasBackup(dir) || !isMissing(string(checkpoint.LastBackup(home))))
 	if unlisted {
-		_ = known.MarkIncomplete() // the caller's addition then fails too, which is reported
+		_ = known.MarkIncomplete() // Backup's addition then fails too, which is reported
 	}
 	refusal := fmt.Errorf("this node has been backed up before, but %s has no backup, and looks like an unmounted volume: "+
 		"mount its volume; to start a new backup there instead, run the command once with --new", dir)
@@ -35,11 +38,11 @@ func CheckDestination(home nodehome.Dir, dir string, startNew bool) error {
 	case hasBackup(dir) || startNew:
 		return nil
 	case unreadable != nil:
-		return fmt.Errorf("%w; repair or remove the file, or check that the volume is mounted and pass --new", unreadable)
-	case known.MayContain(dir), nearestBackupsAreGone(known, dir):
+		return fmt.Errorf("%w; check that the volume is mounted, and repair or remove the file", unreadable)
+	case known.MayContain(dir), nearestBackupsAreGone(known, dir), nearestBackupsAreGone(known, target):
 		return refusal
 	}
-	if point := possibleMountPoint(dir); point != "" && (unlisted || known.MayOmit(point)) {
+	if point := possibleMountPoint(target); point != "" && (unlisted || known.MayOmit(point)) {
 		_ = known.AddMountPoint(point) // so that the job still fails once the list counts as complete
 		return refusal
 	}

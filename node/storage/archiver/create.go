@@ -107,7 +107,8 @@ type Options struct {
 }
 
 // Create writes all blocks of the node in home to the archive in dir. It creates the archive if needed, and
-// checks and repairs existing files. If the node is running, Create asks the node to do this work.
+// checks and repairs existing files. If the node is running, Create asks the node to do this work. It also fails, after
+// saving the blocks, if the node has lost later ones, or if the archive cannot be recorded in the home directory.
 func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -118,6 +119,9 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	}
 	if !datadir.HasBlockStore(home) {
 		return fmt.Errorf("the node in %s has no blocks yet: start it first", home)
+	}
+	if err := disk.CheckLinks(dir); err != nil {
+		return err
 	}
 	known := archive.KnownIn(string(home))
 	existed, err := archive.Exists(dir)
@@ -156,9 +160,7 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(known.Add(dir), datadir.RecordCopy(home, last)); err != nil {
-		o.Notify(fmt.Sprintf("Warning: the archive could not be recorded, so an unmounted volume or lost blocks may go undetected: %s.", err))
-	}
+	unrecorded := cmp.Or(datadir.RecordCopy(home, last), known.Add(dir))
 	if lost == nil && !o.Final { // a running node recorded any loss when it started
 		recorded, err := datadir.ReadLostBlocks(home, last.Network)
 		lost = cmp.Or(err, recorded.Check(last.Height+1)) // a block is archived once the next block has its commit
@@ -166,21 +168,24 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	if lost != nil {
 		return fmt.Errorf("the archive ends at block %d, and is incomplete because %w", last.Height, lost)
 	}
+	if unrecorded != nil {
+		return fmt.Errorf("the archive was saved up to block %d, but could not be recorded: %w", last.Height, unrecorded)
+	}
 	return nil
 }
 
 // lastBlock describes the last block of the node's archive in dir.
-func lastBlock(home nodehome.Dir, dir string) (datadir.LostBlocks, error) {
+func lastBlock(home nodehome.Dir, dir string) (datadir.CopiedBlock, error) {
 	g, err := datadir.ReadGenesis(home)
 	if err != nil {
-		return datadir.LostBlocks{}, err
+		return datadir.CopiedBlock{}, err
 	}
 	a, err := archive.OpenManifest(dir)
 	if err != nil || len(a.Ranges) == 0 {
-		return datadir.LostBlocks{}, err
+		return datadir.CopiedBlock{}, err
 	}
 	last := a.Ranges[len(a.Ranges)-1]
-	return datadir.LostBlocks{Network: g.Network.Hash, Height: last.Last, Time: last.Time, Source: "the archive in " + dir}, nil
+	return datadir.CopiedBlock{Network: g.Network.Hash, Height: last.Last, Time: last.Time, Source: "the archive in " + dir}, nil
 }
 
 // finalBlocks is a block store whose last block has a commit. It avoids looking up the records of the next block, because the

@@ -86,19 +86,8 @@ func CheckOutside(home nodehome.Dir, dir string) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	if within, err := filepath.Rel(followLinks(data), followLinks(dir)); err == nil && filepath.IsLocal(within) {
+	if within, err := filepath.Rel(disk.FollowLinks(data), disk.FollowLinks(dir)); err == nil && filepath.IsLocal(within) {
 		return fmt.Errorf("%s is inside the node's data directory and would be lost with it: choose a directory elsewhere, preferably on another disk", dir)
 	}
 	return nil
-}
-
-// followLinks resolves the links in the part of an absolute path that exists.
-func followLinks(path string) string {
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		return resolved
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(followLinks(parent), filepath.Base(path))
-	}
-	return path
 }

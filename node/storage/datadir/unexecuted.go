@@ -60,7 +60,8 @@ func FindLostBlocks(home, stores nodehome.Dir, chain chaindb.Chain) (LostBlocks,
 	if err != nil {
 		return LostBlocks{}, err
 	}
-	shown := []LostBlocks{lastCopy(home)}
+	copied, copyErr := ReadLastCopy(home)
+	shown := []LostBlocks{copied.asLoss()}
 	if last := index.LastBlock(stores.IndexDir(), g.Network); last != nil {
 		shown = append(shown, LostBlocks{Network: g.Network.Hash, Height: last.Height, Time: last.Time, Source: "the receipt index"})
 	}
@@ -76,7 +77,7 @@ func FindLostBlocks(home, stores nodehome.Dir, chain chaindb.Chain) (LostBlocks,
 			lost = lost.including(found)
 		}
 	}
-	return lost, err
+	return lost, errors.Join(err, copyErr)
 }
 
 // ledgerHeight returns 0 if the ledger is empty, missing or unreadable. The node rebuilds or reports such a ledger when it starts.

@@ -20,7 +20,7 @@ import (
 type KnownDirs string
 
 type knownContent struct {
-	Directories []string `json:"directories,omitempty"` // absolute paths
+	Directories []string `json:"directories,omitempty"` // absolute paths, as given and with their symbolic links resolved
 	// IncompleteUntil is set if the node used directories before it had the list. By that time, its jobs have named all of them.
 	IncompleteUntil time.Time `json:"incompleteUntil,omitzero"`
 	// MountPoints are the empty directories that were refused before that time, because they may have been among them.
@@ -58,7 +58,7 @@ func (k KnownDirs) Check() error {
 // MayContain reports whether dir is listed, or the list is unreadable.
 func (k KnownDirs) MayContain(dir string) bool {
 	c, err := k.read()
-	return err != nil || slices.Contains(c.Directories, absolute(dir))
+	return err != nil || includes(c.Directories, dir)
 }
 
 // Below returns the listed directories that are in dir, at any depth.
@@ -71,7 +71,7 @@ func (k KnownDirs) Below(dir string) []string {
 // MayOmit reports whether the node may have used dir, or a directory in it, before it had the list.
 func (k KnownDirs) MayOmit(dir string) bool {
 	c, _ := k.read()
-	return time.Now().Before(c.IncompleteUntil) || slices.Contains(c.MountPoints, absolute(dir))
+	return time.Now().Before(c.IncompleteUntil) || includes(c.MountPoints, dir)
 }
 
 // Add adds dir to the list.
@@ -108,12 +108,22 @@ func (k KnownDirs) update(edit func(*knownContent) (changed bool)) error {
 }
 
 func addOnce(list *[]string, dir string) (added bool) {
-	if dir = absolute(dir); slices.Contains(*list, dir) {
-		return false
+	for _, name := range names(dir) {
+		if !slices.Contains(*list, name) {
+			*list, added = append(*list, name), true
+		}
 	}
-	*list = append(*list, dir)
-	return true
+	return added
 }
+
+func includes(list []string, dir string) bool {
+	return slices.ContainsFunc(names(dir), func(name string) bool { return slices.Contains(list, name) })
+}
+
+// names returns the absolute path of dir, as given and with its symbolic links resolved. Neither is enough: a job may use
+// another link to the same directory, and a link that is on the volume disappears with it. Listed paths are not resolved
+// later, because a file system that no longer responds would block the node.
+func names(dir string) []string { return []string{absolute(dir), FollowLinks(absolute(dir))} }
 
 func absolute(dir string) string {
 	if path, err := filepath.Abs(dir); err == nil {
