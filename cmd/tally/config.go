@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
 	"github.com/tallystick/tallystick/tools/doctor"
 )
 
@@ -57,18 +58,23 @@ func newConfigCheck() *cobra.Command {
 		Use:   "check",
 		Short: "Check a node's configuration without starting the node",
 		Long: "Check the settings of the node in --home, the files that they name, and its keys and genesis document if they exist. The check also fails for each unsafe setting, " +
-			"with which the node would start but close the affected service. Run it with the node's TALLY_ variables.",
+			"with which the node would start but close the affected service. Run it with the node's TALLY_ variables.\n\n" +
+			"If --home belongs to a remote signer, check its settings, and the encoding of its keys, last-sign state and PIN file.",
 		Example: "  tally config check --home /srv/tally",
 	}
 	home := nodecmd.HomeFlag(c)
 	return withAction(c, func(c *cobra.Command, _ []string) error {
-		file := nodehome.Dir(*home).ConfigFile()
+		dir, signer := nodehome.Dir(*home), remotesigner.Home(*home)
+		file := dir.ConfigFile()
 		settings, err := config.Load(file)
+		if _, noSigner := os.Stat(signer.SettingsFile()); noSigner == nil && errors.Is(err, fs.ErrNotExist) {
+			return checkSigner(c, signer)
+		}
 		if err != nil {
 			return configFailure(*home, err)
 		}
-		dir, log := nodehome.Dir(*home), node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
-		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkKeysAndGenesis(dir)}
+		log := node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
+		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkHomeFiles(settings, dir)}
 		for _, unsafe := range settings.UnsafeSettings(*home) {
 			problems = append(problems, unsafe)
 		}
@@ -88,15 +94,12 @@ func newConfigCheck() *cobra.Command {
 	})
 }
 
-// checkKeysAndGenesis finds the files that this release cannot parse, while the node's old process is still running. A
-// file can be missing, because settings are also checked before a network exists, and without access to the keys.
-func checkKeysAndGenesis(home nodehome.Dir) error {
-	_, nodeKey := nodehome.ReadNodeKey(home)
-	_, validatorKey := nodehome.ReadValidatorKey(home)
-	_, document := genesis.Read(home.GenesisFile())
-	return errors.Join(slices.DeleteFunc([]error{nodeKey, validatorKey, document}, func(err error) bool {
-		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, nodehome.ErrMoved)
-	})...)
+// checkSigner is `tally config check` for a remote signer's home.
+func checkSigner(c *cobra.Command, home remotesigner.Home) error {
+	if err := home.CheckFiles(); err != nil {
+		return exitError(exitConfig, err, "correct the file, and check again")
+	}
+	return show(c, map[string]any{"file": home.SettingsFile(), "ok": true}, home.SettingsFile()+" is valid\n")
 }
 
 // configFailure adds a hint to an error from loading the configuration.

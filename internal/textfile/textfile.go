@@ -22,7 +22,19 @@ import (
 var ErrEncoding = errors.New("the text is not valid UTF-8: save it again as UTF-8")
 
 // ZeroBytesCause explains zero bytes in a file that should be text.
-const ZeroBytesCause = "the file is damaged, or in UTF-16 without a byte-order mark, which `iconv -f UTF-16LE -t UTF-8` converts"
+const ZeroBytesCause = "the file is damaged, or in UTF-16 without a byte-order mark: " +
+	"convert it with `iconv -f UTF-16BE -t UTF-8` if its first byte is zero, and otherwise with `iconv -f UTF-16LE -t UTF-8`"
+
+// CheckNoZeroBytes names each file that has zero bytes after decoding. It skips files that it cannot read.
+func CheckNoZeroBytes(paths ...string) error {
+	var problems []error
+	for _, path := range paths {
+		if text, _, err := ReadRegular(path, MaxBytes); err == nil && bytes.IndexByte(Plain(text), 0) >= 0 {
+			problems = append(problems, fmt.Errorf("%s has zero bytes, so %s", path, ZeroBytesCause))
+		}
+	}
+	return errors.Join(problems...)
+}
 
 // Decode converts UTF-8, or UTF-16 with a byte-order mark, to UTF-8 without a mark. The result may alias text. The
 // error wraps ErrEncoding, names the line, and never quotes the input.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/dirlock"
+	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/setup/lastsign"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
@@ -32,7 +33,8 @@ type Home nodehome.Dir
 
 func (h Home) dir() nodehome.Dir { return nodehome.Dir(h) }
 
-func (h Home) file() string { return filepath.Join(string(h), "signer.json") }
+// SettingsFile returns the path of signer.json.
+func (h Home) SettingsFile() string { return filepath.Join(string(h), "signer.json") }
 
 // RecordFile returns the path of the last-sign state.
 func (h Home) RecordFile() string { return h.dir().ValidatorStateFile() }
@@ -132,7 +134,7 @@ func signedUpToState(height int64) privval.FilePVLastSignState {
 
 // The `unused` method returns an error if the home contains a key or a signer's files.
 func (h Home) unused() error {
-	for _, file := range []string{h.file(), h.dir().ValidatorKeyFile(), h.RecordFile()} {
+	for _, file := range []string{h.SettingsFile(), h.dir().ValidatorKeyFile(), h.RecordFile()} {
 		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
 			return errors.Join(errExists(h), err)
 		}
@@ -155,7 +157,7 @@ func (h Home) install(key crypto.Signer, m *Module, last privval.FilePVLastSignS
 			return Identity{}, err
 		}
 	}
-	if err := nodehome.WriteJSON(h.file(), 0o600, settings{fmt.Sprintf("0x%x", []byte(public)), m}); err != nil {
+	if err := nodehome.WriteJSON(h.SettingsFile(), 0o600, settings{fmt.Sprintf("0x%x", []byte(public)), m}); err != nil {
 		return Identity{}, err
 	}
 	return h.identity(public)
@@ -209,10 +211,21 @@ func (h Home) removeTemporary() {
 }
 
 func (h Home) settings() (s settings, err error) {
-	if err = nodehome.ReadJSON(h.file(), &s); errors.Is(err, fs.ErrNotExist) {
+	if err = nodehome.ReadJSON(h.SettingsFile(), &s); errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("no signer found in %s: %w", h, err)
 	}
 	return s, err
+}
+
+// CheckFiles checks the settings, and the encoding of the other files that Open reads. The signer may be running, and its HSM is
+// not contacted.
+func (h Home) CheckFiles() error {
+	files := []string{h.dir().NodeKeyFile(), h.dir().ValidatorKeyFile(), h.RecordFile()}
+	s, err := h.settings()
+	if s.Module != nil {
+		files = append(files, s.Module.PINFile)
+	}
+	return errors.Join(err, textfile.CheckNoZeroBytes(files...))
 }
 
 func (h Home) open(s settings, modules Modules, signedUpTo int64) (*Opened, error) {
@@ -248,7 +261,7 @@ func (h Home) open(s settings, modules Modules, signedUpTo int64) (*Opened, erro
 }
 
 func (h Home) errDifferentKey(key string, s settings) error {
-	return fmt.Errorf("the consensus key is %s, but %s specifies %s: this signer was created with a different key", key, h.file(), s.PublicKey)
+	return fmt.Errorf("the consensus key is %s, but %s specifies %s: this signer was created with a different key", key, h.SettingsFile(), s.PublicKey)
 }
 
 // key loads the validator's key from its file or HSM.

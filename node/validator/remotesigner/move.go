@@ -67,7 +67,7 @@ func (h Home) invitationFile() string {
 // Invite prepares a home to receive a key, and returns the invitation for Send. Repeated calls return the
 // same invitation until the key is received.
 func Invite(h Home) (invitation string, err error) {
-	if _, err := os.Lstat(h.file()); err == nil {
+	if _, err := os.Lstat(h.SettingsFile()); err == nil {
 		return "", errExists(h)
 	}
 	if err := h.prepare(); err != nil {
@@ -236,7 +236,7 @@ func loadContent(home nodehome.Dir, log *slog.Logger) (*sealedContent, error) {
 	if err == nil && s.Module != nil {
 		public, err := hex.DecodeString(strings.TrimPrefix(s.PublicKey, "0x"))
 		if err != nil {
-			return nil, fmt.Errorf("%s: publicKey: %w", Home(home).file(), err)
+			return nil, fmt.Errorf("%s: publicKey: %w", Home(home).SettingsFile(), err)
 		}
 		last, err := readRecord(home.ValidatorStateFile())
 		return &sealedContent{PublicKey: public, Last: last}, err
@@ -299,7 +299,7 @@ func errUninvited(h Home, cause error) error {
 }
 
 func (h Home) receive(sealed *SealedKey, m *Module, modules Modules) (Identity, error) {
-	if _, err := os.Lstat(h.file()); err == nil {
+	if _, err := os.Lstat(h.SettingsFile()); err == nil {
 		return Identity{}, errExists(h)
 	}
 	private, err := h.invitation()

@@ -133,7 +133,7 @@ func TestKeyMovesToExactlyOneSigner(t *testing.T) {
 	if err := running.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(next.file()); err != nil { // an operator tries to bypass the "already contains a signer" error
+	if err := os.Remove(next.SettingsFile()); err != nil { // an operator tries to bypass the "already contains a signer" error
 		t.Fatal(err)
 	}
 	_, err = Receive(next, sealed, nil, nil)
