@@ -25,7 +25,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ethereum/go-ethereum/common/lru"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
@@ -87,13 +87,9 @@ const cachedAssets = 10_000
 
 // New returns a reader of db. If follower is nil, the index is assumed to be up to date.
 func New(db *store.Store, follower Follower) *Reader {
-	assets, err := lru.New[crypto.Address, AssetRef](cachedAssets)
-	if err != nil {
-		panic("query: " + err.Error())
-	}
 	return &Reader{
-		db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, scanLimit: MaxPaymentScan, assets: assets,
-		nodeCalls: make(chan struct{}, maxNodeCalls),
+		db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, scanLimit: MaxPaymentScan,
+		assets: lru.NewCache[crypto.Address, AssetRef](cachedAssets), nodeCalls: make(chan struct{}, maxNodeCalls),
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/google/btree"
+	"github.com/tidwall/btree"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -24,13 +24,8 @@ func hasLivePrefix(key []byte) bool {
 // liveKeys is the ordered set of the table's keys within livePrefixes, in their database form. Like the Merkle tree, it is
 // rebuilt by Open and changed only by a commit.
 type liveKeys struct {
-	next      *btree.BTreeG[string]                // owned by Open, then guarded by commitMu
-	published atomic.Pointer[btree.BTreeG[string]] // an immutable copy, which shares unchanged nodes with next
-}
-
-func newLiveKeys() *liveKeys {
-	const degree = 16
-	return &liveKeys{next: btree.NewOrderedG[string](degree)}
+	next      btree.Set[string]                 // owned by Open, then guarded by commitMu
+	published atomic.Pointer[btree.Set[string]] // an immutable copy, which shares unchanged nodes with next
 }
 
 // apply records a change of any state key. Scans see it after the next call to publish.
@@ -41,15 +36,15 @@ func (l *liveKeys) apply(c ledger.Change) {
 	if key := string(tableKey(c.Key)); c.Value == nil {
 		l.next.Delete(key)
 	} else {
-		l.next.ReplaceOrInsert(key)
+		l.next.Insert(key)
 	}
 }
 
-func (l *liveKeys) publish() { l.published.Store(l.next.Clone()) }
+func (l *liveKeys) publish() { l.published.Store(l.next.Copy()) }
 
 // liveIterator is a tableIterator over a snapshot of liveKeys. It reads the values from a view.
 type liveIterator struct {
-	keys     *btree.BTreeG[string]
+	keys     *btree.Set[string]
 	view     *View
 	key, end string // key is empty at the end of the range
 	err      error
@@ -63,8 +58,10 @@ func (l *liveKeys) iterator(v *View, start, end []byte) *liveIterator {
 
 func (it *liveIterator) seek(from string) {
 	it.key = ""
-	it.keys.AscendRange(from, it.end, func(key string) bool {
-		it.key = key
+	it.keys.Ascend(from, func(key string) bool {
+		if key < it.end {
+			it.key = key
+		}
 		return false
 	})
 }

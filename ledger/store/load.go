@@ -16,7 +16,7 @@ func (s *Store) load() error {
 	if err != nil {
 		return err
 	}
-	s.live = newLiveKeys()
+	s.live = new(liveKeys)
 	if s.tree, err = s.rebuild(h.height); err != nil {
 		return fmt.Errorf("height %d: %w", h.height, withRemedy(err))
 	}

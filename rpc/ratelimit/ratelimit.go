@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"github.com/ethereum/go-ethereum/common/lru"
 	"golang.org/x/time/rate"
 )
 
@@ -34,17 +34,13 @@ type Limits struct {
 	rate, burst int
 
 	mu    sync.Mutex // guards table
-	table *simplelru.LRU[netip.Addr, *rate.Limiter]
+	table lru.BasicLRU[netip.Addr, *rate.Limiter]
 }
 
 // NewLimits allows each address perSecond calls per second, in bursts of up to
 // burst calls. perSecond must be positive; a burst of 0 defaults to perSecond.
 func NewLimits(perSecond, burst int) *Limits {
-	table, err := simplelru.NewLRU[netip.Addr, *rate.Limiter](maxAddresses, nil)
-	if err != nil {
-		panic("ratelimit: " + err.Error()) // happens only if the size is not positive
-	}
-	return &Limits{rate: perSecond, burst: cmp.Or(burst, perSecond), table: table}
+	return &Limits{rate: perSecond, burst: cmp.Or(burst, perSecond), table: lru.NewBasicLRU[netip.Addr, *rate.Limiter](maxAddresses)}
 }
 
 // Same reports whether l and `other` have the same rate and burst. l may be nil.
