@@ -142,13 +142,13 @@ func verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 		return nil, errors.New("nextHeader does not directly follow header")
 	}
 	txLeaf := sha256.Sum256(p.Raw)
-	if err := follow(p.TransactionPath, header.DataHash, txLeaf[:]); err != nil {
+	if err := verifyPath(p.TransactionPath, header.DataHash, txLeaf[:]); err != nil {
 		return nil, fmt.Errorf("the transaction is not in the block: %w", err)
 	}
 	if !samePosition(p.TransactionPath, p.ResultPath) {
 		return nil, errors.New("resultPath leads to the result of another transaction")
 	}
-	if err := follow(p.ResultPath, next.LastResultsHash, resultLeaf(result)); err != nil {
+	if err := verifyPath(p.ResultPath, next.LastResultsHash, resultLeaf(result)); err != nil {
 		return nil, fmt.Errorf("the outcome does not match the next block's results hash: %w", err)
 	}
 	out.Height = ledger.Height(header.Height)
@@ -210,11 +210,11 @@ func resultLeaf(r *ledger.TxResult) []byte {
 	return append(leaf, digest[:]...)
 }
 
-// follow verifies a Merkle path from a leaf to a root. CometBFT's proofs
+// verifyPath verifies a Merkle path from a leaf to a root. CometBFT's proofs
 // identify a leaf by its index and the leaf count, but the root does not commit
 // to the count. The path is therefore verified as in a full tree of its depth,
 // with each step giving one bit of the index.
-func follow(path []wire.MerkleStep, root, leaf []byte) error {
+func verifyPath(path []wire.MerkleStep, root, leaf []byte) error {
 	if len(path) > maxSteps {
 		return fmt.Errorf("the path has %d steps, but the limit is %d", len(path), maxSteps)
 	}

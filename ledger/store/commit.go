@@ -23,7 +23,7 @@ func (s *Store) Commit(h ledger.Height, t ledger.UnixTime, st *Staged) error {
 	if p.failed != nil {
 		return p.failed
 	}
-	if err := s.admit(p, h, st); err != nil {
+	if err := s.reserveStaged(p, h, st); err != nil {
 		return fmt.Errorf("store %s: commit height %d: %w", s.dir, h, err)
 	}
 	r := &record{height: h, root: st.root, committed: s.o.Now(), undoSum: st.plan.undoSum}
@@ -42,8 +42,8 @@ func (s *Store) Commit(h ledger.Height, t ledger.UnixTime, st *Staged) error {
 	return nil
 }
 
-// admit checks that the staged changes can be committed at height h, and reserves them for this commit.
-func (s *Store) admit(p *history, h ledger.Height, st *Staged) error {
+// reserveStaged checks that the staged changes can be committed at height h, and reserves them for this commit.
+func (s *Store) reserveStaged(p *history, h ledger.Height, st *Staged) error {
 	if st == nil || st.store != s {
 		return ErrStale
 	}

@@ -146,7 +146,7 @@ func (c *Client) accept() {
 		case c.handshakes <- struct{}{}:
 			c.routines.Go(func() {
 				defer func() { <-c.handshakes }()
-				c.admit(raw)
+				c.acceptSigner(raw)
 			})
 		default:
 			_ = raw.Close() // a signer will redial
@@ -154,9 +154,9 @@ func (c *Client) accept() {
 	}
 }
 
-// admit authenticates a new connection, and makes it the active connection if it comes from the validator's
-// signer. If another connection is active, admit waits for that connection to end.
-func (c *Client) admit(raw net.Conn) {
+// acceptSigner authenticates a new connection, and makes it the active connection if it comes from the validator's
+// signer. If another connection is active, acceptSigner waits for that connection to end.
+func (c *Client) acceptSigner(raw net.Conn) {
 	stop := context.AfterFunc(c.running, func() { _ = raw.Close() }) // Close must not wait for a stalled handshake
 	defer stop()
 	link, err := handshake(raw, c.NodeKey)
