@@ -21,14 +21,6 @@ type Reader interface {
 	Scan(prefix, after []byte, visit func(key, value []byte) bool) error
 }
 
-// Warmer is a Reader that accepts prefetch hints.
-//
-// Deprecated: The ledger does not call Warm. The type remains for compatibility.
-type Warmer interface {
-	Reader
-	Warm(keys [][]byte)
-}
-
 // balanceID identifies a balance.
 type balanceID struct{ account, asset crypto.Address }
 
