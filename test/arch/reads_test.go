@@ -44,7 +44,6 @@ var reviewedReads = map[string]string{
 	"node/storage/backup.hashFile":         "it streams a regular file",
 	"node/storage/backupcheck.checkFooter": "it reads a footer of fixed size",
 	"node/storage/checkpoint.copyFile":     "it streams a regular file",
-	"node/storage/checkpoint.poll":         "it creates an empty file",
 	"node/storage/snapshot.OpenFile":       "it streams entries through readEntry",
 	"node/storage/snapshot.readEntry":      "it checks the entry's size first",
 	"tools/recovery.ImportSnapshot":        "it streams entries through readEntry",

@@ -23,13 +23,15 @@ import (
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
-// These are the file names in nodehome.CheckpointDir. legacy.go defines more.
+// These are the file names in nodehome.CheckpointDir.
 const (
-	lockName     = "lock"    // held by the backup process; if it is free, all other entries are abandoned
-	liveName     = "live"    // contains the checkpoints that a running node has created
-	stoppedName  = "stopped" // the checkpoint of a stopped node
-	completeName = "made"    // the checkpoint of a 0.2.0 node
+	lockName    = "lock"    // held by the backup process; if it is free, all other entries are abandoned
+	liveName    = "live"    // contains the checkpoints that a running node has created
+	stoppedName = "stopped" // the checkpoint of a stopped node
 )
+
+// leftoverNames are the entries that an interrupted backup of release 0.2.0 can have left in nodehome.CheckpointDir.
+var leftoverNames = []string{"wanted", "begun", "made", "failed"}
 
 // Timeouts limit the wait for a running node to accept a request, and to complete it.
 type Timeouts struct{ Accept, Complete time.Duration }
@@ -66,7 +68,7 @@ func Lock(ctx context.Context, home nodehome.Dir) (release func() error, err err
 	}, nil
 }
 
-// removeAll removes all checkpoints and requests in dir. The caller holds the lock.
+// removeAll removes all checkpoints in dir. The caller holds the lock.
 func removeAll(dir string) error {
 	if err := removeOffline(dir); err != nil {
 		return err
@@ -79,7 +81,7 @@ func removeOffline(dir string) (err error) {
 	if err := datadir.RefuseLink(dir); err != nil {
 		return err
 	}
-	for _, name := range []string{stoppedName, completeName, legacyRequest, legacyError, legacyPartial} {
+	for _, name := range append([]string{stoppedName}, leftoverNames...) {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return err
@@ -88,7 +90,6 @@ func removeOffline(dir string) (err error) {
 // Create returns a checkpoint of the node in home, which may be running. The caller holds the Lock.
 func Create(ctx context.Context, home nodehome.Dir, limits Timeouts, progress backup.Progress) (nodehome.Dir, error) {
 	dir := home.CheckpointDir()
-	complete, legacy := nodehome.Dir(filepath.Join(dir, completeName)), legacyClient{dir: dir}
 	stopped := nodehome.Dir(filepath.Join(dir, stoppedName))
 	client := control.Client{
 		DataDir:       home.DataDir(),
@@ -107,13 +108,11 @@ func Create(ctx context.Context, home nodehome.Dir, limits Timeouts, progress ba
 		if err := createOffline(home, stopped); !errors.Is(err, store.ErrLocked) {
 			return stopped, err
 		}
-		accepted, done, err := legacy.poll()
-		if done || err != nil {
-			return complete, err
+		if waited > limits.Accept {
+			return "", fmt.Errorf("the node in %s did not respond within %s: if it is still starting or another tally command is using its data, "+
+				"try again later; if it has no control socket, stop it first", home, limits.Accept)
 		}
-		if err := limits.check(home, accepted, waited, progress); err != nil {
-			return "", err
-		}
+		progress(fmt.Sprintf("Waiting up to %s for the running node to respond.", limits.Accept))
 		if !awake.Sleep(ctx, control.PollInterval) {
 			return "", ctx.Err()
 		}
@@ -131,10 +130,16 @@ func OfStoppedNode(checkpoint nodehome.Dir) bool {
 func liveCheckpoint(dir, name string) (nodehome.Dir, error) {
 	parent := filepath.Join(dir, liveName)
 	path := filepath.Join(parent, name)
-	if filepath.Dir(path) != parent || !hasType(parent, os.ModeDir) || !hasType(path, os.ModeDir) {
+	if filepath.Dir(path) != parent || !isDir(parent) || !isDir(path) {
 		return "", fmt.Errorf("the node returned the checkpoint %q, which is not a directory in %s", name, parent)
 	}
 	return nodehome.Dir(path), nil
+}
+
+// isDir reports whether path is a directory, and not a link to one.
+func isDir(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir()
 }
 
 // createOffline creates a checkpoint of a stopped node, or returns store.ErrLocked. It does not open
@@ -149,23 +154,6 @@ func createOffline(home, to nodehome.Dir) (err error) {
 		return err
 	}
 	return copyFiles(home, to, slices.Concat(plainFiles, databaseFiles)...)
-}
-
-// check is called while the backup waits for a node that has no control socket. It reports progress, and fails
-// once the wait has timed out.
-func (l Timeouts) check(home nodehome.Dir, accepted bool, waited time.Duration, progress backup.Progress) error {
-	switch {
-	case !accepted && waited > l.Accept:
-		return fmt.Errorf("the node in %s did not respond within %s: if it is still starting or another tally command is using its data, try again later; "+
-			"if it runs release 0.1.0 or has logged that it cannot open its control socket, stop it first", home, l.Accept)
-	case !accepted:
-		progress(fmt.Sprintf("Waiting up to %s for the running node to respond. A 0.1.0 node must be stopped first.", l.Accept))
-	case waited > l.Complete:
-		return fmt.Errorf("the node in %s did not finish its checkpoint within %s: check its log and its disk", home, l.Complete)
-	default:
-		progress(fmt.Sprintf("Waiting up to %s for the node to finish its checkpoint.", l.Complete))
-	}
-	return nil
 }
 
 // LastBackup is the record of the last successful backup of the node in home.

@@ -64,27 +64,32 @@ func TestCheckpointIsCreatedOfflineOnceTheNodeUnlocksItsStore(t *testing.T) {
 	must(t, err)
 	created, err := Create(t.Context(), home, longTimeouts, func(string) { must(t, unlock()) })
 	must(t, err)
-	if !hasType(created.PeersFile(), 0) || hasType(filepath.Join(home.CheckpointDir(), legacyRequest), 0) {
-		t.Error("the checkpoint is incomplete, or the request for a 0.2.0 node remains")
+	_, err = os.Stat(created.PeersFile())
+	must(t, err)
+}
+
+func TestCheckpointOfARunningNodeWithoutAControlSocketFails(t *testing.T) {
+	t.Parallel()
+	home := newHome(t)
+	lock(t, home)
+	unlock, err := store.Lock(home.LedgerDir())
+	must(t, err)
+	_, err = Create(t.Context(), home, Timeouts{}, func(string) {})
+	if must(t, unlock()); err == nil || !strings.Contains(err.Error(), "stop it first") {
+		t.Errorf("got %v", err)
 	}
 }
 
-func TestCheckpointFailureOnANodeOfAnOlderReleaseIsReported(t *testing.T) {
+func TestLockingTheCheckpointDirectoryRemovesTheLeftoversOfAnOldBackup(t *testing.T) {
 	t.Parallel()
-	for want, answer := range map[string]func(dir string) error{
-		"could not create a checkpoint: disk full": func(dir string) error {
-			return os.WriteFile(filepath.Join(dir, legacyError), []byte("disk full"), 0o600)
-		},
-		"did not finish its checkpoint": func(dir string) error { return os.Remove(filepath.Join(dir, legacyRequest)) },
-	} {
-		home := newHome(t)
-		lock(t, home)
-		unlock, err := store.Lock(home.LedgerDir())
-		must(t, err)
-		_, err = Create(t.Context(), home, Timeouts{Accept: time.Hour}, func(string) { must(t, answer(home.CheckpointDir())) })
-		if must(t, unlock()); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
+	home := newHome(t)
+	dir := home.CheckpointDir()
+	must(t, os.MkdirAll(filepath.Join(dir, "made", "data"), 0o700), os.MkdirAll(filepath.Join(dir, "begun", "data"), 0o700),
+		os.WriteFile(filepath.Join(dir, "wanted"), nil, 0o600), os.WriteFile(filepath.Join(dir, "failed"), nil, 0o600))
+	lock(t, home)
+	entries, err := os.ReadDir(dir)
+	if must(t, err); len(entries) != 1 || entries[0].Name() != lockName {
+		t.Errorf("the directory contains %v", entries)
 	}
 }
 
@@ -107,10 +112,10 @@ func TestLockingTheCheckpointDirectoryKeepsAnUnfinishedCheckpoint(t *testing.T) 
 	unfinished := filepath.Join(home.CheckpointDir(), liveName, "1")
 	must(t, os.MkdirAll(unfinished, 0o700))
 	release, err := Lock(t.Context(), home)
-	if must(t, err); !hasType(unfinished, os.ModeDir) {
+	if must(t, err); !isDir(unfinished) {
 		t.Error("Lock removed the checkpoint")
 	}
-	if must(t, release()); hasType(unfinished, os.ModeDir) {
+	if must(t, release()); isDir(unfinished) {
 		t.Error("release left the checkpoint")
 	}
 }
