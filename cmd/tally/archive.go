@@ -45,10 +45,6 @@ func summarizeArchive(a *archive.Archive) (s archiveSummary, text string) {
 	s.Hash, s.Time = last.Block, last.Time
 	text = fmt.Sprintf("  network  %s\n  genesis  %x\n  blocks   %d to %d, ending %s\n  hash     %s\n",
 		s.Network, s.Genesis[:], s.First, s.Last, describe.UTC(uint64(s.Time)), s.Hash)
-	if a.Outdated() {
-		text += fmt.Sprintf("\nmanifest.json does not list the files from block %d on. They are included above, but tally 0.2.0 ignores\n"+
-			"those files: copy manifest.json again whenever you copy new files.\n", a.Ranges[len(a.Ranges)-a.Unlisted].First)
-	}
 	return s, text
 }
 

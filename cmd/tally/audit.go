@@ -188,7 +188,7 @@ func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 	for _, b := range blocks {
 		if problem, is := evidenceFlaws[b.Flaw]; is {
 			fmt.Fprintf(t, "  block %d contains evidence of a real offence, but the evidence %s\n", b.Height, problem)
-			t.WriteString("    its proposer may be honest; upgrade every node, because releases up to 0.4.0 cannot pass this block\n")
+			t.WriteString("    its proposer may be honest\n")
 			continue
 		}
 		fmt.Fprintf(t, "  %s\n", b.Flaw.Describe(int64(b.Height)))

@@ -27,8 +27,7 @@ func checkCanStop(c *cobra.Command, base string, wait time.Duration) error {
 	}
 	switch {
 	case errors.Is(err, errNoReport):
-		return exitError(exitUnhealthy, fmt.Errorf("%s: %w", stopcheck.Unknown, err), "check that this is the address of the metrics server; "+
-			"releases up to 0.6.0 lack this check, so ask the other operators to run `tally health --voting`")
+		return exitError(exitUnhealthy, fmt.Errorf("%s: %w", stopcheck.Unknown, err), "check that this is the address of the metrics server")
 	case err != nil:
 		return exitError(exitUnhealthy, fmt.Errorf("%s: %w", stopcheck.Unknown, err), "check the node with `tally doctor`")
 	case h.Answer != stopcheck.Yes:

@@ -82,10 +82,6 @@ func newHealth() *cobra.Command {
 			path = "/readyz"
 		}
 		h, err := fetchHealth(c.Context(), base+path, f.timeout)
-		if *voting && errors.Is(err, errNoReport) {
-			return exitError(exitUnhealthy, err, "check that this is the address of the metrics server; "+
-				"releases up to 0.4.0 lack this check, see docs/releases/upgrading.md")
-		}
 		if err != nil {
 			return exitError(exitUnhealthy, err, "check that the node is running and that this is the address of its metrics server")
 		}

@@ -54,9 +54,8 @@ func (c Client) CallOr(ctx context.Context, request Request, offline func() erro
 			limit = c.Timeout
 		}
 		if waited >= limit {
-			return "", fmt.Errorf("the process that is using %s has not opened a control socket within %s: if it is a node of release 0.2.0 or earlier, "+
-				"upgrade it or use its own tally binary; if it is a starting node or another tally command, "+
-				"check its log and try again later", c.DataDir, limit)
+			return "", fmt.Errorf("the process that is using %s has not opened a control socket within %s: "+
+				"if it is a starting node or another tally command, check its log and try again later", c.DataDir, limit)
 		}
 		c.Progress(fmt.Sprintf("Waiting up to %s for the node to start, or for another command to finish.", limit))
 		if !awake.Sleep(ctx, PollInterval) {

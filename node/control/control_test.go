@@ -219,7 +219,7 @@ func TestClientWaitsWhileAnotherProcessHasLockedTheDataDirectory(t *testing.T) {
 	data := newDataDir(t)
 	c, attempts := newClient(data), 0
 	_, err := c.CallOr(t.Context(), request, locked) // must time out after 3 s, although the client's Timeout is an hour
-	wantError(t, err, "within 3s: if it is a node of release 0.2.0 or earlier")
+	wantError(t, err, "within 3s: if it is a starting node")
 
 	must(t, os.Mkdir(Dir(data), 0o700))
 	c.Progress = func(status string) {
