@@ -34,8 +34,8 @@ func TestSubmissionDeniedToAnAPIKeyIsNotRetriedOrReportedAsAFailedPayment(t *tes
 
 func TestReadFailsOverAfterAPermissionError(t *testing.T) {
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
-	a.fails("ledger_getAccount", wire.CodeInvalidInput, wire.ErrorData{Name: NameNotPermitted})
-	b.returns("ledger_getAccount", wire.Account{NextNonce: 7})
+	a.fails("ledger_getAccountInfo", wire.CodeInvalidInput, wire.ErrorData{Name: NameNotPermitted})
+	b.returns("ledger_getAccountInfo", wire.AccountInfo{NextNonce: 7})
 	if next, err := dial(t, a, b).NextNonce(t.Context(), settlement); next != 7 || err != nil {
 		t.Errorf("nonce %d, error %v", next, err)
 	}

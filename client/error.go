@@ -63,8 +63,8 @@ const (
 )
 
 // IsMethodNotFound reports whether err may mean that the node's release, or a gateway, lacks the method. Gateways
-// report that with all kinds of HTTP statuses and codes, so any answer that is not a node's counts. Use it only to repeat
-// a read with an older method that gives the same information.
+// report that with all kinds of HTTP statuses and codes, so any answer that is not a node's counts. It therefore never
+// proves that the requested record does not exist.
 func IsMethodNotFound(err error) bool {
 	e, is := errors.AsType[*Error](err)
 	return is && e != nil && (e.Code == codeMethodNotFound || e.Name == NameAnswer || e.Name == nameUnknown)

@@ -29,6 +29,9 @@ type fakeError struct {
 // settlement is the settlement asset of the fake network.
 var settlement = crypto.Address{19: 7}
 
+// noPayees is the list of inactive payees in the fake simulations.
+var noPayees = []wire.InactivePayee{}
+
 // newFake starts a node of the network called id, with one asset.
 func newFake(t *testing.T, id string) *fakeNode {
 	t.Helper()

@@ -49,7 +49,7 @@ func TestPayRetriesOnlyTheRateLimitedCall(t *testing.T) {
 		if tries[string(params[0])]++; tries[string(params[0])] <= 2*rateRounds {
 			return nil, &fakeError{wire.CodeUnavailable, "too fast", wire.ErrorData{Name: "rateLimited", RetryAfterMs: 1}}
 		}
-		return wire.Simulation{}, nil
+		return wire.Simulation{InactivePayees: noPayees}, nil
 	})
 	c := dial(t, l.fakeNode)
 	statuses := l.count("ledger_status")
@@ -65,7 +65,7 @@ func TestPayRetriesOnlyTheRateLimitedCall(t *testing.T) {
 	}
 	callers.Wait()
 	l.wantPayments(t, payments)
-	if l.count("ledger_status") != statuses || l.count(findPayment) != payments || l.count("ledger_getAccount") != payments {
+	if l.count("ledger_status") != statuses || l.count(findPayment) != payments || l.count("ledger_getAccountInfo") != payments {
 		t.Error(l.calls)
 	}
 }

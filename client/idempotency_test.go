@@ -36,8 +36,8 @@ func newNonceLedger(t *testing.T) *nonceLedger {
 	l.network = dial(t, l.fakeNode).network
 	l.returns("ledger_status", statusFrom(1))
 	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
-	l.returns("ledger_getAccount", wire.Account{})
-	l.returns("ledger_simulate", wire.Simulation{})
+	l.returns("ledger_getAccountInfo", wire.AccountInfo{})
+	l.returns("ledger_simulate", wire.Simulation{InactivePayees: noPayees})
 	l.on(sync_, l.commit)
 	l.on("ledger_getOutcome", func(params []json.RawMessage) (any, *fakeError) {
 		var body ledger.Body
@@ -342,7 +342,7 @@ func TestPaySucceedsIfAConcurrentCallHasAlreadyPaid(t *testing.T) {
 	other := dial(t, fast.fakeNode)
 	slow.on("ledger_simulate", func([]json.RawMessage) (any, *fakeError) {
 		_, _ = p.pay(t, other)
-		return wire.Simulation{Code: uint32(ledger.CodeInsufficientBalance)}, nil
+		return wire.Simulation{Code: uint32(ledger.CodeInsufficientBalance), InactivePayees: noPayees}, nil
 	})
 	p.mustPay(t, dial(t, slow.fakeNode))
 	slow.wantPayments(t, 0)

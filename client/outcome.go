@@ -85,7 +85,7 @@ func (c *Client) nodeOutcome(ctx context.Context, tx *ledger.Tx, id identity) (*
 		params = append(params, tx.BodyHash)
 	}
 	o, err := answer[wire.Outcome](ctx, c, "ledger_getOutcome", params...)
-	if e, is := errors.AsType[*Error](err); is && (e.Code == codeMethodNotFound || e.Code == wire.CodeRejected) {
+	if e, is := errors.AsType[*Error](err); is && e.Code == wire.CodeRejected {
 		o, err = c.outcomeByNonce(ctx, tx)
 	}
 	if err != nil {
@@ -107,7 +107,8 @@ func (c *Client) nodeOutcome(ctx context.Context, tx *ledger.Tx, id identity) (*
 	return o, nil
 }
 
-// outcomeByNonce is the fallback for releases up to 0.2.0, which lack ledger_getOutcome.
+// outcomeByNonce decides the outcome of a body that ledger_getOutcome rejects as invalid. The rejection proves nothing about
+// earlier blocks, so only the receipt of the body's nonce can decide it.
 func (c *Client) outcomeByNonce(ctx context.Context, tx *ledger.Tx) (*wire.Outcome, error) {
 	spender, err := c.ReceiptByNonce(ctx, tx.Sender, tx.Nonce)
 	if err != nil {

@@ -59,8 +59,9 @@ func TestInconclusiveRepliesLeaveTheTransactionOutcomeUnknown(t *testing.T) {
 			if e, is := errors.AsType[*Error](err); !is || e.Outcome != wire.OutcomeUnknown || !e.Pending || *e.Submitted != tx.Hash || e.Hint != resendHint {
 				t.Fatalf("%#v", err)
 			}
-			// The second node has committed the same transaction body with different signatures. Like older releases, it
-			// lacks ledger_getOutcome.
+			// The second node has committed the same transaction body with different signatures. It rejects the body in
+			// ledger_getOutcome, so the client looks up the nonce.
+			b.fails("ledger_getOutcome", wire.CodeRejected, wire.ErrorData{Name: "invalidField"})
 			key, _ := crypto.GenerateKey()
 			paid, _ := ledger.Sign(c.network, tx.Body, ledger.SchemeBodyHash, key)
 			b.returns("ledger_getReceiptByNonce", receiptOf(paid, ledger.Applied))
@@ -146,8 +147,8 @@ func TestPayDoesNotSignAgainWhileTheOutcomeIsUnknown(t *testing.T) {
 	} {
 		n := newFake(t, "net-a")
 		c := dial(t, n)
-		n.returns("ledger_getAccount", wire.Account{})
-		n.returns("ledger_simulate", wire.Simulation{})
+		n.returns("ledger_getAccountInfo", wire.AccountInfo{})
+		n.returns("ledger_simulate", wire.Simulation{InactivePayees: noPayees})
 		ctx, cancel := context.WithCancel(t.Context())
 		n.on(sync_, func([]json.RawMessage) (any, *fakeError) {
 			if n.count(sync_) == 3 {
@@ -178,8 +179,8 @@ func TestPayWithReadOnlyKeySendsNothing(t *testing.T) {
 	key, _ := crypto.PrivateKeyFromBytes(append(make([]byte, 31), 1))
 	readOnly, other := newFake(t, "net-a"), newFake(t, "net-a")
 	for _, n := range []*fakeNode{readOnly, other} {
-		n.returns("ledger_getAccount", wire.Account{})
-		n.returns("ledger_simulate", wire.Simulation{})
+		n.returns("ledger_getAccountInfo", wire.AccountInfo{})
+		n.returns("ledger_simulate", wire.Simulation{InactivePayees: noPayees})
 		n.fails(sync_, wire.CodeInvalidInput, wire.ErrorData{Name: "scopeMissing"})
 	}
 	other.fails(probe, -32602, wire.ErrorData{Name: "invalidParams"})
@@ -250,7 +251,7 @@ func TestCheckFindsMissingAndSuperfluousSigners(t *testing.T) {
 		twoOfThree.Keys = append(twoOfThree.Keys, ledger.Key{Address: crypto.Address{i + 1}, Weight: 1})
 		signers = append(signers, NewExternalSigner(crypto.Address{i + 1}, FormDER, nil))
 	}
-	n.returns("ledger_simulate", wire.Simulation{Authorisers: []wire.Authority{twoOfThree}})
+	n.returns("ledger_simulate", wire.Simulation{Authorisers: []wire.Authority{twoOfThree}, InactivePayees: noPayees})
 	body := signed(t, c).Body
 	wants(t, c.Check(t.Context(), body, signers[0]), ledger.CodeUnauthorized.String())
 	wants(t, c.Check(t.Context(), body, signers...), ledger.CodeSuperfluous.String())

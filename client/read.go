@@ -2,10 +2,10 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"strconv"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -76,11 +76,8 @@ func (c *Client) AllAssets(ctx context.Context) ([]wire.Asset, error) {
 	return everyPage(ctx, c, "ledger_listAssets", func(p *wire.AssetPage) ([]wire.Asset, *string) { return p.Items, p.Next })
 }
 
-// The default and the maximum of wire.Page.Limit.
-const (
-	defaultPageLimit = 100
-	maxPageLimit     = 1000
-)
+// maxPageLimit is the maximum of wire.Page.Limit.
+const maxPageLimit = 1000
 
 // errNoProgress is returned if pagination makes no progress.
 var errNoProgress = &Error{Name: NameAnswer, Message: "pagination made no progress: the node returned the same cursor twice"}
@@ -209,10 +206,26 @@ func (c *Client) Validators(ctx context.Context) (*wire.Validators, error) {
 	return answer[wire.Validators](ctx, c, "ledger_listValidators")
 }
 
-// Proposal returns the proposal with the given number. If it does not exist,
-// the error has the name NameNotFound.
+// Proposal returns the proposal with the given number. If it does not exist, the error has the name NameNotFound.
+// DryRun is never nil if the proposal is open or waiting.
 func (c *Client) Proposal(ctx context.Context, proposal ledger.ProposalID) (*wire.Proposal, error) {
-	return required[wire.Proposal](ctx, c, fmt.Sprintf("proposal %d", proposal), "ledger_getProposal", uint64(proposal))
+	p, err := required[completeProposal](ctx, c, fmt.Sprintf("proposal %d", proposal), "ledger_getProposal", uint64(proposal))
+	return (*wire.Proposal)(p), err
+}
+
+// completeProposal rejects a result that lacks its dry run, which could be mistaken for actions that would succeed.
+type completeProposal wire.Proposal
+
+func (p *completeProposal) UnmarshalJSON(data []byte) error {
+	*p = completeProposal{} // discard another node's invalid answer
+	if err := json.Unmarshal(data, (*wire.Proposal)(p)); err != nil {
+		return err
+	}
+	pending := p.Status == ledger.ProposalOpen.String() || p.Status == ledger.ProposalWaiting.String()
+	if pending && p.DryRun == nil {
+		return errors.New("the proposal lacks dryRun")
+	}
+	return nil
 }
 
 // AllProposals returns every proposal, newest first.
@@ -220,17 +233,11 @@ func (c *Client) AllProposals(ctx context.Context) ([]wire.Proposal, error) {
 	return everyPage(ctx, c, "ledger_listProposals", func(p *wire.ProposalPage) ([]wire.Proposal, *string) { return p.Items, p.Next })
 }
 
-// OpenProposals returns the proposals that can still be voted on or vetoed, newest first. A node of release 0.4.0 or
-// earlier sends every proposal.
+// OpenProposals returns the proposals that can still be voted on or vetoed, newest first.
 func (c *Client) OpenProposals(ctx context.Context) ([]wire.Proposal, error) {
 	var page wire.ProposalPage
-	if err := c.read(ctx, &page, "ledger_listOpenProposals"); !IsMethodNotFound(err) {
-		return page.Items, err
-	}
-	all, err := c.AllProposals(ctx)
-	return slices.DeleteFunc(all, func(p wire.Proposal) bool {
-		return p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String()
-	}), err
+	err := c.read(ctx, &page, "ledger_listOpenProposals")
+	return page.Items, err
 }
 
 // Params returns the network parameters, which members can change by vote.

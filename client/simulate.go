@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,7 +14,22 @@ import (
 
 // Simulate reports what a body would do if it were signed and were the only transaction in the next block.
 func (c *Client) Simulate(ctx context.Context, body ledger.Body) (*wire.Simulation, error) {
-	return answer[wire.Simulation](ctx, c, "ledger_simulate", body)
+	s, err := answer[completeSimulation](ctx, c, "ledger_simulate", body)
+	return (*wire.Simulation)(s), err
+}
+
+// completeSimulation rejects a result that lacks the list of inactive payees, which could be mistaken for an empty list.
+type completeSimulation wire.Simulation
+
+func (s *completeSimulation) UnmarshalJSON(data []byte) error {
+	*s = completeSimulation{} // discard another node's invalid answer
+	if err := json.Unmarshal(data, (*wire.Simulation)(s)); err != nil {
+		return err
+	}
+	if s.InactivePayees == nil {
+		return errors.New("the simulation lacks inactivePayees")
+	}
+	return nil
 }
 
 // Check simulates a body and returns the ledger's rejection, if any, as an *Error. For

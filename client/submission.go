@@ -214,7 +214,7 @@ func (s *submission) report(e *Error, outcome string) *Error {
 	if out.Hash == nil {
 		out.Hash = &s.hash
 	}
-	if out.Pending { // replaces the hints of older nodes, which advise signing again
+	if out.Pending { // the hint for this one error may advise signing again
 		out.Hint = resendHint
 	}
 	if out.Name == NamePredecessor {

@@ -114,7 +114,8 @@ type accountDocument struct {
 	canAct string // empty for an earlier height
 }
 
-// canActText says whether an account can act now, and why not. If the node does not say, it reads the sponsor.
+// canActText says whether an account can act now, and why not. A node that is catching up does not say, so
+// canActText then reads the sponsor.
 func canActText(ctx context.Context, node *client.Client, a *wire.Account) string {
 	reason := a.InactiveReason
 	switch {

@@ -49,9 +49,6 @@ func newAllowanceList() *cobra.Command {
 			return err
 		}
 		d := clearsign.Online(ctx, node)
-		for i := range list {
-			list[i].Dormant = d.Dormant(&list[i])
-		}
 		text := joinItems(list, "\n", func(a wire.Allowance) string { return allowanceText(d, f.book, &a) })
 		return show(c, append([]wire.Allowance{}, list...), cmp.Or(text, "no allowances\n"))
 	})
@@ -89,9 +86,7 @@ func newAllowanceShow() *cobra.Command {
 			}
 			return withHint(err, client.NameNotFound, hint)
 		}
-		d := clearsign.Online(ctx, node)
-		a.Dormant = d.Dormant(a)
-		return show(c, a, allowanceText(d, f.book, a))
+		return show(c, a, allowanceText(clearsign.Online(ctx, node), f.book, a))
 	})
 }
 

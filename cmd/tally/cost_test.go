@@ -152,11 +152,8 @@ func TestCommandRPCTrafficDoesNotGrowWithOtherUsersData(t *testing.T) {
 	}
 	f.checkRemovalWarnings()
 	f.checkBalancePages(url)
-	f.checkBalancePages(withoutMethod(t, withoutMethod(t, url, "ledger_listBalances"), "ledger_getAccountInfo"))
-	older := withoutMethod(t, url, "ledger_listOpenProposals")
-	if got := runs(t, exitOK, "proposal", "list", "--open", "--rpc", older); strings.Count(got, "\n") != 2 ||
-		got != runs(t, exitOK, "proposal", "list", "--open", "--rpc", url) {
-		t.Errorf("the open proposals of an older node are:\n%s", got)
+	if got := runs(t, exitOK, "proposal", "list", "--open", "--rpc", url); strings.Count(got, "\n") != 2 {
+		t.Errorf("the open proposals are:\n%s", got)
 	}
 }
 

@@ -134,7 +134,7 @@ func TestScriptsPassOnAMemberGovernedNetwork(t *testing.T) {
 
 // runMemberScripts runs the scripts in dir against the node at url, and waits for them to finish.
 func runMemberScripts(t *testing.T, dir, url string) {
-	olderURL := withoutMethod(t, url, "ledger_getSponsored")
+	gatewayURL := withoutMethod(t, url, "ledger_getSponsored")
 	t.Run("scripts", func(t *testing.T) {
 		testscript.Run(t, testscript.Params{
 			Dir:                 dir,
@@ -144,7 +144,7 @@ func runMemberScripts(t *testing.T, dir, url string) {
 			Setup: func(e *testscript.Env) error {
 				e.Setenv("HOME", e.WorkDir)
 				e.Setenv("RPC", url)
-				e.Setenv("OLDER_RPC", olderURL)
+				e.Setenv("GATEWAY_RPC", gatewayURL)
 				e.Setenv("TALLY_PASSPHRASE", "x")
 				return os.WriteFile(e.WorkDir+"/words.txt", []byte(layout.Mnemonic), 0o600)
 			},
@@ -152,7 +152,7 @@ func runMemberScripts(t *testing.T, dir, url string) {
 	})
 }
 
-// withoutMethod returns the address of a proxy that behaves like a node whose release lacks a method.
+// withoutMethod returns the address of a gateway that blocks a method.
 func withoutMethod(t *testing.T, url, method string) string {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request, _ := io.ReadAll(r.Body) // ignore the error: the node rejects a truncated request

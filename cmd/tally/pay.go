@@ -205,7 +205,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 		return err
 	}
 	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted
-	p.payeeFindings = consequence.AssessPayees(ctx, p.node, review.InactivePayees)
+	p.payeeFindings = consequence.AssessPayees(review.InactivePayees)
 	p.printSummary(review)
 	if obstacle := cmp.Or(p.obstacle(review), p.flags.accept.check(p.payeeFindings)); obstacle != nil || p.flags.dryRun {
 		if err := p.printResults(review); err != nil {

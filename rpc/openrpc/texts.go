@@ -130,7 +130,7 @@ var typeTexts = map[string]string{
 		"`member` is null and `memberName` names them all. " +
 		"`release` and `validatorAddress` are its unverified claims, and are omitted if unknown.",
 	"Release": "A peer's software, and the protocol versions that it supports. " +
-		"`inferred` means that the peer announces no release, and was recognised by its channels.",
+		"`inferred` is no longer set.",
 
 	"BlockContents":    "A block with its transactions and events, possibly paginated. `next` is the start of the following page, or null on the last page.",
 	"BlockTransaction": "A transaction as included in its block, and its result.",

@@ -89,7 +89,7 @@ type Proposal struct {
 	Message   string            `json:"message"`      // the code's meaning; empty for 0
 	Failed    uint64            `json:"failedAction"` // if failed: the zero-based index of the action
 
-	// DryRun is set only by ledger_getProposal, for an open or waiting proposal. Releases up to 0.5.0 omit it.
+	// DryRun is set only by ledger_getProposal, for an open or waiting proposal.
 	DryRun *ProposalDryRun `json:"dryRun,omitempty"`
 }
 

@@ -137,14 +137,14 @@ type Peer struct {
 type Release struct {
 	Version   string   `json:"version"`
 	Protocols []uint64 `json:"protocols"`          // the protocol versions that it supports
-	Inferred  bool     `json:"inferred,omitempty"` // the node announces no release, and was recognised by its peer channels
+	Inferred  bool     `json:"inferred,omitempty"` // no longer set
 }
 
 // Peers is the result of ledger_peers, sorted by node ID.
 type Peers struct {
 	NodeID string `json:"nodeId"` // ID of the responding node
 	Items  []Peer `json:"items"`
-	// Missing lists the disconnected peers in p2p.peers. It is nil if unknown, as with releases up to 0.6.0.
+	// Missing lists the disconnected peers in p2p.peers. It is nil if unknown.
 	Missing []MissingPeer `json:"missing,omitzero"`
 }
 

@@ -16,8 +16,7 @@ type Simulation struct {
 	Leg     *int            `json:"leg,omitempty"`     // index in the operation's legs, from 0, of the leg that was rejected
 	Address *crypto.Address `json:"address,omitempty"` // the account, asset or hold that caused the rejection
 
-	// InactivePayees lists each payee once. A bound API key gets only its own accounts. The list is nil, not empty, if
-	// the node's release is 0.5.0 or earlier.
+	// InactivePayees lists each payee once. A bound API key gets only its own accounts. A node always sends the list.
 	InactivePayees []InactivePayee `json:"inactivePayees,omitzero"`
 }
 

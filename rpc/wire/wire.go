@@ -172,7 +172,7 @@ type Account struct {
 	Member    *crypto.Address `json:"member"`   // the sponsoring member; null if none
 
 	// CanAct reports whether the account can send transactions and pay. It is nil if that is unknown: the call named a
-	// height, the node is catching up, or its release is 0.5.0 or earlier.
+	// height, or the node is catching up.
 	CanAct *bool `json:"canAct,omitempty"`
 	// InactiveReason is set if CanAct is false: Status unless that is "active", or else MemberSuspended or MemberRemoved.
 	InactiveReason string `json:"inactiveReason,omitempty"`

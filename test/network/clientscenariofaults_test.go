@@ -101,7 +101,7 @@ func (s *scenario) neverSent(call gatewayCall) *response {
 
 // noFunds is a gateway script that reports an insufficient balance, so that the client fails before it signs a payment.
 var noFunds = replyTo("ledger_simulate", resultReply(wire.Simulation{Status: "refused",
-	Code: uint32(ledger.CodeInsufficientBalance), Authorisers: []wire.Authority{}, Events: []wire.Event{}}))
+	Code: uint32(ledger.CodeInsufficientBalance), Authorisers: []wire.Authority{}, Events: []wire.Event{}, InactivePayees: []wire.InactivePayee{}}))
 
 // payWithRestoredStore repeats the payment with a kept store that lacks the key, like an old backup. On a slow machine, the
 // client's search for the earlier payment can time out. Callers must therefore use the noFunds script: the client then fails

@@ -181,7 +181,9 @@ func (a *api) Status() wire.Status {
 	return wire.Status{NetworkID: l.network.ID, ChainID: l.network.ChainID, Height: l.height, SettlementAsset: settlement}
 }
 
-func (a *api) Simulate(ledger.Body) wire.Simulation { return wire.Simulation{Status: "applied"} }
+func (a *api) Simulate(ledger.Body) wire.Simulation {
+	return wire.Simulation{Status: "applied", InactivePayees: []wire.InactivePayee{}}
+}
 
 func (a *api) GetAsset(string) wire.Asset {
 	return wire.Asset{Asset: settlement, Symbol: "TALLY", Decimals: 18}
@@ -204,6 +206,14 @@ func (a *api) GetAccount(address crypto.Address, _ *uint64) *wire.Account {
 		Address: address, Status: "active", NextNonce: l.next[address],
 		Balances: []wire.AssetBalance{{Asset: settlement, Symbol: "TALLY", Available: amount}},
 	}
+}
+
+func (a *api) GetAccountInfo(address crypto.Address, _ *uint64) *wire.AccountInfo {
+	account := a.GetAccount(address, nil)
+	if account == nil {
+		return nil
+	}
+	return &wire.AccountInfo{Address: address, Status: account.Status, NextNonce: account.NextNonce}
 }
 
 func (a *api) GetBalance(address, _ crypto.Address) wire.Balance {

@@ -11,7 +11,6 @@ import (
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // AllowanceTerms describes every bound of an allowance, without its owner and spender.
@@ -95,14 +94,4 @@ func (d Describer) ownerTotals(legs []ledger.Leg) string {
 		}
 	}
 	return t.String()
-}
-
-// Dormant reports whether a is an allowance to issue whose owner is no longer the issuer. It also asks for the asset,
-// because a node of release 0.5.0 or earlier does not set a.Dormant.
-func (d Describer) Dormant(a *wire.Allowance) bool {
-	if a.Dormant || a.Purpose != ledger.PurposeIssue {
-		return a.Dormant
-	}
-	asset := d.findAsset(a.Record().Asset)
-	return asset != nil && asset.Issuer != a.Owner
 }

@@ -61,9 +61,6 @@ func (c *checker) handover(issuer crypto.Address, op *ledger.ChangeIssuer) {
 
 func (c *checker) allowancesToIssue(h Harm, owner, asset crypto.Address, effect string) error {
 	list, err := c.node.Allowances(c.ctx, wire.AllowanceFilter{Owner: &owner}) // at most ledger.MaxAllowances
-	if client.IsMethodNotFound(err) {
-		return nil // the node's release has no allowances
-	}
 	var spenders []string
 	for _, a := range list {
 		if a.Purpose == ledger.PurposeIssue && a.Record().Asset == asset {

@@ -30,9 +30,8 @@ const maxNamed = 10
 const timeout = 10 * time.Second
 
 var (
-	errOffline   = errors.New("no node was asked; add --rpc")
-	errBoundKey  = errors.New("the API key may not check this; use a key that is not bound to accounts")
-	errOlderNode = errors.New("the node's release does not report this; ask a node of a later release")
+	errOffline  = errors.New("no node was asked; add --rpc")
+	errBoundKey = errors.New("the API key may not check this; use a key that is not bound to accounts")
 )
 
 // Transaction is what a user is about to sign.

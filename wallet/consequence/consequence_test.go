@@ -233,6 +233,10 @@ func TestChangingAnAssetsIssuerWarnsOnlyAboutAllowancesToIssueIt(t *testing.T) {
 	granted(ledger.PurposeIssue, euro).expectHarm(t, handover, SurvivingAllowances, "will be dormant")
 	granted(ledger.PurposeIssue, crypto.Address{9}).expectHarm(t, handover, "", "")
 	granted(ledger.PurposePay, euro).expectHarm(t, handover, "", "")
+	gateway, _ := answers{}.dial(t, "") // its errors have no name
+	tx := simulated(handover, 0)
+	tx.SenderOnly = true
+	expectHarm(t, tx.Assess(t.Context(), gateway), SurvivingAllowances)
 }
 
 // council returns RPC results for a network whose members have the given statuses. The voting threshold is 2/3.
@@ -271,7 +275,8 @@ func TestVoterIsWarnedIfTheProposalWouldFail(t *testing.T) {
 	}
 	proposal("waiting", &wire.ProposalDryRun{Code: 1, Failed: 1, Message: "closed"}).expect(t, vote, "at action 2: closed")
 	proposal("open", &wire.ProposalDryRun{}).expect(t, vote, "")
-	proposal("open", nil).expect(t, vote, "later release")
+	proposal("open", nil).expect(t, vote, "lacks dryRun")
+	proposal("waiting", nil).expectHarm(t, &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}, ChainHalt, "lacks dryRun")
 	proposal("executed", nil).expect(t, vote, "")
 }
 
@@ -297,14 +302,14 @@ func TestCoSigningATransactionThatStaysValidForTooLongIsHarm(t *testing.T) {
 	}
 }
 
-func TestCheckingForInactivePayeesNeedsAnExtraCallOnlyOnOlderNodes(t *testing.T) {
+func TestInactivePayeesAreFoundFromTheSimulationAlone(t *testing.T) {
 	node, calls := council("active removed").dial(t, "internal")
 	tx := simulated(&ledger.Transfer{}, 0)
 	expect(t, tx.Assess(t.Context(), node), "")
 	tx.Simulation.InactivePayees = []wire.InactivePayee{{Account: bob, Reason: wire.MemberRemoved}}
 	expect(t, tx.Assess(t.Context(), node), bob.String()+": its member was removed")
 	expectHarm(t, tx.Assess(t.Context(), node), RemovedPayee)
-	suspended := AssessPayees(t.Context(), node, []wire.InactivePayee{{Account: bob, Reason: wire.MemberSuspended}})
+	suspended := AssessPayees([]wire.InactivePayee{{Account: bob, Reason: wire.MemberSuspended}})
 	expect(t, suspended, "its member is suspended")
 	expectHarm(t, suspended, "")
 	if calls.Load() != 0 {
@@ -313,12 +318,8 @@ func TestCheckingForInactivePayeesNeedsAnExtraCallOnlyOnOlderNodes(t *testing.T)
 
 	expect(t, tx.Assess(t.Context(), nil), "what they receive: no node was asked")
 
-	tx.Simulation.InactivePayees = nil
-	healthy, _ := council("active active").dial(t, "internal")
-	bound, _ := answers{}.dial(t, client.NameNotPermitted)
-	expect(t, tx.Assess(t.Context(), node), "later release")
-	expect(t, tx.Assess(t.Context(), healthy), "")
-	expect(t, tx.Assess(t.Context(), bound), "")
+	incomplete, _ := answers{"simulate": answers{"status": "applied"}}.dial(t, "internal")
+	expect(t, Simulate(t.Context(), incomplete, tx.Body).Assess(t.Context(), incomplete), "lacks inactivePayees")
 
 	tx.Simulation, tx.SimulationError = nil, errors.New("timeout")
 	expect(t, tx.Assess(t.Context(), node), "what they receive: timeout")

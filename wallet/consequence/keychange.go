@@ -64,7 +64,7 @@ func (c *checker) grantedAllowances(owner crypto.Address) (lines []string, err e
 	for i := range list {
 		a := list[i].Record()
 		terms := d.AllowanceTerms(&a.AllowanceTerms)
-		if d.Dormant(&list[i]) {
+		if list[i].Dormant {
 			terms += " (dormant unless the asset is handed back)"
 		}
 		lines = append(lines, fmt.Sprintf("%s can %s", a.Spender, terms))

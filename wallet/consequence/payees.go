@@ -1,22 +1,18 @@
 package consequence
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-const payeesAct = "the payees can spend what they receive"
-
-// AssessPayees returns the findings for wire.Simulation.InactivePayees. It calls the node only if the list is nil.
-func AssessPayees(ctx context.Context, node *client.Client, inactive []wire.InactivePayee) Findings {
-	return assess(ctx, node, func(c *checker) {
-		c.check(payeesAct, func() error { return c.payees(inactive) })
-	})
+// AssessPayees returns the findings for wire.Simulation.InactivePayees.
+func AssessPayees(inactive []wire.InactivePayee) Findings {
+	var c checker
+	c.payees(inactive)
+	return c.findings
 }
 
 func (c *checker) simulatedPayees(t Transaction) {
@@ -27,22 +23,16 @@ func (c *checker) simulatedPayees(t Transaction) {
 	if !slices.Contains(paying, t.Body.Op.Kind()) {
 		return
 	}
-	c.check(payeesAct, func() error {
+	c.check("the payees can spend what they receive", func() error {
 		if t.Simulation == nil {
 			return t.SimulationError
 		}
-		return c.payees(t.Simulation.InactivePayees)
+		c.payees(t.Simulation.InactivePayees)
+		return nil
 	})
 }
 
-func (c *checker) payees(inactive []wire.InactivePayee) error {
-	if inactive == nil { // an older node; only an inactive member can have such accounts
-		members, err := c.node.AllMembers(c.ctx)
-		if slices.ContainsFunc(members, func(m wire.Member) bool { return m.Status != ledger.MemberActive.String() }) {
-			return fmt.Errorf("a member is suspended or removed, and %w", errOlderNode)
-		}
-		return err
-	}
+func (c *checker) payees(inactive []wire.InactivePayee) {
 	lines := map[Harm][]string{}
 	for _, payee := range inactive {
 		var h Harm // a suspension is temporary
@@ -56,7 +46,6 @@ func (c *checker) payees(inactive []wire.InactivePayee) error {
 			c.harm(h, "these payees can receive the funds, but can neither spend nor refund them:\n%s", firstLines(lines[h]))
 		}
 	}
-	return nil
 }
 
 // InactiveText explains wire.Account.InactiveReason.

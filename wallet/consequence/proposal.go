@@ -10,9 +10,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-const proposalFails = "the proposal's actions would fail now"
-
-// Proposal returns the findings for a yes vote on a result of ledger_getProposal.
+// Proposal returns the findings for a yes vote on a result of client.Client.Proposal.
 func Proposal(ctx context.Context, node *client.Client, p *wire.Proposal) Findings {
 	return assess(ctx, node, func(c *checker) { c.proposal(p, ledger.ChoiceYes) })
 }
@@ -28,7 +26,7 @@ func (c *checker) vote(op *ledger.CastVote) {
 	if op.Choice == ledger.ChoiceYes {
 		c.checkHarm(ChainHalt, "the proposal can halt the chain, or do other irreversible harm", run)
 	} else {
-		c.check(proposalFails, run)
+		c.check("the proposal's actions would fail now", run)
 	}
 }
 
@@ -40,17 +38,11 @@ func (c *checker) proposal(p *wire.Proposal, choice ledger.Choice) {
 		c.support(validatorChange{op: &ledger.Propose{Actions: p.Actions}, proposed: true}, p.Actions)
 	}
 	c.actions(p.Actions)
-	c.check(proposalFails, func() error {
-		if p.DryRun == nil {
-			return errOlderNode
-		}
-		if ledger.Code(p.DryRun.Code) != ledger.Applied {
-			c.warn("proposal %d would fail now, at action %d: %s.\n"+
-				"Unless that changes, none of its actions takes effect, even if it passes. Propose those that are still needed again.",
-				p.Proposal, p.DryRun.Failed+1, p.DryRun.Message)
-		}
-		return nil
-	})
+	if ledger.Code(p.DryRun.Code) != ledger.Applied {
+		c.warn("proposal %d would fail now, at action %d: %s.\n"+
+			"Unless that changes, none of its actions takes effect, even if it passes. Propose those that are still needed again.",
+			p.Proposal, p.DryRun.Failed+1, p.DryRun.Message)
+	}
 }
 
 // support adds the findings that concern only those who help a proposal to pass. Removals come last, because

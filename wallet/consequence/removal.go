@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -17,8 +16,6 @@ func (c *checker) removal(member crypto.Address) error {
 	const retired = "Retired assets are not counted. Their remaining units cannot be redeemed while their issuer cannot act."
 	sponsored, complete, err := c.node.SponsoredSample(c.ctx, member)
 	switch {
-	case client.IsMethodNotFound(err):
-		return errOlderNode
 	case err != nil:
 		return err
 	case complete && sponsored.Accounts == 0 && len(sponsored.Assets) == 0:

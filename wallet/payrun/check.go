@@ -63,8 +63,7 @@ type Check struct {
 	Problems []string
 	// NewAccounts is the number of payees that have no account, on a network where a payment creates one.
 	NewAccounts int
-	// InactivePayees can be paid, but cannot spend. They are in the order of the rows. The list is nil if a node's
-	// release does not report them.
+	// InactivePayees can be paid, but cannot spend. They are in the order of the rows.
 	InactivePayees []wire.InactivePayee
 }
 
@@ -91,14 +90,11 @@ func CheckRows(ctx context.Context, node Node, plan Plan, rows []int, progress f
 		}
 	}
 	check := Check{BadRows: map[int]string{}, Problems: c.problems, NewAccounts: len(c.created)}
-	if !c.olderNode {
-		check.InactivePayees = []wire.InactivePayee{}
-	}
 	for _, row := range rows {
 		if cause, bad := c.rejected[probe(row)]; bad {
 			check.BadRows[row] = cause
 		}
-		if payee, found := c.inactive[plan.Rows[row].To]; found && !c.olderNode {
+		if payee, found := c.inactive[plan.Rows[row].To]; found {
 			check.InactivePayees = append(check.InactivePayees, payee)
 			delete(c.inactive, payee.Account)
 		}
@@ -113,11 +109,10 @@ type checker struct {
 	progress func(string)
 	nonce    ledger.Nonce // an unspent nonce for simulations; 0 until it is needed
 
-	rejected  map[ledger.Leg]string
-	created   map[crypto.Address]bool
-	problems  []string
-	inactive  map[crypto.Address]wire.InactivePayee
-	olderNode bool // a simulation did not report inactive payees
+	rejected map[ledger.Leg]string
+	created  map[crypto.Address]bool
+	problems []string
+	inactive map[crypto.Address]wire.InactivePayee
 }
 
 // checkAsset checks the rows of one asset. probes has one leg for each of their payees.
@@ -210,7 +205,6 @@ func (c *checker) simulate(ctx context.Context, legs []ledger.Leg) (ledger.Code,
 		if err != nil {
 			return 0, "", err
 		}
-		c.olderNode = c.olderNode || s.InactivePayees == nil
 		for _, payee := range s.InactivePayees {
 			c.inactive[payee.Account] = payee
 		}

@@ -81,14 +81,14 @@ func TestDebitsMatchTheOutgoingTransfersInTheHistory(t *testing.T) {
 	}
 }
 
-// olderNode is a node whose release cannot list debits.
-type olderNode struct{ *office }
+// withoutDebits is a node whose gateway blocks ledger_listDebits.
+type withoutDebits struct{ *office }
 
-func (olderNode) DebitsTo(context.Context, crypto.Address, crypto.Address, []crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+func (withoutDebits) DebitsTo(context.Context, crypto.Address, crypto.Address, []crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
 	return nil, &client.Error{Code: -32601, Name: "methodNotFound"}
 }
 
-func TestDuplicatesAreFoundWithAndWithoutTheDebitsRPC(t *testing.T) {
+func TestDuplicatesAreFoundInEveryAssetOrTheReviewFails(t *testing.T) {
 	o := newOffice(t)
 	plan, coin := o.plan("A", "B", "C"), o.Network().Settlement
 	plan.Rows[1].Asset.Address = coin
@@ -96,13 +96,17 @@ func TestDuplicatesAreFoundWithAndWithoutTheDebitsRPC(t *testing.T) {
 	for _, row := range plan.Rows[:2] {
 		o.sendLeg(o.signer, ledger.Leg{To: row.To, Asset: row.Asset.Address, Amount: row.Amount, Reference: row.Reference})
 	}
-	for _, node := range []Node{o, olderNode{o}} {
-		run := must(Open(node, t.TempDir(), plan))
-		must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Progress: func(string) {}}))
-		if skipped := run.Count()[Skipped]; skipped != 2 {
-			t.Errorf("%T: %d rows are skipped, want 2", node, skipped)
-		}
-		run.Close()
+	options := ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Progress: func(string) {}}
+	run := must(Open(o, t.TempDir(), plan))
+	defer run.Close()
+	must(run.Review(t.Context(), options))
+	if skipped := run.Count()[Skipped]; skipped != 2 {
+		t.Errorf("%d rows are skipped, want 2", skipped)
+	}
+	blocked := must(Open(withoutDebits{o}, t.TempDir(), plan))
+	defer blocked.Close()
+	if _, err := blocked.Review(t.Context(), options); !client.IsMethodNotFound(err) {
+		t.Errorf("without the debits, the review returns %v", err)
 	}
 }
 
@@ -121,12 +125,12 @@ func TestFilteringByPayeeDoesNotChangeTheDuplicates(t *testing.T) {
 		p := randomPlan(1 + random.IntN(3))
 		must(o.Pay(t.Context(), p.Payer, p.Transfer(p.AllRows()), client.PayOptions{}, o.signer))
 	}
-	older, kinds := dialPartial(t, partialNode{noPayees: true}), map[bool]bool{}
+	unfiltered, kinds := dialPartial(t, partialNode{noPayees: true}), map[bool]bool{}
 	for range 30 {
 		p := randomPlan(3)
-		got, want := must(compareAll(t, o, p)), must(compareAll(t, older, p))
+		got, want := must(compareAll(t, o, p)), must(compareAll(t, unfiltered, p))
 		if !reflect.DeepEqual(got, want) {
-			t.Fatalf("got %+v, but an older node gives %+v", got, want)
+			t.Fatalf("got %+v, but the unfiltered debits give %+v", got, want)
 		}
 		for _, r := range got {
 			kinds[r.Duplicate] = true

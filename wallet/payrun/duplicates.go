@@ -127,10 +127,7 @@ func (s *search) readCommitted(ctx context.Context) error {
 	if s.review.SpenderOnly {
 		return s.readHistory(ctx, s.Spender)
 	}
-	if err := s.readDebits(ctx); !client.IsMethodNotFound(err) {
-		return err
-	}
-	return s.readHistory(ctx, s.Payer)
+	return s.readDebits(ctx)
 }
 
 // add considers payments of one transaction. Each counts once, whichever sources report it. `reported` counts the legs

@@ -25,7 +25,7 @@ type partialNode struct {
 	down     bool
 	silent   bool
 	failures int  // the number of calls for debits that fail
-	noPayees bool // the release has no filter by payee
+	noPayees bool // the filter by payee is rejected
 	bound    bool // the API key cannot read the payer's debits
 	small    bool // a request of over 4 KiB closes the connection
 
@@ -129,7 +129,7 @@ func TestDuplicatesAreFoundOnListedNodesWithMoreHistory(t *testing.T) {
 		pruned  bool
 	}{
 		"a full node":           {[]partialNode{{}}, 4, false},
-		"an older release":      {[]partialNode{{noPayees: true}}, 4, false},
+		"no filter by payee":    {[]partialNode{{noPayees: true}}, 4, false},
 		"a lagging node":        {[]partialNode{{to: recent - 1}}, 4, false},
 		"a gap between nodes":   {[]partialNode{{to: early}}, 3, true},
 		"a less pruned node":    {[]partialNode{{from: middle}}, 3, true},

@@ -68,7 +68,7 @@ func NewSupport(protocol uint64, status *wire.Status, peers []wire.Peer, members
 	for _, v := range validators.Items {
 		var release *wire.Release
 		if bytes.Equal(v.ConsensusAddress, status.ValidatorAddress) {
-			release = &wire.Release{Version: status.Version, Protocols: orFirst(status.Protocols)}
+			release = &wire.Release{Version: status.Version, Protocols: status.Protocols}
 		} else if i := slices.IndexFunc(members, func(m wire.Member) bool { return bytes.Equal(m.ConsensusAddress, v.ConsensusAddress) }); i >= 0 {
 			release = releaseOf(members[i], peers, status.NodeID)
 		}
@@ -115,9 +115,6 @@ func releaseOf(m wire.Member, peers []wire.Peer, self string) *wire.Release {
 func ReleaseText(r *wire.Release) string {
 	if r == nil {
 		return "release unknown"
-	}
-	if r.Inferred {
-		return "release " + r.Version + " (inferred)"
 	}
 	return "release " + r.Version
 }

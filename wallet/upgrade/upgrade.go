@@ -30,7 +30,7 @@ const (
 type Chain struct {
 	Height    uint64
 	Interval  time.Duration // average time between blocks
-	Protocols []uint64      // versions that the node supports; empty if it supports only the first version
+	Protocols []uint64      // versions that the node supports
 }
 
 // ReadChain reads the chain's height and block interval from a node.
@@ -101,12 +101,4 @@ func (c Chain) Arrival(height uint64) string {
 }
 
 // Supports reports whether the node supports a protocol version.
-func (c Chain) Supports(version uint64) bool { return slices.Contains(orFirst(c.Protocols), version) }
-
-// orFirst returns the protocol versions in a node's status. A node that lists none supports only the first.
-func orFirst(protocols []uint64) []uint64 {
-	if len(protocols) == 0 {
-		return []uint64{ledger.FirstProtocol}
-	}
-	return protocols
-}
+func (c Chain) Supports(version uint64) bool { return slices.Contains(c.Protocols, version) }

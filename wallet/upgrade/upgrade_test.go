@@ -91,12 +91,6 @@ func TestArrivalOfAnUpgradeIsEstimatedFromTheRecentRate(t *testing.T) {
 	}
 }
 
-func TestNodeThatListsNoProtocolsSupportsOnlyTheFirst(t *testing.T) {
-	if c := (Chain{}); !c.Supports(ledger.FirstProtocol) || c.Supports(ledger.FirstProtocol+1) {
-		t.Error("wrong versions")
-	}
-}
-
 func TestArrivalOfAnUpgradeIsGivenForABusyAndAnIdleChain(t *testing.T) {
 	const day = 24 * time.Hour
 	for interval, want := range map[time.Duration]string{

@@ -1291,7 +1291,7 @@ export type ReinstateMemberAction = {
   member: Address;
 };
 
-/** A peer's software, and the protocol versions that it supports. `inferred` means that the peer announces no release, and was recognised by its channels. */
+/** A peer's software, and the protocol versions that it supports. `inferred` is no longer set. */
 export type Release = {
   version: string;
   protocols: Array<number>;

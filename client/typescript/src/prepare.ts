@@ -13,14 +13,9 @@ const firstStateCode = 20; // lower result codes do not depend on the ledger's s
 /** Reports whether another transaction has made a nonce unusable. */
 export const isLostNonce = (code: ErrorCode) => code === "nonceSpent" || code === "nonceTooLow";
 
-/** Returns an account's next nonce. Only a node of release 0.4.0 or earlier also sends the balances, which any issuer can add to. */
+/** Returns an account's next nonce. */
 export async function nextNonce(endpoint: Endpoint, address: string, signal?: AbortSignal): Promise<number> {
-  const account = await endpoint.call("ledger_getAccountInfo", [address], signal).catch((error) => {
-    const { code, rpcCode } = asNodeError(error);
-    // A gateway that does not know the method causes an invalid answer.
-    if (rpcCode !== rpcCodes.methodNotFound && code !== "answer") throw error;
-    return endpoint.call("ledger_getAccount", [address], signal);
-  });
+  const account = await endpoint.call("ledger_getAccountInfo", [address], signal);
   return account?.nextNonce ?? 0;
 }
 

@@ -13,6 +13,13 @@ export type Result<M extends Method> = Methods[M]["result"];
 export const requestTimeoutMs = 10_000;
 export const maxResponseBytes = 64 << 20;
 
+// The schema has these fields as optional, but a result that lacks one would be mistaken for "no problem".
+function lacksWarnings(method: Method, result: unknown): boolean {
+  if (!isObject(result)) return false;
+  if (method === "ledger_simulate") return !Array.isArray(result.inactivePayees);
+  return method === "ledger_getProposal" && (result.status === "open" || result.status === "waiting") && !result.dryRun;
+}
+
 // The calls that each payment makes. Under a rate limit, a program's other calls do not wait for them.
 const bulkMethods = ["ledger_findPayment", "ledger_getAccountInfo", "ledger_simulate", "ledger_sendRawTransactionSync"];
 
@@ -70,7 +77,7 @@ export class Endpoint {
     const result = await this.request(method, params, signal);
     const { nullable, fields } = resultShapes[method];
     const valid = result === null ? nullable : fields.every((field) => isObject(result) && field in result);
-    if (!valid) throw this.invalidAnswer(`the result of ${method} is incomplete`);
+    if (!valid || lacksWarnings(method, result)) throw this.invalidAnswer(`the result of ${method} is incomplete`);
     return result as Result<M>;
   }
 

@@ -29,7 +29,7 @@ export function healthyNode() {
     ledger_simulate(tx) {
       if (tx.nonce > node.nextNonce + 1023) throw { code: -32003, data: { name: "nonceTooHigh" } };
       simulated.set(tx.nonce, tx);
-      return { status: "applied", bodyHash: bodyHash(network, tx), authorisers: [] };
+      return { status: "applied", bodyHash: bodyHash(network, tx), authorisers: [], inactivePayees: [] };
     },
     ledger_sendRawTransactionSync(raw) {
       const tx = simulated.get(timingOf(fromHex(raw)).nonce);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect } from "@tallystick/client";
+import { connect, NodeError } from "@tallystick/client";
 import { NonceAllocator } from "../dist/nonces.js";
 import { resultShapes } from "../dist/openrpc.js";
 import { keySigner } from "./signers.mjs";
@@ -13,16 +13,16 @@ const results = {
   ledger_status: network,
   ledger_getAccount: { nextNonce: 7 },
   ledger_getAccountInfo: { nextNonce: 7 },
-  ledger_simulate: { status: "refused", code: 109, authorisers: [] },
+  ledger_simulate: { status: "refused", code: 109, authorisers: [], inactivePayees: [] },
 };
 
 for (const [node, error] of Object.entries({
-  "a current node": undefined,
-  "an older node": { code: -32601, data: { name: "methodNotFound" } },
+  "a node": undefined,
+  "a node that lacks the method": { code: -32601, data: { name: "methodNotFound" } },
   "a gateway with a list of methods": { code: -32601 },
   "a gateway with its own error code": { code: -32001 },
 })) {
-  test(`balances are requested for a nonce only if necessary: ${node}`, async (t) => {
+  test(`balances are never requested for a nonce: ${node}`, async (t) => {
     const calls = [];
     t.mock.method(globalThis, "fetch", async (_, { body }) => {
       const { method } = JSON.parse(body);
@@ -32,9 +32,11 @@ for (const [node, error] of Object.entries({
       return Response.json({ result: { ...blank, ...results[method] } });
     });
     const client = await connect({ nodes: ["http://node.invalid"], network });
-    assert.equal((await client.build({ transfer: { legs: [leg] } }, { sender: address })).tx.nonce, 7);
-    await assert.rejects(client.pay({ ...leg, signer }), { code: "insufficientBalance" });
-    assert.equal(calls.filter((method) => method === "ledger_getAccount").length, error ? 2 : 0);
+    const draft = client.build({ transfer: { legs: [leg] } }, { sender: address });
+    if (error) await assert.rejects(draft, NodeError);
+    else assert.equal((await draft).tx.nonce, 7);
+    await assert.rejects(client.pay({ ...leg, signer }), error ? { outcome: "failed" } : { code: "insufficientBalance" });
+    assert.ok(!calls.includes("ledger_getAccount"));
   });
 }
 
