@@ -3,11 +3,10 @@ package jsonfile
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/tallystick/tallystick/internal/textfile"
@@ -65,31 +64,14 @@ func syntaxProblem(data []byte, at int, library string) string {
 
 // checkUnicode rejects the parts of valid JSON that encoding/json would replace with U+FFFD.
 func checkUnicode(data []byte) error {
-	for i := 0; i < len(data); {
-		r, size := utf8.DecodeRune(data[i:])
-		switch {
-		case r == utf8.RuneError && size == 1:
-			return &Error{Line: lineAt(data, i), Err: errors.New("the JSON text is not UTF-8")}
-		case r != '\\':
-			i += size
-		case !utf16.IsSurrogate(escapedUnit(data[i:])):
-			i += 2 // the escaped character may be a backslash
-		case utf16.DecodeRune(escapedUnit(data[i:]), escapedUnit(data[i+escapeBytes:])) == utf8.RuneError:
-			return &Error{Line: lineAt(data, i), Err: errors.New(`a \u escape is half of a surrogate pair`)}
-		default:
-			i += 2 * escapeBytes
-		}
+	repeatedNames := jsontext.AllowDuplicateNames(true) // the schema's check names them
+	if jsontext.Value(data).IsValid(repeatedNames) {
+		return nil
 	}
-	return nil
-}
-
-const escapeBytes = len(`\u0000`)
-
-// escapedUnit returns the UTF-16 unit of the \u escape at the start of data, or 0 if there is none.
-func escapedUnit(data []byte) rune {
-	if len(data) < escapeBytes || data[0] != '\\' || data[1] != 'u' {
-		return 0
+	_, err := jsontext.NewDecoder(bytes.NewBuffer(data), repeatedNames).ReadValue()
+	at := int(err.(*jsontext.SyntacticError).ByteOffset)
+	if data[at] == '\\' {
+		return &Error{Line: lineAt(data, at), Err: errors.New(`a \u escape is half of a surrogate pair`)}
 	}
-	unit, _ := strconv.ParseUint(string(data[2:escapeBytes]), 16, 16) // the syntax is valid
-	return rune(unit)
+	return &Error{Line: lineAt(data, at), Err: errors.New("the JSON text is not UTF-8")}
 }
