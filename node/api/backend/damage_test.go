@@ -47,7 +47,7 @@ func TestMissingValidatorSetStopsTheNodeUnlessPruned(t *testing.T) {
 // noStates is an empty state store.
 type noStates struct{ sm.Store }
 
-func (noStates) LoadValidators(int64) (*types.ValidatorSet, error) {
+func (noStates) LoadValidatorsFast(int64) (*types.ValidatorSet, error) {
 	return nil, errors.New("they are not there")
 }
 

@@ -63,14 +63,13 @@ func (c Chain) ValidatorsSince(height int64) (int64, error) {
 // LoadValidatorsFast returns the validator set at height, without valid proposer priorities. CometBFT's
 // LoadValidators recomputes the priorities for every height since the set was last stored, up to 100,000
 // heights. That is too expensive for each block or API call. CometBFT's state store has a fast method, but the
-// sm.Store interface omits it.
+// sm.Store interface omits it, so s must be the result of sm.NewStore, not a wrapper.
 func LoadValidatorsFast(s sm.Store, height int64) (*types.ValidatorSet, error) {
-	if fast, ok := s.(interface {
-		LoadValidatorsFast(height int64) (*types.ValidatorSet, error)
-	}); ok {
-		return fast.LoadValidatorsFast(height)
-	}
-	return s.LoadValidators(height)
+	return s.(fastLoader).LoadValidatorsFast(height)
+}
+
+type fastLoader interface {
+	LoadValidatorsFast(height int64) (*types.ValidatorSet, error)
 }
 
 // LoadBlock reads a committed block from CometBFT's block store, and converts that store's panics to errors.

@@ -118,7 +118,7 @@ func TestFastValidatorLoadingDoesNotRecomputeProposerPriorities(t *testing.T) {
 	fast, err := LoadValidatorsFast(c.States, 2)
 	must(t, err)
 	if got := fast.ProposerPriorityHash(); !bytes.Equal(got, stored.ProposerPriorityHash()) || bytes.Equal(got, slow.ProposerPriorityHash()) {
-		t.Error("the priorities were recomputed, so CometBFT's store no longer has LoadValidatorsFast")
+		t.Error("the priorities were recomputed")
 	}
 	if !bytes.Equal(fast.Hash(), slow.Hash()) {
 		t.Errorf("got the validators %v, want %v", fast, slow)
