@@ -66,8 +66,8 @@ func withoutSecrets(address string) string {
 	if strings.Contains(rest, "@") { // the apparent host may be the start of a password that contains a slash
 		return scheme + "…"
 	}
-	if at := strings.LastIndexByte(host, '@'); at >= 0 {
-		host = "…" + host[at:]
+	if _, server, hasUser := strings.CutLast(host, "@"); hasUser {
+		host = "…@" + server
 	}
 	if len(rest) > 1 {
 		rest = "/…"

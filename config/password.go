@@ -16,9 +16,9 @@ func WithoutPassword(dsn string) string {
 		return dsn
 	}
 	if u, err := url.Parse(dsn); err != nil || u.User != nil {
-		if at := strings.LastIndexByte(rest, '@'); at >= 0 {
-			if user, _, has := strings.Cut(rest[:at], ":"); has {
-				rest = user + ":" + hidden + rest[at:]
+		if credentials, server, ok := strings.CutLast(rest, "@"); ok {
+			if user, _, has := strings.Cut(credentials, ":"); has {
+				rest = user + ":" + hidden + "@" + server
 			}
 		}
 	}

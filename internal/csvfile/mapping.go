@@ -24,11 +24,11 @@ type Mapping struct {
 
 // Set implements flag.Value.
 func (m *Mapping) Set(text string) error {
-	at := strings.LastIndex(text, "=")
-	if at < 0 || key(text[:at]) == "" || key(text[at+1:]) == "" {
+	before, after, _ := strings.CutLast(text, "=")
+	if key(before) == "" || key(after) == "" {
 		return errors.New("expected HEADER=NAME or HEADER=ignore")
 	}
-	header, name := key(text[:at]), Fold(text[at+1:])
+	header, name := key(before), Fold(after)
 	if earlier, repeated := m.names[header]; repeated && earlier != name {
 		return errors.New("the header already has another meaning")
 	}
