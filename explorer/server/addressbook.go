@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -40,7 +42,7 @@ func (s *Server) withNames(r *http.Request) *http.Request {
 	}
 	book, own := s.book.current.Load(), apikey.BindingOf(r.Context())
 	// An allowed origin may read the ledger, but without keys, it must not get the names through a viewer's browser.
-	fromOtherSite := s.keys == nil && r.Header.Get("Origin") != ""
+	fromOtherSite := s.gate == nil && r.Header.Get("Origin") != ""
 	if own == nil && (fromOtherSite || !s.maySeeNames(r)) {
 		return r
 	}
@@ -66,6 +68,13 @@ type bookFile struct {
 
 // fileVersion changes when a file is written.
 type fileVersion struct{ size, modifiedNs int64 }
+
+// watch follows the file until ctx ends.
+func (f *bookFile) watch(ctx context.Context) {
+	for awake.Sleep(ctx, bookInterval) {
+		f.reload()
+	}
+}
 
 // reload reads the file if it has changed or the last attempt failed. A stale name could mislead a viewer, so an
 // invalid file removes all names.

@@ -65,7 +65,7 @@ func newGate(t *testing.T, o Options, keys ...apikey.Key) protected {
 func gate(o Options) *Server {
 	o.TrustedProxies = func() []netip.Prefix { return nil }
 	s := &Server{o: o, pages: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), requests: limit.New(1, 1)}
-	s.requireKeys()
+	s.enableKeys()
 	return s
 }
 
@@ -138,7 +138,7 @@ func TestOnlyPublicPathsAreServedWithoutAValidAPIKey(t *testing.T) {
 	p.pages, p.api = nil, nil
 	for _, path := range paths {
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodDelete} {
-			for _, header := range [][]string{nil, bearer("unknown"), {"Cookie", sessionCookie + "=" + secretOf("staff")}} {
+			for _, header := range [][]string{nil, bearer("unknown"), {"Cookie", "explorer_session=" + secretOf("staff")}} {
 				w := ask(p, method, path, header...)
 				denied := w.Code == http.StatusUnauthorized && w.Header().Get("WWW-Authenticate") == "Bearer"
 				if denied == web.IsPublic(path) || w.Code >= http.StatusInternalServerError {
@@ -244,8 +244,6 @@ func TestPerKeyRateLimitOverridesThePerIPLimit(t *testing.T) {
 			p.expect(http.StatusOK, statusPath, bearer("own")...)
 			p.expect(http.StatusOK, statusPath, bearer("admin")...)
 		}
-		writeKeys(t, p.o.KeysFile, own)
-		p.keys.reload() // reloading must not reset the rate limiter of an unchanged key
 		p.expect(http.StatusTooManyRequests, statusPath, bearer("own")...)
 	})
 }
@@ -266,7 +264,7 @@ func TestAccountPageHidesAddressBookNamesFromCustomers(t *testing.T) {
 				}
 			}
 		}
-		p.o.AddressBookViewers, p.keys = nil, nil
+		p.o.AddressBookViewers, p.gate = nil, nil
 		if strings.Contains(ask(p, http.MethodGet, "/accounts/"+alice).Body.String(), "Zebra") {
 			t.Error("a server without keys or viewers shows the name")
 		}

@@ -4,13 +4,12 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // open sends a GET request, and returns when the response's headers arrive.
@@ -71,7 +70,7 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 				}
 
 				tc.end(p, cookie)
-				time.Sleep(keysInterval)
+				time.Sleep(apikey.PollInterval)
 				synctest.Wait()
 				for response, want := range wantOpen {
 					if got := response.Err() == nil; got != want {
@@ -83,38 +82,4 @@ func TestLosingAccessEndsStreamsAndExports(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestExplorerReturns503WhileTheKeyFileIsUnusable(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newGate(t, Options{}, testKey("staff"))
-		for name, damage := range map[string]func(path string) error{
-			"missing":        os.Remove,
-			"invalid":        func(path string) error { return os.WriteFile(path, []byte("[[key]\n"), 0o600) },
-			"world-writable": func(path string) error { return os.Chmod(path, 0o666) },
-		} {
-			cookie := p.signInAs("staff")
-			p.log.Reset()
-			if err := damage(p.o.KeysFile); err != nil {
-				t.Fatal(err)
-			}
-			p.keys.reload()
-			p.keys.reload()
-			if strings.Count(p.log.String(), "level=ERROR") != 1 {
-				t.Errorf("%s: want one error in the log:\n%s", name, p.log)
-			}
-			for _, s := range []protected{p, {gate(p.o), t, p.log}} { // the second server starts with the damaged file
-				for _, header := range [][]string{nil, cookie, bearer("staff")} {
-					s.expect(http.StatusServiceUnavailable, "/", header...)
-					s.expect(http.StatusServiceUnavailable, statusPath, header...)
-				}
-			}
-
-			os.Remove(p.o.KeysFile)
-			writeKeys(t, p.o.KeysFile, testKey("staff"))
-			p.keys.reload()
-			p.expect(http.StatusOK, "/", bearer("staff")...)
-			p.expect(http.StatusUnauthorized, statusPath, cookie...)
-		}
-	})
 }

@@ -17,7 +17,7 @@ import (
 // and the server's own port in its Host header. A request through a proxy has the proxy's port, or the server's address.
 func (s *Server) refuseRebinding(address net.Addr) http.Handler {
 	own, _ := netip.ParseAddrPort(address.String())
-	if s.keys != nil || !own.Addr().IsLoopback() {
+	if s.gate != nil || !own.Addr().IsLoopback() {
 		return s
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

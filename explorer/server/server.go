@@ -1,8 +1,7 @@
 // Package server serves the explorer's pages, REST API and live updates over HTTP. It adds
 // per-address limits, security headers, compression and ETags.
 //
-// If the server has a key file, every request needs a key, either as a bearer token or through a session that
-// the sign-in form has started. The server only authenticates: it puts the key into the request's context, and
+// If the server has a key file, every request needs a key. Package signin puts the key into the request's context, and
 // packages api, web and query decide what the key can see.
 package server
 
@@ -17,7 +16,6 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +25,8 @@ import (
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/live"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/explorer/respond"
+	"github.com/tallystick/tallystick/explorer/signin"
 	"github.com/tallystick/tallystick/explorer/web"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
@@ -100,7 +100,6 @@ func (l Limits) withDefaults() Limits {
 // Timeouts of the server.
 const (
 	requestTimeout  = 30 * time.Second // does not apply to streams and exports
-	sendTimeout     = 20 * time.Second // for the client to read a buffered response
 	shutdownTimeout = 5 * time.Second
 )
 
@@ -114,11 +113,8 @@ type Server struct {
 	limits *ratelimit.Limits // nil if there is no rate limit
 
 	// These fields are nil if the server requires no keys.
-	keys     *keyFile
-	sessions *sessions
-	signIn   *web.SignIn
-
-	connectionQuota, streamQuota, exportQuota *apikey.Quota // nil if the server requires no keys
+	gate                                      *signin.Gate
+	connectionQuota, streamQuota, exportQuota *apikey.Quota
 
 	requests, exports *limit.Limit
 }
@@ -152,7 +148,7 @@ func New(o Options) *Server {
 	}
 	s.pages = web.New(pages)
 	if o.KeysFile != "" || o.KeysRequired {
-		s.requireKeys()
+		s.enableKeys()
 	}
 	return s
 }
@@ -165,10 +161,10 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var background sync.WaitGroup
 	background.Go(func() { s.hub.Run(ctx) })
 	if s.book != nil {
-		background.Go(func() { watch(ctx, bookInterval, s.book.reload) })
+		background.Go(func() { s.book.watch(ctx) })
 	}
-	if s.keys != nil {
-		background.Go(func() { watch(ctx, keysInterval, s.keys.reload) })
+	if s.gate != nil {
+		background.Go(func() { s.gate.Watch(ctx) })
 	}
 	server := ratelimit.NewServer(s.refuseRebinding(listener.Addr()), ratelimit.ServerOptions{Connections: s.o.Limits.Connections, Context: ctx, Log: s.o.Log})
 	ended := make(chan error, 1)
@@ -204,9 +200,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if isAPI && s.crossOrigin(w, r) {
 		return
 	}
-	if s.keys != nil {
-		s.admit(w, r, isAPI, s.serveWithinQuotas)
-	} else if !s.overLimit(w, r, isAPI, nil) {
+	if s.gate != nil {
+		s.gate.RequireKey(w, r, isAPI, func(w http.ResponseWriter, r *http.Request, key *apikey.Key) { s.serveWithinQuotas(w, r, isAPI, key) })
+	} else if !respond.OverLimit(w, isAPI, s.addressLimit(r)) {
 		ratelimit.Pin(r.Context())
 		s.route(w, r, isAPI)
 	}
@@ -220,7 +216,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request, isAPI bool) {
 	case isAPI && isDownload(r.URL.Path):
 		s.export(w, r, s.api)
 	case web.IsExport(r):
-		s.export(w, r, compress(s.pages))
+		s.export(w, r, respond.Compress(s.pages))
 	default:
 		s.serveBuffered(w, r, isAPI)
 	}
@@ -232,7 +228,7 @@ func isDownload(path string) bool {
 }
 
 // serveBuffered serves a page or an ordinary API request. The request holds its slot until the client has read
-// the response or sendTimeout expires. This limits how many responses are buffered in memory. The per-address
+// the response or respond.SendTimeout expires. This limits how many responses are buffered in memory. The per-address
 // limit keeps one client from taking every slot.
 func (s *Server) serveBuffered(w http.ResponseWriter, r *http.Request, isAPI bool) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
@@ -247,7 +243,7 @@ func (s *Server) serveBuffered(w http.ResponseWriter, r *http.Request, isAPI boo
 	if isAPI {
 		next = s.api
 	}
-	respond(w, r.WithContext(ctx), s.guarded(next))
+	respond.Buffered(w, r.WithContext(ctx), s.guarded(next))
 }
 
 // Server.guarded wraps a handler. If the handler panics, the wrapper logs the panic and responds with 500.
@@ -307,31 +303,7 @@ func (s *Server) allowsOrigin(origin string) bool {
 	return slices.Contains(s.o.AllowedOrigins, origin) || slices.Contains(s.o.AllowedOrigins, "*")
 }
 
-// overLimit applies the rate limit, with the rules of JSON-RPC: a key's own rate replaces the limit of the client's
-// address, and a key with the admin scope has no limit. g is nil if the request does not count against a key. If the
-// limit is exceeded, overLimit responds and returns true.
-func (s *Server) overLimit(w http.ResponseWriter, r *http.Request, isAPI bool, g *grant) bool {
-	wait, source := time.Duration(0), "from this address"
-	switch {
-	case g != nil && g.key.Scopes.Has(apikey.Admin):
-	case g != nil && g.limit != nil:
-		wait, source = ratelimit.Take(g.limit, time.Now()), "with this key"
-	case s.limits != nil:
-		wait = ratelimit.Take(s.limits.Of(ratelimit.AddressOf(r, s.o.TrustedProxies())), time.Now())
-	}
-	if wait > 0 {
-		refuse(w, isAPI, wait, "too many requests "+source+"; try again shortly")
-	}
-	return wait > 0
-}
-
-// refuse responds with 429 and Retry-After.
-func refuse(w http.ResponseWriter, isAPI bool, wait time.Duration, message string) {
-	w.Header().Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
-	if isAPI {
-		api.Problem(w, http.StatusTooManyRequests, message)
-		return
-	}
-	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, message, http.StatusTooManyRequests)
+// addressLimit returns the rate limit of a request's address.
+func (s *Server) addressLimit(r *http.Request) ratelimit.Choice {
+	return ratelimit.ByAddress(s.limits, ratelimit.AddressOf(r, s.o.TrustedProxies()))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/explorertest/pipenet"
+	"github.com/tallystick/tallystick/explorer/respond"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -82,7 +83,7 @@ func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 			deaf("198.51.100.1")
 		}
 		synctest.Wait()
-		if waited := longest("198.51.100.2", 4*sendTimeout); waited > 0 {
+		if waited := longest("198.51.100.2", 4*respond.SendTimeout); waited > 0 {
 			t.Errorf("one address keeps others waiting for %s", waited)
 		}
 		for range 6 { // two IP addresses together reach the limit on concurrent requests
@@ -90,7 +91,7 @@ func TestClientsThatStopReadingDoNotBlockOthers(t *testing.T) {
 			deaf("203.0.113.2")
 		}
 		synctest.Wait()
-		if waited := longest("198.51.100.3", 4*sendTimeout); waited == 0 || waited > sendTimeout {
+		if waited := longest("198.51.100.3", 4*respond.SendTimeout); waited == 0 || waited > respond.SendTimeout {
 			t.Errorf("with every turn taken, others wait for %s", waited)
 		}
 	})

@@ -129,8 +129,7 @@ type sender struct {
 // caller is an authenticated sender with its permissions and rate limit.
 type caller struct {
 	grant
-	limit  *rate.Limiter     // the key's limiter, or nil
-	shared *ratelimit.Limits // per-address limiters, used if limit is nil; nil for no limit
+	limit  ratelimit.Choice
 	now    func() time.Time
 	socket bool // the call comes over a WebSocket
 }
@@ -146,13 +145,13 @@ func (a *access) identify(r *http.Request) sender {
 	return id
 }
 
-// admit returns a sender's current permissions, or an error if its key is
+// authenticate returns a sender's current permissions, or an error if its key is
 // missing, unknown or expired.
 //
 // The lookup is not constant-time, but its timing depends only on the secret's hash. An attacker who times
 // guesses can learn only about the hashes of those guesses, which does not help to find a secret.
-func (a *access) admit(id sender) (caller, *Error) {
-	who := caller{grant: grant{peer: id, key: noKey, version: a.version}, shared: a.addresses, now: a.now}
+func (a *access) authenticate(id sender) (caller, *Error) {
+	who := caller{grant: grant{peer: id, key: noKey, version: a.version}, limit: ratelimit.ByAddress(a.addresses, id.address), now: a.now}
 	if a.keys == nil {
 		return who, nil
 	}
@@ -174,13 +173,7 @@ func (a *access) admit(id sender) (caller, *Error) {
 		return caller{}, e
 	}
 	who.key, who.running = &h.Key, h.running
-	who.limit, who.legs = h.limit, h.legs
-	if h.limit != nil || h.Scopes.Has(apikey.Admin) {
-		who.shared = nil
-	}
-	if h.Scopes.Has(apikey.Admin) {
-		who.limit = nil
-	}
+	who.limit, who.legs = who.limit.ForKey(h.Scopes.Has(apikey.Admin), h.limit), h.legs
 	return who, nil
 }
 
@@ -195,17 +188,15 @@ func (c caller) may(m *Method) *Error {
 	return KindScope.With("%s needs an API key with the scope %s; this key has %s", m.Name, m.NeededScope(), c.key.Scopes)
 }
 
-func (c caller) limited() bool { return c.limit != nil || c.shared != nil }
-
 // charge counts a group of calls against the rate limit, and rejects the whole group if it exceeds the limit.
 func (c caller) charge(calls int) *Error {
-	if !c.limited() {
+	if !c.limit.Limited() {
 		return nil
 	}
 	now := c.now()
-	limit, of := c.limit, "for this API key"
-	if limit == nil {
-		limit, of = c.shared.Of(c.peer.address), "for this address"
+	limit, of := c.limit.Limiter(), "for this address"
+	if c.limit.OfKey() {
+		of = "for this API key"
 	}
 	wait := ratelimit.TakeAll(limit, calls, now)
 	if wait == 0 {
@@ -301,10 +292,10 @@ func newOrigins(list []string, local bool) origins {
 	return o
 }
 
-// admit rejects a request from a web page unless its origin is allowed, so that
+// checkOrigin rejects a request from a web page unless its origin is allowed, so that
 // an untrusted page cannot use a visitor's network access to reach the node.
 // Browser extensions (wallets) are allowed. Programs send no Origin.
-func (o origins) admit(w http.ResponseWriter, r *http.Request) bool {
+func (o origins) checkOrigin(w http.ResponseWriter, r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if origin == "" {
 		return true

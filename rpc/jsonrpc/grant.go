@@ -27,7 +27,7 @@ func (g *grant) current(a *access) *apikey.Key {
 	if a.version == g.version && !a.expired(g.key) {
 		return g.key
 	}
-	who, problem := a.admit(g.peer)
+	who, problem := a.authenticate(g.peer)
 	if problem != nil || !who.key.Scopes.Has(g.key.Scopes) || !who.key.Binding.Equal(g.key.Binding) ||
 		who.key.Operations != g.key.Operations || !a.origins.allow(g.peer.origin) {
 		return nil

@@ -268,7 +268,7 @@ func TestSubmissionReturnsResultDespiteKeyChangeOrExpiry(t *testing.T) {
 func TestOldAccessRulesAreGarbageCollectedAfterReload(t *testing.T) {
 	s := newKeyedServer(t, oneAccount)
 	rules := weak.Make(s.access.Load())
-	who, _ := s.access.Load().admit(sender{hash: s.key.Hash, given: true})
+	who, _ := s.access.Load().authenticate(sender{hash: s.key.Hash, given: true})
 	s.reload()
 	runtime.GC()
 	if rules.Value() != nil || s.ended(&who.grant) {

@@ -38,7 +38,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if access.keys != nil { // responses depend on the key, which may be part of the URL
 		w.Header().Set("Cache-Control", "private, no-store")
 	}
-	if !access.origins.admit(w, r) {
+	if !access.origins.checkOrigin(w, r) {
 		s.refuseHTTP(w, r, http.StatusBadRequest,
 			KindRequest.With("the origin %s is not allowed: ask the node's operator to add it to rpc.allowed_origins",
 				Quote(r.Header.Get("Origin"))))
@@ -66,7 +66,7 @@ const allowedMethods = "POST, GET, HEAD, OPTIONS"
 // serveCaller authenticates a request, and counts its connection against the key while `serve` runs. An idle
 // connection belongs to no key, because a proxy reuses it for other clients.
 func (s *Server) serveCaller(w http.ResponseWriter, r *http.Request, access *access, busyStatus int, serve func(http.ResponseWriter, *http.Request, caller)) {
-	who, problem := access.admit(access.identify(r))
+	who, problem := access.authenticate(access.identify(r))
 	if problem != nil {
 		s.refuseKey(w, r, problem)
 		return
@@ -108,7 +108,7 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, who caller) {
 		return
 	}
 	// The sender may have lost permissions while the body was being read.
-	who, problem = s.access.Load().admit(who.peer)
+	who, problem = s.access.Load().authenticate(who.peer)
 	if problem != nil {
 		in.release()
 		s.refuseKey(w, r, problem)

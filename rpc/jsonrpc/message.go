@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 // message is a single call or a batch of calls. Server.parse has validated the message, and stored each error
@@ -103,7 +104,7 @@ func (s *Server) parseBatch(raw []byte, who caller, r *reservation) *message {
 	for element := range jsonfile.Elements(raw) {
 		m.calls = append(m.calls, s.parseCall(element))
 	}
-	if who.limited() && !slices.ContainsFunc(m.calls, func(c call) bool { return !IsEthereum(c.name) }) {
+	if who.limit.Limited() && !slices.ContainsFunc(m.calls, func(c call) bool { return !IsEthereum(c.name) }) {
 		// Ethereum libraries batch unrelated calls and retry the whole batch, so the rate limit accepts or
 		// rejects the batch as a whole.
 		if rateErr := who.charge(len(m.calls)); rateErr != nil {
@@ -111,7 +112,7 @@ func (s *Server) parseBatch(raw []byte, who caller, r *reservation) *message {
 			m.rateLimited = true
 			return m
 		}
-		who.limit, who.shared = nil, nil // all calls are already charged
+		who.limit = ratelimit.Choice{} // all calls are already charged
 	}
 	waits := 0
 	for i := range m.calls {

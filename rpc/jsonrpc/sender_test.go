@@ -21,11 +21,11 @@ func TestMessageIsRejectedAfterAPIKeyRevocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := sender{hash: key.Hash, given: true}
-	if _, problem := s.access.Load().admit(id); problem != nil {
+	if _, problem := s.access.Load().authenticate(id); problem != nil {
 		t.Fatal(problem)
 	}
 	s.SetAccess(Access{KeysRequired: true})
-	if _, problem := s.access.Load().admit(id); problem == nil || problem.Data.Name != "keyUnknown" {
+	if _, problem := s.access.Load().authenticate(id); problem == nil || problem.Data.Name != "keyUnknown" {
 		t.Errorf("%v", problem)
 	}
 }
@@ -59,7 +59,7 @@ func FuzzSender(tf *testing.F) {
 		if id.address.Zone() != "" || id.address.Is4In6() {
 			t.Errorf("%s has another form", id.address)
 		}
-		if _, problem := a.admit(id); problem == nil && !strings.Contains(authorization+path, "tally_") {
+		if _, problem := a.authenticate(id); problem == nil && !strings.Contains(authorization+path, "tally_") {
 			t.Errorf("%q %q was admitted", authorization, path)
 		}
 		_ = served(path)
@@ -83,7 +83,7 @@ func BenchmarkCharge(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				access := s.access.Load()
-				who, problem := access.admit(access.identify(r))
+				who, problem := access.authenticate(access.identify(r))
 				if problem == nil {
 					problem = who.charge(1)
 				}

@@ -127,7 +127,7 @@ func (c *webSocket) take(raw []byte, in *receiver) {
 	}
 	s := c.server
 	var m *message
-	who, problem := s.access.Load().admit(c.grant.peer)
+	who, problem := s.access.Load().authenticate(c.grant.peer)
 	who.socket = true
 	switch {
 	case problem != nil:

@@ -28,7 +28,8 @@ var layers = map[string][][]string{
 		{"store"},
 		{"index", "query"}, // the indexer and the queries must not import each other
 		{"remote", "api", "live"},
-		{"web"},
+		{"web", "respond"},
+		{"signin"},
 		{"server"},
 		{"explorertest", "loadtest"},
 	},

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
-	"github.com/tallystick/tallystick/explorer/server"
+	"github.com/tallystick/tallystick/explorer/signin"
 	"github.com/tallystick/tallystick/explorer/web"
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -97,8 +97,7 @@ func isLoopback(hostPort string) bool {
 func (s *Service) handler(ctx context.Context) http.Handler {
 	next, origins := s.routes(), http.NewCrossOriginProtection()
 	if s.KeysFile != "" {
-		networkID := s.Node.Network().ID
-		next = reportLostForms(networkID, server.RequireKeys(ctx, "approvals", networkID, s.KeysFile, s.Log, next))
+		next = s.requireKeys(ctx, next)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
@@ -117,6 +116,20 @@ func (s *Service) handler(ctx context.Context) http.Handler {
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// requireKeys puts next behind the sign-in. It follows the key file until ctx ends.
+func (s *Service) requireKeys(ctx context.Context, next http.Handler) http.Handler {
+	networkID := s.Node.Network().ID
+	gate := signin.New(signin.Options{Site: "approvals", NetworkID: networkID, KeysFile: s.KeysFile, Log: s.Log})
+	go gate.Watch(ctx)
+	return reportLostForms(networkID, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		gate.RequireKey(w, r, strings.HasPrefix(r.URL.Path, api.Prefix+"/"), func(w http.ResponseWriter, r *http.Request, _ *apikey.Key) {
+			ratelimit.Pin(r.Context())
+			defer ratelimit.Unpin(r.Context())
+			next.ServeHTTP(w, r)
+		})
+	}))
 }
 
 func (s *Service) routes() http.Handler {

@@ -1,4 +1,9 @@
-package server
+// Package signin puts a web site behind API keys. The explorer and the approvals service use it.
+//
+// A request presents its key as a bearer token, or through a session that the sign-in form has started. The package only
+// authenticates and limits the rate of requests: it puts the key into the request's context, and the site decides what
+// the key can see.
+package signin
 
 import (
 	"context"
@@ -8,7 +13,9 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/respond"
 	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -36,48 +43,57 @@ type caller struct {
 	valid context.Context // ends when the grant or the session ends
 }
 
-// enableSignIn loads the key file and starts accepting sessions.
-func (s *Server) enableSignIn(site, keysFile string) {
-	s.keys = &keyFile{site: site, path: keysFile, watcher: apikey.NewWatcher(keysFile), log: s.o.Log}
-	s.keys.reload()
-	s.sessions = &sessions{keys: s.keys, path: s.o.BasePath, byID: map[apikey.Hash]*session{}, byKey: map[*grant][]*session{}}
-	s.signIn = web.NewSignIn(s.sessions, s.o.BasePath, s.o.NetworkID)
+// Options configure a Gate.
+type Options struct {
+	Site      string // starts each log message
+	NetworkID string // shown on the sign-in page
+	BasePath  string // the path under which a proxy publishes the site; requests arrive without it
+	// KeysFile is the path of the API key file. While the path is empty, or the file is missing or invalid, the gate
+	// rejects every request.
+	KeysFile string
+	// AddressLimit returns the rate limit of a request's address. If it is nil, only keys' own rates apply.
+	AddressLimit func(*http.Request) ratelimit.Choice
+	Log          *slog.Logger
 }
 
-// requireKeys enables sign-in and the keys' quotas.
-func (s *Server) requireKeys() {
-	s.enableSignIn("explorer", s.o.KeysFile)
-	s.connectionQuota = apikey.NewQuota("connections", s.o.Limits.Connections)
-	s.streamQuota = apikey.NewQuota("live streams", s.o.Limits.Streams)
-	s.exportQuota = apikey.NewQuota("exports", s.o.Limits.Exports)
+// Gate puts a site behind API keys. It is safe for concurrent use.
+type Gate struct {
+	keys         *keyFile
+	sessions     *sessions
+	pages        *web.SignIn
+	addressLimit func(*http.Request) ratelimit.Choice
 }
 
-// RequireKeys puts another site behind the explorer's sign-in. Its requests reach next only with a key that has the
-// read scope, which is then in their context. The handler follows keysFile until ctx ends, and its log messages
-// start with site. The sign-in page shows networkID.
-func RequireKeys(ctx context.Context, site, networkID, keysFile string, log *slog.Logger, next http.Handler) http.Handler {
-	s := &Server{o: Options{NetworkID: networkID, Log: log}}
-	s.enableSignIn(site, keysFile)
-	go watch(ctx, keysInterval, s.keys.reload)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.admit(w, r, strings.HasPrefix(r.URL.Path, api.Prefix+"/"), func(w http.ResponseWriter, r *http.Request, _ bool, _ *apikey.Key) {
-			ratelimit.Pin(r.Context())
-			defer ratelimit.Unpin(r.Context())
-			next.ServeHTTP(w, r)
-		})
-	})
+// New loads the key file. Call Watch to follow its changes.
+func New(o Options) *Gate {
+	keys := &keyFile{site: o.Site, path: o.KeysFile, watcher: apikey.NewWatcher(o.KeysFile), log: o.Log}
+	keys.reload()
+	open := &sessions{keys: keys, path: o.BasePath, byID: map[apikey.Hash]*session{}, byKey: map[*grant][]*session{}}
+	return &Gate{keys, open, web.NewSignIn(open, o.BasePath, o.NetworkID), o.AddressLimit}
 }
 
-// admit passes a request with a usable key to serve. Other requests reach only s.signIn, which cannot read the index.
-func (s *Server) admit(w http.ResponseWriter, r *http.Request, isAPI bool, serve func(http.ResponseWriter, *http.Request, bool, *apikey.Key)) {
-	w = protect(w, r)
-	who, denied := s.authenticate(r)
-	public := web.IsPublic(r.URL.Path)
-	charged := who.grant // nil if the request is denied
-	if public {
-		charged = nil
+// Watch follows the key file until ctx ends. Only one goroutine may call it.
+func (g *Gate) Watch(ctx context.Context) {
+	for awake.Sleep(ctx, apikey.PollInterval) {
+		g.keys.reload()
 	}
-	if s.overLimit(w, r, isAPI, charged) {
+}
+
+// RequireKey calls serve for a request that is within its rate limit and has a key with the read scope. That request's context
+// carries the key, and ends when the caller loses access. Other requests reach only the sign-in pages and static files.
+// If isAPI is set, a refusal is in JSON.
+func (g *Gate) RequireKey(w http.ResponseWriter, r *http.Request, isAPI bool, serve func(http.ResponseWriter, *http.Request, *apikey.Key)) {
+	w = protect(w, r)
+	who, denied := g.authenticate(r)
+	public := web.IsPublic(r.URL.Path)
+	var limit ratelimit.Choice
+	if g.addressLimit != nil {
+		limit = g.addressLimit(r)
+	}
+	if denied == nil && !public {
+		limit = limit.ForKey(who.grant.key.Scopes.Has(apikey.Admin), who.grant.limit)
+	}
+	if respond.OverLimit(w, isAPI, limit) {
 		return
 	}
 	if denied == nil {
@@ -89,52 +105,28 @@ func (s *Server) admit(w http.ResponseWriter, r *http.Request, isAPI bool, serve
 	case exposed && isAPI:
 		api.Problem(w, http.StatusBadRequest, "the URL contains an API key; send keys only in the Authorization header")
 	case exposed:
-		s.signIn.RejectKeyInURL(w, r)
+		g.pages.RejectKeyInURL(w, r)
 	case public:
-		respond(w, r, s.signIn)
+		respond.Buffered(w, r, g.pages)
 	case denied != nil:
-		s.deny(w, r, isAPI, denied)
+		g.deny(w, r, isAPI, denied)
 	default:
-		serve(w, r, isAPI, &who.grant.key)
+		serve(w, r, &who.grant.key)
 	}
-}
-
-// serveWithinQuotas counts a request against the key's connections, and against its streams or exports.
-func (s *Server) serveWithinQuotas(w http.ResponseWriter, r *http.Request, isAPI bool, key *apikey.Key) {
-	limits := map[*apikey.Quota]int{s.connectionQuota: key.MaxConnections}
-	if path := r.URL.Path; path == eventsPath {
-		limits[s.streamQuota] = key.MaxSubscriptions
-	} else if isAPI && isDownload(path) || web.IsExport(r) {
-		limits[s.exportQuota] = min(key.MaxConnections, s.o.Limits.AddressExports)
-	}
-	for quota, limit := range limits {
-		release, err := quota.Acquire(key, limit)
-		if err != nil {
-			w.Header().Set("Connection", "close")
-			refuse(w, isAPI, time.Second, err.Error()+"; try again shortly")
-			return
-		}
-		defer release()
-	}
-	ratelimit.Pin(r.Context())
-	if !key.Staff() {
-		defer ratelimit.Unpin(r.Context())
-	}
-	s.route(w, r, isAPI)
 }
 
 // authenticate identifies the caller by the bearer token, or by the session cookie if there is no token.
-func (s *Server) authenticate(r *http.Request) (caller, *denial) {
+func (g *Gate) authenticate(r *http.Request) (caller, *denial) {
 	if secret := bearerOf(r); secret != "" {
-		g, denied := s.keys.find(secret)
+		found, denied := g.keys.find(secret)
 		if denied != nil {
 			return caller{}, denied
 		}
-		return caller{g, g.valid}, nil
+		return caller{found, found.valid}, nil
 	}
-	current := s.sessions.of(r)
+	current := g.sessions.of(r)
 	switch {
-	case current == nil && s.keys.current.Load() == nil:
+	case current == nil && g.keys.current.Load() == nil:
 		return caller{}, deniedKeyFile
 	case current == nil:
 		return caller{}, deniedNoKey
@@ -158,7 +150,7 @@ func bearerOf(r *http.Request) string {
 
 // isBackground reports whether an open page requests the path automatically, which does not count as activity.
 func isBackground(path string) bool {
-	return strings.HasSuffix(path, "/overview") || path == eventsPath || strings.HasSuffix(path, "/status")
+	return strings.HasSuffix(path, "/overview") || path == api.Prefix+"/events" || strings.HasSuffix(path, "/status")
 }
 
 // caller.context returns the context for a request. It carries the key, and ends when the caller loses access,
@@ -180,7 +172,7 @@ func (c caller) context(parent context.Context) (context.Context, context.Cancel
 
 // deny answers a request that has no usable key. A page gets the sign-in form at its own URL rather than a
 // redirect, so that a program cannot mistake the form for the page.
-func (s *Server) deny(w http.ResponseWriter, r *http.Request, isAPI bool, d *denial) {
+func (g *Gate) deny(w http.ResponseWriter, r *http.Request, isAPI bool, d *denial) {
 	if d.status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
@@ -188,10 +180,10 @@ func (s *Server) deny(w http.ResponseWriter, r *http.Request, isAPI bool, d *den
 	case isAPI:
 		api.Problem(w, d.status, d.reason)
 	case bearerOf(r) != "": // the form would not help, because a token takes precedence over a session
-		s.signIn.Reject(w, r, d.status, d.reason)
+		g.pages.Reject(w, r, d.status, d.reason)
 	case d == deniedNoKey:
-		s.signIn.Prompt(w, r, d.status, "")
+		g.pages.Prompt(w, r, d.status, "")
 	default:
-		s.signIn.Prompt(w, r, d.status, d.reason)
+		g.pages.Prompt(w, r, d.status, d.reason)
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package signin
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ type session struct {
 // sessions holds the sessions in memory, so a restart ends them. It implements web.Sessions.
 type sessions struct {
 	keys *keyFile
-	path string // the explorer's base path
+	path string // the site's base path
 
 	mu    sync.Mutex               // guards the fields below
 	byID  map[apikey.Hash]*session // by the hash of the cookie's value, so that the timing of lookups reveals no ID

@@ -1,4 +1,4 @@
-package server
+package signin
 
 import (
 	"context"
@@ -8,12 +8,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
-
-// keysInterval is how often the server checks the key file.
-const keysInterval = apikey.PollInterval
 
 // grant is the access that one entry of the key file gives.
 type grant struct {
@@ -40,7 +36,7 @@ type grants map[apikey.Hash]*grant
 type keyFile struct {
 	site    string          // starts each log message
 	path    string          // empty if the setting was lost, so that no key is ever valid
-	watcher *apikey.Watcher // used by New, and afterwards only by the goroutine that runs watch
+	watcher *apikey.Watcher // used by New, and afterwards only by the goroutine that runs Gate.Watch
 	log     *slog.Logger
 	current atomic.Pointer[grants] // nil while the file is missing or invalid
 }
@@ -63,13 +59,6 @@ func (f *keyFile) find(secret string) (*grant, *denial) {
 		return nil, deniedScope
 	}
 	return g, nil
-}
-
-// watch calls a file's reload method at every interval, until ctx ends.
-func watch(ctx context.Context, interval time.Duration, reload func()) {
-	for awake.Sleep(ctx, interval) {
-		reload()
-	}
 }
 
 // reload reads the file if it has changed. A missing or invalid file revokes every key, because the edit that

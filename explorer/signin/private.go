@@ -1,11 +1,11 @@
-package server
+package signin
 
 import (
 	"net/http"
 	"strings"
 )
 
-// protect sets the response headers of an explorer that requires keys, and returns the writer for the response.
+// protect sets the response headers of a site that requires keys, and returns the writer for the response.
 // Whatever the handler sets, no cache may store the response, unless it is a static file.
 func protect(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
 	head := w.Header()

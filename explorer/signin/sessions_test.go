@@ -1,4 +1,4 @@
-package server
+package signin
 
 import (
 	"net/http"
@@ -69,7 +69,7 @@ func TestSessionCookieHasSecurityAttributesAndIsNotLogged(t *testing.T) {
 
 func TestSiblingSubdomainsCannotSetTheSessionCookie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, https := newGate(t, Options{}, testKey("alice", "alice")), []string{"X-Forwarded-Proto", "https"}
+		p, https := newGate(t, Options{}, testKey("alice")), []string{"X-Forwarded-Proto", "https"}
 		cookie := p.signInAs("alice", https...)
 		p.expect(http.StatusOK, "/", append(https, cookie...)...)
 		p.expect(http.StatusOK, "/", p.signInAs("alice", "Origin", "https://example.com")...)
@@ -99,7 +99,7 @@ func TestExplorersOnDifferentPortsDoNotOverwriteEachOthersCookies(t *testing.T) 
 
 func TestSignInReplacesThePreviousSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
+		p := newGate(t, Options{}, testKey("staff"), testKey("alice"))
 		for _, previous := range [][]string{{"Cookie", sessionCookie + "=chosen"}, p.signInAs("alice")} {
 			p.expect(http.StatusOK, "/blocks", p.signInAs("staff", previous...)...)
 			p.expect(http.StatusUnauthorized, "/blocks", previous...)
@@ -144,7 +144,7 @@ func TestSessionsExpireAfterIdleTimeoutOrMaximumLifetime(t *testing.T) {
 		start := time.Now()
 		time.Sleep(sessionIdle - time.Second)
 		p.expect(http.StatusOK, "/overview", idle...) // background polling does not reset the idle timeout
-		if !isBackground(statusPath) || !isBackground(eventsPath) || !isBackground("/accounts/"+alice+"/overview") ||
+		if !isBackground(statusPath) || !isBackground("/api/v1/events") || !isBackground("/accounts/0x01/overview") ||
 			!isBackground("/api/v1/transactions/0x01/status") {
 			t.Error("live updates count as activity")
 		}
@@ -164,7 +164,7 @@ func TestSessionsExpireAfterIdleTimeoutOrMaximumLifetime(t *testing.T) {
 
 func TestSessionLimitEvictsOnlySessionsOfTheSameAPIKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newGate(t, Options{}, testKey("staff"), testKey("alice", "alice"))
+		p := newGate(t, Options{}, testKey("staff"), testKey("alice"))
 		staff, oldest := p.signInAs("staff"), p.signInAs("alice")
 		for range 3 * sessionsPerKey {
 			p.signInAs("alice")

@@ -1,4 +1,6 @@
-package server
+// Package respond writes the HTTP responses that the explorer's server and the sign-in have in common: a whole response with
+// an ETag and compression, and a refusal by a limit.
+package respond
 
 import (
 	"bytes"
@@ -16,6 +18,9 @@ import (
 
 	"github.com/tallystick/tallystick/explorer/api"
 )
+
+// SendTimeout is how long a client has to read a buffered response.
+const SendTimeout = 20 * time.Second
 
 const (
 	// gzipLevel favours speed over size.
@@ -61,18 +66,18 @@ func (b *buffered) Write(p []byte) (int, error) {
 
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// compress gzips responses of at least 1 KiB. zstd is disabled because its encoders need more memory.
-var compress = func() func(http.Handler) http.HandlerFunc {
+// Compress gzips responses of at least 1 KiB. zstd is disabled because its encoders need more memory.
+var Compress = func() func(http.Handler) http.HandlerFunc {
 	wrap, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(gzipLevel), gzhttp.EnableZstd(false))
 	if err != nil {
-		panic("server: " + err.Error())
+		panic("respond: " + err.Error())
 	}
 	return wrap
 }()
 
-// respond buffers the `next` handler's response and adds an ETag. If the client's cached copy is current,
-// respond sends 304. Otherwise it sends the response, which the client must read within sendTimeout.
-func respond(w http.ResponseWriter, r *http.Request, next http.Handler) {
+// Buffered buffers the `next` handler's response and adds an ETag. If the client's cached copy is current,
+// Buffered sends 304. Otherwise it sends the response, which the client must read within SendTimeout.
+func Buffered(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	body := buffers.Get().(*bytes.Buffer)
 	defer func() {
 		if body.Reset(); body.Cap() <= maxPooledBuffer {
@@ -99,11 +104,11 @@ func respond(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			return
 		}
 	}
-	http.NewResponseController(w).SetWriteDeadline(time.Now().Add(sendTimeout)) // not every writer supports deadlines
+	http.NewResponseController(w).SetWriteDeadline(time.Now().Add(SendTimeout)) // not every writer supports deadlines
 	head.Set("Content-Length", strconv.Itoa(measured.bytes))
-	// Apply compress only to the final write. If compress wrapped the next handler, that handler could overwrite
-	// the Vary header that compress sets.
-	compress(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	// Apply Compress only to the final write. If Compress wrapped the next handler, that handler could overwrite
+	// the Vary header that Compress sets.
+	Compress(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(b.status)
 		_ = b.write(w) // fails only if the client has left or is too slow
 	}))(w, r)
