@@ -6,7 +6,8 @@ import (
 	"net/http"
 )
 
-// A request's headers arrive before its key is known, and many short ones take about twenty times their size in memory.
+// A request's headers arrive before its key is known. A limit per request that leaves room for cookies and tokens does not bound
+// their memory at thousands of connections; see BenchmarkHeaderMemory.
 const (
 	// maxHeaderBytes limits the headers of all requests in progress. Beyond it, the largest lose their connections.
 	maxHeaderBytes = 16 << 20

@@ -15,7 +15,7 @@ import (
 
 func TestPipelinedHeadersCountTowardsMemoryLimit(t *testing.T) {
 	const post = "POST / HTTP/1.1\r\nHost: node\r\nContent-Length: 2\r\n"
-	headers := post + strings.Repeat("A: bc\r\n", 400) // Go 1.27 rejects more than 500
+	headers := post + strings.Repeat("A: "+strings.Repeat("b", 30)+"\r\n", 80)
 	for name, next := range map[string]string{"idle": "", "unfinished": headers, "without its body": headers + "\r\n"} {
 		for _, secured := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, TLS %t", name, secured), func(t *testing.T) {

@@ -19,7 +19,8 @@ const (
 	writeTimeout       = 90 * time.Second // from the end of the headers; a handler that streams must extend it
 	idleTimeout        = 2 * time.Minute
 	requestHeaderBytes = 32 << 10
-	serverConnections  = 64 // enough for a scraper and a few operators
+	requestHeaders     = 100 // each takes about 100 bytes of memory, however short it is
+	serverConnections  = 64  // enough for a scraper and a few operators
 )
 
 // ServerOptions adjust a Server's limits. A zero field uses the default.
@@ -50,12 +51,13 @@ type Server struct {
 // NewServer returns a server for a handler. The product creates all its HTTP servers here.
 func NewServer(handler http.Handler, o ServerOptions) *Server {
 	s := &http.Server{
-		Handler:           handler,
-		ReadHeaderTimeout: cmp.Or(o.HeaderTimeout, HeaderTimeout),
-		IdleTimeout:       cmp.Or(o.IdleTimeout, idleTimeout),
-		MaxHeaderBytes:    cmp.Or(o.HeaderBytes, requestHeaderBytes),
-		ConnContext:       connContext,
-		ConnState:         connState,
+		Handler:             handler,
+		ReadHeaderTimeout:   cmp.Or(o.HeaderTimeout, HeaderTimeout),
+		IdleTimeout:         cmp.Or(o.IdleTimeout, idleTimeout),
+		MaxHeaderBytes:      cmp.Or(o.HeaderBytes, requestHeaderBytes),
+		MaxHeaderValueCount: requestHeaders,
+		ConnContext:         connContext,
+		ConnState:           connState,
 	}
 	if !o.HandlerDeadlines {
 		s.ReadTimeout, s.WriteTimeout = readTimeout, writeTimeout

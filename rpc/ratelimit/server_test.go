@@ -3,6 +3,7 @@ package ratelimit
 import (
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,19 +25,24 @@ func TestServerLimitsRequestHeadersByDefault(t *testing.T) {
 	defer s.Close()
 	go s.Serve(l)
 
-	for size, want := range map[int]int{requestHeaderBytes / 2: http.StatusOK, 2 * requestHeaderBytes: http.StatusRequestHeaderFieldsTooLarge} {
+	for _, c := range []struct{ cookieBytes, headers, want int }{
+		{requestHeaderBytes / 2, requestHeaders - 10, http.StatusOK},
+		{2 * requestHeaderBytes, 0, http.StatusRequestHeaderFieldsTooLarge},
+		{1, requestHeaders, http.StatusRequestHeaderFieldsTooLarge},
+	} {
 		request, err := http.NewRequest(http.MethodGet, "http://"+l.Addr().String(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		request.Header.Set("Cookie", strings.Repeat("a", size))
+		request.Header.Set("Cookie", strings.Repeat("a", c.cookieBytes))
+		request.Header["Via"] = slices.Repeat([]string{"1.1 proxy"}, c.headers)
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}
 		response.Body.Close()
-		if response.StatusCode != want {
-			t.Errorf("%d bytes of headers: got status %d, want %d", size, response.StatusCode, want)
+		if response.StatusCode != c.want {
+			t.Errorf("%+v: got status %d", c, response.StatusCode)
 		}
 	}
 }
