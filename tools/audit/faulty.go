@@ -68,7 +68,7 @@ func (a *auditor) checkCorrected(ctx context.Context, b *readBlock) error {
 	}
 	const wrong = "the commit has valid signatures but a wrong round, height or block ID"
 	next := ledger.Height(b.Height) + 1
-	if archives, is := a.Source.(Archives); is && len(archives.containing(next)) == 0 {
+	if archives, is := a.Source.(Archives); is && len(archives.containing(next)) == 0 && b.MayPrecedeFlaw() {
 		return nil
 	}
 	if next > a.To {

@@ -181,8 +181,10 @@ func TestAuditAcceptsAMisstatedCommitOnlyAtTheEndOfTheArchives(t *testing.T) {
 		a.Ranges = a.Ranges[:ranges]
 		auditor := &auditor{Options: Options{Source: Archives{a}, To: 10}}
 		b := &readBlock{Block: &archive.Block{Block: m.LoadBlock(10)}, signed: archive.Signed{Corrected: true}}
-		if err := auditor.checkCorrected(t.Context(), b); (err == nil) != (ranges == 1) {
-			t.Errorf("with %d files: %v", ranges, err)
+		for _, b.Version.App = range []uint64{3, 4} {
+			if err := auditor.checkCorrected(t.Context(), b); (err == nil) != (ranges == 1 && b.Version.App == 3) {
+				t.Errorf("with %d files of protocol %d: %v", ranges, b.Version.App, err)
+			}
 		}
 	}
 }
@@ -216,21 +218,15 @@ func TestTheAuditOfANodeDirectoryReportsBlocksWithSeveralFaults(t *testing.T) {
 // The audit must fail if a block's stored bytes were altered, even if they still decode to the same block.
 func TestAlteredBlockEncodingFailsTheAudit(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		faults  faults
-		subject string
-	}{
-		"canonical block": {nil, Record},
-		"padded block":    {faults{7: {Padded: true}}, Votes},
-	} {
+	for name, faults := range map[string]faults{"canonical block": nil, "padded block": {7: {Padded: true}}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := faultyChain(t, c.faults)
+			m := faultyChain(t, faults)
 			o, home := m.options(m.archive()), m.home()
 			home.Chain = paddedStore{home.Chain, 7}
 			o.Source, o.To = home, 14
 			report, err := Run(t.Context(), o)
-			found(t, report, err, c.subject, 7)
+			found(t, report, err, Record, 7)
 			if len(report.FaultyBlocks) > 0 {
 				t.Errorf("blamed %+v", report.FaultyBlocks)
 			}

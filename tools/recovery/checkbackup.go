@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -160,6 +161,15 @@ func verifyChain(
 	case executed > m.Height || newest < chain.Base():
 		return state, fmt.Errorf("the ledger is at block %d, but the stored blocks are %d to %d", executed, chain.Base(), chain.Height())
 	}
+	for newest > chain.Base() && !isCanonical(chain, newest) { // a proof contains its block in the canonical encoding
+		newest--
+	}
 	_, state, err = snapshot.ProveHeight(g, chainproof.Links(home.LinksDir()), chain, newest)
 	return state, err
+}
+
+// isCanonical reports whether the validators signed the canonical encoding of a stored block.
+func isCanonical(chain chaindb.Chain, height int64) bool {
+	parts, err := chain.LoadBlock(height).MakePartSet(types.BlockPartSizeBytes)
+	return err == nil && parts.HasHeader(chain.LoadBlockMeta(height).BlockID.PartSetHeader)
 }

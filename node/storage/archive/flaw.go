@@ -59,17 +59,12 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 	if err = screen.VerifyCommit(chainID, set, canonical, b.Height, b.Commit); err == nil {
 		return Signed{ID: canonical, Commit: b.Commit, Parts: parts}, nil
 	}
-	ids := []types.BlockID{canonical}
-	own := types.BlockID{Hash: canonical.Hash, PartSetHeader: b.Commit.BlockID.PartSetHeader}
-	if !b.Stored.IsZero() {
-		own.PartSetHeader = b.Stored
-	} else if !b.ClaimedID.IsZero() {
-		own = b.ClaimedID
-	}
-	if !own.Equals(canonical) && bytes.Equal(own.Hash, canonical.Hash) && b.matchesHeader() {
-		ids = []types.BlockID{own, canonical}
-	}
-	for _, id := range ids {
+	// Each of these can be wrong, and only the signed one matches the votes.
+	for _, header := range []types.PartSetHeader{b.Stored, b.ClaimedID.PartSetHeader, b.Commit.BlockID.PartSetHeader, parts.Header()} {
+		id := types.BlockID{Hash: canonical.Hash, PartSetHeader: header}
+		if header.IsZero() || !id.Equals(canonical) && !b.matchesHeader() {
+			continue
+		}
 		if c := chainproof.CorrectCommit(chainID, set, id, b.Height, b.Commit); c != nil {
 			corrected := c.Round != b.Commit.Round || c.Height != b.Commit.Height || !id.Equals(b.Commit.BlockID)
 			return Signed{ID: id, Commit: c, Parts: parts, NonCanonical: !id.Equals(canonical), Corrected: corrected}, nil
@@ -88,7 +83,7 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 func (b *Block) CheckLastCommit(s Signed, voters *types.ValidatorSet, verified *types.Commit) (Flaw, error) {
 	switch {
 	case b.Height == 1:
-		if s.NonCanonical && !b.matchesHeader() {
+		if s.NonCanonical && isEncodedAs(withLastCommit(b.Block, &types.Commit{}), s.ID) {
 			return "", errors.New("the first block contains a commit")
 		}
 	case !sameCommit(b.LastCommit, verified):
@@ -124,6 +119,12 @@ func isEncodedAs(b *types.Block, id types.BlockID) bool {
 	return err == nil && parts.HasHeader(id.PartSetHeader)
 }
 
+// lastFaultyProtocol is the latest protocol version of the releases that could commit a Flaw.
+const lastFaultyProtocol = 3
+
+// MayPrecedeFlaw reports whether the next block can have a Flaw, and so misstate the commit of b.
+func (b *Block) MayPrecedeFlaw() bool { return b.Version.App <= lastFaultyProtocol }
+
 // Refutes reports whether the validators signed b with a different last commit than the given one. If that commit
 // needed correction (Signed.Corrected), the source has then altered it.
 func (b *Block) Refutes(s Signed, parentCommit *types.Commit) bool {
@@ -150,12 +151,10 @@ func (b *Block) HasSignedBytes(s Signed) bool {
 }
 
 // matchesHeader reports whether the header determines the block's content, without relying on cached hashes.
-// Block 1 has no parent against which to verify its LastCommit, so that commit must be empty.
 func (b *Block) matchesHeader() bool {
 	message, err := b.ToProto()
 	if err == nil {
 		_, err = types.BlockFromProto(message)
 	}
-	c := b.LastCommit
-	return err == nil && (b.Height > 1 || c.Height == 0 && c.Round == 0 && c.BlockID.IsZero())
+	return err == nil
 }

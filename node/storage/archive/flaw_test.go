@@ -91,6 +91,7 @@ func TestVerificationAcceptsFaultyBlocksButNotAlteredOnes(t *testing.T) {
 		"encoding":                            {faults: faults{1: padded, 7: padded, 10: padded, 11: padded, 20: padded}},
 		"last commit":                         {faults: faults{7: misstating, 8: misstating, 11: misstating}},
 		"both flaws":                          {faults: faults{7: bothFlaws, 8: bothFlaws, 11: bothFlaws, 20: bothFlaws}},
+		"both flaws in block 1":               {faults: faults{1: bothFlaws}},
 		"misstated encoding":                  {faults: faults{6: padded, 7: wrongParts}},
 		"misstated encoding that ends a file": {faults: faults{10: padded, 11: wrongParts}},
 		"faulty block after the end":          {faults: faults{21: misstating}},
@@ -110,6 +111,25 @@ func TestVerificationAcceptsFaultyBlocksButNotAlteredOnes(t *testing.T) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
+}
+
+func TestAlteredFirstBlockIsDetectedWithoutItsParent(t *testing.T) {
+	c := &chain{Chain: chaintest.NewPlanned(t, rand.New(rand.NewPCG(1, 0)), 11, map[int64]int64{}), base: 4}
+	w := writer(t.TempDir(), c)
+	w.Chain = alteredChain{chain: c, inBlock: 3}
+	extend(t, w, 10, 10)
+	if err := check(t, w.Dir, c); err == nil || !strings.Contains(err.Error(), "invalid commit for block 3") {
+		t.Errorf("with an altered first block: %v", err)
+	}
+}
+
+// The ID that the next file claims for a block has not been checked.
+func TestWrongClaimedIDDoesNotFailAnIntactBlock(t *testing.T) {
+	c := faultyChain(t, 3, faults{2: padded})
+	b := &Block{Block: c.LoadBlock(2), Commit: c.LoadBlockCommit(2), ClaimedID: c.LoadBlockMeta(2).BlockID}
+	b.ClaimedID.PartSetHeader.Total++
+	_, err := b.VerifyCommit(chaintest.ID, c.After[1].Validators)
+	must(t, err)
 }
 
 // The signed ID of block 10 is then only in block 11.

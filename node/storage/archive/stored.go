@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
@@ -20,8 +19,8 @@ func (b *Block) ToStore(s Signed, voters *types.ValidatorSet) (*types.Block, *ty
 	if !s.NonCanonical {
 		return b.Block, s.Parts, nil
 	}
-	commits := []*types.Commit{b.LastCommit}
-	if b.Height > 1 { // the proposer may have fitted the block into its parts by omitting the commit's round, height and block ID
+	commits := []*types.Commit{{}} // block 1 has no parent
+	if b.Height > 1 {              // the proposer may have fitted the block into its parts by omitting the commit's round, height and block ID
 		commits = []*types.Commit{b.validLastCommit(voters), {Signatures: b.LastCommit.Signatures}}
 	}
 	for _, commit := range commits {
@@ -51,7 +50,7 @@ func substitute(block *types.Block, total uint32) [][]byte {
 // partsUnder returns a part set with the given header and content, although they do not match.
 //
 // CometBFT takes a block's ID from its part set, and has no constructor for such a set. Saving the ID separately would
-// leave a wrong one after a crash. The parts' proofs match no root, so readers decode the whole block.
+// leave a wrong one after a crash. The parts have empty proofs, which mark a substitute and make readers decode the whole block.
 func partsUnder(header types.PartSetHeader, content [][]byte) *types.PartSet {
 	parts := types.NewPartSetFromData(make([]byte, header.Total), 1)
 	copy(parts.Hash(), header.Hash)
@@ -64,18 +63,18 @@ func partsUnder(header types.PartSetHeader, content [][]byte) *types.PartSet {
 
 // FromStore returns a block that was loaded from s under the given ID, with its Stored and ClaimedID fields set.
 func FromStore(s sm.BlockStore, block *types.Block, id types.BlockID) *Block {
+	b := &Block{Block: block, ClaimedID: id}
 	var content [][]byte
 	for i := range int(id.PartSetHeader.Total) {
 		part := s.LoadBlockPart(block.Height, i)
 		if part == nil {
 			break
 		}
+		if part.Proof.Total == 0 { // a substitute
+			return b
+		}
 		content = append(content, part.Bytes)
 	}
-	b := &Block{Block: block, ClaimedID: id}
-	stored := types.PartSetHeader{Total: uint32(len(content)), Hash: merkle.HashFromByteSlices(content)}
-	if stored.Equals(id.PartSetHeader) || !slices.EqualFunc(content, substitute(block, id.PartSetHeader.Total), bytes.Equal) {
-		b.Stored = stored
-	}
+	b.Stored = types.PartSetHeader{Total: uint32(len(content)), Hash: merkle.HashFromByteSlices(content)}
 	return b
 }

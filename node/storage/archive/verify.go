@@ -116,25 +116,8 @@ func FollowState(s sm.State) *Follower {
 
 // Take verifies the next block, which may have a Flaw. The result has the block's valid commit, even if the source
 // misstates it, so callers must use that commit instead of the source's.
-func (f *Follower) Take(b *Block) (signed Signed, err error) {
-	switch {
-	case b.ChainID != f.network:
-		err = fmt.Errorf("it belongs to network %q", b.ChainID)
-	case f.last != nil && !b.LastBlockID.Equals(*f.last):
-		err = errors.New("it does not follow the previous block")
-	case f.root != nil && !bytes.Equal(b.AppHash, f.root):
-		err = errors.New("its initial state does not match the genesis document")
-	case f.validators != nil && !bytes.Equal(b.ValidatorsHash, f.validators), !bytes.Equal(b.ValidatorsHash, b.Validators.Hash()):
-		err = errors.New("its validators do not match the previous block or the genesis document")
-	default:
-		signed, err = b.VerifyCommit(f.network, b.Validators)
-		if err != nil && b.ClaimedID.IsZero() {
-			err = fmt.Errorf("%w; if the next block is faulty, the archive needs that block too: add it with `tally archive create`", err)
-		}
-	}
-	if err == nil && f.voters != nil { // the voters for the parent of an archive's first block are unknown
-		_, err = b.CheckLastCommit(signed, f.voters, f.commit)
-	}
+func (f *Follower) Take(b *Block) (Signed, error) {
+	signed, err := f.check(b)
 	if err != nil {
 		return Signed{}, fmt.Errorf("block %d is not part of the network's chain: %w", b.Height, err)
 	}
@@ -150,4 +133,36 @@ func (f *Follower) Take(b *Block) (signed Signed, err error) {
 		f.misstated = b.Commit
 	}
 	return signed, nil
+}
+
+// check verifies a block against its parent and its votes.
+func (f *Follower) check(b *Block) (Signed, error) {
+	switch {
+	case b.ChainID != f.network:
+		return Signed{}, fmt.Errorf("it belongs to network %q", b.ChainID)
+	case f.last != nil && !b.LastBlockID.Equals(*f.last):
+		return Signed{}, errors.New("it does not follow the previous block")
+	case f.root != nil && !bytes.Equal(b.AppHash, f.root):
+		return Signed{}, errors.New("its initial state does not match the genesis document")
+	case f.validators != nil && !bytes.Equal(b.ValidatorsHash, f.validators), !bytes.Equal(b.ValidatorsHash, b.Validators.Hash()):
+		return Signed{}, errors.New("its validators do not match the previous block or the genesis document")
+	}
+	signed, err := b.VerifyCommit(f.network, b.Validators)
+	isLast := b.ClaimedID.IsZero()
+	switch {
+	case err != nil && isLast && b.MayPrecedeFlaw():
+		return Signed{}, fmt.Errorf("%w; if the next block is faulty, the archive needs that block too: add it with `tally archive create`", err)
+	case err != nil:
+		return Signed{}, err
+	case signed.Corrected && isLast && !b.MayPrecedeFlaw():
+		return Signed{}, errors.New("its commit has a wrong round, height or block ID")
+	}
+	voters := f.voters
+	if voters == nil { // an archive lacks the voters for the parent of its first block, but they rarely differ from that block's
+		if voters = b.Validators; b.Height > 1 && b.validLastCommit(voters) == nil {
+			return signed, nil
+		}
+	}
+	_, err = b.CheckLastCommit(signed, voters, f.commit)
+	return signed, err
 }

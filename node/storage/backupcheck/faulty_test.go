@@ -68,7 +68,7 @@ func TestBackupCheckAcceptsSubstituteEncodingsButNotDamagedOnes(t *testing.T) {
 		6: {Short: true},
 		7: {Short: true, LastCommit: func(c *types.Commit) { c.Height, c.BlockID = 0, types.BlockID{} }},
 	})
-	for _, damaged := range []int64{0, 1, 3, 4} {
+	for _, damaged := range []int64{0, 3, 4} {
 		restored := cometstore.NewBlockStore(cometdb.NewMemDB())
 		for height := int64(1); height <= 8; height++ {
 			b := &archive.Block{Block: c.LoadBlock(height), Commit: c.LoadSeenCommit(height)}
@@ -88,5 +88,16 @@ func TestBackupCheckAcceptsSubstituteEncodingsButNotDamagedOnes(t *testing.T) {
 		if err := Blocks(t.Context(), restored, c.Store, c.After[8], func(string) {}); (err == nil) != (damaged == 0) {
 			t.Errorf("with block %d damaged: %v", damaged, err)
 		}
+	}
+}
+
+func TestDamagedLastCommitOfTheOldestBlockIsDetected(t *testing.T) {
+	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 5, nil, nil)
+	block, pruned := c.LoadBlock(4), cometstore.NewBlockStore(cometdb.NewMemDB())
+	parts := chaintest.Fault{}.Apply(t, block)
+	parts.GetPart(0).Bytes = chaintest.Fault{LastCommit: func(c *types.Commit) { c.Round++ }}.Apply(t, c.LoadBlock(4)).GetPart(0).Bytes
+	pruned.SaveBlock(block, parts, c.LoadSeenCommit(4))
+	if _, err := Block(pruned, sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{}), 4); err == nil {
+		t.Error("the damage was not detected without the parent's validators")
 	}
 }

@@ -138,8 +138,8 @@ func (f Fault) Apply(t testing.TB, block *types.Block) *types.PartSet {
 // emptyEvidenceBytes is the size of an empty list of evidence, which precedes the last commit in a block's encoding.
 const emptyEvidenceBytes = 2
 
-// fill lengthens the block's last transaction until a Short encoding has exactly one part, and the canonical one has two.
-func (f Fault) fill(t testing.TB, block *types.Block) {
+// Fill lengthens the block's last transaction until a Short encoding has exactly one part, and the canonical one has two.
+func (f Fault) Fill(t testing.TB, block *types.Block) {
 	t.Helper()
 	for excess := 1; excess != 0; {
 		block.Data = types.Data{Txs: block.Txs} // without the cached hash
@@ -210,7 +210,7 @@ func build(t testing.TB, r *rand.Rand, first, height int64, plan map[int64]int64
 			t.Fatal(err)
 		}
 		if faults[h].Short {
-			faults[h].fill(t, block)
+			faults[h].Fill(t, block)
 		}
 		if err := executor.ValidateBlock(state, block); err != nil {
 			t.Fatal(err)
