@@ -4,7 +4,9 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,19 +20,27 @@ import (
 	cometcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/evidence"
 	"github.com/cometbft/cometbft/libs/bits"
+	"github.com/cometbft/cometbft/mempool"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/conn"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/statesync"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cometbft/cometbft/version"
 	"github.com/cosmos/gogoproto/proto"
+	gogotypes "github.com/cosmos/gogoproto/types"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/presence"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/internal/reactor"
+	"github.com/tallystick/tallystick/node/peers/headers"
+	"github.com/tallystick/tallystick/node/peers/keepalive"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/fork"
 )
 
 // faultyPeer simulates validators 1 to 3 of a network in which only validator 0 is a real node. It connects over the peer
@@ -46,6 +56,8 @@ type faultyPeer struct {
 	requested atomic.Bool // the node has requested a block on the block sync channel
 	// serve, if set, answers the node's block requests to the given member. It returns nil to send no response.
 	serve func(member int, height int64) proto.Message
+	// announcement, if set, replaces the abilities that the handshake announces.
+	announcement string
 }
 
 func newFaultyPeer(t *testing.T) *faultyPeer {
@@ -82,7 +94,7 @@ func (f *faultyPeer) must(err error) {
 	}
 }
 
-// peerReactor is the simulated peer's p2p reactor. It ignores all messages except requests for blocks.
+// peerReactor is the simulated peer's p2p reactor. It ignores all messages except requests for blocks and histories.
 type peerReactor struct {
 	p2p.BaseReactor
 	f      *faultyPeer
@@ -96,6 +108,10 @@ func (r *peerReactor) Receive(e p2p.Envelope) {
 		if has.FromProto(m.BlockParts); !has.IsFull() { // the node lacks some parts, so the block must be sent again
 			r.f.sent.Delete(string(m.BlockPartSetHeader.Hash))
 		}
+	case *rawMessage:
+		if e.ChannelID == fork.Channel { // the node holds back the peer's messages until it has this response
+			e.Src.Send(p2p.Envelope{ChannelID: fork.Channel, Message: &rawMessage{data: []byte{2, 0, 0, 0, 0, 0, 0, 0, 0}}})
+		}
 	case *bcproto.BlockRequest:
 		r.f.requested.Store(true)
 		if r.f.serve != nil {
@@ -106,10 +122,39 @@ func (r *peerReactor) Receive(e p2p.Envelope) {
 	}
 }
 
+// AddPeer reports that the simulated validators are reachable, so that the node waits for their proposals and keeps gossiping.
+// Repeating the report keeps the connection alive.
+func (r *peerReactor) AddPeer(p p2p.Peer) {
+	const format, hops = 1, 2
+	report := []byte{format}
+	for _, address := range slices.Sorted(maps.Keys(r.f.keys)) {
+		report = append(append(report, address...), hops)
+	}
+	go func() {
+		for tick := time.Tick(200 * time.Millisecond); p.IsRunning(); <-tick {
+			p.TrySend(p2p.Envelope{ChannelID: presence.Channel, Message: &gogotypes.BytesValue{Value: report}})
+		}
+	}()
+}
+
+// rawMessage is a message that the simulated peer does not decode.
+type rawMessage struct {
+	reactor.Custom
+	data []byte
+}
+
+func (m *rawMessage) Reset()                   { m.data = nil }
+func (m *rawMessage) String() string           { return fmt.Sprintf("%x", m.data) }
+func (m *rawMessage) Marshal() ([]byte, error) { return m.data, nil }
+func (m *rawMessage) Unmarshal([]byte) error   { return nil }
+
 func (*peerReactor) GetChannels() (channels []*p2p.ChannelDescriptor) {
 	for id, message := range map[byte]proto.Message{
 		consensus.StateChannel: &cmtcons.Message{}, consensus.DataChannel: &cmtcons.Message{}, consensus.VoteChannel: &cmtcons.Message{},
 		evidence.EvidenceChannel: &cmtproto.EvidenceList{}, blocksync.BlocksyncChannel: &bcproto.Message{},
+		consensus.VoteSetBitsChannel: &rawMessage{}, mempool.MempoolChannel: &rawMessage{},
+		statesync.SnapshotChannel: &rawMessage{}, statesync.ChunkChannel: &rawMessage{},
+		keepalive.Channel: &rawMessage{}, headers.Channel: &rawMessage{}, fork.Channel: &rawMessage{}, presence.Channel: &rawMessage{},
 	} {
 		channels = append(channels, &p2p.ChannelDescriptor{ID: id, Priority: 1, SendQueueCapacity: 1000, MessageType: message})
 	}
@@ -140,10 +185,11 @@ func (f *faultyPeer) dialNode(target, member int) p2p.Peer {
 	info := p2p.DefaultNodeInfo{
 		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.Protocol),
 		DefaultNodeID:   key.ID(), ListenAddr: f.configuration(member).P2P.Listen, Network: node.Network().ID, Moniker: "faulty",
+		Other: p2p.DefaultNodeInfoOther{RPCAddress: cmp.Or(f.announcement, `{"anyRound":true}`)},
 	}
-	reactor := &peerReactor{f: f, member: member}
-	reactor.BaseReactor = *p2p.NewBaseReactor("Faulty", reactor)
-	for _, channel := range reactor.GetChannels() {
+	r := &peerReactor{f: f, member: member}
+	r.BaseReactor = *p2p.NewBaseReactor("Faulty", r)
+	for _, channel := range r.GetChannels() {
 		info.Channels = append(info.Channels, channel.ID)
 	}
 	settings := cometconfig.DefaultP2PConfig()
@@ -153,7 +199,7 @@ func (f *faultyPeer) dialNode(target, member int) p2p.Peer {
 	sw := p2p.NewSwitch(settings, p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings)))
 	sw.SetNodeInfo(info)
 	sw.SetNodeKey(key)
-	sw.AddReactor("FAULTY", reactor)
+	sw.AddReactor("FAULTY", r)
 	f.must(sw.Start())
 	f.t.Cleanup(func() { f.must(sw.Stop()) })
 	address, err := p2p.NewNetAddressString(node.ID() + "@" + f.configuration(target).P2P.Listen)

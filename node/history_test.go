@@ -154,7 +154,7 @@ func TestNodeListsItsPeers(t *testing.T) {
 			return len(peers.Items) == 1 && peers.Items[0].Height != nil && *peers.Items[0].Height >= uint64(height) && peers.Items[0].ValidatorAddress != nil
 		})
 		p := peers.Items[0]
-		if p.Release == nil || p.Release.Inferred || !slices.Equal(p.Release.Protocols, ledger.Protocols()) ||
+		if p.Release == nil || !slices.Equal(p.Release.Protocols, ledger.Protocols()) ||
 			string(*p.ValidatorAddress) != string(n.nodes[other].engine.PubKey.Address()) {
 			t.Errorf("validator %d shows the release %+v and the validator %x", i, p.Release, *p.ValidatorAddress)
 		}

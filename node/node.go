@@ -242,12 +242,12 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 		return err
 	}
 	n.filter = peers.NewFilter(peers.FilterOptions{
-		Client: n.app.ClientCreator(), Peers: n.peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
+		Peers: n.peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
 		CatchingUp: n.listsMayBeOutdated, Syncing: func() bool { return n.engine.Syncing() },
 		Uncompared: n.validator.MayHaveForkedFrom, Replaced: n.data.Config.P2P.ReplacedNodes,
 	})
 	if n.engine, err = n.data.OpenEngine(comet.Options{
-		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,
+		Config: c, App: n.app, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,
 		Batch: &n.data.Batch, Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
 	}); err != nil {
 		return err

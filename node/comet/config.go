@@ -46,7 +46,6 @@ func Config(c config.Config, home nodehome.Dir, log *slog.Logger) (*cometconfig.
 	comet.PrivValidatorState = home.ValidatorStateFile()
 	comet.DBBackend = "pebbledb"
 	comet.DBPath = home.DataDir()
-	comet.FilterPeers = true
 	comet.RPC.ListenAddress = ""
 	comet.TxIndex.Indexer = "null"
 	comet.Instrumentation.Prometheus = false // the node serves the metrics

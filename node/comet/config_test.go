@@ -53,7 +53,6 @@ func TestConfigTranslatesNodeSettingsForCometBFT(t *testing.T) {
 	for name, ok := range map[string]bool{
 		"own name not told":     comet.P2P.ExternalAddress == "",
 		"no discovery":          !comet.P2P.PexReactor && comet.P2P.Seeds == "" && comet.P2P.PersistentPeers == "",
-		"strangers are asked":   comet.FilterPeers,
 		"peers unconditional":   comet.P2P.UnconditionalPeerIDs == "0123456789abcdef0123456789abcdef01234567,89abcdef0123456789abcdef0123456789abcdef",
 		"no RPC of CometBFT's":  comet.RPC.ListenAddress == "" && comet.RPC.GRPCListenAddress == "",
 		"no indexer":            comet.TxIndex.Indexer == "null",

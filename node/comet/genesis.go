@@ -49,7 +49,7 @@ func newGenesisCheck(o Options) *genesisCheck {
 	return g
 }
 
-// InitPeer implements p2p.Reactor. Only authorised peers get this far. Releases up to 0.5.0 announce no hash.
+// InitPeer implements p2p.Reactor. Only authorised peers get this far. `tally join` announces no hash.
 func (g *genesisCheck) InitPeer(p p2p.Peer) p2p.Peer {
 	info, _ := p.NodeInfo().(p2p.DefaultNodeInfo)
 	g.hear(p.ID(), info.Other.RPCAddress)

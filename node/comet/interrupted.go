@@ -35,7 +35,7 @@ func finishInterruptedBatch(o Options) error {
 	}
 	o.Log.Log.Info("executing the blocks that were stored before the node was interrupted", "from", state.LastBlockHeight+1, "to", chain.Height())
 
-	conns := proxy.NewAppConns(o.Client, proxy.NopMetrics())
+	conns := proxy.NewAppConns(o.App.ClientCreator(), proxy.NopMetrics())
 	if err := conns.Start(); err != nil {
 		return err
 	}

@@ -14,11 +14,12 @@ import (
 )
 
 // A block's time is a weighted median of the vote times in its last commit. CometBFT proposes the strict median, and
-// also accepts the legacy one. Release 0.3.0 and earlier accept only the legacy median, so this file proposes it while
-// they can be part of the network. See docs/internals/decisions/0038-median-time.md.
+// also accepts the legacy one. Under protocols 1 to 3, validators of every release prevote against the strict median
+// (screen/blocktime.go), so this file proposes the legacy one. Without it, such a network could halt during an upgrade.
+// See docs/internals/decisions/0038-median-time.md.
 
 // usesLegacyMedian reports whether the next block needs the legacy median. The header's version cannot decide this: it
-// has already changed in a block that skips the upgrade, which earlier releases must accept.
+// has already changed in a block that skips the upgrade, which must follow the old protocol.
 func usesLegacyMedian(a *app.Application) bool { return a.Protocol() < ledger.ProtocolGrowthLimit }
 
 // medianTime returns the time that the next block must have, given its last commit.

@@ -10,12 +10,6 @@ import (
 	"github.com/tallystick/tallystick/node/comet/presence"
 )
 
-// The prefixes of the ABCI query paths with which CometBFT asks whether a peer may connect.
-const (
-	PeerAddressQuery = "/p2p/filter/addr/"
-	PeerIDQuery      = "/p2p/filter/id/"
-)
-
 // The names of CometBFT's reactors that the node replaces or wraps.
 const (
 	BlockSyncReactor = "BLOCKSYNC"
@@ -28,6 +22,11 @@ const (
 // SetReactor adds or replaces a reactor. The engine must not have started.
 func (e *Engine) SetReactor(name string, r p2p.Reactor) {
 	cometnode.CustomReactors(map[string]p2p.Reactor{name: r})(e.node)
+}
+
+// SetPeerFilter sets the function that accepts or rejects each new connection. The engine must not have started.
+func (e *Engine) SetPeerFilter(filter p2p.PeerFilterFunc) {
+	p2p.SwitchPeerFilters(filter)(e.Switch().(*p2p.Switch))
 }
 
 // Reactors returns all reactors by name.

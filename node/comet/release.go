@@ -14,7 +14,6 @@ import (
 type Release struct {
 	Version   string   `json:"version"`
 	Protocols []uint64 `json:"protocols"`
-	Inferred  bool     `json:"-"` // the release is in silentReleases
 }
 
 // maxProtocols limits the protocol versions that a peer can announce.
@@ -22,23 +21,15 @@ const maxProtocols = 256
 
 var validVersion = regexp.MustCompile(`^[0-9A-Za-z.+~_/-]{1,64}$`)
 
-// cometChannels are the channels that every full node has, in ascending order.
-const cometChannels = "\x20\x21\x22\x23\x30\x38\x40\x60\x61"
-
-// silentReleases identifies the releases that predate announcements by their channels. It never needs another entry.
-var silentReleases = map[string]Release{
-	cometChannels:                          {"0.1.0", []uint64{1}, true},
-	cometChannels + "\x70\x71\x72":         {"0.2.0", []uint64{1, 2}, true},
-	cometChannels + "\x70\x71\x72\x73\x74": {"0.3.0", []uint64{1, 2, 3}, true},
-}
-
 // abilities are announced with the release. A version cannot imply them, because any build can be called "dev".
 type abilities struct {
-	AnyRound bool `json:"anyRound"` // see relay.Peers.AcceptsAnyRound
+	// AnyRound means that the node can skip rounds any number of times at one height, as package relay makes it do.
+	// Peers require it.
+	AnyRound bool `json:"anyRound"`
 }
 
-func acceptsAnyRound(peer p2p.Peer) bool {
-	info, _ := peer.NodeInfo().(p2p.DefaultNodeInfo)
+// AcceptsAnyRound reports whether a peer's handshake announces abilities.AnyRound.
+func AcceptsAnyRound(info p2p.DefaultNodeInfo) bool {
 	var a abilities
 	return json.Unmarshal([]byte(info.Other.RPCAddress), &a) == nil && a.AnyRound
 }
@@ -59,9 +50,7 @@ func (r Release) announcement(genesis string) string {
 // ReleaseOf returns the release that a peer claims in its handshake, or nil if it is unknown or malformed.
 func ReleaseOf(info p2p.DefaultNodeInfo) *Release {
 	var r Release
-	if text := info.Other.RPCAddress; text == "" || text[0] != '{' {
-		r = silentReleases[string(slices.Sorted(slices.Values(info.Channels)))]
-	} else if json.Unmarshal([]byte(text), &r) != nil {
+	if json.Unmarshal([]byte(info.Other.RPCAddress), &r) != nil {
 		return nil
 	}
 	if !validVersion.MatchString(r.Version) || len(r.Protocols) == 0 || len(r.Protocols) > maxProtocols || slices.Max(r.Protocols) > math.MaxUint32 {

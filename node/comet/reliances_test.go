@@ -118,7 +118,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"relay.broadcaster", "consensus/reactor.go", `conR.Switch.BroadcastAsync(p2p.Envelope{ ChannelID: StateChannel, Message: nrsMsg,
 		… msg := &cmtcons.HasVote{ … conR.Switch.TryBroadcast(`},
 	{"reactor.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
-	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
+	{"peers.Filter", "p2p/switch.go", `range sw.peerFilters … addPeer(p Peer) error { if err := sw.filterPeer(p); err != nil { return err }`},
 	{"peers.restrictor", "p2p/switch.go", `p = reactor.InitPeer(p) … sw.peers.Add(p) … reactor.AddPeer(p)`},
 	{"peers.releasedAfter", "p2p/conn/connection.go", `defaultSendTimeout = 10 * time.Second`},
 	{"fork.Gate, screen.Screen.Evidence", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
@@ -130,7 +130,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		`AddPeer(peer p2p.Peer) { peer.Send(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.StatusResponse{`},
 	{"retention.Refresh", "blocksync/reactor.go", `case *bcproto.StatusRequest: … &bcproto.StatusResponse{`},
 	{"keepalive.Reactor.reconcile", "p2p/peer_set.go", `func (ps *PeerSet) Remove( … item, ok := ps.lookup[peer.ID()]`},
-	{"keepalive.maxIdleChecksLegacy", "p2p/conn/connection.go", `defaultPingInterval = 60 * time.Second`},
+	{"keepalive.maxIdleChecksJoining", "p2p/conn/connection.go", `defaultPingInterval = 60 * time.Second`},
 	{"statesync.maxOfferBytes", "statesync/messages.go", `snapshotMsgSize = int(4e6)`},
 	{"statesync.maxChunkBytes", "statesync/messages.go", `chunkMsgSize = int(16e6)`},
 

@@ -2,26 +2,20 @@ package peers
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"log/slog"
 	"maps"
 	"strings"
 	"sync"
 	"time"
 
-	abcicli "github.com/cometbft/cometbft/abci/client"
-	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/p2p"
-	"github.com/cometbft/cometbft/proxy"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 const (
-	// codeRejected is the ABCI response code that rejects a peer. Any code except OK would work.
-	codeRejected = 1
 	// logAgainAfter and maxLogged limit the log output that unknown nodes can cause.
 	logAgainAfter = time.Minute
 	maxLogged     = 32
@@ -36,9 +30,8 @@ const (
 
 // FilterOptions are the inputs of a Filter.
 type FilterOptions struct {
-	Client   proxy.ClientCreator // the application's ABCI client creator
-	Peers    *List               // p2p.peers
-	Replaced []string            // p2p.replaced_nodes
+	Peers    *List    // p2p.peers
+	Replaced []string // p2p.replaced_nodes
 	// Nodes returns the nodes of the active members. The result `governed` is false on a network without members.
 	Nodes      func() (nodes map[ledger.NodeID]bool, governed bool, err error)
 	CatchingUp func() bool          // the lists may be outdated
@@ -49,8 +42,7 @@ type FilterOptions struct {
 	Uncompared func(id string) bool
 }
 
-// Filter decides which nodes may connect. It wraps the application's ABCI client, answers CometBFT's
-// queries about peers, and forwards everything else.
+// Filter decides which nodes may connect, by their IDs and their handshakes (handshake.go).
 //
 // Only the nodes that active members list in the committed state may connect. A node that is catching
 // up has outdated lists, so it also admits its configured peers, but serves them no data (unlisted.go).
@@ -68,7 +60,7 @@ type Filter struct {
 	logged map[string]time.Time // when each rejected node was last logged
 }
 
-// NewFilter creates a filter, which the caller passes to CometBFT as its ABCI client creator.
+// NewFilter creates a filter, which takes effect once Install is called.
 func NewFilter(o FilterOptions) *Filter {
 	replaces := map[string]string{}
 	for _, pair := range o.Replaced {
@@ -83,15 +75,6 @@ func NewFilter(o FilterOptions) *Filter {
 
 // Reactor returns the reactor that tells the filter of closed connections. Install adds it to the switch.
 func (f *Filter) Reactor() p2p.Reactor { return f.closed }
-
-// NewABCIClient implements proxy.ClientCreator.
-func (f *Filter) NewABCIClient() (abcicli.Client, error) {
-	client, err := f.o.Client.NewABCIClient()
-	if err != nil {
-		return nil, err
-	}
-	return filteredClient{client, f}, nil
-}
 
 // MembersChanged schedules a review of the connected peers, unless one is already scheduled. It does not block.
 func (f *Filter) MembersChanged() { reactor.TrySend(f.changed, struct{}{}) }
@@ -207,26 +190,17 @@ func (f *Filter) Enforce(ctx context.Context, sw p2p.Switcher) {
 	}
 }
 
-type filteredClient struct {
-	abcicli.Client
-	filter *Filter
-}
-
-// Query answers CometBFT's queries about peers.
-func (c filteredClient) Query(ctx context.Context, req *abci.RequestQuery) (*abci.ResponseQuery, error) {
-	if strings.HasPrefix(req.Path, comet.PeerAddressQuery) {
-		return &abci.ResponseQuery{}, nil // only the ID matters, and its query comes next
+// check is the switch's p2p.PeerFilterFunc. It runs for connections in both directions, before any reactor sees the peer.
+func (f *Filter) check(_ p2p.IPeerSet, p p2p.Peer) error {
+	reason := f.refusalOf(string(p.ID()))
+	if info, _ := p.NodeInfo().(p2p.DefaultNodeInfo); reason == "" && !compatible(info) {
+		reason = mustUpgrade
 	}
-	id, isPeer := strings.CutPrefix(req.Path, comet.PeerIDQuery)
-	if !isPeer {
-		return c.Client.Query(ctx, req)
-	}
-	reason := c.filter.refusalOf(id)
 	if reason == "" {
-		return &abci.ResponseQuery{}, nil
+		return nil
 	}
-	c.filter.logRefused(id, reason)
-	return &abci.ResponseQuery{Code: codeRejected, Log: fmt.Sprintf("node %s: %s", id, reason)}, nil
+	f.logRefused(string(p.ID()), reason)
+	return errors.New(reason)
 }
 
 // logRefused logs each rejected node at most once per logAgainAfter. Anyone can create node IDs, so after maxLogged

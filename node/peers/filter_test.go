@@ -1,7 +1,6 @@
 package peers
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,26 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	abcicli "github.com/cometbft/cometbft/abci/client"
-	abci "github.com/cometbft/cometbft/abci/types"
-	"github.com/cometbft/cometbft/proxy"
-
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/comet"
 )
-
-// askedApp is a fake ABCI application that records the paths of the queries it receives.
-type askedApp struct {
-	abcicli.Client
-	paths []string
-}
-
-func (a *askedApp) NewABCIClient() (abcicli.Client, error) { return a, nil }
-
-func (a *askedApp) Query(_ context.Context, req *abci.RequestQuery) (*abci.ResponseQuery, error) {
-	a.paths = append(a.paths, req.Path)
-	return &abci.ResponseQuery{Value: []byte("answer")}, nil
-}
 
 // ungoverned implements FilterOptions.Nodes for a network that has no members.
 func ungoverned() (map[ledger.NodeID]bool, bool, error) { return nil, false, nil }
@@ -47,7 +28,7 @@ func TestPeerFilterAcceptsNodesRegisteredByMembers(t *testing.T) {
 	nodes := func() (map[ledger.NodeID]bool, bool, error) {
 		return map[ledger.NodeID]bool{member: true}, true, failing
 	}
-	filter := newFilter(&askedApp{}, []string{lowID + "@a:1"}, nodes, func() bool { return behind }, slog.New(slog.DiscardHandler))
+	filter := newFilter([]string{lowID + "@a:1"}, nodes, func() bool { return behind }, slog.New(slog.DiscardHandler))
 	check := func(when, id string, in bool) {
 		t.Helper()
 		if why := filter.refusalOf(id); (why == "") != in {
@@ -110,44 +91,23 @@ func TestReplacementNodeIsAcceptedWhileItsOldIDIsRegistered(t *testing.T) {
 
 func TestPeerFilterLetsInConfiguredPeers(t *testing.T) {
 	var log strings.Builder
-	application := &askedApp{}
-	filter := newFilter(application, []string{lowID + "@a:1", highID + "@b:2"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
-	client, err := filter.NewABCIClient()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		path string
-		in   bool
-	}{
-		{comet.PeerIDQuery + lowID, true},
-		{comet.PeerIDQuery + highID, true},
-		{comet.PeerAddressQuery + "10.1.2.3:4567", true}, // peers are filtered by ID, not by address
-		{comet.PeerIDQuery + selfID, false},
-		{comet.PeerIDQuery + strings.ToUpper("abcdef") + lowID[6:], false},
-		{comet.PeerIDQuery, false},
-		{comet.PeerIDQuery + lowID + "/x", false},
-	} {
-		answer, err := client.Query(t.Context(), &abci.RequestQuery{Path: c.path})
-		if err != nil || answer.IsOK() != c.in {
-			t.Errorf("%s: %v, %v; let in should be %v", c.path, answer, err, c.in)
+	filter := newFilter([]string{lowID + "@a:1", highID + "@b:2"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
+	for id, in := range map[string]bool{lowID: true, highID: true, selfID: false, "ABCDEF" + lowID[6:]: false, "": false} {
+		for _, peer := range []handshake{{id: id, channels: releasedChannels, announcement: releasedAnnouncement}, {id: id, channels: "\x60\x61\x40"}} {
+			if err := filter.check(nil, peer); (err == nil) != in {
+				t.Errorf("%+v: %v; let in should be %v", peer, err, in)
+			}
 		}
-	}
-	if len(application.paths) != 0 {
-		t.Errorf("the application was asked %q", application.paths)
 	}
 	if !strings.Contains(log.String(), selfID) {
 		t.Error("a stranger that was turned away is not in the log")
-	}
-	if answer, err := client.Query(t.Context(), &abci.RequestQuery{Path: "/store/x"}); err != nil || string(answer.Value) != "answer" {
-		t.Errorf("another query: %v, %v", answer, err)
 	}
 }
 
 // A rejected peer is logged once, and the filter remembers a limited number of rejected IDs.
 func TestPeerFilterLogsARejectedPeerOnce(t *testing.T) {
 	var log strings.Builder
-	filter := newFilter(&askedApp{}, nil, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
+	filter := newFilter(nil, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
 	for range 1000 {
 		filter.logRefused(lowID, "a stranger")
 	}
@@ -165,7 +125,7 @@ func TestPeerFilterLogsARejectedPeerOnce(t *testing.T) {
 func TestRejectedPeersCannotFloodTheLogByChangingTheirNodeIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		filter := newFilter(&askedApp{}, []string{lowID + "@127.0.0.1:1"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
+		filter := newFilter([]string{lowID + "@127.0.0.1:1"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
 		for range 2 {
 			for i := range 10 * maxLogged {
 				filter.logRefused(fmt.Sprint(i), "a stranger")
@@ -180,9 +140,8 @@ func TestRejectedPeersCannotFloodTheLogByChangingTheirNodeIDs(t *testing.T) {
 	})
 }
 
-func newFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *Filter {
+func newFilter(peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *Filter {
 	return NewFilter(FilterOptions{
-		Client:     c,
 		Peers:      NewList("", peers),
 		Nodes:      nodes,
 		CatchingUp: catchingUp,
@@ -193,7 +152,7 @@ func newFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.N
 }
 
 func TestFilterFollowsTheListOnANetworkWithoutMembers(t *testing.T) {
-	f := newFilter(&askedApp{}, []string{lowID + "@a:1"}, ungoverned, caughtUp, slog.New(slog.DiscardHandler))
+	f := newFilter([]string{lowID + "@a:1"}, ungoverned, caughtUp, slog.New(slog.DiscardHandler))
 	f.o.Peers.Set([]string{highID + "@b:1"})
 	if got := f.banned(map[string]bool{lowID: true, highID: true}); len(got) != 1 || got[lowID] == "" {
 		t.Errorf("to be disconnected: %v", got)

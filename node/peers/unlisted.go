@@ -66,9 +66,10 @@ func restricted(p p2p.Peer) (p2p.Peer, bool) {
 	return p, false
 }
 
-// Install makes the filter control what unlisted peers receive. Call it after every other reactor has been added to the
-// engine.
+// Install makes the filter control which peers connect, and what unlisted peers receive. Call it after every other reactor
+// has been added to the engine.
 func (f *Filter) Install(e *comet.Engine) {
+	e.SetPeerFilter(f.check)
 	for name, r := range e.Reactors() {
 		e.SetReactor(name, &restrictor{r, f})
 	}

@@ -49,7 +49,7 @@ func TestOnlyAuthorisedPeersReceiveChainData(t *testing.T) {
 		nodes := func() (map[ledger.NodeID]bool, bool, error) {
 			return map[ledger.NodeID]bool{id: c.listed}, c.governed, nil
 		}
-		r := &restrictor{&echo{}, newFilter(&askedApp{}, []string{lowID + "@a:1"}, nodes, caughtUp, slog.New(slog.DiscardHandler))}
+		r := &restrictor{&echo{}, newFilter([]string{lowID + "@a:1"}, nodes, caughtUp, slog.New(slog.DiscardHandler))}
 		for message, data := range isData {
 			connection := &countingPeer{values: map[string]any{}}
 			e := p2p.Envelope{Src: connection, ChannelID: consensus.DataChannel, Message: message}
@@ -70,7 +70,7 @@ func TestOnlyAuthorisedPeersReceiveChainData(t *testing.T) {
 
 func TestDataRequestsFromUnregisteredPeersAreIgnored(t *testing.T) {
 	nobody := func() (map[ledger.NodeID]bool, bool, error) { return nil, true, nil }
-	r := &restrictor{&echo{}, newFilter(&askedApp{}, []string{lowID + "@a:1"}, nobody, caughtUp, slog.New(slog.DiscardHandler))}
+	r := &restrictor{&echo{}, newFilter([]string{lowID + "@a:1"}, nobody, caughtUp, slog.New(slog.DiscardHandler))}
 	for message, want := range map[proto.Message]int{&bcproto.BlockRequest{}: 0, &bcproto.StatusRequest{}: 1} {
 		connection := &countingPeer{values: map[string]any{}}
 		r.InitPeer(connection)

@@ -36,9 +36,12 @@ const (
 )
 
 var (
-	// olderChannels are those of the first release.
-	olderChannels = []byte{stateChannel, dataChannel, voteChannel, voteBitsChannel, gossipChannel, evidenceChannel, syncChannel, snapshotChannel, chunkChannel}
-	allChannels   = append([]byte{keepaliveChannel, signerChannel, headersChannel, historyChannel, presenceChannel}, olderChannels...)
+	// joinChannels are those of `tally join`. A peer that announces only these can still send on any channel.
+	joinChannels = []byte{syncChannel, snapshotChannel, chunkChannel}
+	allChannels  = append([]byte{
+		keepaliveChannel, signerChannel, headersChannel, historyChannel, presenceChannel,
+		stateChannel, dataChannel, voteChannel, voteBitsChannel, gossipChannel, evidenceChannel,
+	}, joinChannels...)
 )
 
 // retryDelay is the pause between attempts to connect.
@@ -49,6 +52,7 @@ func (m *Member) nodeInfo(key crypto.PrivKey, channels []byte) *tmp2p.DefaultNod
 		ProtocolVersion: tmp2p.ProtocolVersion{P2P: version.P2PProtocol, Block: version.BlockProtocol, App: m.Genesis.ConsensusParams.Version.App},
 		DefaultNodeID:   string(p2p.PubKeyToID(key.PubKey())), ListenAddr: "127.0.0.1:1", Network: m.Genesis.ChainID,
 		Version: version.TMCoreSemVer, Channels: channels, Moniker: "faulty",
+		Other: tmp2p.DefaultNodeInfoOther{RPCAddress: `{"anyRound":true}`},
 	}
 }
 

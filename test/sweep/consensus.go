@@ -119,7 +119,7 @@ func (d *delivery) sendEvidence(e cmtproto.Evidence) {
 func roundSubjects() []*subject {
 	return []*subject{
 		plain(subject{name: "round-step", channel: stateChannel, inRound: true}, (*delivery).roundStep),
-		plain(subject{name: "older-round-step", channel: stateChannel, inRound: true, older: true}, (*delivery).roundStep),
+		plain(subject{name: "joining-round-step", channel: stateChannel, inRound: true, joining: true}, (*delivery).roundStep),
 		inRound("consensus-message", stateChannel, func(d *delivery) *cmtcons.Message { return d.roundStep().Wrap().(*cmtcons.Message) }),
 		inRound("valid-block", stateChannel, func(d *delivery) *cmtcons.NewValidBlock {
 			return &cmtcons.NewValidBlock{Height: d.height(), BlockPartSetHeader: d.validProposal().id.PartSetHeader, BlockParts: &cmtbits.BitArray{Bits: 1}}

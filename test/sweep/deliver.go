@@ -138,17 +138,17 @@ func runTogether(all []*delivery) {
 	wg.Wait()
 }
 
-// open connects to nodes. If there are several, the second sees a peer of the first release.
+// open connects to nodes.
 func (d *delivery) open(addresses ...string) error {
 	d.target = addresses[0]
 	if d.subject.dials {
 		return nil
 	}
-	for i, address := range addresses {
-		channels := allChannels
-		if d.subject.older || i == 1 {
-			channels = olderChannels
-		}
+	channels := allChannels
+	if d.subject.joining {
+		channels = joinChannels
+	}
+	for _, address := range addresses {
 		l, height, err := d.connect(d.ctx, address, d.nextKey, channels, d.handle)
 		if err != nil {
 			return err

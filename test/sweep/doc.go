@@ -4,8 +4,8 @@
 // ranges.txt states each field's range, or excludes the field with a reason. A test in package node compares that table
 // with the channels of a real node (ranges.go).
 //
-// A subject is a valid message in one situation, such as the block that a member proposes or the block with which an
-// earlier release answers a request (subjects.go). A Case changes one field of a subject to a boundary or empty value
+// A subject is a valid message in one situation, such as the block that a member proposes or the block with which it
+// answers a request (subjects.go). A Case changes one field of a subject to a boundary or empty value
 // (cases.go, fields.go and values.go), and recomputes the hashes and the member's signatures (seal.go):
 //
 //	proposed-block                                   the control: the valid message

@@ -134,16 +134,17 @@ func (m *Member) Behave(ctx context.Context, turns int) error {
 	return nil
 }
 
-// observe connects the missing observers. They have no presence channel, so the validators always wait for the member.
+// observe connects the missing observers. They report a path to the member, so the validators always wait for it.
 func (m *Member) observe(ctx context.Context) (err error) {
 	for i, address := range m.Validators {
 		if m.observers[i] != nil && !m.observers[i].isClosed() {
 			continue
 		}
-		if m.observers[i], _, err = m.connect(ctx, address, func(string) crypto.PrivKey { return m.NodeKeys[0] }, olderChannels, m.observer(i)); err != nil {
+		if m.observers[i], _, err = m.connect(ctx, address, func(string) crypto.PrivKey { return m.NodeKeys[0] }, allChannels, m.observer(i)); err != nil {
 			return err
 		}
 		m.observers[i].send(syncChannel, &bcproto.StatusResponse{})
+		m.observers[i].send(presenceChannel, &presenceReport{1, []presenceEntry{{Address: m.address, Hops: 1}}})
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ func serviceSubjects() []*subject {
 		plain(on(syncChannel, "sync-message"), func(d *delivery) *bcproto.Message { return d.status().Wrap().(*bcproto.Message) }),
 		plain(on(syncChannel, "status-request"), func(*delivery) *bcproto.StatusRequest { return &bcproto.StatusRequest{} }),
 		plain(on(syncChannel, "status"), (*delivery).status),
+		plain(subject{name: "joining-status", channel: syncChannel, joining: true}, (*delivery).status),
 		plain(on(syncChannel, "block-request"), func(d *delivery) *bcproto.BlockRequest { return &bcproto.BlockRequest{Height: d.height() - 1} }),
 		plain(on(headersChannel, "headers-request"), func(d *delivery) *headers.Message { return &headers.Message{Below: d.contested} }),
 
@@ -95,21 +96,11 @@ func (d *delivery) answerLatestVote() error {
 
 // historySubjects are the messages with which a validator compares its history with a peer's.
 func historySubjects() []*subject {
-	older := func(name string) subject {
-		return subject{name: name, route: Peer, channel: syncChannel, older: true, answers: true}
-	}
 	return []*subject{
 		plain(subject{name: "history-request", channel: historyChannel}, func(d *delivery) *historyRequest {
 			return &historyRequest{kindRequest, d.height() - 1}
 		}),
 		scripted[historyResponse](subject{name: "history", route: Peer, channel: historyChannel, answers: true}, (*delivery).answerHistory),
-		plain(subject{name: "older-status", channel: syncChannel, older: true}, (*delivery).status),
-		scripted[bcproto.BlockResponse](older("older-block"), func(d *delivery) error {
-			return d.answerAsOlder(changed(d, d.blockResponse(d.contested+1)))
-		}),
-		scripted[bcproto.NoBlockResponse](older("older-no-block"), func(d *delivery) error {
-			return d.answerAsOlder(changed(d, &bcproto.NoBlockResponse{Height: d.contested + 1}))
-		}),
 	}
 }
 
@@ -129,22 +120,6 @@ func (d *delivery) answerHistory() error {
 	return nil
 }
 
-// answerAsOlder makes the validator request the block that has the commit for the contested height, and responds.
-func (d *delivery) answerAsOlder(response any) error {
-	d.send(syncChannel, &bcproto.StatusResponse{Base: 1, Height: d.contested + 1})
-	request, err := receiveSync(d.ctx, d.links[0], (*bcproto.Message).GetBlockRequest)
-	if err != nil {
-		return err
-	}
-	if request.Height != d.contested+1 {
-		return fmt.Errorf("the validator requested block %d instead of %d", request.Height, d.contested+1)
-	}
-	d.answered.Store(true)
-	d.send(syncChannel, response)
-	d.send(syncChannel, &bcproto.NoBlockResponse{Height: request.Height}) // ends the comparison if the case was ignored
-	return nil
-}
-
 // connectionSubjects are the handshake, and a packet with a consensus message on each channel.
 func connectionSubjects() []*subject {
 	all := []*subject{
@@ -152,7 +127,10 @@ func connectionSubjects() []*subject {
 			return d.shakeHands(func(info *tmp2p.DefaultNodeInfo) { changed(d, info) })
 		}),
 		scripted[comet.Release](subject{name: "release", route: Peer, dials: true}, func(d *delivery) error {
-			release := must(json.Marshal(changed(d, &comet.Release{Version: "0.4.0", Protocols: []uint64{1, 2}})))
+			release := must(json.Marshal(struct {
+				*comet.Release
+				AnyRound bool `json:"anyRound"`
+			}{changed(d, &comet.Release{Version: "0.8.0", Protocols: []uint64{1, 2}}), true}))
 			return d.shakeHands(func(info *tmp2p.DefaultNodeInfo) { info.Other.RPCAddress = string(release) })
 		}),
 	}

@@ -10,7 +10,7 @@ type subject struct {
 	name    string
 	route   Route
 	channel byte
-	older   bool // the connection has only the channels of the first release
+	joining bool // the connection announces only the channels of `tally join`
 	dials   bool // the subject opens its own connection
 	answers bool // the node's requests on the channel are left for the subject to answer
 	inRound bool // the message matters only while the member's turn lasts
@@ -37,8 +37,8 @@ func plain[T any](s subject, sample func(*delivery) *T) *subject {
 	s.route = Peer
 	return scripted[T](s, func(d *delivery) error {
 		d.send(s.channel, changed(d, sample(d)))
-		if s.older { // a node holds back such a peer's messages until the peer has announced a height
-			d.send(stateChannel, d.roundStep())
+		if s.joining { // a node holds back the message until it has this response, which it cannot request from such a peer
+			d.send(historyChannel, &historyResponse{Kind: kindResponse})
 		}
 		return nil
 	})

@@ -37,7 +37,9 @@ func (b *Backend) peerOf(p p2p.Peer) wire.Peer {
 	}
 	if info, ok := p.NodeInfo().(p2p.DefaultNodeInfo); ok { // CometBFT has checked that the moniker is ASCII
 		out.Moniker = info.Moniker[:min(len(info.Moniker), maxMoniker)]
-		out.Release = (*wire.Release)(comet.ReleaseOf(info))
+		if r := comet.ReleaseOf(info); r != nil {
+			out.Release = &wire.Release{Version: r.Version, Protocols: r.Protocols}
+		}
 	}
 	if address := b.ValidatorOf(p.ID()); address != nil {
 		out.ValidatorAddress = new(wire.Bytes(address))

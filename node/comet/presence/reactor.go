@@ -86,7 +86,7 @@ func (r *Reactor) ValidatorOf(id p2p.ID) []byte {
 	defer r.mu.Unlock()
 	if p := r.peers[id]; p != nil {
 		for a, hops := range p.report {
-			if hops == 0 && a != unreported {
+			if hops == 0 {
 				return a[:]
 			}
 		}
@@ -112,9 +112,8 @@ func (r *Reactor) update(l Local, now time.Time) {
 	defer r.mu.Unlock()
 	own, duplicate := r.merge(l)
 	next := &view{at: now, missing: map[Address]time.Time{}, meshed: map[p2p.ID]bool{}}
-	_, unknown := own[unreported]
 	for _, a := range l.Validators {
-		if _, reachable := own[a]; reachable || unknown {
+		if _, reachable := own[a]; reachable {
 			continue
 		}
 		since, missing := r.view.Load().missing[a]
@@ -153,11 +152,6 @@ func (r *Reactor) merge(l Local) (own report, duplicate bool) {
 			}
 		}
 	}
-	for _, p := range r.peers {
-		if hops, listed := p.report[unreported]; listed {
-			own.add(unreported, hops+1)
-		}
-	}
 	return own, duplicate
 }
 
@@ -174,11 +168,7 @@ const peerKey = "tallystick.presence"
 
 // InitPeer implements p2p.Reactor.
 func (*Reactor) InitPeer(p p2p.Peer) p2p.Peer {
-	state := &peer{connection: p}
-	if info, _ := p.NodeInfo().(p2p.DefaultNodeInfo); !info.HasChannel(Channel) {
-		state.report = report{unreported: 0}
-	}
-	p.Set(peerKey, state)
+	p.Set(peerKey, &peer{connection: p})
 	return p
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/mock"
+	gogotypes "github.com/cosmos/gogoproto/types"
 
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
@@ -21,7 +22,6 @@ type network struct {
 	now    time.Time
 	mail   []func()
 	sent   int
-	old    int // the node that runs an earlier release, or -1
 }
 
 // end is node `from`'s connection to node `to`.
@@ -43,18 +43,10 @@ func (e *end) TrySend(m p2p.Envelope) bool {
 	return true
 }
 
-// NodeInfo lists the presence channel as supported, unless the remote node runs an earlier release.
-func (e *end) NodeInfo() p2p.NodeInfo {
-	if e.to == e.net.old {
-		return p2p.DefaultNodeInfo{}
-	}
-	return p2p.DefaultNodeInfo{Channels: []byte{Channel}}
-}
-
 func address(i int) Address { return Address{byte(i + 1)} }
 
 func newNetwork(validators, others int, links ...[2]int) *network {
-	n := &network{ends: map[[2]int]*end{}, now: time.Unix(1, 0), old: -1}
+	n := &network{ends: map[[2]int]*end{}, now: time.Unix(1, 0)}
 	var set []Address
 	for i := range validators {
 		set = append(set, address(i))
@@ -99,9 +91,7 @@ func (n *network) run(d time.Duration) {
 	for range d / interval {
 		n.now = n.now.Add(interval)
 		for i, r := range n.nodes {
-			if i != n.old {
-				r.update(n.locals[i], n.now)
-			}
+			r.update(n.locals[i], n.now)
 		}
 		for _, deliver := range n.mail {
 			deliver()
@@ -150,17 +140,22 @@ func TestValidatorBehindSentriesIsAbsentOnlyWhileItIsDown(t *testing.T) {
 	}
 }
 
-func TestAbsenceDetectionIsOffWhileAnOlderReleaseIsConnected(t *testing.T) {
-	n := newNetwork(4, 1, mesh(3)...)
-	n.old = 4
-	n.connect(3, 4)
-	n.connect(4, 0)
-	if n.run(2 * settle); n.nodes[1].Absent(address(3)) || n.meshed(1, 2) {
-		t.Error("a validator behind an earlier release was ignored")
+// Release 0.8.0 reports the zero address while it or another node is connected to `tally join`.
+func TestZeroAddressInAReportIsAcceptedAndIgnored(t *testing.T) {
+	n := newNetwork(4, 0, mesh(3)...)
+	n.run(settle)
+	from := n.ends[[2]int{0, 1}]
+	sent := report{{}: 1, address(0): 1, address(1): 0, address(2): 1}
+	n.nodes[0].Receive(p2p.Envelope{Src: from, Message: &gogotypes.BytesValue{Value: sent.encode()}})
+	n.run(settle)
+	if own, _ := n.nodes[0].merge(n.locals[0]); len(own) != 3 || !n.nodes[0].Absent(address(3)) {
+		t.Errorf("the report is %v, and validator 3 is absent: %t", own, n.nodes[0].Absent(address(3)))
 	}
-	n.isolate(4)
-	if n.run(settle); !n.nodes[1].Absent(address(3)) || !n.meshed(1, 2) {
-		t.Error("the earlier release still has an effect after it has left")
+	if got := n.nodes[0].ValidatorOf(from.ID()); Address(got) != address(1) {
+		t.Errorf("the peer's validator is %x", got)
+	}
+	if n.meshed(0, 1) {
+		t.Error("gossip stops, although the peer does not consider itself meshed")
 	}
 }
 
@@ -169,7 +164,7 @@ func TestOfflineValidatorStaysAbsentWhenAnotherPeerConnects(t *testing.T) {
 	n.run(settle)
 	n.connect(4, 0)
 	if n.run(interval); !n.nodes[0].Absent(address(3)) {
-		t.Error("a peer that has not reported yet was taken for an earlier release")
+		t.Error("a peer that has not reported yet makes the validator present")
 	}
 }
 
@@ -222,7 +217,7 @@ func TestDecodeRejectsInvalidReports(t *testing.T) {
 
 func FuzzDecode(tf *testing.F) {
 	f := fuzztest.New(tf)
-	f.Add(report{unreported: 2, address(0): 0, address(1): maxHops}.encode())
+	f.Add(report{{}: 2, address(0): 0, address(1): maxHops}.encode())
 	f.Fuzz(func(t *testing.T, in []byte) {
 		r, err := decode(in)
 		if err == nil && 1+len(r)*entryBytes != len(in) {

@@ -10,10 +10,6 @@ import (
 // Address is a validator's consensus address.
 type Address [20]byte
 
-// unreported stands for every node that sends no reports, such as one that runs an earlier release. Any validator
-// may be behind such a node.
-var unreported Address
-
 const (
 	format = 1
 	// maxHops is the longest path that is reported. When a validator disappears, its former neighbours learn
@@ -37,8 +33,7 @@ func (r report) add(a Address, hops uint8) {
 
 // direct reports whether r and other list the same validators, and both nodes are connected to all of them.
 func (r report) direct(other report) bool {
-	_, unknown := r[unreported]
-	return !unknown && len(r) > 0 && maps.EqualFunc(r, other, func(a, b uint8) bool { return a <= 1 && b <= 1 })
+	return len(r) > 0 && maps.EqualFunc(r, other, func(a, b uint8) bool { return a <= 1 && b <= 1 })
 }
 
 // encode returns the format number and the entries in ascending order. An entry is an address followed by one byte

@@ -40,7 +40,7 @@ func newFixture(t *testing.T) *fixture {
 	f.state = consensus.NewPeerState(f)
 	f.Set(types.PeerStateKey, f.state)
 	f.reactor = &Reactor{
-		address: f.self.Address, links: map[p2p.ID]*link{}, skipped: map[p2p.ID]position{}, startGossip: func(p p2p.Peer) { f.sessions <- p },
+		address: f.self.Address, links: map[p2p.ID]*link{}, startGossip: func(p p2p.Peer) { f.sessions <- p },
 		peers: Peers{Meshed: func(p2p.ID) bool { return f.meshed }}, arrivals: map[position]*arrival{},
 	}
 	f.reactor.AddPeer(f)

@@ -40,7 +40,6 @@ type Reactor struct {
 	mu       sync.Mutex // guards the fields below, and the links' fields
 	links    map[p2p.ID]*link
 	progress progress
-	skipped  map[p2p.ID]position   // the latest distant round that each peer of an earlier release was sent
 	turn     position              // the latest round in which this validator was the proposer
 	own      []ownMessage          // the latest messages, oldest first
 	arrivals map[position]*arrival // of the last two heights
@@ -67,8 +66,6 @@ type Peers struct {
 	Self p2p.ID
 	// Meshed reports whether a peer and this node both receive every vote from its author. It must not block.
 	Meshed func(p2p.ID) bool
-	// AcceptsAnyRound reports whether a peer can skip rounds any number of times at one height. It must not block.
-	AcceptsAnyRound func(p2p.Peer) bool
 	// Admits reports whether a peer's message may reach consensus.
 	Admits func(p2p.Envelope) bool
 }
@@ -77,7 +74,7 @@ type Peers struct {
 func New(r *consensus.Reactor, state *consensus.State, address types.Address, peers Peers) *Reactor {
 	return &Reactor{
 		Reactor: r, consensus: state, address: address, peers: peers, startGossip: r.AddPeer,
-		links: map[p2p.ID]*link{}, skipped: map[p2p.ID]position{}, arrivals: map[position]*arrival{},
+		links: map[p2p.ID]*link{}, arrivals: map[position]*arrival{},
 	}
 }
 

@@ -43,22 +43,10 @@ func (r *Reactor) announceRound(rs *cstypes.RoundState, now time.Time) {
 	defer r.mu.Unlock()
 	for _, l := range r.links {
 		peer := l.state.GetRoundState()
-		if peer.Height == at.height && peer.Round < at.round && r.maySkip(l.peer, peer.Round, at) && l.quorum.due(at, now) {
+		if peer.Height == at.height && peer.Round < at.round && l.quorum.due(at, now) {
 			go sendAll(l.peer, messages)
 		}
 	}
-}
-
-// maySkip reports whether a peer may be sent the votes of a later round. Release 0.5.0 and earlier accept two rounds
-// beyond their next one from each peer and at each height, and need one of those for the commit. The caller must hold mu.
-func (r *Reactor) maySkip(peer p2p.Peer, from int32, to position) bool {
-	if to.round == from+1 || r.peers.AcceptsAnyRound(peer) {
-		return true
-	}
-	if r.skipped[peer.ID()].height != to.height {
-		r.skipped[peer.ID()] = to
-	}
-	return r.skipped[peer.ID()] == to
 }
 
 // voteMessages returns the messages for the selected votes of a set.

@@ -4,31 +4,7 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/cometbft/cometbft/p2p"
 )
-
-func TestPeerOnOlderReleaseMaySkipRoundsOncePerHeight(t *testing.T) {
-	for _, upgraded := range []bool{false, true} {
-		f := newFixture(t)
-		f.reactor.peers.AcceptsAnyRound = func(p2p.Peer) bool { return upgraded }
-		for _, c := range []struct {
-			from int32
-			to   position
-			want bool
-		}{
-			{0, position{7, 10}, true},
-			{0, position{7, 10}, true},
-			{10, position{7, 11}, true},
-			{11, position{7, 20}, upgraded},
-			{0, position{8, 20}, true},
-		} {
-			if got := f.reactor.maySkip(f, c.from, c.to); got != c.want {
-				t.Errorf("upgraded: %t, %+v: got %t", upgraded, c, got)
-			}
-		}
-	}
-}
 
 func TestRoundIsAnnouncedAtGrowingIntervalsUntilItChanges(t *testing.T) {
 	var b backoff[position]

@@ -19,14 +19,13 @@ import (
 )
 
 // These tests simulate the gossip of one block between relay reactors, within a single consensus round. The proposer
-// itself is not simulated. They cover sentry nodes and older releases, which test/simulation does not.
+// itself is not simulated. They cover sentry nodes, which test/simulation does not.
 
 const latency, gossipSleep = 10 * time.Millisecond, 25 * time.Millisecond
 
 type site struct {
 	*Reactor
 	id        p2p.ID
-	older     bool // behaves like release 0.5.0: relays blocks immediately and sends no acknowledgements
 	meshed    bool
 	withholds bool // acknowledges the block but never relays it
 	block     *cstypes.RoundState
@@ -35,9 +34,7 @@ type site struct {
 }
 
 func (s *site) receiveBlock() {
-	if !s.older {
-		s.PartAdded(s.block)
-	}
+	s.PartAdded(s.block)
 	s.copies.Add(1)
 }
 
@@ -235,7 +232,6 @@ func TestBlockIsRelayedToAllNodesInRandomTopologies(t *testing.T) {
 				nodes.add(!sentries || random.IntN(2) == 0, nodes...)
 			}
 			for _, s := range nodes[:public] {
-				s.older = seed%2 == 1 && random.IntN(4) == 0
 				if sentries || random.IntN(5) == 0 {
 					nodes.add(false, s) // a validator behind its sentry, or a replica
 				}

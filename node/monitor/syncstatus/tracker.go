@@ -11,9 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
@@ -27,8 +25,6 @@ const (
 	cacheFor = 200 * time.Millisecond
 	// maxReportAge is how long a height from a keepalive message is used.
 	maxReportAge = 3 * time.Second
-	// If a peer that runs release 0.1.0 has been silent for maxLegacyIdle, its last reported height is ignored.
-	maxLegacyIdle = 20 * time.Second
 	// A healthy network's latest block is at most freshHeartbeats heartbeat intervals old, plus freshMargin
 	// for a slow round.
 	freshHeartbeats = 3
@@ -175,14 +171,10 @@ func (t *Tracker) retainedByPeers(now time.Time) (ranges []retention.Range) {
 	return ranges
 }
 
-// heightOf returns the height that a peer has recently reported. A 0.1.0 peer sends no keepalive
-// messages, so its consensus state is used.
+// heightOf returns the height that a peer has recently reported.
 func heightOf(p p2p.Peer, now time.Time) (height ledger.Height, known bool) {
 	if status := keepalive.PeerStatusOf(p); status != nil {
 		return status.Height, now.Sub(status.At) <= maxReportAge
-	}
-	if state, ok := p.Get(types.PeerStateKey).(*consensus.PeerState); ok && state.GetHeight() > 0 {
-		return ledger.Height(state.GetHeight() - 1), p.Status().RecvMonitor.Idle <= maxLegacyIdle
 	}
 	return 0, false
 }

@@ -5,8 +5,6 @@
 // headers from its peers in the background, in descending order. Each header contains the hashes of its
 // parent and of the parent's votes, and a vote's signature shows the commit's round, so no peer is trusted.
 // The backfill ends at the height where evidence expires, and resumes after a restart.
-//
-// The messages use a dedicated channel, which earlier releases lack.
 package headers
 
 import (

@@ -32,8 +32,8 @@ func TestCometBFTExposesAPeersChannelsAndReceivedByteCount(t *testing.T) {
 	}
 }
 
-func TestIdleTimeoutForOlderPeersIsAtLeastTwoCometBFTPingIntervals(t *testing.T) {
-	if ping := conn.DefaultMConnConfig().PingInterval; maxIdleChecksLegacy*interval < 2*ping {
+func TestIdleTimeoutForJoiningPeersIsAtLeastTwoCometBFTPingIntervals(t *testing.T) {
+	if ping := conn.DefaultMConnConfig().PingInterval; maxIdleChecksJoining*interval < 2*ping {
 		t.Errorf("CometBFT pings only every %s", ping)
 	}
 }

@@ -9,6 +9,6 @@
 // requested, because a request could be stuck behind outgoing data on a slow link.
 //
 // Silence is counted in checks rather than wall-clock time, so a node that was itself suspended does not
-// disconnect its peers. For a peer without this channel, the timeout is long enough for CometBFT's ping,
+// disconnect its peers. `tally join` lacks this channel, so its timeout is long enough for CometBFT's ping,
 // which is sent once a minute.
 package keepalive

@@ -14,9 +14,6 @@ import (
 
 var errForgotten = errors.New("two connections to this peer were made at the same time; reconnecting")
 
-// AddPeer implements p2p.Reactor.
-func (r *Reactor) AddPeer(p p2p.Peer) { go r.reconcile(p) }
-
 // reconcile ensures that a connection runs only while the switch lists it, and is listed only while it runs.
 func (r *Reactor) reconcile(p p2p.Peer) {
 	peers := r.Switch.Peers()

@@ -19,9 +19,9 @@ const (
 	// interval is the time between status messages, and between checks of each peer.
 	interval = 500 * time.Millisecond
 	// maxIdleChecks is the number of consecutive checks without data after which a peer is disconnected.
-	// maxIdleChecksLegacy applies to peers without Channel.
-	maxIdleChecks       = 6
-	maxIdleChecksLegacy = 240
+	maxIdleChecks = 6
+	// maxIdleChecksJoining applies to `tally join`, which lacks Channel and sends nothing while it waits for a chunk.
+	maxIdleChecksJoining = 240
 	// maxMessageBytes leaves space for later releases to add fields.
 	maxMessageBytes = 1 << 10
 )
@@ -83,6 +83,12 @@ func (*Reactor) InitPeer(p p2p.Peer) p2p.Peer {
 	return p
 }
 
+// AddPeer implements p2p.Reactor. It sends the status at once, because a node that has just started needs its peers' heights.
+func (r *Reactor) AddPeer(p p2p.Peer) {
+	r.sendStatus(p)
+	go r.reconcile(p)
+}
+
 func (*Reactor) Receive(e p2p.Envelope) {
 	from, known := e.Src.Get(peerKey).(*peer)
 	status, ours := e.Message.(*Status)
@@ -100,15 +106,19 @@ func (r *Reactor) run() {
 			return
 		case <-tick:
 		}
-		status := &Status{Height: uint64(r.height()), Time: time.Now().UnixMilli()}
 		for _, p := range r.Switch.Peers().Copy() {
 			if checks := checkIdle(p); checks >= idleLimit(p) {
 				r.Switch.StopPeerForError(p, fmt.Errorf("no data from peer for %s; reconnecting", time.Duration(checks)*interval))
 				continue
 			}
-			p.TrySend(p2p.Envelope{ChannelID: Channel, Message: status}) // if the queue is full, other data is already being sent
+			r.sendStatus(p)
 		}
 	}
+}
+
+// sendStatus does not wait if the queue is full, because other data is then already being sent.
+func (r *Reactor) sendStatus(p p2p.Peer) {
+	p.TrySend(p2p.Envelope{ChannelID: Channel, Message: &Status{Height: uint64(r.height()), Time: time.Now().UnixMilli()}})
 }
 
 // checkIdle returns the number of consecutive checks without new data from a peer.
@@ -129,5 +139,5 @@ func idleLimit(p p2p.Peer) int {
 	if reactor.HasChannel(p, Channel) {
 		return maxIdleChecks
 	}
-	return maxIdleChecksLegacy
+	return maxIdleChecksJoining
 }

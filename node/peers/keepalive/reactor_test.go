@@ -105,32 +105,32 @@ func watching(t *testing.T, peers []p2p.Peer, f func(t *testing.T, sw *fakeSwitc
 	})
 }
 
-// A silent peer is disconnected within seconds. A peer with occasional traffic stays connected, as does an earlier
-// release that sends only CometBFT's pings.
+// A silent peer is disconnected within seconds. A peer with occasional traffic stays connected, as does
+// `tally join`, which may send only CometBFT's pings.
 func TestSilentPeerIsDisconnected(t *testing.T) {
 	silent := newFakePeer(Channel)
 	speaking := newFakePeer(Channel)
-	old := newFakePeer()
-	watching(t, []p2p.Peer{silent, speaking, old}, func(t *testing.T, sw *fakeSwitch) {
+	joining := newFakePeer()
+	watching(t, []p2p.Peer{silent, speaking, joining}, func(t *testing.T, sw *fakeSwitch) {
 		begun := time.Now()
 		for range 120 {
 			time.Sleep(time.Second)
 			speaking.speak()
 			if time.Since(begun)%time.Minute == 0 {
-				old.speak()
+				joining.speak()
 			}
 		}
 		if at, ended := sw.end(silent); !ended || at.Sub(begun) > 4*time.Second {
 			t.Errorf("the silent peer: hung up %v after %s, want within 4 s", ended, at.Sub(begun))
 		}
-		for name, p := range map[string]*fakePeer{"speaking": speaking, "old": old} {
+		for name, p := range map[string]*fakePeer{"speaking": speaking, "joining": joining} {
 			if _, ended := sw.end(p); ended {
 				t.Errorf("the %s peer was hung up on", name)
 			}
 		}
 		time.Sleep(3 * time.Minute)
-		if _, ended := sw.end(old); !ended {
-			t.Error("an old peer that does not even ping is kept")
+		if _, ended := sw.end(joining); !ended {
+			t.Error("a joining peer that does not even ping is kept")
 		}
 	})
 }
@@ -151,6 +151,22 @@ func TestPeersExchangeHeights(t *testing.T) {
 		(*Reactor)(nil).Receive(p2p.Envelope{Src: p, ChannelID: Channel, Message: &Status{9, time.Now().Add(time.Minute).UnixMilli()}})
 		if status := PeerStatusOf(p); status == nil || *status != (PeerStatus{9, time.Minute, time.Now()}) {
 			t.Errorf("the peer said 9 and a minute more, and %v is known", status)
+		}
+	})
+}
+
+func TestNewPeerIsSentTheHeightAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, p := New(func() ledger.Height { return 7 }), newFakePeer(Channel)
+		r.SetSwitch(&fakeSwitch{})
+		if err := r.Start(); err != nil {
+			t.Fatal(err)
+		}
+		if r.AddPeer(p); !slices.Equal(p.told, []ledger.Height{7}) {
+			t.Errorf("the peer was told %v, want 7", p.told)
+		}
+		if err := r.Stop(); err != nil {
+			t.Fatal(err)
 		}
 	})
 }

@@ -38,9 +38,8 @@ const (
 
 // connection is the state of the history comparison with one connected peer.
 type connection struct {
-	guard  *Guard
-	peer   p2p.Peer
-	legacy bool // the peer does not have Channel
+	guard *Guard
+	peer  p2p.Peer
 
 	// mu guards the fields below. It is held while messages are delivered, which keeps
 	// them in order.
@@ -64,7 +63,6 @@ type connection struct {
 // request is a comparison in progress.
 type request struct {
 	height  int64 // the local height when it began
-	block   int64 // the block requested from a legacy peer; 0 until then
 	overdue bool  // messages are delivered without waiting for the response
 }
 
@@ -97,9 +95,7 @@ func (c *connection) after(delay time.Duration, f func()) *time.Timer {
 
 // start begins comparing histories with a peer that has just connected.
 func (c *connection) start() {
-	if !c.legacy {
-		c.after(pollEvery, c.poll)
-	}
+	c.after(pollEvery, c.poll)
 	// If the lock is already held, a message has arrived, and its handler starts comparing histories. Do not
 	// wait for the lock: delivering that message can block indefinitely, and the switch accepts no peer until
 	// start returns.
@@ -124,15 +120,11 @@ func (c *connection) ask() {
 	}
 	r := &request{height: c.guard.options.Blocks.Height()}
 	c.request = r
-	switch {
-	case r.height == 0:
+	if r.height == 0 {
 		c.complete()
 		return
-	case c.legacy:
-		c.requestBlock()
-	default:
-		c.peer.TrySend(p2p.Envelope{ChannelID: Channel, Message: &message{kind: kindRequest, height: r.height}})
 	}
+	c.peer.TrySend(p2p.Envelope{ChannelID: Channel, Message: &message{kind: kindRequest, height: r.height}})
 	c.after(responseTimeout, func() {
 		if c.request == r {
 			c.giveUp()
@@ -203,7 +195,7 @@ func (c *connection) complete() {
 func (c *connection) receive(d delivery) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.diverged || c.legacy && c.receiveBlock(d.Message) {
+	if c.diverged {
 		return
 	}
 	switch m := d.Message.(type) {
@@ -235,9 +227,6 @@ func (c *connection) announce(height int64) {
 		c.latest = height
 	}
 	c.announced = true
-	if c.legacy && c.request != nil {
-		c.requestBlock()
-	}
 }
 
 // admits reports whether a message can be delivered without first comparing block hashes with the peer.

@@ -15,20 +15,16 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
-
-	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
 // link is a fake peer connected to the Guard under test. It answers requests only when the test calls respond.
 type link struct {
 	p2p.Peer
-	t         *testing.T
-	guard     *Guard
-	gate      p2p.Reactor
-	remote    *chain
-	legacy    bool
-	values    sync.Map
-	congested bool // messages to the peer are dropped
+	t      *testing.T
+	guard  *Guard
+	gate   p2p.Reactor
+	remote *chain
+	values sync.Map
 
 	mu                             sync.Mutex
 	stopped                        bool
@@ -39,13 +35,6 @@ func (l *link) ID() p2p.ID            { return peerID }
 func (l *link) Set(key string, v any) { l.values.Store(key, v) }
 func (l *link) Get(key string) any    { v, _ := l.values.Load(key); return v }
 
-func (l *link) NodeInfo() p2p.NodeInfo {
-	if l.legacy {
-		return p2p.DefaultNodeInfo{}
-	}
-	return p2p.DefaultNodeInfo{Channels: []byte{Channel}}
-}
-
 func (l *link) IsRunning() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,10 +42,8 @@ func (l *link) IsRunning() bool {
 }
 
 func (l *link) TrySend(e p2p.Envelope) bool {
-	if !l.congested {
-		l.add(&l.requests, e.Message)
-	}
-	return !l.congested
+	l.add(&l.requests, e.Message)
+	return true
 }
 
 func (l *link) add(list *[]proto.Message, m proto.Message) {
@@ -94,8 +81,8 @@ type recorder struct{ p2p.Reactor }
 
 func (recorder) Receive(e p2p.Envelope) { l := e.Src.(*link); l.add(&l.delivered, e.Message) }
 
-func connect(t *testing.T, g *Guard, remote *chain, legacy bool) *link {
-	l := &link{t: t, guard: g, remote: remote, legacy: legacy}
+func connect(t *testing.T, g *Guard, remote *chain) *link {
+	l := &link{t: t, guard: g, remote: remote}
 	l.gate = Gate(recorder{}, func(e p2p.Envelope) { l.add(&l.previewed, e.Message) })
 	g.SetSwitch(linkSwitch{})
 	g.AddPeer(g.InitPeer(l))
@@ -115,26 +102,10 @@ func (l *link) status() proto.Message { return &bcproto.StatusResponse{Height: l
 // respond answers the outstanding requests.
 func (l *link) respond() {
 	for _, request := range l.take(&l.requests) {
-		if r, is := request.(*bcproto.BlockRequest); is {
-			l.respondWithBlock(r.Height)
-			continue
-		}
 		back := &link{}
 		newGuard(l.t, l.remote).Receive(p2p.Envelope{Src: back, Message: recoded(l.t, request)})
 		l.guard.Receive(p2p.Envelope{Src: l, Message: recoded(l.t, back.requests[0])})
 	}
-}
-
-func (l *link) respondWithBlock(height int64) {
-	if height < l.remote.base {
-		l.send(&bcproto.NoBlockResponse{Height: height})
-		return
-	}
-	block, err := l.remote.blocks[height-1].ToProto()
-	must(l.t, err)
-	encoded, err := block.Marshal()
-	must(l.t, err)
-	l.send(&blocksync.Block{Encoded: encoded})
 }
 
 func recoded(t *testing.T, m proto.Message) proto.Message {
@@ -158,13 +129,9 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-// forBothReleases runs a test twice: with a current peer, and with a legacy peer that lacks the fork detection channel.
-func forBothReleases(t *testing.T, name string, test func(t *testing.T, legacy bool)) {
-	for _, legacy := range []bool{false, true} {
-		t.Run(fmt.Sprintf("%s/legacy=%t", name, legacy), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { test(t, legacy) })
-		})
-	}
+// inFakeTime runs a subtest with synctest's clock.
+func inFakeTime(t *testing.T, name string, test func(t *testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
 func TestPeerIsDisconnectedOnlyIfItsBlockHashDiffers(t *testing.T) {
@@ -189,8 +156,8 @@ func TestPeerIsDisconnectedOnlyIfItsBlockHashDiffers(t *testing.T) {
 		"diverged, adjacent":   {adjacent, 1, 1},
 		"forged signatures":    {forged, 1, 0},
 	} {
-		forBothReleases(t, name, func(t *testing.T, legacy bool) {
-			l := connect(t, newGuard(t, ours), c.remote, legacy)
+		inFakeTime(t, name, func(t *testing.T) {
+			l := connect(t, newGuard(t, ours), c.remote)
 			sent := l.send(other.vote(7, 0), other.vote(7, 1))
 			l.expect()
 			sent = append(sent, l.send(l.status())...)
@@ -234,8 +201,8 @@ func TestWrongLastCommitMetadataIsNotTreatedAsAFork(t *testing.T) {
 			"local block": {faulty, parent}, "local first block": {&pruned, parent}, "local header": {&headers, parent},
 			"peer's block": {parent, faulty}, "peer's first block": {parent, &pruned}, "peer's header": {parent, &headers},
 		} {
-			forBothReleases(t, flaw+"/"+name, func(t *testing.T, legacy bool) {
-				l := connect(t, newGuard(t, pair[0]), pair[1], legacy)
+			inFakeTime(t, flaw+"/"+name, func(t *testing.T) {
+				l := connect(t, newGuard(t, pair[0]), pair[1])
 				sent := l.send(l.status())
 				l.respond()
 				advance(disconnectAfter)
@@ -257,9 +224,9 @@ func TestForkIsDetectedOnAnExistingConnection(t *testing.T) {
 	pruned := other.extended(t, "", 9)
 	pruned.base = 5
 	for name, atFirst := range map[string]*chain{"ahead": other, "pruned": pruned, "syncs later": new(chain)} {
-		forBothReleases(t, name, func(t *testing.T, legacy bool) {
+		inFakeTime(t, name, func(t *testing.T) {
 			ours := common.extended(t, "", 3)
-			l := connect(t, newGuard(t, ours), atFirst, legacy)
+			l := connect(t, newGuard(t, ours), atFirst)
 			sent := l.send(l.status())
 			l.respond()
 			l.remote = other
@@ -280,9 +247,9 @@ func TestForkIsDetectedOnAnExistingConnection(t *testing.T) {
 
 func TestNormalSyncCausesNoExtraForkCheckRequests(t *testing.T) {
 	all := new(chain).extended(t, "common", 9)
-	forBothReleases(t, "", func(t *testing.T, legacy bool) {
+	synctest.Test(t, func(t *testing.T) {
 		ours := all.extended(t, "", 2)
-		l := connect(t, newGuard(t, ours), all.extended(t, "", 6), legacy)
+		l := connect(t, newGuard(t, ours), all.extended(t, "", 6))
 		sent := l.send(l.status())
 		l.respond()
 		l.expect(sent...)
@@ -298,8 +265,8 @@ func TestNormalSyncCausesNoExtraForkCheckRequests(t *testing.T) {
 
 func TestQueuedMessagesAreDeliveredIfTheForkCheckGetsNoReply(t *testing.T) {
 	ours := new(chain).extended(t, "ours", 3)
-	forBothReleases(t, "timeout", func(t *testing.T, legacy bool) {
-		l := connect(t, newGuard(t, ours), ours, legacy)
+	inFakeTime(t, "timeout", func(t *testing.T) {
+		l := connect(t, newGuard(t, ours), ours)
 		sent := l.send(ours.vote(3, 0))
 		advance(previewAfter)
 		sent = append(sent, l.send(ours.vote(3, 1))...)
@@ -310,8 +277,8 @@ func TestQueuedMessagesAreDeliveredIfTheForkCheckGetsNoReply(t *testing.T) {
 		advance(responseTimeout)
 		l.expect(append(sent, l.send(ours.vote(3, 2))...)...)
 	})
-	forBothReleases(t, "full queue", func(t *testing.T, legacy bool) {
-		l := connect(t, newGuard(t, ours), ours, legacy)
+	inFakeTime(t, "full queue", func(t *testing.T) {
+		l := connect(t, newGuard(t, ours), ours)
 		part := &cmtcons.BlockPart{Height: 4, Part: cmtproto.Part{Bytes: make([]byte, 1<<20)}}
 		l.expect(l.send(slices.Repeat([]proto.Message{part}, maxQueuedBytes>>20)...)...)
 	})
@@ -322,7 +289,7 @@ func TestPollingDetectsAForkAndBansThePeerTemporarily(t *testing.T) {
 		common := new(chain).extended(t, "common", 3)
 		ours := common.extended(t, "", 3)
 		g := newGuard(t, ours)
-		l := connect(t, g, common, false)
+		l := connect(t, g, common)
 		l.respond()
 		l.remote = common.extended(t, "other", 4)
 		l.grow(ours, common.extended(t, "ours", 4))
@@ -335,7 +302,7 @@ func TestPollingDetectsAForkAndBansThePeerTemporarily(t *testing.T) {
 		if l.IsRunning() || g.Refuses(string(peerID)) {
 			t.Error("the peer is still connected, or can never reconnect")
 		}
-		connect(t, g, ours, false).respond()
+		connect(t, g, ours).respond()
 		if got := metrics(t, g); got != "tallystick_conflicting_history=1 tallystick_diverged_peers=0 " {
 			t.Error(got)
 		}
@@ -388,16 +355,6 @@ func TestForkCheckEncodingIsStableAndMalformedMessagesAreRejected(t *testing.T) 
 		if err := new(message).Unmarshal([]byte(in)); (err == nil) != valid {
 			t.Errorf("%x: %v", in, err)
 		}
-	}
-}
-
-func TestDroppedRequestForABlockIsRepeated(t *testing.T) {
-	l := &link{legacy: true, congested: true}
-	c := &connection{peer: l, legacy: true, request: &request{height: 5}}
-	c.announce(5)
-	l.congested = false
-	if c.announce(5); len(l.requests) != 1 {
-		t.Errorf("the peer received the requests %v", l.requests)
 	}
 }
 

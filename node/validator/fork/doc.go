@@ -42,8 +42,6 @@
 //
 // A node has at most one request outstanding per connection, and ignores unsolicited
 // responses and unknown kinds. A malformed message of a known kind ends the connection.
-// Peers without the channel are asked for one block on the block sync channel instead,
-// and are not polled.
 //
 // # The consensus WAL
 //

@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/node/comet/screen"
-	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 const (
@@ -147,7 +146,7 @@ func (g *Guard) OnStop() {
 
 // InitPeer implements p2p.Reactor.
 func (g *Guard) InitPeer(p p2p.Peer) p2p.Peer {
-	p.Set(connectionKey, &connection{guard: g, peer: p, legacy: !reactor.HasChannel(p, Channel)})
+	p.Set(connectionKey, &connection{guard: g, peer: p})
 	return p
 }
 

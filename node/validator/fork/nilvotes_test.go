@@ -25,16 +25,12 @@ func nilCommit(t *testing.T, height int64) *types.Commit {
 
 func TestNilPrecommitsAreNotStoredAsForkEvidence(t *testing.T) {
 	ours := new(chain).extended(t, "common", 3)
-	forged := ours.extended(t, "forged", 4)
-	forged.blocks[3].LastBlockID, forged.blocks[3].LastCommit = types.BlockID{}, nilCommit(t, 3)
-	forged.blocks[3].LastCommit.BlockID = ours.commits[2].BlockID
-	l := connect(t, newGuard(t, ours), forged, true)
-	l.send(l.status())
-	l.respond()
+	l, forged := connect(t, newGuard(t, ours), ours), &message{kind: kindResponse, height: 3, commit: nilCommit(t, 3)}
+	connectionOf(l).receiveResponse(forged)
 	if files, err := conflictFiles(l.guard.options.ConflictsDir); len(files) > 0 || err != nil || !l.guard.Refuses(string(peerID)) {
 		t.Errorf("stored %v (%v), or the peer was accepted", files, err)
 	}
-	encoded, err := (&message{kind: kindResponse, height: 3, commit: nilCommit(t, 3)}).Marshal()
+	encoded, err := forged.Marshal()
 	must(t, err)
 	if new(message).Unmarshal(encoded) == nil {
 		t.Error("the history channel accepts the commit")
@@ -59,7 +55,7 @@ func TestStoredNilPrecommitsAreNotReportedAsAFork(t *testing.T) {
 		}
 	}
 	expect("after the upgrade", 0)
-	l := connect(t, New(options), other, false)
+	l := connect(t, New(options), other)
 	l.respond()
 	expect("after a real conflict with the same peer", 1)
 }

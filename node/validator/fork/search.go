@@ -41,7 +41,7 @@ func (g *Guard) sameUpTo(id p2p.ID, height int64) {
 // continueSearch requests the next commit of a diverged peer, unless the search is done.
 func (c *connection) continueSearch() {
 	c.searched = 0
-	if s := c.guard.searchOf(c.peer.ID()); !s.done() && !c.legacy {
+	if s := c.guard.searchOf(c.peer.ID()); !s.done() {
 		c.searched = s.next()
 		c.disconnect.Reset(searchTimeout)
 		c.peer.TrySend(p2p.Envelope{ChannelID: Channel, Message: &message{kind: kindRequest, height: c.searched}})

@@ -25,7 +25,7 @@ func TestSearchFindsTheFirstForkedBlockDespiteReconnections(t *testing.T) {
 				return validators.Copy(), nil
 			}
 			for range bits.Len(height) { // each connection lasts for one step of the binary search
-				l := connect(t, g, other, false)
+				l := connect(t, g, other)
 				l.respond()
 				l.respond()
 				if advance(searchTimeout); l.IsRunning() {
@@ -46,7 +46,7 @@ func TestPeerCountsAsOnTheSameChainOnlyIfItsLatestBlockWasChecked(t *testing.T) 
 		synctest.Test(t, func(t *testing.T) {
 			g := newGuard(t, ours)
 			g.options.Peers = func() []string { return []string{string(peerID)} }
-			connect(t, g, ours.extended(t, "ours", height), false).respond()
+			connect(t, g, ours.extended(t, "ours", height)).respond()
 			if g.Matched(string(peerID)) != matched {
 				t.Errorf("a peer at height %d is matched: %t", height, !matched)
 			}

@@ -20,7 +20,7 @@ const (
 )
 
 // Peers is the reactor that asks each new peer for this validator's latest vote, and serves the same
-// request from other validators. Peers of earlier releases lack the channel and are not asked.
+// request from other validators. Nodes with an external signer, and `tally join`, lack the channel and are not asked.
 type Peers struct {
 	reactor.Base
 	see      func(*types.Vote)

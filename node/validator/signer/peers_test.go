@@ -115,10 +115,10 @@ func FuzzLog(tf *testing.F) {
 	})
 }
 
-// link is a fake peer that records the messages sent to it. If `old` is set, it rejects them, like an earlier release.
+// link is a fake peer that records the messages sent to it. If `lacksChannel` is set, it rejects them.
 type link struct {
 	*mock.Peer
-	old bool
+	lacksChannel bool
 
 	mu   sync.Mutex
 	sent []*Message // guarded by mu
@@ -130,14 +130,14 @@ func newLink() *link { return &link{Peer: mock.NewPeer(net.IPv4(127, 0, 0, 1))} 
 func (l *link) TrySend(e p2p.Envelope) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.old {
+	if !l.lacksChannel {
 		l.sent = append(l.sent, e.Message.(*Message))
 	}
-	return !l.old
+	return !l.lacksChannel
 }
 
 // At startup, a validator asks its peers for its own latest vote. Wait allows responseTimeout for the answers, and skips
-// peers of earlier releases. If the validator cannot commit blocks alone, Wait also blocks until a peer connects.
+// peers without the channel. If the validator cannot commit blocks alone, Wait also blocks until a peer connects.
 func TestValidatorWaitsForPeerAnswersUntilTheTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		commitsAlone bool
@@ -145,7 +145,7 @@ func TestValidatorWaitsForPeerAnswersUntilTheTimeout(t *testing.T) {
 		want         time.Duration
 	}{
 		"nobody":     {true, func(*Peers) {}, responseTimeout},
-		"old peers":  {false, func(r *Peers) { l := newLink(); l.old = true; r.AddPeer(l) }, 0},
+		"no channel": {false, func(r *Peers) { l := newLink(); l.lacksChannel = true; r.AddPeer(l) }, 0},
 		"answered":   {false, func(r *Peers) { l := newLink(); r.AddPeer(l); r.Receive(p2p.Envelope{Src: l, Message: newAnswer(nil)}) }, 0},
 		"silent":     {false, func(r *Peers) { r.AddPeer(newLink()) }, responseTimeout},
 		"gone":       {true, func(r *Peers) { l := newLink(); r.AddPeer(l); r.RemovePeer(l, nil) }, responseTimeout},

@@ -98,7 +98,7 @@ func (w *world) applyDistance(l *link) {
 	case first.other != nil:
 		first.delay, first.other.delay = distantRoundTrip/2, distantRoundTrip/2
 	default:
-		first.info.Channels = append(first.info.Channels, blocksync.Channel)
+		first.reads = append(first.reads, blocksync.Channel)
 		first.blockRequests = make(chan int64, 1<<10) // more than a node leaves outstanding
 		first.enqueue(blocksync.Channel, &bcproto.StatusResponse{Base: 1, Height: 1e9})
 	}

@@ -39,6 +39,7 @@ type connection struct {
 	remote        *member
 	other         *connection // nil if the adversary acts for the remote member
 	info          p2p.DefaultNodeInfo
+	reads         []byte // the channels that the remote member reads; sending fails on the others
 	values        sync.Map
 	received      atomic.Int64 // the number of messages
 	wake          chan struct{}
@@ -60,6 +61,7 @@ func newConnection(owner *process, remote *member) *connection {
 	c := &connection{owner: owner, remote: remote, wake: make(chan struct{}, 1)}
 	c.info = owner.engine.Switch().NodeInfo().(p2p.DefaultNodeInfo)
 	c.info.DefaultNodeID, c.info.Channels = remote.id, slices.Sorted(maps.Keys(owner.reactors))
+	c.reads = c.info.Channels
 	c.BaseService = *service.NewBaseService(nil, remote.name, c)
 	return c
 }
@@ -84,12 +86,15 @@ func (c *connection) Get(key string) any {
 }
 
 func (c *connection) Status() (s conn.ConnectionStatus) {
+	if c.other == nil {
+		c.received.Add(1) // the adversary keeps its connections alive
+	}
 	s.RecvMonitor.Bytes = c.received.Load() // the node only checks whether it changes
 	return s
 }
 
 func (c *connection) Send(e p2p.Envelope) bool {
-	if !c.IsRunning() || !c.info.HasChannel(e.ChannelID) {
+	if !c.IsRunning() || !slices.Contains(c.reads, e.ChannelID) {
 		return false
 	}
 	switch {

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"maps"
 	"slices"
 	"testing/synctest"
 
@@ -58,9 +59,11 @@ func (w *world) connect(a, b *member) {
 		first.other.other = first
 		l.ends = append(l.ends, first.other)
 	} else {
-		first.info.Channels = []byte{consensus.StateChannel, consensus.DataChannel, consensus.VoteChannel, consensus.VoteSetBitsChannel, fork.Channel}
-		if w.chance(80) { // the node then finds the member absent, and stops gossip between honest nodes when it can
-			first.info.Channels = append(first.info.Channels, presence.Channel)
+		first.reads = []byte{
+			consensus.StateChannel, consensus.DataChannel, consensus.VoteChannel, consensus.VoteSetBitsChannel, fork.Channel, presence.Channel,
+		}
+		if !w.chance(80) { // otherwise the node finds the member absent, and stops gossip between honest nodes when it can
+			first.reportPresent(2, slices.Sorted(maps.Keys(w.roster))...)
 		}
 	}
 	w.applyDistance(l)

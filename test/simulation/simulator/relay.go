@@ -68,12 +68,21 @@ func (w *world) cutRandomLinks() {
 
 // reportFaultyPresent keeps honest validators from skipping the faulty members' turns.
 func (w *world) reportFaultyPresent() {
-	const format, hops = 1, 0
 	for _, c := range w.connections() {
-		if c.other == nil && c.info.HasChannel(presence.Channel) {
-			c.enqueue(presence.Channel, &gogotypes.BytesValue{Value: slices.Concat([]byte{format}, []byte(c.remote.key.Address), []byte{hops})})
+		if c.other == nil {
+			c.reportPresent(0, string(c.remote.key.Address))
 		}
 	}
+}
+
+// reportPresent makes a faulty member claim a path to validators, whose addresses must be sorted.
+func (c *connection) reportPresent(hops byte, addresses ...string) {
+	const format = 1
+	report := []byte{format}
+	for _, address := range addresses {
+		report = append(append(report, address...), hops)
+	}
+	c.enqueue(presence.Channel, &gogotypes.BytesValue{Value: report})
 }
 
 // checkRelay requires a block that one validator has to reach the others, unless the round ends first. The limit is half of
