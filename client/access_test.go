@@ -230,3 +230,14 @@ func TestReadsRespectTheRateLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestNotKeptErrorReportsThatOnlyThePredecessorHasMore(t *testing.T) {
+	n := newFake(t, "net-a")
+	n.on("ledger_getHistory", func([]json.RawMessage) (any, *fakeError) {
+		return nil, &fakeError{wire.CodeNotFound, "no earlier blocks", wire.ErrorData{Name: "notKept", OnlyPredecessor: true}}
+	})
+	_, err := dial(t, n).History(t.Context(), wire.Subject{Reference: "inv-1"}, wire.Page{})
+	if e := wants(t, err, "notKept"); !e.OnlyPredecessor {
+		t.Errorf("got %+v", e)
+	}
+}

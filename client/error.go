@@ -114,6 +114,9 @@ type Error struct {
 	// RetryAfter is how long to wait before calling the node again, or 0 if the
 	// node did not specify it.
 	RetryAfter time.Duration
+	// OnlyPredecessor is set for the error notKept if the node has every block of a successor network, so that only the
+	// predecessor's records can have more.
+	OnlyPredecessor bool
 	// Node is the URL of the node that returned the error or failed to respond.
 	Node string
 
@@ -256,6 +259,7 @@ func fromNode(url string, called rpc.Error) *Error {
 	e.Name = cmp.Or(data.Name, nameUnknown)
 	e.RetryAfter = time.Duration(min(data.RetryAfterMs, 1<<31)) * time.Millisecond
 	e.Hint = data.Hint
+	e.OnlyPredecessor = data.OnlyPredecessor
 	e.LedgerCode = ledger.Code(data.Code)
 	e.Hash = data.Hash
 	e.BodyHash = data.BodyHash

@@ -29,7 +29,7 @@ func (n *testnet) emptyVolume(t *testing.T, i int) {
 func (n *testnet) explains(i int, texts ...string) {
 	n.t.Helper()
 	n.until("the status says: "+strings.Join(texts, ", "), func() bool {
-		status := n.nodes[i].monitor.Explain()
+		status := n.nodes[i].monitor.Explain().String()
 		for _, text := range texts {
 			if !strings.Contains(status, text) {
 				return false

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/tools/doctor"
 )
 
@@ -44,7 +45,7 @@ func TestGenesisMismatchIsDiagnosed(t *testing.T) {
 	n.wantExit(odd, "consensus stopped at height 1: "+comet.GenesisDiffers)
 	diagnosed(doctor.Failure)
 	n.reach(0, 4)
-	if status := n.nodes[0].monitor.Explain(); strings.Contains(status, comet.GenesisDiffers) {
+	if status := n.nodes[0].monitor.Explain(); status.Has(wire.CauseGenesisDiffers) {
 		t.Errorf("a node that has blocks reports: %s", status)
 	}
 

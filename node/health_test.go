@@ -44,6 +44,9 @@ func healthOf(t testing.TB, n *Node, path string) monitor.Health {
 	if err := json.Unmarshal([]byte(body), &h); err != nil {
 		t.Fatalf("%s: %v in %q", path, err, body)
 	}
+	if path == "/readyz" && !slices.Equal(h.Causes.Reasons(), h.Reasons) {
+		t.Errorf("the causes %+v do not match the reasons %q", h.Causes, h.Reasons)
+	}
 	if h.OK != (status == http.StatusOK) || h.OK != (len(h.Reasons) == 0) || h.Reasons == nil {
 		t.Errorf("%s: status %d with %s", path, status, body)
 	}

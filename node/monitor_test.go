@@ -22,7 +22,7 @@ import (
 	"github.com/tallystick/tallystick/node/blockreaders"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // reports waits until node i's /readyz and status both contain all the words.
@@ -68,7 +68,7 @@ func TestStuckCommitShowsInReadinessAndMetrics(t *testing.T) {
 	release := sync.OnceFunc(lock.Unlock)
 	defer release()
 	net.until("readiness reports the stuck commit", func() bool {
-		return strings.Contains(strings.Join(healthOf(t, n, "/readyz").Reasons, ""), monitor.CommitStuck)
+		return healthOf(t, n, "/readyz").Causes.Has(wire.CauseCommitStuck)
 	})
 	net.until("the node logs the stuck commit", logged.Load)
 	_, body := get(t, "http://"+n.MetricsAddress()+"/metrics")

@@ -284,7 +284,7 @@ func (n *Node) openMonitors() {
 		Diverged: n.validator.DivergedPeers, Behind: n.validator.Behind, Discounted: n.validator.Discounted, Recorded: n.validator.RecordedHeight,
 	})
 	n.monitor = monitor.New(monitor.Options{
-		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: n.peers.IDs, Paused: n.validator.Paused,
+		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: n.peers.IDs, Obstacles: n.validator.Obstacles,
 		Unsure: n.validator.Unsure, NotVoting: n.validator.NotVoting, KeyChanged: n.validator.KeyChanged,
 		Failure: func() error { return n.failureOr(nil) }, Stopping: n.quiet.Load, Registry: n.registry, ClockAhead: n.clocks().Ahead,
 	})
@@ -304,7 +304,7 @@ func (n *Node) openAPI() error {
 				return chainproof.Links(n.home.LinksDir()).Until(chain, height)
 			},
 		},
-		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,
+		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, Causes: n.monitor.Explain,
 		Committed: n.sync.LastCommit, Configured: n.peers.Peers, Connected: n.engine.Peers, ValidatorOf: n.engine.ValidatorOf,
 		Version: n.options.Version, NodeID: n.ID(), Validator: n.engine.PubKey.Address(),
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
+// CertificateWarning starts each warning about the validity period of the certificate in rpc.tls_cert.
+const CertificateWarning = "the TLS certificate"
+
 const (
 	maxPEMBytes = 1 << 20
 	// The node logs a warning if its TLS certificate expires within expirySoon.
@@ -41,11 +44,11 @@ func readCertificate(c config.RPC, home nodehome.Dir, log *slog.Logger) (*tls.Ce
 	now, leaf := time.Now(), pair.Leaf // X509KeyPair has parsed it
 	switch {
 	case now.After(leaf.NotAfter):
-		log.Warn("the TLS certificate has expired: clients will reject it", "file", certPath, "notAfter", leaf.NotAfter)
+		log.Warn(CertificateWarning+" has expired: clients will reject it", "file", certPath, "notAfter", leaf.NotAfter)
 	case now.Before(leaf.NotBefore):
-		log.Warn("the TLS certificate is not valid yet: clients will reject it", "file", certPath, "notBefore", leaf.NotBefore)
+		log.Warn(CertificateWarning+" is not valid yet: clients will reject it", "file", certPath, "notBefore", leaf.NotBefore)
 	case now.Add(expirySoon).After(leaf.NotAfter):
-		log.Warn("the TLS certificate expires soon: replace it and send SIGHUP", "file", certPath, "notAfter", leaf.NotAfter)
+		log.Warn(CertificateWarning+" expires soon: replace it and send SIGHUP", "file", certPath, "notAfter", leaf.NotAfter)
 	}
 	return &pair, nil
 }

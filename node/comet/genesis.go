@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// GenesisDiffers starts every description of a difference between genesis documents. A description has no semicolon.
+	// GenesisDiffers starts every description of a difference between genesis documents.
 	GenesisDiffers = "the genesis documents differ"
 	// GenesisRemedy is the advice for such a difference.
 	GenesisRemedy = "compare the hash that `tally genesis verify genesis.json` prints with the other members', " +

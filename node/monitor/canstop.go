@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/node/monitor/stopcheck"
@@ -35,7 +34,7 @@ func (m *Monitor) serveCanStop(w http.ResponseWriter, r *http.Request) {
 func (m *Monitor) canStop(ctx context.Context) Health {
 	answer, reason := stopcheck.Node{
 		App: m.App, Ledger: m.Data.Ledger, Engine: m.Engine, Sync: m.Sync, ClockAhead: m.ClockAhead, KeyChanged: m.KeyChanged,
-		Problem: func() string { return strings.Join(m.notRunning(), "; ") },
+		Problem: func() string { return m.notRunning().String() },
 	}.Check(ctx)
 	h := Health{Answer: answer}
 	if answer != stopcheck.Yes {

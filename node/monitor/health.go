@@ -13,7 +13,8 @@ import (
 
 	"github.com/tallystick/tallystick/node/monitor/stopcheck"
 	"github.com/tallystick/tallystick/node/monitor/syncstatus"
-	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
@@ -21,9 +22,9 @@ const (
 	maxIndexLag = 2
 	// maxScrapes limits concurrent requests for metrics.
 	maxScrapes = 64
-
-	notStarted = "not started yet"
 )
+
+var notStarted = wire.Cause{Name: wire.CauseStarting, Message: "not started yet"}
 
 // Health is the body of /healthz, /readyz, /votingz and /canstopz.
 type Health struct {
@@ -31,6 +32,7 @@ type Health struct {
 	Height  uint64   `json:"height"`  // the highest height that the node serves
 	Reasons []string `json:"reasons"` // the problems; empty if OK
 
+	Causes wire.Causes      `json:"causes,omitempty"` // only from /readyz: one for each reason, in the same order
 	Answer stopcheck.Answer `json:"answer,omitempty"` // only from /canstopz
 }
 
@@ -45,7 +47,10 @@ func (m *Monitor) Handler() http.Handler {
 		metrics.ServeHTTP(w, r)
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, Health{Reasons: m.Unhealthy()}) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, Health{Reasons: m.Unready()}) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		causes := m.readiness()
+		m.report(w, Health{Reasons: causes.Reasons(), Causes: causes})
+	})
 	mux.HandleFunc("GET /votingz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, Health{Reasons: m.VotingProblems()}) })
 	mux.HandleFunc("GET /canstopz", m.serveCanStop)
 	if c := m.Data.Config.Metrics; c.Pprof && c.Listen != "" {
@@ -81,68 +86,93 @@ func (m *Monitor) Unhealthy() []string {
 }
 
 // Unready lists the reasons not to send this node any clients. It answers even if a commit is stuck.
-func (m *Monitor) Unready() []string { return append(m.notRunning(), m.condition.Get().unready...) }
+func (m *Monitor) Unready() []string { return m.readiness().Reasons() }
+
+// readiness returns the causes of Unready.
+func (m *Monitor) readiness() wire.Causes {
+	return append(m.notRunning(), m.condition.Get().unready...)
+}
 
 // notRunning lists the signs that the node has failed, is stopping or is stuck. It never blocks.
-func (m *Monitor) notRunning() []string {
-	reasons := m.Unhealthy()
+func (m *Monitor) notRunning() wire.Causes {
+	causes := cause(wire.CauseFailed, strings.Join(m.Unhealthy(), "; "))
 	if m.Stopping() {
-		reasons = append(reasons, "stopping")
+		causes = append(causes, wire.Cause{Name: wire.CauseStopping, Message: "stopping"})
 	}
-	if why := m.commitStuck(); why != "" {
-		reasons = append(reasons, why)
-	}
-	return reasons
+	return append(causes, m.commitStuck()...)
 }
 
 // VotingProblems lists the reasons not to rely on this node's vote, which include those of Unready.
 func (m *Monitor) VotingProblems() []string {
-	reasons := m.Unready()
-	if why := m.condition.Get().notVoting; why != "" && !slices.Contains(reasons, why) {
-		reasons = append(reasons, why)
+	causes := m.readiness()
+	if why := m.condition.Get().notVoting; why != "" && !strings.Contains(causes.String(), why) {
+		return append(causes.Reasons(), why)
 	}
-	return reasons
+	return causes.Reasons()
 }
 
 // notVoting explains why this node's votes are not helping to commit blocks, or returns "".
 func (m *Monitor) notVoting(now syncstatus.Status) string {
-	return cmp.Or(m.keyRotated(), m.NotVoting(), now.Reason)
+	return cmp.Or(m.keyRotated().String(), m.NotVoting(), now.Reason)
 }
 
 // notServing runs the readiness checks that may block on a lock or the disk, and returns the problems found.
-func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []string) {
+func (m *Monitor) notServing(now syncstatus.Status, paused wire.Causes) (causes wire.Causes) {
 	if err := m.App.Outdated(); err != nil {
-		reasons = append(reasons, err.Error())
+		causes = cause(wire.CauseUpgradeRequired, err.Error())
 	}
 	if !m.Engine.Running() {
-		return append(reasons, notStarted)
+		return append(causes, notStarted)
 	}
 	if now.State == syncstatus.Behind {
-		reasons = append(reasons, now.Reason)
+		causes = append(causes, now.Causes()...)
 	}
 	mayBatch := now.State == syncstatus.Behind && m.Engine.Syncing() // the index then gets blocks only after their batch
 	if at, has := m.Data.Ledger.Height(), m.Data.Index.Height(); at > has+maxIndexLag && !mayBatch {
-		reasons = append(reasons, fmt.Sprintf("the receipt index is at height %d of %d", has, at))
+		causes = append(causes, wire.Cause{Name: wire.CauseIndexLagging, Message: fmt.Sprintf("the receipt index is at height %d of %d", has, at)})
 	}
 	if want := len(m.Peers()); want > 0 && m.Engine.Switch().Peers().Size() == 0 {
-		reasons = append(reasons, fmt.Sprintf("none of the %d configured peers is connected", want))
+		causes = append(causes, wire.Cause{Name: wire.CauseNoPeers, Message: fmt.Sprintf("none of the %d configured peers is connected", want)})
 	}
-	if m.Data.Ledger.Height() == 0 && !retention.IsGap(now.Reason) {
-		reasons = append(reasons, "this node has no block yet")
+	if m.Data.Ledger.Height() == 0 && now.Gap == nil {
+		causes = append(causes, wire.Cause{Name: wire.CauseNoBlocks, Message: "this node has no block yet"})
 	}
-	if why := m.keyRotated(); why != "" {
-		reasons = append(reasons, why)
-	} else if paused != "" && (now.State == syncstatus.Stalled || now.State == syncstatus.Behind && (m.Unsure() || m.Sync.Overdue())) {
-		reasons = append(reasons, paused)
+	if rotated := m.keyRotated(); rotated != nil {
+		causes = append(causes, rotated...)
+	} else if len(paused) > 0 && (now.State == syncstatus.Stalled || now.State == syncstatus.Behind && (m.Unsure() || m.Sync.Overdue())) {
+		causes = append(causes, paused...)
 	}
-	return reasons
+	return causes
 }
 
-// Explain describes the node's problems for `tally status`, or returns "" if it has none.
-func (m *Monitor) Explain() string {
-	if why := m.commitStuck(); why != "" {
-		return why // the other checks may be blocked too
+// Explain returns the node's problems, for its status.
+func (m *Monitor) Explain() wire.Causes {
+	if stuck := m.commitStuck(); stuck != nil {
+		return stuck // the other checks may be blocked too
 	}
-	reasons := []string{m.Sync.Explain(), m.Engine.GenesisProblem(), cmp.Or(m.keyRotated(), m.Paused())}
-	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "; ")
+	votes := m.keyRotated()
+	if votes == nil {
+		votes = m.paused()
+	}
+	return slices.Concat(m.Sync.Explain(), cause(wire.CauseGenesisDiffers, m.Engine.GenesisProblem()), votes)
+}
+
+// paused names the obstacles to this validator's votes.
+func (m *Monitor) paused() wire.Causes {
+	o := m.Obstacles()
+	all := wire.Causes{
+		{Name: wire.CauseBlocksMissing, Message: o.MissingBlocks},
+		{Name: wire.CauseSignerFailing, Message: o.Signer},
+		{Name: wire.CauseLostVotes, Message: o.LostVotes, Hint: signer.LostVotesRemedy},
+		{Name: wire.CauseVotingPaused, Message: o.Pause},
+	}
+	return slices.DeleteFunc(all, func(c wire.Cause) bool { return c.Message == "" })
+}
+
+// cause returns a list with one cause, or nil if the message is empty.
+func cause(name, message string) wire.Causes {
+	if message == "" {
+		return nil
+	}
+	return wire.Causes{{Name: name, Message: message}}
 }

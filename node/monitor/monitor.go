@@ -23,11 +23,11 @@ import (
 	"github.com/tallystick/tallystick/node/monitor/syncstatus"
 	"github.com/tallystick/tallystick/node/monitor/watchdog"
 	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/validator"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
-	// CommitStuck is the prefix of the status reason that a node gives while a commit is stuck.
-	CommitStuck = "a commit is stuck"
 	// sampleWithin is how long health checks and metrics wait for a lock or the disk.
 	sampleWithin = time.Second
 	// checkInterval is how often commits, votes and peers are checked.
@@ -40,11 +40,11 @@ type Options struct {
 	App       *app.Application
 	Engine    *comet.Engine
 	Sync      *syncstatus.Tracker
-	Peers     func() []string // the IDs of the configured peers
-	Paused    func() string   // why this validator is not voting, or ""
-	Unsure    func() bool     // this validator has lost votes, and the chain seems to need it
-	NotVoting func() string   // like Paused, but "" only if the validator is known to vote
-	Failure   func() error    // why the node must stop, or nil
+	Peers     func() []string            // the IDs of the configured peers
+	Obstacles func() validator.Obstacles // why this validator is not voting
+	Unsure    func() bool                // this validator has lost votes, and the chain seems to need it
+	NotVoting func() string              // describes the obstacles, and is "" only if the validator is known to vote
+	Failure   func() error               // why the node must stop, or nil
 	Stopping  func() bool
 	Registry  *prometheus.Registry
 	// ClockAhead returns how far the local clock is ahead of the peers' clocks.
@@ -69,7 +69,7 @@ type Monitor struct {
 
 // condition is the part of the node's status that requires locks or disk reads.
 type condition struct {
-	unready            []string
+	unready            wire.Causes
 	notVoting          string
 	catchingUp         bool
 	votingPaused       bool
@@ -79,10 +79,10 @@ type condition struct {
 // New creates a monitor and registers its metrics. The receipt index must be open.
 func New(o Options) *Monitor {
 	m := &Monitor{Options: o, StuckAfter: 30 * time.Second, signing: liveness.NewTracker(o.Engine.PubKey.Address(), time.Now())}
-	m.condition = watchdog.NewSampler(condition{unready: []string{notStarted}}, sampleWithin, func() (c condition) {
-		defer chaindb.OnDatabaseFailure(func(err error) { c.unready = []string{err.Error()} })
-		now, paused := o.Sync.Status(), o.Paused()
-		return condition{m.notServing(now, paused), m.notVoting(now), now.State == syncstatus.Behind, paused != "", m.unsupportedUpgrade()}
+	m.condition = watchdog.NewSampler(condition{unready: wire.Causes{notStarted}}, sampleWithin, func() (c condition) {
+		defer chaindb.OnDatabaseFailure(func(err error) { c.unready = cause(wire.CauseFailed, err.Error()) })
+		now, paused := o.Sync.Status(), m.paused()
+		return condition{m.notServing(now, paused), m.notVoting(now), now.State == syncstatus.Behind, len(paused) > 0, m.unsupportedUpgrade()}
 	})
 	m.registerMetrics()
 	return m
@@ -120,18 +120,21 @@ func (m *Monitor) WatchCommits(ctx context.Context) {
 		return applied >= stored || applied > before || m.App.Outdated() != nil
 	}
 	m.commits.Run(ctx, checkInterval, m.StuckAfter, progressed, func() {
-		if why := m.commitStuck(); why != "" {
+		if why := m.commitStuck().String(); why != "" {
 			m.Data.Log.Error("this node is not committing blocks", "reason", why)
 		}
 	})
 }
 
-// commitStuck describes a stuck commit, or returns "". It never blocks.
-func (m *Monitor) commitStuck() string {
+// commitStuck describes a stuck commit, or returns nil. It never blocks.
+func (m *Monitor) commitStuck() wire.Causes {
 	blocked := m.commits.Blocked()
 	if blocked < m.StuckAfter {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: no progress for %s at height %d; check the disk that holds %s, then restart the node",
-		CommitStuck, blocked.Round(time.Second), m.Data.Ledger.Height(), m.Data.Home.DataDir())
+	return wire.Causes{{
+		Name:    wire.CauseCommitStuck,
+		Message: fmt.Sprintf("a commit is stuck: no progress for %s at height %d", blocked.Round(time.Second), m.Data.Ledger.Height()),
+		Hint:    fmt.Sprintf("check the disk that holds %s, then restart the node", m.Data.Home.DataDir()),
+	}}
 }

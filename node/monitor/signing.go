@@ -7,6 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // WatchSigning tracks the validators' votes and this node's key, until ctx ends.
@@ -17,7 +18,7 @@ func (m *Monitor) WatchSigning(ctx context.Context) {
 		if err := m.observeSigning(catchingUp); err != nil {
 			m.Data.Log.Warn("cannot check which validators are signing", "err", err)
 		}
-		why := m.keyRotated()
+		why := m.keyRotated().String()
 		if why != "" && !logged && !catchingUp {
 			m.Data.Log.Error("this validator is not voting", "reason", why)
 		}
@@ -80,11 +81,11 @@ func (m *Monitor) validatorNames(height ledger.Height) (map[string]string, error
 	return names, nil
 }
 
-// keyRotated explains that this validator cannot vote because its key was rotated, or returns "".
-func (m *Monitor) keyRotated() string {
+// keyRotated explains that this validator cannot vote because its key was rotated, or returns nil.
+func (m *Monitor) keyRotated() wire.Causes {
 	rotated := m.rotated.Load()
 	if rotated == nil {
-		return ""
+		return nil
 	}
-	return rotated.Problem() + "; " + liveness.RotatedKeyRemedy(m.Data.Config.Signer.Listen != "")
+	return wire.Causes{{Name: wire.CauseKeyRotated, Message: rotated.Problem(), Hint: liveness.RotatedKeyRemedy(m.Data.Config.Signer.Listen != "")}}
 }

@@ -91,16 +91,17 @@ func (v *Validator) castMissedVotes(ctx context.Context) {
 
 // signerProblem describes a disconnected or failing signer, or returns "".
 func (v *Validator) signerProblem() string {
+	const prefix = "this validator cannot vote: its remote signer "
 	err := v.signer.Failing()
 	if v.remote != nil && !v.remote.Connected() {
 		cause := fmt.Sprintf("no signer that matches signer.key and signer.id has connected to signer.listen (%s)", v.remote.Address())
 		if errors.Is(err, signer.ErrDisconnected) {
 			cause = "it closed its connection to signer.listen during a request, so check the signer's log"
 		}
-		return signer.RemoteProblem + "is disconnected; " + cause
+		return prefix + "is disconnected; " + cause
 	}
 	if err != nil {
-		return fmt.Sprintf("%sis failing (%v); check the signer's log while the node retries", signer.RemoteProblem, err)
+		return fmt.Sprintf("%sis failing (%v); check the signer's log while the node retries", prefix, err)
 	}
 	return ""
 }

@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -207,23 +209,37 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 	}
 }
 
+// Obstacles describes what keeps a validator from voting. An empty field does not apply.
+type Obstacles struct {
+	MissingBlocks string // it lacks blocks that are known to exist; excludes the other fields
+	Signer        string // its remote signer is disconnected or failing
+	LostVotes     string // resuming would not let it vote; the advice is signer.LostVotesRemedy
+	Pause         string // any other pause by double-sign protection
+}
+
+// Obstacles returns the reasons why this validator is not voting.
+func (v *Validator) Obstacles() Obstacles {
+	if err := v.missingBlocks(); err != nil {
+		return Obstacles{MissingBlocks: "this validator is not voting: " + err.Error()}
+	}
+	if err := v.signer.Blocked(); err != nil {
+		return Obstacles{Signer: v.signerProblem(), LostVotes: "voting is paused: " + err.Error()}
+	}
+	return Obstacles{Signer: v.signerProblem(), Pause: v.explainPause()}
+}
+
 // Paused explains why this validator is not voting and what to do, or returns "".
 func (v *Validator) Paused() string {
-	if err := v.missingBlocks(); err != nil {
-		return "this validator is not voting: " + err.Error()
+	o := v.Obstacles()
+	if o.LostVotes != "" {
+		o.LostVotes += "; " + signer.LostVotesRemedy
 	}
-	problem, pause := v.signerProblem(), v.explainPause()
-	if problem != "" && pause != "" {
-		return problem + "; " + pause
-	}
-	return problem + pause
+	parts := []string{o.MissingBlocks, o.Signer, o.LostVotes, o.Pause}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
 }
 
 // explainPause describes a pause by double-sign protection, or returns "".
 func (v *Validator) explainPause() string {
-	if err := v.signer.Blocked(); err != nil {
-		return "voting is paused: " + err.Error()
-	}
 	reason, height := v.signer.Paused()
 	switch s := v.staleStanding(); {
 	case reason == "":

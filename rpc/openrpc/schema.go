@@ -107,7 +107,7 @@ func (g *schemas) of(t reflect.Type) schema {
 		if t.Name() == "" && t.Elem().Kind() == reflect.Pointer {
 			return schema{{"type", "array"}, {"items", g.of(t.Elem().Elem())}}
 		}
-		if t.Name() == "" {
+		if t.Name() == "" || t == reflect.TypeFor[wire.Causes]() {
 			return schema{{"type", "array"}, {"items", g.of(t.Elem())}}
 		}
 	case reflect.Map:

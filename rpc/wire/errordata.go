@@ -15,4 +15,6 @@ type ErrorData struct {
 	Address *crypto.Address `json:"address,omitempty"` // the account, asset or hold that caused the rejection
 
 	RetryAfterMs uint64 `json:"retryAfterMs,omitempty"` // rateLimited: milliseconds until another call is allowed
+
+	OnlyPredecessor bool `json:"onlyPredecessor,omitempty"` // notKept: the node lacks only the blocks of the predecessor network
 }

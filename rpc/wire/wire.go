@@ -55,6 +55,10 @@ type Status struct {
 	Protocols        []uint64       `json:"protocols,omitempty"` // the protocol versions that the node's release supports
 	Halted           string         `json:"halted,omitempty"`    // why the node has halted and what to do; empty if it has not
 
+	// Causes has the parts of Reason, with names for programs. If Reason is set and Causes is empty, the node's release
+	// does not name its causes, so they are unknown.
+	Causes Causes `json:"causes,omitempty"`
+
 	// These fields give the height and time of the earliest block whose receipts the node retains. Both are 0
 	// if the node has no blocks, or runs a release that does not report them.
 	EarliestHeight    uint64 `json:"earliestHeight,omitempty"`

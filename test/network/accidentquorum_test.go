@@ -249,7 +249,7 @@ func (s *totalLoss) restart(next int64) (committed bool) {
 	s.Until("the chain resumes, or the validators say why it cannot", func() error {
 		blocked := 0
 		for _, i := range s.All() {
-			if strings.HasSuffix(s.WaitHeight(i, 1).Reason, signer.LostVotesRemedy) {
+			if s.WaitHeight(i, 1).Causes.Has(wire.CauseLostVotes) {
 				blocked++
 			}
 		}

@@ -4,9 +4,11 @@ package doctor
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +39,7 @@ type condition struct {
 	cause        func(*evidence)
 }
 
-func metric(line string) func(*evidence) { return func(e *evidence) { e.metrics += line + "\n" } }
+func metric(lines string) func(*evidence) { return func(e *evidence) { e.metrics = mustParse(lines) } }
 
 func unready(reason string) func(*evidence) {
 	return func(e *evidence) { e.ready.Reasons = []string{reason} }
@@ -57,7 +59,8 @@ func alertConditions(t *testing.T) map[string]condition {
 		"NotReady":    {"readiness", "stopping", unready("stopping")},
 		"IndexBehind": {"readiness", "receipt index", unready("the receipt index is at height 1 of 20")},
 		"NoBlocks": {"chain", "contact the operators", func(e *evidence) {
-			e.status.Reason, e.now = "no block for 1m", e.now.Add(time.Minute)
+			e.report(wire.Cause{Name: wire.CauseChainStalled, Message: "no block for 1m"})
+			e.now = e.now.Add(time.Minute)
 		}},
 		"Behind":       {"chain", "is behind", func(e *evidence) { e.status.CatchingUp = true }},
 		"PeersMissing": {"members", "not connected", func(e *evidence) { e.settings.P2P.Peers = []string{"b@bank.example:1"} }},
@@ -67,7 +70,9 @@ func alertConditions(t *testing.T) map[string]condition {
 		"OtherValidatorNotSigning": {"members", "not signing", func(e *evidence) {
 			e.validators.Items, e.voters = []wire.Validator{{ConsensusAddress: wire.Bytes("b")}}, map[string]bool{"b": true}
 		}},
-		"CommitStuck": {"chain", "the disk", func(e *evidence) { e.status.Reason = monitor.CommitStuck + "; check the disk" }},
+		"CommitStuck": {"chain", "the disk", func(e *evidence) {
+			e.report(wire.Cause{Name: wire.CauseCommitStuck, Message: "stuck", Hint: "check the disk"})
+		}},
 		"StorageDamaged": {"stores", "is damaged", func(e *evidence) {
 			must(os.WriteFile(filepath.Join(e.home.DataDir(), "scrub.json"), []byte(`{"damaged":{"state.db/1.sst":"bad"}}`), 0o600))
 		}},
@@ -105,7 +110,7 @@ func alertConditions(t *testing.T) map[string]condition {
 
 // verify applies the condition to a simulated node with 5,000 blocks, and checks the findings. It returns the node's
 // metrics.
-func (c condition) verify(t *testing.T) (metrics string) {
+func (c condition) verify(t *testing.T) metrics {
 	const height = 5000
 	e := &evidence{home: newNetwork(t, 1).Home(0), now: time.Unix(time.Now().Unix(), 0), running: true, settings: config.Default()}
 	e.status = &wire.Status{NodeID: "a", Height: height, BlockTime: uint64(e.now.Unix()), Protocols: []uint64{1}}
@@ -137,7 +142,11 @@ func TestEveryPrometheusAlertHasADoctorCheckOrIsExempt(t *testing.T) {
 			if checked == (uncheckedAlerts[name] != "") {
 				t.Fatal("the alert must be listed in either alertConditions or uncheckedAlerts")
 			}
-			if checked && !strings.Contains(rule, firstWord(c.verify(t))) {
+			if !checked {
+				return
+			}
+			used := slices.Collect(maps.Keys(c.verify(t)))
+			if len(used) > 0 && !slices.ContainsFunc(used, func(name string) bool { return strings.Contains(rule, name) }) {
 				t.Error("the check and the alert use different metrics")
 			}
 		})
@@ -153,7 +162,7 @@ func TestDoctorReportsStalledBackgroundTasksButNotBriefLag(t *testing.T) {
 		return func(e *evidence) {
 			e.settings.Storage.Keep = keep
 			started := e.now.Add(-maxSnapshotTime - intervals*e.settings.Snapshot.Interval)
-			e.metrics = fmt.Sprintln("process_start_time_seconds", started.Unix())
+			e.metrics = mustParse(fmt.Sprintln("process_start_time_seconds", started.Unix()))
 		}
 	}
 	stoppedFrom := func(base ledger.Height) func(*evidence) {
@@ -164,7 +173,7 @@ func TestDoctorReportsStalledBackgroundTasksButNotBriefLag(t *testing.T) {
 	}
 	explorerClosedFor := func(uptime time.Duration) func(*evidence) {
 		return func(e *evidence) {
-			e.metrics = fmt.Sprintln("tallystick_node_explorer_height 0\nprocess_start_time_seconds", e.now.Add(-uptime).Unix())
+			e.metrics = mustParse(fmt.Sprintln("tallystick_node_explorer_height 0\nprocess_start_time_seconds", e.now.Add(-uptime).Unix()))
 		}
 	}
 	for name, c := range map[string]condition{
@@ -180,7 +189,7 @@ func TestDoctorReportsStalledBackgroundTasksButNotBriefLag(t *testing.T) {
 		}},
 		"a gap after a join": {"archive", "history starts at block 4900", func(e *evidence) {
 			archiveAt(4000)(e)
-			e.status.EarliestHeight, e.metrics = 4900, "tallystick_archive_failing 1"
+			e.status.EarliestHeight, e.metrics = 4900, mustParse("tallystick_archive_failing 1")
 		}},
 		"a gap in stored blocks":    {"archive", "history starts at block 1002", stoppedFrom(1002)},
 		"no gap in stored blocks":   {cause: stoppedFrom(1001)},
@@ -211,7 +220,7 @@ func TestDoctorReportsAnOldBackupAndAStalledExplorer(t *testing.T) {
 	}
 	e := &evidence{home: home, settings: settings}
 	e.query(t.Context(), Options{Timeout: devnettest.Patience})
-	e.metrics = explorerHeightMetric + " 0"
+	e.metrics = mustParse(explorerHeightMetric + " 0")
 	if err := e.queryBacklogs(t.Context(), client.Options{}, RPCURL(settings.RPC)); err != nil || e.blockTimes[11].Unix() <= 0 {
 		t.Fatalf("block times %v: %v", e.blockTimes, err)
 	}

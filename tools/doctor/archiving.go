@@ -21,7 +21,7 @@ func (e *evidence) archiveBacklog() backlog {
 func stalledArchive(e *evidence) []Finding {
 	a, failing := e.archive, sample(e.metrics, "tallystick_archive_failing") > 0
 	// A running node reports the first block of its index, and may still have earlier blocks to archive.
-	gap := a.last > 0 && e.base() > a.last+1 && (failing || e.metrics == "")
+	gap := a.last > 0 && e.base() > a.last+1 && (failing || e.metrics == nil)
 	f := Finding{Severity: Warning, Cost: "blocks that are not archived are not pruned, so the disk keeps filling"}
 	switch {
 	case a.err != nil: // reported by configuredArchive

@@ -2,36 +2,73 @@
 
 package doctor
 
-import "testing"
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
 
-// The sentences are written out, because nodes of earlier releases send them.
-func TestCausesAreRecognisedInMessagesOfReleasedNodes(t *testing.T) {
-	const (
-		missing = "votes are missing from Bank B"
-		rotated = "this node's consensus key was rotated, so it cannot vote"
-		genesis = "the genesis documents differ: this node's has the hash 01"
-		remote  = "this validator cannot vote: its remote signer is disconnected"
-		lost    = "block 9 exists; it precommitted"
-		remedy  = "tell the other operators, and fetch or restore that block from any node, backup or archive that has it; " +
-			`if there is no copy, follow "Continuing without lost blocks" in docs/RECOVERY.md`
-	)
-	for message, want := range map[string]causes{
-		"":      {},
-		missing: {},
-		"a commit is stuck: no progress for 31s; check the disk":     {commitStuck: true},
-		"no peer retains block 10":                                   {peersPruned: true},
-		"the receipt index is catching up with the stored blocks":    {indexBehind: true},
-		"it has no last-sign state and could start a second history": {firstBlock: true},
-		"the TLS certificate has expired: clients will reject it":    {badCertificate: true},
-		lost + "; " + remedy:                                          {lostVotes: lost},
-		missing + "; " + genesis + "; " + remote:                      {genesisDiffers: genesis, signerFailing: true},
-		missing + "; " + rotated + "; install the new key; " + remote: {rotatedKey: rotated, chain: missing},
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// report sets the causes in the node's status, as a node does.
+func (e *evidence) report(causes ...wire.Cause) {
+	e.status.Causes, e.status.Reason = causes, wire.Causes(causes).String()
+}
+
+// pausedInLongHalt returns the evidence from a validator that has paused voting, on a chain that halted a day ago.
+func pausedInLongHalt(t *testing.T) *evidence {
+	e := &evidence{home: newNetwork(t, 1).Home(0), now: time.Now(), running: true, settings: config.Default()}
+	e.status = &wire.Status{Height: 9, BlockTime: uint64(e.now.Add(-day).Unix()), Version: "v0.8.0"}
+	if err := os.WriteFile(e.home.ValidatorPauseFile(), []byte(`{"height":10,"waiting":10,"reason":"its data was restored"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func TestDiagnosisDependsOnTheNameOfACauseAndNotOnItsMessage(t *testing.T) {
+	t.Parallel()
+	for name, words := range map[string]string{
+		wire.CauseCommitStuck:   "the node commits no blocks",
+		wire.CausePeersPruned:   "`tally archive restore`",
+		wire.CauseChainStalled:  "contact the operators",
+		wire.CauseKeyRotated:    "install the current key",
+		wire.CauseSignerFailing: "once the signer works",
+		wire.CauseLostVotes:     signer.LostVotesRemedy,
 	} {
-		if want.rotatedKey == "" {
-			want.chain = message
+		e := pausedInLongHalt(t)
+		e.report(wire.Cause{Name: name, Message: "reworded"})
+		if text := (&Report{Findings: e.findings()}).Text(); !strings.Contains(text, words) || !strings.Contains(text, "reworded") {
+			t.Errorf("%s: want %q in:\n%s", name, words, text)
 		}
-		if got := causesIn(message); got != want {
-			t.Errorf("%q names %+v, want %+v", message, got, want)
+	}
+}
+
+func TestUnknownCauseIsAFailureWithoutAdviceThatCouldForkTheChain(t *testing.T) {
+	t.Parallel()
+	const lost = "voting is paused: block 10 was probably committed; " + signer.LostVotesRemedy
+	stalled := wire.Cause{Name: wire.CauseChainStalled, Message: "no block for 24h"}
+	for name, c := range map[string]struct {
+		unknown bool
+		cause   func(*evidence)
+	}{
+		"a known cause":           {false, func(e *evidence) { e.report(stalled) }},
+		"no names, as from 0.8.0": {true, func(e *evidence) { e.status.Reason = lost }},
+		"no names, while behind":  {true, func(e *evidence) { e.status.Reason, e.status.CatchingUp = lost, true }},
+		"a later release's name":  {true, func(e *evidence) { e.report(stalled, wire.Cause{Name: "other", Message: lost}) }},
+	} {
+		e := pausedInLongHalt(t)
+		c.cause(e)
+		r := &Report{Findings: e.findings()}
+		if reported := r.finds("chain", lost, "v0.8.0") && r.Findings[0].Severity == Failure; reported != c.unknown {
+			t.Errorf("%s:\n%s", name, r.Text())
+		}
+		for _, advice := range []string{"resume-votes", "successor"} {
+			if strings.Contains(r.Text(), advice) == c.unknown {
+				t.Errorf("%s: wrong advice about %q:\n%s", name, advice, r.Text())
+			}
 		}
 	}
 }

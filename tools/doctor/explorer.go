@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -10,7 +9,7 @@ const explorerHeightMetric = "tallystick_node_explorer_height"
 
 // explorerBacklog allows a few blocks, because the first block after a halt has an old time.
 func (e *evidence) explorerBacklog() backlog {
-	if !strings.Contains(e.metrics, explorerHeightMetric+" ") {
+	if e.metrics[explorerHeightMetric] == nil {
 		return backlog{}
 	}
 	return backlog{processed: uint64(sample(e.metrics, explorerHeightMetric)), maxBlocks: 10, maxTime: 5 * time.Minute}

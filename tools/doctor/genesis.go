@@ -7,6 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // differentGenesis finds a node without blocks whose genesis document differs from that of the validators or of a peer.
@@ -15,7 +16,7 @@ func differentGenesis(e *evidence) []Finding {
 		return nil
 	}
 	f := Finding{Cost: "nodes with different documents reject each other's blocks", Remedy: comet.GenesisRemedy}
-	claimed := e.reported().genesisDiffers
+	claimed := e.reported().Find(wire.CauseGenesisDiffers).Message
 	switch proven, err := textfile.Read(e.home.GenesisMismatchFile(), textfile.MaxBytes); {
 	case err == nil:
 		f.Severity, f.Problem = Failure, strings.TrimSpace(string(proven))

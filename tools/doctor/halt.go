@@ -15,21 +15,21 @@ const longHalt = time.Hour
 // lastingHalt finds a chain that has been halted for a long time. It measures the halt by block time, so a restart of
 // the node does not reset it. A node with too few peers cannot tell a halt from its own isolation, and reports both.
 func lastingHalt(e *evidence) []Finding {
-	s, cause := e.status, e.reported()
+	s, causes := e.status, e.reported()
 	if s == nil || s.Height == 0 {
 		return nil
 	}
-	if s.Halted != "" || cause.peersPruned || cause.commitStuck { // reported by halted
+	if s.Halted != "" || e.causeUnknown() || causes.Has(wire.CausePeersPruned) || causes.Has(wire.CauseCommitStuck) { // reported by halted
 		return nil
 	}
-	if cause.indexBehind { // the status does not show the latest block
+	if causes.Has(wire.CauseReindexing) { // the status does not show the latest block
 		return nil
 	}
 	last := time.Unix(int64(s.BlockTime), 0)
 	age := e.now.Sub(last)
 	peerAhead := slices.ContainsFunc(e.peers, func(p wire.Peer) bool { return p.Height != nil && *p.Height > s.Height+1 })
 	// A node reports no reason for a while after it starts. Without other evidence, the clock may simply be wrong.
-	if age < max(longHalt, 3*e.settings.Consensus.HeartbeatInterval) || peerAhead || cause.chain == "" && !e.quorumUnreachable() {
+	if age < max(longHalt, 3*e.settings.Consensus.HeartbeatInterval) || peerAhead || e.chainProblem() == "" && !e.quorumUnreachable() {
 		return nil
 	}
 	cost := chainHalted

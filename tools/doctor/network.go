@@ -63,30 +63,31 @@ func unresponsiveServers(e *evidence) (out []Finding) {
 // The `halted` check finds the reason why a running node is not committing blocks or not voting.
 func halted(e *evidence) []Finding {
 	const stale = "the node serves stale data, rejects transactions, and does not vote"
-	switch s, cause := e.status, e.reported(); {
+	switch s, causes := e.status, e.reported(); {
 	case s == nil:
 		return nil
 	case s.Halted != "":
 		return []Finding{{Severity: Failure, Problem: "the node has halted: " + s.Halted, Cost: stale,
 			Remedy: "install the required release, and start it with the same home directory"}}
-	case cause.commitStuck:
-		problem, remedy, _ := strings.Cut(s.Reason, "; ")
-		return []Finding{{Severity: Failure, Problem: problem, Cost: "the node commits no blocks, and a validator does not vote", Remedy: remedy}}
-	case cause.peersPruned:
-		problem, _, _ := strings.Cut(s.Reason, "; ")
-		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
+	case e.causeUnknown():
+		return []Finding{e.undiagnosed()}
+	case causes.Has(wire.CauseCommitStuck):
+		stuck := causes.Find(wire.CauseCommitStuck)
+		return []Finding{{Severity: Failure, Problem: stuck.Message, Cost: "the node commits no blocks, and a validator does not vote", Remedy: stuck.Hint}}
+	case causes.Has(wire.CausePeersPruned):
+		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + causes.Find(wire.CausePeersPruned).Message, Cost: stale, Remedy: retention.Remedy}}
 	case slices.ContainsFunc(differentGenesis(e), func(f Finding) bool { return f.Severity == Failure }): // a mere claim hides nothing
 		return nil
-	case cause.lostVotes != "", e.lostBlocks() != "": // reported by pausedVoting or missingData
+	case causes.Has(wire.CauseLostVotes), e.lostBlocks() != "": // reported by pausedVoting or missingData
 		return nil
-	case s.Height == 0 && len(e.settings.P2P.Peers) == 0 && causesIn(e.pauseReason()).firstBlock: // reported by pausedVoting
+	case s.Height == 0 && len(e.settings.P2P.Peers) == 0 && e.pauseReason() == signer.FirstBlockReason: // reported by pausedVoting
 		return nil
 	case s.CatchingUp:
-		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + cause.chain, Cost: stale,
+		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainProblem(), Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
-	case cause.chain == "":
+	case e.chainProblem() == "":
 		return nil
-	case cause.signerFailing:
+	case causes.Has(wire.CauseSignerFailing):
 		return []Finding{e.failingSigner()}
 	case !e.stalled():
 		if e.pauseReason() != "" || e.rotatedKeyProblem() != "" {
@@ -94,7 +95,7 @@ func halted(e *evidence) []Finding {
 		}
 		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: notVoting, Remedy: "start the validator's signer, and check its log"}}
 	default:
-		return []Finding{{Severity: Failure, Problem: cause.chain, Cost: chainHalted,
+		return []Finding{{Severity: Failure, Problem: e.chainProblem(), Cost: chainHalted,
 			Remedy: "contact the operators of the validators whose votes are missing: the chain resumes when more than two thirds of the voting power votes. " +
 				"A restored validator may have paused voting: " + e.resumeAdvice()}}
 	}
@@ -119,44 +120,62 @@ func (e *evidence) resumeAdvice() string {
 
 // stalled reports whether the network has stopped committing blocks.
 func (e *evidence) stalled() bool {
-	return e.reported().chain != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
+	return e.chainProblem() != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
 }
 
-// pauseReason returns why this validator's voting is paused, or "" if voting is not paused. A damaged pause
-// file is ignored because the node rewrites it.
-func (e *evidence) pauseReason() string {
+// pause returns this validator's pause in voting, or nil. A damaged pause file is ignored because the node rewrites it.
+func (e *evidence) pause() *signer.VoteHold {
 	hold, _ := signer.ReadHold(e.home.ValidatorPauseFile())
 	if hold == nil || hold.Resumed >= hold.Height && !hold.Restored {
-		return ""
+		return nil
 	}
-	if err := hold.LostBlock(); err != nil && e.status == nil { // a running node reports this in its status
-		return err.Error()
+	return hold
+}
+
+// pauseReason returns why this validator's voting is paused, or "" if voting is not paused.
+func (e *evidence) pauseReason() string {
+	if hold := e.pause(); hold != nil {
+		return hold.Reason
 	}
-	return hold.Reason
+	return ""
+}
+
+// lostVotes describes how the validator's own lost votes keep it from voting, or returns "".
+func (e *evidence) lostVotes() string {
+	if causes := e.reported(); causes.Has(wire.CauseLostVotes) {
+		lost := causes.Find(wire.CauseLostVotes)
+		lost.Hint = "" // the finding has the remedy
+		return append(causes.Without(lost.Name), lost).String()
+	}
+	if hold := e.pause(); hold != nil && e.status == nil && hold.LostBlock() != nil { // a running node reports this in its status
+		return hold.LostBlock().Error()
+	}
+	return ""
 }
 
 // pausedVoting finds a validator that has paused voting.
 func pausedVoting(e *evidence) []Finding {
-	reason := e.pauseReason()
-	if e.reported().lostVotes != "" {
-		reason = e.status.Reason
-	}
-	if reason == "" || e.rotatedKeyProblem() != "" { // with a rotated key, the pause cannot end and does not matter
+	reason, lost := e.pauseReason(), e.lostVotes()
+	switch {
+	case e.rotatedKeyProblem() != "": // the pause cannot end, and does not matter
 		return nil
-	}
-	cause := causesIn(reason)
-	if cause.lostVotes != "" {
-		return []Finding{{Severity: Failure, Problem: cause.lostVotes, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
+	case lost != "":
+		return []Finding{{Severity: Failure, Problem: lost, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
+	case reason == "":
+		return nil
+	case e.causeUnknown():
+		return []Finding{{Severity: Warning, Problem: "this validator has paused voting: " + reason, Cost: notVoting,
+			Remedy: "do not resume voting until the problem that the node reports has been diagnosed"}}
 	}
 	problem := "this validator has paused voting: "
-	if cause.firstBlock && (e.status == nil || e.status.Height == 0) {
+	if reason == signer.FirstBlockReason && (e.status == nil || e.status.Height == 0) {
 		if len(e.settings.P2P.Peers) == 0 {
 			return []Finding{{Severity: Failure, Problem: problem + reason, Cost: notVoting, Remedy: signer.FirstBlockRemedy}}
 		}
 		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
 			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see docs/recover/not-voting.md#empty-volumes"}}
 	}
-	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
+	if hold := e.pause(); hold != nil && hold.Restored {
 		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up
 	}
 	next := ", then wait: voting resumes after four more blocks; if the chain is halted, "
@@ -303,7 +322,7 @@ func (e *evidence) costOfMissing() string {
 
 // faultyMembers finds the members whose messages the node has rejected since it started.
 func faultyMembers(e *evidence) (out []Finding) {
-	faults := byLastLabel(e.metrics, screen.Metric+"{member")
+	faults := byLabel(e.metrics, screen.Metric, "member")
 	for _, member := range slices.Sorted(maps.Keys(faults)) {
 		out = append(out, Finding{
 			Severity: Warning,
@@ -420,12 +439,12 @@ func readiness(e *evidence) (out []Finding) {
 	if e.ready == nil {
 		return nil
 	}
-	for _, reason := range e.ready.Reasons {
+	for i, reason := range e.ready.Reasons {
 		if s := e.status; s != nil && (s.Halted != "" && strings.Contains(s.Halted, reason) || s.Reason != "" && strings.Contains(s.Reason, reason)) {
 			continue
 		}
-		if causesIn(reason).commitStuck && e.reported().commitStuck {
-			continue // the same reason with a different duration
+		if i < len(e.ready.Causes) && e.reported().Has(e.ready.Causes[i].Name) {
+			continue // the same cause at another moment
 		}
 		out = append(out, Finding{
 			Severity: Failure,

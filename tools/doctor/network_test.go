@@ -24,7 +24,6 @@ import (
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/peers/retention"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/upgrade"
 )
@@ -45,20 +44,22 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 	}{
 		"all is well": {"", "", func(*evidence) {}},
 		"its peers are pruned": {"chain", "`tally archive restore`", func(e *evidence) {
-			e.status.CatchingUp, e.status.Reason = true, (&retention.Gap{Needed: 10, Earliest: 500}).String()
+			e.status.CatchingUp = true
+			e.report(wire.Cause{Name: wire.CausePeersPruned, Message: (&retention.Gap{Needed: 10, Earliest: 500}).String()})
 			e.ready = &monitor.Health{Reasons: []string{e.status.Reason}}
 		}},
 		"its key was rotated, and blocks are slow": {"votes", "consensus key was rotated", func(e *evidence) {
-			e.status.Reason = (&liveness.RotatedKey{Member: "Bank A"}).Problem() + "; " + liveness.RotatedKeyRemedy(false)
+			e.report(wire.Cause{Name: wire.CauseKeyRotated, Message: (&liveness.RotatedKey{Member: "Bank A"}).Problem()})
 			e.ready = &monitor.Health{Reasons: []string{e.status.Reason}}
 		}},
 		"a commit is stuck": {"chain", "check the disk", func(e *evidence) {
-			e.status.Reason = monitor.CommitStuck + ": no progress for 31s; check the disk"
-			e.ready = &monitor.Health{Reasons: []string{monitor.CommitStuck + ": no progress for 30s; check the disk"}}
+			e.report(wire.Cause{Name: wire.CauseCommitStuck, Message: "no progress for 31s", Hint: "check the disk"})
+			earlier := wire.Causes{{Name: wire.CauseCommitStuck, Message: "no progress for 30s"}}
+			e.ready = &monitor.Health{Reasons: earlier.Reasons(), Causes: earlier}
 		}},
 		"the archive has later blocks":    {"archive", "up to 20, but this node only up to 9", func(e *evidence) { e.archive.last = 20 }},
-		"the index is behind the archive": {"", "", func(e *evidence) { e.archive.last, e.metrics = 20, "tallystick_app_height 21\n" }},
-		"a member is faulty":              {"members", "from Bank B (3 since", func(e *evidence) { e.metrics = screen.Metric + `{member="Bank B"} 3` + "\n" }},
+		"the index is behind the archive": {"", "", func(e *evidence) { e.archive.last, e.metrics = 20, mustParse("tallystick_app_height 21") }},
+		"a member is faulty":              {"members", "from Bank B (3 since", func(e *evidence) { e.metrics = mustParse(screen.Metric + `{member="Bank B"} 3`) }},
 		"the powers are exposed": {"powers", mediantime.Advisory, func(e *evidence) {
 			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
 		}},
@@ -79,17 +80,21 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 		"its member is being recovered": {"recovery", "Unless your organisation requested the recovery",
 			func(e *evidence) { e.members[0].Recovery = &wire.Recovery{Effect: 60} }},
 		"it is behind": {"chain", "others have block 9", func(e *evidence) {
-			e.status.CatchingUp, e.status.Reason = true, "others have block 9"
+			e.status.CatchingUp = true
+			e.report(wire.Cause{Name: wire.CauseBehind, Message: "others have block 9"})
 		}},
 		"its remote signer is disconnected": {"chain", "start the validator's signer", func(e *evidence) {
-			e.status.Reason, e.status.BlockTime = "its remote signer is disconnected", uint64(e.now.Unix())
+			e.report(wire.Cause{Name: wire.CauseSignerFailing, Message: "its remote signer is disconnected"})
+			e.status.BlockTime = uint64(e.now.Unix())
 		}},
 		"its failing signer halts the chain": {"chain", "once the signer works", func(e *evidence) {
-			e.status.Reason = "votes are missing from Bank A; " + signer.RemoteProblem + "is failing (no leader)"
+			e.report(wire.Cause{Name: wire.CauseChainStalled, Message: "votes are missing from Bank A"},
+				wire.Cause{Name: wire.CauseSignerFailing, Message: "its remote signer is failing (no leader)"})
 			e.status.BlockTime = uint64(e.now.Add(-time.Minute).Unix())
 		}},
 		"the chain stands still": {"chain", "contact the operators", func(e *evidence) {
-			e.status.Reason, e.status.BlockTime = "votes are missing from Bank B", uint64(e.now.Add(-time.Minute).Unix())
+			e.report(wire.Cause{Name: wire.CauseChainStalled, Message: "votes are missing from Bank B"})
+			e.status.BlockTime = uint64(e.now.Add(-time.Minute).Unix())
 		}},
 		"it stands before an upgrade": {"chain", "version 7", func(e *evidence) {
 			e.status.Halted = "the rules of version 7 begin"
@@ -161,7 +166,8 @@ func TestDoctorReportsEachProblemOfARunningNode(t *testing.T) {
 			}},
 		"it is behind, and knows of old votes only": {"chain", "others have block 9", func(e *evidence) {
 			*e.validators.Items[1].LastSigned = 2
-			e.status.CatchingUp, e.status.Reason = true, "others have block 9"
+			e.status.CatchingUp = true
+			e.report(wire.Cause{Name: wire.CauseBehind, Message: "others have block 9"})
 		}},
 		"it has not the announced key": {"votes", "the validator of Bank A uses 0x09", func(e *evidence) {
 			e.members[0].ConsensusAddress, e.validators.Items[0].ConsensusAddress = wire.Bytes{9}, wire.Bytes{9}
@@ -344,7 +350,7 @@ func TestDoctorReportsTheShareOfMissingVotingPower(t *testing.T) {
 
 func TestUnlistedPeerSuggestsAForkOnlyIfHistoriesDiffer(t *testing.T) {
 	for metrics, want := range map[string]bool{"": false, "tallystick_diverged_peers 1\n": true} {
-		e := &evidence{home: nodehome.Dir(t.TempDir()), responses: responses{metrics: metrics}}
+		e := &evidence{home: nodehome.Dir(t.TempDir()), responses: responses{metrics: mustParse(metrics)}}
 		if remedy := e.unlistedPeerRemedy("a"); strings.Contains(remedy, "forks.md") != want {
 			t.Errorf("with the metrics %q: %s", metrics, remedy)
 		}

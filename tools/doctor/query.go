@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -35,7 +33,7 @@ const (
 // responses holds the results of querying a running node. A field is zero if its query failed.
 type responses struct {
 	ready          *monitor.Health
-	metrics        string                   // in the Prometheus text format
+	metrics        metrics
 	clockOffsets   map[string]time.Duration // by node ID, for clocks that are persistently wrong; positive is ahead
 	disconnectedAt map[string]time.Time     // by node ID, for configured peers
 	status         *wire.Status
@@ -110,12 +108,14 @@ func (e *evidence) queryMetrics(ctx context.Context, url string) error {
 	if text, err = get(ctx, url+"/metrics"); err != nil {
 		return err
 	}
-	e.metrics = string(text)
+	if e.metrics, err = parseMetrics(text); err != nil {
+		return fmt.Errorf("unexpected metrics from %s: %w", url, err)
+	}
 	e.clockOffsets, e.disconnectedAt = map[string]time.Duration{}, map[string]time.Time{}
-	for id, seconds := range byLastLabel(e.metrics, clock.Metric+"{node") {
+	for id, seconds := range byLabel(e.metrics, clock.Metric, "node") {
 		e.clockOffsets[id] = time.Duration(seconds * float64(time.Second))
 	}
-	for id, seconds := range byLastLabel(e.metrics, monitor.PeerAwayMetric+"{node") {
+	for id, seconds := range byLabel(e.metrics, monitor.PeerAwayMetric, "node") {
 		e.disconnectedAt[id] = time.Unix(int64(seconds), 0)
 	}
 	return nil
@@ -134,33 +134,6 @@ func get(ctx context.Context, url string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 }
 
-// byLastLabel returns the metric samples whose lines start with prefix, keyed by the value of each sample's
-// last label. The prefix must end with a label's name. If other labels follow that one, the key includes them.
-func byLastLabel(metrics, prefix string) map[string]float64 {
-	out := map[string]float64{}
-	for line := range strings.Lines(metrics) {
-		if rest, ok := strings.CutPrefix(line, prefix+`="`); ok {
-			end := max(0, strings.LastIndex(rest, `"} `)) // a member's name can contain the same characters
-			id, text := rest[:end], strings.TrimPrefix(rest[end:], `"} `)
-			if value, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
-				out[id] = value
-			}
-		}
-	}
-	return out
-}
-
-// sample returns the value of a metric without labels, or 0 if it is missing.
-func sample(metrics, name string) float64 {
-	for line := range strings.Lines(metrics) {
-		if text, ok := strings.CutPrefix(line, name+" "); ok {
-			value, _ := strconv.ParseFloat(strings.TrimSpace(text), 64)
-			return value
-		}
-	}
-	return 0
-}
-
 // queryRPC reads the node's status and its view of the network.
 func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) error {
 	c, err := client.DialWith(ctx, o, url)
@@ -176,7 +149,7 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 		return err
 	}
 	e.status = status
-	if e.reported().commitStuck { // the remaining calls could block
+	if status.Causes.Has(wire.CauseCommitStuck) { // the remaining calls could block
 		return nil
 	}
 	if status.Height == 0 { // there is no state yet

@@ -57,7 +57,7 @@ func TestDoctorReportsAnOutdatedConsensusKeyAfterARotation(t *testing.T) {
 	until(t, home, "the running node is not ready because of its key", func(r *Report) bool {
 		e := &evidence{}
 		err := e.queryMetrics(t.Context(), "http://"+n.nodes[0].MetricsAddress())
-		return err == nil && diagnosed(r) && strings.Contains(strings.Join(e.ready.Reasons, ""), "consensus key was rotated")
+		return err == nil && diagnosed(r) && e.ready.Causes.Has(wire.CauseKeyRotated)
 	})
 	n.stop(0)
 	if r := examine(t, home); !diagnosed(r) || len(r.Findings) != 1 {

@@ -2,7 +2,10 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/tallystick/tallystick/node/api"
 )
 
 const (
@@ -27,7 +30,7 @@ func servedCertificate(e *evidence) []Finding {
 	if expiry.Unix() == 0 || expiry.Sub(e.now) >= minCertificateLife {
 		return nil
 	}
-	if slices.ContainsFunc(configuration(e), func(f Finding) bool { return causesIn(f.Problem).badCertificate }) {
+	if slices.ContainsFunc(configuration(e), func(f Finding) bool { return strings.HasPrefix(f.Problem, api.CertificateWarning) }) {
 		return nil // the file is already reported
 	}
 	return []Finding{{Severity: Warning,

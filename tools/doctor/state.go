@@ -2,11 +2,9 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/prometheus/common/model"
 
 	"github.com/tallystick/tallystick/node/monitor/statesize"
 )
@@ -31,19 +29,17 @@ func (e *evidence) stateSize() *StateSize {
 		return nil
 	}
 	s.Bytes, s.MemoryLimitBytes = uint64(sample(e.metrics, statesize.BytesMetric)), uint64(sample(e.metrics, statesize.MemoryLimitMetric))
-	growth := byLastLabel(e.metrics, statesize.GrowthMetric+"{admin")
-	for _, labels := range slices.Sorted(maps.Keys(growth)) {
-		if records := int64(growth[labels]); records > s.TopMemberRecords {
-			s.TopMember, s.TopMemberRecords = memberInLabels(labels), records
+	for _, growth := range e.metrics[statesize.GrowthMetric] {
+		if records := int64(growth.Value); records > s.TopMemberRecords {
+			s.TopMember, s.TopMemberRecords = memberOf(growth), records
 		}
 	}
 	return s
 }
 
-// memberInLabels formats the labels admin and member, as byLastLabel returns them.
-func memberInLabels(labels string) string {
-	admin, name, _ := strings.Cut(labels, `",member="`)
-	return fmt.Sprintf("%s (%s)", name, admin)
+// memberOf formats the labels member and admin of a sample.
+func memberOf(s *model.Sample) string {
+	return fmt.Sprintf("%s (%s)", s.Metric["member"], s.Metric["admin"])
 }
 
 func (s *StateSize) text() string {
@@ -72,13 +68,13 @@ func stateGrowth(e *evidence) (out []Finding) {
 				"to stop unexpected growth, see docs/recover/troubleshooting.md#state-size",
 		})
 	}
-	limit, used := sample(e.metrics, statesize.BudgetMetric), byLastLabel(e.metrics, statesize.BudgetUsedMetric+"{admin")
-	for _, labels := range slices.Sorted(maps.Keys(used)) {
-		if used[labels] > budgetShare*limit {
+	limit := sample(e.metrics, statesize.BudgetMetric)
+	for _, s := range e.metrics[statesize.BudgetUsedMetric] {
+		if used := float64(s.Value); used > budgetShare*limit {
 			out = append(out, Finding{
 				Severity: Warning,
 				Problem: fmt.Sprintf("%s used %s of today's limit of %s new records",
-					memberInLabels(labels), humanize.Commaf(used[labels]), humanize.Commaf(limit)),
+					memberOf(s), humanize.Commaf(used), humanize.Commaf(limit)),
 				Cost: "at the limit, those accounts cannot create accounts, balances or holds until 00:00 UTC",
 				Remedy: "if the growth is expected, " +
 					"propose a higher limit with `tally proposal create --set-parameter maxNewRecords=N`; " +

@@ -26,11 +26,11 @@ tallystick_state_growth_records{admin="0xC",member="Bank C"} -9000
 		"no metrics":     {"", "size is unknown", ""},
 		"unknown memory": {state, "2,000,000 records and needs about 1.0 GiB; the node's limit is unknown", ""},
 		"half":           {state + "tallystick_node_memory_limit_bytes 2147483648", "limit is 2.0 GiB", ""},
-		"over half":      {state + "tallystick_node_memory_limit_bytes 2147483647", "(0xB)", "1,500 records, by Bank"},
+		"over half":      {state + "tallystick_node_memory_limit_bytes 2147483647", "(0xB)", `1,500 records, by Bank "} B (0xB)`},
 		"within budget":  {budget + "800", "", ""},
 		"near the limit": {budget + "801", "", "Bank A (0xA) used 801 of today's limit of 1,000"},
 	} {
-		e := &evidence{responses: responses{metrics: c.metrics}}
+		e := &evidence{responses: responses{metrics: mustParse(c.metrics)}}
 		r := &Report{Running: true, State: e.stateSize(), Findings: stateGrowth(e)}
 		if !strings.Contains(r.Text(), c.summary) || healthy(r) != (c.problem == "") || !healthy(r) && !r.finds("", c.problem) {
 			t.Errorf("%s:\n%s", name, r.Text())
@@ -61,7 +61,7 @@ func TestDoctorNamesTheMemberThatCausesTheMostStateGrowth(t *testing.T) {
 			until(t, n.Home(0), "the member is named, and has a budget only under protocol 4", func(r *Report) bool {
 				e := &evidence{}
 				err := e.queryMetrics(t.Context(), "http://"+n.nodes[0].MetricsAddress())
-				used := sample(e.metrics, fmt.Sprintf(`%s{admin="%s",member="Devnet 1"}`, statesize.BudgetUsedMetric, admin.Address()))
+				used := byLabel(e.metrics, statesize.BudgetUsedMetric, "admin")[admin.Address().String()]
 				limited := protocol == ledger.ProtocolGrowthLimit
 				return err == nil && r.State.Records > before && r.State.TopMember == fmt.Sprintf("Devnet 1 (%s)", admin.Address()) &&
 					(used > 0) == limited && (sample(e.metrics, statesize.BudgetMetric) > 0) == limited

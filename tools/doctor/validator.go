@@ -2,18 +2,18 @@ package doctor
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/mediantime"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // rotatedKeyProblem describes this node's rotated consensus key, or returns "".
 func (e *evidence) rotatedKeyProblem() string {
 	switch {
 	case e.status != nil:
-		return e.reported().rotatedKey
+		return e.reported().Find(wire.CauseKeyRotated).Message
 	case !e.running && e.stored.rotated != nil:
 		return e.stored.rotated.Problem()
 	}
@@ -38,10 +38,10 @@ func missingOwnVotes(e *evidence) []Finding {
 	if e.status != nil && e.status.Reason != "" || e.pauseReason() != "" {
 		return nil
 	}
-	for labels, missed := range byLastLabel(e.metrics, "tallystick_validator_missed_blocks{member") {
-		if missed >= longWindow && strings.Contains(labels, `",own="true",`) {
+	for _, missed := range e.metrics["tallystick_validator_missed_blocks"] {
+		if missed.Value >= longWindow && missed.Metric["own"] == "true" {
 			return []Finding{{Severity: Failure, Cost: notVoting,
-				Problem: fmt.Sprintf("this validator has not signed the last %.0f blocks", missed),
+				Problem: fmt.Sprintf("this validator has not signed the last %.0f blocks", missed.Value),
 				Remedy:  "read the logs of the node and any signer; see docs/recover/not-voting.md"}}
 		}
 	}

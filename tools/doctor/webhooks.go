@@ -25,8 +25,7 @@ var stuckReasons = []struct{ label, problem, remedy string }{
 // stuckWebhooks reports the webhooks of a running node that make no progress.
 func stuckWebhooks(e *evidence) (out []Finding) {
 	for _, reason := range stuckReasons {
-		stuck := e.stuckBecause(reason.label)
-		for _, name := range slices.Sorted(maps.Keys(stuck)) {
+		for _, name := range e.stuckBecause(reason.label) {
 			out = append(out, Finding{
 				Severity: Warning, Problem: fmt.Sprintf("webhook %s is stuck: %s", name, reason.problem),
 				Cost: "the receiver is not notified of later transactions", Remedy: reason.remedy,
@@ -36,9 +35,14 @@ func stuckWebhooks(e *evidence) (out []Finding) {
 	return out
 }
 
-// stuckBecause returns the webhooks that are stuck for a reason, by name.
-func (e *evidence) stuckBecause(reason string) map[string]float64 {
-	return byLastLabel(e.metrics, fmt.Sprintf("%s{reason=%q,webhook", webhook.StuckMetric, reason))
+// stuckBecause returns the sorted names of the webhooks that are stuck for a reason.
+func (e *evidence) stuckBecause(reason string) (names []string) {
+	for _, s := range e.metrics[webhook.StuckMetric] {
+		if string(s.Metric["reason"]) == reason {
+			names = append(names, string(s.Metric["webhook"]))
+		}
+	}
+	return names
 }
 
 // webhookBacklogs returns the backlogs of the webhooks that are not stuck, by name.
@@ -47,11 +51,11 @@ func (e *evidence) webhookBacklogs() map[string]backlog {
 		return nil
 	}
 	out, height := map[string]backlog{}, e.status.Height
-	for name, lag := range byLastLabel(e.metrics, "tallystick_webhook_lag_blocks{webhook") {
+	for name, lag := range byLabel(e.metrics, "tallystick_webhook_lag_blocks", "webhook") {
 		out[name] = backlog{processed: height - min(height, uint64(lag)), maxBlocks: 100, maxTime: 15 * time.Minute}
 	}
 	for _, reason := range stuckReasons {
-		for name := range e.stuckBecause(reason.label) {
+		for _, name := range e.stuckBecause(reason.label) {
 			delete(out, name)
 		}
 	}

@@ -260,6 +260,12 @@ export type CastVote = {
   choice: number;
 };
 
+export type Cause = {
+  name: string;
+  message: string;
+  hint?: string;
+};
+
 /** Makes another account the issuer of an asset; the sender must be its issuer, and the `to` account must authorise it. */
 export type ChangeIssuer = {
   asset: Address;
@@ -332,6 +338,7 @@ export type ErrorData = {
   leg?: number;
   address?: Address;
   retryAfterMs?: number;
+  onlyPredecessor?: boolean;
 };
 
 /** One effect of a transaction. Every balance can be rebuilt from events alone. */
@@ -1495,6 +1502,7 @@ export type Status = {
   reason?: string;
   protocols?: Array<number>;
   halted?: string;
+  causes?: Array<Cause>;
   earliestHeight?: number;
   earliestBlockTime?: number;
   predecessor?: Predecessor;

@@ -3,7 +3,6 @@
 package backend
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,27 +28,27 @@ import (
 // height. The store commits each height before the index does, so the state, receipts and history at the
 // index's height are all available.
 type Backend struct {
-	Net          *ledger.Network
-	Genesis      *feed.BlockResults // block 0
-	Params       ledger.Params      // the genesis parameters
-	Protocol     uint64             // the protocol version at height 0
-	History      History
-	App          *app.Application
-	Store        *store.Store
-	Index        *index.Index
-	Blocks       sm.BlockStore
-	States       sm.Store
-	Failed       func(error)      // stops the node after a disk failure or data corruption
-	StartHeight  ledger.Height    // of the ledger, when the node started
-	Behind       func() bool      // whether the network may have newer blocks than this node
-	StatusReason func() string    // the human-readable status reason
-	Committed    func() time.Time // when the last block was committed
-	Configured   func() []peers.Peer
-	Connected    func() []p2p.Peer
-	ValidatorOf  func(p2p.ID) []byte
-	Version      string
-	NodeID       string
-	Validator    []byte // consensus address
+	Net         *ledger.Network
+	Genesis     *feed.BlockResults // block 0
+	Params      ledger.Params      // the genesis parameters
+	Protocol    uint64             // the protocol version at height 0
+	History     History
+	App         *app.Application
+	Store       *store.Store
+	Index       *index.Index
+	Blocks      sm.BlockStore
+	States      sm.Store
+	Failed      func(error)        // stops the node after a disk failure or data corruption
+	StartHeight ledger.Height      // of the ledger, when the node started
+	Behind      func() bool        // whether the network may have newer blocks than this node
+	Causes      func() wire.Causes // the problems that the status reports
+	Committed   func() time.Time   // when the last block was committed
+	Configured  func() []peers.Peer
+	Connected   func() []p2p.Peer
+	ValidatorOf func(p2p.ID) []byte
+	Version     string
+	NodeID      string
+	Validator   []byte // consensus address
 }
 
 // Local is a Backend as callers in the node's process see it.
@@ -65,14 +64,17 @@ func (b *Backend) Height() ledger.Height { return b.Index.Height() }
 
 func (b *Backend) Status(context.Context) (*wire.Status, error) {
 	s := &wire.Status{
-		ChainID: b.Net.ChainID, NetworkID: b.Net.ID, CatchingUp: b.Behind(), Reason: b.StatusReason(),
+		ChainID: b.Net.ChainID, NetworkID: b.Net.ID, CatchingUp: b.Behind(), Causes: b.Causes(),
 		Version: b.Version, NodeID: b.NodeID, ValidatorAddress: b.Validator,
 		SettlementAsset: b.Net.Settlement, Protocols: b.App.Protocols(), Halted: b.halted(), Predecessor: b.History.Predecessor,
 	}
 	if b.reindexing() {
 		s.CatchingUp = true
-		s.Reason = cmp.Or(s.Reason, index.CatchingUp)
+		if len(s.Causes) == 0 {
+			s.Causes = wire.Causes{{Name: wire.CauseReindexing, Message: "the receipt index is catching up with the stored blocks"}}
+		}
 	}
+	s.Reason = s.Causes.String()
 	block, err := b.Index.Block(b.Height())
 	if err != nil || block == nil {
 		return s, err

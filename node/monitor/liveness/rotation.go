@@ -2,13 +2,10 @@ package liveness
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
-
-const rotatedPrefix = "this node's consensus key was rotated"
 
 // RotatedKey describes a consensus key that its member has replaced.
 type RotatedKey struct {
@@ -36,7 +33,8 @@ func FindRotatedKey(state ledger.Reader, own ledger.ConsensusAddress) (*RotatedK
 
 // Problem describes the rotation.
 func (k *RotatedKey) Problem() string {
-	return fmt.Sprintf("%s, so it cannot vote: it has the key with address 0x%x, but %s now uses 0x%x", rotatedPrefix, k.Old[:], k.Member, k.Current[:])
+	return fmt.Sprintf("this node's consensus key was rotated, so it cannot vote: it has the key with address 0x%x, but %s now uses 0x%x",
+		k.Old[:], k.Member, k.Current[:])
 }
 
 // RotatedKeyRemedy tells the operator how to recover from a rotated key.
@@ -48,14 +46,4 @@ func RotatedKeyRemedy(remoteSigner bool) string {
 	return "unless another machine runs with the current key, stop this node, " + install + " and start it again. " +
 		"If the current key is lost, announce a new one with `tally member rotate-key`. " +
 		"If this node is now a replica, give it an unused key from `tally init`"
-}
-
-// RotatedKeyProblem extracts the text of RotatedKey.Problem from a status reason, or returns "".
-func RotatedKeyProblem(reason string) string {
-	start := strings.Index(reason, rotatedPrefix)
-	if start < 0 {
-		return ""
-	}
-	problem, _, _ := strings.Cut(reason[start:], "; ")
-	return problem
 }

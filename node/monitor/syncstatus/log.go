@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // refreshRangesEvery is how often a node that is not up to date asks which blocks its peers retain.
@@ -32,7 +33,7 @@ func (t *Tracker) Run(ctx context.Context) {
 	refreshed := time.Now()
 	for awake.Sleep(ctx, time.Second) {
 		status := t.Status()
-		now := report{state: status.State, gap: retention.IsGap(status.Reason)}
+		now := report{state: status.State, gap: status.Gap != nil}
 		if now.state == Stalled {
 			now.missing = t.missingVoters()
 		}
@@ -59,7 +60,7 @@ func (t *Tracker) logStatus(now Status, missing string) {
 		t.o.Log.Info("this node is up to date", "height", height)
 	case now.State == Stalled:
 		t.o.Log.Warn("the network is not committing blocks", "reason", now.Reason, "height", height, "missing", missing)
-	case retention.IsGap(now.Reason):
+	case now.Gap != nil:
 		t.o.Log.Error("this node cannot catch up", "reason", now.Reason, "height", height)
 	default:
 		level := slog.LevelWarn
@@ -71,13 +72,13 @@ func (t *Tracker) logStatus(now Status, missing string) {
 	}
 }
 
-// Explain returns the reason for the status, including whose votes are missing if the chain is halted.
-func (t *Tracker) Explain() string {
+// Explain returns the cause of the status, including whose votes are missing if the chain is halted.
+func (t *Tracker) Explain() wire.Causes {
 	now := t.Status()
 	if missing := t.missing.Load(); now.State == Stalled && missing != nil && *missing != "" {
-		return now.Reason + "; votes are missing from " + *missing
+		now.Reason += "; votes are missing from " + *missing
 	}
-	return now.Reason
+	return now.Causes()
 }
 
 // missingVoters names the other validators whose votes on the next block have not arrived, and the last

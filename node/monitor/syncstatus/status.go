@@ -6,12 +6,27 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // Status says whether a node is up to date with its network, and if not, why.
 type Status struct {
 	State  State
-	Reason string // empty if State is Current
+	Reason string         // empty if State is Current
+	Gap    *retention.Gap // not nil if the node is Behind because its peers have pruned the next block
+}
+
+// Causes returns the Reason under its name. The list is empty if State is Current.
+func (s Status) Causes() wire.Causes {
+	switch {
+	case s.Gap != nil:
+		return wire.Causes{{Name: wire.CausePeersPruned, Message: s.Gap.String(), Hint: retention.Remedy}}
+	case s.State == Behind:
+		return wire.Causes{{Name: wire.CauseBehind, Message: s.Reason}}
+	case s.State == Stalled:
+		return wire.Causes{{Name: wire.CauseChainStalled, Message: s.Reason}}
+	}
+	return nil
 }
 
 // State is one of Current, Stalled and Behind.
@@ -85,18 +100,18 @@ func (o *observer) status(v *view) Status {
 	s := o.compare(v)
 	// If the chain advances below the recorded block, the operators have abandoned that block.
 	if s.State != Behind && v.recorded > v.height && !(v.advanced && v.recent()) {
-		s = Status{Behind, fmt.Sprintf("this node's own records indicate that block %d exists, but it is at block %d", v.recorded, v.height)}
+		s = Status{State: Behind, Reason: fmt.Sprintf("this node's own records indicate that block %d exists, but it is at block %d", v.recorded, v.height)}
 	}
 	if v.behind != "" && !v.now.Before(v.genesis) {
-		s = Status{Behind, v.behind}
+		s = Status{State: Behind, Reason: v.behind}
 	}
 	if v.gap != nil && (s.State == Behind || v.height <= 1) {
-		return Status{Behind, v.gap.String()}
+		return Status{State: Behind, Reason: v.gap.String() + "; " + retention.Remedy, Gap: v.gap}
 	}
 	if v.diverged > 0 && s.State == Behind { // also unverified, so it only explains the state
 		conflict := fmt.Sprintf(`this node's history differs from that of %d of its peers: see docs/recover/forks.md`, v.diverged)
 		if v.alone {
-			return Status{Behind, conflict}
+			return Status{State: Behind, Reason: conflict}
 		}
 		s.Reason += "; " + conflict
 	}
@@ -115,20 +130,20 @@ func (o *observer) compare(v *view) Status {
 	}
 	switch {
 	case v.now.Before(v.genesis):
-		return Status{Behind, "the network starts at " + v.genesis.UTC().Format(time.RFC3339)}
+		return Status{State: Behind, Reason: "the network starts at " + v.genesis.UTC().Format(time.RFC3339)}
 	case v.syncing && v.alone:
-		return Status{Behind, "no peer is connected yet, so newer blocks may exist"}
+		return Status{State: Behind, Reason: "no peer is connected yet, so newer blocks may exist"}
 	case v.syncing && v.quiet > syncTimeout:
-		return Status{Behind, fmt.Sprintf("block sync has been waiting for block %d for %s: check the connections with `tally peers`",
+		return Status{State: Behind, Reason: fmt.Sprintf("block sync has been waiting for block %d for %s: check the connections with `tally peers`",
 			v.height+1, v.quiet.Round(time.Second))}
 	case v.syncing:
-		return Status{Behind, "this node is fetching missed blocks from its peers"}
+		return Status{State: Behind, Reason: "this node is fetching missed blocks from its peers"}
 	case v.height <= 1 && v.proven() > v.height+maxLag:
-		return Status{Behind, fmt.Sprintf("peers are at block %d, but this node is at block %d", v.proven(), v.height)}
+		return Status{State: Behind, Reason: fmt.Sprintf("peers are at block %d, but this node is at block %d", v.proven(), v.height)}
 	case v.height <= 1 && v.quiet <= v.fresh:
 		return Status{} // a new network's first block has the genesis time
 	case v.height == 0:
-		return Status{Stalled, "the network has not committed its first block yet"}
+		return Status{State: Stalled, Reason: "the network has not committed its first block yet"}
 	}
 	proven, enough := v.proven(), 3*v.together() >= v.total
 	if !o.observed.IsZero() && v.now.Sub(o.observed) > maxDelay {
@@ -146,23 +161,23 @@ func (o *observer) compare(v *view) Status {
 	trailing := v.now.Sub(o.goalSet) > maxDelay && v.quiet > maxDelay || proven > v.height+maxLag && age > maxDelay
 	switch {
 	case o.goal > v.height && (trailing || !recent || !o.resumed.IsZero()):
-		return Status{Behind, fmt.Sprintf("peers are at block %d, but this node is at block %d", o.goal, v.height)}
+		return Status{State: Behind, Reason: fmt.Sprintf("peers are at block %d, but this node is at block %d", o.goal, v.height)}
 	case !o.resumed.IsZero():
-		return Status{Behind, "this node has just started or was suspended, and too few peers have reported their heights since"}
+		return Status{State: Behind, Reason: "this node has just started or was suspended, and too few peers have reported their heights since"}
 	case recent:
 		return Status{}
 	case !enough, v.discount && 3*(v.together()-v.own) < v.total:
-		return Status{Behind, fmt.Sprintf("this node's latest block is from %s, and too few peers are connected to tell whether newer blocks exist",
+		return Status{State: Behind, Reason: fmt.Sprintf("this node's latest block is from %s, and too few peers are connected to tell whether newer blocks exist",
 			v.blockTime.UTC().Format(time.RFC3339))}
 	case v.quiet <= v.fresh: // the network is idle or has just resumed, or this machine's clock is wrong
 		return Status{}
 	}
 	if ahead := v.blockTime.Sub(v.now); ahead > v.tolerance {
-		return Status{Stalled, fmt.Sprintf("the latest block's time is %s in the future, because validators' clocks were wrong: the chain resumes at %s, "+
+		return Status{State: Stalled, Reason: fmt.Sprintf("the latest block's time is %s in the future, because validators' clocks were wrong: the chain resumes at %s, "+
 			"or sooner if all operators raise comet.consensus.block_time_tolerance above that offset and restart their nodes",
 			ahead.Round(time.Second), v.blockTime.Add(-v.tolerance).UTC().Format(time.RFC3339))}
 	}
-	return Status{Stalled, fmt.Sprintf("the network has committed no block for %s", max(age, v.quiet).Round(time.Second))}
+	return Status{State: Stalled, Reason: fmt.Sprintf("the network has committed no block for %s", max(age, v.quiet).Round(time.Second))}
 }
 
 // recent reports whether the latest block is young enough to be the network's latest.

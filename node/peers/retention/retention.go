@@ -8,7 +8,6 @@ package retention
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/cometbft/cometbft/blocksync"
 	"github.com/cometbft/cometbft/p2p"
@@ -17,10 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-const (
-	peerKey   = "tallystick.retention" // the key under which a connection stores its peer's Range
-	gapPrefix = "no peer retains block "
-)
+const peerKey = "tallystick.retention" // the key under which a connection stores its peer's Range
 
 // Range is the first and the last block that a peer retains. Both are 0 if it has none.
 type Range struct{ Base, Height ledger.Height }
@@ -77,10 +73,7 @@ func FindGap(needed ledger.Height, peers []Range) *Gap {
 const Remedy = "stop the node and run `tally archive restore` with an archive that has the missing blocks, " +
 	"or move the contents of data/ aside, except priv_validator_*.json, and run `tally join`"
 
-// String describes the gap and its remedy.
+// String describes the gap.
 func (g *Gap) String() string {
-	return fmt.Sprintf("%s%d (connected peers start at block %d or later); %s", gapPrefix, g.Needed, g.Earliest, Remedy)
+	return fmt.Sprintf("no peer retains block %d (connected peers start at block %d or later)", g.Needed, g.Earliest)
 }
-
-// IsGap reports whether a status reason starts with the description of a gap.
-func IsGap(reason string) bool { return strings.HasPrefix(reason, gapPrefix) }

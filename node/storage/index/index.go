@@ -30,9 +30,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// CatchingUp is the reason in the status of a node whose index lacks many of its blocks.
-const CatchingUp = "the receipt index is catching up with the stored blocks"
-
 // Source is the chain as the node has stored it.
 type Source interface {
 	// Base returns the first height that Block can return; 1 on an unpruned node.

@@ -25,9 +25,6 @@ var (
 // because precommits set the next block's time, and that block is invalid unless it is later than its parent.
 const repeatOffset = time.Nanosecond
 
-// RemoteProblem begins the part of a node's status that reports a disconnected or failing signer.
-const RemoteProblem = "this validator cannot vote: its remote signer "
-
 // remoteError is a failure of the signer or its connection, as opposed to a refusal by this package.
 type remoteError struct {
 	error

@@ -37,23 +37,22 @@ type VoteHold struct {
 	Precommitted string `json:"precommitted,omitempty"`
 }
 
-// LostVotesRemedy is the advice for a validator whose own lost votes keep it from voting. Released versions of
-// tally doctor compare this text, so it must not change.
+// LostVotesRemedy is the advice for a validator whose own lost votes keep it from voting.
 const LostVotesRemedy = "tell the other operators, and fetch or restore that block from any node, backup or archive that has it; " +
 	`if there is no copy, follow "Continuing without lost blocks" in docs/RECOVERY.md`
 
-// LostBlock returns an error, which ends with LostVotesRemedy, if the block at which the validator waits was or may
-// have been committed already.
+// LostBlock returns an error if the block at which the validator waits was or may have been committed already. Show
+// LostVotesRemedy with the error.
 func (h *VoteHold) LostBlock() error {
 	if h.Waiting > 0 && h.Waiting < h.Height {
-		return fmt.Errorf("the network has reached height %d, so block %d was committed, but no connected peer has sent it to this node yet; %s",
-			h.Height, h.Waiting, LostVotesRemedy)
+		return fmt.Errorf("the network has reached height %d, so block %d was committed, but no connected peer has sent it to this node yet",
+			h.Height, h.Waiting)
 	}
 	if h.Precommitted == "" || h.Waiting != h.Height {
 		return nil
 	}
 	return fmt.Errorf("this validator's last-sign state shows that it already precommitted block %d (%s), which was probably committed, "+
-		"but this node does not have it; %s", h.Height, h.Precommitted, LostVotesRemedy)
+		"but this node does not have it", h.Height, h.Precommitted)
 }
 
 // errDamaged means that the VoteHold file is empty or corrupt, for example after a power loss.
@@ -237,8 +236,8 @@ func (s *Signer) Paused() (reason string, height int64) {
 	return s.hold.Reason, s.hold.Waiting
 }
 
-// Blocked returns an error, which ends with LostVotesRemedy, if the validator's lost votes keep it from voting on
-// the next block whether or not the operators Resume.
+// Blocked returns an error if the validator's lost votes keep it from voting on the next block whether or not the
+// operators Resume. Show LostVotesRemedy with the error.
 func (s *Signer) Blocked() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -247,7 +246,7 @@ func (s *Signer) Blocked() error {
 		return nil
 	case s.hold.overridden() && s.refused != nil:
 		return fmt.Errorf("this validator's vote was refused (%w): if its last-sign state or its signer's has lost votes for block %d, "+
-			"that block may have been committed; %s", s.refused, s.hold.Waiting, LostVotesRemedy)
+			"that block may have been committed", s.refused, s.hold.Waiting)
 	}
 	return s.hold.LostBlock()
 }
@@ -276,7 +275,7 @@ func Resume(file string, latest, height int64) error {
 	case h.Waiting != height:
 		return fmt.Errorf("voting is paused at height %d, not %d", h.Waiting, height)
 	case h.LostBlock() != nil:
-		return h.LostBlock()
+		return fmt.Errorf("%w; %s", h.LostBlock(), LostVotesRemedy)
 	}
 	h.Resumed, h.Recorded = height, false
 	return h.write(file)
