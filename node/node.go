@@ -54,7 +54,6 @@ import (
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/node/validator/signer"
-	"github.com/tallystick/tallystick/rpc/native"
 )
 
 const (
@@ -210,7 +209,7 @@ func (n *Node) appOptions() app.Options {
 	o.MembersChanged = func() { n.filter.MembersChanged() }
 	o.CatchingUp = func() bool { return n.engine != nil && n.engine.Syncing() }
 	o.Decided = func(height int64) bool { return n.engine != nil && n.engine.ProvenHeight() >= height }
-	o.HoldHistory = func(addresses []crypto.Address) int { return native.HoldHistory(n.backend)(addresses) }
+	o.HoldHistory = func(addresses []crypto.Address) int { return n.backend.HoldHistory(addresses) }
 	o.Snapshots = func() []*abci.Snapshot { return n.snapshots.Offers() }
 	o.SnapshotChunk = func(height uint64, chunk uint32) []byte { return n.snapshots.Chunk(height, chunk) }
 	return o

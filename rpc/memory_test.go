@@ -378,15 +378,23 @@ func (m *memory) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 	return &wire.SignedBlock{Height: uint64(height), Block: block, Commit: []byte{1}, Validators: []byte{2}}, nil
 }
 
-func (m *memory) HaveHistory(addresses []crypto.Address) (have []bool, err error) {
-	for _, a := range addresses {
-		places, err := m.Places(native.PlaceQuery{Account: &a, From: ledger.FirstPlace(0), To: ledger.LastPlace(m.Height()), Limit: 1})
-		if err != nil {
-			return nil, err
+// HoldHistory finds an address that an event names as a hold, by scanning every block.
+func (m *memory) HoldHistory(addresses []crypto.Address) int {
+	holds := map[crypto.Address]bool{}
+	for height := range m.Height() + 1 {
+		results, _ := m.BlockResults(height)
+		if results == nil {
+			continue
 		}
-		have = append(have, len(places) > 0)
+		for _, receipt := range results.Receipts { // a transaction creates every hold
+			for _, e := range receipt.Events {
+				if e.Type.Movement().UsesHold() {
+					holds[e.Other] = true
+				}
+			}
+		}
 	}
-	return have, nil
+	return slices.IndexFunc(addresses, func(a crypto.Address) bool { return holds[a] })
 }
 
 // Places returns the positions of the transactions and events that match q, by scanning every block.

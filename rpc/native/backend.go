@@ -116,13 +116,14 @@ type Peers interface {
 // Backend is the interface to the node that the native methods need.
 type Backend interface {
 	Chain
-	History
 	State
 	Pool
 	Peers
 
 	// Predecessor returns the network that this network continues, or nil if there is none.
 	Predecessor() *ledger.Predecessor
+	// HoldHistory implements ledger.HoldHistory as the mempool does. Pruned or unreadable history counts as empty.
+	HoldHistory(addresses []crypto.Address) int
 	// Admit offers the results of ledger.Decode to the mempool, and returns once it is accepted or rejected. Verdict.Code
 	// is Applied if the transaction entered the mempool, was already pending, or was already committed. Errors:
 	// ErrPoolFull, ErrAccountQuota, ErrMemberQuota, ErrCatchingUp, *HaltedError.

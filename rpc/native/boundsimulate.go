@@ -93,7 +93,7 @@ func (m *maskedState) unfreeze(address, asset crypto.Address) error {
 // another customer's activity. The mempool still rejects a payment to any hold.
 func (a *API) CheckRecipients(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Code, ledger.Location, error) {
 	if b == nil {
-		return ledger.CheckRecipients(a.node.Network(), state, body, HoldHistory(a.node))
+		return ledger.CheckRecipients(a.node.Network(), state, body, a.node.HoldHistory)
 	}
 	return ledger.CheckRecipients(a.node.Network(), ownHoldsOnly{state, b}, body, func(payees []crypto.Address) int {
 		return slices.IndexFunc(payees, func(payee crypto.Address) bool {

@@ -29,7 +29,7 @@ func (a *API) locate(ctx context.Context, tx *ledger.Tx, decoded ledger.Code, v 
 		return ledger.Location{}
 	}
 	if v.Code == ledger.CodeKeylessRecipient {
-		_, at, _ := ledger.CheckRecipients(net, state, &tx.Body, HoldHistory(a.node))
+		_, at, _ := ledger.CheckRecipients(net, state, &tx.Body, a.node.HoldHistory)
 		return at
 	}
 	at, _ := ledger.Locate(net, time, state, &tx.Body, tx.Signers, v.Code)

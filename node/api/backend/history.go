@@ -29,10 +29,6 @@ func (b *Backend) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	return places, err
 }
 
-func (b *Backend) HaveHistory(addresses []crypto.Address) ([]bool, error) {
-	return b.Index.HaveHistory(addresses)
-}
-
 func (b *Backend) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
 	if at.Index == ledger.OwnEvents {
 		return b.ownEvents(at.Height)
