@@ -328,9 +328,8 @@ func faultyMembers(e *evidence) (out []Finding) {
 			Severity: Warning,
 			Problem: fmt.Sprintf("this node has rejected faulty messages from %s (%.0f since it started)",
 				member, faults[member]),
-			Cost: "that member's node may be compromised, and could harm nodes of release 0.4.0 or earlier",
-			Remedy: "find the reason in this node's log, under \"rejected a faulty message\", and contact the member; " +
-				"a node of release 0.3.0 or earlier can also relay another member's altered evidence. " +
+			Cost: "that member's node may be compromised",
+			Remedy: "find the reason in this node's log, under \"rejected a faulty message\", and contact the member. " +
 				"The members can vote to suspend a faulty member",
 		})
 	}
