@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -97,8 +96,9 @@ func (f *faultyPeer) must(err error) {
 // peerReactor is the simulated peer's p2p reactor. It ignores all messages except requests for blocks and histories.
 type peerReactor struct {
 	p2p.BaseReactor
-	f      *faultyPeer
-	member int
+	f          *faultyPeer
+	member     int
+	validators [][]byte // the consensus addresses, including those of real nodes
 }
 
 func (r *peerReactor) Receive(e p2p.Envelope) {
@@ -122,12 +122,12 @@ func (r *peerReactor) Receive(e p2p.Envelope) {
 	}
 }
 
-// AddPeer reports that the simulated validators are reachable, so that the node waits for their proposals and keeps gossiping.
+// AddPeer reports that every validator is reachable, so that the node waits for each proposal and keeps gossiping.
 // Repeating the report keeps the connection alive.
 func (r *peerReactor) AddPeer(p p2p.Peer) {
 	const format, hops = 1, 2
 	report := []byte{format}
-	for _, address := range slices.Sorted(maps.Keys(r.f.keys)) {
+	for _, address := range slices.SortedFunc(slices.Values(r.validators), bytes.Compare) {
 		report = append(append(report, address...), hops)
 	}
 	go func() {
@@ -188,6 +188,9 @@ func (f *faultyPeer) dialNode(target, member int) p2p.Peer {
 		Other: p2p.DefaultNodeInfoOther{RPCAddress: cmp.Or(f.announcement, `{"anyRound":true}`)},
 	}
 	r := &peerReactor{f: f, member: member}
+	for _, v := range node.data.Genesis.Founders().Validators {
+		r.validators = append(r.validators, v.Address)
+	}
 	r.BaseReactor = *p2p.NewBaseReactor("Faulty", r)
 	for _, channel := range r.GetChannels() {
 		info.Channels = append(info.Channels, channel.ID)
