@@ -228,7 +228,9 @@ func TestPrunedSuccessorNodeReportsMissingHistoryIfANonceIsReused(t *testing.T) 
 func TestSearchByPaymentReferenceReportsThatAReplacedNetworksHistoryIsMissing(t *testing.T) {
 	_, h, _ := newSuccession(t)
 	subject := wire.Subject{Reference: "inv-1"}
-	h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", subject)
+	if e := h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", subject); !e.Data.OnlyPredecessor {
+		t.Errorf("the error does not say that the node has all of its own blocks: %+v", e.Data)
+	}
 	h.spend(t, 5001)
 	var page wire.HistoryPage
 	if h.result(t, &page, "ledger_getHistory", subject); len(page.Items) != 1 || page.Next == nil {

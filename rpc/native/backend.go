@@ -261,7 +261,7 @@ func (e *NotKeptError) onlyPredecessor() bool { return e.Predecessor != nil && e
 func (e *NotKeptError) Unwrap() []error {
 	public := jsonrpc.KindNotKept.With("%s", e.Error())
 	if e.onlyPredecessor() {
-		public.Data.Hint = wire.PredecessorHint
+		public.Data.OnlyPredecessor, public.Data.Hint = true, wire.PredecessorHint
 	}
 	return []error{public, feed.ErrNotKept}
 }
