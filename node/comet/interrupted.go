@@ -1,6 +1,7 @@
 package comet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/cometbft/cometbft/mempool"
 	"github.com/cometbft/cometbft/proxy"
 	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
@@ -15,7 +17,7 @@ import (
 
 // finishInterruptedBatch executes the stored blocks that a crash during a batch has left beyond CometBFT's state. CometBFT's
 // handshake accepts only one such block. Deleting the others would be simpler, but could destroy the only copy of a
-// block if the state has been damaged instead.
+// block if the state has been damaged instead. It also executes a single block if the handshake would reject its last commit.
 func finishInterruptedBatch(o Options) error {
 	chain, err := o.Databases.Chain()
 	if err != nil {
@@ -30,7 +32,7 @@ func finishInterruptedBatch(o Options) error {
 		return err
 	}
 	committed := info.LastBlockHeight
-	if !chain.InterruptedBatch(state, committed) {
+	if !chain.InterruptedBatch(state, committed) && !interruptedAtFaultyBlock(chain, state, committed) {
 		return nil // the handshake reports any damage
 	}
 	o.Log.Log.Info("executing the blocks that were stored before the node was interrupted", "from", state.LastBlockHeight+1, "to", chain.Height())
@@ -52,13 +54,39 @@ func finishInterruptedBatch(o Options) error {
 	return nil
 }
 
+// interruptedAtFaultyBlock reports whether the only stored block beyond the state misstates the commit of its parent.
+func interruptedAtFaultyBlock(chain chaindb.Chain, state sm.State, committed int64) bool {
+	next := state.LastBlockHeight + 1
+	return chain.Height() == next && committed <= next && misstates(chain.LoadBlockCommit(next-1), state)
+}
+
+// misstates reports whether a commit is invalid for the last block of a state.
+func misstates(commit *types.Commit, s sm.State) bool {
+	return s.LastBlockHeight > 0 && commit != nil && s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, s.LastBlockHeight, commit) != nil
+}
+
+// correctedBlocks lets the handshake execute the block after a state although its last commit is misstated. The block's hash
+// covers only the commit's votes, and the parent was stored with the valid commit.
+type correctedBlocks struct {
+	sm.BlockStore
+	state sm.State
+}
+
+func (c correctedBlocks) LoadBlock(height int64) *types.Block {
+	block := c.BlockStore.LoadBlock(height)
+	if block != nil && height == c.state.LastBlockHeight+1 && misstates(block.LastCommit, c.state) {
+		block.LastCommit = cmp.Or(c.LoadSeenCommit(height-1), block.LastCommit)
+	}
+	return block
+}
+
 // handshakeUpTo brings the ledger and CometBFT's state to a height, and returns that state.
 func handshakeUpTo(height int64, chain chaindb.Chain, state sm.State, conns proxy.AppConns) (sm.State, error) {
 	genesis, err := chaindb.StoredGenesis(chain.StateDB) // as in CometBFT, a replaced genesis document has no effect
 	if err != nil {
 		return state, err
 	}
-	blocks := chain.UpTo(func() int64 { return height })
+	blocks := correctedBlocks{chain.UpTo(func() int64 { return height }), state}
 	if err := consensus.NewHandshaker(chain.States, state, blocks, genesis).Handshake(conns); err != nil {
 		return state, err
 	}
