@@ -208,11 +208,11 @@ func (f *backupFixture) prunedIntoArchive(t *testing.T) {
 	noErrors(t, dbs.Close())
 }
 
-// unresponsiveNode simulates release 0.1.0, which holds the store's file lock but never answers control requests.
+// unresponsiveNode simulates a node without a control socket, which only holds the store's file lock.
 func (f *backupFixture) unresponsiveNode(t *testing.T) {
 	unlock, err := store.Lock(f.home.LedgerDir())
 	noErrors(t, err)
 	_, err = checkpoint.Create(t.Context(), f.home, checkpoint.Timeouts{}, quietly)
-	errorContains(t, err, "0.1.0")
+	errorContains(t, err, "if it has no control socket, stop it first")
 	noErrors(t, unlock())
 }
