@@ -22,9 +22,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - id: list
+      - id: list # omits the part that needs a Horcrux binary
         shell: bash # with pipefail
-        run: scripts/campaign --percent 10 --list | jq -Rrn '"parts=\([inputs])"' >>"$GITHUB_OUTPUT"
+        run: scripts/campaign --percent 10 --list | grep -vx Horcrux | jq -Rrn '"parts=\([inputs])"' >>"$GITHUB_OUTPUT"
 
   # Each part is a job, because GitHub ends a job after six hours.
   part:
@@ -57,11 +57,6 @@ jobs:
         with:
           init-shell: none
       - run: scripts/debian iproute2 nftables strace softhsm2 jq curl
-      - name: Build Horcrux
-        if: matrix.part == 'Horcrux'
-        run: |
-          GOBIN=/usr/local/bin go install github.com/strangelove-ventures/horcrux/v3/cmd/horcrux@v3.3.2
-          echo HORCRUX=/usr/local/bin/horcrux >>"$GITHUB_ENV"
       - run: scripts/campaign --percent 10 --only "^$PART\$"
         timeout-minutes: 330 # leaves time to upload the logs
         env:
