@@ -4,12 +4,14 @@ package node
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 	"github.com/tallystick/tallystick/tools/audit"
@@ -36,10 +38,8 @@ func TestNodeIsRestoredInStepsFromArchivesWithAFaultyBlock(t *testing.T) {
 			}
 			restore := func(last int64) {
 				t.Helper()
-				archives := []*archive.Archive{f.archivedUpTo(last)}
-				_, err := recovery.RestoreArchives(t.Context(), f.configuration(i), string(home), archives, recovery.Options{Log: f.log}, func(_, _ ledger.Height) {})
-				f.must(err)
-				_, err = audit.OfHome(t.Context(), home, auditOptions(t))
+				f.restoreUpTo(i, last)
+				_, err := audit.OfHome(t.Context(), home, auditOptions(t))
 				f.must(err)
 			}
 			restore(n - 1)
@@ -59,6 +59,44 @@ func TestNodeIsRestoredInStepsFromArchivesWithAFaultyBlock(t *testing.T) {
 			f.reach(i, ledger.Height(f.round().Height-1))
 		})
 	}
+}
+
+// A node that committed block N-1 in consensus has its own seen commit, which often has other votes than block N's last commit.
+func TestRestoreResumesAtAFaultyBlockIfTheParentsSeenCommitHasOtherVotes(t *testing.T) {
+	f := newStoppedFaultyPeerAt(t, 3)
+	i := f.addFollower()
+	home := f.files.Home(i)
+	f.connect()
+	f.commitTransferBeforeTwoTurns()
+	n := f.commitWith(chaintest.Fault{LastCommit: func(c *types.Commit) { c.Height, c.Round, c.BlockID = 0, 0, types.BlockID{} }})
+	f.commitValidBlock()
+	f.commitValidBlock()
+	f.restoreUpTo(i, n-1)
+
+	dbs := &chaindb.Databases{Dir: home.DataDir()}
+	chain, err := dbs.Chain()
+	f.must(err)
+	state, err := chain.States.Load()
+	f.must(err)
+	seen := chain.LoadSeenCommit(n - 1).Clone()
+	seen.Signatures = slices.Clone(seen.Signatures)
+	for v, s := range seen.Signatures { // replace one of the simulated validators' votes with an equally valid one
+		if key := f.keys[string(s.ValidatorAddress)]; key != nil {
+			seen.Signatures[v].Timestamp = s.Timestamp.Add(1)
+			seen.Signatures[v].Signature, err = key.Sign(seen.VoteSignBytes(state.ChainID, int32(v)))
+			f.must(err)
+			break
+		}
+	}
+	f.must(state.LastValidators.VerifyCommit(state.ChainID, state.LastBlockID, n-1, seen))
+	f.must(chain.BlockStore.(interface {
+		SaveSeenCommit(int64, *types.Commit) error
+	}).SaveSeenCommit(n-1, seen))
+	f.must(dbs.Close())
+
+	f.restoreUpTo(i, n)
+	rewind(t, home, n-1, n) // the crash: the ledger has block N, and CometBFT's state does not
+	f.restoreUpTo(i, n+1)
 }
 
 // No release that has protocol 4 commits a faulty block, so a wrong commit at the end of its archive is an alteration.
@@ -116,4 +154,12 @@ func (f *faultyPeer) archivedUpTo(last int64) *archive.Archive {
 	a, err := archive.Open(w.Dir)
 	f.must(err)
 	return a
+}
+
+// restoreUpTo restores the blocks of running node 0 into stopped node i.
+func (f *faultyPeer) restoreUpTo(i int, last int64) {
+	f.t.Helper()
+	archives, home := []*archive.Archive{f.archivedUpTo(last)}, string(f.files.Home(i))
+	_, err := recovery.RestoreArchives(f.t.Context(), f.configuration(i), home, archives, recovery.Options{Log: f.log}, func(_, _ ledger.Height) {})
+	f.must(err)
 }

@@ -42,7 +42,7 @@ func finishInterruptedBatch(o Options) error {
 		return err
 	}
 	defer conns.Stop() // the connections are local
-	if state, err = handshakeUpTo(max(state.LastBlockHeight, committed), chain, state, conns); err != nil {
+	if state, err = handshakeUpTo(max(state.LastBlockHeight, committed), chain, state, conns, o); err != nil {
 		return err
 	}
 	executor := sm.NewBlockExecutor(withoutPriorities{chain.States}, o.Log, conns.Consensus(), &mempool.NopMempool{}, sm.EmptyEvidencePool{}, chain.BlockStore)
@@ -54,39 +54,39 @@ func finishInterruptedBatch(o Options) error {
 	return nil
 }
 
-// interruptedAtFaultyBlock reports whether the only stored block beyond the state misstates the commit of its parent.
-func interruptedAtFaultyBlock(chain chaindb.Chain, state sm.State, committed int64) bool {
-	next := state.LastBlockHeight + 1
-	return chain.Height() == next && committed <= next && misstates(chain.LoadBlockCommit(next-1), state)
+// interruptedAtFaultyBlock reports whether the only stored block beyond a state misstates the commit of its parent.
+func interruptedAtFaultyBlock(chain chaindb.Chain, s sm.State, committed int64) bool {
+	parent := s.LastBlockHeight
+	if parent == 0 || chain.Height() != parent+1 || committed > parent+1 {
+		return false
+	}
+	commit := chain.LoadBlockCommit(parent)
+	return commit != nil && s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, parent, commit) != nil
 }
 
-// misstates reports whether a commit is invalid for the last block of a state.
-func misstates(commit *types.Commit, s sm.State) bool {
-	return s.LastBlockHeight > 0 && commit != nil && s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, s.LastBlockHeight, commit) != nil
-}
-
-// correctedBlocks lets the handshake execute the block after a state although its last commit is misstated. The block's hash
-// covers only the commit's votes, and the parent was stored with the valid commit.
+// correctedBlocks lets the handshake execute the block after a state although its last commit is misstated. The correction does not
+// change the block's hash.
 type correctedBlocks struct {
 	sm.BlockStore
 	state sm.State
+	o     Options
 }
 
 func (c correctedBlocks) LoadBlock(height int64) *types.Block {
-	block := c.BlockStore.LoadBlock(height)
-	if block != nil && height == c.state.LastBlockHeight+1 && misstates(block.LastCommit, c.state) {
-		block.LastCommit = cmp.Or(c.LoadSeenCommit(height-1), block.LastCommit)
+	block, s := c.BlockStore.LoadBlock(height), c.state
+	if block != nil && height == s.LastBlockHeight+1 && height > s.InitialHeight {
+		block.LastCommit = cmp.Or(c.o.CommitFor(s.ChainID, s.LastValidators, s.LastBlockID, height-1, block.LastCommit), block.LastCommit)
 	}
 	return block
 }
 
 // handshakeUpTo brings the ledger and CometBFT's state to a height, and returns that state.
-func handshakeUpTo(height int64, chain chaindb.Chain, state sm.State, conns proxy.AppConns) (sm.State, error) {
+func handshakeUpTo(height int64, chain chaindb.Chain, state sm.State, conns proxy.AppConns, o Options) (sm.State, error) {
 	genesis, err := chaindb.StoredGenesis(chain.StateDB) // as in CometBFT, a replaced genesis document has no effect
 	if err != nil {
 		return state, err
 	}
-	blocks := correctedBlocks{chain.UpTo(func() int64 { return height }), state}
+	blocks := correctedBlocks{chain.UpTo(func() int64 { return height }), state, o}
 	if err := consensus.NewHandshaker(chain.States, state, blocks, genesis).Handshake(conns); err != nil {
 		return state, err
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/index"
 )
@@ -110,7 +111,7 @@ func (d *Dir) ExecutionOptions(o app.Options) app.Options {
 
 // OpenEngine opens CometBFT on this directory. CometBFT replays the blocks that the ledger lacks.
 func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
-	o.Genesis, o.Databases = d.Genesis.Doc, d.Databases
+	o.Genesis, o.Databases, o.CommitFor = d.Genesis.Doc, d.Databases, chainproof.CommitFor
 	o.GenesisHash, o.GenesisMismatchFile = fmt.Sprintf("%x", d.Genesis.Hash), d.Home.GenesisMismatchFile()
 	d.Ledger.DeferSyncs(nil) // the blocks are durable, and the ledger may lag by any number of them
 	engine, err := comet.New(o)
