@@ -133,7 +133,7 @@ func (e *evidence) lostBlocks() string {
 func missingData(e *evidence) []Finding {
 	if _, err := datadir.ReadLastCopy(e.home); err != nil && !e.empty {
 		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: "the node cannot start, and its backups and archives fail",
-			Remedy: "compare the node's height with `tally restore --check` and `tally archive list` before you move the file"}}
+			Remedy: "before you move the file, compare the last block of `tally audit` for this home with `tally restore --check` and `tally archive list`"}}
 	}
 	if problem := e.lostBlocks(); problem != "" && !e.empty {
 		return []Finding{{Severity: Failure, Problem: "this node has lost committed blocks: " + problem,

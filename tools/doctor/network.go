@@ -305,6 +305,9 @@ func (e *evidence) costOfMissing() string {
 	if e.stalled() {
 		return chainHalted
 	}
+	if e.causeUnknown() {
+		return "unknown; the chain may be halted"
+	}
 	var missing, largest uint64
 	for i := range e.validators.Items {
 		if v := &e.validators.Items[i]; e.missing(v) {

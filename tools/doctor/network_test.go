@@ -345,6 +345,10 @@ func TestDoctorReportsTheShareOfMissingVotingPower(t *testing.T) {
 		if got := e.costOfMissing(); got != c.want {
 			t.Errorf("%d of %d are missing: %s", c.missing, c.of, got)
 		}
+		e.status.Reason = "a problem without a name, which may be a halt"
+		if got := e.costOfMissing(); got != "unknown; the chain may be halted" {
+			t.Errorf("with an unknown cause: %s", got)
+		}
 	}
 }
 
