@@ -22,7 +22,7 @@ func TestConfigCheckNamesEachFileInUnmarkedUTF16AndItsRemedyWorks(t *testing.T) 
 		t.Skip("the remedy needs iconv")
 	}
 	dir := homesWithEveryTextFile(t)
-	remedy := regexp.MustCompile("`(iconv [^`]+)` if its first byte is zero, and otherwise with `(iconv [^`]+)`")
+	remedy := regexp.MustCompile("`(iconv [^`]+) old > new` if its first byte is zero, and otherwise with `(iconv [^`]+) old > new`")
 	for _, name := range []string{
 		"stopped/config.toml", "stopped/genesis.json", "stopped/keys/node_key.json", "stopped/keys/priv_validator_key.json",
 		"stopped/data/priv_validator_state.json", "stopped/data/priv_validator_lock.json",

@@ -23,7 +23,8 @@ var ErrEncoding = errors.New("the text is not valid UTF-8: save it again as UTF-
 
 // ZeroBytesCause explains zero bytes in a file that should be text.
 const ZeroBytesCause = "the file is damaged, or in UTF-16 without a byte-order mark: " +
-	"convert it with `iconv -f UTF-16BE -t UTF-8` if its first byte is zero, and otherwise with `iconv -f UTF-16LE -t UTF-8`"
+	"convert it into a new file, with `iconv -f UTF-16BE -t UTF-8 old > new` if its first byte is zero, " +
+	"and otherwise with `iconv -f UTF-16LE -t UTF-8 old > new`"
 
 // CheckNoZeroBytes names each file that has zero bytes after decoding. It skips files that it cannot read.
 func CheckNoZeroBytes(paths ...string) error {
