@@ -243,7 +243,7 @@ func (c *catchUp) cutReplayAfterBackup(archived string) {
 	c.cutAt(blocksLog, 150)
 	c.runUntilCut("restore")
 	c.tally(0, "rollback", "--home", c.home) // like a start, it first executes the interrupted batch, but it fetches no blocks
-	c.tally(0, "backup", "--home", c.home, backup)
+	c.tally(0, "backup", "--new", "--home", c.home, backup)
 	c.remove(c.Home(c.node).DataDir())
 	backedUp := c.stored.blocks
 	c.Replace(c.node, "env", "TALLY_STORAGE_ARCHIVE="+archived, Build(c.t), "restore", backup)

@@ -141,7 +141,7 @@ func (c *catchUp) checkOfflineTools() {
 			c.tally(0, "archive", "verify", "--genesis", genesis, archived)
 		}
 	}
-	if c.succeedsOrAdvisesStart("backup", "--home", c.home, backup) {
+	if c.succeedsOrAdvisesStart("backup", "--new", "--home", c.home, backup) {
 		c.tallyWith(nil, 0, fmt.Sprintf("It ends at block %d.", c.stored.blocks), "restore", "--check", backup)
 	}
 	c.succeedsOrAdvisesStart("audit", "--home", c.home, "--work", filepath.Join(dir, "audit"))
