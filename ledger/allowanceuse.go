@@ -46,11 +46,12 @@ func (o *AdmitFor) fields(v *visitor) {
 // AllowanceUse is one use of an allowance by a transaction.
 type AllowanceUse struct {
 	AllowanceID
-	Payee  crypto.Address // the account that is paid, issued to or admitted
-	Amount Amount         // 1 for an admission
+	Payee  crypto.Address // the account that is paid, issued to or otherwise affected
+	Amount Amount         // 1 if the purpose counts operations
 }
 
-// AllowanceUses lists the uses of allowances in execution order. It returns nil for an operation that uses none.
+// AllowanceUses lists the uses of allowances in execution order. It returns nil for an operation that names none;
+// see ReadDelegatedUse.
 func (b *Body) AllowanceUses() (uses []AllowanceUse) {
 	switch o := b.Op.(type) {
 	case *TransferFrom:

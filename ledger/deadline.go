@@ -21,7 +21,13 @@ func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
 	case *WithdrawProposal:
 		return proposal(ReadProposal(r, ProposalID(o.Proposal)))
 	}
-	for _, use := range body.AllowanceUses() {
+	uses := body.AllowanceUses()
+	if use, ok, err := ReadDelegatedUse(r, body); err != nil {
+		return false, err
+	} else if ok {
+		uses = append(uses, use)
+	}
+	for _, use := range uses {
 		if a, ok, err := ReadAllowance(r, use.AllowanceID, from); ok && expiresOrRenews(a) || err != nil {
 			return ok, err
 		}
