@@ -16,6 +16,7 @@ type OpenHold struct {
 	Amount    ledger.Amount   `json:"amount"` // the remainder
 	Expiry    uint64          `json:"expiry"` // block time at which it expires
 	Reference string          `json:"reference"`
+	Committed bool            `json:"committed,omitempty"` // the payer's bank has committed its reserves to the remainder
 }
 
 // Holder is the result of ledger_getHolder: the issuer's controls on one account for an
