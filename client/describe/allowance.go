@@ -1,6 +1,7 @@
 package describe
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -47,22 +48,30 @@ func (d Describer) right(purpose ledger.Purpose, asset crypto.Address) Sentence 
 	if purpose == ledger.PurposeAdmit && asset.IsZero() {
 		return compose("admit accounts")
 	}
+	if purpose.Delegated() && purpose.Counts() {
+		return compose("% holders of %", verb(purpose), d.asset(asset))
+	}
 	return compose("% %", verb(purpose), d.asset(asset))
 }
 
-// verb returns a purpose's name. An unknown purpose comes from an invalid transaction, so it is user-supplied text.
+// verb says what a purpose permits. An unknown purpose comes from an invalid transaction, so it is user-supplied text.
 func verb(purpose ledger.Purpose) Part {
-	switch purpose {
-	case ledger.PurposePay, ledger.PurposeIssue, ledger.PurposeAdmit:
+	switch {
+	case purpose == ledger.PurposeApprove:
+		return plain("approve and revoke")
+	case slices.Contains(ledger.Purposes(), purpose):
 		return plain(purpose)
 	}
 	return quote(string(purpose))
 }
 
 // quantity formats an amount of an allowance. An allowance without an asset counts accounts.
-func (d Describer) quantity(amount ledger.Amount, asset crypto.Address) Part {
-	if asset.IsZero() {
+func (d Describer) quantity(purpose ledger.Purpose, amount ledger.Amount, asset crypto.Address) Part {
+	switch {
+	case asset.IsZero():
 		return plain(Accounts(amount))
+	case purpose.Delegated() && purpose.Counts():
+		return plain(Operations(amount))
 	}
 	return d.money(amount, asset)
 }
@@ -75,16 +84,30 @@ func Accounts(n ledger.Amount) string {
 	return Decimal(n, 0) + " accounts"
 }
 
+// Operations formats an amount of an allowance to approve, freeze or unfreeze holders: 1 operation, 2 operations.
+func Operations(n ledger.Amount) string {
+	if n == ledger.NewAmount(1) {
+		return "1 operation"
+	}
+	return Decimal(n, 0) + " operations"
+}
+
 // AllowanceTerms describes every bound of an allowance, as in "pay up to 50.00 USD per calendar month (UTC) from
 // the owner's balance, to any payee, until 2027-01-31 00:00:00 UTC". It does not name the owner or the spender.
 func (d Describer) AllowanceTerms(t *ledger.AllowanceTerms) Sentence {
-	s := compose("% up to % %", verb(t.Purpose), d.quantity(t.Amount, t.Asset), plain(Renewal(t)))
+	limit := compose("up to % %", d.quantity(t.Purpose, t.Amount, t.Asset), plain(Renewal(t)))
+	s := append(compose("% ", verb(t.Purpose)), limit...)
 	anyone, only := ", to any payee", ", only to "
 	switch t.Purpose {
 	case ledger.PurposePay:
 		s = s.and(" from the owner's balance")
 	case ledger.PurposeAdmit:
 		anyone, only = ", with any address", ", only "
+	case ledger.PurposeRedeem:
+		anyone, only = ", from any holder", ", only from "
+	case ledger.PurposeApprove, ledger.PurposeFreeze, ledger.PurposeUnfreeze:
+		s = append(d.right(t.Purpose, t.Asset).and(", in "), limit...)
+		anyone, only = ", for any account", ", only for "
 	}
 	if t.AnyPayee {
 		s = s.and(anyone)
@@ -126,14 +149,14 @@ func (d Describer) granted(e *ledger.Event) Sentence {
 	a := e.Allowance()
 	s := d.AllowanceTerms(&a.AllowanceTerms)
 	if !e.Spent.IsZero() {
-		s = s.and("; already used: %", d.quantity(e.Spent, e.Asset))
+		s = s.and("; already used: %", d.quantity(a.Purpose, e.Spent, e.Asset))
 	}
 	return s
 }
 
 // remaining describes what remains after an allowanceUsed event.
 func (d Describer) remaining(e *ledger.Event) Sentence {
-	s := compose("%", d.quantity(e.Remaining, e.Asset))
+	s := compose("%", d.quantity(e.AllowanceID().Purpose, e.Remaining, e.Asset))
 	if e.Number != 0 {
 		s = s.and(" until the amount renews at %", when(ledger.UnixTime(e.Number)))
 	}

@@ -74,6 +74,16 @@ func TestEventsAreDescribedWithAccountAndAssetNames(t *testing.T) {
 			Type: ledger.EventAllowanceEnded, From: bank, To: other, Name: "pay", Asset: usd, Symbol: "expired"},
 		"The recovery of the admin account of First Bank was cancelled, because the member changed its keys": {
 			Type: ledger.EventRecoveryEnded, Other: bank, Symbol: "keysChanged"},
+		other.String() + " used 1 operation of the allowance that First Bank granted it to freeze holders of USD, leaving 9 operations": {
+			Type: ledger.EventAllowanceUsed, From: bank, To: other, Name: "freeze", Asset: usd, Amount: ledger.NewAmount(1), Remaining: ledger.NewAmount(9)},
+		"First Bank paid 0.07 USD to " + other.String() + " at another bank": {
+			Type: ledger.EventPaidOut, From: bank, Account: other, Asset: usd, Amount: ledger.NewAmount(7)},
+		other.String() + " received 0.07 USD from First Bank at another bank, by a capture of hold " + usd.String(): {
+			Type: ledger.EventPaidIn, Account: bank, To: other, Other: usd, Asset: usd, Amount: ledger.NewAmount(7)},
+		"Reserves of 0.07 USD moved from First Bank to " + other.String() + ", to settle the payment from " + other.String() + " to First Bank": {
+			Type: ledger.EventReservesMoved, From: bank, To: other, Other: other, Account: bank, Asset: usd, Amount: ledger.NewAmount(7)},
+		other.String() + " is a deposit asset of the member First Bank, and settles with other banks in USD": {
+			Type: ledger.EventDepositCreated, Asset: other, Other: bank, To: usd},
 		"First Bank voted veto on proposal 4":              {Type: ledger.EventVoteCast, Other: bank, Number: 4, Decimals: 3},
 		"The proposal 4 ended: executed":                   {Type: ledger.EventProposalEnded, Number: 4, Name: "executed"},
 		"Protocol version 3 took effect (“genesis”)":       {Type: ledger.EventUpgradeApplied, Number: 3, Name: "genesis"},
@@ -82,6 +92,26 @@ func TestEventsAreDescribedWithAccountAndAssetNames(t *testing.T) {
 		if got := describer.Event(&event).String(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
+	}
+}
+
+func TestDelegatedAllowancesCountOperationsUnlessTheyRedeem(t *testing.T) {
+	for purpose, want := range map[ledger.Purpose]string{
+		ledger.PurposeRedeem:   "redeem up to 5.00 USD in total, from any holder",
+		ledger.PurposeApprove:  "approve and revoke holders of USD, in up to 500 operations in total, for any account",
+		ledger.PurposeFreeze:   "freeze holders of USD, in up to 500 operations in total, for any account",
+		ledger.PurposeUnfreeze: "unfreeze holders of USD, in up to 500 operations in total, for any account",
+	} {
+		terms := ledger.AllowanceTerms{Purpose: purpose, Asset: crypto.Address{19: 1}, Amount: ledger.NewAmount(500), AnyPayee: true}
+		if got := (Describer{known{}}).AllowanceTerms(&terms).String(); !strings.HasPrefix(got, want+", until") {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestFlagNamesIncludeDepositAndUnknownBits(t *testing.T) {
+	if got := strings.Join(FlagNames(ledger.FlagClawback|ledger.FlagDeposit|16), " "); got != "clawback deposit 16" {
+		t.Error(got)
 	}
 }
 

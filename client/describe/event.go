@@ -18,6 +18,14 @@ var events = map[ledger.EventType]string{
 	ledger.EventHoldCaptured: "{money} was captured from hold {hold} and paid from {from} to {to}{reference}",
 	ledger.EventHoldReleased: "{money} was released from hold {hold} to {from}{expired}",
 
+	ledger.EventDepositCreated: "{asset} is a deposit asset of the member {member}, and settles with other banks in {reserveAsset}",
+	ledger.EventDepositChosen:  "{account} chose to receive {asset} for payments in any deposit asset with the same reserve asset",
+	ledger.EventPaidOut:        "{from} paid {money} to {payee} at another bank{reference}",
+	ledger.EventHoldPaidOut:    "{money} was captured from hold {hold} and paid from {from} to {payee} at another bank{reference}",
+	ledger.EventReservesMoved:  "Reserves of {money} moved from {from} to {to}, to settle the payment from {payer} to {payee}",
+	ledger.EventPaidIn:         "{to} received {money} from {payer} at another bank{fromHold}{reference}",
+	ledger.EventHoldCommitted:  "The issuer of {asset} has reserves committed to hold {hold}, from {from} to {to} at another bank",
+
 	ledger.EventAllowanceGranted: "{from} granted {to} an allowance to {granted}",
 	ledger.EventAllowanceUsed:    "{to} used {quantity} of the allowance that {from} granted it to {right}, leaving {remaining}",
 	ledger.EventAllowanceEnded:   "The allowance from {from} for {to} to {right} {allowanceEnd}",
@@ -77,6 +85,8 @@ var events = map[ledger.EventType]string{
 var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	"from":    func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.From)} },
 	"to":      func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.To)} },
+	"payer":   func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.Payer())} },
+	"payee":   func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.Payee())} },
 	"account": func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.Account)} },
 	"member":  func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.Other)} },
 	"asset":   func(d Describer, e *ledger.Event) Sentence { return Sentence{d.asset(e.Asset)} },
@@ -119,6 +129,13 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 		}
 		return compose(", because it had expired")
 	},
+	"reserveAsset": func(d Describer, e *ledger.Event) Sentence { return Sentence{d.asset(e.To)} },
+	"fromHold": func(_ Describer, e *ledger.Event) Sentence {
+		if e.Other.IsZero() {
+			return nil
+		}
+		return compose(", by a capture of hold %", hold(e.Other))
+	},
 	"arbiter": func(d Describer, e *ledger.Event) Sentence {
 		if e.Account.IsZero() {
 			return nil
@@ -139,8 +156,10 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	},
 	"granted":   Describer.granted,
 	"remaining": Describer.remaining,
-	"quantity":  func(d Describer, e *ledger.Event) Sentence { return Sentence{d.quantity(e.Amount, e.Asset)} },
-	"right":     func(d Describer, e *ledger.Event) Sentence { return d.right(e.AllowanceID().Purpose, e.Asset) },
+	"quantity": func(d Describer, e *ledger.Event) Sentence {
+		return Sentence{d.quantity(e.AllowanceID().Purpose, e.Amount, e.Asset)}
+	},
+	"right": func(d Describer, e *ledger.Event) Sentence { return d.right(e.AllowanceID().Purpose, e.Asset) },
 	"allowanceEnd": func(_ Describer, e *ledger.Event) Sentence {
 		return Sentence{plain(allowanceEnds[ledger.AllowanceEnd(e.Symbol)])}
 	},

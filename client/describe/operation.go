@@ -133,6 +133,11 @@ func (d Describer) assetOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.CreateAsset:
 		return append(compose("% creates the asset %, named %", sender, plain(o.Symbol), quote(o.Name)), terms(o.Decimals, o.Cap, o.Flags)...)
+	case *ledger.CreateDeposit:
+		return compose("% creates the deposit asset %, named %, for the member %, with the reserve asset %",
+			sender, plain(o.Symbol), quote(o.Name), d.account(o.Member), d.asset(o.ReserveAsset))
+	case *ledger.ChooseDeposit:
+		return compose("% chooses to receive % for payments in any deposit asset with the same reserve asset", sender, d.asset(o.Asset))
 	case *ledger.PauseAsset:
 		return compose("% pauses %", sender, d.asset(o.Asset))
 	case *ledger.ResumeAsset:

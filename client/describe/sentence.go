@@ -224,7 +224,7 @@ func terms(decimals uint8, supplyCap ledger.Amount, flags ledger.AssetFlags) Sen
 // bit.
 var AssetFlags = []string{"freezable", "clawback", "restricted"}
 
-// FlagNames returns the names of an asset's controls. Unknown bits are returned
+// FlagNames returns the names of an asset's controls, and "deposit" for a deposit asset. Unknown bits are returned
 // as a number.
 func FlagNames(flags ledger.AssetFlags) []string {
 	names := []string{}
@@ -233,7 +233,10 @@ func FlagNames(flags ledger.AssetFlags) []string {
 			names = append(names, name)
 		}
 	}
-	if unknown := flags >> len(AssetFlags) << len(AssetFlags); unknown != 0 {
+	if flags&ledger.FlagDeposit != 0 {
+		names = append(names, "deposit")
+	}
+	if unknown := flags >> len(AssetFlags) << len(AssetFlags) &^ ledger.FlagDeposit; unknown != 0 {
 		names = append(names, fmt.Sprint(unknown))
 	}
 	return names
