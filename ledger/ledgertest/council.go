@@ -2,8 +2,10 @@ package ledgertest
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -62,6 +64,22 @@ func (c *Council) Sign(t testing.TB, by string, op ledger.Operation) *ledger.Tx 
 	body := ledger.Body{Sender: Address(by), Nonce: c.nonces[by], Op: op}
 	c.nonces[by]++
 	tx, code := ledger.Sign(c.Net, body, ledger.SchemeBodyHash, Key(by))
+	if code != ledger.Applied {
+		t.Fatalf("%s of %s: %s", op.Kind(), by, code)
+	}
+	return tx
+}
+
+// SignTogether is like Sign for an operation that several accounts must authorise. The first one is the sender.
+func (c *Council) SignTogether(t testing.TB, op ledger.Operation, by ...string) *ledger.Tx {
+	t.Helper()
+	body := ledger.Body{Sender: Address(by[0]), Nonce: c.nonces[by[0]], ValidUntil: c.Time + 60, Op: op}
+	c.nonces[by[0]]++
+	var keys []*crypto.PrivateKey
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(by))) {
+		keys = append(keys, Key(name))
+	}
+	tx, code := ledger.Sign(c.Net, body, ledger.SchemeBodyHash, keys...)
 	if code != ledger.Applied {
 		t.Fatalf("%s of %s: %s", op.Kind(), by, code)
 	}

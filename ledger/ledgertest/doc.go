@@ -5,6 +5,7 @@
 //   - State: committed state in memory, a Reader.
 //   - Chain: a ledger that runs blocks and, after every one of them, checks
 //     the invariants that no block may break (invariants.go lists them).
+//   - Council, Banks: a Chain with voting members, and one with two deposit assets.
 //   - Model: a slow, simple second implementation of the rules, written from
 //     their description alone with maps and math/big. It shares nothing with
 //     the ledger except the types of transactions and codes.

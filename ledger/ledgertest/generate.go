@@ -43,9 +43,16 @@ func anyOperation(t *rapid.T, sender crypto.Address) ledger.Operation {
 		return &ledger.Transfer{Legs: anyLegs(t, sender)}
 	case "createAsset":
 		return &ledger.CreateAsset{
-			Symbol: rapid.StringMatching(`[A-Z0-9]{1,12}`).Draw(t, "symbol"), Name: AnyText(t, "name", 1, ledger.MaxNameBytes),
+			Symbol: anySymbol(t), Name: AnyText(t, "name", 1, ledger.MaxNameBytes),
 			Decimals: rapid.Uint8Max(ledger.MaxDecimals).Draw(t, "decimals"), Cap: AnyAmount(t, "cap"), Flags: rapid.Uint32().Draw(t, "flags"),
 		}
+	case "createDeposit":
+		return &ledger.CreateDeposit{
+			Symbol: anySymbol(t), Name: AnyText(t, "name", 1, ledger.MaxNameBytes),
+			ReserveAsset: anyAddress(t, "reserveAsset"), Member: anyAddress(t, "member"),
+		}
+	case "chooseDeposit":
+		return &ledger.ChooseDeposit{Asset: anyAddress(t, "asset")}
 	case "issue":
 		return &ledger.Issue{
 			Asset: anyAddress(t, "asset"), To: anyAddress(t, "to"), Amount: AnyAmount(t, "amount"),
@@ -127,6 +134,8 @@ func SetKeys(weights map[crypto.Address]uint32, threshold func(sum uint64) uint6
 	}
 	return op
 }
+
+func anySymbol(t *rapid.T) string { return rapid.StringMatching(`[A-Z0-9]{1,12}`).Draw(t, "symbol") }
 
 func anyAddress(t *rapid.T, label string) (a crypto.Address) {
 	copy(a[:], rapid.SliceOfN(rapid.Byte(), len(a), len(a)).Draw(t, label))

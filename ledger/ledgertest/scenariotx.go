@@ -88,7 +88,7 @@ func (s *scenario) signers(sender string, body *ledger.Body, options map[string]
 }
 
 // paying lists the accounts besides the sender that must sign: those that op
-// debits, those that capture, and a new issuer.
+// debits, those that capture, a new issuer, and the member of a new deposit asset.
 func paying(op ledger.Operation) (from []crypto.Address) {
 	switch op := op.(type) {
 	case *ledger.Transfer:
@@ -111,6 +111,8 @@ func paying(op ledger.Operation) (from []crypto.Address) {
 		}
 	case *ledger.ChangeIssuer:
 		from = append(from, op.To)
+	case *ledger.CreateDeposit:
+		from = append(from, op.Member)
 	}
 	return from
 }

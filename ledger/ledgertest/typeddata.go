@@ -47,6 +47,9 @@ type typedMessage struct {
 	Monthly  bool             `json:"monthly"`
 	AnyPayee bool             `json:"anyPayee"`
 	Payees   []crypto.Address `json:"payees"`
+
+	ReserveAsset crypto.Address `json:"reserveAsset"`
+	Member       crypto.Address `json:"member"`
 }
 
 type typedLeg struct {
@@ -92,6 +95,10 @@ func (m *typedMessage) operation(primary string) (ledger.Operation, error) {
 		return &ledger.Transfer{Legs: m.legs()}, nil
 	case "CreateAsset":
 		return &ledger.CreateAsset{Symbol: m.Symbol, Name: m.Name, Decimals: m.Decimals, Cap: m.Cap, Flags: m.Flags}, nil
+	case "CreateDeposit":
+		return &ledger.CreateDeposit{Symbol: m.Symbol, Name: m.Name, ReserveAsset: m.ReserveAsset, Member: m.Member}, nil
+	case "ChooseDeposit":
+		return &ledger.ChooseDeposit{Asset: m.Asset}, nil
 	case "Issue":
 		return &ledger.Issue{Asset: m.Asset, To: m.To, Amount: m.Amount, Reference: m.Reference}, nil
 	case "Redeem":
