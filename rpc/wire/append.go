@@ -60,7 +60,8 @@ var numbers = setOf("decimals", "flags", "threshold", "roles", "power", "expiry"
 	"period", "monthly", "renews")
 
 // The `addresses` set lists the event fields that are encoded as EIP-55 addresses.
-var addresses = setOf("account", "issuer", "from", "to", "asset", "member", "hold", "arbiter", "owner", "spender")
+var addresses = setOf("account", "issuer", "from", "to", "asset", "member", "hold", "arbiter", "owner", "spender",
+	"payer", "payee", "reserveAsset")
 
 func setOf(names ...string) map[string]bool {
 	set := make(map[string]bool, len(names))
