@@ -186,6 +186,17 @@ func everyEvent(t testing.TB) (out []ledger.Event) {
 	return out
 }
 
+// conversionOf returns the events that replace a transfer event if its payee has chosen another bank.
+func conversionOf(e ledger.Event) []ledger.Event {
+	reserveAsset, target := crypto.Address{0xaa, 1}, crypto.Address{0xbb, 2}
+	payerBank, payeeBank := crypto.Address{0xcc, 3}, crypto.Address{0xdd, 4}
+	return []ledger.Event{
+		{Type: ledger.EventPaidOut, From: e.From, Account: e.To, Asset: e.Asset, Amount: e.Amount, Reference: e.Reference},
+		{Type: ledger.EventReservesMoved, From: payerBank, To: payeeBank, Asset: reserveAsset, Amount: e.Amount, Other: e.From, Account: e.To},
+		{Type: ledger.EventPaidIn, Account: e.From, To: e.To, Asset: target, Amount: e.Amount, Reference: e.Reference},
+	}
+}
+
 // vector describes a test proof for other implementations, and its expected result.
 type vector struct {
 	File    string `json:"file"`
@@ -228,6 +239,15 @@ func vectors(t testing.TB) (list []vector, proofs []*wire.FullReceiptProof) {
 	nothing := young.full(t, 1)
 	nothing.Receipt.Network = nil
 	add(young, "unreadable", "bytes that are no transaction", true, nothing)
+
+	banks := newHistory(t, 4, 0)
+	banks.results[0].Events = conversionOf(banks.results[0].Events[0])
+	banks.results[2].Code = ledger.CodeBankCannotSettle
+	add(banks, "conversion", "a payment that converted between two deposit assets", true, banks.full(t, 0))
+	add(banks, "bank-cannot-settle", "a payment that the payer's bank could not settle", true, banks.full(t, 2))
+	redirected := banks.full(t, 0)
+	redirected.Receipt.Events[2].To = crypto.Address{0xee}
+	add(banks, "conversion-to-other-payee", "a conversion whose paidIn event was changed", false, redirected)
 
 	odd := newHistory(t, 4, 0)
 	odd.oddly = true
