@@ -80,7 +80,13 @@ func (o *IssueFor) steps(crypto.Address) []step {
 }
 
 func (o *TransferFrom) apply(s *state, b *Body) Code {
-	return s.underAllowances(b, func(i int) Code { return o.Legs[i].apply(s) })
+	return s.underAllowances(b, func(i int) Code {
+		l := &o.Legs[i]
+		if code := l.apply(s); code != Applied {
+			return code
+		}
+		return s.keepsCommitment(l.From, l.Asset)
+	})
 }
 
 func (o *IssueFor) apply(s *state, b *Body) Code {

@@ -172,14 +172,14 @@ func (a *Account) markNeeded(self crypto.Address, signers []crypto.Address, need
 }
 
 // lifetime limits validUntil if anyone other than the sender signs, so that one party cannot keep another's
-// signature and submit the transaction at any later time. The caller has checked that validUntil is 0 or
-// not before the block time.
+// signature and submit the transaction at any later time. The same holds for a choice of a deposit asset, which a
+// customer hands to a bank to submit. The caller has checked that validUntil is 0 or not before the block time.
 func (s *state) lifetime(tx *Tx, sender *Account) Code {
 	foreign := slices.ContainsFunc(tx.Signers, func(a crypto.Address) bool {
 		return sender.Authority.weight(tx.Sender, a) == 0
 	})
 	switch {
-	case !foreign:
+	case !foreign && tx.Op.Kind() != KindChooseDeposit:
 		return Applied
 	case tx.ValidUntil == 0:
 		return CodeLifetimeRequired

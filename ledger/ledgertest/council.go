@@ -62,6 +62,9 @@ func NewCouncilOf(t testing.TB, g *ledger.Genesis) *Council {
 func (c *Council) Sign(t testing.TB, by string, op ledger.Operation) *ledger.Tx {
 	t.Helper()
 	body := ledger.Body{Sender: Address(by), Nonce: c.nonces[by], Op: op}
+	if op.Kind() == ledger.KindChooseDeposit {
+		body.ValidUntil = c.Time + 60 // a choice must expire
+	}
 	c.nonces[by]++
 	tx, code := ledger.Sign(c.Net, body, ledger.SchemeBodyHash, Key(by))
 	if code != ledger.Applied {
