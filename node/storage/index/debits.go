@@ -9,12 +9,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// appendDebitKeys appends a key for each transfer from an account other than the sender. That account has co-signed or
-// granted an allowance: a clawback is not a transfer, so nobody can add keys without the account's consent.
+// appendDebitKeys appends a key for each leg from an account other than the sender. That account has co-signed or
+// granted an allowance: clawbacks and movements of reserves are not legs, so nobody can add keys without its consent.
 func appendDebitKeys(keys [][]byte, sender crypto.Address, events []ledger.Event, at ledger.Place) [][]byte {
 	for i := range events {
-		if e := &events[i]; e.Type == ledger.EventTransfer && e.From != sender {
-			keys = append(keys, key(spaceDebit, e.From[:], e.Asset[:], position(at)))
+		if leg, ok := events[i].Leg(); ok && leg.From != sender {
+			keys = append(keys, key(spaceDebit, leg.From[:], leg.Asset[:], position(at)))
 		}
 	}
 	return keys

@@ -42,7 +42,7 @@ func (h *happening) concerns(q Query) bool {
 	}
 	for _, e := range h.events {
 		for _, a := range e.Attributes() {
-			isParty := slices.Contains([]string{"from", "to", "account", "issuer", "member", "hold", "arbiter"}, a.Key)
+			isParty := slices.Contains([]string{"from", "to", "account", "issuer", "member", "hold", "arbiter", "owner", "spender", "payer", "payee"}, a.Key)
 			if q.Account != nil && isParty && strings.EqualFold(a.Value, q.Account.String()) ||
 				q.Asset != nil && a.Key == "asset" && strings.EqualFold(a.Value, q.Asset.String()) ||
 				q.Reference != "" && a.Key == "reference" && a.Value == q.Reference {

@@ -157,7 +157,8 @@ func (w *writer) apply(e *ledger.Event) {
 		w.asset(e.Asset, func(a *ledger.Asset) bool { a.Issuer = e.Account; return true })
 	case ledger.EventMetadataChanged, ledger.EventHolderApproved, ledger.EventHolderRevoked,
 		ledger.EventHolderFrozen, ledger.EventHolderUnfrozen, ledger.EventBalanceFrozen,
-		ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded:
+		ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded,
+		ledger.EventDepositCreated, ledger.EventDepositChosen, ledger.EventHoldCommitted:
 		// These events appear only in receipts and histories. Queries read their effects from the ledger's
 		// state.
 	case ledger.EventMemberAdmitted, ledger.EventMemberSuspended, ledger.EventMemberReinstated, ledger.EventMemberRemoved, ledger.EventRolesChanged,
